@@ -288,6 +288,7 @@ END_TEST
 
 #define MODEL_KEYS 3
 #define MODEL_ITEMS 3000
+#define MANY_ITEMS (REQUEST_INLINE_SIZE_MAX < 16384 ? 60 : 700) /* they must fit into one line */
 
 struct model {
     bool exists, has[MODEL_ITEMS];
@@ -298,7 +299,8 @@ struct model {
 static void request_items(struct model *model, unsigned key, bool adds, struct buf *request,
                           struct buf *reply)
 {
-    const unsigned count = 1 + (unsigned)prng_below(&h.prng, prng_below(&h.prng, 20) ? 4 : 700);
+    const unsigned count =
+        1 + (unsigned)prng_below(&h.prng, prng_below(&h.prng, 20) ? 4 : MANY_ITEMS);
     const unsigned capacity = 1 + (unsigned)prng_below(&h.prng, 40);
     const unsigned expansion = (unsigned)prng_below(&h.prng, 4);
     if (adds) {

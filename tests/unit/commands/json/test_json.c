@@ -45,20 +45,6 @@ static const char *bulk(const char *text)
 #define ASK(request, reply) ck_assert_str_eq(run(request), reply)
 #define HOLDS(key, text) EXPECT(&h, "JSON.GET " key, bulk(text))
 
-/* Stores [0,1,2,...] with `count` elements. */
-static void set_numbers(const char *key, unsigned count)
-{
-    struct buf text = {0};
-    for (unsigned i = 0; i < count; i++) {
-        buf_append_format(&text, "%s%u%s", i == 0 ? "[" : ",", i, i + 1 == count ? "]" : "");
-    }
-    const struct bytes argv[] = {bytes_of("JSON.SET"), bytes_of(key), bytes_of("$"),
-                                 buf_bytes(&text)};
-    ck_assert_str_eq(harness_run_arguments(&h, 4, argv), R_OK);
-    harness_apply(&replica, buf_bytes(&h.effects));
-    buf_deinit(&text);
-}
-
 START_TEST(values_are_set_and_read)
 {
     ASK("JSON.SET k $ '{\"b\": 1.0, \"a\": [18446744073709551615, -9223372036854775808, 0.1]}'",
@@ -176,6 +162,21 @@ START_TEST(depth_is_limited)
 }
 END_TEST
 
+#ifndef TORC_TINY_LIMITS /* no document is so large then */
+/* Stores [0,1,2,...] with `count` elements. */
+static void set_numbers(const char *key, unsigned count)
+{
+    struct buf text = {0};
+    for (unsigned i = 0; i < count; i++) {
+        buf_append_format(&text, "%s%u%s", i == 0 ? "[" : ",", i, i + 1 == count ? "]" : "");
+    }
+    const struct bytes argv[] = {bytes_of("JSON.SET"), bytes_of(key), bytes_of("$"),
+                                 buf_bytes(&text)};
+    ck_assert_str_eq(harness_run_arguments(&h, 4, argv), R_OK);
+    harness_apply(&replica, buf_bytes(&h.effects));
+    buf_deinit(&text);
+}
+
 START_TEST(a_change_of_a_large_document_costs_its_path)
 {
     static const char *const quick[] = {
@@ -245,6 +246,7 @@ START_TEST(a_result_that_memory_could_never_hold_is_refused)
     ck_assert_int_eq(*run("JSON.MGET long long long long $"), '*');
 }
 END_TEST
+#endif
 
 START_TEST(no_document_is_created_while_older_nodes_run)
 {
@@ -270,9 +272,11 @@ int main(void)
     tcase_add_loop_test(tests, an_error_changes_nothing, 0, sizeof(errors) / sizeof(*errors));
     tcase_add_test(tests, a_triple_sees_the_triples_before_it);
     tcase_add_test(tests, depth_is_limited);
+#ifndef TORC_TINY_LIMITS
     tcase_add_test(tests, a_change_of_a_large_document_costs_its_path);
     tcase_add_test(tests, a_result_that_would_be_huge_is_refused);
     tcase_add_test(tests, a_result_that_memory_could_never_hold_is_refused);
+#endif
     tcase_add_test(tests, no_document_is_created_while_older_nodes_run);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
