@@ -50,7 +50,7 @@ struct bytes rdb_read_bytes(struct reader *reader, uint64_t size)
         return (struct bytes){NULL, 0};
     }
     struct bytes taken = {(const char *)reader->at, (size_t)size};
-    reader->at += size;
+    reader->at = size == 0 ? reader->at : reader->at + size; /* an empty input may be NULL */
     return taken;
 }
 

@@ -30,7 +30,7 @@ struct bytes dump_read_value(struct reader *payload)
         return (struct bytes){NULL, 0};
     }
     struct bytes value = {(const char *)payload->at, size};
-    payload->at += size;
+    payload->at = size == 0 ? payload->at : payload->at + size; /* an empty input may be NULL */
     return value;
 }
 
