@@ -177,13 +177,15 @@ static void fail(struct persistence_driver *driver, int error, uint64_t now_ms)
                       : "This node serves on, and its files fall behind");
         log->error = error;
     }
+    /* One failure may come twice: as a broken log, and in the writer's report. */
+    const bool is_pausing = log->state == LOG_FAILED && now_ms < log->retry_at_ms;
     enter(driver, LOG_FAILED);
     close_log(driver, disk_log_break); /* the log may have been opened since the writer failed */
     log->failure_count++;
     log->has_lost_files = log->has_lost_files || log->report.loss_count != log->losses_seen;
     log->errors_seen = log->report.error_count;
     log->losses_seen = log->report.loss_count;
-    log->retry_ms = log->retry_ms == 0 ? RETRY_MS_MIN : 2 * log->retry_ms;
+    log->retry_ms = log->retry_ms == 0 ? RETRY_MS_MIN : (is_pausing ? 1 : 2) * log->retry_ms;
     log->retry_ms = log->retry_ms < RETRY_MS_MAX ? log->retry_ms : RETRY_MS_MAX;
     log->retry_at_ms = now_ms + log->retry_ms;
 }
@@ -236,7 +238,8 @@ static void follow_log(struct persistence_driver *driver, uint64_t now_ms)
     struct log_driver *log = &driver->log;
     struct node *node = driver->node;
     if (has_new_failure(driver)) {
-        fail(driver, log->report.error_count != log->errors_seen ? log->report.error : 0, now_ms);
+        const struct writer_report now = writer_report(node);
+        fail(driver, now.is_failing || now.error_count != log->errors_seen ? now.error : 0, now_ms);
     }
     if (log_driver_is_open(log) && !wants_log(driver)) {
         close_log(driver, disk_log_close);

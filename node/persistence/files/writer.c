@@ -414,6 +414,10 @@ static void fail(struct writer *writer)
     struct disk *disk = &writer->node->disk;
     writer->draft.error = errno != 0 ? errno : EIO;
     writer->draft.error_count++;
+    pthread_mutex_lock(&disk->mutex); /* whoever sees the log broken must find the cause */
+    writer->report.error = writer->draft.error;
+    writer->report.is_failing = true;
+    pthread_mutex_unlock(&disk->mutex);
     spin_lock(&disk->lock);
     disk_log_break(disk->log);
     disk_unlock(disk);

@@ -60,7 +60,8 @@ struct writer_orders {
 struct writer_report {
     struct manifest manifest;
     bool is_idle;
-    int error; /* the last errno; 0 = none yet */
+    int error;       /* the last errno; 0 = none yet */
+    bool is_failing; /* with `error`, in a step that has not ended, and so is not counted yet */
     uint64_t error_count;
     uint64_t loss_count; /* segments that somebody else has removed or replaced */
     uint64_t followed; /* number of the last orders that the writer has carried out or failed at */

@@ -17,8 +17,9 @@
 #include <string.h>
 
 #define CLIENTS_MAX 56
-#define STEPS_MAX 400          /* of a client; the histories have room for so many */
-#define WRITE_AGAIN (500 * MS) /* as in quorum_driver.c */
+#define STEPS_MAX 400               /* of a client; the histories have room for so many */
+#define WRITE_AGAIN (500 * MS)      /* as in quorum_driver.c */
+#define DISK_PAUSE_MAX (8 * SECOND) /* as in log_driver.c */
 #define STOP_LIMIT (10 * SECOND)
 
 struct scenario scenario;
@@ -236,6 +237,21 @@ static void await_votes(void)
     }
 }
 
+/* A node tries a failed disk again only after a pause, and refuses writes until then. */
+static void await_disks(struct client *client)
+{
+    const uint64_t until = world_now() + DISK_PAUSE_MAX;
+    for (unsigned i = 0; i < scenario.node_count && world_now() < until;) {
+        const struct reply *info =
+            client_connect_to(client, host_at(i)) ? client_call(client, "INFO persistence") : NULL;
+        if (info != NULL && strstr(info->text, "aof_last_write_status:err") != NULL) {
+            fiber_sleep(100 * MS);
+        } else {
+            i++;
+        }
+    }
+}
+
 void scenario_end_load(struct client *client)
 {
     scenario.phase = PHASE_SETTLING;
@@ -247,6 +263,9 @@ void scenario_end_load(struct client *client)
     }
     disks_await_stalls(); /* one that goes on may still cause a failover */
     await_votes();
+    if (scenario.persist == PERSIST_ALWAYS && disks_have_misbehaved()) {
+        await_disks(client);
+    }
     healing_await(client);
     if (scenario.has_groups) {
         groups_await_steady(client);
