@@ -111,9 +111,7 @@ static void unpark_next(struct coordinators *all, const struct coordinator *ende
         /* Progress in the home slot extends the deadline of a parked transaction too. */
         self->deadline_ms =
             ended->deadline_ms > self->deadline_ms ? ended->deadline_ms : self->deadline_ms;
-        if (slot_is_worth_waiting(all->worker->node, home_of(self))) {
-            extend_deadline(self);
-        }
+        extend_deadline_for_home(self);
     }
 }
 
@@ -240,9 +238,7 @@ static void begin_again(struct coordinator *self, uint64_t now_ms)
     self->lost = true; /* even if the home slot is busy: the other slots abort now */
     if (self->head.name.number != 0) {
         if (!release_all(self)) {
-            if (slot_is_worth_waiting(self->worker->node, home_of(self))) {
-                extend_deadline(self);
-            }
+            extend_deadline_for_home(self);
             self->next_ms = now_ms + AGAIN_MS;
             return;
         }
@@ -332,9 +328,7 @@ static void take_home(struct coordinator *self, uint64_t now_ms)
     }
     self->looks = worker->looks;
     self->next_ms = now_ms + AGAIN_MS;
-    if (slot_is_worth_waiting(worker->node, slot)) {
-        extend_deadline(self);
-    }
+    extend_deadline_for_home(self);
     if (!slot_try_lock(slot)) {
         return;
     }

@@ -14,6 +14,7 @@
 #include "node/requests/machine/join.h"
 #include "node/requests/machine/request.h"
 #include "node/transactions/commit/open_scripts.h"
+#include "node/transactions/commit/slot_steps.h"
 #include "node/transactions/plan/rpc_messages.h"
 #include "node/transactions/plan/transaction_plan.h"
 #include "replication/ballot.h"
@@ -137,6 +138,13 @@ static inline void extend_deadline(struct coordinator *self)
 {
     if (self->attempts <= EXTENDED_ATTEMPTS_MAX) {
         self->deadline_ms = clock_monotonic_ms() + request_timeout_ms(self->worker);
+    }
+}
+
+static inline void extend_deadline_for_home(struct coordinator *self)
+{
+    if (slot_is_worth_waiting(self->worker->node, home_of(self))) {
+        extend_deadline(self);
     }
 }
 

@@ -40,9 +40,7 @@ struct coordinator *open_scripts_next(struct open_scripts *all, uint64_t now_ms)
         return NULL;
     }
     const uint64_t timeout_ms = request_timeout_ms(self->worker);
-    if (slot_is_worth_waiting(self->worker->node, home_of(self))) {
-        extend_deadline(self); /* it would wait for its slot anyway */
-    }
+    extend_deadline_for_home(self); /* it would wait for its slot anyway */
     if (now_ms > self->deadline_ms && now_ms > all->committed_ms + NOTE_MS + timeout_ms) {
         self->scripts.state = SCRIPTS_NONE;
     } else if (all->count < OPEN_SCRIPTS_MAX) {
