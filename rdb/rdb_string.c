@@ -45,13 +45,8 @@ int rdb_read_int8(struct reader *reader)
 
 struct bytes rdb_read_bytes(struct reader *reader, uint64_t size)
 {
-    if (size > reader_left(reader)) {
-        reader->failed = true;
-        return (struct bytes){NULL, 0};
-    }
-    struct bytes taken = {(const char *)reader->at, (size_t)size};
-    reader->at = size == 0 ? reader->at : reader->at + size; /* an empty input may be NULL */
-    return taken;
+    const uint8_t *taken = reader_take(reader, size);
+    return (struct bytes){(const char *)taken, taken == NULL ? 0 : size};
 }
 
 /*

@@ -25,13 +25,9 @@ struct bytes dump_read_value(struct reader *payload)
         }
         return value;
     }
-    if (size > DUMP_LONG || size > reader_left(payload)) {
-        payload->failed = true;
-        return (struct bytes){NULL, 0};
-    }
-    struct bytes value = {(const char *)payload->at, size};
-    payload->at = size == 0 ? payload->at : payload->at + size; /* an empty input may be NULL */
-    return value;
+    payload->failed = payload->failed || size > DUMP_LONG;
+    const uint8_t *taken = reader_take(payload, size);
+    return (struct bytes){(const char *)taken, taken == NULL ? 0 : size};
 }
 
 uint64_t dump_read_expiry(struct reader *payload)
