@@ -366,24 +366,26 @@ static const struct reply *multiply(struct client *client, unsigned kind)
 {
     /* Each thread may take one more step after the node has reached its mark. All of those steps
      * must fit into the rest of the overshoot, as they do with a real --memory. */
-    enum { COUNT = 500, BITS = 140000 };
+    const bool is_fine = chance(0.5);
+    const unsigned count = is_fine ? 500 : 300;
+    const int bits = is_fine ? 140000 : 400000;
     if (kind == 0) {
         return client_call(client, "EVAL `local t = {} for i = 1, 9000 do "
                                    "t[i] = string.rep('x', 2000) .. i end` 1 {m}0");
     }
     if (kind == 1) {
         return client_call(client,
-                           "EVAL `for i = 0, %d do redis.call('setbit', '{m}' .. i, %d, 1) end` "
+                           "EVAL `for i = 0, %u do redis.call('setbit', '{m}' .. i, %d, 1) end` "
                            "1 {m}0",
-                           COUNT, BITS);
+                           count, bits);
     }
     client_queue(client, "MULTI");
-    for (unsigned i = 0; i < COUNT; i++) {
+    for (unsigned i = 0; i < count; i++) {
         client_queue(client, kind == 2 || i == 0 ? "SETBIT {m}%u %d 1" : "SETBIT m%u %d 1", i,
-                     BITS);
+                     bits);
     }
     client_queue(client, "EXEC");
-    return client_read_exec(client, COUNT);
+    return client_read_exec(client, count);
 }
 
 void memory_beside_multiplying_requests(struct client *client)
