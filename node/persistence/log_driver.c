@@ -181,7 +181,7 @@ static void fail(struct persistence_driver *driver, int error, uint64_t now_ms)
     const bool is_pausing = log->state == LOG_FAILED && now_ms < log->retry_at_ms;
     enter(driver, LOG_FAILED);
     close_log(driver, disk_log_break); /* the log may have been opened since the writer failed */
-    log->failure_count++;
+    log->failure_count += !is_pausing;
     log->has_lost_files = log->has_lost_files || log->report.loss_count != log->losses_seen;
     log->errors_seen = log->report.error_count;
     log->losses_seen = log->report.loss_count;

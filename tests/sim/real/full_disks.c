@@ -420,3 +420,27 @@ void full_disks_hang_under_waiters(struct client *client)
     await_healing(client);
     scenario_end_load(client);
 }
+
+/* The node hears of a failure twice: when its log breaks, and when the writer has cleaned up. */
+void full_disks_fail_once(struct client *client)
+{
+    must(client, client_call(client, "SET k 1"));
+    for (unsigned failures = 0; failures < 30;) {
+        disk_misbehave(host_at(0), chance(0.5) ? DISK_FAILS_WRITES : DISK_FAILS_SYNCS, 200 * MS);
+        const uint64_t until = world_now() + 250 * MS; /* a bad disk may fail only some calls */
+        bool has_failed = false;
+        while (!has_failed && world_now() < until) {
+            const uint64_t began = world_now();
+            has_failed =
+                !is_done(client, client_call(client, "SET k 2")) || world_now() > began + 400 * MS;
+        }
+        failures += has_failed;
+        fiber_sleep(draw(9 * SECOND, 10 * SECOND)); /* longer than any pause before a retry */
+        char expected[32];
+        snprintf(expected, sizeof(expected), "disk_failures:%u\r", failures);
+        if (strstr(must(client, client_call(client, "INFO persistence"))->text, expected) == NULL) {
+            fail("disks", "failure %u of the disk does not count exactly once", failures);
+        }
+    }
+    scenario_end_load(client);
+}

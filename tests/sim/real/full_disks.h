@@ -14,6 +14,7 @@ void full_disks_happen(bool is_alone);
 void full_disks_set_up_always(void);
 void full_disks_of_other_programs(struct client *client);
 void full_disks_that_break(struct client *client);
+void full_disks_fail_once(struct client *client);
 void full_disks_set_up_logs(void);
 void full_disks_of_too_many_keys(struct client *client);
 void full_disks_of_overwrites(struct client *client);
