@@ -5,6 +5,7 @@
 
 #define SLOW_REPLY_US 10000
 #define SLOW_LASTS_US 1000000
+#define SLOW_LASTS_US_MAX 10000000
 #define IMPATIENCE_LASTS_US 2000000
 
 /* A worker is behind if its work would take so long. That is enough to keep all nodes busy, and
@@ -14,6 +15,8 @@
 #define PEAK_LASTS_US 400000.0
 #define COMMAND_NS_MAX 20000000 /* so that newcomers get in when little else moves */
 #define INPUT_US_MAX 20000
+#define GIVEN_UP_US 100000 /* so much work for clients that are gone halves the share */
+#define SHARE_DIVISOR_MAX 32
 
 #define SHARE 8             /* admitting gets 1/8 of the time, and so does accepting */
 #define CREDIT_MAX_US 10000 /* of time that was not used */
@@ -44,6 +47,16 @@ static bool is_pacing(const struct overload *overload)
 }
 
 /* ---- measuring ---- */
+
+/* The slower the replies are, the longer the gaps between them may be. */
+static void note_slow(struct overload *overload, uint64_t reply_us)
+{
+    const uint64_t gap_us = least(2 * reply_us, SLOW_LASTS_US_MAX);
+    const uint64_t until_us = overload->now_us + (gap_us > SLOW_LASTS_US ? gap_us : SLOW_LASTS_US);
+    if (until_us > overload->slow_until_us) {
+        overload->slow_until_us = until_us;
+    }
+}
 
 static void add_window(struct overload *overload, uint64_t peer_commands)
 {
@@ -90,7 +103,7 @@ static void show(struct overload *overload)
 static void end_window(struct overload *overload, uint64_t peer_commands)
 {
     if (overload->window.reply_us > (uint64_t)overload->window.replies * SLOW_REPLY_US) {
-        overload->slow_until_us = overload->now_us + SLOW_LASTS_US;
+        note_slow(overload, overload->window.reply_us / overload->window.replies);
     }
     add_window(overload, peer_commands);
     estimate(overload);
@@ -118,11 +131,20 @@ static void follow_peak(struct overload *overload, uint64_t elapsed_us)
     overload->peak_us = most(kept, (double)least(work_us(overload), cap_us));
 }
 
+/* A client that gives up leaves its write behind, and comes back with another. If those writes cost
+ * far more than the mean input, as transactions on the same keys do, even the newcomers' share
+ * makes the queues grow without end. So the share shrinks as such writes pile up. */
+static uint64_t share_divisor(const struct overload *overload)
+{
+    const uint64_t times = (uint64_t)overload->given_up * overload->input_us / GIVEN_UP_US;
+    return least(1 + times * times, SHARE_DIVISOR_MAX);
+}
+
 /* A refund may leave more credit than CREDIT_MAX_US. */
-static void earn(int64_t *credit_us, uint64_t elapsed_us)
+static void earn(int64_t *credit_us, uint64_t earned_us)
 {
     if (*credit_us < CREDIT_MAX_US) {
-        *credit_us += (int64_t)least(elapsed_us / SHARE, (uint64_t)(CREDIT_MAX_US - *credit_us));
+        *credit_us += (int64_t)least(earned_us, (uint64_t)(CREDIT_MAX_US - *credit_us));
     }
 }
 
@@ -143,8 +165,10 @@ uint64_t overload_end_round(struct overload *overload, const struct overload_rou
     if (overload_is_slow(overload)) {
         follow_peak(overload, elapsed_us);
     }
-    earn(&overload->admit_credit_us, elapsed_us);
-    earn(&overload->accept_credit_us, elapsed_us);
+    /* Divide the clock, not the round: short rounds would earn nothing. */
+    const uint64_t share = SHARE * share_divisor(overload);
+    earn(&overload->admit_credit_us, round->now_us / share - (round->now_us - elapsed_us) / share);
+    earn(&overload->accept_credit_us, elapsed_us / SHARE);
     if (round->now_us >= overload->window.began_us + WINDOW_US) {
         end_window(overload, round->peer_commands);
     }
@@ -167,7 +191,7 @@ void overload_note_left(struct overload *overload, uint32_t paid_us)
 void overload_end_slice(struct overload *overload)
 {
     overload->is_crowded = true;
-    overload->slow_until_us = overload->now_us + SLOW_LASTS_US;
+    note_slow(overload, 0);
 }
 
 /* ---- newcomers ---- */

@@ -46,6 +46,7 @@ struct overload {
     uint32_t queued;    /* connected clients that wait for their turn or for a peer */
     uint32_t newcomers; /* those that wait to be admitted */
     uint32_t writers;   /* the newcomers whose command can never be dropped */
+    uint32_t given_up;  /* inputs under way whose clients have hung up; counted now and then */
     bool is_crowded;    /* the clients have had their slice of this round */
     uint64_t now_us;    /* as last told */
 

@@ -254,12 +254,29 @@ static void seek_resets(const struct request *list, uint64_t now_ms)
     }
 }
 
+/* A pipeline counts once while it has its connection. */
+static uint32_t count_given_up(const struct request *list)
+{
+    uint32_t count = 0;
+    for (const struct request *at = list; at != NULL; at = at->wait_next) {
+        const struct connection *client = at->connection;
+        if (at->blocked == NULL && (wait_is_load(at->wait) || at->wait == WAIT_CHILDREN)) {
+            count += client != NULL
+                         ? client->half_closed && client->unfinished == at
+                         : at->requester == &client_requester && request_is_abandoned(at);
+        }
+    }
+    return count;
+}
+
 void connections_tick(struct worker *worker, uint64_t now_ms)
 {
     if (now_ms >= worker->resets_sought_ms + RESETS_PERIOD_MS) {
         worker->resets_sought_ms = now_ms;
         seek_resets(worker->waits.others, now_ms);
         seek_resets(worker->waits.held, now_ms);
+        worker->overload.given_up =
+            count_given_up(worker->waits.others) + count_given_up(worker->waits.held);
     }
 }
 

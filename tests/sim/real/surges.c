@@ -117,6 +117,35 @@ void surge_of_writes(struct client *client)
     surge(client, crowd_write);
 }
 
+void surge_set_up_workers(void)
+{
+    surge_set_up();
+    scenario.threads = 3;
+}
+
+static bool write_the_same_keys(struct client *client)
+{
+    const struct reply *reply = client_call(
+        client, "EVAL `for i = 1, 4 do redis.call('incr', KEYS[i]) end return 1` 4 a b c d");
+    return outcome_of(client, reply) == OUTCOME_DONE;
+}
+
+void surge_of_transactions(struct client *client)
+{
+    struct crowd crowd = {.request = write_the_same_keys, .patience = PATIENCE};
+    for (unsigned i = 0; i < NODES * NODES; i++) {
+        network_route(host_at(i / NODES), host_at(i % NODES))->delay = 4 * MS;
+    }
+    must(client, client_call(client, "SET a 0"));
+    crowd_offer(&crowd, 100, 30 * SECOND);
+    if (!write_the_same_keys(client)) { /* the run also fails if the reply takes too long */
+        fail("overload", "a connected client is refused");
+    }
+    crowd_end(&crowd);
+    fiber_sleep(20 * SECOND); /* for the writes that still wait to be admitted */
+    scenario_end_load(client);
+}
+
 /* ---- patient clients ---- */
 
 /* Connected clients of the first node. The node has seen that commands take no time. */

@@ -9,6 +9,9 @@ void surge_set_up(void);
  * answered in time, a patient newcomer gets in, and all is well soon after the surge. */
 void surge_of_reads(struct client *client);
 void surge_of_writes(struct client *client);
+/* Transactions on the same keys are given up faster than they end. Their queue stops growing. */
+void surge_set_up_workers(void);
+void surge_of_transactions(struct client *client);
 /* Patient clients send work for several timeouts at once, and get no error. */
 void surge_of_the_patient(struct client *client);
 /* Connected clients send reads all at once and give up. The peer does not work those off. */

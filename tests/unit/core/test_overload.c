@@ -66,6 +66,31 @@ START_TEST(newcomers_get_an_eighth_and_more_if_nobody_gives_up)
 }
 END_TEST
 
+START_TEST(the_share_shrinks_as_writes_that_were_given_up_pile_up)
+{
+    fall_behind();
+    overload.given_up = 90;
+    ck_assert_double_eq_tol(work(1000, 100000, 0), 125, 3);
+    overload.given_up = 210;
+    ck_assert_double_eq_tol(work(1000, 100000, 0), 25, 2);
+    overload.given_up = 100000;
+    ck_assert_double_eq_tol(work(1000, 100000, 0), 4, 2);
+    overload.given_up = 0;
+    ck_assert_double_eq_tol(work(1000, 100000, 0), 125, 3);
+}
+END_TEST
+
+START_TEST(it_stays_behind_between_very_slow_replies)
+{
+    fall_behind();
+    work(20, 2000000, 0);
+    work(3500, 100, 0);
+    ck_assert(overload_is_behind(&overload));
+    work(600, 100, 0);
+    ck_assert(!overload_is_behind(&overload));
+}
+END_TEST
+
 START_TEST(among_the_impatient_the_newest_is_first)
 {
     overload.newcomers = 2;
@@ -174,6 +199,8 @@ int main(void)
     tcase_add_checked_fixture(tcase, setup, NULL);
     tcase_add_test(tcase, it_is_behind_only_with_slow_replies_and_much_work);
     tcase_add_test(tcase, newcomers_get_an_eighth_and_more_if_nobody_gives_up);
+    tcase_add_test(tcase, the_share_shrinks_as_writes_that_were_given_up_pile_up);
+    tcase_add_test(tcase, it_stays_behind_between_very_slow_replies);
     tcase_add_test(tcase, among_the_impatient_the_newest_is_first);
     tcase_add_test(tcase, a_gap_between_bursts_lets_no_flood_in);
     tcase_add_test(tcase, a_newcomer_that_leaves_in_order_makes_room_for_the_next);
