@@ -97,7 +97,9 @@ static void watch_node(struct client *client)
         const struct reply *info = ask(client, host, "INFO memory");
         const long resident = figure(info, "used_memory_rss:");
         const long limit = figure(info, "maxmemory:");
-        if (resident * 100 > limit * (100 + OVERSHOOT_PERCENT) && limit > 0) {
+        /* A large value is a quarter of this limit, and the overshoot is not promised for that. */
+        if (resident * 100 > limit * (100 + OVERSHOOT_PERCENT) && limit > 0 &&
+            !scenario.has_large_values) {
             fail("memory", "%s takes %ld %% of --memory: %s", host->name, resident * 100 / limit,
                  info->text);
         }
@@ -139,13 +141,15 @@ static unsigned fitting_count(void)
     return (unsigned)(MEMORY_LIMIT / VALUE_SIZE) * scenario.node_count / copies;
 }
 
-/* A large value is a quarter of this limit, and the overshoot is not promised for that. */
 static void start(struct client *client)
 {
-    if (!scenario.memory_is_limited || scenario.has_large_values) {
+    if (!scenario.memory_is_limited) {
         return;
     }
     memory_watch_nodes();
+    if (scenario.has_large_values) {
+        return; /* they fill the nodes */
+    }
     /* The voters would misjudge such slots in a ring change. */
     if (scenario.is_calm && chance(0.5)) {
         tags = (unsigned)draw(2, 6);
