@@ -163,6 +163,17 @@ static int64_t slots_excess(const struct books *books, enum watermark percent)
     return books->kept + arriving(books) - budget_data_part(books, percent);
 }
 
+/* Without eviction, keys that have entered the margin stay there. The write that crosses this
+ * watermark and a large reply come on top. So only slots that arrive may use all of it. */
+static enum watermark full_watermark(const struct books *books)
+{
+    const struct stock *stock = &books->stock;
+    return books->may_evict || stock->gains_slots || stock->keys_move ||
+                   stock->awaited + stock->missing > 0
+               ? WATERMARK_FULL
+               : WATERMARK_BUSY;
+}
+
 struct key_limits budget_key_limits(const struct books *books)
 {
     if (books->limit == 0) {
@@ -182,7 +193,7 @@ struct key_limits budget_key_limits(const struct books *books)
         .led = led,
         .idle = larger(standing_part(books), books->stock.awaited > 0 ? 0 : fitting),
         .all = budget_data_part(books, WATERMARK_LIMIT) - passing(books) - arriving(books),
-        .full = budget_data_part(books, WATERMARK_FULL)};
+        .full = budget_data_part(books, full_watermark(books))};
 }
 
 int64_t budget_request_max(const struct books *books, bool may_pass)

@@ -93,8 +93,8 @@ def test_floods_with_files_an_export_a_lost_node_and_a_restart_of_all(new_cluste
     with flooded(cluster.nodes[:2]) as flood:
         flood.go_on(3 * MEMORY)
         expect_within_limit(cluster.nodes, "with files")
-        # An export gives up if the old values of changed keys do not fit.
-        code, _, errors = ring_tool.run(cluster, "export", tmp_path / "flood.rdb")
+        # An export gives up if the old values of changed keys do not fit. The flood slows it down.
+        code, _, errors = ring_tool.end(ring_tool.begin(cluster, "export", tmp_path / "flood.rdb"), 300)
         assert code == ring_tool.WELL or "memory" in errors
         expect_within_limit(cluster.nodes, "with an export")
         lost.kill()

@@ -18,8 +18,8 @@ def begin(cluster, *arguments, **options):
     return begin_at(f"127.0.0.1:{cluster[0].port}", *arguments, **options)
 
 
-def end(process):
-    out, err = process.communicate(timeout=30 * PATIENCE)
+def end(process, limit=30):
+    out, err = process.communicate(timeout=limit * PATIENCE)
     return process.returncode, out, err
 
 
