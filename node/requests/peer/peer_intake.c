@@ -38,13 +38,13 @@ static bool must_pause(const struct bus_connection *bus)
 }
 
 /* Refills are counted as their senders store them, but their values arrive plain, and stay so until
- * this node has a dictionary. */
+ * this node has a dictionary. The margin is left to what the streams have read already. */
 static bool awaits_compression(const struct bus_connection *bus)
 {
     struct node *node = bus->worker->node;
     if (TORC_LIKELY(!atomic_load_explicit(&node->uses_compression, memory_order_relaxed)) ||
         bus->state != BUS_RECEIVING_STREAM || !compression_will_make_room(node, false) ||
-        !ledger_is_full(node)) {
+        ledger_free(node) > 0) {
         return false;
     }
     const struct stock stock = ledger_books(node).stock;
