@@ -16,7 +16,7 @@
 #define COMMAND_NS_MAX 20000000 /* so that newcomers get in when little else moves */
 #define INPUT_US_MAX 20000
 #define GIVEN_UP_US 100000 /* so much work for clients that are gone halves the share */
-#define SHARE_DIVISOR_MAX 32
+#define SHARE_DIVISOR_MAX 16
 
 #define SHARE 8             /* admitting gets 1/8 of the time, and so does accepting */
 #define CREDIT_MAX_US 10000 /* of time that was not used */

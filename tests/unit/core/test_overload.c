@@ -74,7 +74,7 @@ START_TEST(the_share_shrinks_as_writes_that_were_given_up_pile_up)
     overload.given_up = 210;
     ck_assert_double_eq_tol(work(1000, 100000, 0), 25, 2);
     overload.given_up = 100000;
-    ck_assert_double_eq_tol(work(1000, 100000, 0), 4, 2);
+    ck_assert_double_eq_tol(work(1000, 100000, 0), 8, 2);
     overload.given_up = 0;
     ck_assert_double_eq_tol(work(1000, 100000, 0), 125, 3);
 }
