@@ -164,7 +164,7 @@ static int64_t slots_excess(const struct books *books, enum watermark percent)
 }
 
 /* Without eviction, keys that have entered the margin stay there. The write that crosses this
- * watermark and a large reply come on top. So only slots that arrive may use all of it. */
+ * watermark and a large reply come on top. So only arriving slots and indexes may use all of it. */
 static enum watermark full_watermark(const struct books *books)
 {
     const struct stock *stock = &books->stock;
@@ -177,7 +177,8 @@ static enum watermark full_watermark(const struct books *books)
 struct key_limits budget_key_limits(const struct books *books)
 {
     if (books->limit == 0) {
-        return (struct key_limits){INT64_MAX, INT64_MAX, INT64_MAX, INT64_MAX, INT64_MAX};
+        return (struct key_limits){INT64_MAX, INT64_MAX, INT64_MAX,
+                                   INT64_MAX, INT64_MAX, INT64_MAX};
     }
     assert(books->stock.led_permille <= 1000);
     const int64_t unused = larger(-copied_excess(books, false), 0);
@@ -193,7 +194,8 @@ struct key_limits budget_key_limits(const struct books *books)
         .led = led,
         .idle = larger(standing_part(books), books->stock.awaited > 0 ? 0 : fitting),
         .all = budget_data_part(books, WATERMARK_LIMIT) - passing(books) - arriving(books),
-        .full = budget_data_part(books, full_watermark(books))};
+        .full = budget_data_part(books, full_watermark(books)),
+        .indexed = budget_data_part(books, WATERMARK_FULL)};
 }
 
 int64_t budget_request_max(const struct books *books, bool may_pass)

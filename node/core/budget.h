@@ -117,6 +117,7 @@ struct key_limits {
     int64_t idle;    /* the node evicts led slots down to here even if nobody writes */
     int64_t all;     /* what overhead and accounts leave for all slots */
     int64_t full;    /* with more in all slots, the node is full: see memory/replica_room.h */
+    int64_t indexed; /* indexes grow until all slots take so much; they follow their keys late */
 };
 struct key_limits budget_key_limits(const struct books *books);
 

@@ -187,6 +187,7 @@ static struct room_plan review_locked(struct node *node, struct review review,
     STORE(ledger->idle_max, limits.idle + uncommitted);
     STORE(ledger->all_max, limits.all + uncommitted);
     STORE(ledger->full_max, limits.full + uncommitted);
+    STORE(ledger->indexed_max, limits.indexed + uncommitted);
     return plan;
 }
 

@@ -76,7 +76,7 @@ struct ledger {
     _Atomic bool plan_is_due; /* the process has grown beyond WATERMARK_FULL since the last plan */
 
     /* The last decisions: see struct key_limits and struct room_plan. */
-    _Atomic int64_t crowded_max, led_max, idle_max, all_max, full_max;
+    _Atomic int64_t crowded_max, led_max, idle_max, all_max, full_max, indexed_max;
     _Atomic int64_t wanted, evict, victim_max;
     _Atomic int64_t claimed; /* the part of `evict` that workers are evicting now */
     _Atomic bool starves;
@@ -111,8 +111,8 @@ struct books ledger_books(struct node *node);
 int64_t ledger_free(const struct node *node);
 /* What ACCOUNT_LOG or ACCOUNT_BACKLOG may hold now. UINT64_MAX: there is no limit. Cheap. */
 uint64_t ledger_allowance(const struct node *node);
-/* True if the keys and values of all slots take the node beyond WATERMARK_FULL. Wakes the workers
- * when that changes, so that they tell the primaries: see memory/replica_room.h. */
+/* True if the keys and values of all slots exceed key_limits.full. Wakes the workers when that
+ * changes, so that they tell the primaries: see memory/replica_room.h. */
 bool ledger_is_full(struct node *node);
 
 /* True if this node or one of its replicas was full when last checked. */

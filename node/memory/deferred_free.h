@@ -32,7 +32,7 @@ void deferred_free_tick(struct worker *worker);
 void deferred_free_make_room(struct worker *worker);
 /* Called when freeing is behind, before a worker sleeps that was busy for `busy_us`. Frees for the
  * same time, so that no worker creates garbage faster than it frees it. The limit is a millisecond,
- * or a quarter of a second while memory is short. Beyond WATERMARK_FULL it frees for at least a
+ * or a quarter of a second while memory is short. In a full node it frees for at least a
  * millisecond. */
 void deferred_free_keep_up(struct worker *worker, uint64_t busy_us);
 /* Like buf_deinit, for a buffer that may be huge. */

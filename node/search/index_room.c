@@ -64,7 +64,7 @@ enum index_room index_room_judge(const struct search_index *index, struct index_
             limit / EXCESS_SHARE) {
         return INDEX_ROOM_NONE;
     }
-    const int64_t full = atomic_load_explicit(&node->ledger.full_max, memory_order_relaxed);
+    const int64_t full = atomic_load_explicit(&node->ledger.indexed_max, memory_order_relaxed);
     return node_kept_memory(node) + bytes <= full               ? INDEX_ROOM_FREE
            : node_may_evict(node) && (int64_t)needed < full / 2 ? INDEX_ROOM_LATER
                                                                 : INDEX_ROOM_NONE;

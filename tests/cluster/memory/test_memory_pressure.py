@@ -16,7 +16,7 @@ def fill(node):
     with node.raw(limit=60) as raw:
         raw.send(encode("CLIENT", "REPLY", "OFF") + writes("old", 4000, 21_000))
         assert raw.command("CLIENT", "REPLY", "ON") == b"OK"
-    # A replica that cannot evict stops the writes at 1.05, and takes those that are under way.
+    # A replica that cannot evict stops the writes by 1.05, and takes those that are under way.
     wait_resident([node], 1.07 if "none" in node.arguments else 1.05)
 
 

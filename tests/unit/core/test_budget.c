@@ -470,11 +470,12 @@ START_TEST(no_primary_is_asked_to_evict_for_work)
 }
 END_TEST
 
-START_TEST(without_eviction_only_arriving_slots_fill_the_margin)
+START_TEST(without_eviction_writes_do_not_fill_the_margin)
 {
     ck_assert_int_eq(budget_key_limits(&books).full, 850 * MB);
     books.may_evict = false;
     ck_assert_int_eq(budget_key_limits(&books).full, 830 * MB);
+    ck_assert_int_eq(budget_key_limits(&books).indexed, 850 * MB);
     books.stock.awaited = MB;
     ck_assert_int_eq(budget_key_limits(&books).full, 850 * MB);
 }
@@ -631,7 +632,7 @@ int main(void)
     tcase_add_test(tests, the_buffers_of_moving_slots_cost_no_key_while_there_is_credit);
     tcase_add_test(tests, a_burst_evicts_no_more_for_work_than_the_spare_keys);
     tcase_add_test(tests, no_primary_is_asked_to_evict_for_work);
-    tcase_add_test(tests, without_eviction_only_arriving_slots_fill_the_margin);
+    tcase_add_test(tests, without_eviction_writes_do_not_fill_the_margin);
     tcase_add_test(tests, a_spike_raises_the_overhead_only_slowly);
     tcase_add_test(tests, what_work_leaves_behind_is_no_overhead);
     tcase_add_test(tests, the_credit_for_moving_slots_heeds_new_overhead);
