@@ -100,8 +100,8 @@ def test_numbers_that_the_cluster_does_not_allow(new_cluster):
 
 
 def test_full_nodes_refuse_more_copies_unless_they_may_evict(new_cluster):
-    cluster = new_cluster(3, ["--threads", 1, "--memory", "48mb", "--eviction", "none"])
-    fill(cluster[0], 50_000)
+    cluster = new_cluster(3, ["--threads", 1, "--memory", "96mb", "--eviction", "none"])
+    fill(cluster[0], 130_000)
     count = ok(cluster[0], "DBSIZE")
     wait_until(lambda: counter(cluster[0], "memory_unevictable_bytes") > 1000 * count / 2)
     expect_refusal(cluster, 3, "lacks")
@@ -113,7 +113,7 @@ def test_full_nodes_refuse_more_copies_unless_they_may_evict(new_cluster):
     assert "keys will be evicted" in well(cluster, "plan", "copies", 3)
     change(cluster, 3)
     assert count / 3 < ok(cluster[0], "DBSIZE") < count
-    assert all(node.resident_bytes(peak=True) < 1.1 * (48 << 20) for node in cluster.nodes)
+    assert all(node.resident_bytes(peak=True) < 1.1 * (96 << 20) for node in cluster.nodes)
 
 
 def test_a_kept_group_must_fit_the_part_of_its_primary(new_cluster):
