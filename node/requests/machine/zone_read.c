@@ -2,6 +2,7 @@
 
 #include "node/bus/links.h"
 #include "node/core/peers.h"
+#include "node/os/clock.h"
 #include "node/requests/execute/replica_read.h"
 #include "node/requests/machine/connection.h"
 #include "node/requests/machine/long_command.h"
@@ -65,6 +66,9 @@ bool zone_avoid_silent_replicas(struct worker *worker)
     struct peers *peers = worker->node->peers;
     const size_t count = worker->knows_zone_replicas ? atomic_load(&peers->count) : 0;
     bool found = false;
+    if (count > 0) {
+        worker->overload.now_us = clock_monotonic_us(); /* it may be as old as the last tick */
+    }
     for (size_t i = 0; i < count; i++) {
         if (zone_replica_is_silent(worker, (uint16_t)i) &&
             !atomic_load(&peers_at(peers, (uint16_t)i)->is_in_other_zone)) {
