@@ -13,10 +13,9 @@ if(TORC_HARDEN)
 endif()
 
 # Where the seeds of random simulations and mutations begin. `./dev test --all` draws a new one for each run.
-set(first_seed 1)
-if(DEFINED ENV{TORC_SEED})
-  set(first_seed $ENV{TORC_SEED})
-endif()
+# It is in the cache, because Ninja may run CMake again in another environment.
+set(TORC_SEED 1 CACHE STRING "The first seed of random tests")
+set(first_seed ${TORC_SEED})
 
 add_subdirectory(sim)
 add_subdirectory(unit)
