@@ -258,7 +258,8 @@ run_both_tiers() {
     wait "${IDLE_JOBS[released]}" || true # if it has failed, test_upgrade.py says why
     run_steady nodes release 'not quick' "${PYTEST_FOLDERS[@]}"
     run_with_many_workers
-    run_failover failover release "$ANY" "${PYTEST_FOLDERS[@]}"
+    # One at a time they take an hour, and mostly wait. Without a sanitizer, one core for each is enough.
+    FAILOVER_JOBS=$((CORES < 8 ? CORES : 8)) run_failover failover release "$ANY" "${PYTEST_FOLDERS[@]}"
     await_build debug
     run_nodes_under_asan
     await_build tsan
