@@ -8,7 +8,10 @@
 #include "node/core/worker.h"
 #include "node/store/keys/databases.h"
 
+#include <stdlib.h>
+
 struct slot_stats {
+    uint16_t index;
     bool led, is_busy;
     uint64_t keys, memory_bytes, commands;
 };
@@ -36,6 +39,21 @@ static void reply_metric(struct reply_writer *writer, struct bytes name, uint64_
     reply_integer(writer, (int64_t)value);
 }
 
+static void reply_slot(struct reply_writer *writer, const struct slot_stats *stats)
+{
+    reply_array(writer, 2);
+    reply_integer(writer, stats->index);
+    if (stats->is_busy) {
+        reply_map(writer, 1);
+        reply_metric(writer, BYTES_LITERAL("busy"), 1);
+        return;
+    }
+    reply_map(writer, 3);
+    reply_metric(writer, BYTES_LITERAL("key-count"), stats->keys);
+    reply_metric(writer, BYTES_LITERAL("memory-bytes"), stats->memory_bytes);
+    reply_metric(writer, BYTES_LITERAL("commands"), stats->commands);
+}
+
 /* CLUSTER SLOT-STATS SLOTSRANGE FIRST LAST */
 void cluster_slot_stats_command(struct call *call)
 {
@@ -54,32 +72,21 @@ void cluster_slot_stats_command(struct call *call)
                     first, last);
         return;
     }
-    struct buf elements = {0};
-    struct reply_writer writer = {.out = &elements, .protocol = call->reply->protocol};
+    /* The figures come first, since the reply begins with their count. Their text is larger. */
+    struct slot_stats *led = malloc((last - first + 1u) * sizeof(*led));
+    if (led == NULL) {
+        call_reply_no_memory(call);
+        return;
+    }
     size_t count = 0;
     for (uint16_t i = first; i <= last; i++) {
-        const struct slot_stats stats = read_stats(call->worker, i);
-        if (!stats.led) {
-            continue;
-        }
-        count++;
-        reply_array(&writer, 2);
-        reply_integer(&writer, i);
-        if (stats.is_busy) {
-            reply_map(&writer, 1);
-            reply_metric(&writer, BYTES_LITERAL("busy"), 1);
-            continue;
-        }
-        reply_map(&writer, 3);
-        reply_metric(&writer, BYTES_LITERAL("key-count"), stats.keys);
-        reply_metric(&writer, BYTES_LITERAL("memory-bytes"), stats.memory_bytes);
-        reply_metric(&writer, BYTES_LITERAL("commands"), stats.commands);
+        led[count] = read_stats(call->worker, i);
+        led[count].index = i;
+        count += led[count].led;
     }
-    if (elements.failed) {
-        call_reply_no_memory(call);
-    } else {
-        reply_array(call->reply, count);
-        buf_append(call->reply->out, buf_head(&elements), buf_size(&elements));
+    reply_array(call->reply, count);
+    for (size_t i = 0; i < count; i++) {
+        reply_slot(call->reply, &led[i]);
     }
-    buf_deinit(&elements);
+    free(led);
 }
