@@ -163,15 +163,23 @@ static int64_t slots_excess(const struct books *books, enum watermark percent)
     return books->kept + arriving(books) - budget_data_part(books, percent);
 }
 
-/* Without eviction, keys that have entered the margin stay there. The write that crosses this
- * watermark and a large reply come on top. So only arriving slots and indexes may use all of it. */
-static enum watermark full_watermark(const struct books *books)
+/* True if slots or the keys of a group are to arrive. */
+static bool awaits_keys(const struct books *books)
 {
     const struct stock *stock = &books->stock;
-    return books->may_evict || stock->gains_slots || stock->keys_move ||
-                   stock->awaited + stock->missing > 0
-               ? WATERMARK_FULL
-               : WATERMARK_BUSY;
+    return stock->gains_slots || stock->keys_move || stock->awaited + stock->missing > 0;
+}
+
+/* Without eviction, keys that have entered the margin stay there. On top come the write that has
+ * made the node full, a large reply, and the overhead that a node gains once it is under load. So
+ * new overhead counts at once, and only arriving slots and indexes may use the margin. */
+static int64_t full_part(const struct books *books)
+{
+    if (books->may_evict || awaits_keys(books)) {
+        return budget_data_part(books, WATERMARK_FULL);
+    }
+    const int64_t overhead = books->overhead + smaller(spike(books), margin(books, WATERMARK_FULL));
+    return budget_room_for_keys(watermark(books, WATERMARK_OVER), overhead);
 }
 
 struct key_limits budget_key_limits(const struct books *books)
@@ -194,7 +202,7 @@ struct key_limits budget_key_limits(const struct books *books)
         .led = led,
         .idle = larger(standing_part(books), books->stock.awaited > 0 ? 0 : fitting),
         .all = budget_data_part(books, WATERMARK_LIMIT) - passing(books) - arriving(books),
-        .full = budget_data_part(books, full_watermark(books)),
+        .full = full_part(books),
         .indexed = budget_data_part(books, WATERMARK_FULL)};
 }
 
@@ -228,8 +236,9 @@ int64_t budget_average_overhead(const struct books *books, int64_t passed_ms)
     }
     if (books->limit != 0) {
         /* A spike raises the average only slowly. Moving slots takes buffers for a while, which
-         * raise it only as far as they exceed WATERMARK_FULL. */
-        const bool moves = books->is_lenient &&
+         * raise it only as far as they exceed WATERMARK_FULL. Without eviction, no write
+         * may come to end the lenience. */
+        const bool moves = books->is_lenient && (books->may_evict || awaits_keys(books)) &&
                            (books->stock.awaited > 0 ||
                             slots_excess(books, WATERMARK_LIMIT) > -margin(books, WATERMARK_FULL));
         const int64_t beyond = larger(lasting(books) - watermark(books, WATERMARK_FULL), 0);
@@ -361,6 +370,20 @@ static bool awaits_replies(const struct books *books, const struct need *need)
            books->balance[ACCOUNT_REPLIES] + outgoing > margin(books, WATERMARK_OVER);
 }
 
+/* The bytes that may not be freed while the waiter waits: its own, and of those behind it. In a
+ * full cluster also those of our clients, whose requests may wait at the waiter's node in the same
+ * way. */
+static int64_t held_up_by(const struct books *books, const struct budget_waiter *waiter)
+{
+    const bool is_mutual = waiter->need.account == ACCOUNT_PEER_REQUESTS && !books->may_evict &&
+                           slots_excess(books, WATERMARK_LIMIT) + waiter->need.bytes > 0;
+    int64_t bytes = is_mutual ? sum(books, ACCOUNT_CLIENT_REQUESTS, ACCOUNT_BURSTS) : 0;
+    for (const struct budget_waiter *at = waiter; at != NULL; at = at->next) {
+        bytes += at == waiter || !at->grows ? at->need.bytes - at->more : 0;
+    }
+    return bytes;
+}
+
 /* For a waiter that lacks `lack` bytes more than eviction can free. `ahead`: bytes that earlier
  * waiters are about to get. */
 static enum room_verdict without_room(const struct books *books, const struct budget_waiter *waiter,
@@ -377,7 +400,7 @@ static enum room_verdict without_room(const struct books *books, const struct bu
         return VERDICT_GRANT; /* one buffer at a time, so that a long DEL gets through */
     }
     const int64_t ending =
-        sum(books, 0, ACCOUNT_SNAPSHOT) + spike(books) + ahead - (need->bytes - waiter->more);
+        sum(books, 0, ACCOUNT_SNAPSHOT) + spike(books) + ahead - held_up_by(books, waiter);
     return is_admission_point && (lack <= ending || (books->may_evict && books->has_busy_slots))
                ? VERDICT_WAIT
                : VERDICT_REFUSE;

@@ -474,10 +474,58 @@ START_TEST(without_eviction_writes_do_not_fill_the_margin)
 {
     ck_assert_int_eq(budget_key_limits(&books).full, 850 * MB);
     books.may_evict = false;
-    ck_assert_int_eq(budget_key_limits(&books).full, 830 * MB);
+    ck_assert_int_eq(budget_key_limits(&books).full, 810 * MB);
+    books.overhead_now += 20 * MB;
+    ck_assert_int_eq(budget_key_limits(&books).full, 790 * MB);
+    books.overhead_now += 200 * MB;
+    ck_assert_int_eq(budget_key_limits(&books).full, 760 * MB);
     ck_assert_int_eq(budget_key_limits(&books).indexed, 850 * MB);
     books.stock.awaited = MB;
     ck_assert_int_eq(budget_key_limits(&books).full, 850 * MB);
+}
+END_TEST
+
+START_TEST(a_request_does_not_wait_for_the_input_of_those_behind_it)
+{
+    struct budget_waiter waiters[3];
+    books.may_evict = false;
+    for (size_t i = 0; i < 3; i++) {
+        ask(&waiters[i], request(40 * MB, 1));
+        waiters[i].more -= 10 * MB;
+        books.balance[ACCOUNT_INPUT] += 10 * MB;
+    }
+    books.balance[ACCOUNT_INPUT] += 20 * MB; /* of a client that does not wait */
+    books.kept -= 10 * MB;
+    (void)plan_at(0);
+    ck_assert_int_eq(waiters[0].verdict, VERDICT_WAIT);
+    books.balance[ACCOUNT_INPUT] -= 20 * MB;
+    books.kept += 10 * MB;
+    (void)plan_at(0);
+    ck_assert_int_eq(waiters[0].verdict, VERDICT_REFUSE);
+}
+END_TEST
+
+START_TEST(full_nodes_do_not_wait_for_the_clients_of_each_other)
+{
+    struct budget_waiter waiter;
+    books.may_evict = false;
+    books.kept -= 20 * MB;
+    books.balance[ACCOUNT_CLIENT_REQUESTS] = 65 * MB;
+    ask(&waiter, (struct need){.account = ACCOUNT_PEER_REQUESTS, .bytes = 10 * MB});
+    (void)plan_at(0);
+    ck_assert_int_eq(waiter.verdict, VERDICT_WAIT);
+    books.kept += 20 * MB;
+    (void)plan_at(0);
+    ck_assert_int_eq(waiter.verdict, VERDICT_REFUSE);
+}
+END_TEST
+
+START_TEST(the_overhead_rises_in_a_node_that_refuses_all_writes)
+{
+    books.may_evict = false;
+    books.is_lenient = true;
+    books.overhead_now += 30 * MB;
+    ck_assert_int_eq(budget_average_overhead(&books, MINUTE_MS), 230 * MB);
 }
 END_TEST
 
@@ -633,6 +681,9 @@ int main(void)
     tcase_add_test(tests, a_burst_evicts_no_more_for_work_than_the_spare_keys);
     tcase_add_test(tests, no_primary_is_asked_to_evict_for_work);
     tcase_add_test(tests, without_eviction_writes_do_not_fill_the_margin);
+    tcase_add_test(tests, a_request_does_not_wait_for_the_input_of_those_behind_it);
+    tcase_add_test(tests, full_nodes_do_not_wait_for_the_clients_of_each_other);
+    tcase_add_test(tests, the_overhead_rises_in_a_node_that_refuses_all_writes);
     tcase_add_test(tests, a_spike_raises_the_overhead_only_slowly);
     tcase_add_test(tests, what_work_leaves_behind_is_no_overhead);
     tcase_add_test(tests, the_credit_for_moving_slots_heeds_new_overhead);
