@@ -390,7 +390,6 @@ static enum room_verdict without_room(const struct books *books, const struct bu
                                       int64_t lack, int64_t ahead)
 {
     const struct need *need = &waiter->need;
-    const bool is_admission_point = need->account != ACCOUNT_COPIES;
     const bool others_end = !waiter->grows && books->balance[need->account] > 0;
     if (need->account == ACCOUNT_INPUT || awaits_replies(books, need) || others_end ||
         lack <= ahead) {
@@ -399,11 +398,13 @@ static enum room_verdict without_room(const struct books *books, const struct bu
     if (need->certain || need->account == ACCOUNT_CLIENT_BUFFERS) {
         return VERDICT_GRANT; /* one buffer at a time, so that a long DEL gets through */
     }
+    if (need->account == ACCOUNT_COPIES) {
+        return VERDICT_REFUSE; /* only an admission point waits for requests to end */
+    }
     const int64_t ending =
         sum(books, 0, ACCOUNT_SNAPSHOT) + spike(books) + ahead - held_up_by(books, waiter);
-    return is_admission_point && (lack <= ending || (books->may_evict && books->has_busy_slots))
-               ? VERDICT_WAIT
-               : VERDICT_REFUSE;
+    return lack <= ending || (books->may_evict && books->has_busy_slots) ? VERDICT_WAIT
+                                                                         : VERDICT_REFUSE;
 }
 
 /* True if the waiter has begun a copy that cannot be refused, such as a peer's response, and only

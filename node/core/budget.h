@@ -80,7 +80,7 @@ struct stock {
     int64_t protected_led, protected_copied; /* slots of key groups that keep their keys */
     int64_t unevictable;                     /* all that the policy may not evict; an estimate */
     bool has_moved_slots; /* slots have moved away, and the next view would drop them */
-    bool gains_slots;     /* slots are to move here, and may have arrived already */
+    bool gains_slots;     /* slots are to move or sync here, and may have arrived already */
     bool keys_move;       /* to or from a key group, so they may be here twice */
 };
 

@@ -60,7 +60,7 @@ static void count_slot(struct tally *tally, const struct slot *slot)
         const bool is_held = leads || copy->complete || copy->needed;
         tally->held_slots += is_held;
         tally->awaited_slots += !is_held;
-        tally->gains_slots |= !leads && !copy->needed && !copy->owner;
+        tally->gains_slots |= !leads && (copy->needed ? !copy->may_serve : !copy->owner);
         tally->final_slots += !leaves;
         const bool is_missing = !leads && !copy->may_serve && copy->needed && !copy->attached;
         tally->missing_slots += is_missing;
