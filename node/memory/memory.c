@@ -96,7 +96,15 @@ struct room_wish {
     int64_t bytes;
     int64_t urgent_bytes; /* the part that cannot wait for compression */
     int64_t victim_max;
+    /* compresses(), from before `bytes` was computed. If that has ended since, other threads may
+     * have made the room. */
+    bool was_compressing;
 };
+
+static bool compresses(const struct node *node)
+{
+    return TORC_UNLIKELY(LOAD(node->uses_compression)) && compression_will_make_room(node, true);
+}
 
 /* Compresses or evicts some values. The result counts the bytes of both. */
 static struct eviction evict(struct worker *worker, struct room_wish wish)
@@ -108,11 +116,8 @@ static struct eviction evict(struct worker *worker, struct room_wish wish)
     }
     int64_t freed = 0;
     if (TORC_UNLIKELY(LOAD(worker->node->uses_compression))) {
-        /* If it ends meanwhile, other threads may have made the room that was wished for. */
-        const bool was_at_work = compression_will_make_room(worker->node, true);
         freed = compression_make_room(worker, wish.bytes);
-        if ((was_at_work || compression_will_make_room(worker->node, true)) &&
-            wish.urgent_bytes < wish.bytes) {
+        if ((wish.was_compressing || compresses(worker->node)) && wish.urgent_bytes < wish.bytes) {
             wish.bytes = wish.urgent_bytes;
         }
     }
@@ -143,6 +148,7 @@ static bool make_room(struct worker *worker, int64_t size)
     if (node_freeing(node) > 0) {
         deferred_free_make_room(worker);
     }
+    const bool was_compressing = compresses(node);
     /* Do not evict for memory that is waiting to be freed: that would not free it any sooner. */
     const int64_t led = node_led_memory(node);
     const int64_t crowd = led - LOAD(ledger->crowded_max);
@@ -156,7 +162,8 @@ static bool make_room(struct worker *worker, int64_t size)
     }
     if (above < 0) {
         /* The crowd will be gone soon, so the write only must not add to it. */
-        (void)evict(worker, (struct room_wish){size < crowd ? size : crowd + 1, 0, BUDGET_LARGE});
+        (void)evict(worker, (struct room_wish){size < crowd ? size : crowd + 1, 0, BUDGET_LARGE,
+                                               was_compressing});
         return true;
     }
     if (LOAD(ledger->is_lenient)) {
@@ -170,8 +177,8 @@ static bool make_room(struct worker *worker, int64_t size)
         return true; /* only writes that cannot be held get further: see evict_holds_writes */
     }
     const int64_t bytes = waits && size <= above ? size : above + 1;
-    const struct eviction done =
-        evict(worker, (struct room_wish){bytes, above > margin ? size : 0, INT64_MAX});
+    const struct eviction done = evict(
+        worker, (struct room_wish){bytes, above > margin ? size : 0, INT64_MAX, was_compressing});
     /* After a failover or a lapse of the lease, the keys to evict may be in slots that are not
      * served yet. Such a slot may wait for long, so that is no excuse beyond the overshoot. */
     return done.bytes > 0 || !(done.found_none || done.is_dry) || node_has_busy_slots(node) ||
@@ -203,12 +210,12 @@ bool memory_admit(struct worker *worker, uint16_t slot, const struct bytes *argv
 
 /* Evicts a part of what the ledger's plan asks for. Other workers leave that part out meanwhile,
  * or it would be evicted twice. */
-static struct eviction evict_planned(struct worker *worker)
+static struct eviction evict_planned(struct worker *worker, bool was_compressing)
 {
     struct ledger *ledger = &worker->node->ledger;
     const int64_t left = LOAD(ledger->evict) - atomic_fetch_add(&ledger->claimed, CLAIM_BYTES);
     const struct room_wish wish = {left < CLAIM_BYTES ? left : CLAIM_BYTES, 0,
-                                   LOAD(ledger->victim_max)};
+                                   LOAD(ledger->victim_max), was_compressing};
     const struct eviction done = left > 0 ? evict(worker, wish) : (struct eviction){0};
     atomic_fetch_sub(&ledger->evict, (int64_t)done.bytes);
     atomic_fetch_sub(&ledger->claimed, CLAIM_BYTES);
@@ -224,6 +231,7 @@ static bool evict_for_a_while(struct worker *worker)
     uint64_t bytes = 0;
     bool is_behind = false;
     while (limit_of(node) != 0 && node_may_evict(node)) {
+        const bool was_compressing = compresses(node);
         const int64_t above = node_led_memory(node) - LOAD(ledger->idle_max);
         if (above <= 0 && LOAD(ledger->evict) <= LOAD(ledger->claimed)) {
             break;
@@ -237,9 +245,9 @@ static bool evict_for_a_while(struct worker *worker)
             is_behind = bytes > 0 || compression_will_make_room(node, true);
             break;
         }
-        const struct eviction done = above > 0
-                                         ? evict(worker, (struct room_wish){above, 0, INT64_MAX})
-                                         : evict_planned(worker);
+        const struct eviction done =
+            above > 0 ? evict(worker, (struct room_wish){above, 0, INT64_MAX, was_compressing})
+                      : evict_planned(worker, was_compressing);
         atomic_fetch_sub(&ledger->evict, above > 0 ? (int64_t)done.bytes : 0);
         bytes += done.bytes;
         if (done.found_none) {
