@@ -348,21 +348,38 @@ void outcome_breaker_open(struct torc *handle, struct call *call, const struct n
     }
 }
 
+static bool is_silent(const struct torc *handle, const struct connection *connection,
+                      uint64_t now_ms)
+{
+    const unsigned patience_ms = handle->options.attempt_timeout_ms > 0
+                                     ? handle->options.attempt_timeout_ms
+                                     : handle->options.timeout_ms;
+    return now_ms >= connection->received_ms + patience_ms;
+}
+
+/* A call that has timed out holds its slot until it is answered, and has no timer any more. So the
+ * calls behind it must notice if its connection stays silent. */
+static void expire_holder(struct torc *handle, uint16_t slot, uint64_t now_ms)
+{
+    struct connection *connection = slot_order_find_timed_out(handle, slot);
+    if (connection != NULL && is_silent(handle, connection, now_ms)) {
+        connection_fail(connection, TORC_ETIMEOUT, "no answer in time");
+        outcome_connection_failed(handle, connection);
+    }
+}
+
 /* The call is sent and not answered. If nothing at all has arrived for that long, closes the
  * connection: packets may be lost, and a new connection may do better. */
 static void expire_in_flight(struct torc *handle, struct call *call, uint64_t now_ms)
 {
     struct connection *connection = call->connection;
-    const unsigned patience_ms = handle->options.attempt_timeout_ms > 0
-                                     ? handle->options.attempt_timeout_ms
-                                     : handle->options.timeout_ms;
     call_set_error(call, TORC_ETIMEOUT, &connection->node->endpoint,
                    call->route.readonly || call->repeatable
                        ? "no answer in time"
                        : "no answer in time; it may or may not have been executed");
     /* Also close it if the server may still be waiting to serve the call. */
-    if (now_ms >= connection->received_ms + patience_ms ||
-        connection->node->use == NODE_DEDICATED || connection->node->use == NODE_SUBSCRIBER) {
+    if (is_silent(handle, connection, now_ms) || connection->node->use == NODE_DEDICATED ||
+        connection->node->use == NODE_SUBSCRIBER) {
         connection_fail(connection, TORC_ETIMEOUT, "no answer in time");
     }
     engine_complete(handle, call);
@@ -441,6 +458,7 @@ void outcome_timed_out(struct torc *handle, struct call *call, uint64_t now_ms)
                            "not executed: an earlier command of its slot was still being retried");
         }
         engine_complete(handle, call);
+        expire_holder(handle, call->route.slot, now_ms);
         break;
     }
 }

@@ -249,6 +249,23 @@ bool slot_order_fence_all(struct torc *handle, const struct topology *topology)
     return true;
 }
 
+struct connection *slot_order_find_timed_out(const struct torc *handle, uint16_t slot)
+{
+    for (size_t i = 0; i < handle->nodes.count; i++) {
+        const struct node *node = handle->nodes.items[i];
+        for (size_t j = 0; j < node->connection_count; j++) {
+            /* While an older call has time left, its own timer watches the connection. */
+            const struct call *call = node->connections[j]->in_flight.first;
+            for (; call != NULL && call->completed; call = call->next) {
+                if (call_is_ordered(call) && call->route.slot == slot) {
+                    return node->connections[j];
+                }
+            }
+        }
+    }
+    return NULL;
+}
+
 void slot_order_remove(struct torc *handle, struct call *call)
 {
     struct held_slot *held = find(handle, call->route.slot);

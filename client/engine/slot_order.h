@@ -48,6 +48,8 @@ bool slot_order_fence(struct torc *handle, const struct connection *connection,
                       uint16_t slot) TORC_MUST_USE;
 /* The same for all slots that have another owner in the new topology. */
 bool slot_order_fence_all(struct torc *handle, const struct topology *topology) TORC_MUST_USE;
+/* The connection on which a call of the slot has timed out, and is not answered yet; or NULL. */
+struct connection *slot_order_find_timed_out(const struct torc *handle, uint16_t slot);
 /* Removes a call that waits here. */
 void slot_order_remove(struct torc *handle, struct call *call);
 /* Timers: sends the calls that are due, and schedules the others. */

@@ -279,8 +279,8 @@ START_TEST(what_is_too_much_is_refused)
     fake_start(&node, answer, NULL);
     struct torc *torc = connect_to(&node, &options);
     script.silent = true;
-    for (int i = 0; i < 10; i++) {
-        futures[i] = torc_submit(torc, "GET " KEY);
+    for (int i = 0; i < 10; i++) { /* a read might be retried, and leave a second connection mute */
+        futures[i] = torc_submit(torc, "SET " KEY " x");
         ck_assert_ptr_nonnull(futures[i]);
     }
     ck_assert_ptr_null(torc_submit(torc, "GET " KEY));
@@ -296,6 +296,29 @@ START_TEST(what_is_too_much_is_refused)
     }
     script.silent = false;
     redisReply *reply = torc_command(torc, "GET " KEY);
+    ck_assert_msg(reply != NULL, "%s", torc_error(torc));
+    torc_reply_free(reply);
+    torc_close(torc);
+    fake_stop(&node);
+}
+END_TEST
+
+START_TEST(a_retry_that_is_never_answered_does_not_hold_its_slot_for_ever)
+{
+    struct fake node;
+    const struct torc_options options = {.timeout_ms = 1000};
+    const struct torc_call_options quick = {.timeout_ms = 300};
+    const char *argv[] = {"GET", KEY};
+    begin_script(false);
+    fake_start(&node, answer, NULL);
+    struct torc *torc = connect_to(&node, &options);
+    refuse_next("-TRYAGAIN later\r\n");
+    refuse_next("");
+    torc_reply_free(torc_command_with(torc, &quick, 2, argv, NULL));
+    redisReply *reply = NULL;
+    for (int i = 0; i < 3 && reply == NULL; i++) { /* only a timeout shows the silence */
+        reply = torc_command(torc, "GET " KEY);
+    }
     ck_assert_msg(reply != NULL, "%s", torc_error(torc));
     torc_reply_free(reply);
     torc_close(torc);
@@ -739,6 +762,7 @@ int main(void)
     tcase_add_test(tests, a_retry_never_overtakes);
     tcase_add_test(tests, a_refusal_to_the_end_is_the_reply);
     tcase_add_test(tests, what_is_too_much_is_refused);
+    tcase_add_test(tests, a_retry_that_is_never_answered_does_not_hold_its_slot_for_ever);
     tcase_add_test(tests, a_command_has_its_own_deadline);
     tcase_add_test(tests, a_connection_that_is_silent_is_given_up);
     tcase_add_test(tests, a_node_that_is_gone_is_left_alone_and_there_is_a_fallback);
