@@ -505,6 +505,25 @@ START_TEST(a_request_does_not_wait_for_the_input_of_those_behind_it)
 }
 END_TEST
 
+START_TEST(growing_requests_do_not_wait_for_each_other)
+{
+    struct budget_waiter waiters[2];
+    books.may_evict = false;
+    books.balance[ACCOUNT_CLIENT_REQUESTS] = 48 * MB;
+    for (size_t i = 0; i < 2; i++) {
+        waiters[i] =
+            (struct budget_waiter){.need = request(34 * MB, 1), .more = 10 * MB, .grows = true};
+        budget_enqueue(&queues, &waiters[i]);
+        (void)plan_at(0);
+        ck_assert_int_eq(waiters[0].verdict, VERDICT_WAIT);
+    }
+    ck_assert_int_eq(waiters[1].verdict, VERDICT_REFUSE);
+    books.balance[ACCOUNT_CLIENT_REQUESTS] -= 24 * MB;
+    (void)plan_at(0);
+    ck_assert_int_eq(waiters[0].verdict, VERDICT_GRANT);
+}
+END_TEST
+
 START_TEST(full_nodes_do_not_wait_for_the_clients_of_each_other)
 {
     struct budget_waiter waiter;
@@ -682,6 +701,7 @@ int main(void)
     tcase_add_test(tests, no_primary_is_asked_to_evict_for_work);
     tcase_add_test(tests, without_eviction_writes_do_not_fill_the_margin);
     tcase_add_test(tests, a_request_does_not_wait_for_the_input_of_those_behind_it);
+    tcase_add_test(tests, growing_requests_do_not_wait_for_each_other);
     tcase_add_test(tests, full_nodes_do_not_wait_for_the_clients_of_each_other);
     tcase_add_test(tests, the_overhead_rises_in_a_node_that_refuses_all_writes);
     tcase_add_test(tests, a_spike_raises_the_overhead_only_slowly);
