@@ -66,6 +66,27 @@ void healing_await(struct client *client)
     }
 }
 
+static bool has_requests(struct client *client, struct host *host)
+{
+    client_connect_to(client, host);
+    return strstr(must(client, client_call(client, "DEBUG REQUESTS"))->text, "cmd=") != NULL;
+}
+
+void healing_await_requests(struct client *client)
+{
+    const uint64_t began = world_now();
+    for (unsigned i = 0; i < scenario.node_count;) {
+        if (!has_requests(client, host_at(i))) {
+            i++;
+        } else if (world_now() > began + HEALING_LIMIT) {
+            fail("healing", "%s keeps requests of clients that have gone", host_at(i)->name);
+        } else {
+            fiber_sleep(LOOK_EVERY);
+            i = 0; /* it may have sent them on */
+        }
+    }
+}
+
 static void use_every_slot(struct client *client)
 {
     char request[16 * SLOT_COUNT] = "DEL";

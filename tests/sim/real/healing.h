@@ -8,6 +8,8 @@
 void healing_await(struct client *client);
 /* The same, but only for so long. */
 bool healing_succeeds(struct client *client, uint64_t time);
+/* Waits until no node has a request. A write may be executed long after its client gave up. */
+void healing_await_requests(struct client *client);
 /* Checks that no slot is left locked, and that the digests of all copies are equal. */
 void healing_check(struct client *client);
 

@@ -276,6 +276,9 @@ void scenario_end_load(struct client *client)
     }
     scenario.phase = PHASE_CHECKING;
     join_actors(true);
+    if (scenario.patience > 0) {
+        healing_await_requests(client); /* checkers read in several steps */
+    }
     trace("checking");
     client_connect(client);
 }
