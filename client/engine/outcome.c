@@ -412,6 +412,11 @@ static void expire_attempt(struct torc *handle, struct call *call, uint64_t now_
 void outcome_timed_out(struct torc *handle, struct call *call, uint64_t now_ms)
 {
     const bool over = now_ms >= call->deadline_ms;
+    const uint16_t slot = call->route.slot; /* a completed call may be freed */
+    if (!over && call->place != CALL_QUEUED && call->place != CALL_IN_FLIGHT) {
+        call->attempt_deadline_ms = UINT64_MAX; /* that attempt has ended already */
+        return;
+    }
     switch (call->place) {
     case CALL_NOWHERE: assert(false); break;
     case CALL_UNROUTED:
@@ -458,7 +463,7 @@ void outcome_timed_out(struct torc *handle, struct call *call, uint64_t now_ms)
                            "not executed: an earlier command of its slot was still being retried");
         }
         engine_complete(handle, call);
-        expire_holder(handle, call->route.slot, now_ms);
+        expire_holder(handle, slot, now_ms);
         break;
     }
 }

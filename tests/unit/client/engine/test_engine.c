@@ -6,7 +6,7 @@
 #include "base/error.h"
 #include "client/rules/limits.h"
 #include "ring/slot.h"
-#include "tests/unit/client/support/fake.h"
+#include "tests/unit/client/support/script.h"
 #include "torc/torc.h"
 
 #include <check.h>
@@ -16,130 +16,7 @@
 #include <string.h>
 #include <time.h>
 
-/* Key "k" has slot 7629: of the first of two nodes. */
-#define KEY "k"
-
-/* What a fake has been told to do, and what it has done. One lock for all of it. */
-struct script {
-    pthread_mutex_t lock;
-    unsigned ports[2];
-    bool cluster;
-    const char *refusals[64]; /* replies to the next commands; NULL: it is executed */
-    size_t refusal_count;
-    size_t refusal_next;
-    char log[4096]; /* values of APPEND, in the order of execution */
-    unsigned asked; /* ASKING since the last command */
-    unsigned executed;
-    unsigned counter; /* INCR */
-    unsigned topology_questions;
-    unsigned close_every; /* INCR: the connection is closed, before or after */
-    bool breaks;          /* every connection is closed at its first command */
-    bool holds_back;      /* GET is not answered until that is over; then all that came are */
-    unsigned held_back;   /* GET that came meanwhile */
-    _Atomic(bool) silent;
-    _Atomic(unsigned) silent_below; /* connections of smaller numbers are not answered */
-};
-
-static struct script script;
-
 #define NEVER_MS 3600000 /* a call that waits for this timeout runs into the limit of the test */
-
-static void begin_script(bool cluster)
-{
-    memset(&script, 0, sizeof(script));
-    pthread_mutex_init(&script.lock, NULL);
-    script.cluster = cluster;
-    ck_assert_uint_lt(slot_of_key(BYTES_LITERAL(KEY)), 8192);
-}
-
-static void refuse_next(const char *reply)
-{
-    pthread_mutex_lock(&script.lock);
-    script.refusals[script.refusal_count++] = reply;
-    pthread_mutex_unlock(&script.lock);
-}
-
-/* How often CLUSTER SLOTS was asked for since the last time. */
-static unsigned take_topology_questions(void)
-{
-    pthread_mutex_lock(&script.lock);
-    const unsigned count = script.topology_questions;
-    script.topology_questions = 0;
-    pthread_mutex_unlock(&script.lock);
-    return count;
-}
-
-static bool execute(const struct arguments *arguments, struct buf *out)
-{
-    script.executed++;
-    if (fake_said(arguments, 0, "append")) {
-        const size_t size = strlen(script.log);
-        (void)snprintf(script.log + size, sizeof(script.log) - size, "%.*s ",
-                       (int)arguments->items[2].size, arguments->items[2].data);
-        buf_append_text(out, ":1\r\n");
-    } else if (fake_said(arguments, 0, "incr")) {
-        const bool closes = script.close_every > 0 && script.executed % script.close_every == 0;
-        if (closes && script.executed % 2 == 0) {
-            return false;
-        }
-        buf_append_format(out, ":%u\r\n", ++script.counter);
-        return !closes;
-    } else if (fake_said(arguments, 0, "get")) {
-        buf_append_text(out, "$5\r\nvalue\r\n");
-    } else {
-        buf_append_text(out, "+OK\r\n");
-    }
-    return true;
-}
-
-static bool answer(struct fake *fake, unsigned connection, const struct arguments *arguments,
-                   struct buf *out)
-{
-    bool open = true;
-    (void)fake;
-    pthread_mutex_lock(&script.lock);
-    script.topology_questions += fake_said(arguments, 0, "cluster");
-    if (fake_introduce(arguments, script.cluster ? script.ports : NULL, out)) {
-    } else if (script.breaks) {
-        open = false;
-    } else if (script.holds_back && fake_said(arguments, 0, "get")) {
-        script.held_back++;
-    } else if (script.silent || connection < script.silent_below) {
-    } else if (fake_said(arguments, 0, "asking")) {
-        script.asked++;
-        buf_append_text(out, "+OK\r\n");
-    } else {
-        const char *refusal = script.refusal_next < script.refusal_count
-                                  ? script.refusals[script.refusal_next++]
-                                  : NULL;
-        if (refusal != NULL) {
-            buf_append_text(out, refusal);
-        } else {
-            open = execute(arguments, out);
-        }
-    }
-    pthread_mutex_unlock(&script.lock);
-    return open;
-}
-
-static struct torc *connect_to(const struct fake *fake, const struct torc_options *more)
-{
-    struct torc *torc;
-    struct torc_options options = more == NULL ? (struct torc_options){0} : *more;
-    options.seeds = fake->address;
-    ck_assert_msg(torc_connect(&options, &torc) == 0, "%s", torc_error(torc));
-    return torc;
-}
-
-/* A cluster of two nodes. */
-static void begin_two(struct fake nodes[2])
-{
-    begin_script(true);
-    for (int i = 0; i < 2; i++) {
-        fake_start(&nodes[i], answer, NULL);
-        script.ports[i] = nodes[i].port;
-    }
-}
 
 static uint64_t now_ms(void)
 {
@@ -320,6 +197,45 @@ START_TEST(a_retry_that_is_never_answered_does_not_hold_its_slot_for_ever)
         reply = torc_command(torc, "GET " KEY);
     }
     ck_assert_msg(reply != NULL, "%s", torc_error(torc));
+    torc_reply_free(reply);
+    torc_close(torc);
+    fake_stop(&node);
+}
+END_TEST
+
+START_TEST(a_handle_closes_with_a_retry_that_nobody_awaits)
+{
+    struct fake node;
+    const struct torc_options options = {.timeout_ms = NEVER_MS};
+    begin_script(false);
+    fake_start(&node, answer, NULL);
+    struct torc *torc = connect_to(&node, &options);
+    for (int i = 0; i < 64; i++) {
+        refuse_next("-TRYAGAIN later\r\n");
+    }
+    torc_future_free(torc_submit(torc, "GET " KEY));
+    const struct torc_call_options quick = {.timeout_ms = 100};
+    const char *argv[] = {"GET", KEY};
+    torc_reply_free(torc_command_with(torc, &quick, 2, argv, NULL));
+    torc_close(torc); /* a sanitizer sees if it uses the freed call */
+    fake_stop(&node);
+    ck_assert_uint_eq(script.executed, 0);
+}
+END_TEST
+
+START_TEST(the_timeout_of_an_attempt_does_not_end_the_pause_before_the_next)
+{
+    struct fake node;
+    const struct torc_options options = {.timeout_ms = NEVER_MS, .attempt_timeout_ms = 30};
+    begin_script(false);
+    fake_start(&node, answer, NULL);
+    struct torc *torc = connect_to(&node, &options);
+    for (int i = 0; i < 10; i++) {
+        refuse_next("-TRYAGAIN later\r\n");
+    }
+    redisReply *reply = torc_command(torc, "GET " KEY);
+    ck_assert_msg(reply != NULL, "%s", torc_error(torc));
+    ck_assert_int_ne(reply->type, REDIS_REPLY_ERROR);
     torc_reply_free(reply);
     torc_close(torc);
     fake_stop(&node);
@@ -763,6 +679,8 @@ int main(void)
     tcase_add_test(tests, a_refusal_to_the_end_is_the_reply);
     tcase_add_test(tests, what_is_too_much_is_refused);
     tcase_add_test(tests, a_retry_that_is_never_answered_does_not_hold_its_slot_for_ever);
+    tcase_add_test(tests, a_handle_closes_with_a_retry_that_nobody_awaits);
+    tcase_add_test(tests, the_timeout_of_an_attempt_does_not_end_the_pause_before_the_next);
     tcase_add_test(tests, a_command_has_its_own_deadline);
     tcase_add_test(tests, a_connection_that_is_silent_is_given_up);
     tcase_add_test(tests, a_node_that_is_gone_is_left_alone_and_there_is_a_fallback);
