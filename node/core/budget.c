@@ -379,8 +379,8 @@ static int64_t held_up_by(const struct books *books, const struct budget_waiter 
                            slots_excess(books, WATERMARK_LIMIT) + waiter->need.bytes > 0;
     int64_t bytes = is_mutual ? sum(books, ACCOUNT_CLIENT_REQUESTS, ACCOUNT_BURSTS) : 0;
     for (const struct budget_waiter *at = waiter; at != NULL; at = at->next) {
-        /* One that grows has its own turn, but may be waiting for this one. */
-        const bool goes_on = at != waiter && at->grows && at->verdict == VERDICT_MAKE_ROOM;
+        /* One that grows has its own turn. Without eviction, it may be waiting for this one. */
+        const bool goes_on = at != waiter && at->grows && books->may_evict;
         bytes += goes_on ? 0 : at->need.bytes - at->more;
     }
     return bytes;

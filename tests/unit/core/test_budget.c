@@ -524,6 +524,21 @@ START_TEST(growing_requests_do_not_wait_for_each_other)
 }
 END_TEST
 
+START_TEST(a_growing_request_waits_for_one_that_eviction_lets_end)
+{
+    struct budget_waiter first = {.need = request(260 * MB, 1), .more = 10 * MB, .grows = true};
+    struct budget_waiter second = {.need = request(350 * MB, 1), .more = 250 * MB, .grows = true};
+    books.kept = 500 * MB;
+    books.led = 100 * MB;
+    books.balance[ACCOUNT_CLIENT_REQUESTS] = 350 * MB;
+    budget_enqueue(&queues, &first);
+    budget_enqueue(&queues, &second);
+    (void)plan_at(0);
+    ck_assert_int_eq(first.verdict, VERDICT_MAKE_ROOM);
+    ck_assert_int_eq(second.verdict, VERDICT_WAIT);
+}
+END_TEST
+
 START_TEST(full_nodes_do_not_wait_for_the_clients_of_each_other)
 {
     struct budget_waiter waiter;
@@ -702,6 +717,7 @@ int main(void)
     tcase_add_test(tests, without_eviction_writes_do_not_fill_the_margin);
     tcase_add_test(tests, a_request_does_not_wait_for_the_input_of_those_behind_it);
     tcase_add_test(tests, growing_requests_do_not_wait_for_each_other);
+    tcase_add_test(tests, a_growing_request_waits_for_one_that_eviction_lets_end);
     tcase_add_test(tests, full_nodes_do_not_wait_for_the_clients_of_each_other);
     tcase_add_test(tests, the_overhead_rises_in_a_node_that_refuses_all_writes);
     tcase_add_test(tests, a_spike_raises_the_overhead_only_slowly);
