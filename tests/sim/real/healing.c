@@ -69,7 +69,7 @@ void healing_await(struct client *client)
 static bool has_requests(struct client *client, struct host *host)
 {
     client_connect_to(client, host);
-    return strstr(must(client, client_call(client, "DEBUG REQUESTS"))->text, "cmd=") != NULL;
+    return strstr(must(client, client_call(client, "DEBUG REQUESTS"))->text, "state=") != NULL;
 }
 
 void healing_await_requests(struct client *client)
