@@ -79,6 +79,9 @@ struct ledger {
     _Atomic int64_t crowded_max, led_max, idle_max, all_max, full_max, indexed_max;
     _Atomic int64_t wanted, evict, victim_max;
     _Atomic int64_t claimed; /* the part of `evict` that workers are evicting now */
+    /* Running totals of the large values that workers have begun to evict, and of those that the
+     * other figures show as gone. */
+    _Atomic int64_t large_taken, large_gone;
     _Atomic bool starves;
 
     /* The size of the led slots is computed as all data - `copied` + `led_base`, so that writes

@@ -14,7 +14,12 @@
 #define STEPS_MAX 1024
 #define DOUBTFUL_ROUNDS 2 /* this round, and the time until the next one has ended */
 
-enum evict_progress { EVICT_DONE, EVICT_MORE, EVICT_NONE };
+enum evict_progress { EVICT_DONE, EVICT_MORE, EVICT_NONE, EVICT_NEEDLESS };
+
+struct taken {
+    uint64_t bytes;
+    int64_t large; /* the part in large values */
+};
 
 /* Slot lock held. */
 static bool is_in_scope(struct slot *slot, const struct evict_scope *scope)
@@ -86,9 +91,21 @@ static void note_if_queue(struct worker *worker, struct keyspace *keys, const st
     }
 }
 
+/* False if other workers have taken enough large values. */
+static bool claim_large(struct ledger *ledger, const struct evict_scope *scope, int64_t size)
+{
+    int64_t taken = atomic_load(&ledger->large_taken);
+    while (scope->large_until == 0 || taken < scope->large_until) {
+        if (atomic_compare_exchange_weak(&ledger->large_taken, &taken, taken + size)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Deletes the best candidate, if it still is one. */
 static enum evict_progress take(struct worker *worker, struct evictor *evictor,
-                                const struct evict_scope *scope, uint64_t *bytes)
+                                const struct evict_scope *scope, struct taken *taken)
 {
     struct node *node = worker->node;
     struct slot *slot = &node->slots[evictor_choose(evictor, node->store)];
@@ -105,7 +122,14 @@ static enum evict_progress take(struct worker *worker, struct evictor *evictor,
         victim = NULL;
     }
     if (victim != NULL) {
-        *bytes += object_memory(victim);
+        const uint64_t size = object_memory(victim);
+        const int64_t large = size >= BUDGET_LARGE ? (int64_t)size : 0;
+        if (large > 0 && !claim_large(&node->ledger, scope, large)) {
+            slot_unlock(slot);
+            return EVICT_NEEDLESS;
+        }
+        taken->bytes += size;
+        taken->large += large;
         note_if_queue(worker, keys, victim);
         usage_note_eviction(worker, victim);
         if (snapshot_is_on(node)) {
@@ -146,17 +170,24 @@ struct eviction evict_some(struct worker *worker, struct evictor *evictor,
     }
     const int policy = atomic_load_explicit(&worker->node->config.eviction, memory_order_relaxed);
     enum evict_progress progress = EVICT_DONE;
-    uint64_t bytes = 0;
+    struct taken taken = {0};
     unsigned evicted = 0;
-    for (unsigned step = 0;
-         step < STEPS_MAX && evicted < EVICTIONS_MAX && bytes < wanted && progress != EVICT_NONE;
+    for (unsigned step = 0; step < STEPS_MAX && evicted < EVICTIONS_MAX && taken.bytes < wanted &&
+                            progress < EVICT_NONE;
          step++) {
         if (progress == EVICT_DONE) {
             evictor_begin(evictor, (enum eviction_policy)policy);
         }
         progress = evictor_must_look(evictor) ? look(worker, evictor, scope)
-                                              : take(worker, evictor, scope, &bytes);
+                                              : take(worker, evictor, scope, &taken);
         evicted += progress == EVICT_DONE;
     }
-    return (struct eviction){bytes, progress == EVICT_NONE, evictor->is_dry};
+    struct ledger *ledger = &worker->node->ledger;
+    if (scope->lowers_plan) {
+        atomic_fetch_sub(&ledger->evict, (int64_t)taken.bytes);
+    }
+    if (taken.large > 0) {
+        atomic_fetch_add(&ledger->large_gone, taken.large);
+    }
+    return (struct eviction){taken.bytes, progress == EVICT_NONE, evictor->is_dry};
 }

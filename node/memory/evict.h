@@ -9,11 +9,15 @@ struct evictor;
 struct node;
 struct worker;
 
-/* The slots from which keys may be evicted. */
+/* The keys that may be evicted. */
 struct evict_scope {
     uint16_t replica;         /* only slots that this peer replicates; COPY_PEER_NONE = all */
     uint64_t slot_bytes_max;  /* larger slots are spared */
     uint64_t value_bytes_max; /* and so are larger values */
+    /* ledger.large_gone from before the lack was computed, plus the lack; 0 = no bound. Many
+     * workers see the same lack, and one large value may be enough for all of them. */
+    int64_t large_until;
+    bool lowers_plan; /* the evicted bytes are taken off ledger.evict */
 };
 
 struct eviction {

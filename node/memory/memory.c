@@ -92,13 +92,18 @@ struct capacity memory_capacity(struct node *node)
 
 /* ---- evicting ---- */
 
+/* What was so before a lack was computed. It tells whether others have made the room since. */
+struct outset {
+    bool was_compressing;
+    int64_t large_gone;
+};
+
 struct room_wish {
-    int64_t bytes;
+    int64_t lack;         /* of the node */
+    int64_t bytes;        /* the part of it to free now */
     int64_t urgent_bytes; /* the part that cannot wait for compression */
     int64_t victim_max;
-    /* compresses(), from before `bytes` was computed. If that has ended since, other threads may
-     * have made the room. */
-    bool was_compressing;
+    bool lowers_plan;
 };
 
 static bool compresses(const struct node *node)
@@ -106,8 +111,13 @@ static bool compresses(const struct node *node)
     return TORC_UNLIKELY(LOAD(node->uses_compression)) && compression_will_make_room(node, true);
 }
 
+static struct outset outset_of(const struct node *node)
+{
+    return (struct outset){compresses(node), atomic_load(&node->ledger.large_gone)};
+}
+
 /* Compresses or evicts some values. The result counts the bytes of both. */
-static struct eviction evict(struct worker *worker, struct room_wish wish)
+static struct eviction evict(struct worker *worker, struct outset outset, struct room_wish wish)
 {
     if (LOAD(worker->node->compact_pressed)) {
         /* Evicting helps only if pages become empty. When each write has to evict several keys,
@@ -117,11 +127,19 @@ static struct eviction evict(struct worker *worker, struct room_wish wish)
     int64_t freed = 0;
     if (TORC_UNLIKELY(LOAD(worker->node->uses_compression))) {
         freed = compression_make_room(worker, wish.bytes);
-        if ((wish.was_compressing || compresses(worker->node)) && wish.urgent_bytes < wish.bytes) {
+        if (wish.lowers_plan) {
+            atomic_fetch_sub(&worker->node->ledger.evict, freed);
+        }
+        if ((outset.was_compressing || compresses(worker->node)) &&
+            wish.urgent_bytes < wish.bytes) {
             wish.bytes = wish.urgent_bytes;
         }
     }
-    const struct evict_scope scope = {COPY_PEER_NONE, UINT64_MAX, (uint64_t)wish.victim_max};
+    const struct evict_scope scope = {.replica = COPY_PEER_NONE,
+                                      .slot_bytes_max = UINT64_MAX,
+                                      .value_bytes_max = (uint64_t)wish.victim_max,
+                                      .large_until = outset.large_gone + wish.lack,
+                                      .lowers_plan = wish.lowers_plan};
     struct eviction done = {0};
     if (freed < wish.bytes) {
         done = evict_some(worker, &worker->evictor, &scope, (uint64_t)(wish.bytes - freed));
@@ -148,7 +166,7 @@ static bool make_room(struct worker *worker, int64_t size)
     if (node_freeing(node) > 0) {
         deferred_free_make_room(worker);
     }
-    const bool was_compressing = compresses(node);
+    const struct outset outset = outset_of(node);
     /* Do not evict for memory that is waiting to be freed: that would not free it any sooner. */
     const int64_t led = node_led_memory(node);
     const int64_t crowd = led - LOAD(ledger->crowded_max);
@@ -162,8 +180,10 @@ static bool make_room(struct worker *worker, int64_t size)
     }
     if (above < 0) {
         /* The crowd will be gone soon, so the write only must not add to it. */
-        (void)evict(worker, (struct room_wish){size < crowd ? size : crowd + 1, 0, BUDGET_LARGE,
-                                               was_compressing});
+        (void)evict(worker, outset,
+                    (struct room_wish){.lack = crowd + 1,
+                                       .bytes = size < crowd ? size : crowd + 1,
+                                       .victim_max = BUDGET_LARGE});
         return true;
     }
     if (LOAD(ledger->is_lenient)) {
@@ -176,9 +196,11 @@ static bool make_room(struct worker *worker, int64_t size)
     if (waits && above < (int64_t)(ledger_watermark(node, WATERMARK_BUSY) - limit_of(node))) {
         return true; /* only writes that cannot be held get further: see evict_holds_writes */
     }
-    const int64_t bytes = waits && size <= above ? size : above + 1;
-    const struct eviction done = evict(
-        worker, (struct room_wish){bytes, above > margin ? size : 0, INT64_MAX, was_compressing});
+    const struct room_wish wish = {.lack = above + 1,
+                                   .bytes = waits && size <= above ? size : above + 1,
+                                   .urgent_bytes = above > margin ? size : 0,
+                                   .victim_max = INT64_MAX};
+    const struct eviction done = evict(worker, outset, wish);
     /* After a failover or a lapse of the lease, the keys to evict may be in slots that are not
      * served yet. Such a slot may wait for long, so that is no excuse beyond the overshoot. */
     return done.bytes > 0 || !(done.found_none || done.is_dry) || node_has_busy_slots(node) ||
@@ -210,14 +232,15 @@ bool memory_admit(struct worker *worker, uint16_t slot, const struct bytes *argv
 
 /* Evicts a part of what the ledger's plan asks for. Other workers leave that part out meanwhile,
  * or it would be evicted twice. */
-static struct eviction evict_planned(struct worker *worker, bool was_compressing)
+static struct eviction evict_planned(struct worker *worker, struct outset outset)
 {
     struct ledger *ledger = &worker->node->ledger;
     const int64_t left = LOAD(ledger->evict) - atomic_fetch_add(&ledger->claimed, CLAIM_BYTES);
-    const struct room_wish wish = {left < CLAIM_BYTES ? left : CLAIM_BYTES, 0,
-                                   LOAD(ledger->victim_max), was_compressing};
-    const struct eviction done = left > 0 ? evict(worker, wish) : (struct eviction){0};
-    atomic_fetch_sub(&ledger->evict, (int64_t)done.bytes);
+    const struct room_wish wish = {.lack = left,
+                                   .bytes = left < CLAIM_BYTES ? left : CLAIM_BYTES,
+                                   .victim_max = LOAD(ledger->victim_max),
+                                   .lowers_plan = true};
+    const struct eviction done = left > 0 ? evict(worker, outset, wish) : (struct eviction){0};
     atomic_fetch_sub(&ledger->claimed, CLAIM_BYTES);
     return done;
 }
@@ -231,7 +254,7 @@ static bool evict_for_a_while(struct worker *worker)
     uint64_t bytes = 0;
     bool is_behind = false;
     while (limit_of(node) != 0 && node_may_evict(node)) {
-        const bool was_compressing = compresses(node);
+        const struct outset outset = outset_of(node);
         const int64_t above = node_led_memory(node) - LOAD(ledger->idle_max);
         if (above <= 0 && LOAD(ledger->evict) <= LOAD(ledger->claimed)) {
             break;
@@ -245,10 +268,10 @@ static bool evict_for_a_while(struct worker *worker)
             is_behind = bytes > 0 || compression_will_make_room(node, true);
             break;
         }
+        const struct room_wish excess = {
+            .lack = above, .bytes = above, .victim_max = INT64_MAX, .lowers_plan = true};
         const struct eviction done =
-            above > 0 ? evict(worker, (struct room_wish){above, 0, INT64_MAX, was_compressing})
-                      : evict_planned(worker, was_compressing);
-        atomic_fetch_sub(&ledger->evict, above > 0 ? (int64_t)done.bytes : 0);
+            above > 0 ? evict(worker, outset, excess) : evict_planned(worker, outset);
         bytes += done.bytes;
         if (done.found_none) {
             break;

@@ -152,7 +152,9 @@ static void measure(struct worker *worker, struct peer *peer, uint64_t now_ms)
 static void evict_excess(struct worker *worker, struct peer *peer)
 {
     struct replica_room *room = &peer->room;
-    const struct evict_scope scope = {peer->index, room->slot_bytes_max, UINT64_MAX};
+    const struct evict_scope scope = {.replica = peer->index,
+                                      .slot_bytes_max = room->slot_bytes_max,
+                                      .value_bytes_max = UINT64_MAX};
     const uint64_t until_us = clock_monotonic_us() + MEMORY_SLICE_US;
     struct eviction done = {0};
     uint64_t bytes = 0;
@@ -205,7 +207,8 @@ static bool evict_for_write(struct worker *worker, uint16_t slot, uint16_t repli
         return false;
     }
     const enum eviction_policy policy = (enum eviction_policy)atomic_load(&node->config.eviction);
-    const struct evict_scope scope = {replica, UINT64_MAX, ADMIT_BYTES_MAX};
+    const struct evict_scope scope = {
+        .replica = replica, .slot_bytes_max = UINT64_MAX, .value_bytes_max = ADMIT_BYTES_MAX};
     const uint64_t wanted = size < ADMIT_BYTES_MAX ? size : ADMIT_BYTES_MAX;
     struct evictor evictor; /* not the worker's, which has candidates in other slots */
     evictor_init(&evictor, prng_next(&worker->prng));

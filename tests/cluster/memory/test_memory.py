@@ -35,6 +35,17 @@ def test_large_values_find_room(full_node):
     assert client.get("large:3") == LARGE
 
 
+def test_workers_do_not_each_evict_a_large_value_for_the_same_lack(new_cluster):
+    node = new_cluster(1, ["--memory", "160mb", "--threads", 8])[0]
+    assert node.ask("DEBUG", "WORKERS", 8) == b"OK"
+    client = node.client(socket_timeout=60)
+    counts = []
+    for number in range(40):
+        assert client.set(f"large:{number}", LARGE)
+        counts.append(client.dbsize())
+    assert min(counts[10:]) >= max(counts) - 1 >= 3, counts
+
+
 HALF = len(LARGE) // 2
 
 
