@@ -211,13 +211,16 @@ struct room_plan ledger_plan(struct node *node, bool is_stuck)
     struct ledger *ledger = &node->ledger;
     STORE(ledger->plan_is_due, false);
     STORE(ledger->plan_is_urgent, false);
+    const int64_t gone = atomic_load(&ledger->large_gone);
     const struct room_plan plan = review_all(
         node,
         (struct review){.now_ms = clock_monotonic_ms(), .is_exact = true, .is_stuck = is_stuck});
     STORE(ledger->wanted, plan.wanted);
     STORE(ledger->victim_max, plan.victim_max);
     STORE(ledger->starves, plan.starves);
-    if (atomic_exchange(&ledger->evict, plan.evict) <= 0 && plan.evict > 0) {
+    /* Workers may have evicted for the last plan meanwhile. */
+    const int64_t evict = plan.evict - (atomic_load(&ledger->large_gone) - gone);
+    if (atomic_exchange(&ledger->evict, evict) <= 0 && evict > 0) {
         workers_look_again(node);
     }
     return plan;

@@ -189,5 +189,6 @@ struct eviction evict_some(struct worker *worker, struct evictor *evictor,
     if (taken.large > 0) {
         atomic_fetch_add(&ledger->large_gone, taken.large);
     }
-    return (struct eviction){taken.bytes, progress == EVICT_NONE, evictor->is_dry};
+    return (struct eviction){taken.bytes, progress == EVICT_NONE, evictor->is_dry,
+                             progress == EVICT_NEEDLESS};
 }

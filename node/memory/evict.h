@@ -21,9 +21,10 @@ struct evict_scope {
 };
 
 struct eviction {
-    uint64_t bytes;  /* that were evicted */
-    bool found_none; /* a whole round has found no more keys that may be evicted; or no lease */
-    bool is_dry;     /* neither this search nor the last whole round has found such a key */
+    uint64_t bytes;   /* that were evicted */
+    bool found_none;  /* a whole round has found no more keys that may be evicted; or no lease */
+    bool is_dry;      /* neither this search nor the last whole round has found such a key */
+    bool is_needless; /* another worker is making the room */
 };
 
 /* True while a search index has yet to free the entries of many deleted keys. Entries are often

@@ -203,7 +203,8 @@ static bool make_room(struct worker *worker, int64_t size)
     const struct eviction done = evict(worker, outset, wish);
     /* After a failover or a lapse of the lease, the keys to evict may be in slots that are not
      * served yet. Such a slot may wait for long, so that is no excuse beyond the overshoot. */
-    return done.bytes > 0 || !(done.found_none || done.is_dry) || node_has_busy_slots(node) ||
+    return done.bytes > 0 || done.is_needless || !(done.found_none || done.is_dry) ||
+           node_has_busy_slots(node) ||
            (worker->evictor.doubtful_rounds > 0 && !ledger_is_full(node));
 }
 
@@ -272,6 +273,9 @@ static bool evict_for_a_while(struct worker *worker)
             .lack = above, .bytes = above, .victim_max = INT64_MAX, .lowers_plan = true};
         const struct eviction done =
             above > 0 ? evict(worker, outset, excess) : evict_planned(worker, outset);
+        if (done.is_needless) {
+            return true;
+        }
         bytes += done.bytes;
         if (done.found_none) {
             break;
