@@ -367,7 +367,8 @@ START_TEST(a_node_without_a_lease_does_not_search_for_victims)
         fake_set(fake, (uint16_t)slot, "key", "value", 0);
     }
     atomic_store(&fake->node.config.eviction, EVICTION_LRU);
-    const struct evict_scope scope = {COPY_PEER_NONE, UINT64_MAX, UINT64_MAX};
+    const struct evict_scope scope = {
+        .replica = COPY_PEER_NONE, .slot_bytes_max = UINT64_MAX, .value_bytes_max = UINT64_MAX};
     struct evictor *evictor = &fake->worker.evictor;
     const unsigned before = evictor_slot(evictor);
     fake->worker.has_lease = false;
@@ -376,6 +377,27 @@ START_TEST(a_node_without_a_lease_does_not_search_for_victims)
     fake->worker.has_lease = true;
     for (unsigned calls = 0; evict_some(&fake->worker, evictor, &scope, 1).bytes == 0; calls++) {
         ck_assert_uint_lt(calls, CALLS_MAX); /* the first round spares keys that nobody has used */
+    }
+}
+END_TEST
+
+START_TEST(one_lack_costs_one_large_value)
+{
+    static char value[2 * BUDGET_LARGE];
+    memset(value, 'x', sizeof(value) - 1);
+    fake_set(fake, led, "first", value, 0);
+    fake_set(fake, led, "second", value, 0);
+    fake_set(fake, led, "third", value, 0);
+    atomic_store(&fake->node.config.eviction, EVICTION_LRU);
+    struct evict_scope scope = {
+        .replica = COPY_PEER_NONE, .slot_bytes_max = UINT64_MAX, .value_bytes_max = UINT64_MAX};
+    for (unsigned left = 2; left > 0; left--) {
+        scope.large_until = atomic_load(&fake->node.ledger.large_gone) + 1;
+        for (unsigned calls = 0;
+             !evict_some(&fake->worker, &fake->worker.evictor, &scope, 1).is_needless; calls++) {
+            ck_assert_uint_lt(calls, CALLS_MAX);
+        }
+        ck_assert_int_eq(node_kept_memory(&fake->node) / (int64_t)sizeof(value), left);
     }
 }
 END_TEST
@@ -437,6 +459,7 @@ int main(void)
     tcase_add_test(tests, slots_that_arrive_are_no_new_data);
     tcase_add_test(tests, keys_may_move_before_stock_is_taken);
     tcase_add_test(tests, a_node_without_a_lease_does_not_search_for_victims);
+    tcase_add_test(tests, one_lack_costs_one_large_value);
     tcase_add_test(tests, a_replicas_request_waits_for_the_lease);
     tcase_add_test(tests, a_full_node_lacks_memory_also_for_slots_that_have_arrived);
     suite_add_tcase(suite, tests);
