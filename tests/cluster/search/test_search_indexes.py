@@ -10,6 +10,7 @@ import threading
 import pytest
 
 from http_port import scrape
+from memory_limit import wait_resident
 from persisted import kill_all, ok, persisting, start_all
 from recovery import fast_arguments, wait_recovered
 from ring_tool import well
@@ -411,6 +412,7 @@ def full_node(new_cluster, memory):
 def test_no_query_empties_a_full_cache(new_cluster):
     memory = 96 * MEGABYTE
     node = full_node(new_cluster, memory)
+    wait_resident([node], 1.04, memory)  # the burst of writes may have used up the margin
     before = node.ask("DBSIZE")
     counting = "FT.AGGREGATE shop * GROUPBY 0 REDUCE COUNT 0 REDUCE MAX 1 @size".split()
     assert node.ask("DBSIZE") >= int(pipeline(node, [counting])[0][1][1]) >= node.ask("DBSIZE") > before * 0.8
