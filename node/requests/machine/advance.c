@@ -1158,9 +1158,12 @@ static bool reroute_after_move(struct request *request)
         request_renew_deadline(request);
         return wait_for(request, WAIT_GROUPS);
     }
-    if (clock_monotonic_ms() >= request->deadline_ms || !moving_keys_route_anew(request)) {
+    if (clock_monotonic_ms() >= request->deadline_ms) {
         request->reroute = REROUTE_NEVER;
         return fail(request, KEYS_MOVED_ERROR);
+    }
+    if (!moving_keys_route_anew(request)) {
+        moving_keys_make_transaction(request);
     }
     request->reroute = REROUTE_AFTER_MOVE;
     request->crosses = false; /* set again if the script still uses several slots */

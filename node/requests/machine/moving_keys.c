@@ -138,6 +138,16 @@ bool moving_keys_route_anew(struct request *request)
     return keys_in_one_slot(request->groups, request->command, argv, argc, request->slot);
 }
 
+void moving_keys_make_transaction(struct request *request)
+{
+    size_t argc = 0;
+    const struct bytes *argv = request_arguments(request, request->worker, &argc);
+    struct buf plain = request->text;
+    buf_init(&request->text);
+    together_write_request(request, argv, argc, true);
+    buf_deinit(&plain);
+}
+
 void moving_keys_ask_next_slot(struct request *request)
 {
     assert(request->reroute == REROUTE_AT_ONCE);
@@ -162,9 +172,6 @@ void moving_keys_ask_next_slot(struct request *request)
     request->slot = key_groups_slot(groups, argv[command->first_key]);
     if (command_leaves_slot(command->flags, groups) ||
         !keys_in_one_slot(groups, command, argv, argc, request->slot)) {
-        struct buf plain = request->text;
-        buf_init(&request->text);
-        together_write_request(request, argv, argc, true);
-        buf_deinit(&plain);
+        moving_keys_make_transaction(request);
     }
 }

@@ -37,6 +37,8 @@ bool moving_keys_hold_lasts(const struct worker *worker, enum client_hold hold);
 bool moving_keys_hold_request(struct request *request);
 /* Gives the request the slot that its first key has now. False: its keys are in several. */
 bool moving_keys_route_anew(struct request *request);
+/* For a request whose keys a move has put into several slots: see together.h. */
+void moving_keys_make_transaction(struct request *request);
 /* Call it when a former slot of a TORC.ONCE's first key has refused the write, and so has no
  * outcome for it. Gives the request the next former slot, or after the last one the key's present
  * slot. Begins again if keys have moved meanwhile. */

@@ -3,6 +3,7 @@
 #include "node/core/node.h"
 #include "tests/sim/real/disk.h"
 #include "tests/sim/real/healing.h"
+#include "tests/sim/real/network.h"
 #include "tests/sim/real/scenario.h"
 
 #include <string.h>
@@ -285,4 +286,47 @@ void group_holds_until_a_replica_dies(struct client *client)
     expect_within("the change", world_now() - began, 3 * LEASE + MOVE_TIME);
     scenario_start_node(host_at(2));
     check_keys(client);
+}
+
+void group_holds_set_up_long_leases(void)
+{
+    scenario = (struct scenario){
+        .node_count = 3, .copies = 1, .threads = 2, .is_calm = true, .lease = 2 * SECOND};
+}
+
+/* A queued script meets one move by a key that it does not name, and the next move puts its named
+ * keys into two slots. It once got TRYAGAIN then. */
+void group_holds_a_script_twice(struct client *client)
+{
+    struct client others[40];
+    const unsigned near = draw_index(3), far = (near + (unsigned)draw(1, 2)) % 3;
+    struct route *route = network_route(host_at(far), host_at(near));
+    scenario.has_groups = true;
+    for (size_t i = 0; i < COUNT_OF(others); i++) {
+        others[i] = (struct client){.name = "scripter", .is_steady = true};
+        client_connect_to(&others[i], host_at(near));
+    }
+    client_connect_to(client, host_at(0));
+    run.change = "TORC.GROUP ADD marks PREFIXES mark:";
+    begin_change(client, GROUPS_COPY);
+    fiber_sleep(20 * MS);
+    route->delay = draw(10 * MS, 40 * MS);
+    for (size_t i = 0; i < COUNT_OF(others); i++) {
+        client_queue(&others[i],
+                     "EVAL `redis.call('incr', KEYS[1]) redis.call('incr', 'shared') "
+                     "redis.call('incr', 'mark:') "
+                     "return redis.call('incr', KEYS[2])` 2 job:{%zu} log:{%zu}",
+                     i, i);
+        client_send(&others[i]);
+    }
+    must(client, client_read(client));
+    must(client, client_call(client, "TORC.GROUP ADD jobs PREFIXES job:"));
+    for (size_t i = 0; i < COUNT_OF(others); i++) {
+        if (must(&others[i], client_read(&others[i]))->number != 1 ||
+            must(client, client_call(client, "GET job:{%zu}", i))->number != 1) {
+            fail("groups", "script %zu was not executed exactly once", i);
+        }
+        client_close(&others[i]);
+    }
+    scenario_end_load(client);
 }

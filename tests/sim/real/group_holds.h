@@ -18,4 +18,7 @@ void group_holds_beside_a_snapshot(struct client *client);
 void group_holds_nothing_if_refused(struct client *client);
 void group_holds_until_a_replica_dies(struct client *client);
 
+void group_holds_set_up_long_leases(void);
+void group_holds_a_script_twice(struct client *client);
+
 #endif

@@ -742,6 +742,7 @@ const struct script scripts[] = {
     {"group-beside-a-snapshot", group_holds_set_up_snapshots, group_holds_beside_a_snapshot},
     {"group-is-refused", with_three_nodes, group_holds_nothing_if_refused},
     {"group-loses-a-replica", with_three_nodes, group_holds_until_a_replica_dies},
+    {"group-parts-a-script", group_holds_set_up_long_leases, group_holds_a_script_twice},
     {"persistence", with_persistence, NULL},
     {"disks-together", with_disks_that_fail_together, NULL},
     {"disks-filled-by-others", full_disks_set_up_always, full_disks_of_other_programs},
