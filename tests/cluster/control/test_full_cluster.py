@@ -174,7 +174,7 @@ def test_an_owner_without_memory_for_a_large_slot_is_taken_out_first(new_cluster
     """One of the two is the next primary, and has to fetch the slot."""
     cluster = new_cluster(3, ["--memory", 3 * MEMORY, "--threads", 1, "--eviction", "none", "--copies", 3])
     primary = cluster.primary("{big}")
-    fill_one_slot(primary, 36)
+    fill_one_slot(primary, 30)  # it fits MEMORY once, with room for the writes below
     others = [node for node in cluster.nodes if node is not primary]
     for node in others:
         assert node.ask("CONFIG", "SET", "memory", MEMORY) == b"OK"
@@ -182,12 +182,12 @@ def test_an_owner_without_memory_for_a_large_slot_is_taken_out_first(new_cluster
         others[behind].pause()
         raw.send(b"".join(encode("SET", f"{{big}}{i}", "y" * 10_000) for i in range(200)))
         raw.send(encode("SET", "{big}new", "y"))
-        wait_until(lambda: keys_of_big(others[1 - behind]) == 3601)
+        wait_until(lambda: keys_of_big(others[1 - behind]) == 3001)
         primary.kill()
         others[behind].resume()
-        wait_until(lambda: [keys_of_big(node) for node in others] == [3601, 3601], 60)
+        wait_until(lambda: [keys_of_big(node) for node in others] == [3001, 3001], 60)
     assert max(peaks) <= 1.10
-    assert wait_until(lambda: others[behind].client().get("{big}3599"), 60) == b"x" * 10_000
+    assert wait_until(lambda: others[behind].client().get("{big}2999"), 60) == b"x" * 10_000
 
 
 def test_a_node_that_leads_nothing_passes_large_values_on(new_cluster):
