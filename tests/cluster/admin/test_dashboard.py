@@ -122,6 +122,8 @@ def test_the_mode_of_persistence_and_the_parts_of_memory_are_shown(new_cluster, 
 
 def test_a_node_at_which_many_commands_wait_is_overloaded(new_cluster, browser):
     node = new_cluster(1)[0]
+    # By default the commands get BUSY after 5 s, and a slow browser may not have looked by then.
+    assert node.ask("CONFIG", "SET", "busy-reply-threshold", 60_000) == b"OK"
     browser.show(node)
     with contextlib.ExitStack() as stack:
         script, *waiters = (stack.enter_context(node.raw()) for _ in range(21))
