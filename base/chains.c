@@ -17,11 +17,20 @@ static struct chained **bucket_of(const struct chains *chains, uint64_t hash)
     return &chains->buckets[hash & (chains->size - 1)];
 }
 
+static size_t next_size(const struct chains *chains)
+{
+    return chains->size == 0 ? FIRST_SIZE : 2 * chains->size;
+}
+
+size_t chains_growth(const struct chains *chains)
+{
+    return chains->count < chains->size ? 0 : next_size(chains) * sizeof(struct chained *);
+}
+
 /* Without memory the table stays as it is, and is only slower. */
 static void grow(struct chains *chains)
 {
-    struct chains grown = {.size = chains->size == 0 ? FIRST_SIZE : 2 * chains->size,
-                           .count = chains->count};
+    struct chains grown = {.size = next_size(chains), .count = chains->count};
     grown.buckets = calloc(grown.size, sizeof(struct chained *));
     if (grown.buckets == NULL) {
         return;

@@ -58,7 +58,7 @@ static int create_group(struct group_table *table, struct bytes keys, uint64_t h
     group->next = table->groups;
     table->groups = group;
     *out = group;
-    return chains_add(&table->by_keys, &group->by_keys, hash);
+    return allowance_chain(table->reduction.allowance, &table->by_keys, &group->by_keys, hash);
 }
 
 static int find_or_create_group(struct group_table *table, const struct cell *keys,

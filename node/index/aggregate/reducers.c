@@ -76,7 +76,7 @@ static int add_element(struct reduction *reduction, struct tally *tally, const s
     memcpy(element->encoded, encoded.data, encoded.size);
     tally->elements = element;
     tally->count++;
-    return chains_add(&reduction->elements, &element->by_value, hash);
+    return allowance_chain(reduction->allowance, &reduction->elements, &element->by_value, hash);
 }
 
 static int add_to_list(struct reduction *reduction, struct tally *tally, const struct cell *cell)

@@ -30,6 +30,13 @@ void allowance_free(struct allowance *allowance, void *memory, size_t size)
     free(memory);
 }
 
+int allowance_chain(struct allowance *allowance, struct chains *table, struct chained *item,
+                    uint64_t hash)
+{
+    return meter_reserve(allowance->meter, chains_growth(table)) ? chains_add(table, item, hash)
+                                                                 : TORC_ETOOBIG;
+}
+
 void row_destroy(struct row *row, struct allowance *allowance)
 {
     if (row != NULL) {
@@ -85,6 +92,9 @@ int rows_append(struct rows *rows, const struct cell *cells, uint32_t width,
     }
     if (rows->count == rows->capacity) {
         const size_t capacity = rows->capacity == 0 ? 16 : 2 * rows->capacity;
+        if (!meter_reserve(allowance->meter, capacity * sizeof(struct row *))) {
+            return TORC_ETOOBIG;
+        }
         struct row **grown = realloc(rows->at, capacity * sizeof(*grown));
         if (grown == NULL) {
             return TORC_ENOMEM;

@@ -9,6 +9,7 @@
 #define TORC_NODE_INDEX_AGGREGATE_ROWS_H
 
 #include "base/attributes.h"
+#include "base/chains.h"
 #include "base/meter.h"
 #include "node/index/aggregate/cell.h"
 
@@ -30,6 +31,9 @@ struct allowance {
 /* The memory is not cleared. */
 int allowance_allocate(struct allowance *allowance, size_t size, void **out) TORC_MUST_USE;
 void allowance_free(struct allowance *allowance, void *memory, size_t size);
+/* As chains_add. A table that doubles takes megabytes at once. */
+int allowance_chain(struct allowance *allowance, struct chains *table, struct chained *item,
+                    uint64_t hash) TORC_MUST_USE;
 
 /* One allocation: the cells, then their bytes. */
 struct row {

@@ -93,6 +93,10 @@ static inline bool plan_spend(struct search_plan *plan, uint64_t steps)
 static inline void plan_append(struct search_plan *plan, struct buf *buf, const void *item,
                                size_t size)
 {
+    if (TORC_UNLIKELY(buf_room(buf) < size) && !meter_reserve(plan->meter, buf_size(buf))) {
+        plan_note(plan, TORC_ETOOBIG); /* the buffer would double */
+        return;
+    }
     write_fixed(buf, item, size);
     if (TORC_UNLIKELY(buf->failed)) {
         plan_note(plan, TORC_ENOMEM);
