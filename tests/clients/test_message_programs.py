@@ -44,8 +44,10 @@ def at_cluster(new_cluster):
     targets = [nodes[0].port]
 
     def kill():
-        targets[:] = [nodes[2].port]
-        nodes[0].kill()
+        # Channels fails if a connection of its pool is closed only after it has been taken.
+        with forwarder.losing_connections():
+            targets[:] = [nodes[2].port]
+            nodes[0].kill()
 
     with Forwarder() as forwarder:
         yield [forwarder.balance(targets, random), nodes[1].port], kill

@@ -1,6 +1,7 @@
 """Ports that lead to other ports, as those that a container publishes."""
 
 import asyncio
+import contextlib
 import socket
 import threading
 
@@ -32,6 +33,14 @@ class Forwarder:
         for task in others:
             task.cancel()
         await asyncio.gather(*others, return_exceptions=True)
+
+    @contextlib.contextmanager
+    def losing_connections(self):
+        """For a block that ends the target. Returns when the clients' connections are closed too."""
+        carriers = asyncio.all_tasks(self.loop)
+        yield
+        if carriers:
+            self._call(asyncio.wait(carriers))
 
     def add(self, host, port):
         """A new port of 127.0.0.1 that leads there."""
