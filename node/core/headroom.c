@@ -267,6 +267,15 @@ void headroom_end_steps(struct node *node, struct slot *slot)
     }
 }
 
+/* For work that cannot wait until the spare keys are gone. Its buffer may have the room already,
+ * but those pages become resident only now. */
+static bool may_write_at_once(struct node *node, int64_t bytes)
+{
+    ledger_grow(node, (uint64_t)bytes);
+    return !allocator_is_known() || atomic_load(&node->ledger.resident) + bytes <=
+                                        (int64_t)ledger_watermark(node, WATERMARK_STREAMS);
+}
+
 /* Before room.bytes more are allocated. A certain need is entitled to them. */
 static bool allow(struct worker *helper, enum meter_need need, struct need room, bool may_wait)
 {
@@ -291,11 +300,16 @@ static bool allow(struct worker *helper, enum meter_need need, struct need room,
     work->expected += room.bytes;
     work->entitled = room.certain ? larger(work->entitled, wanted) : work->entitled;
     enter_working(helper, limit == 0 ? 0 : larger(held - work->entitled, 0), 0);
+    const bool needs_room = !is_free(helper->node, wanted - work->entitled);
+    if (needs_room && !may_wait && wanted > held &&
+        !may_write_at_once(helper->node, wanted - held)) {
+        return refuse_unless(helper, false, WORKING_MEMORY_ERROR);
+    }
     if (limit == 0 || room.bytes == 0) {
         return true;
     }
     room.is_work = held > work->entitled || work->entitled - held < room.bytes / 2;
-    if (is_free(helper->node, wanted - work->entitled)) {
+    if (!needs_room) {
         return !may_wait || room.is_work || await_room(helper, room);
     }
     const int64_t more = wanted - work->entitled - work->working;

@@ -226,6 +226,19 @@ def test_a_query_that_multiplies_is_refused_and_costs_no_keys(new_cluster, count
     assert ok(node, "FT.SEARCH", "big", "*")[0] == 1
 
 
+def test_a_query_that_cannot_wait_for_eviction_stays_within_the_limit(new_cluster):
+    """No key has an expiry, so no eviction comes. The query's buffer grows in steps, and each round
+    puts the limit at another point between two of them."""
+    cluster = new_cluster(1, ["--memory", MEMORY, "--eviction", "volatile-lru"])
+    node = cluster[0]
+    ok(node, "FT.CREATE", "big", "PREFIX", 1, "big:", "SCHEMA", "t", "TAG")
+    ok(node, "HSET", "big:1", "value", "x" * 2 * MEGABYTE)
+    for first in range(0, 3000, 100):
+        pipeline(node, (("SET", f"cached:{i}", "x" * 10_000) for i in range(first, first + 100)))
+        assert is_too_large(ask(node, *TOO_LARGE[0]))
+    assert_unharmed(cluster, share=1)
+
+
 def test_a_result_that_is_too_large_gains_nothing_by_being_asked_for_again(new_cluster):
     node = new_cluster(1, ["--memory", MEMORY])[0]
     ok(node, "FT.CREATE", "shop", "SCHEMA", "k", "TAG")
