@@ -232,10 +232,11 @@ def test_a_query_that_cannot_wait_for_eviction_stays_within_the_limit(new_cluste
     cluster = new_cluster(1, ["--memory", MEMORY, "--eviction", "volatile-lru"])
     node = cluster[0]
     ok(node, "FT.CREATE", "big", "PREFIX", 1, "big:", "SCHEMA", "t", "TAG")
-    ok(node, "HSET", "big:1", "value", "x" * 2 * MEGABYTE)
     for first in range(0, 3000, 100):
         pipeline(node, (("SET", f"cached:{i}", "x" * 10_000) for i in range(first, first + 100)))
-        assert is_too_large(ask(node, *TOO_LARGE[0]))
+        for megabytes in (1, 2, 3):
+            ok(node, "HSET", "big:1", "value", "x" * megabytes * MEGABYTE)
+            assert is_too_large(ask(node, *TOO_LARGE[0]))
     assert_unharmed(cluster, share=1)
 
 
