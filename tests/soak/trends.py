@@ -20,6 +20,7 @@ class Measure:
     amount: float
     share: float
     falls: bool = False  # less is worse
+    is_saw: bool = False  # it rises by design, and drops now and then
 
 
 MEASURES = (
@@ -27,7 +28,7 @@ MEASURES = (
     Measure("overhead", "MB", 2, 0.05),
     Measure("descriptors", "open", 3, 0),
     Measure("files", "in the node's folders", 3, 0),
-    Measure("data files", "MB", 32, 0.25),
+    Measure("data files", "MB", 32, 0.25, is_saw=True),
     # A log always grows, so what counts is how fast.
     Measure("log", "KB in a round", 2, 0.5),
     Measure("idle CPU", "% of a core", 1, 0.25),
@@ -56,6 +57,8 @@ def judge(measure: Measure, values: Sequence[float]) -> str | None:
                              for start, end in itertools.pairwise(bounds))
     rise = sign * (fourth - second)
     if rise <= max(measure.amount, measure.share * second) or sign * (fourth - third) < LAST_STEP_MIN * rise:
+        return None
+    if measure.is_saw and fourth <= max(values[:bounds[0]]):
         return None
     if sign * certainty_of_rise(values[bounds[0]:]) < CERTAINTY:
         return None

@@ -54,6 +54,13 @@ def test_an_improvement_or_a_tiny_change_is_no_trend(measure):
     assert not judge(measure, series(measure, lambda time: time))
 
 
+@each_measure
+def test_only_data_files_may_rise_again_to_an_earlier_size(measure):
+    """They grow between two checkpoints, which can take most of a short run."""
+    values = series(measure, lambda time: 10 * ((time + 0.8) % 1))
+    assert bool(judge(measure, values)) == (measure.name != "data files")
+
+
 def report_of(count):
     report = Report("./dev soak --seed 7", hours=2, requests=1234)
     report.faults["kill"] = count
