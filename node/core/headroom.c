@@ -271,9 +271,14 @@ void headroom_end_steps(struct node *node, struct slot *slot)
  * but those pages become resident only now. */
 static bool may_write_at_once(struct node *node, int64_t bytes)
 {
+    const int64_t most = (int64_t)ledger_watermark(node, WATERMARK_STREAMS) - bytes;
     ledger_grow(node, (uint64_t)bytes);
-    return !allocator_is_known() || atomic_load(&node->ledger.resident) + bytes <=
-                                        (int64_t)ledger_watermark(node, WATERMARK_STREAMS);
+    if (!allocator_is_known() || atomic_load(&node->ledger.resident) <= most) {
+        return true;
+    }
+    allocator_purge_fully(); /* the last query's pages may still be resident */
+    ledger_measure(node);
+    return atomic_load(&node->ledger.resident) <= most;
 }
 
 /* Before room.bytes more are allocated. A certain need is entitled to them. */
