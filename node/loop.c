@@ -326,6 +326,25 @@ static void measure_load(struct worker *worker, struct ev_loop *loop)
     }
 }
 
+/* A node has trunks, links and streams for each worker and each peer, and most of them are idle. */
+static void trim_bus_buffers(struct worker *worker)
+{
+    links_trim(worker->links);
+    bus_connections_trim(worker);
+    stream_senders_trim(worker);
+}
+
+/* Refills fill the buffers of all workers for all peers at once, and long before the next tick.
+ * Once a buffer is freed, any thread that finds the node too large can give its pages back. */
+static void send_output(struct worker *worker)
+{
+    transports_send(&worker->transports);
+    if (TORC_UNLIKELY(worker->has_refilled)) {
+        worker->has_refilled = false;
+        trim_bus_buffers(worker);
+    }
+}
+
 static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int events)
 {
     (void)events;
@@ -383,7 +402,7 @@ static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int event
     }
     store_end_batch();
     token_caches_flush(&worker->node->access->tokens, worker->bit);
-    transports_send(&worker->transports);
+    send_output(worker);
     worker_wake_due(worker);
     if (disk_is_used(worker->node)) {
         disk_step(worker);
@@ -446,20 +465,12 @@ static void tick_for_node(struct worker *worker, uint64_t now_ms)
     usage_tick(worker->node);
 }
 
-/* A node has trunks, links and streams for each worker and each peer, and most of them are idle. */
-static void trim_bus_buffers(struct worker *worker, uint64_t now_ms)
+static void tick_for_sockets(struct worker *worker, uint64_t now_ms)
 {
     if (now_ms >= worker->links->trim_at_ms) {
         worker->links->trim_at_ms = now_ms + TRIM_MS;
-        links_trim(worker->links);
-        bus_connections_trim(worker);
-        stream_senders_trim(worker);
+        trim_bus_buffers(worker);
     }
-}
-
-static void tick_for_sockets(struct worker *worker, uint64_t now_ms)
-{
-    trim_bus_buffers(worker, now_ms);
     connections_tick(worker, now_ms);
     cork_tick(worker);
     unread_tick(worker, now_ms, connection_close);

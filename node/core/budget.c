@@ -265,6 +265,9 @@ int64_t budget_credit(const struct books *books)
     if (is_syncing) {
         free = books->full_bytes == 0 ? free : books->full_bytes - books->kept;
         free += margin(books, WATERMARK_OVER);
+    } else if (books->stock.led_permille == 0) {
+        /* Its first slots to lead will bring the overhead of streams and of eviction. */
+        free = smaller(free, most - margin(books, WATERMARK_OVER) - budget_taken(books));
     }
     return larger(free, 0);
 }

@@ -294,6 +294,7 @@ struct worker {
     struct links *links;               /* to the peers */
     struct stream_sender *senders;     /* of the streams that it sends */
     bool acks_arrived;                 /* look at waits.unacknowledged before sleeping */
+    bool has_refilled;                 /* it has sent or received a part of a slot in this round */
     uint64_t senders_due, waiters_due; /* bits of the workers for worker_wake_due */
     struct wait_lists waits;
     size_t lazy_count;        /* unacknowledged requests whose answers are `lazy` */

@@ -35,7 +35,8 @@
 #define CLIENTS_ACTIVE_US 50000
 #define BACKLOG_MAX_WITH_CLIENTS (48u * 1024)
 #define BACKLOG_MAX (1024u * 1024)
-#define STARVED_US 100000 /* after so long without progress, backlogs may grow longer */
+#define WINDOW_BYTES (512u * 1024) /* of slots on their way to one peer, from all workers */
+#define STARVED_US 100000          /* after so long without progress, backlogs may grow longer */
 
 /* The refill of a large slot pauses too, but less, because its writes are sent in full meanwhile,
  * and its receiver holds two copies. Its backlog is kept short enough that a write waits about a
@@ -164,6 +165,26 @@ static void count_large_time(struct refills *refills, uint64_t now_us, bool with
     }
 }
 
+static uint64_t bytes_under_way(const struct replica_stream *stream)
+{
+    return atomic_load(&stream->acked) < stream->window_end ? stream->window_bytes : 0;
+}
+
+/* A receiver's credit cannot allow for slots that it has not read yet, and the sockets of many
+ * workers can hold more than its whole margin. */
+static bool window_is_full(const struct node *node, const struct replica_stream *stream)
+{
+    return stream != NULL && ledger_watermark(node, WATERMARK_LIMIT) != 0 &&
+           bytes_under_way(stream) >= WINDOW_BYTES / node->worker_count;
+}
+
+static void add_to_window(struct replica_stream *stream, uint64_t bytes)
+{
+    const uint64_t acked = atomic_load(&stream->acked); /* first, or the sum could pass the end */
+    stream->window_bytes = bytes_under_way(stream) + bytes;
+    stream->window_end = acked + atomic_load(&stream->backlog_size);
+}
+
 /* True if the member has memory for a refill. Credits may be delayed; without a current credit, a
  * member gets slots until it reports that it is full. */
 static bool has_credit(const struct node *node, const struct copy_member *member)
@@ -186,8 +207,8 @@ static unsigned find_receivers(const struct node *node, struct copy *copy)
     bool may_move = true;
     for (size_t i = 0; i < copy->member_count; i++) {
         struct copy_member *member = &copy->members[i];
-        member->no_memory =
-            member->stage == MEMBER_WANTED && !member->owner && !has_credit(node, member);
+        member->no_memory = member->stage == MEMBER_WANTED && !member->owner &&
+                            (window_is_full(node, member->stream) || !has_credit(node, member));
         may_move = may_move && (!member->no_memory || member->syncing);
     }
     for (size_t i = 0; i < copy->member_count; i++) {
@@ -206,8 +227,9 @@ static void charge(const struct node *node, const struct slot *slot, unsigned re
         const struct copy_member *member = &slot->copy.members[i];
         if ((receivers >> i & 1) != 0 && member->stage != MEMBER_WANTED && !member->equal &&
             !member->asks) {
-            atomic_fetch_sub(&peers_at(node->peers, member->peer)->room.credit,
-                             (int64_t)databases_memory(slot_keys(slot)));
+            const uint64_t bytes = databases_memory(slot_keys(slot));
+            atomic_fetch_sub(&peers_at(node->peers, member->peer)->room.credit, (int64_t)bytes);
+            add_to_window(member->stream, bytes);
         }
     }
 }
@@ -460,6 +482,7 @@ void refills_step(struct worker *worker, uint64_t busy_us)
         refills->backlog_max = 0;
     }
     if (sent > 0) {
+        worker->has_refilled = true;
         add_rest(refills, now_us, had_begun || refills->urgent.count > 0);
     }
     note_left(refills, now_us);

@@ -101,6 +101,7 @@ static enum copy_verdict apply(struct bus_connection *bus, const struct op *op,
         slot_unlock(slot);
     }
     bus->uncounted += after - before;
+    worker->has_refilled |= op->kind != OP_EFFECT && after > before;
     if (TORC_UNLIKELY(llabs(bus->uncounted) >= UNCOUNTED_BYTES_MAX)) {
         count_copied(bus);
     }

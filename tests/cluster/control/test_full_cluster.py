@@ -98,6 +98,17 @@ def test_a_new_node_takes_the_place_of_a_dead_one(new_cluster, eviction, kept):
 
 
 @pytest.mark.failover
+def test_a_node_with_many_workers_joins_within_its_limit(new_cluster):
+    """The others have memory to spare, and 80 streams on which they could send it all at once."""
+    memory = 2 * MEMORY
+    cluster = new_cluster(5, ["--memory", 2 * memory, "--threads", 16, "--lease-ms", 5000], room=6)
+    fill(cluster, 310_000)
+    joiner = cluster.add("--memory", memory)
+    cluster.wait_formed(120)
+    assert joiner.resident_bytes(peak=True) <= 1.10 * memory
+
+
+@pytest.mark.failover
 @pytest.mark.parametrize("unasked", [False, True], ids=["forget", "replace-after"])
 def test_copies_that_do_not_fit_wait_for_memory(new_cluster, unasked):
     cluster = new_cluster(4, [*OPTIONS, "--eviction", "none", "--replace-after", int(unasked)], room=5)

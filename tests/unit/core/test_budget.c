@@ -676,6 +676,15 @@ START_TEST(the_credit_for_moving_slots_heeds_new_overhead)
 }
 END_TEST
 
+START_TEST(a_node_that_leads_no_slot_yet_keeps_room_for_that)
+{
+    books.stock = (struct stock){.awaited = 100 * MB};
+    books.led = 0;
+    books.overhead_now += 55 * MB;
+    ck_assert_int_eq(budget_credit(&books), 5 * MB);
+}
+END_TEST
+
 int main(void)
 {
     const char *seeds = getenv("TORC_SEEDS");
@@ -716,6 +725,7 @@ int main(void)
     tcase_add_test(tests, no_primary_is_asked_to_evict_for_work);
     tcase_add_test(tests, without_eviction_writes_do_not_fill_the_margin);
     tcase_add_test(tests, a_request_does_not_wait_for_the_input_of_those_behind_it);
+    tcase_add_test(tests, a_node_that_leads_no_slot_yet_keeps_room_for_that);
     tcase_add_test(tests, growing_requests_do_not_wait_for_each_other);
     tcase_add_test(tests, a_growing_request_waits_for_one_that_eviction_lets_end);
     tcase_add_test(tests, full_nodes_do_not_wait_for_the_clients_of_each_other);
