@@ -1,6 +1,7 @@
 """A node that loads its data files stays within --memory. It evicts about what it must, and whole keys only.
 If it may not evict enough, it stops and keeps its files."""
 
+import itertools
 import re
 
 import pytest
@@ -200,7 +201,14 @@ def test_a_replica_loads_the_values_that_took_it_past_its_limit(new_cluster, pol
             tags[primaries[slot_of(tag)]] = tag
     for node in cluster.nodes[:2]:
         fill_up(node, tags[node], 100_000)
-    ok(cluster[2], "SET", tags[cluster[2]], b"v" * (13 * MIB))
+    # Two shares fill the replica to about the mark at which its primaries refuse writes. Get just below it.
+    numbers = itertools.count()
+
+    def takes_a_large_value():
+        ok(replica, "DEL", f"{tags[replica]}{next(numbers)}")
+        return cluster[2].ask("SET", tags[cluster[2]], b"v" * (13 * MIB)) == b"OK"
+
+    wait_until(takes_a_large_value)
     assert replica.resident_bytes() > 1.1 * LIMIT
     count = ok(replica, "DBSIZE")
     restart(cluster, stop_all, *[LIMIT] * 4)
