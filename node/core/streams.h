@@ -107,7 +107,7 @@ struct replica_stream {
     _Atomic bool lazy;
     uint64_t checked;         /* worker `shard`: end of the last copy check in it */
     uint64_t window_bytes;    /* worker `shard`: the size of the slots whose refills began last */
-    uint64_t window_end;      /* worker `shard`: they are on their way until `acked` reaches this */
+    uint64_t window_end;      /* worker `shard`: where the first slice of the newest one ends */
     _Atomic uint64_t waiting; /* bit w: wake worker w at the next acknowledgement */
     _Atomic bool wakes_held;  /* at that acknowledgement, all workers retry their held requests */
     struct replica_stream *next_closed; /* peers lock; kept until the node stops */

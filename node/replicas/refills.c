@@ -35,8 +35,7 @@
 #define CLIENTS_ACTIVE_US 50000
 #define BACKLOG_MAX_WITH_CLIENTS (48u * 1024)
 #define BACKLOG_MAX (1024u * 1024)
-#define WINDOW_BYTES (512u * 1024) /* of slots on their way to one peer, from all workers */
-#define STARVED_US 100000          /* after so long without progress, backlogs may grow longer */
+#define STARVED_US 100000 /* after so long without progress, backlogs may grow longer */
 
 /* The refill of a large slot pauses too, but less, because its writes are sent in full meanwhile,
  * and its receiver holds two copies. Its backlog is kept short enough that a write waits about a
@@ -45,6 +44,10 @@
 #define LARGE_TIME_PART 4   /* large slots get at most 1/LARGE_TIME_PART of the worker's time */
 #define LARGE_BURST_US 2500 /* their share of the time between two ticks */
 #define BACKLOG_MAX_LARGE (192u * 1024)
+
+/* The window for one peer, which its streams share. Each may exceed its part by one slot. */
+#define WINDOW_SHARE 512 /* of --memory; the peer's limit is taken to be about the same */
+#define WINDOW_BYTES_MIN (512u * 1024)
 
 /* ---- sets of places ---- */
 
@@ -174,8 +177,9 @@ static uint64_t bytes_under_way(const struct replica_stream *stream)
  * workers can hold more than its whole margin. */
 static bool window_is_full(const struct node *node, const struct replica_stream *stream)
 {
-    return stream != NULL && ledger_watermark(node, WATERMARK_LIMIT) != 0 &&
-           bytes_under_way(stream) >= WINDOW_BYTES / node->worker_count;
+    const uint64_t limit = ledger_watermark(node, WATERMARK_LIMIT);
+    const uint64_t window = between(WINDOW_BYTES_MIN, limit / WINDOW_SHARE, UINT64_MAX);
+    return stream != NULL && limit != 0 && bytes_under_way(stream) >= window / node->worker_count;
 }
 
 static void add_to_window(struct replica_stream *stream, uint64_t bytes)
