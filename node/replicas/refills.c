@@ -46,7 +46,7 @@
 #define BACKLOG_MAX_LARGE (192u * 1024)
 
 /* The window for one peer, which its streams share. Each may exceed its part by one slot. */
-#define WINDOW_SHARE 512 /* of --memory; the peer's limit is taken to be about the same */
+#define WINDOW_SHARE 16 /* of the peer's credit, if it gives one */
 #define WINDOW_BYTES_MIN (512u * 1024)
 
 /* ---- sets of places ---- */
@@ -175,11 +175,16 @@ static uint64_t bytes_under_way(const struct replica_stream *stream)
 
 /* A receiver's credit cannot allow for slots that it has not read yet, and the sockets of many
  * workers can hold more than its whole margin. */
-static bool window_is_full(const struct node *node, const struct replica_stream *stream)
+static bool window_is_full(const struct node *node, const struct copy_member *member)
 {
-    const uint64_t limit = ledger_watermark(node, WATERMARK_LIMIT);
-    const uint64_t window = between(WINDOW_BYTES_MIN, limit / WINDOW_SHARE, UINT64_MAX);
-    return stream != NULL && limit != 0 && bytes_under_way(stream) >= window / node->worker_count;
+    const struct replica_room *room = &peers_at(node->peers, member->peer)->room;
+    const bool is_current = clock_monotonic_ms() < atomic_load(&room->credit_until_ms);
+    const int64_t share = is_current ? atomic_load(&room->credit) / WINDOW_SHARE : 0;
+    const uint64_t window = share > WINDOW_BYTES_MIN ? (uint64_t)share : WINDOW_BYTES_MIN;
+    /* The first credit comes late. If this node has a limit, its peers are likely to have one. */
+    const bool has_limit = is_current || ledger_watermark(node, WATERMARK_LIMIT) != 0;
+    return has_limit && member->stream != NULL &&
+           bytes_under_way(member->stream) >= window / node->worker_count;
 }
 
 static void add_to_window(struct replica_stream *stream, uint64_t bytes)
@@ -212,7 +217,7 @@ static unsigned find_receivers(const struct node *node, struct copy *copy)
     for (size_t i = 0; i < copy->member_count; i++) {
         struct copy_member *member = &copy->members[i];
         member->no_memory = member->stage == MEMBER_WANTED && !member->owner &&
-                            (window_is_full(node, member->stream) || !has_credit(node, member));
+                            (window_is_full(node, member) || !has_credit(node, member));
         may_move = may_move && (!member->no_memory || member->syncing);
     }
     for (size_t i = 0; i < copy->member_count; i++) {

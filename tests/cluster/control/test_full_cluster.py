@@ -101,7 +101,7 @@ def test_a_new_node_takes_the_place_of_a_dead_one(new_cluster, eviction, kept):
 def test_a_node_with_many_workers_joins_within_its_limit(new_cluster):
     """The others have memory to spare, and 80 streams on which they could send it all at once."""
     memory = 2 * MEMORY
-    cluster = new_cluster(5, ["--memory", 2 * memory, "--threads", 16, "--lease-ms", 5000], room=6)
+    cluster = new_cluster(5, ["--memory", "4gb", "--threads", 16, "--lease-ms", 5000], room=6)
     fill(cluster, 310_000)
     joiner = cluster.add("--memory", memory)
     cluster.wait_formed(120)
