@@ -4,7 +4,7 @@
  * it.
  */
 #include "base/prng.h"
-#include "ring/placement.h"
+#include "ring/placement/placement.h"
 
 #include <stdio.h>
 #include <time.h>

@@ -44,7 +44,7 @@
 #include "node/transactions/batch/watched_keys.h"
 #include "node/transactions/commit/coordinator.h"
 #include "node/usage/usage.h"
-#include "ring/naming.h"
+#include "ring/view/naming.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -32,7 +32,7 @@
 #include "replication/thinning.h"
 #include "replication/transactions.h"
 #include "replication/unfinished.h"
-#include "ring/view.h"
+#include "ring/view/view.h"
 
 #include <stdbool.h>
 #include <stddef.h>

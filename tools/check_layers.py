@@ -38,7 +38,7 @@ VALUE_TYPES = "+".join(f"types/{path.name}" for path in (ROOT / "node/store/type
 # The rooms of a folder, from the ground up and in the same notation. A dot is the folder itself. A room
 # may use all that its folder may use, and whoever may use the folder may use all of its rooms.
 ROOMS = {
-    "ring": ". diagnosis",
+    "ring": ". placement view gossip membership quorum settings interest diagnosis",
     "replication": ". disk",
     "node/store": ". algorithms compression table keys item eviction+rdb types " + VALUE_TYPES,
     "node/index": ". vectors schema query entries results aggregate",

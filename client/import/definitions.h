@@ -13,7 +13,7 @@
 
 #include "client/import/link.h"
 #include "rdb/rdb_property.h"
-#include "ring/view.h"
+#include "ring/view/view.h"
 
 struct definition;
 

@@ -6,7 +6,7 @@
 #define TORC_CLIENT_IMPORT_FOOTPRINT_H
 
 #include "client/rules/command_table.h"
-#include "ring/key_groups.h"
+#include "ring/view/key_groups.h"
 
 #define FOOTPRINT_SLOTS_MAX 64
 

@@ -6,7 +6,7 @@
 #define TORC_CLIENT_IMPORT_GROUP_HINTS_H
 
 #include "rdb/rdb_file.h"
-#include "ring/key_groups.h"
+#include "ring/view/key_groups.h"
 
 #define GROUP_HINTS_MAX 64
 #define GROUP_HINT_PREFIX_SIZE_MAX 64 /* the limit of a key group's prefix */

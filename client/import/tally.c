@@ -1,6 +1,6 @@
 #include "client/import/tally.h"
 
-#include "ring/capacity.h"
+#include "ring/membership/capacity.h"
 
 #include <inttypes.h>
 #include <stdio.h>

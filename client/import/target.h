@@ -19,7 +19,7 @@
 #include "client/import/tally.h"
 #include "client/rules/command_table.h"
 #include "ring/feature_level.h"
-#include "ring/view.h"
+#include "ring/view/view.h"
 
 struct target;
 

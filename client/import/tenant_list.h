@@ -3,7 +3,7 @@
 #define TORC_CLIENT_IMPORT_TENANT_LIST_H
 
 #include "client/rules/reply.h"
-#include "ring/tenants.h"
+#include "ring/settings/tenants.h"
 
 /* The sizes and counters are those of the whole cluster. */
 struct listed_tenant {

@@ -14,7 +14,7 @@
 #include "base/attributes.h"
 #include "base/buf.h"
 #include "base/limits.h"
-#include "ring/view.h"
+#include "ring/view/view.h"
 
 #include <hiredis/hiredis.h>
 #include <stdbool.h>

@@ -3,9 +3,9 @@
 #include "client/ring/audit.h"
 #include "client/ring/cells.h"
 
-#include "ring/lone.h"
-#include "ring/naming.h"
-#include "ring/trouble.h"
+#include "ring/membership/trouble.h"
+#include "ring/view/lone.h"
+#include "ring/view/naming.h"
 
 #include <stdlib.h>
 

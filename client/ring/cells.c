@@ -1,7 +1,7 @@
 #include "client/ring/cells.h"
 
 #include "base/text.h"
-#include "ring/naming.h"
+#include "ring/view/naming.h"
 
 #include <locale.h>
 #include <math.h>

@@ -5,7 +5,7 @@
 #define TORC_CLIENT_RING_CELLS_H
 
 #include "base/buf.h"
-#include "ring/view.h"
+#include "ring/view/view.h"
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -3,9 +3,9 @@
 #include "base/error.h"
 #include "client/ring/cells.h"
 #include "client/ring/node_name.h"
-#include "ring/absent.h"
-#include "ring/ring_proposal.h"
-#include "ring/trouble.h"
+#include "ring/membership/absent.h"
+#include "ring/membership/ring_proposal.h"
+#include "ring/membership/trouble.h"
 
 #include <stdio.h>
 #include <stdlib.h>

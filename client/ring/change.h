@@ -7,7 +7,7 @@
 #define TORC_CLIENT_RING_CHANGE_H
 
 #include "client/ring/options.h"
-#include "ring/view.h"
+#include "ring/view/view.h"
 
 /* The change for one node. */
 struct change_step {

@@ -2,7 +2,7 @@
 
 #include "base/error.h"
 #include "base/text.h"
-#include "ring/naming.h"
+#include "ring/view/naming.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -8,7 +8,7 @@
 #include "base/attributes.h"
 #include "client/ring/measure.h"
 #include "ring/diagnosis/summary.h"
-#include "ring/plan.h"
+#include "ring/view/plan.h"
 
 /* Bytes a second that a node is assumed to send when it has no limit of its own. */
 #define RATE_ASSUMED (100.0 * 1024 * 1024)

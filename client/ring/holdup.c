@@ -1,7 +1,7 @@
 #include "client/ring/holdup.h"
 
 #include "client/ring/cells.h"
-#include "ring/naming.h"
+#include "ring/view/naming.h"
 
 #include <stdio.h>
 

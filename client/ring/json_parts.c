@@ -3,7 +3,7 @@
 #include "base/text.h"
 #include "ring/diagnosis/info.h"
 #include "ring/diagnosis/json.h"
-#include "ring/naming.h"
+#include "ring/view/naming.h"
 
 json_t *json_parts_append(json_t *array, json_t *element)
 {

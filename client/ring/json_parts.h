@@ -5,7 +5,7 @@
 #ifndef TORC_CLIENT_RING_JSON_PARTS_H
 #define TORC_CLIENT_RING_JSON_PARTS_H
 
-#include "ring/view.h"
+#include "ring/view/view.h"
 
 #include <jansson.h>
 

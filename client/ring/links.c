@@ -3,8 +3,8 @@
 #include "client/ring/json_parts.h"
 #include "client/ring/node_order.h"
 #include "ring/diagnosis/info.h"
-#include "ring/probes.h"
-#include "ring/trouble.h"
+#include "ring/membership/probes.h"
+#include "ring/membership/trouble.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -7,7 +7,7 @@
 
 #include "base/buf.h"
 #include "client/ring/cells.h"
-#include "ring/view.h"
+#include "ring/view/view.h"
 
 #include <jansson.h>
 

@@ -2,7 +2,7 @@
 
 #include "base/error.h"
 #include "client/rules/endpoint.h"
-#include "ring/naming.h"
+#include "ring/view/naming.h"
 
 #include <stdio.h>
 #include <string.h>

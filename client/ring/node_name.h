@@ -6,7 +6,7 @@
 
 #include "base/attributes.h"
 #include "client/ring/options.h"
-#include "ring/view.h"
+#include "ring/view/view.h"
 
 /* Sets *index to the node of the view that `name` means: an id, a unique prefix of an id, or an
  * address. For an address, `answers` is the id of the node that answered there. If that id is zero,

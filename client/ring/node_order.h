@@ -4,7 +4,7 @@
 #ifndef TORC_CLIENT_RING_NODE_ORDER_H
 #define TORC_CLIENT_RING_NODE_ORDER_H
 
-#include "ring/view.h"
+#include "ring/view/view.h"
 
 /* Returns the indexes of the view's nodes, sorted by zone and then by address, in natural order:
  * host2 comes before host10. The caller frees the array. NULL without memory. */

@@ -4,7 +4,7 @@
 #include "base/limits.h"
 #include "client/secure/url.h"
 #include "rdb/aof.h"
-#include "ring/key_groups.h"
+#include "ring/view/key_groups.h"
 
 #include <getopt.h>
 #include <stdio.h>

@@ -7,7 +7,7 @@
 #include "base/attributes.h"
 #include "client/secure/login_options.h"
 #include "ring/node_id.h"
-#include "ring/tenants.h"
+#include "ring/settings/tenants.h"
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -2,8 +2,8 @@
 
 #include "base/error.h"
 #include "client/ring/cells.h"
-#include "ring/membership.h"
-#include "ring/naming.h"
+#include "ring/membership/membership.h"
+#include "ring/view/naming.h"
 
 #include <inttypes.h>
 #include <stdio.h>

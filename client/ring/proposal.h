@@ -8,7 +8,7 @@
 #include "client/ring/change.h"
 #include "client/ring/forecast.h"
 #include "client/ring/rebalance.h"
-#include "ring/capacity.h"
+#include "ring/membership/capacity.h"
 
 #include <inttypes.h>
 

@@ -7,7 +7,7 @@
 #define TORC_CLIENT_RING_REBALANCE_H
 
 #include "base/attributes.h"
-#include "ring/view.h"
+#include "ring/view/view.h"
 
 #include <stdbool.h>
 #include <stdint.h>

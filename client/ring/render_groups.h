@@ -5,7 +5,7 @@
 #define TORC_CLIENT_RING_RENDER_GROUPS_H
 
 #include "client/ring/cells.h"
-#include "ring/view.h"
+#include "ring/view/view.h"
 
 #include <jansson.h>
 

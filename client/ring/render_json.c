@@ -4,7 +4,7 @@
 #include "client/ring/render_groups.h"
 #include "ring/diagnosis/json.h"
 #include "ring/diagnosis/zone_loss.h"
-#include "ring/naming.h"
+#include "ring/view/naming.h"
 
 static json_t *node_json(const struct summary *summary, size_t index)
 {

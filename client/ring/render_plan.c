@@ -1,8 +1,8 @@
 #include "client/ring/render_plan.h"
 
 #include "client/ring/node_order.h"
-#include "ring/naming.h"
-#include "ring/trouble.h"
+#include "ring/membership/trouble.h"
+#include "ring/view/naming.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -2,7 +2,7 @@
 #include "client/ring/render.h"
 #include "client/ring/render_groups.h"
 #include "ring/diagnosis/zone_loss.h"
-#include "ring/naming.h"
+#include "ring/view/naming.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 #include "client/ring/render_watch.h"
 
-#include "ring/naming.h"
-#include "ring/trouble.h"
+#include "ring/membership/trouble.h"
+#include "ring/view/naming.h"
 
 #define BAR_WIDTH 20
 

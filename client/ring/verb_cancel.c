@@ -3,7 +3,7 @@
 #include "client/ring/change.h"
 #include "client/ring/proposal.h"
 #include "client/ring/verb.h"
-#include "ring/ring_proposal.h"
+#include "ring/membership/ring_proposal.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -6,7 +6,7 @@
 #include "client/import/key_scan.h"
 #include "client/ring/verb.h"
 #include "client/rules/reply.h"
-#include "ring/key_groups.h"
+#include "ring/view/key_groups.h"
 
 #include <inttypes.h>
 #include <math.h>

@@ -3,7 +3,7 @@
 #include "base/text.h"
 #include "client/ring/verb.h"
 #include "client/rules/reply.h"
-#include "ring/naming.h"
+#include "ring/view/naming.h"
 
 #define ANSWER_TIMEOUT_MS 3000
 

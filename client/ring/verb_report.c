@@ -9,8 +9,8 @@
 #include "client/rules/reply.h"
 #include "ring/diagnosis/info.h"
 #include "ring/diagnosis/summary.h"
-#include "ring/naming.h"
-#include "ring/trouble.h"
+#include "ring/membership/trouble.h"
+#include "ring/view/naming.h"
 
 #include <errno.h>
 #include <stdio.h>

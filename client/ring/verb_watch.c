@@ -5,7 +5,7 @@
 #include "client/ring/render_json.h"
 #include "client/ring/render_watch.h"
 #include "client/ring/verb.h"
-#include "ring/naming.h"
+#include "ring/view/naming.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -6,7 +6,7 @@
 
 #include "base/attributes.h"
 #include "client/rules/command_table.h"
-#include "ring/key_groups.h"
+#include "ring/view/key_groups.h"
 
 #define REQUEST_NO_SLOT UINT16_MAX
 

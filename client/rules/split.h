@@ -9,7 +9,7 @@
 #define TORC_CLIENT_RULES_SPLIT_H
 
 #include "base/attributes.h"
-#include "ring/key_groups.h"
+#include "ring/view/key_groups.h"
 #include "torc/torc.h"
 
 #include <stddef.h>

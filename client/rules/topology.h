@@ -13,7 +13,7 @@
 #include "base/attributes.h"
 #include "client/rules/endpoint.h"
 #include "client/rules/limits.h"
-#include "ring/view.h"
+#include "ring/view/view.h"
 
 #include <hiredis/hiredis.h>
 #include <stdbool.h>

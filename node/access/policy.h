@@ -8,7 +8,7 @@
 
 #include "node/access/bucket.h"
 #include "node/access/permit.h"
-#include "ring/settings.h"
+#include "ring/settings/settings.h"
 
 #define SETTING_USER_LIMIT "limit:user:"
 #define SETTING_PREFIX_LIMIT "limit:prefix:"

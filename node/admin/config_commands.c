@@ -17,7 +17,7 @@
 #include "node/requests/replies/async_reply.h"
 #include "node/resp/number.h"
 #include "node/usage/usage.h"
-#include "ring/settings.h"
+#include "ring/settings/settings.h"
 
 #include <assert.h>
 #include <stdio.h>

@@ -9,7 +9,7 @@
 #include "node/os/clock.h"
 #include "node/resp/number.h"
 #include "ring/diagnosis/json.h"
-#include "ring/naming.h"
+#include "ring/view/naming.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -8,7 +8,7 @@
 #include "node/requests/machine/connection.h"
 #include "node/requests/machine/request.h"
 #include "node/requests/replies/async_reply.h"
-#include "ring/naming.h"
+#include "ring/view/naming.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -6,7 +6,7 @@
 #ifndef TORC_NODE_ADMIN_HTTP_PEERS_H
 #define TORC_NODE_ADMIN_HTTP_PEERS_H
 
-#include "ring/gossip.h"
+#include "ring/gossip/gossip.h"
 
 #define HTTP_PEERS_MAX 64 /* enough for probes, scrapers and people */
 

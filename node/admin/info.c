@@ -37,7 +37,7 @@
 #include "node/sentinel/sentinel_commands.h"
 #include "node/tenants/tenants.h"
 #include "node/tracking/tracking.h"
-#include "ring/naming.h"
+#include "ring/view/naming.h"
 
 #include <stddef.h>
 #include <stdio.h>

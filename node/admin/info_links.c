@@ -3,8 +3,8 @@
 #include "node/control/control.h"
 #include "node/core/node.h"
 #include "ring/feature_level.h"
-#include "ring/naming.h"
-#include "ring/trouble.h"
+#include "ring/membership/trouble.h"
+#include "ring/view/naming.h"
 
 static const char *state_name(uint8_t flags)
 {

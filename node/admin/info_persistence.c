@@ -6,7 +6,7 @@
 #include "node/core/node.h"
 #include "node/core/worker.h"
 #include "node/persistence/persistence.h"
-#include "ring/naming.h"
+#include "ring/view/naming.h"
 
 #include <inttypes.h>
 #include <string.h>

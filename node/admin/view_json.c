@@ -1,8 +1,8 @@
 #include "node/admin/view_json.h"
 
 #include "ring/diagnosis/json.h"
-#include "ring/lone.h"
-#include "ring/naming.h"
+#include "ring/view/lone.h"
+#include "ring/view/naming.h"
 
 #include <jansson.h>
 #include <stdlib.h>

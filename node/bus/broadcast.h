@@ -16,7 +16,7 @@
 #include "base/limits.h"
 #include "node/bus/link.h"
 #include "node/resp/reply.h"
-#include "ring/view.h"
+#include "ring/view/view.h"
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -8,7 +8,7 @@
 
 #include "base/bytes.h"
 #include "node/commands/categories.h"
-#include "ring/key_groups.h"
+#include "ring/view/key_groups.h"
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -11,7 +11,7 @@
 #include "base/buf.h"
 #include "base/bytes.h"
 #include "base/codec.h"
-#include "ring/interest.h"
+#include "ring/interest/interest.h"
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -149,11 +149,11 @@ struct config {
     _Atomic int eviction;              /* enum eviction_policy; default EVICTION_S3FIFO */
     _Atomic int compress;              /* enum compress_mode */
     _Atomic int log_level;
-    _Atomic uint32_t proxy_timeout_ms;        /* default 5000 */
-    _Atomic int replica_reads;                /* see requests/execute/replica_read.h; default no */
-    _Atomic uint32_t min_replicas;            /* read it with config_min_replicas; default 0 */
-    _Atomic uint32_t min_replicas_lag_s;      /* likewise; default 10 */
-    _Atomic uint32_t slow_node_ms;            /* see ring/probes.h; default 50; 0 = only report */
+    _Atomic uint32_t proxy_timeout_ms;   /* default 5000 */
+    _Atomic int replica_reads;           /* see requests/execute/replica_read.h; default no */
+    _Atomic uint32_t min_replicas;       /* read it with config_min_replicas; default 0 */
+    _Atomic uint32_t min_replicas_lag_s; /* likewise; default 10 */
+    _Atomic uint32_t slow_node_ms; /* see ring/membership/probes.h; default 50; 0 = only report */
     _Atomic uint32_t snapshot_every_s;        /* default 300; 0 = never */
     _Atomic uint32_t batch_wait_us;           /* see os/pacing.h; default 200; 0 = never */
     _Atomic uint32_t busy_reply_threshold_ms; /* see script_run.h; default 5000; 0 = never */

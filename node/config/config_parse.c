@@ -11,7 +11,7 @@
 #include "node/config/redis_values.h"
 #include "node/config/tenant_line.h"
 #include "node/config/version.h"
-#include "ring/persistence.h"
+#include "ring/view/persistence.h"
 
 #include <glob.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* The options of persistence. */
 #include "node/config/config_table.h"
 
-#include "ring/persistence.h"
+#include "ring/view/persistence.h"
 
 static const struct config_choice persist_choices[] = {
     {"off", PERSIST_OFF},

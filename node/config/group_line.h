@@ -2,7 +2,7 @@
 #ifndef TORC_NODE_CONFIG_GROUP_LINE_H
 #define TORC_NODE_CONFIG_GROUP_LINE_H
 
-#include "ring/key_groups.h"
+#include "ring/view/key_groups.h"
 
 struct group_line {
     struct group_proposal proposal; /* borrows from the text, and from `prefixes` */

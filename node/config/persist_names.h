@@ -10,7 +10,7 @@
 #include "base/buf.h"
 #include "base/bytes.h"
 #include "node/config/config.h"
-#include "ring/persistence.h"
+#include "ring/view/persistence.h"
 
 enum persist_name { NAME_PERSIST, NAME_SAVE, NAME_APPENDONLY, NAME_APPENDFSYNC, PERSIST_NAMES };
 

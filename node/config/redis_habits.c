@@ -5,7 +5,7 @@
 #include "node/config/config_options.h"
 #include "node/config/persist_names.h"
 #include "node/config/redis_names.h"
-#include "ring/naming.h"
+#include "ring/view/naming.h"
 
 #include <stdio.h>
 #include <string.h>

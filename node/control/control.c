@@ -22,7 +22,7 @@
 #include "node/security/datagrams.h"
 #include "node/store/keys/databases.h"
 #include "node/tracking/tracking.h"
-#include "ring/quorum.h"
+#include "ring/quorum/quorum.h"
 
 #include <assert.h>
 #include <errno.h>

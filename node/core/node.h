@@ -24,9 +24,9 @@
 #include "node/store/store.h"
 #include "replication/cut.h"
 #include "ring/feature_level.h"
-#include "ring/gossip.h"
-#include "ring/settings.h"
-#include "ring/view.h"
+#include "ring/gossip/gossip.h"
+#include "ring/settings/settings.h"
+#include "ring/view/view.h"
 
 #include <ev.h>
 #include <pthread.h>

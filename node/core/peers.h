@@ -19,9 +19,9 @@
 #include "base/limits.h"
 #include "node/core/streams.h"
 #include "node/store/eviction/evictor.h"
-#include "ring/gossip.h"
+#include "ring/gossip/gossip.h"
 #include "ring/node_id.h"
-#include "ring/view.h"
+#include "ring/view/view.h"
 
 #include <pthread.h>
 #include <stdatomic.h>

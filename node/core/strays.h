@@ -1,6 +1,6 @@
 /*
- * The orders about strays (ring/key_groups_sweep.h) that the control thread gives to worker 0, and
- * their results. control/views/sweep_driver.h decides, and groups/ does the work. Any thread.
+ * The orders about strays (ring/view/key_groups_sweep.h) that the control thread gives to worker 0,
+ * and their results. control/views/sweep_driver.h decides, and groups/ does the work. Any thread.
  */
 #ifndef TORC_NODE_CORE_STRAYS_H
 #define TORC_NODE_CORE_STRAYS_H

@@ -1,7 +1,7 @@
 /*
- * What commands and eviction must know of tenants (ring/tenants.h): the rules in force, and each
- * tenant's size and counters. node/tenants/ owns this state, and keeps the sizes true: see its
- * README. Without tenants worker->tenancy is NULL, and a command pays only for that test.
+ * What commands and eviction must know of tenants (ring/settings/tenants.h): the rules in force,
+ * and each tenant's size and counters. node/tenants/ owns this state, and keeps the sizes true: see
+ * its README. Without tenants worker->tenancy is NULL, and a command pays only for that test.
  *
  *      a change of a key ──► the thread's `unposted` ──► `grown` ──┬─► + own_base   = own size
  *                                                                  └─► + total_base = total size
@@ -12,7 +12,7 @@
 #include "node/commands/call.h"
 #include "node/core/worker.h"
 #include "node/store/keys/compress.h"
-#include "ring/tenants.h"
+#include "ring/settings/tenants.h"
 
 #define TENANCY_KEY_BYTES 12 /* about what a key takes in its table */
 

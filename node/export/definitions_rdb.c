@@ -3,7 +3,7 @@
 #include "base/error.h"
 #include "node/search/definitions.h"
 #include "rdb/rdb_property.h"
-#include "ring/tenants.h"
+#include "ring/settings/tenants.h"
 
 #include <string.h>
 

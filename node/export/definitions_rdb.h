@@ -4,8 +4,8 @@
 #define TORC_NODE_EXPORT_DEFINITIONS_RDB_H
 
 #include "base/buf.h"
-#include "ring/key_groups.h"
-#include "ring/settings.h"
+#include "ring/settings/settings.h"
+#include "ring/view/key_groups.h"
 
 struct definition_counts {
     size_t groups, tenants, indexes, aliases;

@@ -5,7 +5,7 @@
 #ifndef TORC_NODE_FLASH_SPACE_H
 #define TORC_NODE_FLASH_SPACE_H
 
-#include "ring/capacity.h"
+#include "ring/membership/capacity.h"
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -8,8 +8,8 @@
 #include "node/resp/element.h"
 #include "node/resp/number.h"
 #include "node/resp/request_text.h"
-#include "ring/key_groups_sweep.h"
-#include "ring/membership_groups.h"
+#include "ring/membership/membership_groups.h"
+#include "ring/view/key_groups_sweep.h"
 
 #include <assert.h>
 #include <stdlib.h>

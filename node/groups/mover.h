@@ -5,7 +5,7 @@
  * so every request can be repeated: if another node becomes primary of the group's slot, its mover
  * starts over. One thread: worker 0.
  *
- * While the groups gather (ring/key_groups_sweep.h), each node that has salvaged slots runs a
+ * While the groups gather (ring/view/key_groups_sweep.h), each node that has salvaged slots runs a
  * mover. It looks through all slots, and copies the strays that belong in the salvaged ones.
  */
 #ifndef TORC_NODE_GROUPS_MOVER_H

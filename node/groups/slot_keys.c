@@ -19,7 +19,7 @@
 #include "node/resp/number.h"
 #include "node/resp/request_text.h"
 #include "node/store/keys/databases.h"
-#include "ring/key_groups_sweep.h"
+#include "ring/view/key_groups_sweep.h"
 
 #define FIRST 3                  /* argument after the version */
 #define FIND_BYTES (128u * 1024) /* of the keys that are looked at; the last one may exceed it */

@@ -7,7 +7,7 @@
 
 #include "base/attributes.h"
 #include "base/bytes.h"
-#include "ring/capacity.h"
+#include "ring/membership/capacity.h"
 
 #include <stdbool.h>
 #include <stddef.h>

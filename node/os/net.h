@@ -6,7 +6,7 @@
 #define TORC_NODE_OS_NET_H
 
 #include "base/attributes.h"
-#include "ring/gossip.h"
+#include "ring/gossip/gossip.h"
 
 #include <netinet/tcp.h>
 #include <stdbool.h>

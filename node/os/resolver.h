@@ -7,7 +7,7 @@
 #define TORC_NODE_OS_RESOLVER_H
 
 #include "base/attributes.h"
-#include "ring/gossip.h"
+#include "ring/gossip/gossip.h"
 
 #include <stdbool.h>
 #include <stdint.h>

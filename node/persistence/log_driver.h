@@ -20,7 +20,7 @@
 
 #include "node/persistence/files/writer.h"
 #include "replication/disk/disk_room.h"
-#include "ring/view.h"
+#include "ring/view/view.h"
 
 struct persistence_driver;
 

@@ -7,8 +7,8 @@
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/persistence/persistence_state.h"
-#include "ring/naming.h"
-#include "ring/quorum.h"
+#include "ring/quorum/quorum.h"
+#include "ring/view/naming.h"
 
 #include <stdlib.h>
 #include <string.h>

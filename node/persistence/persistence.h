@@ -9,7 +9,7 @@
 
 #include "base/attributes.h"
 #include "node/persistence/save_history.h"
-#include "ring/view.h"
+#include "ring/view/view.h"
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -10,7 +10,7 @@
 #include "node/requests/client/late_commands.h"
 #include "node/requests/replies/async_reply.h"
 #include "ring/feature_level.h"
-#include "ring/naming.h"
+#include "ring/view/naming.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -15,7 +15,7 @@
 #include "base/buf.h"
 #include "base/bytes.h"
 #include "base/chains.h"
-#include "ring/interest.h"
+#include "ring/interest/interest.h"
 
 #include <stdbool.h>
 #include <stddef.h>

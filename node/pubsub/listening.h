@@ -1,8 +1,8 @@
 /*
  * Tells the other nodes which channels this node's clients subscribe to, and learns the same of
  * them. If some node does not know of a new subscription yet, the client's reply waits until every
- * node knows or is down. The rules are in ring/interest_exchange.h. Worker 0 does the sending; any
- * thread may call listening_begin and listening_end.
+ * node knows or is down. The rules are in ring/interest/interest_exchange.h. Worker 0 does the
+ * sending; any thread may call listening_begin and listening_end.
  */
 #ifndef TORC_NODE_PUBSUB_LISTENING_H
 #define TORC_NODE_PUBSUB_LISTENING_H
@@ -10,7 +10,7 @@
 #include "base/attributes.h"
 #include "base/bytes.h"
 #include "node/pubsub/delivery.h"
-#include "ring/interest.h"
+#include "ring/interest/interest.h"
 
 #include <stdbool.h>
 #include <stddef.h>

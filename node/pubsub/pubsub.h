@@ -5,9 +5,9 @@
  *                         ├─► other workers, by mailbox
  *                         └─► other nodes with a listener  (outbox.c) ─► inbox.c, their workers
  *
- * Every node knows which channels the other nodes' clients subscribe to (ring/interest_exchange.h).
- * Worker 0 announces this node's subscriptions (listening.c). SUBSCRIBE is answered once all nodes
- * know of the subscription.
+ * Every node knows which channels the other nodes' clients subscribe to
+ * (ring/interest/interest_exchange.h). Worker 0 announces this node's subscriptions (listening.c).
+ * SUBSCRIBE is answered once all nodes know of the subscription.
  */
 #ifndef TORC_NODE_PUBSUB_PUBSUB_H
 #define TORC_NODE_PUBSUB_PUBSUB_H
@@ -16,7 +16,7 @@
 #include "node/os/mailbox.h"
 #include "node/os/spinlock.h"
 #include "node/pubsub/channels.h"
-#include "ring/interest_exchange.h"
+#include "ring/interest/interest_exchange.h"
 
 #include <stdatomic.h>
 #include <stdbool.h>

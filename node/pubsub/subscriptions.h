@@ -7,7 +7,7 @@
 #include "base/attributes.h"
 #include "base/bytes.h"
 #include "node/core/sessions/session.h"
-#include "ring/interest.h"
+#include "ring/interest/interest.h"
 
 #include <stddef.h>
 #include <stdint.h>

@@ -4,7 +4,7 @@
 #include "node/persistence/files/slot_text.h"
 #include "node/rescue/command_line.h"
 #include "node/rescue/stopped_node.h"
-#include "ring/naming.h"
+#include "ring/view/naming.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 #include "node/rescue/stopped_node.h"
 
 #include "base/error.h"
-#include "ring/naming.h"
+#include "ring/view/naming.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -1,7 +1,7 @@
 /*
  * The libraries of functions that the cluster has, as one thread sees them. They are settings of
- * the cluster (ring/settings.h), so every node has the same ones, also after restarts. The thread's
- * engine loads a library when one of its functions is called.
+ * the cluster (ring/settings/settings.h), so every node has the same ones, also after restarts. The
+ * thread's engine loads a library when one of its functions is called.
  *
  *      setting "library:NAME" = what library_encode writes: docs/internals/protocol.md, "Libraries"
  */
@@ -10,7 +10,7 @@
 
 #include "node/scripts/library.h"
 #include "node/scripts/script_cache.h"
-#include "ring/settings.h"
+#include "ring/settings/settings.h"
 
 struct known_library {
     struct bytes name, text;

@@ -1,8 +1,8 @@
 /*
  * The search indexes of this node, by name. Definitions and aliases are settings of the cluster
- * (ring/settings.h), so every node has the same ones, also after restarts. The catalog follows the
- * settings: a new or changed definition gets a new index, which the feed then fills. Each database
- * has its own names. Any thread, without a slot's lock.
+ * (ring/settings/settings.h), so every node has the same ones, also after restarts. The catalog
+ * follows the settings: a new or changed definition gets a new index, which the feed then fills.
+ * Each database has its own names. Any thread, without a slot's lock.
  */
 #ifndef TORC_NODE_SEARCH_CATALOG_H
 #define TORC_NODE_SEARCH_CATALOG_H

@@ -8,7 +8,7 @@
 #define TORC_NODE_SEARCH_DEFINITIONS_H
 
 #include "node/index/schema/schema.h"
-#include "ring/settings.h"
+#include "ring/settings/settings.h"
 
 /* Of the whole cluster. All of them may cover one key. */
 #define INDEXES_MAX 1024

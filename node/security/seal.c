@@ -1,7 +1,7 @@
 #include "node/security/seal.h"
 
 #include "base/codec.h"
-#include "ring/gossip_message.h"
+#include "ring/gossip/gossip_message.h"
 
 #include <assert.h>
 #include <endian.h>

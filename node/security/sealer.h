@@ -12,7 +12,7 @@
 #define TORC_NODE_SECURITY_SEALER_H
 
 #include "node/security/seal.h"
-#include "ring/gossip.h"
+#include "ring/gossip/gossip.h"
 #include "ring/node_id.h"
 
 struct sealer_route;

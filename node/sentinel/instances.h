@@ -5,7 +5,7 @@
 #ifndef TORC_NODE_SENTINEL_INSTANCES_H
 #define TORC_NODE_SENTINEL_INSTANCES_H
 
-#include "ring/view.h"
+#include "ring/view/view.h"
 
 struct node;
 

@@ -8,7 +8,7 @@
 #define TORC_NODE_SENTINEL_MASTER_H
 
 #include "base/bytes.h"
-#include "ring/view.h"
+#include "ring/view/view.h"
 
 /* The primary of the key group with this name, or else of the group for the rest, so that the
  * client's requests are not forwarded.

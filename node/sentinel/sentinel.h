@@ -12,7 +12,7 @@
 #include "node/core/hooks/session_filter.h"
 #include "node/core/worker.h"
 #include "node/sentinel/sentinel_events.h"
-#include "ring/view.h"
+#include "ring/view/view.h"
 
 #include <pthread.h>
 

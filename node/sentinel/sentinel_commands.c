@@ -8,7 +8,7 @@
 #include "node/sentinel/instances.h"
 #include "node/sentinel/master.h"
 #include "node/sentinel/sentinel.h"
-#include "ring/naming.h"
+#include "ring/view/naming.h"
 
 #include <assert.h>
 #include <stdio.h>

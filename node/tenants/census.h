@@ -3,7 +3,7 @@
 #define TORC_NODE_TENANTS_CENSUS_H
 
 #include "node/core/slot.h"
-#include "ring/tenants.h"
+#include "ring/settings/tenants.h"
 
 /* Zeroed = nothing is counted yet. */
 struct census {

@@ -16,8 +16,8 @@
 
 #include "base/limits.h"
 #include "node/security/secret.h"
-#include "ring/gossip.h"
-#include "ring/quorum.h"
+#include "ring/gossip/gossip.h"
+#include "ring/quorum/quorum.h"
 
 #include <stdatomic.h>
 #include <stdbool.h>

@@ -22,7 +22,7 @@
 
 #include "base/attributes.h"
 #include "base/buf.h"
-#include "ring/view.h"
+#include "ring/view/view.h"
 
 #include <stdbool.h>
 #include <stdint.h>

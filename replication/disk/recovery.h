@@ -24,7 +24,7 @@
 #define TORC_REPLICATION_DISK_RECOVERY_H
 
 #include "replication/disk/disk_index.h"
-#include "ring/view.h"
+#include "ring/view/view.h"
 
 struct held_cut {
     uint64_t cut;

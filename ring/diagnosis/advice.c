@@ -2,7 +2,7 @@
 
 #include "base/text.h"
 #include "ring/feature_level.h"
-#include "ring/naming.h"
+#include "ring/view/naming.h"
 
 #include <string.h>
 

@@ -8,7 +8,7 @@
 
 #include "base/buf.h"
 #include "ring/diagnosis/info.h"
-#include "ring/view.h"
+#include "ring/view/view.h"
 
 #include <stdint.h>
 

@@ -4,7 +4,7 @@
 #ifndef TORC_RING_DIAGNOSIS_DUE_H
 #define TORC_RING_DIAGNOSIS_DUE_H
 
-#include "ring/view.h"
+#include "ring/view/view.h"
 
 #include <stddef.h>
 #include <stdint.h>

@@ -2,7 +2,7 @@
 
 #include "base/error.h"
 #include "ring/diagnosis/rules.h"
-#include "ring/naming.h"
+#include "ring/view/naming.h"
 
 #include <assert.h>
 #include <stdarg.h>

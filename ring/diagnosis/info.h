@@ -6,7 +6,7 @@
 
 #include "base/bytes.h"
 #include "ring/node_id.h"
-#include "ring/tenants.h"
+#include "ring/settings/tenants.h"
 
 #include <stdbool.h>
 #include <stdint.h>

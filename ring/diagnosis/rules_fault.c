@@ -2,8 +2,8 @@
 #include "ring/diagnosis/rules.h"
 
 #include "base/text.h"
-#include "ring/naming.h"
-#include "ring/ring_proposal.h"
+#include "ring/membership/ring_proposal.h"
+#include "ring/view/naming.h"
 
 #include <math.h>
 #include <string.h>

@@ -2,7 +2,7 @@
 #include "ring/diagnosis/rules.h"
 
 #include "ring/feature_level.h"
-#include "ring/lone.h"
+#include "ring/view/lone.h"
 
 #include <stdio.h>
 

@@ -1,11 +1,11 @@
 /* Why slots are not served, or a removal does not begin. */
-#include "ring/absent.h"
 #include "ring/diagnosis/rules.h"
+#include "ring/membership/absent.h"
 
 #include "base/error.h"
 #include "ring/feature_level.h"
-#include "ring/naming.h"
-#include "ring/ring_proposal.h"
+#include "ring/membership/ring_proposal.h"
+#include "ring/view/naming.h"
 
 /* True if the node has run since it last served, and so has its keys in memory. */
 static bool has_keys_in_memory(const struct summary *summary, size_t index)

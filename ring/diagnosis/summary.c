@@ -3,8 +3,8 @@
 #include "base/error.h"
 #include "ring/diagnosis/due.h"
 #include "ring/diagnosis/rules.h"
-#include "ring/lone.h"
-#include "ring/naming.h"
+#include "ring/view/lone.h"
+#include "ring/view/naming.h"
 
 #include <stdlib.h>
 

@@ -14,9 +14,9 @@
 #include "ring/diagnosis/advice.h"
 #include "ring/diagnosis/findings.h"
 #include "ring/diagnosis/info.h"
-#include "ring/trouble.h"
-#include "ring/view.h"
-#include "ring/waits.h"
+#include "ring/membership/trouble.h"
+#include "ring/view/view.h"
+#include "ring/view/waits.h"
 
 #include <stdbool.h>
 

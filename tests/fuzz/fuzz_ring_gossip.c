@@ -3,7 +3,7 @@
  * knows a few members. Whatever arrives, it goes on working and its table stays bounded.
  */
 #include "base/error.h"
-#include "ring/gossip_message.h"
+#include "ring/gossip/gossip_message.h"
 
 #include <assert.h>
 

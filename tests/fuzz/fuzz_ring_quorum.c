@@ -4,8 +4,8 @@
  */
 #include "base/error.h"
 #include "ring/feature_level.h"
-#include "ring/quorum.h"
-#include "ring/quorum_message.h"
+#include "ring/quorum/quorum.h"
+#include "ring/quorum/quorum_message.h"
 
 #include <assert.h>
 #include <stdint.h>

@@ -3,8 +3,8 @@
  * never worse. What decodes encodes to the same bytes.
  */
 #include "base/error.h"
-#include "ring/settings.h"
-#include "ring/settings_message.h"
+#include "ring/settings/settings.h"
+#include "ring/settings/settings_message.h"
 
 #include <assert.h>
 #include <stdint.h>

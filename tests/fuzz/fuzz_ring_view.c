@@ -4,7 +4,7 @@
  * are up, or one alone that is syncing.
  */
 #include "base/error.h"
-#include "ring/view.h"
+#include "ring/view/view.h"
 
 #include <assert.h>
 #include <stdint.h>

@@ -1,8 +1,8 @@
 #include "tests/sim/cluster.h"
 
 #include "ring/feature_level.h"
-#include "ring/lease.h"
-#include "ring/voters.h"
+#include "ring/membership/voters.h"
+#include "ring/quorum/lease.h"
 #include "tests/sim/check_history.h"
 #include "tests/sim/cluster_node.h"
 #include "tests/sim/cluster_settings.h"

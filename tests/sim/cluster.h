@@ -15,7 +15,7 @@
 #include "base/attributes.h"
 #include "base/limits.h"
 #include "ring/node_id.h"
-#include "ring/view.h"
+#include "ring/view/view.h"
 #include "tests/sim/cluster_network.h"
 
 #include <stdbool.h>

@@ -5,7 +5,7 @@
  * although the node is away, and nothing is lost. Then it comes back, or another one in its place,
  * and the cluster heals.
  */
-#include "ring/lease.h"
+#include "ring/quorum/lease.h"
 #include "tests/sim/check_history.h"
 #include "tests/sim/cluster_node.h"
 

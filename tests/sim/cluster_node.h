@@ -10,10 +10,10 @@
 #include "replication/copy.h"
 #include "replication/replication_stream.h"
 #include "replication/takeover.h"
-#include "ring/farewell.h"
-#include "ring/gossip.h"
-#include "ring/quorum.h"
-#include "ring/settings_agreement.h"
+#include "ring/gossip/farewell.h"
+#include "ring/gossip/gossip.h"
+#include "ring/quorum/quorum.h"
+#include "ring/settings/settings_agreement.h"
 #include "tests/sim/cluster.h"
 
 enum sim_state {

@@ -6,7 +6,7 @@
 #ifndef TORC_TESTS_SIM_CLUSTER_SETTINGS_H
 #define TORC_TESTS_SIM_CLUSTER_SETTINGS_H
 
-#include "ring/settings_agreement.h"
+#include "ring/settings/settings_agreement.h"
 #include "tests/sim/cluster_node.h"
 
 struct settings_watch;

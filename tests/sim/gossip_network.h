@@ -8,7 +8,7 @@
 #define TORC_TESTS_SIM_GOSSIP_NETWORK_H
 
 #include "base/prng.h"
-#include "ring/gossip.h"
+#include "ring/gossip/gossip.h"
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -2,7 +2,7 @@
 #ifndef TORC_TESTS_SIM_PENDING_VIEW_H
 #define TORC_TESTS_SIM_PENDING_VIEW_H
 
-#include "ring/quorum_internal.h"
+#include "ring/quorum/quorum_internal.h"
 
 /* The next view, if this voter has accepted it or lets leases end for it; it may not be sealed.
  * NULL: none. Borrowed until the next call that changes the quorum. */

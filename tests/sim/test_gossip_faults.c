@@ -1,5 +1,5 @@
 /* Death is found out in bounded time, and nobody is thought dead who is not. */
-#include "ring/gossip_internal.h"
+#include "ring/gossip/gossip_internal.h"
 #include "tests/sim/gossip_network.h"
 #include "tests/sim/gossip_suite.h"
 

@@ -1,5 +1,5 @@
 /* Partitions that heal, rumours from the past, and what two hundred members cost. */
-#include "ring/gossip_message.h"
+#include "ring/gossip/gossip_message.h"
 #include "tests/sim/gossip_network.h"
 #include "tests/sim/gossip_suite.h"
 

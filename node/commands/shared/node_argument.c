@@ -1,6 +1,6 @@
 #include "node/commands/shared/node_argument.h"
 
-#include "ring/naming.h"
+#include "ring/view/naming.h"
 
 int call_find_node(struct call *call, const struct view *view, size_t argument)
 {

@@ -1,11 +1,11 @@
 /*
- * Reads an argument that names a node, by its id or the beginning of that: see ring/naming.h.
+ * Reads an argument that names a node, by its id or the beginning of that: see ring/view/naming.h.
  */
 #ifndef TORC_NODE_COMMANDS_SHARED_NODE_ARGUMENT_H
 #define TORC_NODE_COMMANDS_SHARED_NODE_ARGUMENT_H
 
 #include "node/commands/call.h"
-#include "ring/view.h"
+#include "ring/view/view.h"
 
 /* Returns the index in view->nodes, or -1 after it has replied with an error. `view` may be NULL.
  */

@@ -14,8 +14,8 @@
 #include "node/requests/execute/slot_visit.h"
 #include "node/resp/number.h"
 #include "node/store/keys/databases.h"
-#include "ring/naming.h"
 #include "ring/slot.h"
+#include "ring/view/naming.h"
 
 #include <stdlib.h>
 

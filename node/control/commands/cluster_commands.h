@@ -6,7 +6,7 @@
 
 #include "node/commands/call.h"
 #include "node/commands/command.h"
-#include "ring/view.h"
+#include "ring/view/view.h"
 
 struct node;
 

@@ -1,8 +1,8 @@
 #include "node/control/commands/cluster_text.h"
 
 #include "base/error.h"
-#include "ring/lone.h"
-#include "ring/naming.h"
+#include "ring/view/lone.h"
+#include "ring/view/naming.h"
 
 #include <arpa/inet.h>
 #include <assert.h>

@@ -20,7 +20,7 @@
 #include "base/buf.h"
 #include "node/resp/reply.h"
 #include "ring/node_id.h"
-#include "ring/view.h"
+#include "ring/view/view.h"
 
 #include <stddef.h>
 #include <stdint.h>

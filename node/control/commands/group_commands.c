@@ -1,4 +1,4 @@
-/* TORC.GROUP: an operator's commands for key groups. See ring/key_groups.h. */
+/* TORC.GROUP: an operator's commands for key groups. See ring/view/key_groups.h. */
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
 #include "node/control/control.h"

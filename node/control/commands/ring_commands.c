@@ -1,5 +1,5 @@
 /* TORC.RING: requests of an operator's tool to change the ring. The voters decide; see
- * ring/ring_proposal.h. */
+ * ring/membership/ring_proposal.h. */
 #include "base/error.h"
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
@@ -7,8 +7,8 @@
 #include "node/control/control.h"
 #include "node/core/node.h"
 #include "node/resp/number.h"
-#include "ring/naming.h"
-#include "ring/ring_proposal.h"
+#include "ring/membership/ring_proposal.h"
+#include "ring/view/naming.h"
 
 #include <string.h>
 

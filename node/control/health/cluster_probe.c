@@ -6,9 +6,9 @@
 #include "node/core/node.h"
 #include "node/flash/flash.h"
 #include "node/persistence/persistence.h"
-#include "ring/absent.h"
 #include "ring/diagnosis/summary.h"
-#include "ring/quorum.h"
+#include "ring/membership/absent.h"
+#include "ring/quorum/quorum.h"
 
 #include <assert.h>
 #include <string.h>

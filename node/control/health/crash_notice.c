@@ -10,7 +10,7 @@
 #include "node/os/clock.h"
 #include "node/requests/execute/fingerprint.h"
 #include "node/resp/number.h"
-#include "ring/naming.h"
+#include "ring/view/naming.h"
 
 #include <assert.h>
 #include <poll.h>

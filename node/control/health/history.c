@@ -5,8 +5,8 @@
 #include "node/core/node.h"
 #include "node/os/allocator.h"
 #include "node/os/clock.h"
-#include "ring/absent.h"
-#include "ring/naming.h"
+#include "ring/membership/absent.h"
+#include "ring/view/naming.h"
 
 #include <assert.h>
 #include <inttypes.h>

@@ -3,7 +3,7 @@
 #include "node/control/thread/control_thread.h"
 #include "node/core/node.h"
 #include "node/os/clock.h"
-#include "ring/quorum.h"
+#include "ring/quorum/quorum.h"
 
 #include <assert.h>
 #include <stdio.h>

@@ -8,7 +8,7 @@
 
 #include "base/buf.h"
 #include "base/limits.h"
-#include "ring/view.h"
+#include "ring/view/view.h"
 
 #include <ev.h>
 #include <pthread.h>

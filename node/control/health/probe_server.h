@@ -1,13 +1,13 @@
 /*
- * Answers the probes of other nodes (ring/probes.h). A worker accepts such a connection, and passes
- * it to the control thread, so that the workers' load delays no answer.
+ * Answers the probes of other nodes (ring/membership/probes.h). A worker accepts such a connection,
+ * and passes it to the control thread, so that the workers' load delays no answer.
  * docs/internals/protocol.md, "Probes", is normative. Control thread.
  */
 #ifndef TORC_NODE_CONTROL_HEALTH_PROBE_SERVER_H
 #define TORC_NODE_CONTROL_HEALTH_PROBE_SERVER_H
 
 #include "base/bytes.h"
-#include "ring/probes.h"
+#include "ring/membership/probes.h"
 
 struct control_thread;
 struct probe_connection;

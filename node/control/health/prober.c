@@ -6,7 +6,7 @@
 #include "node/core/node.h"
 #include "node/core/peers.h"
 #include "node/os/clock.h"
-#include "ring/quorum.h"
+#include "ring/quorum/quorum.h"
 
 #include <assert.h>
 #include <string.h>

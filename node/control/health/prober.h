@@ -1,12 +1,12 @@
 /*
- * Sends the probes that ring/probes.h calls for. Each target has a link of its own, so that a probe
- * that is stuck holds up no other message. Control thread, unless marked otherwise.
+ * Sends the probes that ring/membership/probes.h calls for. Each target has a link of its own, so
+ * that a probe that is stuck holds up no other message. Control thread, unless marked otherwise.
  */
 #ifndef TORC_NODE_CONTROL_HEALTH_PROBER_H
 #define TORC_NODE_CONTROL_HEALTH_PROBER_H
 
 #include "node/bus/link.h"
-#include "ring/probes.h"
+#include "ring/membership/probes.h"
 
 #include <pthread.h>
 

@@ -7,7 +7,7 @@
 #include "node/os/clock.h"
 #include "node/os/service_manager.h"
 #include "node/persistence/persistence.h"
-#include "ring/naming.h"
+#include "ring/view/naming.h"
 
 #include <assert.h>
 

@@ -1,9 +1,9 @@
 #include "node/control/health/stop_check.h"
 
-#include "ring/naming.h"
-#include "ring/trouble.h"
-#include "ring/voters.h"
-#include "ring/waits.h"
+#include "ring/membership/trouble.h"
+#include "ring/membership/voters.h"
+#include "ring/view/naming.h"
+#include "ring/view/waits.h"
 
 #include <stdlib.h>
 

@@ -6,7 +6,7 @@
 #define TORC_NODE_CONTROL_HEALTH_STOP_CHECK_H
 
 #include "base/buf.h"
-#include "ring/view.h"
+#include "ring/view/view.h"
 
 #include <stdbool.h>
 

@@ -2,8 +2,8 @@
 
 #include "node/control/health/view_log.h"
 #include "node/core/node.h"
-#include "ring/naming.h"
-#include "ring/waits.h"
+#include "ring/view/naming.h"
+#include "ring/view/waits.h"
 
 struct set_aside_policy troubles_policy(const struct node *node)
 {

@@ -1,11 +1,11 @@
 /*
- * Tells the operator of nodes that have turned bad (ring/trouble.h), and of slots that have lost
- * all their copies. It keeps no state. Any thread.
+ * Tells the operator of nodes that have turned bad (ring/membership/trouble.h), and of slots that
+ * have lost all their copies. It keeps no state. Any thread.
  */
 #ifndef TORC_NODE_CONTROL_HEALTH_TROUBLES_H
 #define TORC_NODE_CONTROL_HEALTH_TROUBLES_H
 
-#include "ring/trouble.h"
+#include "ring/membership/trouble.h"
 
 struct node;
 

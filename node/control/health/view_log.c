@@ -1,7 +1,7 @@
 #include "node/control/health/view_log.h"
 #include "ring/diagnosis/summary.h"
 #include "ring/feature_level.h"
-#include "ring/naming.h"
+#include "ring/view/naming.h"
 
 #include <inttypes.h>
 

@@ -3,7 +3,7 @@
 #define TORC_NODE_CONTROL_HEALTH_VIEW_LOG_H
 
 #include "base/log.h"
-#include "ring/view.h"
+#include "ring/view/view.h"
 
 /* For a line about the step from one view to the other. `before` is NULL for a node's first view.
  * That is often a remembered one, so its lines are no events. */

@@ -8,7 +8,7 @@
 #include "node/core/peers.h"
 #include "node/memory/memory.h"
 #include "ring/diagnosis/summary.h"
-#include "ring/quorum.h"
+#include "ring/quorum/quorum.h"
 
 #include <assert.h>
 #include <stdio.h>

@@ -5,7 +5,7 @@
 #ifndef TORC_NODE_CONTROL_HEALTH_WAIT_LOG_H
 #define TORC_NODE_CONTROL_HEALTH_WAIT_LOG_H
 
-#include "ring/capacity.h"
+#include "ring/membership/capacity.h"
 #include "ring/node_id.h"
 
 #include <stdatomic.h>

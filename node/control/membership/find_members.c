@@ -9,8 +9,8 @@
 #include "node/os/resolver.h"
 #include "node/resp/info_text.h"
 #include "node/resp/number.h"
-#include "ring/quorum.h"
-#include "ring/trouble.h"
+#include "ring/membership/trouble.h"
+#include "ring/quorum/quorum.h"
 
 #include <assert.h>
 #include <stdio.h>

@@ -14,9 +14,9 @@
 #include "node/os/resolver.h"
 #include "node/security/datagrams.h"
 #include "ring/feature_level.h"
-#include "ring/naming.h"
-#include "ring/quorum.h"
-#include "ring/trouble.h"
+#include "ring/membership/trouble.h"
+#include "ring/quorum/quorum.h"
+#include "ring/view/naming.h"
 
 #include <assert.h>
 #include <stdio.h>

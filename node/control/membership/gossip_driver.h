@@ -7,8 +7,8 @@
 
 #include "base/attributes.h"
 #include "node/config/shown_zone.h"
-#include "ring/gossip.h"
-#include "ring/view.h"
+#include "ring/gossip/gossip.h"
+#include "ring/view/view.h"
 
 #include <stdbool.h>
 #include <stdint.h>

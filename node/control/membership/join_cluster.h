@@ -5,7 +5,7 @@
 #ifndef TORC_NODE_CONTROL_MEMBERSHIP_JOIN_CLUSTER_H
 #define TORC_NODE_CONTROL_MEMBERSHIP_JOIN_CLUSTER_H
 
-#include "ring/view.h"
+#include "ring/view/view.h"
 
 struct control_thread;
 struct lone_node;

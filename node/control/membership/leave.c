@@ -10,9 +10,9 @@
 #include "node/os/clock.h"
 #include "node/os/service_manager.h"
 #include "node/store/keys/databases.h"
-#include "ring/quorum.h"
-#include "ring/set_aside.h"
-#include "ring/voters.h"
+#include "ring/membership/set_aside.h"
+#include "ring/membership/voters.h"
+#include "ring/quorum/quorum.h"
 
 #include <assert.h>
 

@@ -20,10 +20,10 @@
 #include "node/core/node.h"
 #include "node/persistence/persistence.h"
 #include "node/resp/info_text.h"
-#include "ring/key_groups.h"
-#include "ring/lone.h"
-#include "ring/naming.h"
-#include "ring/quorum.h"
+#include "ring/quorum/quorum.h"
+#include "ring/view/key_groups.h"
+#include "ring/view/lone.h"
+#include "ring/view/naming.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -20,9 +20,9 @@
 #include "node/core/node.h"
 #include "node/memory/memory.h"
 #include "node/persistence/files/folder.h"
-#include "ring/membership.h"
-#include "ring/naming.h"
-#include "ring/quorum.h"
+#include "ring/membership/membership.h"
+#include "ring/quorum/quorum.h"
+#include "ring/view/naming.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -12,7 +12,7 @@
 #include "node/security/credentials.h"
 #include "node/security/port_policy.h"
 #include "node/security/tunnel.h"
-#include "ring/naming.h"
+#include "ring/view/naming.h"
 
 #include <assert.h>
 #include <errno.h>

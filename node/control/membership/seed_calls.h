@@ -10,7 +10,7 @@
 #include "base/attributes.h"
 #include "base/limits.h"
 #include "node/os/transport.h"
-#include "ring/gossip.h"
+#include "ring/gossip/gossip.h"
 
 #include <hiredis/hiredis.h>
 #include <stdbool.h>

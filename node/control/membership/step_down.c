@@ -7,7 +7,7 @@
 #include "node/core/worker.h"
 #include "node/flash/flash.h"
 #include "node/os/clock.h"
-#include "ring/quorum.h"
+#include "ring/quorum/quorum.h"
 
 #include <assert.h>
 

@@ -6,8 +6,8 @@
 #include "node/core/node.h"
 #include "node/core/peers.h"
 #include "node/os/clock.h"
-#include "ring/naming.h"
-#include "ring/quorum.h"
+#include "ring/quorum/quorum.h"
+#include "ring/view/naming.h"
 
 #include <assert.h>
 #include <stdio.h>

@@ -10,7 +10,7 @@
 #include "base/buf.h"
 #include "base/limits.h"
 #include "ring/node_id.h"
-#include "ring/view.h"
+#include "ring/view/view.h"
 
 #include <pthread.h>
 #include <stdbool.h>

@@ -7,7 +7,7 @@
 
 #include "base/attributes.h"
 #include "node/replicas/copy_adapter.h"
-#include "ring/view.h"
+#include "ring/view/view.h"
 
 #include <stdbool.h>
 #include <stddef.h>

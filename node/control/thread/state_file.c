@@ -5,7 +5,7 @@
 #include "node/persistence/files/checked_file.h"
 #include "node/persistence/files/folder.h"
 #include "ring/feature_level.h"
-#include "ring/quorum.h"
+#include "ring/quorum/quorum.h"
 
 #include <errno.h>
 #include <fcntl.h>

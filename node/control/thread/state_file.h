@@ -11,7 +11,7 @@
 #include "base/buf.h"
 #include "base/log.h"
 #include "ring/node_id.h"
-#include "ring/view.h"
+#include "ring/view/view.h"
 
 #include <stdint.h>
 

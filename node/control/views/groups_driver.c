@@ -15,8 +15,8 @@
 #include "node/requests/machine/forward.h"
 #include "node/requests/machine/pause.h"
 #include "node/requests/replies/async_reply.h"
-#include "ring/key_groups_sweep.h"
-#include "ring/quorum.h"
+#include "ring/quorum/quorum.h"
+#include "ring/view/key_groups_sweep.h"
 
 #include <assert.h>
 #include <stdio.h>

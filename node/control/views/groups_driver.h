@@ -1,14 +1,14 @@
 /*
- * Drives a change of the key groups (ring/key_groups.h) from step to step. It proposes the first
- * step to the voters when an operator or the config file asks for a change, and the next step when
- * a worker has finished the present one. Any node that could not write the keys proposes to undo
- * the change. Control thread, unless marked otherwise.
+ * Drives a change of the key groups (ring/view/key_groups.h) from step to step. It proposes the
+ * first step to the voters when an operator or the config file asks for a change, and the next step
+ * when a worker has finished the present one. Any node that could not write the keys proposes to
+ * undo the change. Control thread, unless marked otherwise.
  */
 #ifndef TORC_NODE_CONTROL_VIEWS_GROUPS_DRIVER_H
 #define TORC_NODE_CONTROL_VIEWS_GROUPS_DRIVER_H
 
 #include "node/os/mailbox.h"
-#include "ring/key_groups.h"
+#include "ring/view/key_groups.h"
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -6,7 +6,7 @@
 #include "node/core/node.h"
 #include "node/core/peers.h"
 #include "node/persistence/persistence.h"
-#include "ring/quorum.h"
+#include "ring/quorum/quorum.h"
 
 #define LOOK_PERIOD_MS 100
 #define MUTE_LEASES 2     /* leases without an acknowledgement; under loss TCP may need over one */

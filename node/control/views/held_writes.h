@@ -8,7 +8,7 @@
 #define TORC_NODE_CONTROL_VIEWS_HELD_WRITES_H
 
 #include "base/limits.h"
-#include "ring/probes.h"
+#include "ring/membership/probes.h"
 
 #include <stdbool.h>
 #include <stdint.h>

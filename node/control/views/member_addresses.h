@@ -6,8 +6,8 @@
 #ifndef TORC_NODE_CONTROL_VIEWS_MEMBER_ADDRESSES_H
 #define TORC_NODE_CONTROL_VIEWS_MEMBER_ADDRESSES_H
 
-#include "ring/gossip.h"
-#include "ring/view.h"
+#include "ring/gossip/gossip.h"
+#include "ring/view/view.h"
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -2,7 +2,7 @@
 
 #include "base/codec.h"
 #include "base/error.h"
-#include "ring/gossip.h"
+#include "ring/gossip/gossip.h"
 
 #include <assert.h>
 #include <stdio.h>

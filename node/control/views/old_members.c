@@ -1,7 +1,7 @@
 #include "node/control/views/old_members.h"
 
 #include "ring/feature_level.h"
-#include "ring/naming.h"
+#include "ring/view/naming.h"
 #include <stdlib.h>
 
 struct old_member {

@@ -7,8 +7,8 @@
 #define TORC_NODE_CONTROL_VIEWS_OLD_MEMBERS_H
 
 #include "base/log.h"
-#include "ring/membership.h"
-#include "ring/view.h"
+#include "ring/membership/membership.h"
+#include "ring/view/view.h"
 
 #include <stddef.h>
 

@@ -18,8 +18,8 @@
 #include "node/security/datagrams.h"
 #include "node/tracking/tracking.h"
 #include "ring/feature_level.h"
-#include "ring/naming.h"
-#include "ring/quorum.h"
+#include "ring/quorum/quorum.h"
+#include "ring/view/naming.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -208,7 +208,7 @@ static void adopt_view(struct quorum_driver *driver, const struct view *view)
     driver->was_drained = driver->was_drained || removes_drained(node, before, view);
     view_release(before);
     pthread_mutex_lock(&node->gossip_lock);
-    if (node->gossip != NULL && !driver->has_left) { /* see ring/farewell.h */
+    if (node->gossip != NULL && !driver->has_left) { /* see ring/gossip/farewell.h */
         gossip_set_epoch(node->gossip, view->epoch);
     }
     pthread_mutex_unlock(&node->gossip_lock);

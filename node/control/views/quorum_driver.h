@@ -1,7 +1,7 @@
 /*
- * Runs the consensus on views (ring/quorum.h): passes its messages in and out, writes its promises
- * to the state file, installs the views that it decides, and publishes this node's lease. Control
- * thread, unless marked otherwise.
+ * Runs the consensus on views (ring/quorum/quorum.h): passes its messages in and out, writes its
+ * promises to the state file, installs the views that it decides, and publishes this node's lease.
+ * Control thread, unless marked otherwise.
  */
 #ifndef TORC_NODE_CONTROL_VIEWS_QUORUM_DRIVER_H
 #define TORC_NODE_CONTROL_VIEWS_QUORUM_DRIVER_H
@@ -10,8 +10,8 @@
 #include "base/buf.h"
 #include "base/bytes.h"
 #include "node/control/views/old_members.h"
-#include "ring/ring_proposal.h"
-#include "ring/view.h"
+#include "ring/membership/ring_proposal.h"
+#include "ring/view/view.h"
 
 #include <pthread.h>
 #include <stdbool.h>

@@ -16,7 +16,7 @@
 #include "node/os/clock.h"
 #include "node/requests/commands/shared_change.h"
 #include "node/requests/replies/async_reply.h"
-#include "ring/settings_agreement.h"
+#include "ring/settings/settings_agreement.h"
 
 #include <assert.h>
 #include <stddef.h>

@@ -1,14 +1,14 @@
 /*
  * Runs the agreement on the cluster-wide settings, such as users, functions and shared options
- * (ring/settings_agreement.h). Passes its messages in and out, writes the settings to disk, and
- * applies new settings at this node. Control thread, unless marked otherwise.
+ * (ring/settings/settings_agreement.h). Passes its messages in and out, writes the settings to
+ * disk, and applies new settings at this node. Control thread, unless marked otherwise.
  */
 #ifndef TORC_NODE_CONTROL_VIEWS_SETTINGS_DRIVER_H
 #define TORC_NODE_CONTROL_VIEWS_SETTINGS_DRIVER_H
 
 #include "base/attributes.h"
 #include "base/bytes.h"
-#include "ring/view.h"
+#include "ring/view/view.h"
 
 #include <stdbool.h>
 

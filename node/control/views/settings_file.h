@@ -8,7 +8,7 @@
 #include "base/attributes.h"
 #include "base/log.h"
 #include "ring/node_id.h"
-#include "ring/settings.h"
+#include "ring/settings/settings.h"
 
 #include <stdbool.h>
 

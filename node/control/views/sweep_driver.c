@@ -6,10 +6,10 @@
 #include "node/core/rest.h"
 #include "node/os/clock.h"
 #include "node/persistence/persistence.h"
-#include "ring/key_groups_sweep.h"
-#include "ring/membership_groups.h"
-#include "ring/quorum.h"
+#include "ring/membership/membership_groups.h"
+#include "ring/quorum/quorum.h"
 #include "ring/slot_set.h"
+#include "ring/view/key_groups_sweep.h"
 
 #include <assert.h>
 

@@ -1,7 +1,7 @@
 /*
- * Keeps strays (ring/key_groups_sweep.h) away from clients. The rule: a node searches its copies
- * before it brings back a slot that has no owner up. If it finds a stray, it comes up only under a
- * view that has a sweep. So it does not matter how the slot has gone back in time.
+ * Keeps strays (ring/view/key_groups_sweep.h) away from clients. The rule: a node searches its
+ * copies before it brings back a slot that has no owner up. If it finds a stray, it comes up only
+ * under a view that has a sweep. So it does not matter how the slot has gone back in time.
  *
  * Each run of a node searches at least once, for strays that an earlier release has left. A node
  * with salvaged slots asks for gathering too, and has applied the view only when it has gathered.

@@ -14,7 +14,7 @@
 #include "node/os/clock.h"
 #include "node/persistence/persistence.h"
 #include "node/replicas/refills.h"
-#include "ring/quorum.h"
+#include "ring/quorum/quorum.h"
 
 #include <assert.h>
 #include <string.h>

@@ -8,7 +8,7 @@
 
 #include "base/limits.h"
 #include "node/core/sessions/noted_keys.h"
-#include "ring/interest.h"
+#include "ring/interest/interest.h"
 #include "ring/node_id.h"
 
 #include <pthread.h>

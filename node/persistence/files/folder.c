@@ -4,7 +4,7 @@
 #include "base/error.h"
 #include "node/os/data_file.h"
 #include "node/persistence/files/checked_file.h"
-#include "ring/naming.h"
+#include "ring/view/naming.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -9,7 +9,7 @@
 #include "base/log.h"
 #include "node/config/config.h"
 #include "replication/disk/disk_reader.h"
-#include "ring/persistence.h"
+#include "ring/view/persistence.h"
 
 #include <stdatomic.h>
 

@@ -1,8 +1,8 @@
 /*
  * Chooses and deletes the keys that a load has no room for, by the rule of replication/thinning.h.
  * The files do not say when a key was used, so the rule replaces the order of the eviction policy.
- * Kept keys (ring/tenants.h) are spared. One thread, which holds the lock of the slot that it
- * passes.
+ * Kept keys (ring/settings/tenants.h) are spared. One thread, which holds the lock of the slot that
+ * it passes.
  *
  * A slot is thinned only after its last operation was loaded, so no effect ever meets a missing
  * key. A slot with a prepared transaction keeps all keys.
@@ -12,7 +12,7 @@
 
 #include "node/core/slot.h"
 #include "replication/thinning.h"
-#include "ring/tenants.h"
+#include "ring/settings/tenants.h"
 
 #define LARGEST_VALUES 3
 

@@ -4,7 +4,7 @@
 #include "base/limits.h"
 #include "node/core/node.h"
 #include "node/requests/replies/async_reply.h"
-#include "ring/tenants.h"
+#include "ring/settings/tenants.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /*
- * Changes of the cluster-wide settings (ring/settings.h) that clients ask for. The control thread
- * has the nodes agree on them (control/views/settings_driver.h), and then gives the reply.
+ * Changes of the cluster-wide settings (ring/settings/settings.h) that clients ask for. The control
+ * thread has the nodes agree on them (control/views/settings_driver.h), and then gives the reply.
  */
 #ifndef TORC_NODE_REQUESTS_COMMANDS_SHARED_CHANGE_H
 #define TORC_NODE_REQUESTS_COMMANDS_SHARED_CHANGE_H
@@ -8,7 +8,7 @@
 #include "base/buf.h"
 #include "base/bytes.h"
 #include "node/os/mailbox.h"
-#include "ring/settings.h"
+#include "ring/settings/settings.h"
 
 #include <stdbool.h>
 #include <stdint.h>

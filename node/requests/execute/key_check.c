@@ -1,7 +1,7 @@
 #include "node/requests/execute/key_check.h"
 
 #include "node/commands/command.h"
-#include "ring/key_groups_sweep.h"
+#include "ring/view/key_groups_sweep.h"
 
 #define SWITCHES_KNOWN 0x8000u
 #define SWITCHES_MASK 0x7fffu

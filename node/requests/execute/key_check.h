@@ -1,14 +1,14 @@
 /*
  * Checks under the slot's lock that a command's keys belong to the slot and are not frozen (being
  * moved to or from a key group), since the command may have been routed by outdated key groups
- * (ring/key_groups.h). After a refusal the client's node makes the request wait: see moving_keys.h.
- * Pure.
+ * (ring/view/key_groups.h). After a refusal the client's node makes the request wait: see
+ * moving_keys.h. Pure.
  */
 #ifndef TORC_NODE_REQUESTS_EXECUTE_KEY_CHECK_H
 #define TORC_NODE_REQUESTS_EXECUTE_KEY_CHECK_H
 
 #include "node/requests/execute/command_to_execute.h"
-#include "ring/key_groups.h"
+#include "ring/view/key_groups.h"
 
 #include <stdbool.h>
 

@@ -14,7 +14,7 @@
 #define TORC_NODE_REQUESTS_FANOUT_SCAN_CURSOR_H
 
 #include "base/limits.h"
-#include "ring/key_groups.h"
+#include "ring/view/key_groups.h"
 
 #include <assert.h>
 #include <stdbool.h>

@@ -32,7 +32,7 @@
 #include "node/requests/machine/redirect.h"
 #include "node/requests/machine/requester.h"
 #include "node/requests/machine/zone_read.h"
-#include "ring/trouble.h"
+#include "ring/membership/trouble.h"
 
 #include <assert.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 #include "node/requests/machine/coverage.h"
 
 #include "node/commands/command.h"
-#include "ring/view.h"
+#include "ring/view/view.h"
 
 bool coverage_needs_one_view(const struct command *command)
 {

@@ -1,8 +1,8 @@
 /*
- * What happens to clients' requests while keys move to or from a key group (ring/key_groups.h). The
- * client's node leaves a command that names such keys in the client's input, and finishes the
- * requests in flight before the keys are frozen. So the order on a connection needs no extra rule.
- * A blocking command is taken out of its queues, and starts again.
+ * What happens to clients' requests while keys move to or from a key group
+ * (ring/view/key_groups.h). The client's node leaves a command that names such keys in the client's
+ * input, and finishes the requests in flight before the keys are frozen. So the order on a
+ * connection needs no extra rule. A blocking command is taken out of its queues, and starts again.
  *
  * A script, a transaction or SORT may use keys that it does not name. It runs anyway, but no later
  * command of its connection starts. If it meets a frozen key, it is undone and refused
@@ -13,7 +13,7 @@
 
 #include "node/requests/machine/client_hold.h"
 #include "node/requests/machine/prepared.h"
-#include "ring/key_groups.h"
+#include "ring/view/key_groups.h"
 
 #include <stdbool.h>
 

@@ -15,7 +15,7 @@
 #include "base/buf.h"
 #include "base/bytes.h"
 #include "node/transactions/plan/step_batch.h"
-#include "ring/key_groups.h"
+#include "ring/view/key_groups.h"
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -2,7 +2,7 @@
 
 #include "node/control/slots/view_install.h"
 #include "node/core/node.h"
-#include "ring/probes.h"
+#include "ring/membership/probes.h"
 #include "tests/sim/real/disk.h"
 #include "tests/sim/real/faults.h"
 #include "tests/sim/real/network.h"

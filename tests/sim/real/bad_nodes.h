@@ -5,7 +5,7 @@
 #ifndef TORC_TESTS_SIM_REAL_BAD_NODES_H
 #define TORC_TESTS_SIM_REAL_BAD_NODES_H
 
-#include "ring/view.h"
+#include "ring/view/view.h"
 #include "tests/sim/real/host.h"
 
 #define PACKET_SIZE_MAX 1372 /* of the payload, on a link with an MTU of 1400 */

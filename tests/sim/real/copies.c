@@ -1,7 +1,7 @@
 #include "tests/sim/real/copies.h"
 
 #include "node/core/node.h"
-#include "ring/view.h"
+#include "ring/view/view.h"
 #include "tests/sim/real/faults.h"
 #include "tests/sim/real/healing.h"
 #include "tests/sim/real/network.h"

@@ -2,8 +2,8 @@
 
 #include "node/control/control.h"
 #include "node/core/node.h"
-#include "ring/quorum.h"
-#include "ring/view.h"
+#include "ring/quorum/quorum.h"
+#include "ring/view/view.h"
 #include "tests/sim/pending_view.h"
 #include "tests/sim/real/bad_nodes.h"
 #include "tests/sim/real/disk.h"

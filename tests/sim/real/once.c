@@ -1,7 +1,7 @@
 #include "tests/sim/real/once.h"
 
 #include "node/core/node.h"
-#include "ring/view.h"
+#include "ring/view/view.h"
 #include "tests/sim/real/faults.h"
 #include "tests/sim/real/groups.h"
 #include "tests/sim/real/ledgers.h"

@@ -1,7 +1,7 @@
 #include "tests/sim/real/outages.h"
 
 #include "node/core/node.h"
-#include "ring/ring_proposal.h"
+#include "ring/membership/ring_proposal.h"
 #include "tests/sim/real/disk.h"
 #include "tests/sim/real/faults.h"
 #include "tests/sim/real/groups.h"

@@ -26,9 +26,9 @@
 #include "replication/ballot.h"
 #include "replication/copy_internal.h"
 #include "replication/copy_transaction.h"
-#include "ring/lease.h"
-#include "ring/membership.h"
-#include "ring/quorum.h"
+#include "ring/membership/membership.h"
+#include "ring/quorum/lease.h"
+#include "ring/quorum/quorum.h"
 #include "tests/sim/real/host.h"
 
 #include <string.h>

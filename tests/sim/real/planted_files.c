@@ -11,8 +11,8 @@
 #include "replication/copy_disk.h"
 #include "replication/disk/disk_room.h"
 #include "replication/disk/recovery.h"
-#include "ring/lease.h"
-#include "ring/quorum.h"
+#include "ring/quorum/lease.h"
+#include "ring/quorum/quorum.h"
 #include "tests/sim/real/host.h"
 #include "tests/sim/real/planted.h"
 

@@ -6,7 +6,7 @@
 #ifndef TORC_TESTS_SIM_REAL_SCENARIO_H
 #define TORC_TESTS_SIM_REAL_SCENARIO_H
 
-#include "ring/persistence.h"
+#include "ring/view/persistence.h"
 #include "tests/sim/real/client.h"
 
 #define LEASE (300 * MS)

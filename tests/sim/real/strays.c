@@ -1,7 +1,7 @@
 #include "tests/sim/real/strays.h"
 
 #include "node/core/node.h"
-#include "ring/key_groups_sweep.h"
+#include "ring/view/key_groups_sweep.h"
 #include "tests/sim/real/disk.h"
 #include "tests/sim/real/groups.h"
 #include "tests/sim/real/healing.h"

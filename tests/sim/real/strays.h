@@ -1,4 +1,5 @@
-/* Slots go back to a state from before a change of the key groups: see ring/key_groups_sweep.h. */
+/* Slots go back to a state from before a change of the key groups: see
+ * ring/view/key_groups_sweep.h. */
 #ifndef TORC_TESTS_SIM_REAL_STRAYS_H
 #define TORC_TESTS_SIM_REAL_STRAYS_H
 

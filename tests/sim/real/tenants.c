@@ -1,7 +1,7 @@
 #include "tests/sim/real/tenants.h"
 
 #include "node/commands/call.h"
-#include "ring/tenants.h"
+#include "ring/settings/tenants.h"
 #include "tests/sim/real/healing.h"
 #include "tests/sim/real/planted.h"
 #include "tests/sim/real/scenario.h"

@@ -3,7 +3,7 @@
 #include "node/config/config.h"
 #include "node/config/config_options.h"
 #include "node/store/store.h"
-#include "ring/persistence.h"
+#include "ring/view/persistence.h"
 
 #include <check.h>
 #include <stdio.h>

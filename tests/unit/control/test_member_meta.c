@@ -1,6 +1,6 @@
 #include "base/error.h"
 #include "node/control/views/member_meta.h"
-#include "ring/gossip.h"
+#include "ring/gossip/gossip.h"
 
 #include <check.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* When a node of the cluster may be stopped, and what speaks against it. */
 #include "node/control/health/stop_check.h"
 #include "ring/feature_level.h"
-#include "ring/voters.h"
+#include "ring/membership/voters.h"
 
 #include <check.h>
 #include <stdio.h>

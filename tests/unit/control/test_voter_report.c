@@ -7,8 +7,8 @@
 #include "node/control/slots/takeover_driver.h"
 #include "node/persistence/persistence.h"
 #include "replication/copy_sink.h"
-#include "ring/quorum.h"
-#include "ring/quorum_message.h"
+#include "ring/quorum/quorum.h"
+#include "ring/quorum/quorum_message.h"
 #include "tests/unit/node/support/fake_node.h"
 
 #include <check.h>

@@ -1,5 +1,5 @@
 /* Changes of the ring while a member is down. */
-#include "ring/absent.h"
+#include "ring/membership/absent.h"
 #include "tests/unit/ring/support/membership_rig.h"
 
 /* Nodes 1 .. count; the last one is down since a moment ago. */

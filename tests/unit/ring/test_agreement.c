@@ -1,5 +1,5 @@
 #include "base/prng.h"
-#include "ring/agreement.h"
+#include "ring/quorum/agreement.h"
 
 #include <check.h>
 #include <inttypes.h>

@@ -1,5 +1,5 @@
 /* Ring changes that the nodes have no memory for. */
-#include "ring/capacity.h"
+#include "ring/membership/capacity.h"
 #include "tests/unit/ring/support/membership_rig.h"
 
 #define SLOT_BYTES 1000

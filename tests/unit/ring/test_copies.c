@@ -1,6 +1,6 @@
 /* A ring change whose two rings have different numbers of copies. */
 #include "base/error.h"
-#include "ring/ring_proposal.h"
+#include "ring/membership/ring_proposal.h"
 
 #include <check.h>
 #include <stdlib.h>

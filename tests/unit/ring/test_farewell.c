@@ -1,7 +1,7 @@
 /* A node that leaves looks whether others still have what it holds. */
-#include "ring/farewell.h"
+#include "ring/gossip/farewell.h"
 
-#include "ring/gossip_message.h"
+#include "ring/gossip/gossip_message.h"
 #include "tests/unit/ring/support/membership_rig.h"
 
 #define TAG 99u

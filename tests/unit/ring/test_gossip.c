@@ -1,9 +1,9 @@
 /* One instance, spoken to by hand. Whole clusters are in tests/sim/test_gossip_*.c. */
-#include "ring/gossip.h"
+#include "ring/gossip/gossip.h"
 
 #include "base/error.h"
-#include "ring/gossip_internal.h"
-#include "ring/gossip_message.h"
+#include "ring/gossip/gossip_internal.h"
+#include "ring/gossip/gossip_message.h"
 
 #include <check.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 #include "base/error.h"
-#include "ring/gossip_members.h"
+#include "ring/gossip/gossip_members.h"
 
 #include <check.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 #include "base/error.h"
-#include "ring/gossip_message.h"
+#include "ring/gossip/gossip_message.h"
 
 #include <check.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /* Which channels are listened to, and what other nodes know of it. */
-#include "ring/interest.h"
+#include "ring/interest/interest.h"
 
 #include "base/error.h"
 #include "base/prng.h"

@@ -1,6 +1,6 @@
 /* Nodes tell each other what their clients listen to, while messages are lost and nodes are deposed
  * and come back. Whoever publishes reaches every subscription that was answered before. */
-#include "ring/interest_exchange.h"
+#include "ring/interest/interest_exchange.h"
 
 #include "base/error.h"
 #include "base/prng.h"

@@ -1,5 +1,5 @@
 #include "base/error.h"
-#include "ring/lease.h"
+#include "ring/quorum/lease.h"
 
 #include <check.h>
 #include <string.h>

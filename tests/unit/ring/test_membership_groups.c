@@ -1,7 +1,7 @@
 /* Key groups in views: their encoding, the view that follows, and a proposal at a voter. */
 #include "ring/feature_level.h"
-#include "ring/key_groups_sweep.h"
-#include "ring/quorum.h"
+#include "ring/quorum/quorum.h"
+#include "ring/view/key_groups_sweep.h"
 #include "tests/unit/ring/support/groups_rig.h"
 #include "tests/unit/ring/support/membership_rig.h"
 

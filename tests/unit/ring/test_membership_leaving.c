@@ -1,7 +1,7 @@
 /* Nodes that leave in an orderly way just when the voters come to count on them. */
 #include "ring/feature_level.h"
-#include "ring/voters.h"
-#include "ring/waits.h"
+#include "ring/membership/voters.h"
+#include "ring/view/waits.h"
 #include "tests/unit/ring/support/membership_rig.h"
 
 /* Node 1 was taken down, and node 2 left before it knew that: node 1 still has what both held. */

@@ -1,4 +1,4 @@
-#include "ring/persistence.h"
+#include "ring/view/persistence.h"
 
 #include <check.h>
 

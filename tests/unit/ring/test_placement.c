@@ -1,6 +1,6 @@
 #include "base/error.h"
 #include "base/prng.h"
-#include "ring/placement.h"
+#include "ring/placement/placement.h"
 
 #include <check.h>
 #include <stdbool.h>

@@ -1,5 +1,5 @@
 #include "base/prng.h"
-#include "ring/plan.h"
+#include "ring/view/plan.h"
 
 #include <check.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* One node probes its peers over made-up links, and says what it finds. */
-#include "ring/probes.h"
+#include "ring/membership/probes.h"
 #include "tests/unit/ring/support/membership_rig.h"
 
 #define MS UINT64_C(1000)

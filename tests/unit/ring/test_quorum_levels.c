@@ -1,7 +1,7 @@
 /* A voter takes no view that its software cannot read, whoever sends it and in whatever message. */
 #include "base/error.h"
-#include "ring/quorum.h"
-#include "ring/quorum_message.h"
+#include "ring/quorum/quorum.h"
+#include "ring/quorum/quorum_message.h"
 
 #include <check.h>
 #include <stdlib.h>

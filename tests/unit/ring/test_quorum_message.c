@@ -1,5 +1,5 @@
 #include "base/error.h"
-#include "ring/quorum_message.h"
+#include "ring/quorum/quorum_message.h"
 
 #include <check.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* What is repeated must be cheap: in a large cluster it would take all of a voter's time. */
 #include "base/error.h"
-#include "ring/quorum_internal.h"
+#include "ring/quorum/quorum_internal.h"
 
 #include <check.h>
 

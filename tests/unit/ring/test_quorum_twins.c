@@ -4,7 +4,7 @@
  */
 #include "base/error.h"
 #include "base/prng.h"
-#include "ring/quorum.h"
+#include "ring/quorum/quorum.h"
 
 #include <check.h>
 #include <stdlib.h>

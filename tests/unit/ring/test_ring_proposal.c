@@ -1,5 +1,5 @@
 #include "base/error.h"
-#include "ring/ring_proposal.h"
+#include "ring/membership/ring_proposal.h"
 
 #include <check.h>
 #include <stdlib.h>

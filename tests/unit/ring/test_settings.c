@@ -1,4 +1,4 @@
-#include "ring/settings.h"
+#include "ring/settings/settings.h"
 
 #include "base/codec.h"
 #include "base/error.h"

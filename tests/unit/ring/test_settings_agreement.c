@@ -1,8 +1,8 @@
-#include "ring/settings_agreement.h"
+#include "ring/settings/settings_agreement.h"
 
 #include "base/error.h"
 #include "base/limits.h"
-#include "ring/settings_message.h"
+#include "ring/settings/settings_message.h"
 
 #include <check.h>
 #include <stdio.h>

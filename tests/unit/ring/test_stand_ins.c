@@ -1,6 +1,6 @@
 /* Nodes that stand in for those that were lost during a ring change. */
 #include "base/prng.h"
-#include "ring/view_places.h"
+#include "ring/view/view_places.h"
 #include "tests/unit/ring/support/membership_rig.h"
 
 /* Nodes 1 .. 7, of which the last has just joined; some slots have moved already. Two are down

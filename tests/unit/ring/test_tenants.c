@@ -2,8 +2,8 @@
 #include "base/error.h"
 #include "base/prng.h"
 #include "base/text.h"
-#include "ring/tenants.h"
-#include "ring/view.h"
+#include "ring/settings/tenants.h"
+#include "ring/view/view.h"
 
 #include <check.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* The words for a node that has turned bad. */
-#include "ring/trouble.h"
+#include "ring/membership/trouble.h"
 #include "tests/unit/ring/support/membership_rig.h"
 
 #define SLOW "is slow: 2 nodes waited 103 ms for it, and used to wait 1 ms. "

@@ -1,6 +1,6 @@
 #include "base/codec.h"
 #include "base/error.h"
-#include "ring/view.h"
+#include "ring/view/view.h"
 
 #include <check.h>
 #include <pthread.h>

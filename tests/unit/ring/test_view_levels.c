@@ -1,6 +1,6 @@
 /* One view in the forms of different feature levels. */
 #include "base/error.h"
-#include "ring/view.h"
+#include "ring/view/view.h"
 
 #include <check.h>
 #include <stdlib.h>

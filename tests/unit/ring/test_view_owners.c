@@ -1,6 +1,6 @@
 /* Who owns, leads, holds and learns a slot: what a view says beyond where the ring places it. */
 #include "base/error.h"
-#include "ring/view.h"
+#include "ring/view/view.h"
 
 #include <check.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 #include "base/prng.h"
-#include "ring/voters.h"
+#include "ring/membership/voters.h"
 
 #include <check.h>
 #include <inttypes.h>

@@ -1,6 +1,6 @@
 /* Which nodes a cluster waits for. */
 #include "ring/feature_level.h"
-#include "ring/waits.h"
+#include "ring/view/waits.h"
 #include "tests/unit/ring/support/membership_rig.h"
 
 static struct waits waits[NODES_USED];

@@ -5,7 +5,7 @@
  * which has an allocator of its own, nothing fails and the calls are only made.
  */
 #include "base/buf.h"
-#include "ring/view.h"
+#include "ring/view/view.h"
 #include "tests/unit/client/support/made.h"
 #include "tests/unit/failing_malloc.h"
 #include "torc/torc.h"

@@ -3,7 +3,7 @@
 #include "client/ring/render.h"
 #include "ring/diagnosis/json.h"
 #include "ring/feature_level.h"
-#include "ring/naming.h"
+#include "ring/view/naming.h"
 #include "tests/unit/client/support/made.h"
 #include "tests/unit/client/support/shown.h"
 

@@ -2,7 +2,7 @@
 #ifndef TORC_TESTS_CLIENT_MADE_H
 #define TORC_TESTS_CLIENT_MADE_H
 
-#include "ring/view.h"
+#include "ring/view/view.h"
 
 #include <hiredis/hiredis.h>
 

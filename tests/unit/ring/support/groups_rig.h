@@ -6,7 +6,7 @@
 
 #include "base/error.h"
 #include "ring/feature_level.h"
-#include "ring/key_groups.h"
+#include "ring/view/key_groups.h"
 
 #include <check.h>
 #include <string.h>

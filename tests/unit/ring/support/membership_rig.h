@@ -3,7 +3,7 @@
 #define TORC_TESTS_MEMBERSHIP_RIG_H
 
 #include "base/error.h"
-#include "ring/membership.h"
+#include "ring/membership/membership.h"
 #include <check.h>
 #include <inttypes.h>
 #include <stdlib.h>

@@ -3,8 +3,8 @@
 #define TORC_TESTS_UNIT_RING_SUPPORT_QUORUM_NET_H
 
 #include "base/error.h"
-#include "ring/quorum.h"
-#include "ring/quorum_message.h"
+#include "ring/quorum/quorum.h"
+#include "ring/quorum/quorum_message.h"
 
 #include <check.h>
 #include <stdlib.h>

@@ -1,0 +1,163 @@
+#include "ring/membership/absent.h"
+
+#include "ring/view/view_places.h"
+
+#include <string.h>
+
+#define WAIT_LEASES 3 /* for which a ring change waits for a node that may be back in a moment */
+
+void absent_lose_share(struct view_node *node)
+{
+    if (node->weight_current > 0) {
+        node->weight_asked = 0;
+    }
+    node->weight_target = 0;
+}
+
+static bool drop_shares(struct view *next)
+{
+    bool dropped = false;
+    for (size_t i = 0; i < next->node_count; i++) {
+        struct view_node *node = &next->nodes[i];
+        if (node->status == NODE_DOWN && node->weight_target > 0) {
+            absent_lose_share(node);
+            dropped = true;
+        }
+    }
+    return dropped;
+}
+
+void absent_lose_shares(struct view *next)
+{
+    if (view_rings_differ(next)) {
+        drop_shares(next);
+    }
+}
+
+static bool anybody_has_share(const struct view *view)
+{
+    for (size_t i = 0; i < view->node_count; i++) {
+        if (view->nodes[i].status != NODE_DOWN && view->nodes[i].weight_target > 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void absent_leave_ring(struct view *next)
+{
+    if (anybody_has_share(next)) {
+        next->changing = drop_shares(next);
+    }
+}
+
+static bool is_overdue(const struct view *view, const struct member_state *state)
+{
+    return state->down_ms >= (uint64_t)WAIT_LEASES * view->lease_ms;
+}
+
+bool absent_holds_up_change(const struct view *view, const struct member_state *state, size_t index)
+{
+    const struct view_node *node = &view->nodes[index];
+    return view->changing && node->status == NODE_DOWN && !node->lost && node->weight_target > 0 &&
+           is_overdue(view, state) && !view_has_last_copy(view, index);
+}
+
+bool absent_hold_up_rest(const struct view *view, const struct member_state *states)
+{
+    bool any = false;
+    for (size_t i = 0; i < view->node_count; i++) {
+        const struct view_node *node = &view->nodes[i];
+        if (view_node_is_missing(node) && !node->left_out && node->weight_target > 0) {
+            any = true;
+            if (!node->removing && !is_overdue(view, &states[i])) {
+                return false;
+            }
+        }
+    }
+    for (uint32_t slot = 0; slot < SLOT_COUNT && any; slot++) {
+        any = view_slot_moved(view, (uint16_t)slot) || places_await_missing(view, (uint16_t)slot);
+    }
+    return any;
+}
+
+static bool same_address(const struct view_node *a, const struct view_node *b)
+{
+    return a->bus_port == b->bus_port && strcmp(a->host, b->host) == 0;
+}
+
+bool absent_needs_operator(const struct view *view, size_t index)
+{
+    return absent_has_last_files(view, index) || (persistence_is_on(&view->persistence) &&
+                                                  absent_waits_to_be_drained(&view->nodes[index]));
+}
+
+const struct view_node *absent_at_address(const struct view *view, const struct view_node *joiner)
+{
+    const struct view_node *found = NULL;
+    for (size_t i = 0; i < view->node_count; i++) {
+        const struct view_node *node = &view->nodes[i];
+        bool other = same_address(node, joiner) && !node_id_equal(&node->id, &joiner->id);
+        if (other && (found == NULL || found->status == NODE_DOWN)) {
+            found = node;
+        }
+    }
+    return found;
+}
+
+size_t absent_count_to_run(const struct view *view)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < view->node_count; i++) {
+        bool counts = !view_node_is_given_up(&view->nodes[i]);
+        for (size_t earlier = 0; earlier < i && counts; earlier++) {
+            counts = view_node_is_given_up(&view->nodes[earlier]) ||
+                     !same_address(&view->nodes[earlier], &view->nodes[i]);
+        }
+        count += counts;
+    }
+    return count;
+}
+
+bool absent_is_superseded(const struct view *view, size_t index)
+{
+    const struct view_node *node = &view->nodes[index];
+    const struct view_node *other = absent_at_address(view, node);
+    return node->status == NODE_DOWN && node->weight_current == 0 && node->weight_target == 0 &&
+           !view_is_voter(view, &node->id) && other != NULL && other->status != NODE_DOWN;
+}
+
+bool absent_waits_to_be_drained(const struct view_node *node)
+{
+    return node->weight_asked == 0 && node->weight_target > 0;
+}
+
+bool absent_has_last_files(const struct view *view, size_t index)
+{
+    for (uint32_t slot = 0; slot < SLOT_COUNT && persistence_is_on(&view->persistence); slot++) {
+        uint16_t holders[COPIES_MAX];
+        size_t count = view_slot_is_served(view, (uint16_t)slot)
+                           ? 0
+                           : view_last_holders(view, (uint16_t)slot, holders);
+        for (; count > 0; count--) {
+            if (holders[count - 1] == index) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+bool absent_keep_older(struct view *next, const struct persistence_proposal *proposal)
+{
+    const uint64_t index = proposal->value;
+    if (proposal->kind != PROPOSE_KEEP_OLDER || index >= next->node_count ||
+        next->nodes[index].status != NODE_DOWN || view_node_is_given_up(&next->nodes[index])) {
+        return false;
+    }
+    next->nodes[index].removing = next->nodes[index].lost = true;
+    for (size_t i = 0; i < next->node_count; i++) {
+        next->nodes[i].last_up = next->nodes[i].lost ? 0 : next->nodes[i].last_up;
+    }
+    return true;
+}

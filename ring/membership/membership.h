@@ -1,0 +1,78 @@
+/*
+ * Computes what the next view should be: a pure function of the present view and of what is known
+ * about its members. It decides nothing; the quorum proposes the view to the voters.
+ *
+ *      silent for a lease ─► down        heard again ─► syncing        holds all it owns ─► up
+ *      slow, unreachable or unstable ─► the steps of set_aside.h
+ *      new, another weight, other copies ─► a target ring ─► slots move ─► it becomes current
+ *      a key group is added or removed ─► the steps of key_groups.h
+ *      every member reads a higher feature level ─► the view has that level
+ */
+#ifndef TORC_RING_MEMBERSHIP_H
+#define TORC_RING_MEMBERSHIP_H
+
+#include "base/attributes.h"
+#include "ring/membership/capacity.h"
+#include "ring/membership/ring_proposal.h"
+#include "ring/membership/set_aside.h"
+#include "ring/view/view.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* What a member says about itself through gossip. It may not be in the view yet. */
+struct member_fact {
+    struct view_node node; /* id, incarnation, host, ports, zone; weight_asked */
+    bool waits;            /* for somebody to give it that weight: see ring_proposal.h */
+    uint16_t level;        /* of its software: see ring/feature_level.h */
+    bool gone;             /* dead, or has left: nothing but its level counts */
+};
+
+/* What the voter knows about one node of the view. */
+struct member_state {
+    uint64_t incarnation;              /* the newest that it has heard */
+    uint64_t first_heard_ms, heard_ms; /* when it first and last heard that incarnation */
+    bool heard;                        /* it hears the node now, at that incarnation */
+    bool late;                         /* but its last requests for a lease are missing */
+    bool silent;    /* a majority of voters has not heard the view's incarnation of the node
+                       for a lease; or that incarnation is known to be gone */
+    bool has_ended; /* that incarnation is known to be gone */
+    bool accused;   /* the node holds up writes, and the voter no longer supports it */
+    bool leaving;   /* the node wants to leave */
+    uint64_t complete_epoch; /* newest view that the node has carried out: it serves the slots that
+                                it leads, and follows the others that it owns */
+    uint64_t down_ms;        /* for how long it has been down */
+    uint64_t left_epoch;     /* the view's incarnation has left in an orderly way, and this is the
+                                newest view that it knew; 0 = it has not */
+    uint64_t died_ms; /* when a watcher reported the end of the view's incarnation; 0 = none has, or
+                         long ago */
+    const uint8_t *ready; /* bitmap of slots that it leads and that may move, as reported under
+                             the present epoch; NULL = none */
+    struct capacity capacity;
+    struct member_health health;
+};
+
+struct membership_input {
+    const struct view *view;           /* sealed */
+    const struct member_state *states; /* one for each of view->nodes */
+    const struct member_fact *facts;   /* sorted by id */
+    size_t fact_count;
+    uint64_t replace_after_ms; /* a node that is down for so long is given up; 0 = never */
+    struct set_aside_policy policy;
+    const struct node_id *prefer; /* proposal: make it primary of all slots it owns; NULL = none */
+    const struct node_id *forget; /* proposal: remove it, if it is down; NULL = none */
+    const struct ring_proposal *ring; /* NULL = none */
+    const struct key_groups *groups;  /* their proposed next version; NULL = none */
+    struct persistence_proposal persistence;
+    bool *looked; /* set once no slot of the view moves by itself; then only those that primaries
+                     tell of are looked at. For each view anew; NULL = look always */
+    struct shortage *shortage; /* see capacity_allows; NULL = changes begin whatever they need */
+    bool break_rise_early;     /* deliberate mistake: the level rises without those that are down */
+};
+
+/* Returns the next view, unsealed and with its epoch set. NULL = nothing has to change, or there is
+ * no memory. */
+struct view *membership_next(const struct membership_input *input);
+
+#endif

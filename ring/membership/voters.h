@@ -1,0 +1,31 @@
+/*
+ * Chooses the nodes that vote on views: an odd number, at most VOTERS_MAX, spread over the zones,
+ * with as few changes as possible. Pure.
+ */
+#ifndef TORC_RING_VOTERS_H
+#define TORC_RING_VOTERS_H
+
+#include "ring/view/view.h"
+
+#include <stdbool.h>
+
+/*
+ * Sets the voters of a view that is not sealed yet. True if they changed. There are 5 voters if
+ * there are 5 nodes or more, 3 if there are 3 or 4, and else 1: with an even number no more voters
+ * may fail than with one less, and each decision waits for one more answer.
+ *
+ * A voter that is down or leaving is replaced as soon as another node can take its place. Until
+ * then it stays, unless it will never come back (it is removed, or replaced). Without it there
+ * would be fewer voters, and the cluster would survive fewer failures, not more.
+ *
+ * If orderly stops would take the majority away, the voters shrink to those that stay. With
+ * persistence they shrink below three only to a node that has every slot in `present`, the sealed
+ * view before `next`. Without persistence, `present` may be NULL.
+ */
+bool voters_choose(struct view *next, const struct view *present);
+
+/* True if persistence is on, and the cluster stops with the nodes that are leaving: no majority of
+ * the voters stays, and no other choice of voters would help. For a sealed view. */
+bool voters_stop_with_leavers(const struct view *view);
+
+#endif

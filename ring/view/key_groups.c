@@ -1,0 +1,799 @@
+#include "ring/view/key_groups.h"
+
+#include "base/error.h"
+#include "ring/feature_level.h"
+#include "ring/view/key_groups_sweep.h"
+
+#include <assert.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define SWEEP "*" /* the name and the text of the prefix that marks a sweep */
+
+static_assert(GROUP_PREFIXES_MAX + 1 <= UINT8_MAX, "`first` has indexes of prefixes");
+
+enum prefix_flag {
+    FLAG_KEEP = 1,
+    FLAG_IN_FORCE = 2,
+    FLAG_MOVING = 4,
+    FLAG_RECENT = 8,
+    FLAG_UNSAVED = 16,
+    FLAG_PASSED = 32,
+    FLAGS = 63
+};
+
+const struct key_groups *key_groups_retain(const struct key_groups *groups)
+{
+    if (groups != NULL) {
+        atomic_fetch_add_explicit(&((struct key_groups *)groups)->references, 1,
+                                  memory_order_relaxed);
+    }
+    return groups;
+}
+
+void key_groups_release(const struct key_groups *groups)
+{
+    struct key_groups *own = (struct key_groups *)groups; /* only the count changes */
+    if (own != NULL && atomic_fetch_sub_explicit(&own->references, 1, memory_order_acq_rel) == 1) {
+        free(own);
+    }
+}
+
+/* ---- where keys are ---- */
+
+static bool overlap(struct bytes a, struct bytes b)
+{
+    return bytes_begin_with(a, b) || bytes_begin_with(b, a);
+}
+
+/* True if the prefixes cannot both be in force. The rest gives way to all other prefixes. */
+static bool conflict(struct bytes a, struct bytes b)
+{
+    return (a.size == 0) == (b.size == 0) && overlap(a, b);
+}
+
+/* As key_groups_find, without the rest. */
+static inline const struct group_prefix *find_listed(const struct key_groups *groups,
+                                                     struct bytes key)
+{
+    if (key.size == 0 || *key.data == '\0') {
+        return NULL;
+    }
+    size_t low = groups->first[(uint8_t)*key.data];
+    size_t high = groups->first[(uint8_t)*key.data + 1];
+    while (low < high) {
+        const size_t middle = (low + high) / 2;
+        const struct group_prefix *prefix = &groups->prefixes[middle];
+        /* Most keys differ from the prefix at the second byte: test that before calling memcmp. */
+        const size_t common = key.size < prefix->size ? key.size : prefix->size;
+        size_t at = 1;
+        while (at < common && key.data[at] == prefix->text[at]) {
+            at++;
+        }
+        if (at == prefix->size) {
+            return prefix;
+        }
+        if (at == key.size || (uint8_t)key.data[at] < (uint8_t)prefix->text[at]) {
+            high = middle;
+        } else {
+            low = middle + 1;
+        }
+    }
+    return NULL;
+}
+
+const struct group_prefix *key_groups_find(const struct key_groups *groups, struct bytes key)
+{
+    if (groups == NULL) {
+        return NULL;
+    }
+    const struct group_prefix *prefix = find_listed(groups, key);
+    return prefix != NULL || slot_is_routing_key(key) ? prefix : key_groups_rest(groups);
+}
+
+static bool is_of(const struct group_prefix *prefix, struct bytes name)
+{
+    return bytes_equal(bytes_of(prefix->name), name);
+}
+
+static bool is_sweep(const struct group_prefix *prefix)
+{
+    return is_of(prefix, BYTES_LITERAL(SWEEP));
+}
+
+const struct group_prefix *key_groups_named(const struct key_groups *groups, struct bytes name)
+{
+    for (size_t i = 0; groups != NULL && i < groups->in_force; i++) {
+        if (is_of(&groups->prefixes[i], name)) {
+            return &groups->prefixes[i];
+        }
+    }
+    return NULL;
+}
+
+const struct group_prefix *key_groups_after(const struct key_groups *groups,
+                                            const struct group_prefix *previous)
+{
+    const struct group_prefix *next = NULL;
+    for (size_t i = 0; groups != NULL && i < groups->in_force; i++) {
+        const struct group_prefix *prefix = &groups->prefixes[i];
+        if ((previous == NULL || strcmp(prefix->name, previous->name) > 0) &&
+            (next == NULL || strcmp(prefix->name, next->name) < 0)) {
+            next = prefix;
+        }
+    }
+    return next;
+}
+
+/* True if the prefix would match the key, beside the other prefixes that are in force. */
+static bool matches(const struct key_groups *groups, const struct group_prefix *prefix,
+                    struct bytes key)
+{
+    return prefix->size > 0 ? bytes_begin_with(key, group_prefix_text(prefix)) && !is_sweep(prefix)
+                            : !slot_is_routing_key(key) && find_listed(groups, key) == NULL;
+}
+
+static bool has_moving_prefix(const struct key_groups *groups, struct bytes key)
+{
+    for (size_t i = 0; key_groups_step(groups) != GROUPS_STEADY && i < groups->count; i++) {
+        if (groups->prefixes[i].moving && matches(groups, &groups->prefixes[i], key)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool holds_all_keys(const struct key_groups *groups)
+{
+    bool holds = key_groups_step(groups) == GROUPS_SWITCH;
+    for (size_t i = 0; holds && i < groups->count; i++) {
+        holds = !groups->prefixes[i].moving || is_sweep(&groups->prefixes[i]);
+    }
+    return holds;
+}
+
+bool key_groups_move_key(const struct key_groups *groups, struct bytes key)
+{
+    return holds_all_keys(groups) ? !slot_is_routing_key(key) : has_moving_prefix(groups, key);
+}
+
+bool key_groups_move_any(const struct key_groups *groups, struct bytes start)
+{
+    for (size_t i = 0; groups != NULL && i < groups->count; i++) {
+        const struct group_prefix *prefix = &groups->prefixes[i];
+        if (prefix->moving && (prefix->size > 0 ? overlap(start, group_prefix_text(prefix))
+                                                : find_listed(groups, start) == NULL)) {
+            return true;
+        }
+    }
+    return key_groups_are_swept(groups);
+}
+
+size_t key_groups_list_moving(const struct key_groups *groups, struct bytes out[GROUP_PREFIXES_MAX])
+{
+    size_t count = 0;
+    for (size_t i = 0; i < groups->count; i++) {
+        if (groups->prefixes[i].moving) {
+            out[count++] = group_prefix_text(&groups->prefixes[i]);
+        }
+    }
+    return count;
+}
+
+const struct group_prefix *key_groups_moving(const struct key_groups *groups)
+{
+    for (size_t i = 0; groups != NULL && i < groups->count; i++) {
+        if (groups->prefixes[i].moving) {
+            return &groups->prefixes[i];
+        }
+    }
+    return NULL;
+}
+
+const struct group_prefix *key_groups_unsaved(const struct key_groups *groups)
+{
+    for (size_t i = 0; groups != NULL && i < groups->count; i++) {
+        if (groups->prefixes[i].unsaved) {
+            return &groups->prefixes[i];
+        }
+    }
+    return NULL;
+}
+
+bool key_groups_are_swept(const struct key_groups *groups)
+{
+    for (size_t i = 0; key_groups_step(groups) >= GROUPS_SWITCH && i < groups->count; i++) {
+        if (is_sweep(&groups->prefixes[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool key_groups_are_gathering(const struct key_groups *groups)
+{
+    return holds_all_keys(groups) && groups->failure == GROUPS_NO_OWNER;
+}
+
+uint16_t key_groups_outer_slot(const struct key_groups *groups)
+{
+    assert(key_groups_step(groups) != GROUPS_STEADY);
+    const struct group_prefix *rest = key_groups_rest(groups);
+    return rest != NULL && !rest->moving ? rest->slot : GROUPS_OWN_SLOTS;
+}
+
+uint16_t key_groups_target_slot(const struct key_groups *groups)
+{
+    const struct group_prefix *moving = key_groups_moving(groups);
+    assert(moving != NULL);
+    assert(groups->step < GROUPS_SWITCH);
+    return moving->in_force ? key_groups_outer_slot(groups) : moving->slot;
+}
+
+uint16_t key_groups_next_slot(const struct key_groups *groups, struct bytes key)
+{
+    const uint16_t target = key_groups_target_slot(groups);
+    return target != GROUPS_OWN_SLOTS ? target : slot_of_key(key);
+}
+
+bool key_groups_protect_key(const struct key_groups *groups, struct bytes key)
+{
+    const struct group_prefix *prefix = key_groups_find(groups, key);
+    return (prefix != NULL && prefix->keep) ||
+           (key_groups_hold_keys(groups) && has_moving_prefix(groups, key));
+}
+
+bool key_groups_use_slot(const struct key_groups *groups, uint16_t slot, bool kept)
+{
+    for (size_t i = 0; groups != NULL && i < groups->in_force; i++) {
+        if (groups->prefixes[i].slot == slot && (groups->prefixes[i].keep || !kept)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The slot that a key would have if only the rest could match it. */
+static uint16_t slot_beneath(const struct key_groups *groups, struct bytes key)
+{
+    const struct group_prefix *rest = key_groups_rest(groups);
+    return rest != NULL ? rest->slot : slot_of_key(key);
+}
+
+unsigned key_groups_former_slot(const struct key_groups *groups, struct bytes key, unsigned from)
+{
+    if (groups == NULL || slot_is_routing_key(key)) {
+        return SLOT_COUNT;
+    }
+    const uint16_t present = key_groups_slot(groups, key);
+    const struct group_prefix *listed = find_listed(groups, key);
+    unsigned lowest = SLOT_COUNT;
+    for (size_t i = 0; i < groups->count; i++) {
+        const struct group_prefix *prefix = &groups->prefixes[i];
+        const bool is_rest = prefix->size == 0;
+        if (!prefix->recent || (is_rest ? listed != NULL && !listed->recent
+                                        : !bytes_begin_with(key, group_prefix_text(prefix)))) {
+            continue;
+        }
+        const uint16_t ends[] = {prefix->slot,
+                                 is_rest ? slot_of_key(key) : slot_beneath(groups, key)};
+        for (size_t end = 0; end < 2; end++) {
+            if (ends[end] != present && ends[end] >= from && ends[end] < lowest) {
+                lowest = ends[end];
+            }
+        }
+    }
+    return lowest;
+}
+
+/* ---- building ---- */
+
+static struct key_groups *create(size_t room)
+{
+    struct key_groups *groups = calloc(1, sizeof(*groups) + room * sizeof(*groups->prefixes));
+    if (groups != NULL) {
+        atomic_init(&groups->references, 1);
+    }
+    return groups;
+}
+
+/* The next version, with room for `more` prefixes. */
+static struct key_groups *copy_for_next(const struct key_groups *groups, size_t more)
+{
+    struct key_groups *next = create((groups == NULL ? 0 : groups->count) + more);
+    if (next != NULL && groups != NULL) {
+        next->switches = groups->switches;
+        next->step = groups->step;
+        next->failure = groups->failure;
+        next->count = groups->count;
+        memcpy(next->prefixes, groups->prefixes, groups->count * sizeof(*groups->prefixes));
+    }
+    if (next != NULL) {
+        next->version = key_groups_version(groups) + 1;
+    }
+    return next;
+}
+
+static int compare_prefixes(const void *a, const void *b)
+{
+    const struct group_prefix *x = a;
+    const struct group_prefix *y = b;
+    if (x->in_force != y->in_force) {
+        return x->in_force ? -1 : 1;
+    }
+    const int order = strcmp(x->text, y->text);
+    return order != 0 ? order : strcmp(x->name, y->name);
+}
+
+/* Drops prefixes that no longer matter, sorts the others, and computes what follows from them. */
+static const struct key_groups *seal(struct key_groups *groups)
+{
+    size_t count = 0;
+    size_t sweeps = 0;
+    for (size_t i = 0; i < groups->count; i++) {
+        struct group_prefix prefix = groups->prefixes[i];
+        prefix.size = (uint8_t)strlen(prefix.text);
+        prefix.slot = slot_of_key(bytes_of(prefix.name));
+        if (prefix.in_force || prefix.moving || prefix.recent || prefix.unsaved) {
+            groups->prefixes[count++] = prefix;
+            sweeps += is_sweep(&prefix);
+        }
+        groups->in_force += prefix.in_force;
+    }
+    groups->count = count;
+    qsort(groups->prefixes, count, sizeof(*groups->prefixes), compare_prefixes);
+    size_t at = 0;
+    for (size_t byte = 0; byte < sizeof(groups->first); byte++) {
+        while (at < groups->in_force && (uint8_t)*groups->prefixes[at].text < byte) {
+            at++;
+        }
+        groups->first[byte] = (uint8_t)at;
+    }
+    assert(groups->count <= GROUP_PREFIXES_MAX + sweeps);
+    assert((key_groups_moving(groups) == NULL) == (groups->step == GROUPS_STEADY));
+    assert(key_groups_unsaved(groups) == NULL || groups->step <= GROUPS_MEASURE);
+    return groups;
+}
+
+/* The arrows of the diagram in key_groups.h. */
+static bool may_follow(enum key_groups_step from, enum key_groups_step to)
+{
+    switch (from) {
+    case GROUPS_STEADY: return to <= GROUPS_DRAIN || to == GROUPS_CLEAN;
+    case GROUPS_MEASURE: return to == GROUPS_DRAIN || to == GROUPS_STEADY || to == GROUPS_CLEAN;
+    case GROUPS_DRAIN: return to == GROUPS_COPY || to == GROUPS_SWITCH;
+    case GROUPS_COPY: return to == GROUPS_SWITCH;
+    case GROUPS_SWITCH: return to == GROUPS_CLEAN;
+    case GROUPS_CLEAN: return to == GROUPS_STEADY;
+    }
+    return false;
+}
+
+/* Seals the version after `groups`. Keys change their slots only when a copy has succeeded. */
+static const struct key_groups *seal_step(const struct key_groups *groups, struct key_groups *next)
+{
+    seal(next);
+    assert(may_follow(key_groups_step(groups), next->step));
+    const bool switches = next->in_force != (groups == NULL ? 0 : groups->in_force);
+    assert(!switches || key_groups_step(groups) == GROUPS_COPY);
+    return next;
+}
+
+/* ---- proposals ---- */
+
+static bool is_name(struct bytes name)
+{
+    for (size_t i = 0; i < name.size; i++) {
+        const char c = name.data[i];
+        const char lower = (char)(c | ('a' - 'A'));
+        if ((c < '0' || c > '9') && (lower < 'a' || lower > 'z') && c != '-' && c != '_' &&
+            c != '.') {
+            return false;
+        }
+    }
+    return name.size > 0 && name.size <= GROUP_NAME_SIZE_MAX && *name.data != '-';
+}
+
+/* Prefixes are printed in logs and in line-oriented replies. */
+static bool is_prefix(struct bytes text)
+{
+    for (size_t i = 0; i < text.size; i++) {
+        if ((uint8_t)text.data[i] < ' ' || text.data[i] == 0x7f) {
+            return false;
+        }
+    }
+    return text.size > 0 && text.size <= GROUP_PREFIX_SIZE_MAX;
+}
+
+/* The index of the group's prefix, whether it is in force or not; groups->count = none. */
+static size_t index_of(const struct key_groups *groups, struct bytes name, struct bytes text)
+{
+    size_t i = 0;
+    while (i < groups->count && !(is_of(&groups->prefixes[i], name) &&
+                                  bytes_equal(group_prefix_text(&groups->prefixes[i]), text))) {
+        i++;
+    }
+    return i;
+}
+
+bool key_groups_grant(const struct key_groups *groups, const struct group_proposal *proposal)
+{
+    const bool removes = group_proposal_removes(proposal);
+    if (groups == NULL) {
+        return removes;
+    }
+    for (size_t i = 0; i < groups->count; i++) {
+        const struct group_prefix *prefix = &groups->prefixes[i];
+        const bool differs = removes || (proposal->keep && !prefix->keep);
+        if (is_of(prefix, proposal->name) && (prefix->moving || (prefix->in_force && differs))) {
+            return false;
+        }
+    }
+    for (size_t i = 0; i < proposal->prefix_count; i++) {
+        if (index_of(groups, proposal->name, proposal->prefixes[i]) >= groups->in_force) {
+            return false;
+        }
+    }
+    return !proposal->rest ||
+           index_of(groups, proposal->name, BYTES_LITERAL("")) < groups->in_force;
+}
+
+/* The empty text is the rest. False: `why` says what is wrong. */
+static bool add_prefix(struct key_groups *next, struct bytes name, struct bytes text,
+                       char why[GROUPS_WHY_SIZE])
+{
+    const size_t own = index_of(next, name, text);
+    for (size_t i = 0; i < next->count; i++) {
+        const struct group_prefix *other = &next->prefixes[i];
+        if (i == own || !(other->in_force || other->moving) ||
+            !conflict(group_prefix_text(other), text)) {
+            continue;
+        }
+        if (text.size == 0) {
+            snprintf(why, GROUPS_WHY_SIZE, "the group '%s' has the rest already", other->name);
+        } else {
+            snprintf(why, GROUPS_WHY_SIZE, "the prefix '%.*s' overlaps '%s' of the group '%s'",
+                     (int)text.size, text.data, other->text, other->name);
+        }
+        return false;
+    }
+    if (own == next->count && own >= GROUP_PREFIXES_MAX) {
+        snprintf(why, GROUPS_WHY_SIZE, "all groups together may have %d prefixes",
+                 GROUP_PREFIXES_MAX);
+        return false;
+    }
+    struct group_prefix *prefix = &next->prefixes[own];
+    if (own == next->count) {
+        memcpy(prefix->name, name.data, name.size);
+        memcpy(prefix->text, text.data, text.size);
+        prefix->size = (uint8_t)text.size;
+        next->count++;
+    }
+    prefix->moving = !prefix->in_force;
+    return true;
+}
+
+/* False: `why` says what is wrong. */
+static bool is_valid(const struct group_proposal *proposal, uint16_t level,
+                     char why[GROUPS_WHY_SIZE])
+{
+    if (!is_name(proposal->name)) {
+        snprintf(why, GROUPS_WHY_SIZE,
+                 "the name of a group has 1 to %d letters, digits, '_', '.' or '-', and does not "
+                 "begin with '-'",
+                 GROUP_NAME_SIZE_MAX);
+        return false;
+    }
+    for (size_t i = 0; i < proposal->prefix_count; i++) {
+        if (!is_prefix(proposal->prefixes[i])) {
+            snprintf(why, GROUPS_WHY_SIZE, "a prefix has 1 to %d bytes, and no control character",
+                     GROUP_PREFIX_SIZE_MAX);
+            return false;
+        }
+    }
+    if (proposal->rest && !level_has(level, FEATURE_REST_GROUP)) {
+        snprintf(why, GROUPS_WHY_SIZE,
+                 "a group for the rest needs feature level %u, and the cluster has %u: upgrade all "
+                 "nodes first",
+                 feature_levels[FEATURE_REST_GROUP], level);
+        return false;
+    }
+    return true;
+}
+
+int key_groups_begin(const struct key_groups *groups, const struct group_proposal *proposal,
+                     uint16_t level, const struct key_groups **out, char why[GROUPS_WHY_SIZE])
+{
+    if (!is_valid(proposal, level, why)) {
+        return TORC_EINVAL;
+    }
+    if (key_groups_grant(groups, proposal)) {
+        return TORC_EEXIST;
+    }
+    if (key_groups_step(groups) != GROUPS_STEADY) {
+        return TORC_EAGAIN;
+    }
+    const bool removes = group_proposal_removes(proposal);
+    const size_t more = proposal->prefix_count + proposal->rest;
+    struct key_groups *next =
+        copy_for_next(groups, more < GROUP_PREFIXES_MAX ? more : GROUP_PREFIXES_MAX);
+    if (next == NULL) {
+        return TORC_ENOMEM;
+    }
+    bool keep = proposal->keep; /* a later ADD without KEEP must not make a queue evictable */
+    for (size_t i = 0; i < next->count; i++) {
+        struct group_prefix *prefix = &next->prefixes[i];
+        if (prefix->in_force && is_of(prefix, proposal->name)) {
+            keep = keep || prefix->keep;
+            prefix->moving = removes;
+        }
+    }
+    for (size_t i = 0; i < more; i++) {
+        const struct bytes text =
+            i < proposal->prefix_count ? proposal->prefixes[i] : BYTES_LITERAL("");
+        if (!add_prefix(next, proposal->name, text, why)) {
+            free(next);
+            return TORC_EINVAL;
+        }
+    }
+    for (size_t i = 0; i < next->count; i++) {
+        if (is_of(&next->prefixes[i], proposal->name)) {
+            next->prefixes[i].keep = keep;
+        }
+    }
+    next->step = key_groups_moving(next) == NULL                      ? GROUPS_STEADY
+                 : !removes || level_has(level, FEATURE_GROUP_CHECKS) ? GROUPS_MEASURE
+                                                                      : GROUPS_DRAIN;
+    next->failure = GROUPS_NO_FAILURE;
+    *out = seal_step(groups, next);
+    return TORC_OK;
+}
+
+const struct key_groups *key_groups_next(const struct key_groups *groups,
+                                         enum key_groups_failure failure)
+{
+    const enum key_groups_step step = groups->step;
+    assert(failure == GROUPS_NO_FAILURE || (step >= GROUPS_MEASURE && step <= GROUPS_COPY));
+    struct key_groups *next = copy_for_next(groups, 0);
+    if (next == NULL) {
+        return NULL;
+    }
+    if (failure != GROUPS_NO_FAILURE) {
+        next->step = step == GROUPS_MEASURE ? GROUPS_STEADY : GROUPS_SWITCH;
+        next->failure = failure;
+        for (size_t i = 0; i < next->count && step == GROUPS_MEASURE; i++) {
+            next->prefixes[i].moving = false;
+        }
+        return seal_step(groups, next);
+    }
+    if (key_groups_are_gathering(groups)) {
+        next->failure = GROUPS_NO_FAILURE;
+        next->switches++;
+        return seal(next);
+    }
+    next->step = step == GROUPS_STEADY || step == GROUPS_CLEAN ? GROUPS_STEADY : step + 1;
+    next->switches += step == GROUPS_COPY;
+    const bool moves_rest = step == GROUPS_COPY && key_groups_moving(groups)->size == 0;
+    const bool forgets = step == GROUPS_STEADY && key_groups_unsaved(groups) == NULL;
+    for (size_t i = 0; i < next->count; i++) {
+        struct group_prefix *prefix = &next->prefixes[i];
+        if (step == GROUPS_COPY && prefix->moving) {
+            prefix->in_force = !prefix->in_force;
+            prefix->recent = true;
+        }
+        prefix->passed = !prefix->in_force && prefix->recent && !forgets &&
+                         (step == GROUPS_COPY ? !prefix->moving && (prefix->passed || moves_rest)
+                                              : prefix->passed);
+        prefix->moving = prefix->moving && step != GROUPS_CLEAN;
+        prefix->recent = prefix->recent && !forgets;
+        prefix->unsaved = false; /* GROUPS_MEASURE ends with a cut too */
+    }
+    return seal_step(groups, next);
+}
+
+const struct key_groups *key_groups_end_unsaved(const struct key_groups *groups)
+{
+    assert(groups->step == GROUPS_CLEAN);
+    struct key_groups *next = copy_for_next(groups, 0);
+    if (next == NULL) {
+        return NULL;
+    }
+    next->step = GROUPS_STEADY;
+    for (size_t i = 0; i < next->count; i++) {
+        next->prefixes[i].unsaved = next->prefixes[i].moving;
+        next->prefixes[i].moving = false;
+    }
+    return seal_step(groups, next);
+}
+
+const struct key_groups *key_groups_clean_again(const struct key_groups *groups)
+{
+    assert(key_groups_unsaved(groups) != NULL);
+    struct key_groups *next = copy_for_next(groups, 0);
+    if (next == NULL) {
+        return NULL;
+    }
+    next->step = GROUPS_CLEAN;
+    next->failure = groups->step == GROUPS_MEASURE ? GROUPS_NO_OWNER : groups->failure;
+    for (size_t i = 0; i < next->count; i++) {
+        next->prefixes[i].moving = next->prefixes[i].unsaved;
+        next->prefixes[i].unsaved = false;
+    }
+    return seal_step(groups, next);
+}
+
+static const struct key_groups *begin_sweep(const struct key_groups *groups, bool gathers)
+{
+    struct key_groups *next = copy_for_next(groups, 1);
+    if (next == NULL) {
+        return NULL;
+    }
+    const enum key_groups_step step = groups->step;
+    next->step = gathers || key_groups_hold_keys(groups) ? GROUPS_SWITCH : GROUPS_CLEAN;
+    const bool undoes = step >= GROUPS_MEASURE && step <= GROUPS_COPY;
+    next->failure = undoes || gathers ? GROUPS_NO_OWNER : next->failure;
+    for (size_t i = 0; i < next->count && (gathers || step <= GROUPS_MEASURE); i++) {
+        next->prefixes[i].moving = next->prefixes[i].unsaved = false;
+    }
+    const size_t at = index_of(next, BYTES_LITERAL(SWEEP), BYTES_LITERAL(SWEEP));
+    next->prefixes[at] = (struct group_prefix){.name = SWEEP, .text = SWEEP, .moving = true};
+    next->count += at == next->count;
+    return gathers || next->step == step ? seal(next) : seal_step(groups, next);
+}
+
+const struct key_groups *key_groups_sweep(const struct key_groups *groups)
+{
+    return begin_sweep(groups, false);
+}
+
+const struct key_groups *key_groups_gather_and_sweep(const struct key_groups *groups)
+{
+    assert(!key_groups_hold_keys(groups));
+    return begin_sweep(groups, true);
+}
+
+/* ---- the encoding ---- */
+
+static uint8_t flags_of(const struct group_prefix *prefix)
+{
+    return (uint8_t)((prefix->keep ? FLAG_KEEP : 0) | (prefix->in_force ? FLAG_IN_FORCE : 0) |
+                     (prefix->moving ? FLAG_MOVING : 0) | (prefix->recent ? FLAG_RECENT : 0) |
+                     (prefix->unsaved ? FLAG_UNSAVED : 0) | (prefix->passed ? FLAG_PASSED : 0));
+}
+
+/* The flags that a reader of this level gets. 0 = the reader does not get the prefix. */
+static uint8_t flags_at(const struct group_prefix *prefix, uint16_t level)
+{
+    const unsigned unknown = (level_has(level, FEATURE_GROUP_CHECKS) ? 0 : FLAG_UNSAVED) |
+                             (level_has(level, FEATURE_REST_GROUP) ? 0 : FLAG_PASSED);
+    const uint8_t flags = (uint8_t)(flags_of(prefix) & ~unknown);
+    const bool is_known = is_sweep(prefix)
+                              ? level_has(level, FEATURE_KEEP_OLDER_ONCE)
+                              : prefix->size > 0 || level_has(level, FEATURE_REST_GROUP);
+    return is_known && flags != FLAG_KEEP ? flags : 0;
+}
+
+/* A reader that knows no gathering gets the sweep that follows it. */
+static enum key_groups_step step_at(const struct key_groups *groups, uint16_t level)
+{
+    const bool is_known = level_has(level, FEATURE_GATHERING) || !holds_all_keys(groups);
+    return is_known ? groups->step : GROUPS_CLEAN;
+}
+
+bool key_groups_are_known_at(const struct key_groups *groups, uint16_t level)
+{
+    const enum key_groups_failure failure = key_groups_failure_at(groups->failure, level);
+    const enum key_groups_step step = step_at(groups, level);
+    bool suit =
+        level_has(level, FEATURE_KEY_GROUPS) && failure == groups->failure && step == groups->step;
+    for (size_t i = 0; i < groups->count; i++) {
+        const uint8_t flags = flags_at(&groups->prefixes[i], level);
+        suit = suit && flags == flags_of(&groups->prefixes[i]);
+    }
+    return suit;
+}
+
+void key_groups_write(const struct key_groups *groups, uint16_t level, struct buf *out)
+{
+    size_t count = 0;
+    bool moves = false;
+    for (size_t i = 0; i < groups->count; i++) {
+        const uint8_t flags = flags_at(&groups->prefixes[i], level);
+        count += flags != 0;
+        moves = moves || (flags & FLAG_MOVING) != 0;
+    }
+    write_u64(out, groups->version);
+    write_u32(out, groups->switches);
+    write_u8(out, (uint8_t)(moves ? step_at(groups, level) : GROUPS_STEADY));
+    write_u8(out, (uint8_t)key_groups_failure_at(groups->failure, level));
+    write_u8(out, (uint8_t)count);
+    for (size_t i = 0; i < groups->count; i++) {
+        const struct group_prefix *prefix = &groups->prefixes[i];
+        const uint8_t flags = flags_at(prefix, level);
+        if (flags != 0) {
+            write_bytes16(out, bytes_of(prefix->name));
+            write_bytes16(out, group_prefix_text(prefix));
+            write_u8(out, flags);
+        }
+    }
+}
+
+static bool read_prefix(struct reader *reader, struct group_prefix *prefix)
+{
+    read_text16(reader, prefix->name, GROUP_NAME_SIZE_MAX);
+    read_text16(reader, prefix->text, GROUP_PREFIX_SIZE_MAX);
+    const uint8_t flags = read_u8(reader);
+    prefix->keep = (flags & FLAG_KEEP) != 0;
+    prefix->in_force = (flags & FLAG_IN_FORCE) != 0;
+    prefix->moving = (flags & FLAG_MOVING) != 0;
+    prefix->recent = (flags & FLAG_RECENT) != 0;
+    prefix->unsaved = (flags & FLAG_UNSAVED) != 0;
+    prefix->passed = (flags & FLAG_PASSED) != 0;
+    if (is_sweep(prefix)) {
+        return !reader->failed && strcmp(prefix->text, SWEEP) == 0 &&
+               (flags == FLAG_MOVING || flags == FLAG_UNSAVED);
+    }
+    return !reader->failed && (flags & ~FLAGS) == 0 && (flags & ~FLAG_KEEP) != 0 &&
+           (!prefix->passed || (prefix->recent && !prefix->in_force)) &&
+           is_name(bytes_of(prefix->name)) &&
+           (*prefix->text == '\0' || is_prefix(bytes_of(prefix->text)));
+}
+
+/* True if the decoded prefix is consistent with the prefixes before it. */
+static bool fits(const struct key_groups *groups, size_t index)
+{
+    const struct group_prefix *own = &groups->prefixes[index];
+    for (const struct group_prefix *other = groups->prefixes; other < own; other++) {
+        /* Prefixes that are `unsaved` move again, in place of those that are moving now. */
+        const bool both_count =
+            ((own->in_force || own->moving) && (other->in_force || other->moving)) ||
+            ((own->in_force || own->unsaved) && (other->in_force || other->unsaved));
+        const bool move_apart =
+            ((own->moving && other->moving) || (own->unsaved && other->unsaved)) &&
+            (own->in_force != other->in_force || strcmp(own->name, other->name) != 0);
+        const bool clash =
+            move_apart || (both_count && conflict(bytes_of(own->text), bytes_of(other->text)));
+        if (compare_prefixes(other, own) >= 0 || (clash && !is_sweep(own) && !is_sweep(other))) {
+            return false;
+        }
+    }
+    return !is_sweep(own) || !own->moving || groups->step >= GROUPS_SWITCH;
+}
+
+int key_groups_read(struct reader *reader, const struct key_groups **out)
+{
+    const uint64_t version = read_u64(reader);
+    const uint32_t switches = read_u32(reader);
+    const uint8_t step = read_u8(reader);
+    const uint8_t failure = read_u8(reader);
+    const size_t count = read_u8(reader);
+    if (reader->failed || version == 0 || step > GROUPS_CLEAN || failure > GROUPS_PAUSED ||
+        count > GROUP_PREFIXES_MAX + 1) {
+        return TORC_ECORRUPT;
+    }
+    struct key_groups *groups = create(count);
+    if (groups == NULL) {
+        return TORC_ENOMEM;
+    }
+    groups->version = version;
+    groups->switches = switches;
+    groups->step = (enum key_groups_step)step;
+    groups->failure = (enum key_groups_failure)failure;
+    groups->count = count;
+    bool valid = true;
+    size_t sweeps = 0;
+    for (size_t i = 0; i < count && valid; i++) {
+        valid = read_prefix(reader, &groups->prefixes[i]) && fits(groups, i);
+        sweeps += is_sweep(&groups->prefixes[i]);
+    }
+    if (!valid || count > GROUP_PREFIXES_MAX + sweeps ||
+        (key_groups_moving(groups) == NULL) != (step == GROUPS_STEADY) ||
+        (key_groups_unsaved(groups) != NULL && step > GROUPS_MEASURE)) {
+        free(groups);
+        return TORC_ECORRUPT;
+    }
+    *out = seal(groups);
+    return TORC_OK;
+}
