@@ -1,8 +1,8 @@
 # torc-ring. What asks nobody is a library, so that it is tested.
-set(ring_effects confirm.c main.c session.c transfer.c)
-file(GLOB ring_verbs CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} verb_*.c)
+set(ring_effects main.c shared/session.c)
+file(GLOB ring_verbs CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} verbs/*.c)
 list(APPEND ring_effects ${ring_verbs})
-file(GLOB ring_pure CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.c)
+file(GLOB_RECURSE ring_pure CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.c)
 list(REMOVE_ITEM ring_pure ${ring_effects})
 add_library(torc_ring_tool STATIC ${ring_pure})
 target_link_libraries(torc_ring_tool PUBLIC torc_import torc_client_api torc_diagnosis PkgConfig::ZLIB)

@@ -1,6 +1,6 @@
 /* torc-ring: shows the ring, and changes it. Options, the view through libtorc, then the verb. */
 #include "base/error.h"
-#include "client/ring/verb.h"
+#include "client/ring/verbs/verb.h"
 #include "client/secure/url.h"
 #include "torc/torc.h"
 

@@ -25,7 +25,7 @@ function eventsOf(node) {
   return found.reverse();
 }
 
-// Merges the reports of all nodes by the rule of client/ring/events.h. The newest comes first.
+// Merges the reports of all nodes by the rule of client/ring/render/events.h. The newest comes first.
 export function events(cluster) {
   const merged = [];
   for (const event of cluster.nodes.flatMap(eventsOf).sort((a, b) => a.timeMs - b.timeMs)) {

@@ -1,7 +1,7 @@
-#include "client/ring/audit.h"
+#include "client/ring/model/audit.h"
 
 #include "base/error.h"
-#include "client/ring/render_audit.h"
+#include "client/ring/render/render_audit.h"
 #include "tests/unit/client/support/made.h"
 #include "tests/unit/client/support/shown.h"
 #include "torc/torc.h"

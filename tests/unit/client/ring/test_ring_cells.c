@@ -1,4 +1,4 @@
-#include "client/ring/cells.h"
+#include "client/ring/shared/cells.h"
 #include "tests/unit/client/support/made.h"
 #include "tests/unit/client/support/shown.h"
 

@@ -1,6 +1,6 @@
 #include "base/error.h"
-#include "client/ring/change.h"
-#include "client/ring/node_name.h"
+#include "client/ring/model/change.h"
+#include "client/ring/shared/node_name.h"
 #include "tests/unit/client/support/made.h"
 
 #include <check.h>

@@ -1,5 +1,5 @@
 #include "base/error.h"
-#include "client/ring/events.h"
+#include "client/ring/render/events.h"
 
 #include <check.h>
 

@@ -1,6 +1,6 @@
 /* The findings that need facts which the simulator does not make: see tests/sim/real/diagnoses.c.
  */
-#include "client/ring/render.h"
+#include "client/ring/render/render.h"
 #include "ring/diagnosis/json.h"
 #include "ring/feature_level.h"
 #include "ring/view/naming.h"

@@ -1,5 +1,5 @@
 /* Why a change that was proposed does not begin. */
-#include "client/ring/holdup.h"
+#include "client/ring/model/holdup.h"
 #include "tests/unit/client/support/made.h"
 
 #include <check.h>

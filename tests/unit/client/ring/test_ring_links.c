@@ -1,4 +1,4 @@
-#include "client/ring/links.h"
+#include "client/ring/render/links.h"
 #include "tests/unit/client/support/made.h"
 #include "tests/unit/client/support/shown.h"
 

@@ -1,5 +1,5 @@
 #include "base/error.h"
-#include "client/ring/options.h"
+#include "client/ring/shared/options.h"
 
 #include <check.h>
 #include <stdio.h>

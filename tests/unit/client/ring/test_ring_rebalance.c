@@ -1,5 +1,5 @@
 #include "base/error.h"
-#include "client/ring/rebalance.h"
+#include "client/ring/model/rebalance.h"
 #include "tests/unit/client/support/made.h"
 
 #include <check.h>

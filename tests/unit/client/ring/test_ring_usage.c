@@ -1,4 +1,4 @@
-#include "client/ring/render_usage.h"
+#include "client/ring/render/render_usage.h"
 
 #include <check.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 #include "base/error.h"
-#include "client/ring/progress.h"
-#include "client/ring/render_json.h"
-#include "client/ring/render_watch.h"
+#include "client/ring/model/progress.h"
+#include "client/ring/render/render_json.h"
+#include "client/ring/render/render_watch.h"
 #include "tests/unit/client/support/made.h"
 #include "tests/unit/client/support/shown.h"
 

@@ -1,0 +1,215 @@
+#include "client/ring/model/proposal.h"
+
+#include "base/error.h"
+#include "client/ring/shared/cells.h"
+#include "ring/membership/membership.h"
+#include "ring/view/naming.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+static double measured(const struct slot_measure *slot, enum balance by)
+{
+    switch (by) {
+    case BALANCE_SLOTS: return 1;
+    case BALANCE_BYTES: return (double)slot->bytes;
+    case BALANCE_OPS: return slot->ops;
+    }
+    return 0;
+}
+
+static int find_weights(struct proposal *out, const struct proposal_input *input)
+{
+    const enum balance by = input->request->by;
+    double *measure = calloc(SLOT_COUNT, sizeof(*measure));
+    if (measure == NULL) {
+        return TORC_ENOMEM;
+    }
+    for (size_t i = 0; i < SLOT_COUNT; i++) {
+        measure[i] = measured(&input->measure->slots[i], by);
+    }
+    const struct rebalance_input rebalance = {
+        .view = input->view, .measure = measure, .copies = by == BALANCE_BYTES};
+    int result = rebalance_find(&out->rebalance, &rebalance);
+    free(measure);
+    if (result == TORC_OK && out->rebalance.worthwhile) {
+        result = change_of_weights(&out->change, input->view, out->rebalance.weights);
+    }
+    return result;
+}
+
+static int foretell(struct proposal *out, const struct proposal_input *input)
+{
+    out->next = change_apply(&out->change, input->view);
+    if (out->next == NULL) {
+        return TORC_ENOMEM;
+    }
+    const struct forecast_input forecast = {
+        .now = input->view,
+        .next = out->next,
+        .measure = input->measure,
+        .summary = input->summary,
+        .by_intent = input->request->kind == CHANGE_REBALANCE,
+    };
+    return forecast_create(&out->forecast, &forecast);
+}
+
+/* Computes what the voters will. `evictable`: as if no key could be evicted. 0 or TORC_ENOMEM. */
+static int find_shortage(const struct proposal *proposal, const struct summary *summary,
+                         bool evictable, struct shortage *out)
+{
+    const struct view *view = proposal->view;
+    struct member_state *states = calloc(view->node_count + 1, sizeof(*states));
+    if (states == NULL) {
+        return TORC_ENOMEM;
+    }
+    for (size_t i = 0; i < view->node_count; i++) {
+        const struct node_info *info = &summary->nodes[i].info;
+        if (info->memory_for_keys != INFO_UNKNOWN && info->memory_unevictable != INFO_UNKNOWN) {
+            const uint64_t on_flash = info_or_zero(info->flash_bytes);
+            const uint64_t flash_max =
+                (on_flash + info_or_zero(info->flash_free_bytes)) / 100 * CAPACITY_FLASH_PERCENT;
+            states[i].capacity = (struct capacity){
+                .bytes_max = info->memory_for_keys +
+                             (evictable && info->memory_for_keys != 0 ? flash_max : 0),
+                .unevictable_bytes = evictable
+                                         ? (uint64_t)proposal->forecast.before[i].bytes + on_flash
+                                         : info->memory_unevictable};
+        }
+    }
+    *out = (struct shortage){0};
+    const bool is_known = capacity_allows(view, states, proposal->next, out) || out->bytes > 0;
+    free(states);
+    return is_known ? TORC_OK : TORC_ENOMEM;
+}
+
+/* Estimates what the node may not evict in the slots that it will lead. */
+static double count_led_unevictable(const struct proposal *proposal,
+                                    const struct proposal_input *input, size_t node)
+{
+    double held[2] = {0}; /* bytes in other slots, and in those of groups that keep their keys */
+    double led[2] = {0};
+    for (uint16_t slot = 0; slot < SLOT_COUNT; slot++) {
+        uint16_t owners[COPIES_MAX];
+        const double bytes = (double)input->measure->slots[slot].bytes;
+        const bool is_kept = bytes > 0 && key_groups_use_slot(proposal->view->groups, slot, true);
+        held[is_kept] +=
+            view_list_has(owners, view_owners(proposal->view, slot, owners), (int)node) ? bytes : 0;
+        led[is_kept] +=
+            view_owners_target(proposal->next, slot, owners) > 0 && owners[0] == node ? bytes : 0;
+    }
+    const double others = (double)input->summary->nodes[node].info.memory_unevictable - held[true];
+    return led[true] + (others > 0 && held[false] > 0 ? led[false] * others / held[false] : 0);
+}
+
+/* A node has only one part in `copies` of its memory for the slots that it leads. Those may not fit
+ * although all its slots do, as when one has a large key group. */
+static void find_led_shortage(const struct proposal *proposal, const struct proposal_input *input,
+                              struct shortage *shortage)
+{
+    const unsigned copies = proposal->change.copies;
+    for (size_t i = 0; copies > proposal->view->copies && i < proposal->view->node_count; i++) {
+        const uint64_t room = input->summary->nodes[i].info.memory_for_keys;
+        const double needed = room == 0 || room == INFO_UNKNOWN
+                                  ? 0
+                                  : count_led_unevictable(proposal, input, i) * copies;
+        if (needed > (double)room + (double)shortage->bytes) {
+            *shortage = (struct shortage){.node = proposal->view->nodes[i].id,
+                                          .bytes = (uint64_t)needed - room};
+        }
+    }
+}
+
+static int check_copies(struct proposal *out, const struct proposal_input *input,
+                        char error[RING_ERROR_SIZE])
+{
+    const struct summary *summary = input->summary;
+    struct shortage shortage = {0};
+    const int result = find_shortage(out, summary, false, &shortage);
+    find_led_shortage(out, input, &shortage);
+    if (result == TORC_OK && shortage.bytes > 0) {
+        char bytes[CELL_SIZE];
+        cells_number(bytes, (double)shortage.bytes, 1024);
+        (void)snprintf(error, RING_ERROR_SIZE,
+                       "copies: node %s lacks %s bytes of memory for keys that it may not evict; "
+                       "raise --memory, or add nodes",
+                       naming_short_id(&shortage.node).text, bytes);
+        return TORC_EINVAL;
+    }
+    return result == TORC_OK ? find_shortage(out, summary, true, &out->eviction) : result;
+}
+
+static int check_replicas(const struct proposal *out, const struct summary *summary,
+                          char error[RING_ERROR_SIZE])
+{
+    struct ring_proposal asked = {.copies = (uint8_t)out->change.copies};
+    int result = TORC_OK;
+    for (size_t i = 0; i < out->change.step_count && result == TORC_OK; i++) {
+        const struct change_step *step = &out->change.steps[i];
+        result = ring_proposal_add(
+            &asked, &(struct ring_proposal_node){step->id, step->weight, step->remove});
+    }
+    const uint64_t replicas = summary_policy(summary).min_replicas;
+    if (result == TORC_OK && ring_proposal_stops_writes(&asked, out->view, replicas)) {
+        (void)snprintf(error, RING_ERROR_SIZE, "%s: " PROPOSAL_STOPS_WRITES,
+                       ring_change_name(out->request.kind), replicas);
+        result = TORC_EAGAIN;
+    }
+    ring_proposal_deinit(&asked);
+    return result;
+}
+
+int proposal_create(struct proposal *out, const struct proposal_input *input,
+                    char error[RING_ERROR_SIZE])
+{
+    *out = (struct proposal){.request = *input->request, .view = view_retain(input->view)};
+    (void)snprintf(error, RING_ERROR_SIZE, "%s", torc_strerror(TORC_ENOMEM));
+    int result = input->request->kind == CHANGE_REBALANCE
+                     ? find_weights(out, input)
+                     : change_create(&out->change, input->view, input->request, error);
+    if (result == TORC_OK) {
+        result = check_replicas(out, input->summary, error);
+    }
+    if (result == TORC_OK && !change_is_empty(&out->change)) {
+        result = foretell(out, input);
+    }
+    if (result == TORC_OK && out->change.copies != 0) {
+        result = check_copies(out, input, error);
+    }
+    if (result != TORC_OK) {
+        proposal_deinit(out);
+    }
+    return result;
+}
+
+void proposal_deinit(struct proposal *proposal)
+{
+    forecast_deinit(&proposal->forecast);
+    rebalance_deinit(&proposal->rebalance);
+    change_deinit(&proposal->change);
+    view_release(proposal->next);
+    view_release(proposal->view);
+    *proposal = (struct proposal){.view = NULL};
+}
+
+void proposal_encode(const struct proposal *proposal, struct buf *out, size_t *count)
+{
+    const struct change *change = &proposal->change;
+    buf_append_format(out, "%s%c%016" PRIx64 "%c", change->copies != 0 ? "COPIES" : "CHANGE", '\0',
+                      view_ring_tag(proposal->view), '\0');
+    if (change->copies != 0) {
+        buf_append_format(out, "%u%c", change->copies, '\0');
+    }
+    for (size_t i = 0; i < change->step_count; i++) {
+        char id[NODE_ID_TEXT_SIZE];
+        node_id_format(&change->steps[i].id, id);
+        buf_append(out, id, sizeof(id));
+        if (change->steps[i].remove) {
+            buf_append(out, "remove", sizeof("remove"));
+        } else {
+            buf_append_format(out, "%u%c", change->steps[i].weight, '\0');
+        }
+    }
+    *count = (change->copies != 0 ? 3 : 2) + 2 * change->step_count;
+}

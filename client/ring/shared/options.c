@@ -1,0 +1,708 @@
+#include "client/ring/shared/options.h"
+
+#include "base/error.h"
+#include "base/limits.h"
+#include "client/secure/url.h"
+#include "rdb/aof.h"
+#include "ring/view/key_groups.h"
+
+#include <getopt.h>
+#include <stdio.h>
+#include <string.h>
+
+#define ACCEPTED_OPTIONS                                                                           \
+    "-s HOST:PORT, --by WHAT, --json, --yes, --watch, --keep, --rest, --replace, --flush, "        \
+    "--dry-run, --follow, --switch, --for WHOM, --db N, --source-*, --user, --password[-file], "   \
+    "--prefix, --evict, --limit, --tls[-ca|-cert|-key|-name], --help, --version"
+#define ACCEPTED_VERBS                                                                             \
+    "status, slots, plan, " ACCEPTED_CHANGES ", cancel, watch, check, group, tenant, import, "     \
+    "compare, export, prefixes, curve, links, delete, events, report"
+#define ACCEPTED_CHANGES "add, drain, weight, remove, rebalance, copies"
+#define ACCEPTED_GROUP "group add NAME PREFIX...|--rest, group list, group remove NAME"
+#define ACCEPTED_TENANT "tenant set NAME --db N|--prefix TEXT ..., tenant list, tenant remove NAME"
+#define ACCEPTED_READERS "redis, valkey, redis-7.0"
+#define ACCEPTED_BALANCES "bytes, ops, slots"
+
+/* What was said, before it is known whether it fits together. */
+struct words {
+    int count;
+    char **words;
+    const char *by;     /* NULL: not given */
+    const char *reader; /* of --for; the same */
+};
+
+/* What stands behind each changing verb. */
+static const struct {
+    const char *name;
+    const char *usage;
+    bool node;
+    bool weight;          /* may be given */
+    bool weight_required; /* must be */
+} changes[] = {
+    [CHANGE_ADD] = {"add", "add NODE [W]", true, true, false},
+    [CHANGE_DRAIN] = {"drain", "drain NODE", true, false, false},
+    [CHANGE_WEIGHT] = {"weight", "weight NODE W", true, true, true},
+    [CHANGE_REMOVE] = {"remove", "remove NODE", true, false, false},
+    [CHANGE_REBALANCE] = {"rebalance", "rebalance --by bytes|ops|slots", false, false, false},
+    [CHANGE_COPIES] = {"copies", "copies N", false, false, false},
+};
+
+static const char *const balances[] = {
+    [BALANCE_SLOTS] = "slots",
+    [BALANCE_BYTES] = "bytes",
+    [BALANCE_OPS] = "ops",
+};
+
+const char *ring_change_name(enum change_kind kind)
+{
+    return changes[kind].name;
+}
+
+const char *ring_balance_name(enum balance by)
+{
+    return balances[by];
+}
+
+#define TENANT_OPTIONS_HELP                                                                        \
+    "Tenant set\n"                                                                                 \
+    "      --db N               the keys of this database\n"                                       \
+    "      --prefix TEXT        the keys that begin so; may be repeated\n"                         \
+    "      --evict WHICH        any, expiring or never; default: by the policy\n"                  \
+    "      --limit SIZE         the most for one copy of its keys, such as 2gb\n"
+
+#define TRANSFER_OPTIONS_HELP                                                                      \
+    "Import, compare and export\n"                                                                 \
+    "      --dry-run            only read the source, and show the plan\n"                         \
+    "      --replace            overwrite keys that exist, or the FILE of\n"                       \
+    "                           export and report\n"                                               \
+    "      --for WHOM           export: redis (default), valkey or redis-7.0;\n"                   \
+    "                           needed only if the export says so\n"                               \
+    "      --flush              check the source, then delete ALL keys, functions\n"               \
+    "                           and indexes of the cluster before copying\n"                       \
+    "      --follow             go on applying the source's writes until Ctrl-C\n"                 \
+    "      --switch             follow, then pause the source's writes and compare;\n"             \
+    "                           refused if a replica of the source can be promoted\n"              \
+    "      --source-master NAME which of a sentinel's masters is the source\n"                     \
+    "      --source-password-file FILE  the source's password is its first line\n"                 \
+    "      --source-ca FILE     trust these CAs for the source\n"                                  \
+    "      --source-cert FILE   client certificate for the source\n"                               \
+    "      --source-key FILE    its key, if that is not in the same file\n"
+
+const char *ring_options_help(void)
+{
+    return "Usage: torc-ring -s HOST:PORT[,HOST:PORT...] VERB [ARGUMENTS] [OPTIONS]\n"
+           "Shows the ring of a Torc cluster, and changes it while it is served.\n"
+           "\n"
+           "  status               the nodes, what each has, and what is wrong\n"
+           "  events               what has happened to the cluster, and when\n"
+           "  report FILE          write a .tar.gz for a bug report, without any password,\n"
+           "                       secret, key or value\n"
+           "  slots KEY...         slot, primary and replicas of each key\n"
+           "  prefixes [PREFIX]    the largest and the busiest kinds of key, or those\n"
+           "                       inside one prefix\n"
+           "  curve                the hit ratio that more or less memory would give\n"
+           "  links                the delays between nodes, as their probes measure them\n"
+           "  plan CHANGE          what a change would move, how much, how long, and the\n"
+           "                       balance before and after; CHANGE is one of these:\n"
+           "  add NODE [W]         give a node that has no slots its share, or weight W\n"
+           "  drain NODE           take all slots from a node; it stays a member\n"
+           "  weight NODE W        set its share relative to the others, 0 to 100\n"
+           "  remove NODE          take all slots from a node, and the node out\n"
+           "  rebalance --by WHAT  weights that even out bytes, ops or slots\n"
+           "  copies N             keep N copies of each key, 1 to 4\n"
+           "  cancel               move back what the change under way has moved\n"
+           "  watch                follow the change under way until it ends\n"
+           "  check                verify views, leaders and that all copies are equal,\n"
+           "                       while the cluster is used\n"
+           "  group add NAME PREFIX...  keep all keys with these prefixes in one slot\n"
+           "  group add NAME --rest     keep all keys of no other group in one slot\n"
+           "  group list           the key groups, and where they are\n"
+           "  group remove NAME    move the keys of a group back to their own slots\n"
+           "  tenant set NAME      give some keys their own eviction rule and limit\n"
+           "  tenant list          the tenants, with their sizes and counters\n"
+           "  tenant remove NAME   remove a tenant; its keys stay\n"
+           "  delete PATTERN       delete the keys that match, as in SCAN; shows examples\n"
+           "                       and an estimate, and asks\n"
+           "  import SOURCE        copy the keys and functions of Redis or Valkey, or\n"
+           "                       restore an export with its indexes and key groups\n"
+           "  compare URL          verify that such a server has the same keys and values\n"
+           "  export FILE          write the cluster at one moment to an RDB file;\n"
+           "                       FILE - is standard output\n"
+           "\n"
+           "NODE is an id, its first 4 or more characters, or host:port of any of its\n"
+           "ports. A change is made by the cluster: it goes on when torc-ring is killed.\n"
+           "SOURCE is an RDB or append-only file, maybe compressed; an append-only folder;\n"
+           "or the URL of a server, of a cluster's node or of a sentinel:\n"
+           "redis[s]://[USER:PASSWORD@]HOST[:PORT].\n"
+           "\n"
+           "  -s, --server HOST:PORT[,..]  ports of any nodes; the first that answers\n"
+           "                       is asked (required)\n"
+           "      --by WHAT        rebalance: bytes, ops or slots\n"
+           "      --db N           delete: only in this database, not in all\n"
+           "      --json           JSON instead of text\n"
+           "      --yes            change without asking\n"
+           "      --watch          after a change has begun, go on as watch\n"
+           "      --rest           group add: take all keys that are in no other group\n"
+           "      --keep           group add: never evict the keys of the group\n"
+           "  -h, --help           print this and exit\n"
+           "      --version        print the version and exit\n"
+           "\n" TENANT_OPTIONS_HELP "\n" TRANSFER_OPTIONS_HELP "\n" LOGIN_OPTIONS_HELP "\n"
+           "Exit codes: 0 all is well; 1 a problem was found; 2 wrong usage; 3 cannot\n"
+           "connect; 4 refused, or not what was asked for; 5 not confirmed; 6 not begun\n"
+           "in time; 7 waits for a node; 8 the source cannot be used; 9 not finished.\n"
+           "Colour only on a terminal, and not if NO_COLOR is set.\n"
+           "\n"
+           "Examples:\n"
+           "  torc-ring -s 127.0.0.1:7001 status\n"
+           "  torc-ring -s 127.0.0.1:7001 plan add 10.0.0.9:7001\n"
+           "  torc-ring -s 127.0.0.1:7001 drain 1f3a --yes --watch\n"
+           "\n"
+           "More in torc-ring(1).\n";
+}
+
+/* As torc-node reads --weight: up to three digits behind the point, so that what is asked for is
+ * exactly what was written. */
+static bool parse_weight(const char *text, uint32_t *out)
+{
+    uint32_t value = 0;
+    uint32_t worth = WEIGHT_UNIT;
+    const char *c = text;
+    for (; *c >= '0' && *c <= '9'; c++) {
+        value = value * 10 + (uint32_t)(*c - '0') * WEIGHT_UNIT;
+        if (value > WEIGHT_MAX) {
+            return false;
+        }
+    }
+    if (c == text) {
+        return false;
+    }
+    if (*c == '.') {
+        for (c++; *c >= '0' && *c <= '9' && worth > 1; c++) {
+            worth /= 10;
+            value += (uint32_t)(*c - '0') * worth;
+        }
+        if (worth == WEIGHT_UNIT) {
+            return false;
+        }
+    }
+    *out = value;
+    return *c == '\0' && value <= WEIGHT_MAX;
+}
+
+static int parse_by(struct change_request *out, const struct words *words,
+                    char error[RING_ERROR_SIZE])
+{
+    for (size_t i = 0; words->by != NULL && i < sizeof(balances) / sizeof(balances[0]); i++) {
+        if (strcmp(words->by, balances[i]) == 0) {
+            out->by = (enum balance)i;
+            return TORC_OK;
+        }
+    }
+    if (words->by == NULL) {
+        (void)snprintf(error, RING_ERROR_SIZE,
+                       "rebalance: --by is missing; accepted: --by " ACCEPTED_BALANCES);
+    } else {
+        (void)snprintf(error, RING_ERROR_SIZE,
+                       "--by: '%.100s' is not accepted; accepted: " ACCEPTED_BALANCES, words->by);
+    }
+    return TORC_EINVAL;
+}
+
+static int parse_copies(struct change_request *out, const struct words *words,
+                        char error[RING_ERROR_SIZE])
+{
+    const char *word = words->count == 1 ? words->words[0] : "";
+    if (word[0] < '1' || word[0] > '0' + COPIES_MAX || word[1] != '\0') {
+        (void)snprintf(error, RING_ERROR_SIZE, "copies: one number is needed; accepted: 1 to %d",
+                       COPIES_MAX);
+        return TORC_EINVAL;
+    }
+    out->copies = (unsigned)(word[0] - '0');
+    return TORC_OK;
+}
+
+/* The words behind the name of a change. */
+static int parse_change_arguments(struct change_request *out, const struct words *words,
+                                  char error[RING_ERROR_SIZE])
+{
+    if (out->kind == CHANGE_COPIES) {
+        return parse_copies(out, words, error);
+    }
+    const char *usage = changes[out->kind].usage;
+    const int most = changes[out->kind].node + changes[out->kind].weight;
+    if (words->count > most) {
+        (void)snprintf(error, RING_ERROR_SIZE, "%s: unexpected argument '%.100s'; accepted: %s",
+                       changes[out->kind].name, words->words[most], usage);
+        return TORC_EINVAL;
+    }
+    if (words->count < changes[out->kind].node) {
+        (void)snprintf(error, RING_ERROR_SIZE, "%s: a node is missing; accepted: %s",
+                       changes[out->kind].name, usage);
+        return TORC_EINVAL;
+    }
+    if (words->count < changes[out->kind].node + changes[out->kind].weight_required) {
+        (void)snprintf(error, RING_ERROR_SIZE, "%s: a weight is missing; accepted: %s",
+                       changes[out->kind].name, usage);
+        return TORC_EINVAL;
+    }
+    if (changes[out->kind].node) {
+        out->node = words->words[0];
+    }
+    out->has_weight = words->count == 2;
+    if (out->has_weight && !parse_weight(words->words[1], &out->weight)) {
+        (void)snprintf(error, RING_ERROR_SIZE,
+                       "%s: '%.100s' is no weight; accepted: 0 to %d, up to three digits behind "
+                       "the point",
+                       changes[out->kind].name, words->words[1], WEIGHT_MAX / WEIGHT_UNIT);
+        return TORC_EINVAL;
+    }
+    return out->kind == CHANGE_REBALANCE ? parse_by(out, words, error) : TORC_OK;
+}
+
+/* The kind of change that a word names; false for others. */
+static bool find_change(const char *word, enum change_kind *out)
+{
+    for (size_t i = 0; i < sizeof(changes) / sizeof(changes[0]); i++) {
+        if (strcmp(word, changes[i].name) == 0) {
+            *out = (enum change_kind)i;
+            return true;
+        }
+    }
+    return false;
+}
+
+static int parse_plan(struct ring_options *out, struct words words, char error[RING_ERROR_SIZE])
+{
+    out->verb = RING_PLAN;
+    if (words.count == 0) {
+        (void)snprintf(error, RING_ERROR_SIZE,
+                       "plan: a change is missing; accepted: " ACCEPTED_CHANGES);
+        return TORC_EINVAL;
+    }
+    if (!find_change(words.words[0], &out->change.kind)) {
+        (void)snprintf(error, RING_ERROR_SIZE,
+                       "plan: unknown change '%.100s'; accepted: " ACCEPTED_CHANGES,
+                       words.words[0]);
+        return TORC_EINVAL;
+    }
+    words.count--;
+    words.words++;
+    return parse_change_arguments(&out->change, &words, error);
+}
+
+/* Verbs without arguments. */
+static const struct {
+    const char *name;
+    enum ring_verb verb;
+} bare_verbs[] = {
+    {"status", RING_STATUS}, {"cancel", RING_CANCEL}, {"watch", RING_WATCH},
+    {"check", RING_CHECK},   {"curve", RING_CURVE},   {"links", RING_LINKS},
+    {"events", RING_EVENTS},
+};
+
+static int parse_bare(struct ring_options *out, enum ring_verb verb, const struct words *words,
+                      char error[RING_ERROR_SIZE])
+{
+    out->verb = verb;
+    if (words->count > 1) {
+        (void)snprintf(error, RING_ERROR_SIZE, "%s: unexpected argument '%.100s'", words->words[0],
+                       url_without_login(words->words[1]));
+        return TORC_EINVAL;
+    }
+    return TORC_OK;
+}
+
+static int parse_source(struct ring_options *out, enum ring_verb verb, const struct words *words,
+                        char error[RING_ERROR_SIZE])
+{
+    const char *usage = verb == RING_IMPORT ? "import FILE|FOLDER|redis[s]://HOST:PORT"
+                                            : "compare redis[s]://HOST:PORT";
+    out->verb = verb;
+    out->import.source = words->count == 2 ? words->words[1] : NULL;
+    out->import.is_url = words->count == 2 && strstr(out->import.source, "://") != NULL;
+    if (words->count != 2 || (verb == RING_COMPARE && !out->import.is_url)) {
+        (void)snprintf(error, RING_ERROR_SIZE, "%s: one source is needed; accepted: %s",
+                       words->words[0], usage);
+        return TORC_EINVAL;
+    }
+    return TORC_OK;
+}
+
+/* For export and report. */
+static int parse_output(struct ring_options *out, enum ring_verb verb, const struct words *words,
+                        char error[RING_ERROR_SIZE])
+{
+    const char *reader = words->reader != NULL ? words->reader : "redis";
+    out->verb = verb;
+    if (words->count != 2 || words->words[1][0] == '\0' || strstr(words->words[1], "://") != NULL ||
+        (verb == RING_REPORT && strcmp(words->words[1], "-") == 0)) {
+        (void)snprintf(error, RING_ERROR_SIZE, "%s: one file is needed; accepted: %s",
+                       words->words[0], verb == RING_EXPORT ? "export FILE|-" : "report FILE");
+        return TORC_EINVAL;
+    }
+    out->export = (struct export_request){
+        .path = words->words[1], .reader = reader, .replace = out->import.replace};
+    out->import.replace = false;
+    if (strcmp(reader, "redis") != 0 && strcmp(reader, "valkey") != 0 &&
+        strcmp(reader, "redis-7.0") != 0) {
+        (void)snprintf(error, RING_ERROR_SIZE,
+                       "--for: '%.100s' is not accepted; accepted: " ACCEPTED_READERS, reader);
+        return TORC_EINVAL;
+    }
+    return TORC_OK;
+}
+
+static int parse_prefixes(struct ring_options *out, const struct words *words,
+                          char error[RING_ERROR_SIZE])
+{
+    out->verb = RING_PREFIXES;
+    out->prefix = words->count > 1 ? words->words[1] : "";
+    if (words->count > 2) {
+        (void)snprintf(error, RING_ERROR_SIZE,
+                       "prefixes: too many arguments; accepted: prefixes [PREFIX]");
+        return TORC_EINVAL;
+    }
+    return TORC_OK;
+}
+
+static int parse_delete(struct ring_options *out, const struct words *words,
+                        char error[RING_ERROR_SIZE])
+{
+    out->verb = RING_DELETE;
+    out->pattern = words->count == 2 ? words->words[1] : "";
+    if (out->pattern[0] == '\0' || out->json) {
+        (void)snprintf(error, RING_ERROR_SIZE, "%s",
+                       out->json ? "--json: not with delete"
+                                 : "delete: one pattern is needed, in quotes so that the shell "
+                                   "leaves it alone; accepted: delete 'PATTERN' [--db N]");
+        return TORC_EINVAL;
+    }
+    return TORC_OK;
+}
+
+/* `words` are those behind "group". */
+static int parse_group(struct ring_options *out, const struct words *words,
+                       char error[RING_ERROR_SIZE])
+{
+    const char *action = words->count > 0 ? words->words[0] : "";
+    const bool adds = strcmp(action, "add") == 0;
+    const bool removes = strcmp(action, "remove") == 0;
+    const bool lists = strcmp(action, "list") == 0;
+    const int needed = adds ? 3 - out->group.rest : removes ? 2 : 1;
+    if (words->count > 0 && !adds && !removes && !lists) {
+        (void)snprintf(error, RING_ERROR_SIZE,
+                       "group: unknown action '%.100s'; accepted: " ACCEPTED_GROUP, action);
+        return TORC_EINVAL;
+    }
+    if (words->count < needed || (words->count > needed && !adds)) {
+        (void)snprintf(error, RING_ERROR_SIZE, "group: too %s arguments; accepted: " ACCEPTED_GROUP,
+                       words->count < needed ? "few" : "many");
+        return TORC_EINVAL;
+    }
+    if (out->group.rest && !adds) {
+        (void)snprintf(error, RING_ERROR_SIZE, "--rest: only with group add");
+        return TORC_EINVAL;
+    }
+    if (words->count - 2 > GROUP_PREFIXES_MAX) {
+        (void)snprintf(error, RING_ERROR_SIZE, "group: too many prefixes; accepted: up to %d",
+                       GROUP_PREFIXES_MAX);
+        return TORC_EINVAL;
+    }
+    out->verb = lists ? RING_GROUP_LIST : RING_GROUP_CHANGE;
+    if (!lists) {
+        out->group.name = words->words[1];
+        out->group.prefixes = words->words + 2;
+        out->group.prefix_count = (size_t)words->count - 2;
+    }
+    return TORC_OK;
+}
+
+static int parse_tenant(struct ring_options *out, const struct words *words,
+                        char error[RING_ERROR_SIZE])
+{
+    const char *action = words->count > 0 ? words->words[0] : "";
+    const bool sets = strcmp(action, "set") == 0 && words->count == 2;
+    const bool lists = strcmp(action, "list") == 0 && words->count == 1;
+    struct tenant_request *request = &out->tenant;
+    struct tenant tenant;
+    char why[TENANTS_WHY_SIZE] = "accepted: " ACCEPTED_TENANT;
+    out->verb = lists ? RING_TENANT_LIST : RING_TENANT_CHANGE;
+    request->name = words->count == 2 ? words->words[1] : NULL;
+    if (sets ? tenant_read(&tenant, bytes_of(words->words[1]), request->words, request->word_count,
+                           why)
+             : request->word_count == 0 &&
+                   (lists || (strcmp(action, "remove") == 0 && words->count == 2))) {
+        return TORC_OK;
+    }
+    (void)snprintf(error, RING_ERROR_SIZE, "tenant: %s", why);
+    return TORC_EINVAL;
+}
+
+static int parse_verb(struct ring_options *out, struct words words, char error[RING_ERROR_SIZE])
+{
+    if (words.count == 0) {
+        (void)snprintf(error, RING_ERROR_SIZE, "a verb is missing; accepted: " ACCEPTED_VERBS);
+        return TORC_EINVAL;
+    }
+    const char *verb = words.words[0];
+    const struct words rest = {words.count - 1, words.words + 1, words.by, words.reader};
+    for (size_t i = 0; i < sizeof(bare_verbs) / sizeof(bare_verbs[0]); i++) {
+        if (strcmp(verb, bare_verbs[i].name) == 0) {
+            return parse_bare(out, bare_verbs[i].verb, &words, error);
+        }
+    }
+    if (strcmp(verb, "prefixes") == 0) {
+        return parse_prefixes(out, &words, error);
+    }
+    if (strcmp(verb, "delete") == 0) {
+        return parse_delete(out, &words, error);
+    }
+    if (strcmp(verb, "group") == 0) {
+        return parse_group(out, &rest, error);
+    }
+    if (strcmp(verb, "tenant") == 0) {
+        return parse_tenant(out, &rest, error);
+    }
+    if (strcmp(verb, "import") == 0) {
+        return parse_source(out, RING_IMPORT, &words, error);
+    }
+    if (strcmp(verb, "compare") == 0) {
+        return parse_source(out, RING_COMPARE, &words, error);
+    }
+    if (strcmp(verb, "export") == 0) {
+        return parse_output(out, RING_EXPORT, &words, error);
+    }
+    if (strcmp(verb, "report") == 0) {
+        return parse_output(out, RING_REPORT, &words, error);
+    }
+    if (strcmp(verb, "plan") == 0) {
+        return parse_plan(out, rest, error);
+    }
+    if (find_change(verb, &out->change.kind)) {
+        out->verb = RING_CHANGE;
+        return parse_change_arguments(&out->change, &rest, error);
+    }
+    if (strcmp(verb, "slots") == 0) {
+        out->verb = RING_SLOTS;
+        out->keys = rest.words;
+        out->key_count = rest.count;
+        if (rest.count == 0) {
+            (void)snprintf(error, RING_ERROR_SIZE,
+                           "slots: a key is missing; accepted: slots KEY...");
+            return TORC_EINVAL;
+        }
+        return TORC_OK;
+    }
+    (void)snprintf(error, RING_ERROR_SIZE, "unknown verb '%.100s'; accepted: " ACCEPTED_VERBS,
+                   url_without_login(verb));
+    return TORC_EINVAL;
+}
+
+/* NULL, or what is wrong. */
+static const char *check_import(const struct ring_options *options)
+{
+    const struct import_request *import = &options->import;
+    const struct torc_security *security = &import->security;
+    if ((import->replace || import->flush || import->dry_run) && options->verb != RING_IMPORT) {
+        return "--replace, --flush, --dry-run: only with import; --replace also with export and "
+               "report";
+    }
+    if (import->follow && (options->verb != RING_IMPORT || !import->is_url || import->dry_run)) {
+        return "--follow, --switch: only with import redis://..., and not with --dry-run";
+    }
+    if (!import->is_url && (security->password_file != NULL || security->ca_file != NULL ||
+                            security->cert_file != NULL || security->key_file != NULL ||
+                            import->master_name != NULL)) {
+        return "--source-*: only with import redis://... and compare";
+    }
+    return options->json && import->source != NULL ? "--json: not with import and compare" : NULL;
+}
+
+/* Options that would do nothing here are mistakes. */
+static int check(const struct ring_options *options, const struct words *words,
+                 char error[RING_ERROR_SIZE])
+{
+    const bool changing = options->verb == RING_CHANGE || options->verb == RING_CANCEL;
+    const bool planning = options->verb == RING_CHANGE || options->verb == RING_PLAN;
+    if (options->seeds == NULL) {
+        (void)snprintf(error, RING_ERROR_SIZE,
+                       "-s is missing; accepted: -s HOST:PORT[,HOST:PORT...]");
+        return TORC_EINVAL;
+    }
+    const bool idle_yes = options->yes && options->verb != RING_IMPORT &&
+                          options->verb != RING_GROUP_CHANGE && options->verb != RING_DELETE &&
+                          options->verb != RING_TENANT_CHANGE;
+    if ((idle_yes || options->watch) && !changing) {
+        (void)snprintf(
+            error, RING_ERROR_SIZE, "%s: only with " ACCEPTED_CHANGES ", cancel%s",
+            idle_yes ? "--yes" : "--watch",
+            idle_yes ? ", group add, group remove, tenant set, tenant remove, delete, import" : "");
+        return TORC_EINVAL;
+    }
+    const struct group_request *group = &options->group;
+    const bool adds =
+        options->verb == RING_GROUP_CHANGE && (group->prefix_count > 0 || group->rest);
+    if ((group->keep || group->rest) && !adds) {
+        (void)snprintf(error, RING_ERROR_SIZE, "%s: only with group add",
+                       group->keep ? "--keep" : "--rest");
+        return TORC_EINVAL;
+    }
+    if (check_import(options) != NULL) {
+        (void)snprintf(error, RING_ERROR_SIZE, "%s", check_import(options));
+        return TORC_EINVAL;
+    }
+    if (options->json && options->export.path != NULL) {
+        (void)snprintf(error, RING_ERROR_SIZE, "--json: not with %s", words->words[0]);
+        return TORC_EINVAL;
+    }
+    if (words->reader != NULL && options->verb != RING_EXPORT) {
+        (void)snprintf(error, RING_ERROR_SIZE, "--for: only with export");
+        return TORC_EINVAL;
+    }
+    for (size_t i = 0; options->verb != RING_TENANT_CHANGE && i < options->tenant.word_count;
+         i += 2) {
+        const char *name = options->tenant.words[i].data;
+        const bool is_database = strcmp(name, "--db") == 0;
+        if (!is_database || options->verb != RING_DELETE) {
+            (void)snprintf(error, RING_ERROR_SIZE, "%s: only with %stenant set", name,
+                           is_database ? "delete and " : "");
+            return TORC_EINVAL;
+        }
+    }
+    if (words->by != NULL && !(planning && options->change.kind == CHANGE_REBALANCE)) {
+        (void)snprintf(error, RING_ERROR_SIZE, "--by: only with rebalance");
+        return TORC_EINVAL;
+    }
+    return TORC_OK;
+}
+
+/* False if the code is not one of these options. */
+static bool set_import_option(struct import_request *out, int code, const char *value)
+{
+    switch (code) {
+    case 'R': out->replace = true; return true;
+    case 'E': out->flush = true; return true;
+    case 'D': out->dry_run = true; return true;
+    case 'F': out->follow = true; return true;
+    case 'S': out->follow = out->switches = true; return true;
+    case 'M': out->master_name = value; return true;
+    case 'P': out->security.password_file = value; return true;
+    case 'A': out->security.ca_file = value; return true;
+    case 'C': out->security.cert_file = value; return true;
+    case 'K': out->security.key_file = value; return true;
+    default: return false;
+    }
+}
+
+static int parse_database(struct ring_options *out, const char *word, char error[RING_ERROR_SIZE])
+{
+    uint64_t number;
+    if (!aof_parse_number(bytes_of(word), &number) || number >= DATABASES_MAX) {
+        (void)snprintf(error, RING_ERROR_SIZE, "--db: '%.100s' is no database; accepted: 0 to %d",
+                       word, DATABASES_MAX - 1);
+        return TORC_EINVAL;
+    }
+    out->database = (int)number;
+    return TORC_OK;
+}
+
+/* False if the code is not one of these options, or there are too many. */
+static bool add_tenant_option(struct tenant_request *out, int code, const char *value)
+{
+    const char *name = code == 'd'   ? "--db"
+                       : code == 'p' ? "--prefix"
+                       : code == 'e' ? "--evict"
+                       : code == 'l' ? "--limit"
+                                     : NULL;
+    if (name == NULL || out->word_count == TENANT_WORDS_MAX) {
+        return false;
+    }
+    out->words[out->word_count++] = bytes_of(name);
+    out->words[out->word_count++] = bytes_of(value);
+    return true;
+}
+
+static const struct option long_options[] = {
+    {"server", required_argument, NULL, 's'},
+    {"by", required_argument, NULL, 'b'},
+    {"for", required_argument, NULL, 'f'},
+    {"db", required_argument, NULL, 'd'},
+    {"json", no_argument, NULL, 'j'},
+    {"yes", no_argument, NULL, 'y'},
+    {"watch", no_argument, NULL, 'w'},
+    {"keep", no_argument, NULL, 'k'},
+    {"rest", no_argument, NULL, 'r'},
+    {"prefix", required_argument, NULL, 'p'},
+    {"evict", required_argument, NULL, 'e'},
+    {"limit", required_argument, NULL, 'l'},
+    {"help", no_argument, NULL, 'h'},
+    {"version", no_argument, NULL, 'v'},
+    {"replace", no_argument, NULL, 'R'},
+    {"flush", no_argument, NULL, 'E'},
+    {"dry-run", no_argument, NULL, 'D'},
+    {"follow", no_argument, NULL, 'F'},
+    {"switch", no_argument, NULL, 'S'},
+    {"source-master", required_argument, NULL, 'M'},
+    {"source-password-file", required_argument, NULL, 'P'},
+    {"source-ca", required_argument, NULL, 'A'},
+    {"source-cert", required_argument, NULL, 'C'},
+    {"source-key", required_argument, NULL, 'K'},
+    LOGIN_OPTION_ROWS,
+    {NULL, 0, NULL, 0},
+};
+
+int ring_options_parse(struct ring_options *out, int argc, char **argv, char error[RING_ERROR_SIZE])
+{
+    struct words words = {.count = 0};
+    const char *accepted = NULL; /* the last good word: getopt stays behind it within "-xy" */
+    *out = (struct ring_options){.verb = RING_STATUS, .database = -1, .login = LOGIN_DEFAULTS};
+    opterr = 0;
+    optind = 0;
+    for (int code; (code = getopt_long(argc, argv, ":s:h", long_options, NULL)) != -1;) {
+        const char *word = argv[optind - 1];
+        accepted = code != '?' ? word : accepted;
+        char name[OPTION_NAME_SIZE];
+        if (login_options_set(&out->login, code, optarg) ||
+            set_import_option(&out->import, code, optarg) ||
+            (add_tenant_option(&out->tenant, code, optarg) && code != 'd')) {
+            continue;
+        }
+        switch (code) {
+        case 's': out->seeds = optarg; break;
+        case 'b': words.by = optarg; break;
+        case 'f': words.reader = optarg; break;
+        case 'd':
+            if (parse_database(out, optarg, error) != TORC_OK) {
+                return TORC_EINVAL;
+            }
+            break;
+        case 'j': out->json = true; break;
+        case 'y': out->yes = true; break;
+        case 'w': out->watch = true; break;
+        case 'k': out->group.keep = true; break;
+        case 'r': out->group.rest = true; break;
+        case 'h': out->help = true; return TORC_OK;
+        case 'v': out->version = true; return TORC_OK;
+        case ':':
+            (void)snprintf(error, RING_ERROR_SIZE, "%.100s: a value is missing; accepted: %s", word,
+                           optopt == 'b'   ? ACCEPTED_BALANCES
+                           : optopt == 'f' ? ACCEPTED_READERS
+                           : optopt == 's' ? "HOST:PORT"
+                                           : "see --help");
+            return TORC_EINVAL;
+        default:
+            if (optopt != 0 && strchr(word, '=') != NULL && word != accepted) {
+                (void)snprintf(error, RING_ERROR_SIZE, "%.100s: takes no value", word);
+            } else {
+                (void)snprintf(error, RING_ERROR_SIZE,
+                               "unknown option '%.100s'; accepted: " ACCEPTED_OPTIONS,
+                               refused_option_name(argv, name));
+            }
+            return TORC_EINVAL;
+        }
+    }
+    words.count = argc - optind;
+    words.words = argv + optind;
+    int result = parse_verb(out, words, error);
+    return result == TORC_OK ? check(out, &words, error) : result;
+}
