@@ -1,32 +1,6 @@
-# torc-bench. What needs no socket, loop or thread is a library of its own, so that it is tested.
-find_library(LIBEV_LIBRARY ev REQUIRED)
+# The programs of both folders are built into bench/, where scripts and the manual look for them.
+set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR})
+set(CMAKE_LIBRARY_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR})
 
-add_library(torc_bench_core STATIC address.c options.c reply.c report.c report_json.c request.c
-            schedule.c slot_map.c stats.c timeline.c trace.c trace_csv.c trace_monitor.c values.c zipf.c)
-target_link_libraries(torc_bench_core PUBLIC torc_client_secure torc_expander torc_resp PkgConfig::HIREDIS
-                      PkgConfig::JANSSON PkgConfig::XXHASH m)
-add_library(torc_bench ALIAS torc_bench_core)
-
-add_executable(torc-bench answer.c connection.c issue.c main.c patience.c run.c topology.c worker.c)
-target_compile_definitions(torc-bench PRIVATE TORC_VERSION="${PROJECT_VERSION}")
-target_link_libraries(torc-bench PRIVATE torc_bench_core torc_ring PkgConfig::XXHASH
-                      ${LIBEV_LIBRARY} Threads::Threads)
-
-# libtorc beside hiredis; `./dev bench client` runs it.
-add_executable(client-speed client_speed.c)
-target_link_libraries(client-speed PRIVATE torc_archive Threads::Threads)
-
-# The placement of slots in a large cluster; `./dev bench failover` runs it.
-add_executable(placement-speed placement_speed.c)
-target_link_libraries(placement-speed PRIVATE torc_ring)
-
-# The floor of a request without pipelines; `./dev bench node` runs it.
-add_executable(echo-server echo_server.c)
-target_link_libraries(echo-server PRIVATE torc_os)
-
-# The index of vectors beside faiss and hnswlib; `./dev bench vectors` loads it.
-add_library(vector-calls MODULE vector_calls.c)
-target_link_libraries(vector-calls PRIVATE torc_index)
-
-install(TARGETS torc-bench RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
-install(FILES ${PROJECT_SOURCE_DIR}/docs/man/torc-bench.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1)
+add_subdirectory(torc_bench)
+add_subdirectory(programs)

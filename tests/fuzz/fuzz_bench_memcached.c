@@ -1,6 +1,6 @@
 /* torc-bench's reader of memcached's replies must find the same ones, however the bytes arrive. */
 #include "base/error.h"
-#include "bench/reply.h"
+#include "bench/torc_bench/reply.h"
 
 #include <assert.h>
 #include <stdint.h>

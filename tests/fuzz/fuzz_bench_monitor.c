@@ -1,6 +1,6 @@
 /* The saved output of MONITOR, as a trace. */
 #include "base/error.h"
-#include "bench/trace_monitor.h"
+#include "bench/torc_bench/trace_monitor.h"
 
 #include <assert.h>
 #include <stdint.h>

@@ -8,7 +8,7 @@
  * simulated S3-FIFO of bench/traces/README.md.
  */
 #include "base/error.h"
-#include "bench/trace.h"
+#include "bench/torc_bench/trace.h"
 #include "tests/unit/store/evict_step.h"
 
 #include <stdio.h>

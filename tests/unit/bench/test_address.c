@@ -1,5 +1,5 @@
 #include "base/error.h"
-#include "bench/address.h"
+#include "bench/torc_bench/address.h"
 
 #include <check.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 #include "base/error.h"
-#include "bench/options.h"
-#include "bench/request.h"
+#include "bench/torc_bench/options.h"
+#include "bench/torc_bench/request.h"
 
 #include <check.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 #include "base/error.h"
-#include "bench/reply.h"
+#include "bench/torc_bench/reply.h"
 
 #include <check.h>
 #include <string.h>

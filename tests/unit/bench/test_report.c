@@ -1,5 +1,5 @@
 #include "base/error.h"
-#include "bench/report.h"
+#include "bench/torc_bench/report.h"
 
 #include <check.h>
 #include <stdlib.h>

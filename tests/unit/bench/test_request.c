@@ -1,5 +1,5 @@
 #include "base/error.h"
-#include "bench/request.h"
+#include "bench/torc_bench/request.h"
 
 #include <check.h>
 #include <stdio.h>

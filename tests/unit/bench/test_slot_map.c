@@ -1,5 +1,5 @@
 #include "base/error.h"
-#include "bench/slot_map.h"
+#include "bench/torc_bench/slot_map.h"
 
 #include <check.h>
 #include <stdlib.h>

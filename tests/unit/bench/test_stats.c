@@ -1,4 +1,4 @@
-#include "bench/stats.h"
+#include "bench/torc_bench/stats.h"
 
 #include <check.h>
 #include <stdio.h>

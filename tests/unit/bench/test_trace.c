@@ -1,5 +1,5 @@
 #include "base/error.h"
-#include "bench/trace.h"
+#include "bench/torc_bench/trace.h"
 
 #include <check.h>
 #include <stdio.h>

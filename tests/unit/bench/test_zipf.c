@@ -1,4 +1,4 @@
-#include "bench/zipf.h"
+#include "bench/torc_bench/zipf.h"
 
 #include <check.h>
 #include <math.h>

@@ -1,0 +1,68 @@
+/*
+ * The command line of torc-bench as a value. Parses and checks; prints nothing.
+ */
+#ifndef TORC_BENCH_OPTIONS_H
+#define TORC_BENCH_OPTIONS_H
+
+#include "base/attributes.h"
+#include "bench/torc_bench/address.h"
+#include "bench/torc_bench/request.h"
+#include "bench/torc_bench/schedule.h"
+#include "client/secure/login_options.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#define OPTIONS_ERROR_SIZE 512
+#define OPTIONS_CLIENTS_MAX 100000
+#define OPTIONS_THREADS_MAX 256
+#define OPTIONS_PIPELINE_MAX 10000
+#define OPTIONS_TIMEOUT_MS_MAX 3600000
+
+enum bench_mode {
+    MODE_ANY,    /* every key through whichever seed the connection goes to */
+    MODE_DIRECT, /* every key to its slot's owner */
+};
+
+struct bench_options {
+    struct address_list seeds;
+    const char *servers; /* as given, perhaps with a password; borrowed from argv */
+    struct login_options login;
+    enum bench_mode mode;
+    unsigned clients;
+    unsigned threads;
+    unsigned pipeline;  /* unanswered operations a client may have */
+    uint64_t keys;      /* size of the key space */
+    uint64_t size;      /* bytes of a value; with values_path, on average */
+    unsigned ratio_set; /* of ratio_set + ratio_get operations, so many are SETs */
+    unsigned ratio_get;
+    const char *commands[REQUEST_COMMANDS_MAX]; /* an operation instead of these; from argv */
+    unsigned command_count;
+    double zipf_exponent;     /* 0 = uniform */
+    struct schedule schedule; /* of all clients together */
+    double rate;              /* its highest, in operations a second; 0 = closed loop */
+    unsigned timeout_ms;      /* after which a client gives up; 0 = never */
+    double seconds;           /* 0 = no limit, or only load */
+    uint64_t requests;        /* 0 = no limit */
+    uint64_t seed;            /* of all random choices */
+    const char *trace_path;   /* NULL = key space; borrowed from argv, as are the next four */
+    const char *trace_column; /* NULL = a key a line */
+    const char *values_path;  /* NULL = one value of `size` bytes */
+    const char *json_path;    /* NULL = none, "-" = standard output */
+    const char *key_prefix;
+    bool memcached; /* its text protocol, in place of RESP */
+    bool load;      /* write the whole key space before the run */
+    bool only_load; /* and end there */
+    bool quiet;
+    bool help; /* asked for: nothing else was checked */
+    bool version;
+};
+
+/* 0, or TORC_EINVAL with a sentence in `error` that names the option and what it accepts. */
+int options_parse(struct bench_options *options, int argc, char **argv,
+                  char error[OPTIONS_ERROR_SIZE]) TORC_MUST_USE;
+/* The text of --help; static storage. */
+const char *options_help(void);
+
+#endif

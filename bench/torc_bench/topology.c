@@ -1,0 +1,191 @@
+#include "bench/torc_bench/topology.h"
+
+#include "base/error.h"
+
+#include <errno.h>
+#include <hiredis/hiredis.h>
+#include <netdb.h>
+#include <stdio.h>
+#include <sys/socket.h>
+#include <sys/time.h>
+
+#define ANSWER_TIMEOUT_S 3
+#define READ_SIZE 16384
+
+/* hiredis connects and parses. Its TLS is not used: version 0.14 has none. */
+struct probe {
+    redisContext *context;
+    struct client_tls *tls; /* NULL = plain */
+    redisReply *reply;      /* the last one */
+    char name[ADDRESS_TEXT_SIZE];
+};
+
+static void probe_close(struct probe *probe)
+{
+    freeReplyObject(probe->reply);
+    client_tls_destroy(probe->tls);
+    redisFree(probe->context);
+}
+
+/* After a send or a receive that has returned `size`. */
+static const char *explain(const struct probe *probe, ssize_t size)
+{
+    if (size == 0) {
+        return "closed by the server";
+    }
+    if (size > 0 || errno == EAGAIN) {
+        return "timed out";
+    }
+    return probe->tls != NULL ? client_tls_failure(probe->tls) : strerror(errno);
+}
+
+/* Sets probe->reply. NULL, or why there is none. */
+static const char *ask(struct probe *probe, struct bytes request)
+{
+    redisReader *reader = probe->context->reader;
+    void *reply = NULL;
+    ssize_t size = client_tls_send_bytes(probe->tls, probe->context->fd, request);
+    if (size != (ssize_t)request.size) {
+        return explain(probe, size);
+    }
+    while (reply == NULL) {
+        char bytes[READ_SIZE];
+        size = client_tls_receive(probe->tls, probe->context->fd, bytes, sizeof(bytes));
+        if (size <= 0) {
+            return explain(probe, size);
+        }
+        if (redisReaderFeed(reader, bytes, (size_t)size) != REDIS_OK ||
+            redisReaderGetReply(reader, &reply) != REDIS_OK) {
+            return reader->errstr;
+        }
+    }
+    freeReplyObject(probe->reply);
+    probe->reply = reply;
+    return NULL;
+}
+
+/* NULL, or why it has failed; so for the next two. */
+static const char *start_tls(struct probe *probe, const struct client_tls_context *context,
+                             const char *host)
+{
+    probe->tls = client_tls_create(context, probe->context->fd, host);
+    if (probe->tls == NULL) {
+        return "out of memory";
+    }
+    const enum handshake step = client_tls_handshake(probe->tls);
+    return step == HANDSHAKE_DONE     ? NULL
+           : step == HANDSHAKE_FAILED ? client_tls_failure(probe->tls)
+                                      : CLIENT_TLS_NO_ANSWER;
+}
+
+static const char *log_in(struct probe *probe, const struct credentials *credentials)
+{
+    struct buf request = {0};
+    credentials_write_auth(credentials, &request);
+    const char *failure = request.failed ? "out of memory" : ask(probe, buf_bytes(&request));
+    buf_deinit(&request);
+    return failure == NULL && probe->reply->type == REDIS_REPLY_ERROR ? probe->reply->str : failure;
+}
+
+static const char *connect_to(struct probe *probe, const struct address *address,
+                              const struct credentials *credentials)
+{
+    const struct timeval timeout = {.tv_sec = ANSWER_TIMEOUT_S};
+    probe->context = redisConnectWithTimeout(address->host, address->port, timeout);
+    if (probe->context == NULL || probe->context->err != 0) {
+        return probe->context == NULL ? "out of memory" : probe->context->errstr;
+    }
+    (void)redisSetTimeout(probe->context, timeout);
+    const char *failure =
+        credentials->tls != NULL ? start_tls(probe, credentials->tls, address->host) : NULL;
+    return failure == NULL && credentials->password != NULL ? log_in(probe, credentials) : failure;
+}
+
+static int probe_open(struct probe *probe, const struct address *address,
+                      const struct credentials *credentials, char error[TOPOLOGY_ERROR_SIZE])
+{
+    *probe = (struct probe){0};
+    address_format(address, probe->name);
+    const char *failure = connect_to(probe, address, credentials);
+    if (failure != NULL) {
+        (void)snprintf(error, TOPOLOGY_ERROR_SIZE, "cannot connect to %s: %.400s", probe->name,
+                       failure);
+        probe_close(probe);
+        return TORC_ECONNECT;
+    }
+    return TORC_OK;
+}
+
+/* Puts the numeric form of what the context is connected to into *address; leaves it alone when
+ * that cannot be had. */
+static void number_of_peer(const redisContext *context, struct address *address)
+{
+    struct sockaddr_storage peer;
+    socklen_t size = sizeof(peer);
+    struct address number = {.port = address->port};
+    if (getpeername(context->fd, (struct sockaddr *)&peer, &size) == 0 &&
+        getnameinfo((const struct sockaddr *)&peer, size, number.host, sizeof(number.host), NULL, 0,
+                    NI_NUMERICHOST) == 0) {
+        *address = number;
+    }
+}
+
+/* True if every other command would get the same error. */
+static bool denies_access(const redisReply *reply)
+{
+    return reply->type == REDIS_REPLY_ERROR &&
+           (strstr(reply->str, "NOAUTH") != NULL || strstr(reply->str, "DENIED") != NULL ||
+            strstr(reply->str, "TLS") != NULL);
+}
+
+int topology_probe(struct address *address, const struct credentials *credentials, bool pings,
+                   char error[TOPOLOGY_ERROR_SIZE])
+{
+    struct probe probe;
+    int result = probe_open(&probe, address, credentials, error);
+    if (result != TORC_OK) {
+        return result;
+    }
+    const char *failure = pings ? ask(&probe, BYTES_LITERAL("*1\r\n$4\r\nPING\r\n")) : NULL;
+    if (failure != NULL) {
+        result = TORC_EPROTOCOL;
+        (void)snprintf(error, TOPOLOGY_ERROR_SIZE, "%s takes connections but does not answer: %s",
+                       probe.name, failure);
+    } else if (pings && denies_access(probe.reply)) {
+        result = TORC_EREPLY;
+        (void)snprintf(error, TOPOLOGY_ERROR_SIZE, "%s denies access: %.400s", probe.name,
+                       probe.reply->str);
+    } else if (probe.tls == NULL) { /* a certificate is compared with the name */
+        number_of_peer(probe.context, address);
+    }
+    probe_close(&probe);
+    return result;
+}
+
+int topology_slots(const struct address *address, const struct credentials *credentials,
+                   struct slot_map *map, char error[TOPOLOGY_ERROR_SIZE])
+{
+    struct probe probe;
+    int result = probe_open(&probe, address, credentials, error);
+    if (result != TORC_OK) {
+        return result;
+    }
+    const char *failure = ask(&probe, BYTES_LITERAL("*2\r\n$7\r\nCLUSTER\r\n$5\r\nSLOTS\r\n"));
+    if (failure != NULL) {
+        result = TORC_ECONNECT;
+        (void)snprintf(error, TOPOLOGY_ERROR_SIZE, "no answer from %s to CLUSTER SLOTS: %s",
+                       probe.name, failure);
+    } else if (probe.reply->type == REDIS_REPLY_ERROR) {
+        result = TORC_EREPLY;
+        (void)snprintf(error, TOPOLOGY_ERROR_SIZE, "%s answers CLUSTER SLOTS with: %.200s",
+                       probe.name, probe.reply->str);
+    } else {
+        result = slot_map_read(map, probe.reply, address->host);
+        if (result != TORC_OK) {
+            (void)snprintf(error, TOPOLOGY_ERROR_SIZE, "%s gives no usable slots: %s", probe.name,
+                           torc_strerror(result));
+        }
+    }
+    probe_close(&probe);
+    return result;
+}
