@@ -4,8 +4,8 @@
  * reads the features of its own level and below. It sends and stores only those of the cluster's
  * level (view.level), which rises once every member supports the higher one.
  *
- * Levels 0 to 4 are released, and frozen. A new feature gets a value in the enum and a row with
- * level 5 in the table. Describe the feature in docs/internals/protocol.md, "Feature levels". A
+ * Levels 0 to 5 are released, and frozen. A new feature gets a value in the enum and a row with
+ * level 6 in the table. Describe the feature in docs/internals/protocol.md, "Feature levels". A
  * command has its level in its row in node/command_table, and a type of value in its struct
  * value_type.
  *
@@ -19,7 +19,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define FEATURE_LEVEL 5 /* of this software; fits 16 bits */
+#define FEATURE_LEVEL 6 /* of this software; fits 16 bits */
 
 /* The values are never sent or stored. */
 enum feature {

@@ -1,4 +1,4 @@
-# Made by tools/render_chart.sh from sources with the digest c5fdc602de7f42dd8cc332c7df9b3425. Do not edit.
+# Made by tools/render_chart.sh from sources with the digest ff49763de64e0b6a4c38a54cfddf56e6. Do not edit.
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -8,7 +8,7 @@ metadata:
   labels:
     app.kubernetes.io/name: torc
     app.kubernetes.io/instance: "cache"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   podSelector:
@@ -45,7 +45,7 @@ metadata:
   labels:
     app.kubernetes.io/name: torc
     app.kubernetes.io/instance: "cache"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   maxUnavailable: 1
@@ -62,7 +62,7 @@ metadata:
   labels:
     app.kubernetes.io/name: torc
     app.kubernetes.io/instance: "cache"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
 data:
   join: "cache-torc-0.cache-torc-nodes.shop.svc.cluster.local:7001,cache-torc-1.cache-torc-nodes.shop.svc.cluster.local:7001,cache-torc-2.cache-torc-nodes.shop.svc.cluster.local:7001,cache-torc-3.cache-torc-nodes.shop.svc.cluster.local:7001"
@@ -76,7 +76,7 @@ metadata:
   labels:
     app.kubernetes.io/name: torc
     app.kubernetes.io/instance: "cache"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
   annotations: {"team":"a: b"}
 spec:
@@ -100,7 +100,7 @@ metadata:
   labels:
     app.kubernetes.io/name: torc
     app.kubernetes.io/instance: "cache"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   selector:
@@ -117,7 +117,7 @@ metadata:
   labels:
     app.kubernetes.io/name: torc
     app.kubernetes.io/instance: "cache"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: nodes
 spec:
@@ -137,7 +137,7 @@ metadata:
   labels:
     app.kubernetes.io/name: torc
     app.kubernetes.io/instance: "cache"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   replicas: 1
@@ -200,7 +200,7 @@ metadata:
   labels:
     app.kubernetes.io/name: torc
     app.kubernetes.io/instance: "cache"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   replicas: 4
@@ -372,7 +372,7 @@ metadata:
   labels:
     app.kubernetes.io/name: torc
     app.kubernetes.io/instance: "cache"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   schedule: "0 3 * * *"
@@ -459,7 +459,7 @@ metadata:
   labels:
     app.kubernetes.io/name: torc
     app.kubernetes.io/instance: "cache"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
     release: prometheus
 spec:

@@ -11,7 +11,7 @@
 #include <string.h>
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
-#define NEWEST_RELEASED 4
+#define NEWEST_RELEASED 5
 
 static const enum feature features_of_level_1[] = {
     FEATURE_FULL_VIEW,      FEATURE_TLS_PORTS,       FEATURE_LEFT_OUT_NODES,
@@ -73,6 +73,11 @@ static const enum feature features_of_level_4[] = {
     FEATURE_FLUSH_BY_SLOT,   FEATURE_CANCELLED_READS, FEATURE_SHORT_FLOATS, FEATURE_SIZED_READS,
     FEATURE_KEEP_OLDER_ONCE, FEATURE_READS_COME_BACK, FEATURE_WIDTH,        FEATURE_QUERY_RULES,
     FEATURE_COPIES_CHANGE,   FEATURE_ZONE_READS,      FEATURE_SHOWN_ZONES,
+};
+
+static const enum feature features_of_level_5[] = {
+    FEATURE_MATCHES, FEATURE_GATHERING,  FEATURE_PROBES,
+    FEATURE_TENANTS, FEATURE_SCAN_PAGES, FEATURE_FLASH,
 };
 
 /* A command that nodes never forward, or forward only after they have asked for a feature, may be
@@ -169,6 +174,8 @@ static const struct {
     {3, "torc.jsoncheck torc.jsonedit torc.release torc.remember torc.rescue torc.txn.end"},
     {3, "torc.txn.steps xcfgset xidmprecord xnack"},
     {4, "debug|workers ft.drop item.cluster torc.ft.compare torc.ring|copies torc.sizes"},
+    {5, "debug|flash-all debug|overhead torc.tenant torc.tenant|help torc.tenant|list"},
+    {5, "torc.tenant|remove torc.tenant|set torc.tenant|size torc.tenants"},
 };
 
 static bool is_listed(enum feature feature, const enum feature *list, size_t count)
@@ -188,11 +195,13 @@ START_TEST(a_released_level_has_the_features_of_its_release)
     const bool is_of_2 = is_listed(feature, features_of_level_2, COUNT(features_of_level_2));
     const bool is_of_3 = is_listed(feature, features_of_level_3, COUNT(features_of_level_3));
     const bool is_of_4 = is_listed(feature, features_of_level_4, COUNT(features_of_level_4));
+    const bool is_of_5 = is_listed(feature, features_of_level_5, COUNT(features_of_level_5));
     ck_assert(!level_has(0, feature));
     ck_assert(level_has(1, feature) == is_of_1);
     ck_assert(level_has(2, feature) == (is_of_1 || is_of_2));
     ck_assert(level_has(3, feature) == (is_of_1 || is_of_2 || is_of_3));
     ck_assert(level_has(4, feature) == (is_of_1 || is_of_2 || is_of_3 || is_of_4));
+    ck_assert(level_has(5, feature) == (is_of_1 || is_of_2 || is_of_3 || is_of_4 || is_of_5));
     ck_assert_msg(level_has(FEATURE_LEVEL, feature), "raise FEATURE_LEVEL");
 }
 END_TEST
