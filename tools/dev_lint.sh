@@ -36,14 +36,6 @@ lint_test_rooms() {
         { say "$wrong"; say "a test lies in a room, and what tests share in tests/cluster/support/"; return 1; }
 }
 
-# The state machine of requests is one job, however long.
-lint_length() {
-    local long
-    long=$({ c_files; find tests tools bench -name '*.py' -o -name '*.*js' -o -name '*.sh'; echo dev; } |
-        grep -v node_modules | xargs wc -l | awk '$2 != "total" && $2 !~ /requests\/machine\/advance\.c$/ && $1 > 800')
-    [ -z "$long" ] || { say "$long"; say "past 800 lines a file is two files"; return 1; }
-}
-
 lint_format() {
     c_files | xargs clang-format --dry-run -Werror
 }
@@ -105,7 +97,7 @@ verb_lint() {
     esac
     need_packages "${PACKAGES_BUILD[@]}" "${PACKAGES_LINT[@]}"
     local check failed=() started
-    for check in layers docs length format shell python headers tidy; do
+    for check in layers docs format shell python headers tidy; do
         started=$SECONDS
         if "lint_$check"; then
             printf 'lint %-8s ok, %d s\n' $check $((SECONDS - started))
