@@ -127,6 +127,9 @@ enum feature {
     FEATURE_SCAN_PAGES, /* in a transaction, torc.scan visits more keys than COUNT */
     FEATURE_FLASH,      /* gossip says whether a node has flash */
 
+    FEATURE_KEPT_COPIES,   /* a lease request says which copies of a slow node may be spared */
+    FEATURE_OVERDUE_LEAVE, /* a lease request says that a leaver has waited for --leave-timeout */
+
     FEATURE_COUNT
 };
 
@@ -234,6 +237,9 @@ static const uint16_t feature_levels[FEATURE_COUNT] = {
     [FEATURE_TENANTS] = 5,
     [FEATURE_SCAN_PAGES] = 5,
     [FEATURE_FLASH] = 5,
+
+    [FEATURE_KEPT_COPIES] = 6,
+    [FEATURE_OVERDUE_LEAVE] = 6,
 };
 
 /* True if software, or a cluster, of this level has the feature. For a constant feature this

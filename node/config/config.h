@@ -46,6 +46,7 @@ enum info_scope { INFO_SCOPE_NODE, INFO_SCOPE_CLUSTER };
 enum pipeline_order { ORDER_DEFAULT, ORDER_RANKED, ORDER_STRICT };
 enum compress_mode { COMPRESS_OFF, COMPRESS_AUTO };
 enum tls_clients { TLS_CLIENTS_NO, TLS_CLIENTS_OPTIONAL, TLS_CLIENTS_REQUIRED };
+enum slow_node_exclude { EXCLUDE_AUTO, EXCLUDE_YES, EXCLUDE_NO };
 enum secret_mode { SECRET_REQUIRE, SECRET_ACCEPT };
 
 /* The logs of COMMANDLOG. The first is SLOWLOG too. */
@@ -154,6 +155,7 @@ struct config {
     _Atomic uint32_t min_replicas;       /* read it with config_min_replicas; default 0 */
     _Atomic uint32_t min_replicas_lag_s; /* likewise; default 10 */
     _Atomic uint32_t slow_node_ms; /* see ring/membership/probes.h; default 50; 0 = only report */
+    _Atomic int slow_node_exclude; /* enum slow_node_exclude; default auto */
     _Atomic uint32_t snapshot_every_s;        /* default 300; 0 = never */
     _Atomic uint32_t batch_wait_us;           /* see os/pacing.h; default 200; 0 = never */
     _Atomic uint32_t busy_reply_threshold_ms; /* see script_run.h; default 5000; 0 = never */
