@@ -10,6 +10,8 @@ import sys
 from collections.abc import Callable, Mapping
 from typing import Any, TypeVar
 
+import redis  # type: ignore[import]
+
 import servers
 from report import Report
 
@@ -96,5 +98,5 @@ class Benchmark(argparse.ArgumentParser):
             if options.json:
                 report.write_json(options.json, vars(options))
         except (servers.Failed, servers.netns.CannotMakeNetwork, AssertionError, OSError, EOFError,
-                subprocess.SubprocessError) as error:
+                redis.ResponseError, subprocess.SubprocessError) as error:
             sys.exit(f"{self.prog}: {error}")

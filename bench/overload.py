@@ -131,7 +131,7 @@ def new_pings(target: Target, context: ssl.SSLContext | None, seconds: float) ->
         began = time.monotonic()
         try:
             with connect(port, context, limit=PING_LIMIT_SECONDS) as raw:
-                raw.command("PING")
+                raw.attempt("PING")
             waits.append(1e3 * (time.monotonic() - began))
         except (OSError, EOFError):
             waits.append(1e3 * PING_LIMIT_SECONDS)

@@ -46,7 +46,7 @@ def start_torc(mode: str, threads: int = 1) -> Server:
 def wait_serves(server: Server) -> None:
     deadline = time.monotonic() + servers.LIMIT_SECONDS
     with server.connect() as raw:
-        while isinstance(reply := raw.command("GET", "key"), Exception):
+        while isinstance(reply := raw.attempt("GET", "key"), Exception):
             if time.monotonic() > deadline:
                 raise servers.Failed(f"a server still answers: {reply}")
             time.sleep(0.005)

@@ -108,7 +108,7 @@ class Target:
 
     def command(self, *words: object) -> Any:
         with self.connect() as raw:
-            reply = raw.command(*words)
+            reply = raw.attempt(*words)
         if isinstance(reply, Exception):
             raise Failed(f"{words[0]} was answered with: {reply}")
         return reply
@@ -201,7 +201,7 @@ class Server(Target):
     def answers(self) -> bool:
         self.check_runs()
         with self.connect() as raw:
-            return raw.command("PING") is not None
+            return raw.attempt("PING") is not None
 
     def __enter__(self) -> "Server":
         return self

@@ -159,7 +159,7 @@ def useless_sentinel(new_cluster):
 
     def has_no_quorum():
         with torc_cluster.Raw(node.sentinel_port) as raw:
-            return str(raw.command("SENTINEL", "CKQUORUM", "any")).startswith("NOQUORUM")
+            return str(raw.attempt("SENTINEL", "CKQUORUM", "any")).startswith("NOQUORUM")
 
     torc_cluster.wait_until(has_no_quorum)
     return node.sentinel_port

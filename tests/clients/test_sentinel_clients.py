@@ -35,7 +35,7 @@ def write_with(programs, text):
 
 def ask_once(node, *words):
     with Raw(node.sentinel_port) as raw:
-        return raw.command(*words)
+        return raw.attempt(*words)
 
 
 @pytest.mark.recovery

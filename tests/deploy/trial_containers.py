@@ -56,7 +56,7 @@ class Engine:
             raw = Raw(7001, host=self.containers[name].address)
         with raw:
             assert not login or raw.command("AUTH", *login) == b"OK"
-            return raw.command(*words)
+            return raw.attempt(*words)
 
 
 class Container:

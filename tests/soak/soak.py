@@ -77,7 +77,7 @@ class Soak:
         """The soak goes on after such a finding, since the next round has other keys."""
         try:
             yield
-        except AssertionError as error:
+        except (AssertionError, redis.ResponseError) as error:
             self.report.problems.append((check, f"{self.where}: {error!s:.2000}"))
             print(*self.report.problems[-1], sep=": ", flush=True)
 

@@ -91,7 +91,7 @@ class Features(threading.Thread):
         return self.rng.choice(list(self.cluster.nodes))
 
     def ask(self, raw: Raw, *words: object) -> Any:
-        reply = raw.command(*words)
+        reply = raw.attempt(*words)
         self.requests += 1
         if isinstance(reply, Exception):
             assert outcome_of(reply), f"{words}: {reply}"

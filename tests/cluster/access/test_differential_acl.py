@@ -35,7 +35,7 @@ class Both:
         self.ours, self.theirs = ours, theirs
 
     def ask(self, *words):
-        return self.ours.command(*words), self.theirs.command(*words)
+        return self.ours.attempt(*words), self.theirs.attempt(*words)
 
     def differences(self, requests):
         for raw in (self.ours, self.theirs):

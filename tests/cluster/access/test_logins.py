@@ -37,12 +37,12 @@ def restart(cluster, *nodes):
 def test_both_client_ports_need_the_password(locked, direct):
     for node in locked.nodes:
         with anonymous(node, direct) as client:
-            assert code(client.command("AUTH", "wrong")) == "WRONGPASS"
-            assert code(client.command("PING")) == "NOAUTH"
+            assert code(client.attempt("AUTH", "wrong")) == "WRONGPASS"
+            assert code(client.attempt("PING")) == "NOAUTH"
             assert client.command("HELLO", 2, "AUTH", "default", PASSWORD, "SETNAME", "me")[0] == b"server"
             assert client.command("CLIENT", "GETNAME") == b"me"
             assert client.command("RESET") == b"RESET"
-            assert code(client.command("PING")) == "NOAUTH"
+            assert code(client.attempt("PING")) == "NOAUTH"
 
 
 def test_only_the_commands_for_logging_in_need_no_login(locked):
@@ -51,7 +51,7 @@ def test_only_the_commands_for_logging_in_need_no_login(locked):
         for name, arity, *_ in command[9] or [command]:
             words = name.split(b"|")
             with anonymous(locked[0]) as client:
-                if "NOAUTH" not in str(client.command(*words, *["1"] * (abs(arity) - len(words)))):
+                if "NOAUTH" not in str(client.attempt(*words, *["1"] * (abs(arity) - len(words)))):
                     answered.add(name)
     assert answered == {b"auth", b"item.noop", b"quit", b"reset", b"torc.seed"}
 
@@ -152,7 +152,7 @@ def test_a_nodes_proof_opens_only_the_questions_of_a_join(locked):
     with anonymous(locked[1]) as client:
         assert client.command("TORC.SEED", "default", proof) == b"OK"
         assert "node_id" in parse_info(client.command("INFO", "torc"))
-        assert {code(client.command(*words))
+        assert {code(client.attempt(*words))
                 for words in (["GET", "a"], ["INFO"], ["ACL", "LIST"])} == {"NOAUTH"}
     stranger = Node(locked, 2, locked.base + 2, ["--requirepass", "other", *locked.join_words()]).start()
     try:
@@ -167,7 +167,7 @@ def test_options_count_when_they_are_new_and_undo_nothing_otherwise():
         cluster[1].arguments += ["--requirepass", "first"]
         cluster.credentials = ["first"]
         restart(cluster, cluster[1])
-        assert code(anonymous(cluster[0]).command("PING")) == "NOAUTH"
+        assert code(anonymous(cluster[0]).attempt("PING")) == "NOAUTH"
         assert cluster[1].ask("CONFIG", "GET", "requirepass") == [b"requirepass", b""]
 
         add_user(cluster[0], "app", "+ping")
@@ -265,7 +265,7 @@ def test_a_node_without_a_majority_lets_known_users_only_look_at_it():
             assert "node_id" in parse_info(client.command("INFO"))
             assert http_get(cluster[2], "/view", "default:pw").status == 200
             assert http_get(cluster[2], "/", "default:pw").status == 503
-            assert {code(client.command(*words)) for words in (["GET", "a"], ["SUBSCRIBE", "a"], ["SHUTDOWN"],
+            assert {code(client.attempt(*words)) for words in (["GET", "a"], ["SUBSCRIBE", "a"], ["SHUTDOWN"],
                                                                ["AUTH", "wrong"])} == {"CLUSTERDOWN"}
             for node in cluster.nodes[:2]:
                 node.resume()
@@ -281,7 +281,7 @@ def outside():
 
 def ask_from(host, node, *words):
     with Raw(node.port, host=host) as client:
-        return client.command(*words)
+        return client.attempt(*words)
 
 
 @pytest.mark.failover

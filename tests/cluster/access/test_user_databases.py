@@ -41,11 +41,11 @@ def test_commands_need_the_databases_that_they_use(cluster):
     never = ["SELECT 0", "MOVE none 3", "COPY none other DB 3", "COPY none other DB 2 REPLACE db 3",
              "SWAPDB 1 3", "FLUSHALL", "SWAPDB 3 1"]
     with login(cluster[1], "app") as app:
-        assert {error(app.command(*line.split())) for line in elsewhere + never} == {DENIED}
+        assert {error(app.attempt(*line.split())) for line in elsewhere + never} == {DENIED}
         assert app.command("PUBLISH", "channel", "x") == 0
-        assert "not an integer" in error(app.command("SELECT", "x"))
+        assert "not an integer" in error(app.attempt("SELECT", "x"))
         assert app.command("SWAPDB", 2, 2) == app.command("SELECT", 1) == b"OK"
-        assert {error(app.command(*line.split())) for line in never} == {DENIED}
+        assert {error(app.attempt(*line.split())) for line in never} == {DENIED}
         assert [app.command("MOVE", "none", 2), app.command("COPY", "db", "3", "DB", 2)] == [0, 0]
     entry = pairs(cluster[1].ask("ACL", "LOG", 1)[0])
     assert (entry[b"reason"], entry[b"object"]) == (b"database", b"3")
@@ -70,29 +70,29 @@ def test_a_request_passes_one_selector_as_a_whole(cluster):
     with login(cluster[2], "app") as app:
         assert app.command("SELECT", 1) == b"OK"
         assert app.command("GET", "a-none") is None
-        assert error(app.command("GET", "b-none")) == "NOPERM No permissions to access a key"
-        assert "NOPERM" in error(app.command("MOVE", "a-none", 2))
+        assert error(app.attempt("GET", "b-none")) == "NOPERM No permissions to access a key"
+        assert "NOPERM" in error(app.attempt("MOVE", "a-none", 2))
 
 
 def test_a_transaction_is_checked_in_the_database_that_it_selects(cluster):
     add_user(cluster[0], "app", *EVERYTHING, "db=1", "(+select)")
 
     def queue(*lines):
-        return [app.command(*line.split()) for line in ("MULTI", *lines)][-1]
+        return [app.attempt(*line.split()) for line in ("MULTI", *lines)][-1]
 
     with login(cluster[1], "app") as app:
         queue("SELECT 1", "GET none")
         assert app.command("DISCARD") == b"OK"
         assert "NOPERM" in error(queue("GET none"))
-        assert "EXECABORT" in error(app.command("EXEC"))
+        assert "EXECABORT" in error(app.attempt("EXEC"))
         queue("SELECT 1", "GET none")
         set_user(cluster[0], "app", "-echo")  # so that EXEC checks again
         assert app.command("EXEC") == [b"OK", None]
         assert "NOPERM" in error(queue("SELECT 2", "GET none"))
-        assert "EXECABORT" in error(app.command("EXEC"))
+        assert "EXECABORT" in error(app.attempt("EXEC"))
         assert queue("GET none") == b"QUEUED"
         set_user(cluster[0], "app", "db=0")
-        assert "NOPERM" in error(app.command("EXEC"))
+        assert "NOPERM" in error(app.attempt("EXEC"))
 
 
 @pytest.mark.parametrize("keys", [[], ["none"], ["none", "other", "third"]], ids=len)
@@ -108,4 +108,4 @@ def test_a_script_is_checked_in_the_database_that_it_selects(cluster, keys):
             assert app.command("SELECT", 1) == b"OK"
             assert app.command("EVAL", script, len(keys), *keys, 2) == [1, 1, b"boolean"]
             assert app.command("EVAL", script, len(keys), *keys, 3) == [1, None, b"table"]
-            assert "ACL failure in script" in error(app.command("EVAL", script, len(keys), *keys, 0))
+            assert "ACL failure in script" in error(app.attempt("EVAL", script, len(keys), *keys, 0))

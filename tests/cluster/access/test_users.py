@@ -28,7 +28,7 @@ def test_a_change_holds_at_every_node_when_it_is_answered(cluster):
     clients = [login(node, "app", direct=direct) for node in cluster.nodes for direct in (False, True)]
     for turn in range(9):
         set_user(cluster[turn % 3], "app", "-echo")
-        assert {code(client.command("ECHO", "x")) for client in clients} == {"NOPERM"}
+        assert {code(client.attempt("ECHO", "x")) for client in clients} == {"NOPERM"}
         set_user(cluster[turn % 3], "app", "+@all")
         assert {client.command("ECHO", "x") for client in clients} == {b"x"}
 
@@ -37,7 +37,7 @@ def test_rules_for_default_reach_connections_that_never_logged_in(cluster):
     with cluster[1].raw() as plain:
         assert plain.command("ECHO", "x") == b"x"
         set_user(cluster[0], "default", "-echo")
-        reply = plain.command("ECHO", "x")
+        reply = plain.attempt("ECHO", "x")
         set_user(cluster[0], "default", "+@all")
     assert error(reply) == "NOPERM User default has no permissions to run the 'echo' command"
 
@@ -46,7 +46,7 @@ def test_a_user_without_cluster_info_sees_no_cluster(cluster):
     """JuiceFS takes a server for a cluster if the reply or the error has one of these texts."""
     add_user(cluster[0], "juicefs", *EVERYTHING, "-cluster|info")
     with login(cluster[1], "juicefs") as client:
-        assert not re.search("cluster mode|cluster_state:", error(client.command("CLUSTER", "INFO")))
+        assert not re.search("cluster mode|cluster_state:", error(client.attempt("CLUSTER", "INFO")))
 
 
 def test_concurrent_changes_of_one_user_all_count(cluster):
@@ -127,7 +127,7 @@ def test_scripts_obey_the_caller_wherever_they_run(cluster):
             return client.command("EXEC")[0]
 
         for call, keys, steps in cases:
-            for run in (client.command, in_transaction):
+            for run in (client.attempt, in_transaction):
                 assert run(*call, len(keys), *keys, f"{{{far}}}:ok", steps) == b"OK"
                 assert client.command("GETDEL", f"{{{far}}}:ok") == b"2"
                 assert DENIED_IN_SCRIPT in error(run(*call, len(keys), *keys, f"{{{far}}}:no", steps))
@@ -144,9 +144,9 @@ def test_exec_checks_its_commands_against_new_rules(cluster, rules, executed):
     sha = cluster[1].ask("SCRIPT", "LOAD", "return redis.pcall('del', 'a')")
     with login(cluster[1], "app") as client:
         for words in (["MULTI"], ["SET", "a", 1], ["SET", "b", 1], ["EVALSHA", sha, 0]):
-            client.command(*words)
+            client.attempt(*words)
         set_user(cluster[0], "app", *rules)
-        reply = client.command("EXEC")
+        reply = client.attempt("EXEC")
         assert "ACL failure" in error(reply[2]) if executed else code(reply) == "EXECABORT"
         assert client.command("PING") == b"PONG"
     assert cluster[0].ask("EXISTS", "a", "b") == (2 if executed else 0)
@@ -156,17 +156,17 @@ def test_no_wrapper_or_mode_lifts_the_rules(cluster):
     add_user(cluster[0], "app", "+@all", "~mine")
     once = ("TORC.ONCE", "ac" * 16, 1, 0, 0)
     with login(cluster[1], "app") as client:
-        assert code(client.command(*once, "SET", "other", 1)) == "NOPERM"
+        assert code(client.attempt(*once, "SET", "other", 1)) == "NOPERM"
         assert client.command(*once, "SET", "mine", 1) == b"OK"
-        assert code(client.command("TORC.LOCK", "other", "me", 1000)) == "NOPERM"
-        assert code(client.command("PSUBSCRIBE", "__keyspace@0__:*")) == "NOPERM"
+        assert code(client.attempt("TORC.LOCK", "other", "me", 1000)) == "NOPERM"
+        assert code(client.attempt("PSUBSCRIBE", "__keyspace@0__:*")) == "NOPERM"
         for wrapper in ((), once):
-            reply = client.command(*wrapper, "torc.all.write", "mine", "SET", "other", 1)
+            reply = client.attempt(*wrapper, "torc.all.write", "mine", "SET", "other", 1)
             assert "unknown command" in error(reply)
         for words in (["SELECT", 1], ["CLIENT", "TRACKING", "ON"], ["CLIENT", "TRACKING", "OFF"],
                       ["READONLY"]):
             assert client.command(*words) == b"OK"
-            assert code(client.command("GET", "other")) == "NOPERM"
+            assert code(client.attempt("GET", "other")) == "NOPERM"
             assert client.command("GET", "mine") is None  # still in database 1
 
 
@@ -175,7 +175,7 @@ def test_commands_newer_than_redis_7_check_their_keys(cluster):
     with login(cluster[1], "app") as client:
         for line in ("SET w v IFEQ old", "MSETEX 2 w 1 r 1", "HGETDEL w FIELDS 1 f", "HEXPIRE r 1 FIELDS 1 f",
                      "DELEX r", "DIGEST w"):
-            assert code(client.command(*line.split())) == "NOPERM", line
+            assert code(client.attempt(*line.split())) == "NOPERM", line
         assert client.command("MSETEX", 1, "w", "r") == 1
 
 
@@ -186,7 +186,7 @@ def test_refusals_are_logged_and_counted(cluster):
     with login(node, "app") as client:
         for words in (["GET", "k"], ["PING"], ["GET", "k"], ["AUTH", "eve", "x"], ["MULTI"],
                       ["PUBLISH", "c", "m"]):
-            client.command(*words)
+            client.attempt(*words)
     entries = node.client().acl_log()
     fields = ("reason", "context", "object", "username", "count")
     assert [[entry[name] for name in fields] for entry in entries] == [
@@ -198,7 +198,7 @@ def test_refusals_are_logged_and_counted(cluster):
     assert [int(after[name]) - int(before[name]) for name in names] == [1, 1, 2, 1]
     with login(node, "app") as client:
         for number in range(140):
-            client.command("GET", f"{number:x<2000}")
+            client.attempt("GET", f"{number:x<2000}")
     assert [len(pairs(entry)[b"object"]) for entry in node.ask("ACL", "LOG", 1000)] == [1024] * 128
 
 

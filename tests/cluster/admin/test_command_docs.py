@@ -39,7 +39,7 @@ def test_keys_are_described_as_in_redis(cluster, redis_server):
 
 def ask(port, *words):
     with Raw(port) as raw:
-        return raw.command(*words)
+        return raw.attempt(*words)
 
 
 def traits(port):

@@ -35,8 +35,8 @@ def test_errors_by_name_and_command(cluster):
     reset(cluster)
     with leader.raw() as raw, other.raw(direct=True) as elsewhere:
         for words in (("GET", key), ("GET",), ("NOSUCH",), ("SET", key, 1, "XX", "NX")):
-            assert isinstance(raw.command(*words), Exception)
-        assert str(elsewhere.command("GET", key)).startswith("MOVED")
+            assert isinstance(raw.attempt(*words), Exception)
+        assert str(elsewhere.attempt("GET", key)).startswith("MOVED")
     assert errors(leader) == {"WRONGTYPE": 1, "ERR": 3}
     assert errors(other) == {"MOVED": 1}
     assert int(parse_info(leader.ask("INFO", "stats"))["total_error_replies"]) == 4

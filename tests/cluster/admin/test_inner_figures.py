@@ -60,7 +60,7 @@ class Server:
 
     def ask(self, *words):
         with Raw(self.port) as raw:
-            return raw.command(*words)
+            return raw.attempt(*words)
 
 
 @pytest.mark.parametrize("layout", ["here", "at another node", "over slots"])
@@ -80,7 +80,7 @@ def test_inner_commands_count_as_in_redis(cluster, redis_server, layout):
                 node.ask("CONFIG", "RESETSTAT")
             with Raw(nodes[0].port) as raw:
                 for words in group:
-                    raw.command(*words)
+                    raw.attempt(*words)
             found.append(counted(nodes))
         assert found[0] == found[1], group
     cluster[0].ask("DEL", *keys)

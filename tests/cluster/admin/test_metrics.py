@@ -56,7 +56,7 @@ def test_failed_logins_refused_rates_and_the_certificate(secured):
     with secured.raw() as raw:
         expiry = ssl.cert_time_to_seconds(raw.socket.getpeercert()["notAfter"])
         raw.command("TORC.LIMIT", "SET", "PREFIX", "slow:", 1)
-        refused = sum("LIMITED" in str(raw.command("GET", "slow:1")) for _ in range(20))
+        refused = sum("LIMITED" in str(raw.attempt("GET", "slow:1")) for _ in range(20))
     metrics = scrape_secured(secured)
     assert metrics.value("redis_acl_access_denied_auth_total") == 1
     assert metrics.value("torc_rate_limited_commands_total") == refused > 0

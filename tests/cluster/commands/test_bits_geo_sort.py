@@ -109,7 +109,7 @@ def test_patterns_and_destinations_need_permission(users):
                                    ("GEORADIUS ids 0 0 1 m STOREDIST other", "permissions to access"),
                                    ("BITOP NOT ids out", "permissions to access")):
                 for script in ((), ("EVAL", "return redis.call(unpack(ARGV))", 0)):
-                    assert error in str(raw.command(*script, *request.split()))
+                    assert error in str(raw.attempt(*script, *request.split()))
     finally:
         node.ask("ACL", "DELUSER", "sorter")
 
@@ -125,7 +125,7 @@ def test_a_hyperloglog_of_redis_counts_on(cluster, redis_server):
         torc.command("PFADD", "corrupt", "a")
         torc.command("APPEND", "corrupt", "more")
         for name in ("PFCOUNT", "PFMERGE"):
-            assert "INVALIDOBJ" in str(torc.command(name, "corrupt"))
+            assert "INVALIDOBJ" in str(torc.attempt(name, "corrupt"))
 
 
 def test_edits_in_place_are_undone_when_a_script_restarts(cluster):
@@ -149,7 +149,7 @@ def test_helpers_give_the_same_replies_on_large_values(cluster, redis_server):
         "GEORADIUS {t}s 0 0 900 km COUNT 5 DESC", "SORT {t}s DESC STORE {t}l", "SORT {t}l ALPHA LIMIT 5 5")]
     with Raw(redis_server, 60) as redis, cluster[0].raw(limit=60) as torc:
         for words in requests:
-            assert str(torc.command(*words)) == str(redis.command(*words)), words[:4]
+            assert str(torc.attempt(*words)) == str(redis.attempt(*words)), words[:4]
         assert len(torc.command(*"GEORADIUS {t}g 0 0 900 km COUNT 3 ANY".split())) == 3
     assert Checked(cluster).differing == 0
 

@@ -105,7 +105,7 @@ def test_a_user_needs_the_category_and_the_key(cluster):
             assert raw.command("BF.ADD", "seen:1", "a") == 1
             assert raw.command("BF.EXISTS", "shared", "a") == 0
             for words in (("BF.ADD", "shared", "a"), ("BF.EXISTS", "other", "a"), ("GET", "seen:1")):
-                assert str(raw.command(*words)).startswith("NOPERM")
+                assert str(raw.attempt(*words)).startswith("NOPERM")
         assert "unknown command" in str(node.ask("TORC.BFINSERT", "seen:1", "x" * 16))
     finally:
         node.ask("ACL", "DELUSER", "guard")
@@ -130,7 +130,7 @@ def test_filters_come_back_whole_from_an_export_and_from_chunks(cluster, tmp_pat
 def test_redis_and_torc_refuse_the_filters_of_each_other(cluster, redis_server, tmp_path):
     node = cluster[0]
     with Raw(redis_server) as server:
-        assert "Bad data format" in str(server.command("RESTORE", "filter", 0, fill(node)[b"grown"]))
+        assert "Bad data format" in str(server.attempt("RESTORE", "filter", 0, fill(node)[b"grown"]))
     ok(node, "FLUSHALL")
     value = bytes.fromhex("813016e5a289bef80400")  # the id of MBbloom--, and no fields
     assert "add the items again" in str(node.ask("RESTORE", "theirs", 0, b"\7" + value + b"\x09" + bytes(9)))
@@ -199,7 +199,7 @@ def test_a_large_filter_that_keeps_growing_is_copied_to_new_nodes(new_cluster):
     def add():
         with cluster[0].raw() as raw:
             while not done.is_set():
-                added.append(raw.command("BF.ADD", "filter", len(added)))
+                added.append(raw.attempt("BF.ADD", "filter", len(added)))
 
     adder = threading.Thread(target=add)
     adder.start()

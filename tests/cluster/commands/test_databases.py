@@ -202,7 +202,7 @@ def test_the_direct_port_has_database_0(cluster):
     with cluster[0].raw(direct=True) as raw:
         assert raw.command("SELECT", 0) == b"OK"
         for words in (("SELECT", 1), ("MOVE", key, 1), ("SWAPDB", 0, 1)):
-            assert str(raw.command(*words)) == f"ERR {words[0]} is not allowed in cluster mode"
+            assert str(raw.attempt(*words)) == f"ERR {words[0]} is not allowed in cluster mode"
 
 
 def test_the_founder_says_how_many_there_are(new_cluster):

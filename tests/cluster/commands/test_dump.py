@@ -157,7 +157,7 @@ def test_dumps_of_every_server_give_the_values_that_it_had(cluster):
                 assert raw.command("FCALL", "recorded", 0) == b"ab" * 20
                 assert raw.command("FUNCTION", "DELETE", "recorded") == b"OK"
             elif name in FOREIGN:
-                assert FOREIGN[name] in str(raw.command("RESTORE", key, 0, dump)), server
+                assert FOREIGN[name] in str(raw.attempt("RESTORE", key, 0, dump)), server
                 assert raw.command("EXISTS", key) == 0
             else:
                 assert raw.command("RESTORE", key, 0, dump) == b"OK", (server, name)

@@ -55,7 +55,7 @@ def test_mset_and_mget_are_atomic_over_all_nodes(cluster):
         assert node.ask("JSON.MGET", a, b, "absent", c, a, "$.x") == before
     assert "position 3" in str(node.ask("JSON.MGET", a, b, "$."))
     with Raw(node.direct_port) as raw:
-        assert "CROSSSLOT" in str(raw.command("JSON.MGET", a, b, "$"))
+        assert "CROSSSLOT" in str(raw.attempt("JSON.MGET", a, b, "$"))
     keys = [f"many:{i}" for i in range(3000)]
     assert node.ask("JSON.MSET", *(word for i, key in enumerate(keys) for word in (key, ".", i))) == b"OK"
     assert node.ask("JSON.MGET", *keys, ".") == [b"%d" % i for i in range(3000)]
@@ -111,7 +111,7 @@ def test_a_user_needs_the_category_and_the_keys(cluster):
             assert raw.command("JSON.MGET", "own:2", "shared", ".") == [b"2", None]
             for words in (("JSON.MSET", "own:1", "$", 1, "shared", "$", 1), ("GET", "own:1"),
                           ("JSON.MGET", "own:1", "other", "$"), ("JSON.DEBUG", "MEMORY", "other")):
-                assert str(raw.command(*words)).startswith("NOPERM")
+                assert str(raw.attempt(*words)).startswith("NOPERM")
         for words in (("TORC.JSONEDIT", "own:1", ""), ("TORC.JSONCHECK", "own:1", "$", 1)):
             assert "unknown command" in str(node.ask(*words))
             assert "nknown" in str(node.ask("EVAL", "return redis.call(unpack(ARGV))", 0, *words))

@@ -149,7 +149,7 @@ class Stage:
             has_written=b"write" in flags and error is None,
             has_changed=may_write and error is not None and self.has_changed(values), **costs)
         for words in given.undo:
-            self.raw.command(*words)
+            self.raw.attempt(*words)
         if may_write or keys_after < keys_before:
             self.clear()
             if self.count() < len(self.fillers):

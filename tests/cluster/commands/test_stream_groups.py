@@ -257,7 +257,7 @@ def test_only_new_entries_make_waiting_readers_look_again(cluster, readers):
     node = cluster.primary("jobs")
     assert node.ask("XGROUP", "CREATE", "jobs", "g", "$", "MKSTREAM") == b"OK"
     entry = node.ask("XADD", "jobs", "*", "f", "v")
-    assert node.ask(*read_words("g", "first", "jobs"))
+    assert node.ask(*read_words("g", "first", "jobs")) == [[b"jobs", [[entry, [b"f", b"v"]]]]]
     assert node.ask("CONFIG", "RESETSTAT") == b"OK"
     for number in range(20):
         readers.add(node, *read_words("g", number, "jobs"))

@@ -162,7 +162,7 @@ def test_a_read_with_a_wrong_option_has_its_error_in_multi_and_in_a_script(clust
         assert [raw.command("MULTI"), raw.command(*words.split())] == [b"OK", b"QUEUED"]
         assert [str(reply) for reply in raw.command("EXEC")] == ["ERR syntax error"]
         for keys in ([], ["s"], ["s", "t"]):
-            reply = raw.command("EVAL", "return redis.pcall(unpack(ARGV))", len(keys), *keys, *words.split())
+            reply = raw.attempt("EVAL", "return redis.pcall(unpack(ARGV))", len(keys), *keys, *words.split())
             assert str(reply) == "ERR syntax error"
 
 

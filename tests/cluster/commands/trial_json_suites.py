@@ -40,7 +40,7 @@ def test_valid_texts_come_back_and_invalid_texts_are_refused(cluster, suites):
     assert len(files) > 300
     with cluster[0].raw() as raw:
         for file in files:
-            reply = raw.command("JSON.SET", "text", "$", file.read_bytes())
+            reply = raw.attempt("JSON.SET", "text", "$", file.read_bytes())
             if isinstance(reply, Exception):
                 assert not file.name.startswith("y") and " column " in str(reply), (file.name, reply)
             else:
@@ -56,7 +56,7 @@ def test_paths_match_as_the_rfc_says(cluster, suites):
     with cluster[0].raw() as raw:
         for case in cases:
             assert raw.command("JSON.SET", "case", "$", json.dumps(case.get("document", []))) == b"OK"
-            reply = raw.command("JSON.GET", "case", case["selector"].encode(errors="surrogatepass"))
+            reply = raw.attempt("JSON.GET", "case", case["selector"].encode(errors="surrogatepass"))
             if case.get("invalid_selector"):
                 passes = isinstance(reply, Exception) or any(name in case["name"] for name in DEPARTURES)
             else:

@@ -47,7 +47,7 @@ def open_at(port):
 
 def ask_at(host, port, *words):
     with Raw(port, host=host) as raw:
-        return raw.command(*words)
+        return raw.attempt(*words)
 
 
 @pytest.mark.parametrize("words, for_clients, for_nodes", [

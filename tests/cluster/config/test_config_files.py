@@ -122,7 +122,7 @@ def test_a_file_of_redis_8_starts_and_says_what_differs(new_cluster, tmp_path):
     assert "no effect in Torc:\n    replicaof\n" in log
     with login(node, "app") as app, login(node, "deaf") as deaf:
         assert app.command("PUBLISH", "news", "x") == 0
-        assert code(deaf.command("PUBLISH", "news", "x")) == "NOPERM"
+        assert code(deaf.attempt("PUBLISH", "news", "x")) == "NOPERM"
 
 
 def test_a_lag_of_zero_turns_the_check_of_replicas_off(new_cluster):
@@ -148,7 +148,7 @@ def test_new_users_get_channels_as_in_redis(control_program, new_cluster):
                      "CONFIG SET acl-pubsub-default resetchannels", "ACL SETUSER new on",
                      "ACL SETUSER after"]:
             asked = first if line.startswith("CONFIG") else ours
-            assert str(asked.command(*line.split())) == str(theirs.command(*line.split()))
+            assert str(asked.attempt(*line.split())) == str(theirs.attempt(*line.split()))
             assert channels(ours) == channels(theirs), line
 
 

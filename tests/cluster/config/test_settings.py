@@ -100,7 +100,7 @@ def test_a_node_that_looks_for_its_cluster_blames_no_older_release(new_cluster):
     replies = [joining.ask("SELECT", 1), joining.ask("CLIENT", "TRACKING", "ON", "BCAST")]
     with joining.raw() as raw:
         assert raw.command("MULTI") == b"OK"
-        replies.append(raw.command("PING"))
+        replies.append(raw.attempt("PING"))
     assert [str(reply) for reply in replies] == ["CLUSTERDOWN the node has not joined a cluster yet"] * 3
     cluster[0].resume()
 
@@ -140,7 +140,7 @@ def test_a_node_that_looks_for_its_cluster_changes_nothing(new_cluster):
 def served(node, count=30):
     """True once the node has answered for keys all over the cluster."""
     with node.raw(limit=20 * PATIENCE) as raw:
-        return all(raw.command("SET", f"key:{i}", i) == b"OK" for i in range(count))
+        return all(raw.attempt("SET", f"key:{i}", i) == b"OK" for i in range(count))
 
 
 @pytest.mark.failover

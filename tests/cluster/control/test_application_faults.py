@@ -285,7 +285,7 @@ def test_nothing_is_lost_or_doubled():
             for worker in workers:
                 worker.join()
             try:
-                wait_until(lambda: cluster[0].ask("PUBLISH", NEWS, "end") is not None and
+                wait_until(lambda: isinstance(cluster[0].ask("PUBLISH", NEWS, "end"), int) and
                            all(listener.ended.is_set() for listener in listeners), 30)
             finally:
                 for listener in listeners:

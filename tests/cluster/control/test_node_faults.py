@@ -15,7 +15,7 @@ def ask_clearly(node, *words):
     """The reply, or the clear error as text; anything else, and a hang, fail the test."""
     with node.raw(limit=ANSWER_SECONDS) as raw:
         try:
-            reply = raw.command(*words)
+            reply = raw.attempt(*words)
         except TimeoutError:
             pytest.fail(f"{words} got no answer within {ANSWER_SECONDS} s")
     if isinstance(reply, redis.ResponseError):

@@ -358,7 +358,7 @@ def test_data_files_are_damaged_everywhere(new_cluster, section):
     assert "is damaged" in page.step(1)
     page.step()
     with cluster[0].raw() as raw:
-        raw.command("AUTH", "word")
+        raw.attempt("AUTH", "word")
         wait_until(lambda: raw.command("CONFIG", "SET", "requirepass", "") == b"OK", 30)
     wait_ready(cluster)
     assert contents(cluster[0]) == written

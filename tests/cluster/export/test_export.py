@@ -224,7 +224,7 @@ def test_a_full_node_writes_long_elements_in_pieces(new_cluster, tmp_path):
             ("JSON.SET", "json", "$", b'{"%s":"%s"}' % (long, long)))
         keys = ask(raw, "KEYS *")
         dumps = [ask(raw, ("DUMP", key)) for key in keys]
-        wait_until(lambda: any("OOM" in str(raw.command("SETRANGE", f"fill:{ask(raw, 'DBSIZE')}", 30000, 1))
+        wait_until(lambda: any("OOM" in str(raw.attempt("SETRANGE", f"fill:{ask(raw, 'DBSIZE')}", 30000, 1))
                                for _ in range(500)))
         well(cluster, "export", tmp_path / "full.rdb")
         ask(raw, "CONFIG SET maxmemory 0")
@@ -325,18 +325,18 @@ def test_a_file_is_whole_or_absent(cluster, tmp_path):
 def test_who_may_ask(cluster, tmp_path):
     node = cluster[0]
     with node.raw() as raw, node.raw(direct=True) as direct:
-        assert "cannot replicate" in str(raw.command("SYNC"))
-        assert "Unrecognized" in str(raw.command("REPLCONF", "rdb-for", "memcached"))
-        assert "syntax" in str(raw.command("REPLCONF", "capa"))
+        assert "cannot replicate" in str(raw.attempt("SYNC"))
+        assert "Unrecognized" in str(raw.attempt("REPLCONF", "rdb-for", "memcached"))
+        assert "syntax" in str(raw.attempt("REPLCONF", "capa"))
         ask(direct, "REPLCONF capa eof rdb-only 1")
-        assert "client port" in str(direct.command("SYNC"))
+        assert "client port" in str(direct.attempt("SYNC"))
         ask(raw, "REPLCONF capa eof rdb-only 1", "MULTI")
-        assert "not allowed" in str(raw.command("SYNC"))
+        assert "not allowed" in str(raw.attempt("SYNC"))
     node.ask("ACL", "SETUSER", "careful", "on", ">secret", "~*", "+@all", "-@dangerous")
     try:
         with node.raw() as raw:
             ask(raw, "AUTH careful secret")
-            assert "NOPERM" in str(raw.command("SYNC"))
+            assert "NOPERM" in str(raw.attempt("SYNC"))
         code, _, err = run(cluster, "export", tmp_path / "a.rdb", "--user", "careful", "--password", "secret")
         assert code == REFUSED and "NOPERM" in err and not list(tmp_path.iterdir())
     finally:

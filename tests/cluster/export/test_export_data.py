@@ -425,8 +425,8 @@ def test_a_survivor_goes_by_the_users_that_it_knew_last(new_cluster):
 
     def rescue(*login):
         with survivor.raw() as raw:
-            raw.command("AUTH", *login)
-            return raw.command("TORC.RESCUE")
+            raw.attempt("AUTH", *login)
+            return raw.attempt("TORC.RESCUE")
 
     assert "NOPERM" in str(rescue("app", "a")) and isinstance(rescue("wrong"), Exception)
     assert not (survivor.state_dir / "rescue.rdb").exists()

@@ -162,7 +162,7 @@ def test_reads_at_replicas(nodes):
         store(nodes, keys)
         with node.raw(direct=True) as raw:
             assert raw.command("READONLY") == b"OK"
-            replies = [raw.command("GET", key) for key in keys]
+            replies = [raw.attempt("GET", key) for key in keys]
         assert all(reply == value or "MOVED" in str(reply) for reply, value in zip(replies, values))
         served += sum(isinstance(reply, bytes) for reply in replies)
     assert served == COPIES * len(keys)

@@ -234,7 +234,7 @@ def test_a_large_slot_survives_a_failover_a_refill_and_a_ring_change_under_write
     def write():
         with asked.raw(limit=LIMIT) as raw:
             while not stop.is_set():
-                if raw.command("SET", f"new{len(acknowledged)}", 1) == b"OK":
+                if raw.attempt("SET", f"new{len(acknowledged)}", 1) == b"OK":
                     acknowledged.append(1)
 
     writer = threading.Thread(target=write)

@@ -159,7 +159,7 @@ def test_redis_with_tls_and_a_password(files, protocol):
              f"--requirepass {PASSWORD}")
     with subprocess.Popen(["redis-server", *words.split()], cwd=files, stdout=subprocess.DEVNULL) as server:
         try:
-            wait_until(lambda: Raw(port + 1).command("PING"), what="redis-server listens")
+            wait_until(lambda: Raw(port + 1).attempt("PING"), what="redis-server listens")
             url = f"rediss://:{IN_URL}@localhost:{port}"
             succeed(files, PROGRAMS["libtorc"], f"{url} {CLIENT}")
             succeed(files, PROGRAMS["torc-bench"], f"{url} {CLIENT} --size 200000 --pipeline 40")

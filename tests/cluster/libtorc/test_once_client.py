@@ -79,7 +79,7 @@ def test_a_slot_remembers_so_many_clients_and_refuses_more(cluster):
         writers = []
         more = Writer()
         while len(writers) <= CLIENTS_MAX:
-            reply = raw.command(*more.name("INCR", key))
+            reply = raw.attempt(*more.name("INCR", key))
             if isinstance(reply, redis.ResponseError):
                 break
             writers.append(more)

@@ -169,7 +169,7 @@ def test_the_keys_are_in_one_database_which_flush_all_empties(new_cluster):
         assert client.ask("flush_all 1") == b"OK"
         wait_until(lambda: raw.command("DBSIZE") == 0)
         wait_until(lambda: info(cluster[1])["memcached_flush_at"] == "0")
-        assert "only the memcached port" in str(raw.command("ITEM.FLUSH", 0))
+        assert "only the memcached port" in str(raw.attempt("ITEM.FLUSH", 0))
     assert cluster[0].ask("GET", "other") == b"1"
 
 
@@ -443,7 +443,7 @@ def test_the_user_of_the_port_needs_no_login():
             assert binary.call(wire.GET, b"other").status == 1
             assert code(try_login(node, "pages", "")) == "WRONGPASS"
             with anonymous(node) as stranger:
-                assert code(stranger.command("GET", "page:1")) == "NOAUTH"
+                assert code(stranger.attempt("GET", "page:1")) == "NOAUTH"
             assert node.ask("ACL", "DELUSER", "pages") == 1
             assert early.rest() == b""
         set_user(node, "default", "nopass")

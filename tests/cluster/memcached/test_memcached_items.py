@@ -199,7 +199,7 @@ def test_a_user_cannot_read_through_a_write_or_write_through_a_read(nodes):
         assert len(client.command("ITEM.SET", "write", "1")) == 14
         for refused in ("ITEM.GET write", "ITEM.MGETS read write", "ITEM.GETEX write T9", "ITEM.INCR write",
                         "ITEM.GETEX read N9", "ITEM.SET read 1", "ITEM.DEL read"):
-            assert code(client.command(*refused.split())) == "NOPERM", refused
+            assert code(client.attempt(*refused.split())) == "NOPERM", refused
 
 
 def test_during_a_pause_gets_writes_nothing_and_its_token_is_safe(nodes):

@@ -52,7 +52,7 @@ def overwrite(node, megabytes):
 
 def wait_for_reply(node, *words):
     with node.raw(limit=60) as raw:
-        return raw.command(*words)
+        return raw.attempt(*words)
 
 
 def evicted(node):

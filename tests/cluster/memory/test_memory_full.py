@@ -261,8 +261,8 @@ def check_draining(client, source, target, fill):
     client.ask("DEL", source, target)
     assert client.ask("RPUSH", source, *"abcdef") == 6
     with fill, client.raw() as raw:
-        assert str(raw.command("EVAL", COPY, 2, source, target)).startswith("OOM")
-        assert str(raw.command("LMOVE", source, target, "LEFT", "RIGHT")).startswith("OOM")
+        assert str(raw.attempt("EVAL", COPY, 2, source, target)).startswith("OOM")
+        assert str(raw.attempt("LMOVE", source, target, "LEFT", "RIGHT")).startswith("OOM")
         assert raw.command("EVAL", MOVE, 2, source, target) is None
         assert raw.command("EVAL", "#!lua flags=allow-oom\n" + COPY, 2, source, target) is None
         for words in [["MULTI"], ["LPOP", source], ["EVAL", COPY, 2, source, target]]:

@@ -173,7 +173,7 @@ def fill_up(node, prefix, size):
     """Writes until the node refuses."""
     with node.raw(limit=30) as raw:
         number = 0
-        while raw.command("SET", f"{prefix}{number}", b"v" * size) == b"OK":
+        while raw.attempt("SET", f"{prefix}{number}", b"v" * size) == b"OK":
             number += 1
 
 

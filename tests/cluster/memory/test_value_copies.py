@@ -27,7 +27,7 @@ def multi(*commands):
 
 def last_reply(raw, commands):
     for words in commands:
-        reply = raw.command(*words)
+        reply = raw.attempt(*words)
     return reply
 
 
@@ -194,12 +194,12 @@ def test_a_queue_is_counted_and_ends_where_its_exec_would_not_fit(new_cluster, s
     node = new_cluster(1, ["--memory", "96mb", "--threads", 1])[0]
     with node.raw(limit=60) as raw, node.raw() as other:
         raw.command("MULTI")
-        replies = [raw.command("SET", "key", VALUE[:size]) for _ in range(48 * MEGABYTE // size)]
+        replies = [raw.attempt("SET", "key", VALUE[:size]) for _ in range(48 * MEGABYTE // size)]
         queued = replies.count(b"QUEUED") * size
         assert queued > 30 * MEGABYTE and str(replies[-1]).startswith("OOM")
         assert queued - size <= queued_bytes(node) <= 1.03 * queued
         assert last_reply(other, multi(("INCR", "small"))) == [1], "a short queue is never refused"
-        reply = raw.command(end)
+        reply = raw.attempt(end)
         assert str(reply).startswith("EXECABORT") if end == "EXEC" else reply == b"OK"
         wait_until(lambda: queued_bytes(node) < MEGABYTE, what="the queue leaves the ledger")
 

@@ -128,7 +128,7 @@ def test_commands_are_shown_as_in_redis(observed, redis_server):
         with monitor(port) as lines, Raw(port) as raw:
             raw.command("CONFIG", "SET", "slowlog-log-slower-than", 0)
             for request in requests:
-                raw.command(*request)
+                raw.attempt(*request)
             seen.append(([entry[3] for entry in raw.command("SLOWLOG", "GET", len(requests))],
                          [next_line(lines)[2] for _ in requests]))
     assert seen[0] == seen[1]
@@ -257,7 +257,7 @@ def test_monitor_shows_the_clients_of_all_nodes_or_of_one(cluster):
         for lines in (of_all, of_one):
             assert [next_line(lines)[2] for _ in range(500)] == [f'"GET" "{number}"' for number in range(500)]
         assert cluster[1].ask("CLIENT", "LIST").count(b"flags=O") == 2
-        assert "cannot use keys" in str(of_one.command("GET", "a"))
+        assert "cannot use keys" in str(of_one.attempt("GET", "a"))
         assert of_one.command("RESET") == b"RESET"
         assert cluster[1].ask("CLIENT", "LIST").count(b"flags=O") == 1
         assert cluster[1].ask("GET", "a") is None  # tracking has not taken the client out of its database

@@ -188,7 +188,7 @@ def test_nothing_is_called_saved_while_slots_have_no_node(new_cluster):
     before = ok(node, "LASTSAVE")
     wait_until(lambda: time.time() >= before + 2)
     with node.raw(limit=30) as raw:
-        assert "CLUSTERDOWN" in str(raw.command("SAVE"))
+        assert "CLUSTERDOWN" in str(raw.attempt("SAVE"))
     assert ok(node, "LASTSAVE") == before == int(info(node)["rdb_last_save_time"])
     start([cluster[2]])
     wait_until(lambda: ok(node, "LASTSAVE") > before, 30)

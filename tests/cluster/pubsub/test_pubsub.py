@@ -163,7 +163,7 @@ def test_messages_of_one_publisher_keep_their_order(cluster):
 def test_a_subscriber_of_resp2_sends_nothing_else(cluster):
     with cluster[0].raw() as raw:
         raw.command("SUBSCRIBE", "a")
-        assert str(raw.command("GET", "k")).startswith("ERR Can't execute 'get': only (P|S)SUBSCRIBE")
+        assert str(raw.attempt("GET", "k")).startswith("ERR Can't execute 'get': only (P|S)SUBSCRIBE")
         assert raw.command("PING") == [b"pong", b""]
         assert raw.command("UNSUBSCRIBE") == [b"unsubscribe", b"a", 0]
         assert raw.command("GET", "k") is None
@@ -191,7 +191,7 @@ def test_names_of_any_bytes(cluster):
         assert client.publish("", "empty") == 1
         assert raw.reply() == [b"pmessage", b"", b"", b"empty"]
         too_long = b"x" * ((1 << 20) + 1)
-        assert "may have 1048576 bytes" in str(raw.command("SUBSCRIBE", "a", too_long))
+        assert "may have 1048576 bytes" in str(raw.attempt("SUBSCRIBE", "a", too_long))
         with pytest.raises(redis.ResponseError, match="may have 1048576 bytes"):
             client.publish(too_long, "")
 
@@ -339,5 +339,5 @@ def test_a_node_without_a_lease_refuses_a_subscriber(new_cluster):
         node.kill()
     wait_until(lambda: scrape(cluster[0]).value("torc_lease_remaining_seconds") == 0, 30)
     with cluster[0].raw(limit=30) as raw:
-        assert str(raw.command("SUBSCRIBE", "a", "b")).startswith("CLUSTERDOWN")
+        assert str(raw.attempt("SUBSCRIBE", "a", "b")).startswith("CLUSTERDOWN")
         assert raw.rest().count(b"-CLUSTERDOWN") == 1

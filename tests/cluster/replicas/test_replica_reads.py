@@ -29,7 +29,7 @@ def replica_of(cluster, key):
 def answers(node, client, *words):
     """The reply, and whether the node has made it as a replica."""
     before = replica_reads(node)
-    return client.command(*words), replica_reads(node) > before
+    return client.attempt(*words), replica_reads(node) > before
 
 
 def warm_up(cluster, key):
@@ -73,7 +73,6 @@ def test_what_needs_the_primary_is_forwarded(cluster, words):
         wait_until(lambda: answers(replica, client, "GET", "{r}lasting") == (b"1", True))
         before = replica_reads(replica)
         reply = client.command(*words)
-        assert not isinstance(reply, Exception)
         # Once the primary has deleted the key, the replica knows that it is gone.
         assert reply is None or replica_reads(replica) == before
 
@@ -92,7 +91,7 @@ def test_what_needs_the_primary_is_forwarded(cluster, words):
 def test_a_replica_stops_reading_before_a_write_that_may_use_the_time(cluster, words, uses_time):
     replica = warm_up(cluster, "{r}k")
     with replica.raw() as client:
-        assert not isinstance(client.command(*words), Exception)
+        client.command(*words)
         assert answers(replica, client, "GET", "{r}k") == (b"value", not uses_time)
         wait_until(lambda: answers(replica, client, "GET", "{r}k") == (b"value", True))
 

@@ -116,12 +116,12 @@ def test_wait_counts_the_replicas(three, direct):
 def test_wait_errors(three):
     with three.primary.raw() as raw:
         for words in (["WAIT"], ["WAIT", 1], ["WAIT", 1, 2, 3]):
-            assert is_error(raw.command(*words), "ERR wrong number of arguments for 'wait'")
+            assert is_error(raw.attempt(*words), "ERR wrong number of arguments for 'wait'")
         for word in ("x", "", "1.5"):
-            assert is_error(raw.command("WAIT", word, 1), "ERR value is not an integer or out of range")
-            assert is_error(raw.command("WAIT", 1, word), "ERR timeout is not an integer or out of range")
-        assert is_error(raw.command("WAIT", -1, 1), "ERR numreplicas must not be negative")
-        assert is_error(raw.command("WAIT", 1, -1), "ERR timeout is negative")
+            assert is_error(raw.attempt("WAIT", word, 1), "ERR value is not an integer or out of range")
+            assert is_error(raw.attempt("WAIT", 1, word), "ERR timeout is not an integer or out of range")
+        assert is_error(raw.attempt("WAIT", -1, 1), "ERR numreplicas must not be negative")
+        assert is_error(raw.attempt("WAIT", 1, -1), "ERR timeout is negative")
         assert raw.command("PING") == b"PONG"
 
 
@@ -187,7 +187,7 @@ def test_a_replica_answers_reads_after_readonly(three):
     second = "{%s}second" % three.key
     with three.replica.raw(direct=True) as raw, three.replica.raw(direct=True) as another:
         write(three, "first")
-        assert is_moved(raw.command("GET", three.key), three)
+        assert is_moved(raw.attempt("GET", three.key), three)
         assert raw.command("READONLY") == b"OK"
         for number in range(50):
             write(three, number)
@@ -195,7 +195,7 @@ def test_a_replica_answers_reads_after_readonly(three):
         write(three, "x", second)
         assert raw.command("MGET", three.key, second) == [b"49", b"x"]
         assert raw.command("EXISTS", three.key, second, "{%s}none" % three.key) == 2
-        assert is_moved(another.command("GET", three.key), three), "of that connection alone"
+        assert is_moved(another.attempt("GET", three.key), three), "of that connection alone"
 
 
 def test_a_replica_takes_no_writes(three):
@@ -204,7 +204,7 @@ def test_a_replica_takes_no_writes(three):
         assert raw.command("READONLY") == b"OK"
         for words in (["SET", three.key, "after"], ["DEL", three.key], ["EXPIRE", three.key, 1],
                       ["GETDEL", three.key], ["RPUSH", three.key, "x"]):
-            assert is_moved(raw.command(*words), three), words
+            assert is_moved(raw.attempt(*words), three), words
         assert raw.command("GET", three.key) == b"before"
     assert three.primary.ask("GET", three.key) == b"before"
 
@@ -212,7 +212,7 @@ def test_a_replica_takes_no_writes(three):
 def test_who_has_no_copy_says_moved(three):
     with three.other.raw(direct=True) as raw:
         assert raw.command("READONLY") == b"OK"
-        assert is_moved(raw.command("GET", three.key), three)
+        assert is_moved(raw.attempt("GET", three.key), three)
     table = three.cluster.primaries()
     own = key_for(lambda slot: table[slot] is three.other, "own")
     with three.other.raw(direct=True) as raw:
@@ -228,7 +228,7 @@ def test_back_to_the_primary(three, word, reply):
         assert raw.command("READONLY") == b"OK"
         assert raw.command("GET", three.key) == b"x"
         assert raw.command(word) == reply
-        assert is_moved(raw.command("GET", three.key), three)
+        assert is_moved(raw.attempt("GET", three.key), three)
         assert raw.command("READONLY") == b"OK"
         assert raw.command("GET", three.key) == b"x"
 

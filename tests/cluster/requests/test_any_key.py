@@ -230,7 +230,7 @@ def test_wrong_commands_get_the_errors_of_redis_on_every_node(cluster, words, co
     cluster[0].client().set("text", "not a number")
     for node in cluster.nodes:
         with node.raw() as raw:
-            reply = raw.command(*words)
+            reply = raw.attempt(*words)
             assert isinstance(reply, redis.ResponseError), reply
             assert str(reply).lower().startswith(code.lower()), reply
             assert raw.command("PING") == b"PONG", "the connection goes on"

@@ -31,7 +31,7 @@ def test_a_list_at_another_node(cluster):
     for node in cluster.nodes:  # the replica among them
         with node.raw(direct=True) as raw:
             assert raw.command("READONLY") == b"OK"
-            length = raw.command("LLEN", key)
+            length = raw.attempt("LLEN", key)
             assert length == MANY or length.args[0].startswith("MOVED")
     assert cluster[2].client().lrange(key, -1, -1) == [WORDS[-1]]
 

@@ -162,8 +162,6 @@ class Consumer(threading.Thread):
         try:
             while True:
                 reply = self.raw.command("BLPOP", self.key, 0)
-                if isinstance(reply, Exception):
-                    raise reply
                 if reply[1] == b"stop":
                     return
                 self.items.append(reply[1])
@@ -213,7 +211,7 @@ def test_killed_while_they_wait(quick):
                "it leads the list again, and they wait there")
     push(50)
     wait_until(lambda: taken() == 500, 10, "everything is taken")
-    assert cluster[0].ask("RPUSH", key, *["stop"] * 4)
+    assert cluster[0].ask("RPUSH", key, *["stop"] * 4) == 4
     for consumer in consumers:
         consumer.join(10)
     items = [item for consumer in consumers for item in consumer.items]

@@ -79,8 +79,8 @@ def test_a_reader_of_many_streams_gets_entries_and_errors(nodes, id_):
             assert raw.reply() == [[LAST, [ENTRY]]]
             assert id_ == "$" or raw.command(*words) == [[LAST, [ENTRY]]]
             assert nodes[0].ask("SET", LAST, "text") == b"OK"
-            assert str(raw.command(*words)).startswith("WRONGTYPE")
-            assert str(raw.command("BLPOP", *KEYS, 0)).startswith("WRONGTYPE")
+            assert str(raw.attempt(*words)).startswith("WRONGTYPE")
+            assert str(raw.attempt("BLPOP", *KEYS, 0)).startswith("WRONGTYPE")
             assert nodes[0].ask("DEL", LAST) == 1
 
 
@@ -96,7 +96,7 @@ def test_a_consumer_of_many_streams(nodes):
         return pairs(consumer)[b"idle"]
 
     with nodes[0].raw() as raw:
-        assert str(raw.command(*words)).startswith("NOGROUP")
+        assert str(raw.attempt(*words)).startswith("NOGROUP")
         assert all(raw.command("XGROUP", "CREATE", key, "my group", "$", "MKSTREAM") == b"OK" for key in KEYS)
         time_out(raw)
         wait_until(lambda: idle_ms(LAST) > 100)

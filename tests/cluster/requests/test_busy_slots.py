@@ -29,7 +29,7 @@ def test_commands_that_visit_slots_run_beside_large_writes(new_cluster):
         for words, connection in zip(visits(key), itertools.cycle((near, direct, far))):
             writer.send(request)
             while not select.select([writer.socket], [], [], 0)[0]:
-                assert not isinstance(connection.command(*words), Exception), words
+                assert not isinstance(connection.attempt(*words), Exception), words
             assert writer.reply() == b"OK"
             # A deadlock also ends when the replica, whose stream stands still, is taken out.
             assert cluster.info(cluster[0])["cluster_current_epoch"] == epoch, words

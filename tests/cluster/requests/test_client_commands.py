@@ -86,7 +86,7 @@ def test_watched_keys_and_queued_commands_are_counted(unshared):
             for words in (["MULTI"], ["GET", "a"], ["CLIENT", "CAPA", "redirect"], ["EVAL", "return 1", 0]):
                 assert one.command(*words) in (b"OK", b"QUEUED")
             assert shown() == (3, 3)
-            assert not isinstance(one.command(end), Exception)
+            one.command(end)
             assert shown() == (-1, 0)
         assert one.command("SELECT", 1) == one.command("WATCH", "a") == b"OK"
         expect_clients_info(node, watching_clients=2, total_watched_keys=2)

@@ -110,7 +110,7 @@ def test_clients_past_the_limit_are_told_so(new_cluster):
         for _ in range(120):
             raw = node.raw()
             try:
-                (accepted if raw.command("PING") == b"PONG" else refused).append(raw)
+                (accepted if raw.attempt("PING") == b"PONG" else refused).append(raw)
             except (EOFError, OSError):
                 refused.append(raw)
         assert 30 <= len(accepted) <= 50
@@ -121,7 +121,7 @@ def test_clients_past_the_limit_are_told_so(new_cluster):
 
     def accepts_again():
         with node.raw() as raw:
-            return raw.command("PING") == b"PONG"
+            return raw.attempt("PING") == b"PONG"
 
     wait_until(accepts_again, 10)
 

@@ -92,7 +92,7 @@ def test_the_client_port_can_hide_the_cluster(cluster):
         for node in cluster.nodes:
             with node.raw() as raw:
                 for words in commands:
-                    assert str(raw.command(*words)) == "ERR This instance has cluster support disabled"
+                    assert str(raw.attempt(*words)) == "ERR This instance has cluster support disabled"
                     assert not isinstance(node.ask(*words, direct=True), Exception)
                 assert raw.command("DBSIZE") == 30  # after a CLUSTER NODES it would count one node
             assert node.ask("CONFIG", "GET", "cluster-enabled")[1] == b"no"

@@ -84,7 +84,7 @@ def stored_copies(cluster, key, read="GET"):
         with node.raw(direct=True) as raw:
             raw.command("READONLY")
             if raw.command("CLUSTER", "COUNTKEYSINSLOT", slot_of(key)) > 0:
-                values.append(raw.command(read, key))
+                values.append(raw.attempt(read, key))
     return values
 
 

@@ -31,15 +31,15 @@ def test_requests_with_many_arguments_keep_their_meaning_and_order(cluster):
         assert [words[0] for words, expected in dialogue if raw.reply() != expected] == []
     with cluster[1].raw(direct=True) as raw:
         assert raw.command("EXISTS", *tagged, key) == 1
-        assert str(raw.command("EXISTS", key, *MANY)).startswith("CROSSSLOT")
+        assert str(raw.attempt("EXISTS", key, *MANY)).startswith("CROSSSLOT")
 
 
 def test_waiting_for_so_many_keys_that_it_would_stall_a_worker_is_refused(new_cluster):
     keys = [b"k%d" % i for i in range(100_001)]
     with new_cluster(1)[0].raw(limit=60) as raw:
-        assert "may have 100000 keys" in str(raw.command("WATCH", *keys))
+        assert "may have 100000 keys" in str(raw.attempt("WATCH", *keys))
         assert raw.command("WATCH", *keys[1:]) == b"OK"
-        assert "100000 keys" in str(raw.command("BLPOP", *keys, 0))
-        assert "1048576 arguments" in str(raw.command("BLPOP", *[b"k"] * (1 << 20), 0))
+        assert "100000 keys" in str(raw.attempt("BLPOP", *keys, 0))
+        assert "1048576 arguments" in str(raw.attempt("BLPOP", *[b"k"] * (1 << 20), 0))
         assert raw.command("RPUSH", keys[-1], "value") == 1
         assert raw.command("BLPOP", *keys[1:], 1) == [keys[-1], b"value"]

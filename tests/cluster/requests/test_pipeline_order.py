@@ -88,7 +88,7 @@ class Pipelines:
         return replies
 
     def ask(self, text):
-        return self.observer.command(*(self.words.get(word, word) for word in text.split()))
+        return self.observer.attempt(*(self.words.get(word, word) for word in text.split()))
 
     def has_run(self):
         return bool(select.select([self.subscriber.socket], [], [], 0)[0]) or self.ask("EXISTS key") == 1
@@ -247,7 +247,7 @@ def test_a_strict_pipeline_goes_through_the_states_of_one_redis(cluster, redis_s
     with Wire(redis_server) as redis:
         expected, states = [], [snapshot(redis)]
         for words in commands:
-            expected.append(redis.command(*words))
+            expected.append(redis.attempt(*words))
             states.append(snapshot(redis))
     with Wire(cluster[0].port) as sender, Wire(cluster[1].port) as observer:
         assert sender.command("CLIENT", "PIPELINE-ORDER", "STRICT") == b"+OK"

@@ -75,7 +75,7 @@ def test_a_client_keeps_its_session_and_half_a_request(new_cluster, stack, io):
         client.send(encode("INCR", f"own:{number}")[9:])
         assert client.reply() == counts[number] + 1
         assert client.command("CLIENT", "ID") == ids[number]
-        assert "NOPERM" in str(client.command("GET", "other"))
+        assert "NOPERM" in str(client.attempt("GET", "other"))
     assert admin.command("DBSIZE") == 0
     assert admin.command("CLIENT", "KILL", "ID", ids[0]) == 1 and clients[0].rest() == b""
     assert admin.command("ACL", "DELUSER", "ann") == 1
@@ -92,7 +92,7 @@ def test_a_client_stays_while_its_worker_keeps_something_for_it(new_cluster, sta
 
     def send_all(*words):
         for client in clients:
-            assert not isinstance(client.command(*words), Exception)
+            client.command(*words)
 
     send_all(*begin)
     moved = sum(column(admin, "clients-moved"))

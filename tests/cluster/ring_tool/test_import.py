@@ -123,7 +123,7 @@ def test_hashes_that_share_a_template(target, tmp_path):
             assert raw.command("HGETALL", at) == [b"age", b"42", b"name", b"ann"]
         for wrong in (listpack(7, 42), listpack(7, 42, 1, 2)):
             dump = b"\x1d\1" + names + wrong + b"\x0f" + bytes(9)
-            assert "Bad data" in str(raw.command("RESTORE", "k", 0, dump))
+            assert "Bad data" in str(raw.attempt("RESTORE", "k", 0, dump))
     (tmp_path / "file").write_bytes(b"REDIS0015" + keys + b"\xff" + bytes(8))
     assert "byte 9, key '0': the file is damaged" in run(target, "import", tmp_path / "file")[2]
 
@@ -381,7 +381,7 @@ def test_follow_resumes_and_ends_with_true_expiries(source, target):
         ask(source, "INCR count", "SELECT 0", "FUNCTION DELETE moved", "PUBLISH a b",
             f"HPEXPIREAT hash {LATER_MS} FIELDS 2 f absent", "XADD stream MAXLEN ~ 1 LIMIT 9 3-1 f x",
             "SET last 1")
-        wait_until(lambda: target[0].ask("GET", "last"))
+        wait_until(lambda: target[0].ask("GET", "last") == b"1")
         assert b"sync_full:1\r\n" in ask(source, "INFO stats")
         process.terminate()  # SIGINT is ignored where the tests run in the background
         assert end(process)[::2] == (WELL, "")
@@ -398,7 +398,7 @@ def test_follow_fetches_what_it_cannot_replay(control_program, target):
                     "EXEC", "LMOVE sorted popped LEFT RIGHT", "strange text b", f"COPY text copy{round} DB 3",
                     "strange gone x", "DEL gone")
             ask(source, "RENAME sorted renamed", "SWAPDB 0 3", "SET last 1")
-            wait_until(lambda: target[0].ask("GET", "last"))
+            wait_until(lambda: target[0].ask("GET", "last") == b"1")
             wait_until(lambda: (out := run(target, "compare", source.url)[1]).count("differing") == 1
                        and "21, first" in out and "is held back" in out)
             process.terminate()
@@ -458,7 +458,7 @@ def test_keys_of_a_key_group_arrive_in_its_slot_also_if_it_is_added_meanwhile(so
         ask(source, "MULTI", "INCR count", "RENAME key:1 text", "XADD stream 3-1 f x", "EXEC")
         well(target, "group", "add", "more", "count", "text", "--yes")
         ask(source, "MULTI", "INCR count", "RENAME text key:1", "EXEC", "INCR count", "SET last 1")
-        wait_until(lambda: target[0].ask("GET", "last"))
+        wait_until(lambda: target[0].ask("GET", "last") == b"1")
         process.terminate()
         assert end(process)[::2] == (WELL, "")
     assert_same(source, target)

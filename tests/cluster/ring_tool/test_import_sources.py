@@ -299,7 +299,7 @@ def test_closed_connections_and_evictions_during_the_question_stop_no_import(sou
             await_line(process, "memory: about")
             wait_until(lambda: select.select([process.stderr], [], [], 0)[0], what="the question")
             for i in range(200):
-                raw.command("SETRANGE", i, 250_000, "x")
+                raw.attempt("SETRANGE", i, 250_000, "x")
             wait_until(lambda: b"evicted_keys:0" not in ask(raw, "INFO stats"))
             ask(raw, "CLIENT KILL TYPE normal")
             answer(b"yes")
@@ -410,7 +410,7 @@ def test_a_switch_under_sentinel_needs_replicas_that_cannot_be_promoted(control_
             ask(sentinel, "SENTINEL SET shop down-after-milliseconds 500")
             while (event := events.reply()[2]) != b"-failover-abort-no-good-slave":
                 assert event != b"+selected-slave"
-        assert all("READONLY" in str(replica.command("SET", "late", 1)) for replica in (first, second))
+        assert all("READONLY" in str(replica.attempt("SET", "late", 1)) for replica in (first, second))
         assert "they are equal" in well(target, "compare", sentinel.url)
 
 

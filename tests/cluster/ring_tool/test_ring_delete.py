@@ -80,7 +80,7 @@ def test_it_frees_a_full_node_that_may_not_evict(new_cluster):
     count = 1
     with cluster[0].raw() as raw:
         for size in (50000, 1000, 10):
-            while (reply := raw.command("SET", f"job:{count}", "v" * size)) == b"OK":
+            while (reply := raw.attempt("SET", f"job:{count}", "v" * size)) == b"OK":
                 count += 1
         assert "OOM" in str(reply)
     assert f"Deleted {count} keys" in well(cluster, "delete", "job:*", "--yes")

@@ -43,7 +43,7 @@ def test_changes_name_their_user_once(new_cluster):
         ann.command("AUTH", "ann", "word")
         who = f"user 'ann' at 127.0.0.1:{ann.socket.getsockname()[1]}"
         assert ann.command("CONFIG", "SET", "slowlog-max-len", 7, "maxclients", 900) == b"OK"
-        assert isinstance(ann.command("CONFIG", "SET", "maxclients", "many"), Exception)
+        assert isinstance(ann.attempt("CONFIG", "SET", "maxclients", "many"), Exception)
     first, *others = events(cluster, "setting")
     assert re.fullmatch(r"user 'default' at \S+ has set the user ann", first["message"])
     assert [(event["node"], event["message"]) for event in others] == [
@@ -72,7 +72,7 @@ def test_a_frequent_kind_does_not_replace_the_others(new_cluster):
 def test_refusals_for_memory_are_one_event(new_cluster):
     cluster = new_cluster(1, ["--memory", "64mb", "--eviction", "none"])
     cluster[0].pin_overhead(63 << 20)
-    wait_until(lambda: "OOM" in str(cluster[0].kept_raw().command("APPEND", "key", "x" * 100_000)))
+    wait_until(lambda: "OOM" in str(cluster[0].kept_raw().attempt("APPEND", "key", "x" * 100_000)))
     wait_until(lambda: messages(cluster, "memory"))
     (event,) = events(cluster, "memory")
     assert event["level"] == "warning" and "refuses commands for lack of memory" in event["message"]
@@ -125,10 +125,10 @@ def test_a_report_has_no_password_secret_key_or_value(new_cluster, tmp_path):
         for command in commands:
             assert raw.command(*command.split()) == b"OK", command
         raw.command("EVAL", "redis.log(redis.LOG_WARNING, KEYS[1] .. ' hush-script')", 1, "hush-key")
-        assert "HUSHCODE" in str(raw.command("EVAL", "return redis.error_reply(ARGV[1])", 0, "HUSHCODE x"))
+        assert "HUSHCODE" in str(raw.attempt("EVAL", "return redis.error_reply(ARGV[1])", 0, "HUSHCODE x"))
         for wrong in ("AUTH hush-name hush-guess", "hush-command hush-argument", "CONFIG SET hush-option 1",
                       "CONFIG SET masterauth hush-auth"):
-            assert isinstance(raw.command(*wrong.split()), Exception)
+            assert isinstance(raw.attempt(*wrong.split()), Exception)
         raw.send(encode("GET", "hush-metric:1") * 3000)  # a hot key
         assert {raw.reply() for _ in range(3000)} == {b"hush-value"}
     wait_until(lambda: "hush-script" in cluster[0].log() + cluster[1].log())
@@ -185,7 +185,7 @@ def test_a_user_of_some_keys_gets_no_events_log_or_metrics(new_cluster):
     with cluster[0].raw() as ann:
         ann.command("AUTH", "ann", "word")
         for section in "events", "log", "metrics":
-            assert "NOPERM" in str(ann.command("INFO", section))
+            assert "NOPERM" in str(ann.attempt("INFO", section))
             assert f"# {section.title()}".encode() not in ann.command("INFO", "everything", section)
             assert "not allowed" in str(cluster[0].ask("EVAL", f"return redis.call('INFO', '{section}')", 0))
     code, out, err = run(cluster, "events", "--user", "ann", "--password", "word")

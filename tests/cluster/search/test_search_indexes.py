@@ -171,7 +171,7 @@ def test_a_user_needs_the_prefixes_of_an_index(cluster):
                           ("FT.DROPINDEX", "secret"), ("FT.ALTER", "secret", "SCHEMA", "ADD", "b", "TAG"),
                           ("FT.INFO", "hidden"), ("FT.ALIASADD", "mine", "secret"), ("FT.ALIASDEL", "hidden"),
                           ("FT.ALIASUPDATE", "hidden", "shop")):
-                assert str(raw.command(*words)).startswith("NOPERM"), words
+                assert str(raw.attempt(*words)).startswith("NOPERM"), words
             assert raw.command("FT.DROPINDEX", "shop") == b"OK"
     finally:
         node.ask("ACL", "DELUSER", "owner")

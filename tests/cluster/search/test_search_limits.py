@@ -37,7 +37,7 @@ def until_refused(node, command, most):
     """Sends command(0), command(1) ..., and returns the first error."""
     with node.raw(limit=60) as raw:
         for number in range(most):
-            if isinstance(reply := raw.command(*command(number)), Exception):
+            if isinstance(reply := raw.attempt(*command(number)), Exception):
                 return str(reply)
     return "none was refused"
 

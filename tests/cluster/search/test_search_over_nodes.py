@@ -38,8 +38,8 @@ def test_every_node_and_port_answers_for_the_whole_cluster(cluster, direct):
             reply = raw.command(*"FT.SEARCH shop * SORTBY rank DESC LIMIT 1 2 RETURN 1 color".split())
             assert reply == [KEYS, b"item:28", [b"color", b"c1"], b"item:27", [b"color", b"c0"]]
             assert raw.command("FT.TAGVALS", "shop", "color") == [b"c0", b"c1", b"c2"]
-            assert str(raw.command("FT.TAGVALS", "shop", "rank")) == "Not a tag field"
-            assert str(raw.command("FT.SEARCH", "other", "*")) == "other: no such index"
+            assert str(raw.attempt("FT.TAGVALS", "shop", "rank")) == "Not a tag field"
+            assert str(raw.attempt("FT.SEARCH", "other", "*")) == "other: no such index"
 
 
 def test_a_pipelined_search_sees_the_writes_before_it_and_none_after(cluster):
@@ -58,8 +58,8 @@ def test_transactions_and_scripts_are_refused(cluster):
             raw.command(*words)
         written, refused = raw.command("EXEC")
         assert written == 0 and "not allowed in MULTI" in str(refused)
-        assert "not allowed" in str(raw.command("EVAL", "return redis.call('ft.search', 'shop', '*')", 0))
-        assert "unknown command" in str(raw.command("TORC.FT.PART"))
+        assert "not allowed" in str(raw.attempt("EVAL", "return redis.call('ft.search', 'shop', '*')", 0))
+        assert "unknown command" in str(raw.attempt("TORC.FT.PART"))
 
 
 @pytest.mark.parametrize("rules, permitted", [
@@ -74,7 +74,7 @@ def test_a_user_must_be_allowed_to_read_the_prefix(cluster, rules, permitted):
         with node.raw() as raw:
             raw.command("AUTH", "buyer", "word")
             for words in (("FT.SEARCH", "shop", "*"), ("FT.TAGVALS", "shop", "color")):
-                assert str(raw.command(*words)).startswith("NOPERM") != permitted
+                assert str(raw.attempt(*words)).startswith("NOPERM") != permitted
         assert permitted or pairs(node.ask("ACL", "LOG", 1)[0])[b"object"] == b"shop"
     finally:
         node.ask("ACL", "DELUSER", "buyer")

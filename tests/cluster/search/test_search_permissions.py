@@ -33,9 +33,9 @@ def test_dropping_is_dangerous_and_deleting_needs_del(cluster, rules, drops, del
     ok(node, "HSET", "cart:1", "a", "x")
     with user(node, *SHOP, *rules) as raw:
         assert raw.command("FT.CREATE", "carts", "PREFIX", 1, "cart:", *FIELD) == b"OK"
-        assert is_denied(raw.command("FT.DROPINDEX", "carts", "DD")) != deletes
+        assert is_denied(raw.attempt("FT.DROPINDEX", "carts", "DD")) != deletes
         assert node.ask("EXISTS", "cart:1") == (0 if deletes else 1)
-        assert is_denied(raw.command("FT.DROPINDEX", "carts")) != drops
+        assert is_denied(raw.attempt("FT.DROPINDEX", "carts")) != drops
     assert len(node.ask("FT._LIST")) == (0 if drops else 1)
 
 
@@ -57,7 +57,7 @@ def test_who_only_reads_a_prefix_cannot_change_its_indexes(cluster, in_multi):
                       ("FT.CREATE", "mine", "PREFIX", 2, "cart:", "price:", *FIELD)):
             if in_multi:
                 assert [raw.command("MULTI"), raw.command(*words)] == [b"OK", b"QUEUED"]
-            assert is_denied(raw.command("EXEC")[0] if in_multi else raw.command(*words)), words
+            assert is_denied(raw.command("EXEC")[0] if in_multi else raw.attempt(*words)), words
         assert raw.command("FT.SEARCH", "offers", "*", "NOCONTENT") == [1, b"price:1"]
         assert raw.command("FT.ALTER", "baskets", "SCHEMA", "ADD", "b", "TAG") == b"OK"
         assert raw.command("FT.ALIASDEL", "baskets") == b"OK"
@@ -71,7 +71,7 @@ def test_an_alias_that_another_user_gets_first_is_not_taken_from_it(cluster):
         for number in range(20):
             alias = f"alias{number}"
             owner.send(encode("FT.ALIASUPDATE", alias, "prices"))
-            reply = shop.command("FT.ALIASUPDATE", alias, "carts")
+            reply = shop.attempt("FT.ALIASUPDATE", alias, "carts")
             assert owner.reply() == b"OK"
             assert reply == b"OK" or is_denied(reply)
             assert pairs(ok(cluster[0], "FT.INFO", alias))[b"index_name"] == b"prices"
@@ -86,6 +86,6 @@ def test_separate_patterns_may_give_the_rights_to_read_and_to_write(cluster):
 def test_what_looks_into_a_database_needs_permission_for_it(cluster):
     with user(cluster[0], "~*", "+@all", "db=1") as raw:
         commands = [("FT._LIST",), ("CLUSTER", "COUNTKEYSINSLOT", 0), ("CLUSTER", "GETKEYSINSLOT", 0, 1)]
-        assert [is_denied(raw.command(*words)) for words in commands] == [True] * 3
+        assert [is_denied(raw.attempt(*words)) for words in commands] == [True] * 3
         assert raw.command("SELECT", 1) == b"OK"
         assert [raw.command(*words) for words in commands] == [[], 0, []]

@@ -43,8 +43,8 @@ def is_served(port, context, password=None, session=None):
     try:
         with connect(port, context, session) as raw:
             if password:
-                raw.command("AUTH", password)
-            return raw.command("ECHO", "in") == b"in"
+                raw.attempt("AUTH", password)
+            return raw.attempt("ECHO", "in") == b"in"
     except (ssl.SSLError, ConnectionError, EOFError):
         return False
 
@@ -101,7 +101,7 @@ def test_each_port_with_each_credential(keys, other_keys, mode, admitted, plain)
 def test_the_wrong_protocol_gets_a_reason_and_one_line_in_the_log(both):
     for _ in range(3):
         with connect(both[0].tls_port, None) as raw:
-            assert "requires TLS" in str(raw.command("PING"))
+            assert "requires TLS" in str(raw.attempt("PING"))
             assert raw.rest() == b""
         assert not is_served(both[0].port, both.context)
     assert wait_until(lambda: both[0].log().count("plain text to a TLS port")) == 1
@@ -118,7 +118,7 @@ def test_clients_are_sent_to_ports_of_their_kind(both, tls):
         assert {node[b"port"] for node in shown} == set(ports)
         assert {node[b"tls-port"] for node in shown} == {node.tls_direct_port for node in both.nodes}
         for name, *rest in ["GET"], ["BLPOP", "0.001"], ["WATCH"]:
-            replies = [raw.command(name, f"absent:{i}", *rest) for i in range(24)]
+            replies = [raw.attempt(name, f"absent:{i}", *rest) for i in range(24)]
             assert {str(r).split(":")[-1] for r in replies if isinstance(r, Exception)} == {str(ports[1])}
 
 

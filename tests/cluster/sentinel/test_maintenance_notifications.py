@@ -14,11 +14,11 @@ MOVING = re.compile(rb">4\r\n\$6\r\nMOVING\r\n:\d+\r\n:2\r\n(?:_|\$\d+\r\n(.*))\
 
 def test_wrong_arguments(cluster):
     with cluster[0].raw() as raw:
-        assert "need RESP3" in str(raw.command(*ON))
-        assert "internal-ip" in str(raw.command(*ON, "moving-endpoint-type", "nearby"))
+        assert "need RESP3" in str(raw.attempt(*ON))
+        assert "internal-ip" in str(raw.attempt(*ON, "moving-endpoint-type", "nearby"))
         for words in (["YES"], ["ON", "moving-endpoint-type"], ["ON", "type", "none"],
                       ["OFF", "moving-endpoint-type", "none"]):
-            assert str(raw.command(*ON[:2], *words)) == "ERR syntax error"
+            assert str(raw.attempt(*ON[:2], *words)) == "ERR syntax error"
         assert raw.command(*ON[:2], "OFF") == b"OK"
 
 

@@ -78,7 +78,7 @@ def test_it_refuses_the_commands_that_a_replica_of_redis_refuses(replica, real):
 
     refused = 0
     for words in requests(real[1].command("COMMAND")):
-        ours, theirs = (str(raw.command(*words)) == READONLY for raw in (replica, real[1]))
+        ours, theirs = (str(raw.attempt(*words)) == READONLY for raw in (replica, real[1]))
         assert ours == theirs, words
         refused += ours
     assert refused > 100
@@ -98,14 +98,14 @@ def test_transactions_and_scripts_that_write_fail_as_in_redis(nodes, replica, re
                  ("GET", "never:a"), ("EXEC",), ("MULTI",), scripts[0], ("EXEC",), ("RESET",), ("DEL", key),
                  ("SET", key), ("BLPOP", key, 0), ("SORT", key), ("XREAD", "BLOCK", 1, "STREAMS", key, "$")]
         for words in batch:
-            assert repr(replica.command(*words)) == repr(real[1].command(*words)), words
+            assert repr(replica.attempt(*words)) == repr(real[1].attempt(*words)), words
         sha = nodes[1].ask("SCRIPT", "LOAD", f"{SET_KEY} -- {key}")
-        assert str(replica.command("EVALSHA", sha, 1, key)).startswith(READONLY)
-        assert str(replica.command("TORC.ONCE", "a" * 32, 1, 0, 0, "SET", key, 1)) == READONLY
+        assert str(replica.attempt("EVALSHA", sha, 1, key)).startswith(READONLY)
+        assert str(replica.attempt("TORC.ONCE", "a" * 32, 1, 0, 0, "SET", key, 1)) == READONLY
         assert replica.command("KEYS", "never*") == []
     for words in ("WAIT 0 0", "WAITAOF 0 0 0"):
-        assert str(real[1].command(*words.split())).startswith(str(replica.command(*words.split())))
-    assert "always a replica" in str(replica.command("REPLICAOF", "NO", "ONE"))
+        assert str(real[1].attempt(*words.split())).startswith(str(replica.attempt(*words.split())))
+    assert "always a replica" in str(replica.attempt("REPLICAOF", "NO", "ONE"))
 
 
 def test_clients_can_wait_subscribe_and_watch(nodes, replica):
@@ -182,7 +182,7 @@ def test_cluster_nodes_and_shards_give_each_primary_a_replica_on_another_node(no
         assert port_of[follows[own]] != node.replica_port
         line, = node.ask("CLUSTER", "REPLICAS", own)
         assert line.decode().split()[0:4:3] == [follows[own], own]
-    assert "not a master" in str(replica.command("CLUSTER", "REPLICAS", myself[0]))
+    assert "not a master" in str(replica.attempt("CLUSTER", "REPLICAS", myself[0]))
     for shard in replica.command("CLUSTER", "SHARDS"):
         primary, copy = (dict(zip(node[::2], node[1::2])) for node in shard[3])
         expected = follows[primary[b"id"].decode()]
@@ -195,9 +195,9 @@ def test_limits_hold(new_cluster):
     change_setting(node, "TORC.LIMIT", "SET", "PREFIX", "hot:", 1)
     with contextlib.ExitStack() as stack:
         raw = stack.enter_context(Raw(node.replica_port))
-        wait_until(lambda: "limit" in str(raw.command("GET", "hot:1")))
+        wait_until(lambda: "limit" in str(raw.attempt("GET", "hot:1")))
         wait_until(lambda: "max number of clients" in str(
-            stack.enter_context(Raw(node.replica_port)).command("PING")))
+            stack.enter_context(Raw(node.replica_port)).attempt("PING")))
 
 
 def test_it_reads_from_the_node_s_own_copy(new_cluster):
@@ -220,12 +220,12 @@ def test_users_and_tls_are_those_of_the_client_port(tmp_path, plain):
             (cluster.context, node.replica_port)]
         for context, port in ways:
             with connect(port, context) as raw, connect(node.sentinel_port, context) as sentinel:
-                assert str(raw.command("SET", "a", 1)).startswith("NOAUTH")
+                assert str(raw.attempt("SET", "a", 1)).startswith("NOAUTH")
                 assert raw.command("AUTH", "reader", "word") == sentinel.command("AUTH", "secret") == b"OK"
                 assert raw.command("GET", "mine:1") is None
-                assert str(raw.command("GET", "other")).startswith("NOPERM")
-                assert "ACL failure" in str(raw.command("EVAL", "return redis.call('GET', 'x')", 1, "mine:1"))
-                assert str(raw.command("EVAL", SET_KEY, 1, "mine:1")).startswith(READONLY)
+                assert str(raw.attempt("GET", "other")).startswith("NOPERM")
+                assert "ACL failure" in str(raw.attempt("EVAL", "return redis.call('GET', 'x')", 1, "mine:1"))
+                assert str(raw.attempt("EVAL", SET_KEY, 1, "mine:1")).startswith(READONLY)
                 assert f"127.0.0.1:{port}@".encode() in raw.command("CLUSTER", "NODES")
                 listed, = sentinel.command("SENTINEL", "REPLICAS", "any")
                 assert fields(listed)["port"] == str(port)

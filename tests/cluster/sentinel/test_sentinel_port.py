@@ -49,7 +49,7 @@ def real(control_program, tmp_path):
 
 def test_it_has_the_commands_and_fields_of_redis_sentinel(nodes, real):
     def both(words):
-        return ask(nodes[0], *words.split()), real.command(*words.split())
+        return ask(nodes[0], *words.split()), real.attempt(*words.split())
 
     ours, theirs = map(set, both("COMMAND LIST"))
     assert theirs <= ours
@@ -124,7 +124,7 @@ def test_it_serves_no_keys_even_after_reset(nodes):
     with Raw(nodes[0].sentinel_port) as raw:
         for _ in range(2):
             for words in ("SET a 1", "FLUSHALL", "MULTI", "SSUBSCRIBE a", "CONFIG GET port"):
-                assert "unknown command" in str(raw.command(*words.split()))
+                assert "unknown command" in str(raw.attempt(*words.split()))
             assert raw.command("RESET") == b"RESET"
 
 
@@ -134,8 +134,8 @@ def test_subscribers_hear_nothing_of_applications(nodes):
         assert raw.command("SUBSCRIBE", "+sdown", "+sdown") == raw.reply() == [b"subscribe", b"+sdown", 2]
         assert nodes[0].ask("PUBLISH", "+sdown", "x") == 0
         assert raw.command("PING") == [b"pong", b""]
-        assert "only (P|S)SUBSCRIBE" in str(raw.command("SENTINEL", "MASTERS"))
-        assert "64 subscriptions of 64 bytes" in str(raw.command("SUBSCRIBE", "x" * 65))
+        assert "only (P|S)SUBSCRIBE" in str(raw.attempt("SENTINEL", "MASTERS"))
+        assert "64 subscriptions of 64 bytes" in str(raw.attempt("SUBSCRIBE", "x" * 65))
         assert raw.command("UNSUBSCRIBE", "other") == [b"unsubscribe", b"other", 2]
         assert raw.command("UNSUBSCRIBE") == [b"unsubscribe", b"+sdown", 1]
         assert raw.command("UNSUBSCRIBE") == [b"unsubscribe", None, 1]
@@ -200,7 +200,7 @@ def test_a_node_that_is_cut_off_sends_its_clients_away(new_cluster):
     assert "status=odown" in parse_info(ask(node, "INFO"))["master0"]
     with node.raw() as late:
         assert late.command("PING") == b"PONG"
-        assert str(late.command("GET", "a")).startswith("CLUSTERDOWN")
+        assert str(late.attempt("GET", "a")).startswith("CLUSTERDOWN")
         assert late.rest() == b""
     for other in others:
         other.resume()
@@ -215,8 +215,8 @@ def test_users_and_tls_are_those_of_the_client_port(tmp_path, plain):
         node = cluster[0]
         for context, port in [(cluster.context, node.tls_port), (None, node.port)][:1 + plain]:
             with connect(node.sentinel_port, context) as raw:
-                assert str(raw.command(*ADDRESS, "a")).startswith("NOAUTH")
-                assert str(raw.command("SUBSCRIBE", "+switch-master")).startswith("NOAUTH")
+                assert str(raw.attempt(*ADDRESS, "a")).startswith("NOAUTH")
+                assert str(raw.attempt("SUBSCRIBE", "+switch-master")).startswith("NOAUTH")
                 assert raw.command("AUTH", "secret") == b"OK"
                 assert raw.command(*ADDRESS, "a") == [b"127.0.0.1", b"%d" % port]
         if not plain:

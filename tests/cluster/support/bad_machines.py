@@ -146,7 +146,7 @@ class Load:
             with self.namespace:
                 raw = Raw(address[1], TIMEOUT_SECONDS, address[0])
         try:
-            reply = raw.command(*words)
+            reply = raw.attempt(*words)
         except BaseException:
             raw.socket.close()
             raise

@@ -15,7 +15,7 @@ AGGREGATES = {b"*": 1, b"~": 1, b"%": 2, b">": 1}
 
 class Wire(Raw):
     """Replies as they are on the wire, so that a null array is not a null string: a line, a pair of a line
-    and its bytes, or a list of a line and what it announces."""
+    and its bytes, or a list of a line and what it announces. An error is a line too, and is not raised."""
 
     def reply(self):
         line = self._line()

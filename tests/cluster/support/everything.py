@@ -17,7 +17,7 @@ DEFINITION = (b"index_name", b"index_definition", b"attributes", b"stopwords_lis
 def ask(raw, *commands):
     """Commands as texts, or as tuples; none may fail. Returns the last reply."""
     for words in commands:
-        reply = raw.command(*(words.split() if isinstance(words, str) else words))
+        reply = raw.attempt(*(words.split() if isinstance(words, str) else words))
         assert not isinstance(reply, Exception), (words, reply)
     return reply
 
@@ -64,13 +64,13 @@ def _indexes(raw, keys):
     """Also checks that each index finds its keys, by its name and by its alias."""
     found = {}
     for name in sorted(ask(raw, "FT._LIST")) + [b"library"]:
-        info = raw.command("FT.INFO", name)
+        info = raw.attempt("FT.INFO", name)
         if name == b"library" and "Unknown index" in str(info):
             continue
         assert isinstance(info, list), info
         found[name] = [pairs(info).get(part) for part in DEFINITION]
         prefix, = pairs(found[name][1])[b"prefixes"]
-        hits = wait_until(lambda: isinstance(reply := raw.command(
+        hits = wait_until(lambda: isinstance(reply := raw.attempt(
             "FT.SEARCH", name, "*", "NOCONTENT", "LIMIT", 0, 100), list) and reply, 30)
         assert sorted(hits[1:]) == sorted(key for key in keys if key.startswith(prefix))
     return found

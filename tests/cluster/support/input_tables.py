@@ -181,4 +181,4 @@ class Subjects:
         if (raw := self.present.pop(subject)) is not None:
             raw.socket.close()
         for words in [["DEL", subject.name]] if subject.drop is None else subject.drop:
-            self.raw.command(*words)  # the input may have dropped it
+            self.raw.attempt(*words)  # the input may have dropped it

@@ -7,7 +7,7 @@ LIMIT = 60 * PATIENCE
 
 def change(node, *words):
     with node.raw(limit=LIMIT) as raw:
-        return raw.command("TORC.GROUP", *words)
+        return raw.attempt("TORC.GROUP", *words)
 
 
 def wait_steady(cluster):

@@ -65,7 +65,7 @@ def expect_real_peaks(nodes, memory):
 
 def all_replies(node, commands):
     with node.raw(limit=60) as raw:
-        return [raw.command(*words) for words in commands]
+        return [raw.attempt(*words) for words in commands]
 
 
 def writes(name, size, count):

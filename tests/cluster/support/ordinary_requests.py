@@ -158,7 +158,7 @@ class FullServer:
         outcome = Outcome(given, way, *self.judge(given, self.send(given, way)))
         if outcome.verdict != FULL:
             for words in [["DEL", NEW], *given.undo]:
-                self.raw.command(*words)
+                self.raw.attempt(*words)
             if given.subjects and self.spoils(given):
                 self.make(given.subjects)
         return outcome

@@ -28,7 +28,7 @@ def setting(node, name):
 
 def ok(node, *words):
     with node.raw(limit=30) as raw:
-        reply = raw.command(*words)
+        reply = raw.attempt(*words)
     assert not isinstance(reply, Exception), (words[:3], reply)
     return reply
 
@@ -168,7 +168,7 @@ class Teller:
                     if not isinstance([raw.reply() for _ in range(5)][-1], list):
                         return
                     self.acknowledged += 1
-                    if raw.command("SET", f"{self.name}:receipt", self.acknowledged) != b"OK":
+                    if raw.attempt("SET", f"{self.name}:receipt", self.acknowledged) != b"OK":
                         return
         except (OSError, EOFError):
             pass

@@ -47,7 +47,7 @@ def missing(cluster, keys=(), after=0):
     ids = {}
     for node in nodes:
         with node.raw() as raw:
-            info = raw.command("CLUSTER", "INFO")
+            info = raw.attempt("CLUSTER", "INFO")
             if isinstance(info, Exception):
                 return f"node {node.index}: {info}"
             info = dict(line.split(":", 1) for line in info.decode().splitlines() if ":" in line)

@@ -8,7 +8,7 @@ OPTIONS = ["--sentinel-port", SENTINEL_PORT, "--replica-port", REPLICA_PORT]
 
 def ask(port, *words):
     with Raw(port) as raw:
-        return raw.command(*words)
+        return raw.attempt(*words)
 
 
 def listed_ports(node):

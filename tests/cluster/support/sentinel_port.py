@@ -7,7 +7,7 @@ ADDRESS = ("SENTINEL", "GET-MASTER-ADDR-BY-NAME")
 
 def ask(node, *words):
     with Raw(node.sentinel_port) as raw:
-        return raw.command(*words)
+        return raw.attempt(*words)
 
 
 def fields(reply):

@@ -105,16 +105,16 @@ def record(raw, family):
     """Yields the lines of a recording."""
     for settings in (PACKED, PLAIN):
         for option in settings.items():
-            raw.command("CONFIG", "SET", *option)
+            raw.attempt("CONFIG", "SET", *option)
         for name, commands in VALUES.items():
             raw.command("DEL", "key")
-            replies = [raw.command(*words.split(), "key", *rest) for words, *rest in commands]
+            replies = [raw.attempt(*words.split(), "key", *rest) for words, *rest in commands]
             varies = name.split()[0] in ("list", "set", "hash", "timed", "zset", "stream")
             refused = any(isinstance(reply, redis.ResponseError) for reply in replies)
             if (varies or settings is PACKED) and not refused:
                 yield name, raw.command("DUMP", "key").hex(), value_of(raw, "key", name == "timed hash")
     library = LIBRARY.format("server" if family == "Valkey" else "redis")
-    if raw.command("FUNCTION", "LOAD", library) == b"recorded":
+    if raw.attempt("FUNCTION", "LOAD", library) == b"recorded":
         yield "library", raw.command("FUNCTION", "DUMP").hex(), None
 
 

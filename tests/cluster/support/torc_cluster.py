@@ -182,6 +182,14 @@ class Raw:
         self.socket.sendall(data)
 
     def command(self, *words):
+        """Returns the reply. An error reply is raised, as redis.ResponseError."""
+        reply = self.attempt(*words)
+        if isinstance(reply, Exception):
+            raise reply
+        return reply
+
+    def attempt(self, *words):
+        """For a command that may fail: an error reply is returned like any other."""
         self.send(encode(*words))
         return self.reply()
 
@@ -363,9 +371,9 @@ class Node:
         return Raw(self.direct_port if direct else self.port, limit, self.host)
 
     def ask(self, *words, direct=False):
-        """One command on a connection of its own, its reply as it is on the wire."""
+        """Raw.attempt on a connection of its own. It may return an error, so compare what it returns."""
         with self.raw(direct) as raw:
-            return raw.command(*words)
+            return raw.attempt(*words)
 
     def kept_raw(self):
         """A bare connection to the direct port that stays open, for many small questions."""

@@ -31,7 +31,7 @@ def login(node, name, password="pw", direct=False):
 
 def try_login(node, *credentials):
     with anonymous(node) as raw:
-        return raw.command("AUTH", *credentials)
+        return raw.attempt("AUTH", *credentials)
 
 
 def set_user(node, name, *rules):
@@ -69,7 +69,7 @@ class LockedNode(Node):
     def raw(self, direct=False, limit=10.0):
         raw = super().raw(direct, limit)
         if self.cluster.credentials:
-            raw.command("AUTH", *self.cluster.credentials)
+            raw.attempt("AUTH", *self.cluster.credentials)
         return raw
 
 

@@ -267,7 +267,7 @@ class Writers:
                 key = rng.choice(self.keys)
                 words = rng.choice([("SET", key, rng.random()), ("DEL", key), ("APPEND", key, "x"),
                                     ("SET", key, rng.random(), "PX", rng.randrange(1, 100))])
-                raw.command(*words)
+                raw.attempt(*words)
                 self.writes += 1
             except (OSError, EOFError):
                 raw = None
@@ -276,7 +276,7 @@ class Writers:
 def find_stale(cluster, caches, keys):
     with cluster.running()[0].raw() as raw:
         for key in keys:
-            now = raw.command("GET", key)
+            now = raw.attempt("GET", key)
             for cache in caches:
                 kept = cache.kept.get(key, (None, now))[1]
                 kept = kept[1][:-2] if isinstance(kept, tuple) else None if kept in (b"_", b"$-1") else kept

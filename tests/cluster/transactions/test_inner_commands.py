@@ -160,7 +160,7 @@ def test_a_script_of_the_direct_port_stays_at_its_node(cluster):
         others = sorted(set(keys) - set(own))
         for write in ("'del', ARGV[1]", "'del', keys[2], ARGV[1]", "'rename', keys[2], ARGV[1]"):
             text = f"local keys = redis.call('keys', '*') redis.call('del', keys[1]) redis.call({write})"
-            assert "non local key" in str(raw.command("EVAL", text, 0, others[0]))
+            assert "non local key" in str(raw.attempt("EVAL", text, 0, others[0]))
         assert raw.command("EVAL", DELETE_MATCHING, 0, "*") == [len(own), 0]
     assert sorted(cluster[0].client().keys()) == others
 
@@ -252,13 +252,13 @@ def restricted(cluster):
 
 
 def test_the_rules_of_users_apply(cluster, restricted):
-    refusal = restricted.command(*script("redis.call('keys', '*')"))
+    refusal = restricted.attempt(*script("redis.call('keys', '*')"))
     assert "no permissions to run the 'keys' command" in str(refusal)
     assert "EXECABORT" in str(exchange(restricted, multi(("KEYS", "*")))[-1])
     for change, permitted in (("-dbsize", True), ("-info", False)):
         assert exchange(restricted, [("MULTI",), ("INFO", "server")]) == [b"OK", b"QUEUED"]
         set_user(cluster[0], "app", change)
-        assert isinstance(restricted.command("EXEC"), redis.ResponseError) != permitted
+        assert isinstance(restricted.attempt("EXEC"), redis.ResponseError) != permitted
 
 
 def test_a_script_lists_many_keys_after_the_view_has_changed(new_cluster):

@@ -154,5 +154,5 @@ def test_a_pop_that_is_hard_to_foresee(nodes, setup, first, expected):
         for _ in range(8):
             raw.command("DEL", queue)
             raw.command(setup[0], queue, *setup[1:])
-            reply = raw.command("EVAL", first + " " + TAKE_JOB, 2, queue, tag)
+            reply = raw.attempt("EVAL", first + " " + TAKE_JOB, 2, queue, tag)
             assert (str(reply).split()[0] if isinstance(reply, Exception) else reply) == expected

@@ -9,6 +9,7 @@ import time
 
 import pytest
 
+from persisted import ok
 from torc_cluster import Cluster, encode, key_for, parse_info, wait_until
 
 LIFE_MS = 500  # of keys that expire during a transaction
@@ -76,7 +77,7 @@ def test_a_key_that_a_script_has_seen_does_not_expire_under_it(nodes, key_at, pl
         redis.call('get', KEYS[3])
         local count = redis.call('incr', KEYS[2])
         return {seen, count, left, redis.call('pttl', KEYS[2]), before, redis.call('time')}"""
-    assert nodes[0].ask("SCRIPT", "LOAD", script)
+    ok(nodes[0], "SCRIPT", "LOAD", script)
     expiry_ms = set_expiring(nodes[0], key)
     with nodes[0].raw() as raw:
         with stopped(nodes[2]):
@@ -150,7 +151,7 @@ def test_a_transaction_sees_no_key_alive_after_others_have_seen_a_later_one_expi
         if seen == 1 then redis.call('set', KEYS[4], 1) end
         local name = redis.call('get', KEYS[2]) or KEYS[3]
         return {seen, redis.call('exists', name)}"""
-    assert nodes[0].ask("SCRIPT", "LOAD", script)
+    ok(nodes[0], "SCRIPT", "LOAD", script)
     wait_until(lambda: nodes[0].ask("EXISTS", f"{early}:log", far) == 0)
     with nodes[0].raw() as raw:
         with stopped(nodes[2]):
@@ -168,7 +169,7 @@ def test_time_does_not_go_back_for_transactions_that_share_a_key(nodes, key_at):
         if KEYS[2] then redis.call('get', KEYS[2]) end
         local time = redis.call('time')
         return redis.call('rpush', ARGV[1], time[1] .. string.format('%06d', time[2]))"""
-    assert nodes[0].ask("SCRIPT", "LOAD", script)
+    ok(nodes[0], "SCRIPT", "LOAD", script)
     with nodes[0].raw() as raw:
         with stopped(nodes[2]):
             sent = proxied(nodes[0])

@@ -7,6 +7,7 @@ import itertools
 import pytest
 
 from netns import NetCluster, Network
+from persisted import ok
 from recovery import wait_recovered
 from torc_cluster import PATIENCE, encode, key_for, slot_of, wait_until
 
@@ -96,7 +97,8 @@ def test_messages_of_a_pipeline_come_in_order(cluster, replies):
 def test_publish_behind_a_transaction_counts_all_receivers(cluster):
     commands = [*FORMS["transaction over slots"]("counted:1", "counted:2", ""), ("PUBLISH", "counted", "")]
     with cluster[1].raw() as one, cluster[1].raw() as two, cluster[0].raw() as raw:
-        assert one.command("SUBSCRIBE", "counted") and two.command("SUBSCRIBE", "counted")
+        for subscriber in one, two:
+            assert subscriber.command("SUBSCRIBE", "counted") == [b"subscribe", b"counted", 1]
         assert ask(raw, commands) == 2
 
 
@@ -188,7 +190,7 @@ def test_the_successor_of_a_primary_answers_with_the_messages(faulty):
                 for number in range(len(cases))]
         for raw, (one, _) in zip(clients, keys):
             assert raw.command("GET", one) is None  # opens the connections between the nodes
-        assert asked.ask("SCRIPT", "LOAD", WRITE + PUBLISH)
+        ok(asked, "SCRIPT", "LOAD", WRITE + PUBLISH)
         faulty.network.cut([primary.index], [asked.index], both=False)
         requests = [FORMS[form](*pair, text) for (form, text), pair in zip(cases, keys)]
         for raw, commands in zip(clients, requests):

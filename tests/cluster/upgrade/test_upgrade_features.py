@@ -146,7 +146,7 @@ def expect_level_3_streams(cluster, node, allowed):
     many = [f"{{{key}}}{i}" for key in keys for i in range(3)]
     with node.raw() as raw:
         for key in (*keys, *many):
-            raw.command("XGROUP", "CREATE", key, "g", 0, "MKSTREAM")
+            raw.attempt("XGROUP", "CREATE", key, "g", 0, "MKSTREAM")
         for key, owner in zip(keys, cluster.nodes):
             claim = ("XREADGROUP", "GROUP", "g", "c", "CLAIM", 1, "BLOCK", 1, "STREAMS")
             for words in (("XADD", key, "IDMP", "p", "a", "*", "f", "v"), ("XCFGSET", key, "IDMP-MAXSIZE", 5),
@@ -154,7 +154,7 @@ def expect_level_3_streams(cluster, node, allowed):
                           (*claim, *many, *">" * len(many)),
                           ("GEOSEARCH", f"{{{key}}}geo", "BYPOLYGON", 3, 0, 0, 1, 0, 0, 1),
                           *(("RESTORE", f"{{{key}}}new", 0, dump, "REPLACE") for dump in dumps)):
-                reply = raw.command(*words)
+                reply = raw.attempt(*words)
                 if allowed:
                     assert not isinstance(reply, Exception), words
                 elif owner.program == NEW.node and len(words) < len(many) * 2:
@@ -204,7 +204,7 @@ def expect_level_3_settings(node, allowed):
         reply = node.ask("CONFIG", "SET", name, value)
         assert reply == b"OK" if allowed else "once all nodes" in str(reply)
     with node.raw(limit=60) as raw:
-        reply = raw.command("TORC.GROUP", "ADD", "main", "REST")
+        reply = raw.attempt("TORC.GROUP", "ADD", "main", "REST")
         assert reply == b"OK" if allowed else "all nodes" in str(reply)
         assert not allowed or raw.command("TORC.GROUP", "REMOVE", "main") == b"OK"
 
@@ -278,8 +278,8 @@ def test_either_version_exports_at_every_step(new_cluster, old, tmp_path):
             assert path.read_bytes().startswith(b"REDIS0008" if has_level_3 else b"REDIS0012")
             assert path.read_bytes().count(b"key:") == 20
         with cluster[0].raw() as raw:
-            raw.command("REPLCONF", "capa", "eof", "rdb-only", 1, "rdb-for", "redis-7.0")
-            assert has_level_3 or "needs all nodes to run this release" in str(raw.command("SYNC"))
+            raw.attempt("REPLCONF", "capa", "eof", "rdb-only", 1, "rdb-for", "redis-7.0")
+            assert has_level_3 or "needs all nodes to run this release" in str(raw.attempt("SYNC"))
 
 
 @each_of(LATER)

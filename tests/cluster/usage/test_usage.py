@@ -257,12 +257,12 @@ def test_prefixes_need_the_right_to_read_all_keys(new_cluster):
     assert "secret:" in well(cluster, "prefixes", "--user", "monitor", "--password", "pw")
     script = "return redis.pcall('INFO', 'prefixes')"
     with login(cluster[0], "tenant") as raw:
-        assert code(raw.command("INFO", "prefixes")) == "NOPERM"
+        assert code(raw.attempt("INFO", "prefixes")) == "NOPERM"
         others = [("INFO", "everything"), ("INFO", "prefixes", "keyspace"), ("EVAL", script, 0),
                   ("EVAL", script, 1, "mine:1"), ("EVAL", script, 2, "mine:1", "mine:2"),
                   ("MULTI",), ("INFO", "prefixes"), ("EXEC",),
                   ("MULTI",), ("GET", "mine:1"), ("GET", "mine:2"), ("INFO", "prefixes"), ("EXEC",)]
-        assert b"secret".hex() not in str([raw.command(*words) for words in others])
+        assert b"secret".hex() not in str([raw.attempt(*words) for words in others])
     assert b"secret".hex() in cluster[0].ask("INFO", "prefixes").decode()
 
 

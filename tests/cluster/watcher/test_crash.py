@@ -89,7 +89,7 @@ def test_only_an_administrator_may_crash_a_node(new_cluster):
     with node.raw() as raw:
         assert raw.command("AUTH", "app", "pw") == b"OK"
         for words in (["SEGFAULT"], ["CRASH", "k"]):
-            assert str(raw.command("DEBUG", *words)).startswith("NOPERM")
+            assert str(raw.attempt("DEBUG", *words)).startswith("NOPERM")
     assert "not allowed from script" in str(node.ask("EVAL", "redis.call('debug', 'crash', KEYS[1])", 1, "k"))
     assert "syntax" in str(node.ask("DEBUG", "CRASH", "k", "SOFTLY"))
 
@@ -149,7 +149,7 @@ def test_a_transaction_is_not_begun_again(scene, home, thread):
         raw.command("INCR", getattr(scene, home))
         raw.command("INCR", scene.far)
         assert raw.command("DEBUG", "CRASH", scene.key, *thread) == b"QUEUED"
-        scene.check(raw.command("EXEC"))
+        scene.check(raw.attempt("EXEC"))
 
 
 @pytest.mark.failover
