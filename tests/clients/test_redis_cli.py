@@ -110,7 +110,7 @@ def test_info_has_what_monitoring_reads(cluster):
     assert set(MONITORED.split()) <= names
 
 
-def fill(cluster):
+def add_small_keys(cluster):
     """300 small keys. Returns a name for one more, which the first node does not lead."""
     cluster[0].client().mset({f"small:{number}": "v" for number in range(300)})
     primaries = cluster.primaries()
@@ -127,7 +127,7 @@ def first_lines(port, count, *words):
 
 
 def test_bigkeys_and_memkeys_see_each_key_of_the_cluster_once(cluster):
-    key = fill(cluster)
+    key = add_small_keys(cluster)
     cluster[0].ask("SET", key, "v" * 5000)
     for mode, size in (("--bigkeys", 5000), ("--memkeys", cluster[2].ask("MEMORY", "USAGE", key))):
         report = redis_cli(cluster[0].port, mode)
@@ -137,13 +137,13 @@ def test_bigkeys_and_memkeys_see_each_key_of_the_cluster_once(cluster):
 
 def test_hotkeys_finds_the_hot_key_of_another_node(cluster):
     client = cluster[0].client()
-    key = fill(cluster)
+    key = add_small_keys(cluster)
     client.config_set("maxmemory-policy", "allkeys-lfu")
     try:
         names = client.keys()
         wait_until(lambda: [client.object("FREQ", name) for name in names], what="all nodes count accesses")
         client.flushall()
-        fill(cluster)
+        add_small_keys(cluster)
         client.set(key, "v")
         client.mget([key] * 2000)
         report = redis_cli(cluster[0].port, "--hotkeys")
@@ -159,7 +159,7 @@ def test_hotkeys_works_with_a_limit_and_the_default_policy(cluster):
     try:
         for node in cluster.nodes:
             node.client().config_set("maxmemory", "1gb")
-        key = fill(cluster)
+        key = add_small_keys(cluster)
         client.set(key, "v")
         client.mget([key] * 10)
         report = redis_cli(cluster[0].port, "--hotkeys")
@@ -170,7 +170,7 @@ def test_hotkeys_works_with_a_limit_and_the_default_policy(cluster):
 
 
 def test_stat_counts_the_keys_of_the_cluster(cluster):
-    fill(cluster)
+    add_small_keys(cluster)
     wait_until(lambda: first_lines(cluster[0].port, 3, "--stat")[2].split()[0] == "300", what="300 keys")
 
 

@@ -18,7 +18,7 @@ def keys_at_two_nodes(cluster):
     return [key_for(lambda slot, node=node: table[slot] is node, "filter") for node in cluster.nodes[:2]]
 
 
-def fill(node):
+def add_filters(node):
     """Returns the dump of each filter."""
     ok(node, "BF.INSERT", "grown", "ERROR", EXACT, "CAPACITY", 2, "ITEMS", *range(700))
     ok(node, "BF.INSERT", "large", "ERROR", EXACT, "CAPACITY", LARGE, "ITEMS", *range(700))
@@ -113,7 +113,7 @@ def test_a_user_needs_the_category_and_the_key(cluster):
 
 def test_filters_come_back_whole_from_an_export_and_from_chunks(cluster, tmp_path):
     node = cluster[0]
-    written = fill(node)
+    written = add_filters(node)
     assert "for Torc only, because it has Bloom filters" in well(cluster, "export", tmp_path / "all.rdb")
     ok(node, "FLUSHALL")
     out = well(cluster, "import", tmp_path / "all.rdb")
@@ -130,7 +130,7 @@ def test_filters_come_back_whole_from_an_export_and_from_chunks(cluster, tmp_pat
 def test_redis_and_torc_refuse_the_filters_of_each_other(cluster, redis_server, tmp_path):
     node = cluster[0]
     with Raw(redis_server) as server:
-        assert "Bad data format" in str(server.attempt("RESTORE", "filter", 0, fill(node)[b"grown"]))
+        assert "Bad data format" in str(server.attempt("RESTORE", "filter", 0, add_filters(node)[b"grown"]))
     ok(node, "FLUSHALL")
     value = bytes.fromhex("813016e5a289bef80400")  # the id of MBbloom--, and no fields
     assert "add the items again" in str(node.ask("RESTORE", "theirs", 0, b"\7" + value + b"\x09" + bytes(9)))
@@ -148,7 +148,7 @@ def test_redis_and_torc_refuse_the_filters_of_each_other(cluster, redis_server, 
 
 def test_compare_sees_one_item(cluster, new_cluster):
     other = new_cluster(1)[0]
-    assert fill(other) == fill(cluster[0])
+    assert add_filters(other) == add_filters(cluster[0])
     well(cluster, "compare", f"redis://127.0.0.1:{other.port}")
     ok(other, "BF.ADD", "large", "a")
     ok(cluster[0], "BF.ADD", "large", "b")
@@ -175,7 +175,7 @@ def test_a_layer_that_does_not_fit_changes_nothing(new_cluster, eviction):
 @pytest.mark.parametrize("mode", MODES)
 def test_filters_survive_a_crash_of_all_nodes(new_cluster, mode, tmp_path):
     cluster = persisting(new_cluster, 2, mode)
-    fill(cluster[0])
+    add_filters(cluster[0])
     ok(cluster[0], "BGREWRITEAOF" if mode != "snapshot" else "SAVE")
     for key in ("grown", "large"):
         ok(cluster[1], "BF.MADD", key, *range(500, 3000))

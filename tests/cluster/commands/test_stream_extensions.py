@@ -16,7 +16,7 @@ from waiters import Waiters, all_waiting
 RETRIES = ("XADD s IDMP p a * f 1", "XADD s IDMPAUTO p * f 2 g 2", "XADD s IDMP q a * f 3")
 
 
-def fill(raw):
+def add_stream(raw):
     """Returns the ids that the retries must get."""
     ask(raw, *(f"XADD s {number} f v" for number in range(1, 6)), "XGROUP CREATE s g 0",
         "XCFGSET s IDMP-DURATION 9000 IDMP-MAXSIZE 7", "XREADGROUP GROUP g ann COUNT 4 STREAMS s >",
@@ -41,7 +41,7 @@ def expect_filled(raw, ids):
 
 def test_replicas_have_the_same_and_forget_with_their_primary(cluster):
     with cluster[0].raw() as raw:
-        fill(raw)
+        add_stream(raw)
         ask(raw, *RETRIES, "COPY s brief", "XCFGSET brief IDMP-DURATION 1",
             *(f"XADD brief IDMP p{number % 9} {number} * f v" for number in range(300)))
         assert "All is well" in well(cluster, "check")
@@ -66,7 +66,7 @@ def test_a_released_entry_ends_a_wait_and_a_client_that_leaves_is_forgotten(clus
 def test_all_survives_a_kill(new_cluster, mode):
     cluster = persisting(new_cluster, 1, mode)
     with cluster[0].raw() as raw:
-        ids = fill(raw)
+        ids = add_stream(raw)
     ok(cluster[0], "SAVE")
     kill_all(cluster)
     start_all(cluster)
@@ -81,7 +81,7 @@ def test_an_export_has_the_version_that_the_stream_needs(cluster, control_progra
         version, out = version_of(cluster, path)
         assert version == "REDIS0013" and "for Redis 8.6 or later" in out
         ask(raw, "DEL s")
-        ids = fill(raw)
+        ids = add_stream(raw)
         assert version_of(cluster, path, "--for", "redis-7.0")[0] == "REDIS0010"
         with loaded(control_program, path) as server:
             assert ask(server, "XPENDING s g")[3] == [[b"ann", b"1"], [b"bob", b"1"], [b"released", b"3"]]
@@ -110,7 +110,7 @@ def test_a_replayed_xadd_does_what_the_source_did(cluster, tmp_path):
 @pytest.mark.fetches
 def test_redis_8_takes_an_export_and_a_dump(cluster, tmp_path):
     with cluster[0].raw() as raw:
-        ids = fill(raw)
+        ids = add_stream(raw)
         ask(raw, "XADD only IDMP p a * f v")
         version_of(cluster, tmp_path / "all.rdb")
         with loaded(server_program("redis", "8.8"), tmp_path / "all.rdb") as server:
@@ -130,13 +130,13 @@ def test_redis_8_is_imported(cluster, way):
                  "--aof-use-rdb-preamble", "no") as source, cluster[0].raw() as raw:
         if way == "follow":
             with following(cluster, source.url, "--follow") as process:
-                ids = fill(source)
+                ids = add_stream(source)
                 ask(source, *RETRIES, "SET last 1")
                 wait_until(lambda: raw.command("GET", "last"))
                 process.terminate()
                 assert end(process)[::2] == (WELL, "")
         else:
-            ids = fill(source)
+            ids = add_stream(source)
             ask(source, *RETRIES, "BGREWRITEAOF" if way == "rewritten log" else "PING")
             wait_until(lambda: b"aof_rewrite_in_progress:0" in ask(source, "INFO persistence"))
             folder = pathlib.Path(ask(source, "CONFIG GET dir")[1].decode()) / "appendonlydir"

@@ -182,7 +182,7 @@ class Work:
                 self.handle(client, key, entries)
 
 
-def fill(client, key, work):
+def add_old_entries(client, key, work):
     """So much, and so much of it pending, that it is copied in pieces while it changes."""
     for first in range(0, OLD_ENTRIES, 500):
         pipeline = client.pipeline(transaction=False)
@@ -208,7 +208,7 @@ def test_a_group_survives_the_nodes_that_lead_it():
             client.xgroup_create(key, "g", "0", mkstream=True)
         cluster.wait_copied(keys)
         work = Work([second, last], keys)
-        fill(client, keys[0], work)
+        add_old_entries(client, keys[0], work)
         for thread in work.threads:
             thread.start()
         try:

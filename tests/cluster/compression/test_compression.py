@@ -48,7 +48,7 @@ def present(node, numbers, make=record, prefix="key:"):
     return [number for number, value in values.items() if value is not None]
 
 
-def fill(cluster, count, more=()):
+def add_records(cluster, count, more=()):
     """Waits for the first dictionaries, so that a busy machine makes no node evict."""
     written = 0
     while not all(figure(node, "compress_dictionaries") for node in cluster.nodes):
@@ -66,7 +66,7 @@ def test_a_full_node_holds_several_times_the_keys(new_cluster):
     write(node, [0], prefix="yek:")
     described = [("MEMORY", "USAGE"), ("OBJECT", "ENCODING"), ("STRLEN",), ("DUMP",)]
     plain = [node.ask(*words, "yek:0") for words in described]
-    fill(cluster, 6 * PLAIN_KEYS)
+    add_records(cluster, 6 * PLAIN_KEYS)
     assert node.ask("DBSIZE") > 3 * PLAIN_KEYS
     assert len(present(node, range(0, 6 * PLAIN_KEYS, 10))) > 3 * PLAIN_KEYS / 10
 
@@ -110,7 +110,7 @@ def test_the_cpu_time_leaves_out_what_a_node_has_stood_still(new_cluster):
 def test_dictionaries_follow_the_values(new_cluster):
     cluster = new_cluster(1, (*AUTO, "--eviction", "random"))
     node = cluster[0]
-    fill(cluster, 2 * PLAIN_KEYS)
+    add_records(cluster, 2 * PLAIN_KEYS)
     pages = range(100, 6 * PLAIN_KEYS)  # they replace all records but the first
     write(node, pages, page)
     assert len(present(node, pages[::10], page)) > 3 * PLAIN_KEYS / 10
@@ -141,7 +141,7 @@ def test_a_value_that_is_read_often_becomes_plain(new_cluster):
     cluster = new_cluster(1, AUTO)
     node = cluster[0]
     node.pin_overhead(USUAL_OVERHEAD)  # or the node may compress too much, and then expand cold values
-    fill(cluster, 2 * PLAIN_KEYS)
+    add_records(cluster, 2 * PLAIN_KEYS)
     # Over half of all values are compressed. The newest ones are not if the node had just made room.
     hot = present(node, range(0, 2 * PLAIN_KEYS, PLAIN_KEYS // 20))
     before = figure(node, "total_values_expanded")
@@ -166,7 +166,7 @@ def test_a_key_that_loses_its_expiry_becomes_plain(new_cluster):
     cluster = new_cluster(1, (*AUTO, "--eviction", "volatile-lru"))
     node = cluster[0]
     node.pin_overhead(USUAL_OVERHEAD)  # one that rises after the flood would leave no room to expand a value
-    fill(cluster, 2 * PLAIN_KEYS, more=("EX", 9000))
+    add_records(cluster, 2 * PLAIN_KEYS, more=("EX", 9000))
     wait_until(lambda: figure(node, "used_memory") < 0.92 * (LIMIT - USUAL_OVERHEAD))
     last = present(node, range(100))
     send_well(node, (("PERSIST", f"key:{number}") for number in last))
@@ -185,7 +185,7 @@ def test_a_key_that_loses_its_expiry_becomes_plain(new_cluster):
 def test_switching_it_off_loses_no_key(new_cluster):
     cluster = new_cluster(1, AUTO)
     node = cluster[0]
-    fill(cluster, 2 * PLAIN_KEYS)
+    add_records(cluster, 2 * PLAIN_KEYS)
     ok(node, "CONFIG", "SET", "compress", "off")
     there = present(node, range(2 * PLAIN_KEYS))
     assert len(there) > 1.5 * PLAIN_KEYS
@@ -231,7 +231,7 @@ def test_a_group_and_an_export_take_compressed_keys(new_cluster, tmp_path):
     cluster, other = new_cluster(3, AUTO), new_cluster(1)
     count = 2 * PLAIN_KEYS
     write(cluster[0], range(500), prefix="job:")
-    fill(cluster, count)
+    add_records(cluster, count)
     wait_until(lambda: figure(cluster[0], "compressed_keys") > 0)
     well(cluster, "group", "add", "jobs", "job:", "--yes")
     well(cluster, "export", tmp_path / "all.rdb")
@@ -276,7 +276,7 @@ def test_it_waits_for_the_last_node(new_cluster, old):
 @pytest.mark.parametrize("mode", ["snapshot", "everysec"])
 def test_a_node_loads_more_than_fits_plain(new_cluster, mode):
     cluster = persisting(new_cluster, 1, mode, *AUTO)
-    fill(cluster, 3 * PLAIN_KEYS)
+    add_records(cluster, 3 * PLAIN_KEYS)
     ok(cluster[0], "SAVE")
     there = present(cluster[0], range(0, 3 * PLAIN_KEYS, 10))
     kill_all(cluster)
@@ -290,7 +290,7 @@ def test_a_node_loads_more_than_fits_plain(new_cluster, mode):
 def test_a_node_is_refilled_with_more_than_fits_plain(new_cluster):
     cluster = new_cluster(3, AUTO)
     count = 4 * PLAIN_KEYS
-    fill(cluster, count)
+    add_records(cluster, count)
     there = present(cluster[0], range(0, count, 10))
     cluster[2].kill_process()
     start([cluster[2]])

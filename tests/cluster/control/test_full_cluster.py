@@ -5,6 +5,7 @@ import time
 
 import pytest
 
+from filling import fill, numbered
 from memory_limit import wait_resident, watched
 from seeds import random_bytes
 from torc_cluster import BUILD, encode, key_for, parse_info, slot_of, wait_until
@@ -14,14 +15,10 @@ MEMORY = 64 * MEGABYTE
 OPTIONS = ["--memory", MEMORY, "--threads", 1]
 
 
-def fill(cluster, count=None):
+def fill_up(cluster, count=None):
     """By default more than fits. Nodes may evict more until the next view, so count keys after it."""
-    request = encode("SET", "key:%06d" % 0, "x" * 1000).replace(b"000000", b"%06d")
-    with cluster[0].raw(limit=60) as raw:
-        raw.send(encode("CLIENT", "REPLY", "OFF"))
-        for first in range(0, count or len(cluster.nodes) * 24_000, 1000):
-            raw.send(b"".join(request % i for i in range(first, first + 1000)))
-        assert raw.command("CLIENT", "REPLY", "ON") == b"OK"
+    keys = [f"key:{number:06}" for number in range(count or len(cluster.nodes) * 24_000)]
+    fill(cluster[0], keys, may_refuse=True)
     if count is None and cluster[0].ask("CONFIG", "GET", "eviction")[1] != b"none":
         wait_resident(cluster.nodes, 1.03, MEMORY)
 
@@ -56,7 +53,7 @@ def ring(node, *words):
 @pytest.mark.failover
 def test_restarts_evict_nothing(new_cluster):
     cluster = new_cluster(3, OPTIONS)
-    fill(cluster)
+    fill_up(cluster)
 
     def has_settled():
         """For some seconds after a flood the overhead still rises, and costs keys."""
@@ -77,7 +74,7 @@ def test_restarts_evict_nothing(new_cluster):
 @pytest.mark.failover
 def test_losing_one_node_of_four_costs_a_quarter(new_cluster):
     cluster = new_cluster(4, OPTIONS)
-    fill(cluster)
+    fill_up(cluster)
     with watched(cluster.nodes[:3], MEMORY) as peaks:
         node_id, before = kill(cluster, cluster[3])
         assert cluster[0].ask("CLUSTER", "FORGET", node_id) == b"OK"
@@ -91,7 +88,7 @@ def test_losing_one_node_of_four_costs_a_quarter(new_cluster):
 def test_a_new_node_takes_the_place_of_a_dead_one(new_cluster, eviction, kept):
     """The others gain slots and lose as many, and have no room for both at once."""
     cluster = new_cluster(4, [*OPTIONS, "--eviction", eviction], room=5)
-    fill(cluster)
+    fill_up(cluster)
     memory = MEMORY
     if eviction == "none":  # a node may end up with a twentieth more slots, by chance
         memory += 3 * MEGABYTE
@@ -110,7 +107,7 @@ def test_a_node_with_many_workers_joins_within_its_limit(new_cluster):
     """The others have memory to spare, and 80 streams on which they could send it all at once."""
     memory = 2 * MEMORY
     cluster = new_cluster(5, ["--memory", "4gb", "--threads", 16, "--lease-ms", 5000], room=6)
-    fill(cluster, 310_000)
+    fill_up(cluster, 310_000)
     joiner = cluster.add("--memory", memory)
     cluster.wait_formed(120)
     assert joiner.resident_bytes(peak=True) <= 1.10 * memory
@@ -120,7 +117,7 @@ def test_a_node_with_many_workers_joins_within_its_limit(new_cluster):
 @pytest.mark.parametrize("unasked", [False, True], ids=["forget", "replace-after"])
 def test_copies_that_do_not_fit_wait_for_memory(new_cluster, unasked):
     cluster = new_cluster(4, [*OPTIONS, "--eviction", "none", "--replace-after", int(unasked)], room=5)
-    fill(cluster)
+    fill_up(cluster)
     left = cluster.nodes[:3]
     with watched(left, MEMORY) as peaks:
         node_id, before = kill(cluster, cluster[3])
@@ -142,7 +139,7 @@ def test_copies_that_do_not_fit_wait_for_memory(new_cluster, unasked):
 def test_a_node_that_restarts_with_less_memory_takes_what_fits(new_cluster, eviction):
     cluster = new_cluster(2, ["--memory", MEMORY + MEMORY // 2, "--threads", 1, "--eviction", eviction])
     other, small = cluster.nodes
-    fill(cluster, 60_000)
+    fill_up(cluster, 60_000)
     assert small.terminate() == 0
     before = wait_until(lambda: other.client().dbsize())
     small.arguments += ["--memory", MEMORY]
@@ -164,18 +161,11 @@ def keys_of_big(node):
     return node.ask("CLUSTER", "COUNTKEYSINSLOT", slot_of("{big}"))
 
 
-def fill_one_slot(node, megabytes):
-    with node.raw(limit=60) as raw:
-        for first in range(0, megabytes * 100, 100):
-            raw.send(b"".join(encode("SET", f"{{big}}{i}", "x" * 10_000) for i in range(first, first + 100)))
-            assert all(raw.reply() == b"OK" for _ in range(100))
-
-
 @pytest.mark.failover
 def test_a_large_slot_is_refilled_in_the_place_of_its_old_copy(new_cluster):
     cluster = new_cluster(3, ["--memory", 3 * MEMORY, "--threads", 1])
     primary = cluster.primary("{big}")
-    fill_one_slot(primary, 36)
+    fill(primary, numbered("{big}", 3600), "x" * 10_000)
     replica = next(node for node in cluster.nodes if node is not primary and keys_of_big(node) > 0)
     assert replica.ask("CONFIG", "SET", "memory", MEMORY) == b"OK"
     with watched([replica], MEMORY) as peaks:
@@ -193,7 +183,8 @@ def test_an_owner_without_memory_for_a_large_slot_is_taken_out_first(new_cluster
     """One of the two is the next primary, and has to fetch the slot."""
     cluster = new_cluster(3, ["--memory", 3 * MEMORY, "--threads", 1, "--eviction", "none", "--copies", 3])
     primary = cluster.primary("{big}")
-    fill_one_slot(primary, 30)  # it fits MEMORY once, with room for the writes below
+    # It fits MEMORY once, with room for the writes below.
+    fill(primary, numbered("{big}", 3000), "x" * 10_000)
     others = [node for node in cluster.nodes if node is not primary]
     for node in others:
         assert node.ask("CONFIG", "SET", "memory", MEMORY) == b"OK"
@@ -215,7 +206,7 @@ def test_a_node_that_leads_nothing_passes_large_values_on(new_cluster):
     leader, follower = cluster.nodes
     assert leader.ask("CLUSTER", "FAILOVER") == b"OK"
     wait_until(lambda: figure(follower, "slots_primary") == 0)
-    fill(cluster)
+    fill_up(cluster)
     key = key_for(lambda slot: True)
     value = random_bytes(6 * MEGABYTE)
     with watched(cluster.nodes, MEMORY) as peaks, follower.raw(limit=60) as raw:

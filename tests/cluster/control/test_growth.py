@@ -66,7 +66,7 @@ def expiry_of(started_ms, number):
     return started_ms + FAR_MS + number if number % 3 == 0 else None
 
 
-def fill(node, started_ms):
+def add_still_keys(node, started_ms):
     pipeline = node.client().pipeline(transaction=False)
     for number, (key, value) in enumerate(STILL.items()):
         pipeline.set(key, value, pxat=expiry_of(started_ms, number))
@@ -93,7 +93,7 @@ def all_keys(history, aware):
 def test_one_three_five_two(new_cluster):
     cluster = new_cluster(1, fast_arguments(), room=5)
     started_ms = int(time.time() * 1000)
-    fill(cluster[0], started_ms)
+    add_still_keys(cluster[0], started_ms)
     history = History(endpoints(cluster), SEED, stay=True, writers=3)
     aware = AwareClient(cluster[0])
     aware.start()

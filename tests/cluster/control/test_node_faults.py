@@ -3,6 +3,7 @@
 import pytest
 import redis
 
+from filling import fill, numbered
 from torc_cluster import encode, slot_of, wait_until
 
 pytestmark = pytest.mark.failover
@@ -23,9 +24,9 @@ def ask_clearly(node, *words):
     return reply
 
 
-def fill(cluster, count=200):
-    names = [f"fault:{i}" for i in range(count)]
-    cluster[0].client().mset({name: name for name in names})
+def add_copied_keys(cluster, count=200):
+    names = numbered("fault:", count)
+    fill(cluster[0], names, lambda name: name)
     cluster.wait_copied(names)
     return names
 
@@ -37,7 +38,7 @@ def led_by(cluster, node, names):
 
 def test_a_killed_node_hangs_nobody_and_others_serve_their_slots(new_cluster):
     cluster = new_cluster(3)
-    names = fill(cluster)
+    names = add_copied_keys(cluster)
     lost = led_by(cluster, cluster[2], names)
     kept = [name for name in names if name not in lost]
     assert lost and kept
@@ -57,7 +58,7 @@ def test_a_killed_node_hangs_nobody_and_others_serve_their_slots(new_cluster):
 
 def test_a_command_in_flight_to_a_node_that_dies_is_answered(new_cluster):
     cluster = new_cluster(3)
-    names = fill(cluster)
+    names = add_copied_keys(cluster)
     lost = led_by(cluster, cluster[1], names)
     cluster[1].pause()
     with cluster[0].raw(limit=ANSWER_SECONDS) as raw:
@@ -72,7 +73,7 @@ def test_a_command_in_flight_to_a_node_that_dies_is_answered(new_cluster):
 
 def test_a_paused_node_hangs_nobody_and_goes_on_when_resumed(new_cluster):
     cluster = new_cluster(3)
-    names = fill(cluster)
+    names = add_copied_keys(cluster)
     lost = led_by(cluster, cluster[0], names)
     kept = [name for name in names if name not in lost]
     cluster[0].pause()
@@ -89,7 +90,7 @@ def test_a_paused_node_hangs_nobody_and_goes_on_when_resumed(new_cluster):
 
 def test_commands_on_all_keys_wait_for_no_node_that_has_left(new_cluster):
     cluster = new_cluster(3, ["--proxy-timeout-ms", 120000])
-    names = fill(cluster)
+    names = add_copied_keys(cluster)
     leaving = cluster[2].ask("CLUSTER", "MYID")
     with cluster[0].raw(limit=30) as counting, cluster[0].raw(limit=30) as listing:
         cluster[2].kill()
@@ -103,7 +104,7 @@ def test_commands_on_all_keys_wait_for_no_node_that_has_left(new_cluster):
 def test_commands_on_all_keys_wait_at_a_node_that_was_replaced(new_cluster):
     """The node executes its part by the view that it remembers, and only then hears that it was down."""
     cluster = new_cluster(3, ["--proxy-timeout-ms", 120000])
-    names = fill(cluster)
+    names = add_copied_keys(cluster)
     with cluster[2].raw(limit=30) as counting, cluster[2].raw(limit=30) as listing:
         cluster[2].pause()
         wait_until(lambda: cluster.info(cluster[0])["cluster_nodes_down"] == "1")
@@ -122,7 +123,7 @@ def test_commands_on_all_keys_wait_at_a_node_that_was_replaced(new_cluster):
 
 def test_a_restarted_node_comes_back_and_serves(new_cluster):
     cluster = new_cluster(3)
-    names = fill(cluster)
+    names = add_copied_keys(cluster)
     cluster[1].kill()
     cluster[1].start()
     cluster[1].wait_answers()
@@ -136,7 +137,7 @@ def test_a_restarted_node_comes_back_and_serves(new_cluster):
 
 def test_slots_of_a_killed_node_are_served_by_its_replicas(new_cluster):
     cluster = new_cluster(3)
-    names = fill(cluster)
+    names = add_copied_keys(cluster)
     cluster[2].kill()
     for node in cluster.nodes[:2]:
         wait_until(lambda node=node: node.client().mget(names) == [n.encode() for n in names], 20,

@@ -4,6 +4,7 @@ import signal
 
 import pytest
 
+from filling import fill, numbered
 from persisted import probe
 from ring_tool import WELL, address, run, well
 from torc_cluster import parse_info, run_node, wait_until
@@ -12,13 +13,6 @@ REMOVE = signal.SIGRTMIN + 2
 PERSIST = ["--persist", "everysec", "--threads", 1]
 SHORT_LEASE = ["--lease-ms", 2000]
 KEYS = 2000
-
-
-def fill(node, size=10):
-    with node.client().pipeline(transaction=False) as pipeline:
-        for number in range(KEYS):
-            pipeline.set(f"key:{number}", "x" * size)
-        pipeline.execute()
 
 
 def with_joiners(new_cluster, arguments, count):
@@ -46,7 +40,7 @@ def has_equal_shares(cluster):
 @pytest.mark.timing
 def test_two_nodes_remove_themselves_at_once_and_return_as_new_nodes(new_cluster, mode):
     cluster, leavers = with_joiners(new_cluster, ["--persist", mode, "--threads", 1], 2)
-    fill(cluster[0])
+    fill(cluster[0], numbered("key:", KEYS), "x" * 10)
     old_ids = {node.ask("CLUSTER", "MYID") for node in leavers}
     for node in leavers:
         assert data_files(node)
@@ -79,7 +73,7 @@ def test_a_node_that_an_operator_removes_does_not_join_again_by_itself(new_clust
 @pytest.mark.failover
 def test_with_persistence_a_node_stays_if_keys_would_be_evicted_and_a_restart_ends_the_request(new_cluster):
     cluster, [node] = with_joiners(new_cluster, [*PERSIST, *SHORT_LEASE, "--memory", "96mb"], 1)
-    fill(cluster[0], 50_000)
+    fill(cluster[0], numbered("key:", KEYS), "x" * 50_000)
     keys = cluster[0].ask("DBSIZE")
     assert keys > KEYS * 0.9  # nodes that are nearly full may evict for the queues of such a burst
     node.signal(REMOVE)
@@ -97,7 +91,7 @@ def test_with_persistence_a_node_stays_if_keys_would_be_evicted_and_a_restart_en
 @pytest.mark.failover
 def test_a_node_that_is_killed_while_it_removes_itself_gets_its_share_back(new_cluster):
     cluster, [node] = with_joiners(new_cluster, [*PERSIST, *SHORT_LEASE], 1)
-    fill(cluster[0], 10_000)
+    fill(cluster[0], numbered("key:", KEYS), "x" * 10_000)
     old_id = node.ask("CLUSTER", "MYID")
     for each in cluster.nodes:
         assert each.ask("CONFIG", "SET", "migration-rate", "100kb") == b"OK"
@@ -115,7 +109,7 @@ def test_a_node_that_is_killed_while_it_removes_itself_gets_its_share_back(new_c
 @pytest.mark.failover
 def test_unserved_slots_are_reported_and_a_forgotten_node_keeps_their_files(new_cluster, tmp_path):
     cluster, [node] = with_joiners(new_cluster, [*PERSIST, *SHORT_LEASE, "--copies", 1], 1)
-    fill(cluster[0])
+    fill(cluster[0], numbered("key:", KEYS), "x" * 10)
     old_id = node.ask("CLUSTER", "MYID").decode()
     assert node.terminate(60) == 0
     wait_until(lambda: f":{node.port}), which is down" in probe(cluster[0], "/cluster-health")[1], 60)

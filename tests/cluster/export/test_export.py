@@ -30,7 +30,7 @@ def ask(raw, *commands):
     return replies[-1]
 
 
-def fill(raw):
+def add_each_type(raw):
     names = [f"{i:024}" for i in range(BIG)]
     numbered = [word for i, name in enumerate(names) for word in (i, name)]
     ask(raw, "SELECT 3", "SET text three", "RPUSH list a 1", "SELECT 0", f"SET text zero PXAT {LATER_MS}",
@@ -77,7 +77,7 @@ def test_redis_and_import_load_all_that_the_cluster_has(cluster, control_program
     path, second = tmp_path / "all.rdb", tmp_path / "cli.rdb"
     cli = ["redis-cli", "-p", str(cluster[2].port)]
     with cluster[1].raw() as raw:
-        fill(raw)
+        add_each_type(raw)
         ask(raw, "FUNCTION FLUSH", ("FUNCTION", "LOAD", LIBRARY))
         try:
             assert "for Redis 7.4 or later" in well(cluster, "export", path)
@@ -172,7 +172,7 @@ def test_other_servers_load_the_file(cluster, tmp_path):
                 assert not times or streams(server) == streams(raw)
 
     with cluster[0].raw() as raw:
-        fill(raw)
+        add_each_type(raw)
         expect([newest])
         expect([valkey], "--for", "valkey")
         ask(raw, "HPERSIST hash FIELDS 1 g", "HPERSIST big:hash FIELDS 2 7 900")
@@ -196,7 +196,7 @@ def test_other_servers_load_the_file(cluster, tmp_path):
 ], ids=["keys", "flush", "flush-in-a-transaction"])
 def test_later_changes_are_not_in_the_file(cluster, control_program, tmp_path, changes):
     with cluster[0].raw() as raw:
-        fill(raw)
+        add_each_type(raw)
         fill_ballast(raw)
         well(cluster, "export", tmp_path / "before.rdb")
         with stalled_export(cluster[0]) as export:

@@ -9,6 +9,7 @@ import time
 import pytest
 
 import ring_tool
+from filling import fill
 from torc_cluster import (BUILD, Cluster, Node, encode, free_port_base, parse_info, run_node, slot_of,
                           wait_until)
 
@@ -51,10 +52,6 @@ class FlashCluster(Cluster):
     def __init__(self, count, *arguments, with_flash=range(9)):
         super().__init__(count, ["--threads", 2, "--memory", "128mb", *arguments], room=count + 1)
         self.with_flash = with_flash
-
-    def fill(self):
-        for key, value in VALUES.items():
-            assert self[0].client().set(key, value)
 
     def led_by(self, node):
         primaries = self.primaries()
@@ -114,7 +111,7 @@ def hanging_fixture(monkeypatch, tmp_path):
 @pytest.mark.long
 def test_a_node_with_a_corrupt_file_is_refilled_once_and_then_stays_out():
     with FlashCluster(3) as cluster:
-        cluster.fill()
+        fill(cluster[0], VALUES, VALUES.get)
         bad = cluster[1]
         identity = bad.ask("CLUSTER", "MYID")
         fail(cluster, bad, cluster[0])
@@ -132,7 +129,7 @@ def test_a_node_with_a_corrupt_file_is_refilled_once_and_then_stays_out():
 @pytest.mark.long
 def test_of_two_nodes_one_goes_on_without_its_bad_disk():
     with FlashCluster(2) as cluster:
-        cluster.fill()
+        fill(cluster[0], VALUES, VALUES.get)
         for starts in (2, 3):
             fail(cluster, cluster[0], cluster[1])
             wait_refilled(cluster, cluster[0], starts)
@@ -144,7 +141,7 @@ def test_of_two_nodes_one_goes_on_without_its_bad_disk():
 @pytest.mark.long
 def test_two_nodes_that_fail_at_once_keep_what_is_in_memory():
     with FlashCluster(3) as cluster:
-        cluster.fill()
+        fill(cluster[0], VALUES, VALUES.get)
         keys = [key for pair in zip(*map(cluster.led_by, cluster.nodes[1:])) for key in pair]
         for node in cluster.nodes[1:]:
             node.move_out()
@@ -164,7 +161,7 @@ def test_two_nodes_that_fail_at_once_keep_what_is_in_memory():
 def test_the_last_copy_stays_and_evicts_what_is_lost():
     with FlashCluster(1) as cluster:
         node = cluster[0]
-        cluster.fill()
+        fill(cluster[0], VALUES, VALUES.get)
         node.move_out()
         node.client().hset("hash", "field", 1)
         node.corrupt()
@@ -174,7 +171,7 @@ def test_the_last_copy_stays_and_evicts_what_is_lost():
         assert "flash-failed" in kinds(cluster)
         wait_until(lambda: "so it stays" in node.log())
         moved = node.flash("moved_values")
-        cluster.fill()
+        fill(cluster[0], VALUES, VALUES.get)
         assert count_lost(node) == 0 and node.flash("moved_values") == moved
         assert node.ask("HGET", "hash", "field") == b"1"
 
@@ -182,7 +179,7 @@ def test_the_last_copy_stays_and_evicts_what_is_lost():
 def test_a_kept_key_at_the_last_copy_is_an_error_and_never_a_miss():
     with FlashCluster(1) as cluster:
         node = cluster[0]
-        cluster.fill()
+        fill(cluster[0], VALUES, VALUES.get)
         node.move_out()
         node.client().config_set("eviction", "none")
         node.corrupt()
@@ -205,7 +202,7 @@ def test_a_lost_key_does_not_come_back_empty_from_a_refill():
 
     with FlashCluster(1, "--migration-rate", "1mb") as cluster:
         node = cluster[0]
-        cluster.fill()
+        fill(cluster[0], VALUES, VALUES.get)
         node.move_out()
         node.client().config_set("eviction", "none")
         node.corrupt()
@@ -221,7 +218,7 @@ def test_a_lost_key_does_not_come_back_empty_from_a_refill():
 def test_a_rescue_beside_a_bad_disk_saves_the_keys_in_memory(hanging, hangs):
     with FlashCluster(2) as cluster:
         node = cluster[1]
-        cluster.fill()
+        fill(cluster[0], VALUES, VALUES.get)
         for number in range(100):
             node.client().hset(f"hash:{number}", "field", number)
         node.move_out()
@@ -239,7 +236,7 @@ def test_a_rescue_beside_a_bad_disk_saves_the_keys_in_memory(hanging, hangs):
 @pytest.mark.long
 def test_a_hanging_disk_sets_its_node_aside_and_a_short_stall_does_not(hanging):
     with FlashCluster(3) as cluster:
-        cluster.fill()
+        fill(cluster[0], VALUES, VALUES.get)
         bad = cluster[1]
         keys = cluster.led_by(bad)
         bad.move_out()
@@ -261,7 +258,7 @@ def test_a_hanging_disk_sets_its_node_aside_and_a_short_stall_does_not(hanging):
 
 def test_status_shows_flash_and_names_the_node_without_it_and_persistence_is_refused():
     with FlashCluster(2, with_flash=[1]) as cluster:
-        cluster.fill()
+        fill(cluster[0], VALUES, VALUES.get)
         cluster[1].move_out()
         text = " ".join(ring_tool.run(cluster, "status")[1].split())
         assert "flash: 586k bytes of values, in files of 16.0M" in text
@@ -298,7 +295,7 @@ def test_values_on_flash_that_become_kept_count_as_memory_that_a_new_copy_needs(
         def unevictable():
             return int(parse_info(cluster[0].ask("INFO"))["memory_unevictable_bytes"])
 
-        cluster.fill()
+        fill(cluster[0], VALUES, VALUES.get)
         cluster[0].move_out()
         assert unevictable() == 0
         cluster[0].client().config_set("eviction", "none")

@@ -3,6 +3,7 @@
 import pytest
 
 from copy_check import Checked
+from filling import fill
 from forced_flash import flash_metric, force, forced_cluster, wait_absent, wait_nothing_left
 from input_tables import in_multi
 from memory_peak import send, send_well
@@ -44,7 +45,7 @@ def value_of(key):
 
 
 def store(cluster, keys):
-    send_well(cluster[0], [["SET", key, value_of(key)] for key in keys])
+    fill(cluster[0], keys, value_of)
     wait_absent(cluster, COPIES * SIZE * len(keys))
 
 
@@ -122,7 +123,7 @@ def test_an_operator_sees_the_same_as_without_flash(nodes, requests):
 @each_placement
 def test_watch_and_tracking_hear_only_of_changes(nodes, keys):
     force(nodes, False)
-    send_well(nodes[0], [["SET", key, value_of(key)] for key in keys])
+    fill(nodes[0], keys, value_of)
     with nodes[1].raw() as watcher, new_tracker(nodes[2]) as tracker:
         assert watcher.command("WATCH", *keys) == b"OK"
         for key in keys:

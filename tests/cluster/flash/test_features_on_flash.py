@@ -2,8 +2,9 @@
 
 import pytest
 
+from filling import fill
 from forced_flash import fill_all, flash_metric, flash_options, force, wait_absent
-from memory_peak import LIMIT, send, send_well
+from memory_peak import LIMIT, send
 from ring_tool import well
 from secure_cluster import Keys, TlsCluster
 from seeds import random_bytes
@@ -15,7 +16,7 @@ VALUES = {f"key:{number}": random_bytes(SIZE, number) for number in range(100)}
 
 def store_on_flash(cluster, copies):
     force(cluster)
-    send_well(cluster[0], (["SET", *pair] for pair in VALUES.items()))
+    fill(cluster[0], VALUES, VALUES.get)
     wait_absent(cluster, copies * len(VALUES) * SIZE)
 
 

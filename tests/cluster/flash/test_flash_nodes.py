@@ -8,7 +8,8 @@ import time
 import pytest
 
 from copy_check import Checked
-from forced_flash import flash_metric, flash_options, force, wait_absent, wait_nothing_left
+from filling import fill
+from forced_flash import fill_all, flash_metric, flash_options, force, wait_absent, wait_nothing_left
 from input_tables import in_multi
 from memory_peak import LIMIT, MIB, send, send_well
 from node_figures import counter
@@ -24,7 +25,7 @@ def values_of(count, size, prefix="key:"):
 
 
 def store(node, values):
-    send_well(node, (["SET", *pair] for pair in values.items()))
+    fill(node, values, values.get)
 
 
 def wrong_keys(node, values):
@@ -136,15 +137,7 @@ def test_a_request_for_more_than_the_memory_costs_no_key(new_cluster, name):
                               *flash_options("512mb")])
     node, value = cluster[0], random_bytes(LARGE)
     node.pin_overhead(USUAL_OVERHEAD)
-    with node.raw() as raw:
-        def is_filled():
-            """A write that the disk does not keep up with evicts a key."""
-            for key in FULL:
-                if not raw.command("EXISTS", key):
-                    assert raw.command("SET", key, value) == b"OK"
-            return raw.command("EXISTS", *FULL) == len(FULL) and flash_metric(cluster, "wait_ms") == 0
-
-        wait_until(is_filled, 60)
+    fill_all(node, FULL, value)
     requests, expected = GREEDY[name]
     reply = send(node, requests)[-1]
     parts = reply if isinstance(reply, list) else [reply]

@@ -21,7 +21,7 @@ ADD, REST, REMOVE = ["ADD", "g", "PREFIXES", "p:"], ["ADD", "g", "REST"], ["REMO
 NEXT = ["ADD", "h", "PREFIXES", "h:"]
 
 
-def fill(cluster):
+def add_old_keys(cluster):
     """Writes the keys, and after them a mark into the log of each node."""
     for database in DATABASES:
         cluster[0].client(db=database).mset(dict.fromkeys(KEYS, "old"))
@@ -45,7 +45,7 @@ def accept_loss(cluster, node):
 
 
 def lose_changes(cluster, *changes):
-    fill(cluster)
+    add_old_keys(cluster)
     for change in changes:
         ok(cluster[0], "TORC.GROUP", *change)
     kill_all(cluster)
@@ -89,7 +89,7 @@ def test_after_an_accepted_loss_each_key_is_in_its_slot(new_cluster, control_pro
 def test_a_slot_that_has_lost_nothing_gets_no_deleted_key_back(new_cluster):
     cluster = persisting(new_cluster, 2, "everysec", "--copies", 1)
     damaged = next(node for node in cluster.nodes if node is not cluster.primary("g"))
-    fill(cluster)
+    add_old_keys(cluster)
     ok(cluster[0], "TORC.GROUP", *ADD)
     ok(cluster[0], "TORC.GROUP", *NEXT)
     deleted = sorted(KEYS)[:500]
@@ -107,7 +107,7 @@ def test_an_older_copy_of_the_data_folder(new_cluster, tmp_path, with_manifest):
     """Without its manifest the node sees that the folder is old, and the operator accepts the loss."""
     cluster = persisting(new_cluster, 1, "everysec")
     folder = cluster[0].state_dir
-    fill(cluster)
+    add_old_keys(cluster)
     stop_all(cluster)
     shutil.copytree(folder, tmp_path / "copy")
     start_all(cluster)

@@ -37,7 +37,7 @@ def info(node):
     return parse_info(node.ask("INFO", "torc", "memory", "clients"))
 
 
-def fill(client, keys=KEYS):
+def add_items(client, keys=KEYS):
     client.send(b"".join(storing(key, key) for key in keys))
     client.expect(b"STORED\r\n" * len(keys))
 
@@ -75,7 +75,7 @@ def any_client(request):
 
 def test_every_node_has_every_key_for_both_kinds_of_clients(nodes):
     with connect(nodes[0]) as writer, connect(nodes[1]) as reader:
-        fill(writer)
+        add_items(writer)
         assert nodes[2].ask("MGET", *KEYS) == [key.encode() for key in KEYS]
         assert nodes[2].ask("SET", "plain", "1") == b"OK" and nodes[2].ask("RPUSH", "list", "1") == 1
         reader.send(f"get absent {' '.join(KEYS)} list plain\r\n".encode())
@@ -145,7 +145,7 @@ def test_the_example_of_a_stampede(nodes):
 def test_keys_and_values_are_never_commands(nodes):
     command = b"\r\n*1\r\n$8\r\nFLUSHALL\r\n"
     with connect(nodes[0]) as text, connect(nodes[0]) as binary:
-        fill(text)
+        add_items(text)
         assert text.ask(storing("*1\r$8\0", command)) == b"STORED"
         assert binary.call(wire.SET, command, command, bytes(8)).status == 0
         assert binary.call(wire.GETK, command)[-2:] == (command, command)
@@ -161,11 +161,11 @@ def test_the_keys_are_in_one_database_which_flush_all_empties(new_cluster):
     cluster = new_cluster(2, [*OPTIONS, "--memcached-database", 3])
     with connect(cluster[0]) as client, cluster[1].raw() as raw:
         assert raw.command("SET", "other", 1) == raw.command("SELECT", 3) == b"OK"
-        fill(client)
+        add_items(client)
         assert raw.command("DBSIZE") == len(KEYS) and client.get("other") is None
         assert client.ask("flush_all") == b"OK"
         assert raw.command("DBSIZE") == 0
-        fill(client)
+        add_items(client)
         assert client.ask("flush_all 1") == b"OK"
         wait_until(lambda: raw.command("DBSIZE") == 0)
         wait_until(lambda: info(cluster[1])["memcached_flush_at"] == "0")
@@ -184,7 +184,7 @@ def test_each_flush_all_replaces_the_pending_one(nodes):
 
     later = int(time.time()) + 50000
     with connect(nodes[0]) as first, connect(nodes[1]) as second:
-        fill(first)
+        add_items(first)
         assert first.ask("flush_all 1000") == second.ask(f"flush_all {later}") == b"OK"
         assert pending() == [later] * 3 and nodes[0].ask("DBSIZE") == len(KEYS)
         assert first.ask("flush_all") == b"OK"
@@ -196,13 +196,13 @@ def test_a_delayed_flush_empties_each_slot_once(new_cluster):
     cluster = new_cluster(3, OPTIONS)
     node = cluster[0]
     with connect(node) as client, node.raw(limit=60) as script:
-        fill(client, [*KEYS, "held"])
+        add_items(client, [*KEYS, "held"])
         assert node.ask("FT.CREATE", "old", "SCHEMA", "a", "TAG") == b"OK"
         script.send(encode("EVAL", BUSY_SCRIPT, 1, "held"))
         wait_until(lambda: any("looping" in each.log() for each in cluster.nodes))
         assert client.ask("flush_all 1") == b"OK"
         wait_until(lambda: node.ask("EXISTS", *KEYS) == 0 and node.ask("FT._LIST") == [], 30)
-        fill(client)
+        add_items(client)
         assert node.ask("FT.CREATE", "new", "SCHEMA", "a", "TAG") == b"OK"
         assert node.ask("SCRIPT", "KILL") == b"OK"
         wait_until(lambda: info(node)["memcached_flush_at"] == "0", 30)
@@ -219,7 +219,7 @@ def test_a_delayed_flush_empties_the_slots_of_a_release(new_cluster, old):
     first = min(cluster.nodes, key=lambda node: node.ask("CLUSTER", "MYID"))  # carries the flush out
     upgrade(cluster, first)
     with connect(first) as client:
-        fill(client)
+        add_items(client)
         assert client.ask("flush_all 1") == b"OK"
     wait_until(lambda: info(first)["memcached_flush_at"] == "0", 30)
     assert first.ask("DBSIZE") == 0
@@ -233,7 +233,7 @@ def test_a_delayed_flush_survives_the_node_that_was_asked(new_cluster):
     # The node that is first in the view would also carry the flush out.
     asked = min(cluster.nodes, key=lambda node: node.ask("CLUSTER", "MYID"))
     with connect(asked) as client:
-        fill(client)
+        add_items(client)
         assert client.ask("flush_all 2") == b"OK"
     asked.kill()
     wait_until(lambda: cluster.running()[0].ask("DBSIZE") == 0, 30)
@@ -254,14 +254,14 @@ def test_large_values(any_client):
 
 def test_a_value_beyond_the_limit_is_refused_and_deletes_the_old_one(nodes):
     with connect(nodes[0]) as client:
-        fill(client)
+        add_items(client)
         limit = int(client.stats("settings")["item_size_max"])
         assert client.ask(f"set {KEYS[0]} 0 0 {limit + 1}") == b"SERVER_ERROR object too large for cache"
     assert nodes[0].ask("GET", KEYS[0]) is None
 
 
 def test_a_get_of_very_many_keys(any_client):
-    fill(any_client)
+    add_items(any_client)
     any_client.send(b"get" + f" {' '.join(KEYS)} absent".encode() * 1000 + b"\r\n")
     any_client.expect(b"".join(found(key, key) for key in KEYS) * 1000 + b"END\r\n")
     any_client.send(b"gat 0" + b" absent" * 2000 + b" " + b"k" * 251 + b" absent\r\nmn\r\n")
@@ -335,7 +335,7 @@ def test_at_the_memory_limit_the_connection_stays_in_step(new_cluster):
 def test_a_full_node_touches_items_but_creates_none(new_cluster):
     node = new_cluster(1, [*OPTIONS, "--memory", "64mb", "--threads", 1, "--eviction", "none"])[0]
     with connect(node) as client, connect(node) as binary:
-        fill(client)
+        add_items(client)
         assert node.ask("SETRANGE", "ballast", 16 * MEGABYTE, "x") > 0
         assert node.ask("CONFIG", "SET", "maxmemory", "16mb") == b"OK"
         wait_until(lambda: client.ask(storing("more", "1")) == b"SERVER_ERROR out of memory storing object")
@@ -355,7 +355,7 @@ def test_a_full_node_touches_items_but_creates_none(new_cluster):
                          ids=lambda head: head[:7].decode())
 def test_an_http_request_executes_nothing(nodes, head):
     with connect(nodes[0]) as client:
-        fill(client)
+        add_items(client)
     with connect(nodes[0]) as browser:
         browser.send(head + b"\r\nHost: localhost\r\n\r\n" + storing("planted", "1") + b"flush_all\r\n")
         assert all(line.startswith(b"CLIENT_ERROR") for line in browser.rest().splitlines())
@@ -375,7 +375,7 @@ def test_a_tls_port_beside_the_plain_one_asks_for_certificates(tmp_path):
     options = [*OPTIONS, "--tls-memcached-port", twin, "--tls-clients", "required"]
     with TlsCluster(keys, 1, options, plain=True) as cluster:
         with connect(cluster[0]) as plain, Memcached(twin, cluster.context) as binary:
-            fill(plain)
+            add_items(plain)
             assert binary.call(wire.GET, KEYS[0]).value == KEYS[0].encode()
         with pytest.raises((ssl.SSLError, EOFError, ConnectionError)):
             with Memcached(twin, keys.context()) as stranger:
@@ -563,7 +563,7 @@ def test_the_port_serves_once_all_nodes_are_upgraded(new_cluster, old):
                 assert {client.call(wire.GET, key).status for key in KEYS} == {0x84}
     with connect(cluster[0]) as client:
         wait_until(lambda: client.ask("flush_all") == b"OK")
-        fill(client)
+        add_items(client)
 
 
 # ---- what an operator sees ----
@@ -571,7 +571,7 @@ def test_the_port_serves_once_all_nodes_are_upgraded(new_cluster, old):
 def test_stats_info_and_metrics(nodes):
     with connect(nodes[0]) as client, connect(nodes[0]) as binary:
         assert client.ask("stats reset") == b"RESET"
-        fill(client)
+        add_items(client)
         client.send(b"mg key0 q\r\nmg no q\r\ntouch no 1\r\nincr no 1\r\n")
         client.send(b"delete key1\r\ncas key2 0 0 0 1\r\n\r\n")
         client.expect(b"HD\r\nNOT_FOUND\r\nNOT_FOUND\r\nDELETED\r\nEXISTS\r\n")
@@ -601,11 +601,11 @@ def filters_for(client):
 
 def test_a_memcached_client_gets_no_invalidations_of_others(nodes):
     with connect(nodes[0]) as client, nodes[0].raw() as raw:
-        fill(client)
+        add_items(client)
         shown = int(re.match(rb"id=(\d+)", raw.command("CLIENT", "LIST", *filters_for(client)))[1])
         assert raw.command("CLIENT", "TRACKING", "on", "REDIRECT", shown) == b"OK"
         raw.command("MGET", *KEYS)
-        fill(client)
+        add_items(client)
         assert client.ask("flush_all") == b"OK" and client.ask("mn") == b"MN"
 
 
@@ -624,7 +624,7 @@ def test_monitors_and_the_slow_log_show_the_commands_on_items(nodes):
 
 def test_a_client_can_be_paused_and_killed(nodes):
     with connect(nodes[0]) as client:
-        fill(client)
+        add_items(client)
         assert nodes[0].ask("CLIENT", "PAUSE", 60000, "WRITE") == b"OK"
         assert client.get(KEYS[0]) == KEYS[0].encode()
         client.send(storing("paused", "1") + b"get paused\r\n")

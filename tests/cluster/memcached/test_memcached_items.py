@@ -56,7 +56,7 @@ def swap(node, key, token):
     return ask(node, storing(key, "new", "cas", tail=f" {token}"))
 
 
-def fill(node):
+def add_items(node):
     """Items of each kind, and what any later read must find."""
     for number in range(12):
         assert ask(node, storing(f"i:flags:{number}", TEXT, flags=7 ** number, expiry=9999)) == b"STORED"
@@ -84,7 +84,7 @@ def expect_unchanged(node, items):
 
 
 def test_all_nodes_and_all_copies_agree(nodes):
-    items = fill(nodes[0])
+    items = add_items(nodes[0])
     for node in nodes.nodes:
         assert {key: fetch(node, key) for key in items} == items
     well(nodes, "check")
@@ -92,7 +92,7 @@ def test_all_nodes_and_all_copies_agree(nodes):
 
 def test_compression_is_no_write(new_cluster, tmp_path):
     cluster = new_cluster(2, PORT)
-    items = fill(cluster[0])
+    items = add_items(cluster[0])
     compress_all(cluster)
     assert {key: fetch(cluster[1], key) for key in items} == items
     well(cluster, "check")
@@ -214,7 +214,7 @@ def test_during_a_pause_gets_writes_nothing_and_its_token_is_safe(nodes):
 
 
 def test_an_export_has_the_flags(nodes, tmp_path, control_program):
-    items = fill(nodes[0])
+    items = add_items(nodes[0])
     well(nodes, "export", tmp_path / "dump.rdb")
     with running_server(control_program, "--dir", tmp_path) as port, Raw(port) as redis:
         wait_until(lambda: redis.command("PING") == b"PONG")
@@ -229,7 +229,7 @@ def test_an_export_has_the_flags(nodes, tmp_path, control_program):
 
 def test_a_change_of_key_groups(new_cluster):
     cluster = new_cluster(2, PORT)
-    items = fill(cluster[0])
+    items = add_items(cluster[0])
     ok(cluster[0], "TORC.GROUP", "ADD", "items", "PREFIXES", "i:")
     wait_until(lambda: cluster[1].ask("CLUSTER", "KEYSLOT", "i:flags:1") == slot_of("items"))
     expect_unchanged(cluster[1], items)
@@ -237,7 +237,7 @@ def test_a_change_of_key_groups(new_cluster):
 
 def test_slots_move_while_large_items_change(new_cluster):
     cluster = new_cluster(2, PORT)
-    items = fill(cluster[0])
+    items = add_items(cluster[0])
     keys = [f"changing:{number}" for number in range(6)]
     has_moved = threading.Event()
 
@@ -284,7 +284,7 @@ def test_a_full_node(new_cluster, eviction):
 def test_a_failover_and_a_refill(new_cluster, compressed):
     copies = 3 if compressed else 2  # compress_all expects all keys at each node
     cluster = new_cluster(3, [*PORT, *fast_arguments(copies=copies)])
-    items = fill(cluster[0])
+    items = add_items(cluster[0])
     if compressed:
         compress_all(cluster)
     cluster[0].kill_process()
@@ -302,7 +302,7 @@ def test_a_failover_and_a_refill(new_cluster, compressed):
 @pytest.mark.parametrize("mode", MODES)
 def test_a_restart_from_files(new_cluster, mode, tmp_path):
     cluster = persisting(new_cluster, 2, mode, *PORT)
-    items = fill(cluster[0])
+    items = add_items(cluster[0])
     if mode != "always":
         compress_all(cluster)
         ok(cluster[0], "SAVE")

@@ -14,7 +14,7 @@ def cluster():
         yield cluster
 
 
-def fill(client):
+def add_collections(client):
     names = [b"member:%d" % number for number in range(MEMBERS)]
     client.rpush("{t}list", *names)
     client.sadd("{t}set", *names)
@@ -45,7 +45,7 @@ def test_all_that_is_lost_is_freed(cluster, way):
     client = cluster[0].client()
     client.flushall()
     wait_until(lambda: all(memory(node) == (0, 0) for node in cluster.nodes), 20, "all is empty and free")
-    fill(client)
+    add_collections(client)
     sizes = [memory(node)[0] for node in cluster.nodes]
     assert min(sizes) > 4 * MEMBERS * 16, sizes
     WAYS[way](client)

@@ -5,7 +5,8 @@ import concurrent.futures
 import pytest
 
 import ring_tool
-from memory_limit import MEGABYTE, all_replies, fill, writes
+from filling import fill, numbered
+from memory_limit import MEGABYTE, all_replies, writes
 from memory_peak import send, send_well
 from node_figures import counter
 from recovery import fast_arguments
@@ -27,8 +28,7 @@ def pinned(new_cluster, count, *options, room=ROOM, memory=MEMORY):
 
 def fill_up(node, room=ROOM):
     """Returns the errors."""
-    replies = send(node, (("SET", f"filler:{i}", FILLER) for i in range(room // len(FILLER) + 100)))
-    return {str(reply).split()[0] for reply in replies if reply != b"OK"}
+    return fill(node, numbered("filler:", room // len(FILLER) + 100), FILLER, may_refuse=True)
 
 
 def test_the_command_refuses_what_is_no_overhead(new_cluster):
@@ -183,7 +183,7 @@ def test_without_eviction_large_values_at_one_primary_do_not_stop_small_writes(n
     cluster = pinned(new_cluster, 2, "--eviction", "none")
     table = cluster.primaries()
     keys = [key_for(lambda slot: table[slot] is cluster[0], f"large{i}") for i in range(3)]
-    send_well(cluster[0], (("SET", key, b"x" * 4_000_000) for key in keys))
+    fill(cluster[0], keys, b"x" * 4_000_000)
     accepted = 0
     while cluster[0].ask("SET", f"small:{accepted}", FILLER) == b"OK":
         accepted += 1
@@ -197,7 +197,7 @@ def test_a_real_process_keeps_the_promise_under_a_flood_and_a_huge_value(new_clu
     with node.raw(limit=60) as raw:
         raw.send(b"CLIENT REPLY OFF\r\n" + writes("flood", 4000, 50_000))
         assert raw.command("CLIENT", "REPLY", "ON") == b"OK"
-    fill(node, 20_000)
+    fill(node, numbered("small:", 20_000))
     assert counter(node, "evicted_keys") > 0
     assert all_replies(node, [("SET", "huge", b"x" * (MEMORY * 4 // 10))]) == [b"OK"]
     assert node.resident_bytes(peak=True) <= 1.1 * MEMORY

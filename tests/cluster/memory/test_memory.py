@@ -5,7 +5,8 @@ import concurrent.futures
 import pytest
 
 import ring_tool
-from memory_limit import MEGABYTE, MEMORY, SMALL, all_replies, fill, wait_resident, watched
+from filling import SMALL, fill, numbered
+from memory_limit import MEGABYTE, MEMORY, all_replies, wait_resident, watched
 from seeds import random_bytes
 from torc_cluster import encode, key_for, parse_info, slot_of, wait_until
 
@@ -18,7 +19,7 @@ LARGE = random_bytes(MEGABYTE) * 24  # a quarter
 def full_node(new_cluster):
     """A node with 96 MB whose memory is used up by small values."""
     node = new_cluster(1, ["--memory", "96mb", "--threads", 2])[0]
-    fill(node, 95_000)
+    fill(node, numbered("small:", 95_000))
     wait_resident([node])
     return node
 
@@ -63,7 +64,7 @@ def test_commands_that_copy_a_large_value_wait_for_room(full_node, writes, read)
         for verb, *arguments in writes:
             assert client.execute_command(verb, "large", *arguments) > 0
     assert peaks[0] <= 1.10
-    fill(full_node, 45_000)  # uses up the room that was made
+    fill(full_node, numbered("small:", 45_000))  # uses up the room that was made
     wait_resident([full_node])
     with watched([full_node]) as peaks:
         is_whole = client.execute_command(read[0], "large", *read[1:]) == LARGE
@@ -116,7 +117,7 @@ def test_compound_commands_wait_for_room(full_node, value, writes, reads):
     with watched([full_node]) as peaks:
         last_reply(full_node, writes)
     assert peaks[0] <= 1.10
-    fill(full_node, 45_000)
+    fill(full_node, numbered("small:", 45_000))
     wait_resident([full_node])
     with watched([full_node]) as peaks:
         is_whole = last_reply(full_node, reads)[0] == value
@@ -127,7 +128,7 @@ def test_compound_commands_wait_for_room(full_node, value, writes, reads):
 def full_pair(new_cluster):
     """Two nodes that lead and copy half of the keys each, and are full."""
     nodes = new_cluster(2, ["--memory", "96mb", "--threads", 2]).nodes
-    fill(nodes[0], 95_000)
+    fill(nodes[0], numbered("small:", 95_000))
     wait_resident(nodes)
     return nodes
 
@@ -167,9 +168,9 @@ def test_other_nodes_evict_for_a_reply_that_the_own_keys_leave_no_room_for(new_c
     cluster = new_cluster(2, ["--memory", "96mb", "--threads", 2])
     primary = cluster.primary("large")
     client = primary.client(socket_timeout=60)
-    fill(primary, 95_000)
+    fill(primary, numbered("small:", 95_000))
     assert client.set("large", LARGE)
-    fill(primary, 8_000)
+    fill(primary, numbered("small:", 8_000))
     wait_resident(cluster.nodes)
     with watched(cluster.nodes) as peaks:
         reply = last_reply(primary, [(read[0], "large", *read[1:])])
@@ -183,7 +184,7 @@ def test_large_values_that_gather_at_one_replica_find_room(new_cluster):
     cluster = new_cluster(3, ["--memory", "96mb", "--threads", 2])
     crowded = cluster[0]
     table = cluster.primaries()
-    fill(crowded, 140_000)
+    fill(crowded, numbered("small:", 140_000))
 
     def is_copied(slot):
         return crowded.kept_raw().command("CLUSTER", "COUNTKEYSINSLOT", slot) > 0
@@ -206,7 +207,7 @@ def test_small_values_that_gather_at_one_replica_do_not_overfill_it(new_cluster,
     cluster = new_cluster(3, ["--memory", "96mb", "--threads", 1, "--eviction", eviction])
     crowded = cluster[0]
     table = cluster.primaries()
-    fill(crowded, 300)
+    fill(crowded, numbered("small:", 300))
     copied = {table[slot_of(key)]: key for key in (f"small:{i}" for i in range(300))
               if crowded.kept_raw().command("CLUSTER", "COUNTKEYSINSLOT", slot_of(key)) > 0}
     tags = [copied[node] for node in cluster.nodes]
@@ -226,7 +227,7 @@ def test_small_values_that_gather_at_one_replica_do_not_overfill_it(new_cluster,
 def test_a_value_that_would_be_evicted_at_once_is_refused(new_cluster):
     """With three copies a node has too little for a quarter of its memory among the keys that it leads."""
     cluster = new_cluster(3, ["--memory", "92mb", "--threads", 1, "--copies", 3])
-    fill(cluster[0], 10_000)
+    fill(cluster[0], numbered("small:", 10_000))
     assert "OOM" in str(last_reply(cluster[0], [("SET", "large", LARGE)]))
     assert cluster[0].client().dbsize() == 10_000
 
@@ -255,10 +256,10 @@ def test_a_write_has_room_for_its_copies_or_is_refused_whole(new_cluster, size, 
     near = key_for(lambda slot: table[slot] is cluster[0])
     far = key_for(lambda slot: table[slot] is cluster[0] and slot != slot_of(near))
     client = cluster[0].client()
-    fill(cluster[0], 95_000)
+    fill(cluster[0], numbered("small:", 95_000))
     for commands in copying_writes(LARGE[:size], near, far):
         client.delete(near, far, "{%s}large" % near)
-        fill(cluster[0], 20_000)
+        fill(cluster[0], numbered("small:", 20_000))
         wait_resident(cluster.nodes)
         with watched(cluster.nodes) as peaks:
             reply = all_replies(cluster[0], commands)
@@ -302,7 +303,7 @@ def test_a_full_node_refuses_what_another_passes_on(new_cluster):
     cluster = new_cluster(2, ["--copies", 1, "--memory", "96mb", "--eviction", "none"])
     empty, full = cluster.nodes
     table = cluster.primaries()
-    fill(full, 190_000, lambda slot: table[slot] is full)
+    fill(full, [key for key in numbered("small:", 190_000) if table[slot_of(key)] is full], may_refuse=True)
     before = full.client(direct=True).dbsize()
     key = key_for(lambda slot: table[slot] is full)
     with watched([full]) as peaks, empty.raw(limit=30) as raw:
@@ -329,8 +330,9 @@ def test_a_node_without_a_limit_evicts_nothing_for_a_replica(new_cluster):
     cluster.add("--memory", "32mb")
     cluster.wait_formed()
     table = cluster.primaries()
+    own = [key for key in numbered("small:", 80_000) if table[slot_of(key)] is cluster[0]]
     for _ in range(3):  # the replica asks for room from the first round on
-        fill(cluster[0], 80_000, lambda slot: table[slot] is cluster[0])
+        fill(cluster[0], own, may_refuse=True)
     assert cluster[0].client().info("stats")["evicted_keys"] == 0
 
 

@@ -9,7 +9,8 @@ import threading
 
 import pytest
 
-from memory_limit import MEGABYTE, MEMORY, fill, wait_resident, watched
+from filling import fill, numbered
+from memory_limit import MEGABYTE, MEMORY, wait_resident, watched
 from persisted import MODES, info, kill_all, ok, persisting, probe, start_all
 from seeds import random_bytes
 from torc_cluster import BUILD, encode, key_for, parse_info, wait_until
@@ -71,7 +72,7 @@ def test_a_hanging_disk_costs_no_key(hanging, new_cluster, mode, eviction):
     # Another worker's part of a snapshot could fill the queue before the slot of TAG is written.
     workers = ["--threads", 1] if mode == "snapshot" else []
     node = persisting(new_cluster, 1, mode, "--memory", MEMORY, "--eviction", eviction, *workers)[0]
-    fill(node, KEYS)
+    fill(node, numbered("small:", KEYS))
     with hanging(node):
         if mode == "snapshot":
             ok(node, "BGSAVE")
@@ -88,7 +89,7 @@ def test_a_hanging_disk_of_a_replica_costs_no_key(hanging, new_cluster):
     cluster = persisting(new_cluster, 2, "everysec", "--memory", MEMORY)
     primary = cluster.primary(TAG)
     replica = cluster[1 - primary.index]
-    fill(primary, KEYS)
+    fill(primary, numbered("small:", KEYS))
     with hanging(replica):
         assert overwrite(primary, 50) == set()
         wait_until(lambda: info(replica)["disk_failing"] == "1")
@@ -100,7 +101,7 @@ def test_with_always_writes_wait_for_a_hanging_disk_within_the_bound(hanging, ne
     """The lease is long, because a disk that has hung for four leases gets no more writes."""
     cluster = persisting(new_cluster, 1, "always", "--memory", MEMORY, "--lease-ms", 8000)
     node = cluster[0]
-    fill(node, KEYS)
+    fill(node, numbered("small:", KEYS))
     errors = []
     with hanging(node):
         clients = [threading.Thread(target=lambda: errors.extend(overwrite(node, 1))) for _ in range(60)]
@@ -149,7 +150,7 @@ def behind_a_paused_replica(new_cluster):
                               "--proxy-timeout-ms", 2000])
     primary = cluster.primary(TAG)
     replica = cluster[1 - primary.index]
-    fill(primary, KEYS)
+    fill(primary, numbered("small:", KEYS))
     replica.pause()
     try:
         yield primary
@@ -174,7 +175,7 @@ def test_a_value_that_the_log_cannot_copy_is_saved(hanging, new_cluster, hangs):
     cluster = persisting(new_cluster, 1, "everysec", "--memory", MEMORY)
     node = cluster[0]
     large = random_bytes(MEGABYTE) * 20
-    fill(node, KEYS)
+    fill(node, numbered("small:", KEYS))
     with hanging(node) if hangs else contextlib.nullcontext():
         ok(node, "SET", "large", large)
         assert int(info(node)["disk_queued_bytes"]) < len(large)
@@ -192,7 +193,7 @@ def test_resident_size_while_a_large_value_is_logged(new_cluster, count, mode):
     memory = 200 * MEGABYTE
     cluster = persisting(new_cluster, count, mode, "--memory", memory)
     large = random_bytes(MEGABYTE) * (50 // count)
-    fill(cluster[0], 200_000)
+    fill(cluster[0], numbered("small:", 200_000))
     wait_resident(cluster.nodes, memory=memory)
     with watched(cluster.nodes, memory) as peaks:
         ok(cluster[0], "BGREWRITEAOF")  # the new generation is read back, with the value in it
@@ -208,7 +209,7 @@ def test_resident_size_while_a_large_value_is_logged(new_cluster, count, mode):
 @pytest.mark.long
 def test_resident_size_and_cuts_of_a_full_node_under_a_flood(hanging, new_cluster, mode):
     node = persisting(new_cluster, 1, mode, "--memory", MEMORY)[0]
-    fill(node, 100_000)
+    fill(node, numbered("small:", 100_000))
     wait_resident([node], 1.02)  # until it has learned its overhead, and evicted for that
     ended = threading.Event()
     errors = []
@@ -243,7 +244,7 @@ def test_resident_size_and_cuts_of_a_full_node_under_a_flood(hanging, new_cluste
 @pytest.mark.long
 def test_resident_size_under_transactions_of_many_clients(new_cluster, mode):
     cluster = persisting(new_cluster, 2, mode, "--memory", MEMORY)
-    fill(cluster[0], 100_000)
+    fill(cluster[0], numbered("small:", 100_000))
     wait_resident(cluster.nodes)
 
     def write(number):

@@ -6,6 +6,7 @@ import re
 
 import pytest
 
+from filling import fill, numbered
 from memory_peak import LIMIT, MIB, assert_within, peak, send, send_well
 from persisted import MODES, is_ready, kill_all, ok, persisting, start, stop_all
 from released import NEW, each_of, from_level
@@ -243,7 +244,7 @@ def test_a_history_that_was_larger_than_the_limit_costs_no_key(new_cluster):
     cluster = persisting(new_cluster, 1, "everysec", "--eviction", "none")
     node, names = cluster[0], named("key", 25)
     write(node, names)
-    send_well(node, (("SET", number, b"v" * 100_000) for number in range(250)))
+    fill(node, range(250), b"v" * 100_000)
     ok(node, "SET", "large", b"v" * (12 * MIB))
     ok(node, "DEL", "large", *range(250))
     restart(cluster, kill_all, LIMIT)
@@ -272,7 +273,7 @@ def test_several_threads_apply_the_writes_of_a_slot_in_order(new_cluster, tag):
     """Every 2000th transaction has a command that the threads leave to the loader, between two others."""
     cluster = persisting(new_cluster, 1, "everysec")
     node, names = cluster[0], [f"{tag}list:{number}" for number in range(50)]
-    send_well(node, (("SET", f"{tag}small:{number}", b"v" * 100) for number in range(10_000)))
+    fill(node, numbered(f"{tag}small:", 10_000), b"v" * 100)
     ok(node, "BGREWRITEAOF")
     for first in range(0, 20_000, 2000):
         send_well(node, (("RPUSH", names[number % 50], number) for number in range(first, first + 2000)))

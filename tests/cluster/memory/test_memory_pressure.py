@@ -5,6 +5,7 @@ import contextlib
 
 import pytest
 
+from filling import fill, numbered
 from memory_limit import MEGABYTE, MEMORY, wait_resident, watched, writes
 from torc_cluster import encode, key_for, wait_until
 
@@ -13,11 +14,9 @@ pytestmark = pytest.mark.resident
 OPTIONS = ["--memory", MEMORY, "--threads", 2]
 
 
-def fill(node):
+def fill_up(node):
     """For a node that has every key."""
-    with node.raw(limit=60) as raw:
-        raw.send(encode("CLIENT", "REPLY", "OFF") + writes("old", 4000, 21_000))
-        assert raw.command("CLIENT", "REPLY", "ON") == b"OK"
+    fill(node, numbered("old:", 21_000), b"x" * 4000, may_refuse=True)
     # A replica that cannot evict stops the writes by 1.05, and takes those that are under way.
     wait_resident([node], 1.07 if "none" in node.arguments else 1.05)
 
@@ -39,7 +38,7 @@ def receive(raw, size):
 def test_many_clients_write_at_once(new_cluster, size, depth):
     """Half of the writes are forwarded, and all go to a replica."""
     cluster = new_cluster(2, OPTIONS)
-    fill(cluster[0])
+    fill_up(cluster[0])
     with contextlib.ExitStack() as stack:
         clients = [stack.enter_context(cluster[i % 2].raw(limit=60)) for i in range(200)]
         requests = [writes(f"new:{i}", size, depth) for i in range(len(clients))]
@@ -57,7 +56,7 @@ def test_many_clients_write_at_once(new_cluster, size, depth):
 @pytest.mark.parametrize("eviction", ["s3fifo", "none"])
 def test_clients_that_stall_within_a_request_hold_nobody_up(new_cluster, eviction):
     node = new_cluster(1, [*OPTIONS, "--eviction", eviction])[0]
-    fill(node)
+    fill_up(node)
     before = node.ask("DBSIZE")
     half = encode("SET", "stalled", b"x" * 900_000)[:450_000]
     with watched([node]) as peaks, contextlib.ExitStack() as stack:
@@ -66,7 +65,7 @@ def test_clients_that_stall_within_a_request_hold_nobody_up(new_cluster, evictio
         with node.raw(limit=60) as raw:
             assert raw.command("PING") == b"PONG"
             assert raw.command("CONFIG", "SET", "log-level", "info") == b"OK"
-            assert raw.command("DEL", *("old:%06d" % i for i in range(0, 21_000, 10))) > 0
+            assert raw.command("DEL", *numbered("old:", 21_000)[::10]) > 0
             assert raw.command("ECHO", b"x" * 3000) == b"x" * 3000
             assert eviction == "none" or raw.command("SET", "whole", b"x" * 100_000) == b"OK"
         wait_until(lambda: node.client().info("memory")["memory_waiters"] == 0, 30)
@@ -84,7 +83,7 @@ def test_replies_wait_for_each_other_if_nothing_can_be_evicted(new_cluster, size
     table = cluster.primaries()
     key = key_for(lambda slot: table[slot] is cluster[nodes - 1])
     assert cluster[0].ask("SET", key, b"x" * size) == b"OK"
-    fill(cluster[0])
+    fill_up(cluster[0])
     depth = 6 * MEGABYTE // size
     expected = depth * len(b"$%d\r\n\r\n" % size + b"x" * size)
     with watched(cluster.nodes) as peaks, contextlib.ExitStack() as stack:

@@ -13,7 +13,7 @@ MEGABYTE = 1 << 20
 MEMBERS = 200_000
 
 
-def fill(raw, key, members=MEMBERS):
+def add_members(raw, key, members=MEMBERS):
     for first in range(0, members, 5000):
         words = [word for i in range(first, first + 5000) for word in (str(i % 9973), f"member:{i}")]
         assert raw.command("ZADD", key, *words) == 5000
@@ -28,7 +28,7 @@ def test_a_pipeline_goes_on_behind_a_long_command(new_cluster, forwarded):
     tag = "{%s}" % key_for(lambda slot: (table[slot] is node) != forwarded)
     other = key_for(lambda slot: table[slot] is node and slot != slot_of(tag), "other")
     with node.raw(limit=60) as busy, node.raw(limit=60) as counter:
-        fill(busy, tag + "a")
+        add_members(busy, tag + "a")
         busy.send(encode("ZUNIONSTORE", tag + "b", 1, tag + "a") + encode("ZCARD", tag + "b")
                   + encode("SET", other, "x") + encode("GET", other))
         assert counter.command("DBSIZE") >= 1  # it waits for the slot
@@ -63,7 +63,7 @@ def test_a_replica_has_what_followed_a_long_command(new_cluster):
     tag = "{t}"
     node = cluster.primary(tag)
     with node.raw(direct=True, limit=60) as raw:
-        fill(raw, tag + "a")
+        add_members(raw, tag + "a")
         raw.send(encode("ZUNIONSTORE", tag + "b", 1, tag + "a")
                  + b"".join(encode("ZADD", tag + "b", i, f"new:{i}") for i in range(100)))
         assert [raw.reply() for _ in range(101)] == [MEMBERS] + 100 * [1]
@@ -89,7 +89,7 @@ def test_a_long_command_over_slots_outlasts_timeouts_and_its_primary(new_cluster
     source, target = keys_of(cluster, cluster[0], cluster[1])
     words, expected = ACROSS[name](source, target)
     with cluster[2].raw(limit=100) as busy:
-        fill(busy, source)
+        add_members(busy, source)
         assert busy.command("CONFIG", "SET", "proxy-timeout-ms", 1000) == b"OK"
         assert busy.command(*words) == expected
     cluster[1].kill()  # perhaps before it has applied the result

@@ -7,8 +7,8 @@ import pytest
 
 import everything
 from copy_check import Checked
+from filling import fill, numbered
 from history import History, endpoints
-from memory_limit import fill
 from node_figures import counter
 from persisted import kill_all, ok, persisting, start_all
 from recovery import epoch, status, wait_recovered
@@ -99,7 +99,7 @@ def test_numbers_that_the_cluster_does_not_allow(new_cluster):
 @pytest.mark.long
 def test_full_nodes_refuse_more_copies_unless_they_may_evict(new_cluster):
     cluster = new_cluster(3, ["--threads", 1, "--memory", "96mb", "--eviction", "none"])
-    fill(cluster[0], 130_000)
+    fill(cluster[0], numbered("small:", 130_000), may_refuse=True)
     count = ok(cluster[0], "DBSIZE")
     wait_until(lambda: counter(cluster[0], "memory_unevictable_bytes") > 1000 * count / 2)
     expect_refusal(cluster, 3, "lacks")
@@ -120,7 +120,7 @@ def test_a_kept_group_must_fit_the_part_of_its_primary(new_cluster):
     for node in cluster.nodes:
         node.pin_overhead(USUAL_OVERHEAD)  # in its first second, a node has only one early sample of it
     ok(cluster[0], "TORC.GROUP", "ADD", "small", "KEEP", "PREFIXES", "small:")
-    fill(cluster[0], 10_000)
+    fill(cluster[0], numbered("small:", 10_000))
     wait_until(lambda: max(counter(node, "memory_unevictable_bytes") for node in cluster.nodes) > 10_000_000)
     expect_refusal(cluster, 3, "lacks")
 

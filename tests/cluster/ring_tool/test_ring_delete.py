@@ -8,16 +8,12 @@ import subprocess
 
 import pytest
 
+from filling import fill, numbered
 from ring_tool import REFUSED, RING, UNCONFIRMED, UNFINISHED, USAGE, WELL, address, begin, end, run, well
 from torc_cluster import wait_until
 from users import set_user
 
 MB = 1 << 20
-
-
-def fill(node, prefix, count):
-    for first in range(0, count, 1000):
-        node.client().mset({f"{prefix}{i}": "v" for i in range(first, min(first + 1000, count))})
 
 
 def answered(cluster, answer, *arguments):
@@ -32,8 +28,8 @@ def answered(cluster, answer, *arguments):
 
 
 def test_matching_keys_go_from_all_nodes_and_databases_after_a_yes(cluster):
-    fill(cluster[0], "page:", 3000)
-    fill(cluster[0], "user:", 500)
+    fill(cluster[0], numbered("page:", 3000), "v")
+    fill(cluster[0], numbered("user:", 500), "v")
     other = cluster[0].client(db=3)
     other.mset({"page:1": 1, "user:1": 1})
     assert run(cluster, "delete", "page:*")[0] == USAGE  # nobody can be asked
@@ -60,8 +56,8 @@ def test_binary_names_are_shown_harmlessly_and_can_be_typed(cluster):
 
 def test_a_user_deletes_nothing_without_the_right(new_cluster):
     cluster = new_cluster(1)
-    fill(cluster[0], "mine:", 10)
-    fill(cluster[0], "theirs:", 10)
+    fill(cluster[0], numbered("mine:", 10), "v")
+    fill(cluster[0], numbered("theirs:", 10), "v")
     set_user(cluster[0], "reader", "on", ">pw", "~*", "+@all", "-unlink")
     set_user(cluster[0], "tenant", "on", ">pw", "~mine:*", "+command", "+torc.view", "+cluster|slot-stats",
              "+select", "+dbsize", "+scan", "+unlink")
@@ -92,8 +88,8 @@ def test_many_keys_are_estimated_and_ctrl_c_stops_the_deletion(new_cluster, grou
     cluster = new_cluster(1)
     if group:
         well(cluster, "group", "add", "main", *group, "--yes")
-    fill(cluster[0], "page:", 200000)
-    fill(cluster[0], "user:", 100000)
+    fill(cluster[0], numbered("page:", 200000), "v")
+    fill(cluster[0], numbered("user:", 100000), "v")
     process = begin(cluster, "delete", "page:*", "--yes")
     wait_until(lambda: cluster[0].ask("DBSIZE") < 300000, 60)
     process.send_signal(signal.SIGINT)
@@ -108,8 +104,8 @@ def test_many_keys_are_estimated_and_ctrl_c_stops_the_deletion(new_cluster, grou
 @pytest.mark.parametrize("event", ["first dies", "last dies", "drain", "group"])
 def test_it_goes_on_while_the_cluster_changes(new_cluster, event):
     cluster = new_cluster(3)
-    fill(cluster[0], "page:", 40000)
-    fill(cluster[0], "user:", 1000)
+    fill(cluster[0], numbered("page:", 40000), "v")
+    fill(cluster[0], numbered("user:", 1000), "v")
     cluster.wait_copied([f"user:{i}" for i in range(20)])
     process = begin(cluster, "delete", "page:*", "--yes")
     wait_until(lambda: cluster[0].ask("DBSIZE") < 41000, 60)

@@ -12,7 +12,7 @@ from torc_cluster import key_for, pairs, wait_until
 from upgrade_steps import upgrade
 
 
-def fill(node, schema, field, values):
+def add_shop(node, schema, field, values):
     """Value i is in the key `i`."""
     replies = pipeline(node, [["FT.CREATE", "shop", *schema.split()],
                               *(["HSET", number, field, value] for number, value in enumerate(values))])
@@ -20,8 +20,8 @@ def fill(node, schema, field, values):
 
 
 def test_a_limit_before_sortby_cuts_after_sorting(cluster):
-    fill(cluster[0], "SCHEMA town TAG", "town", [town for size, town in enumerate("abcdefghijkl", 1)
-                                                 for _ in range(size)])
+    add_shop(cluster[0], "SCHEMA town TAG", "town", [town for size, town in enumerate("abcdefghijkl", 1)
+                                                     for _ in range(size)])
     grouped = "FT.AGGREGATE shop * GROUPBY 1 @town REDUCE COUNT 0 AS n"
     assert cluster[1].ask(*f"{grouped} LIMIT 0 2 SORTBY 2 @n DESC".split()) == [
         12, [b"town", b"l", b"n", b"12"], [b"town", b"k", b"n", b"11"]]
@@ -30,7 +30,7 @@ def test_a_limit_before_sortby_cuts_after_sorting(cluster):
 
 def test_different_words_stay_different_and_come_back_whole(cluster):
     tags = ["Maße", "Masse", "ガス", "カス", "कल", "काल", "서울", "año", "ano", "ΝΕΡΟ"]
-    fill(cluster[0], "SCHEMA tag TAG SORTABLE", "tag", tags)
+    add_shop(cluster[0], "SCHEMA tag TAG SORTABLE", "tag", tags)
     whole = sorted(tag.lower().encode() for tag in tags)
     for number, tag in enumerate(tags):
         assert found(cluster[1], f"@tag:{{{tag}}}") == found(cluster[2], f"@tag:{{{tag.lower()}}}") == [
@@ -42,14 +42,14 @@ def test_different_words_stay_different_and_come_back_whole(cluster):
 
 @pytest.mark.parametrize("kind, query", [("TEXT", "@f:{}"), ("TAG", "@f:{{{}}}")])
 def test_all_forms_of_sigma_match(cluster, kind, query):
-    fill(cluster[0], f"SCHEMA f {kind}", "f", ["ΚΟΣΜΟΣ", "κοσμος", "κομμα"])
+    add_shop(cluster[0], f"SCHEMA f {kind}", "f", ["ΚΟΣΜΟΣ", "κοσμος", "κομμα"])
     for word in ["ΚΟΣΜΟΣ", "κοσμος", "ΚΟΣ*", "κος*", "κοσ*"]:
         assert found(cluster[1], query.format(word)) == ["0", "1"], word
 
 
 def test_punctuation_of_any_script_ends_a_word(cluster):
-    fill(cluster[0], "SCHEMA text TEXT", "text",
-         ["“blue”—shoes", "blue\u00a0sky", "«blue»…", "blue😀", "blueish"])
+    add_shop(cluster[0], "SCHEMA text TEXT", "text",
+             ["“blue”—shoes", "blue\u00a0sky", "«blue»…", "blue😀", "blueish"])
     assert found(cluster[1], "blue") == ["0", "1", "2", "3"]
     assert found(cluster[1], "“blue”—shoes") == found(cluster[1], '"blue shoes"') == ["0"]
     assert found(cluster[1], "😀") == ["3"]
@@ -61,14 +61,14 @@ def test_punctuation_of_any_script_ends_a_word(cluster):
 
 
 def test_a_minus_before_a_number_does_not_negate(cluster):
-    fill(cluster[0], "SCHEMA room TEXT", "room", ["-4711", "42", r"\-4711", "covid-19"])
+    add_shop(cluster[0], "SCHEMA room TEXT", "room", ["-4711", "42", r"\-4711", "covid-19"])
     assert found(cluster[1], "@room:-4711") == ["0", "2"]
     assert found(cluster[1], "covid-19") == ["3"]
     assert found(cluster[1], "-@room:42") == found(cluster[1], r"-\42") == ["0", "2", "3"]
 
 
 def test_a_quoted_tag_keeps_a_backslash_that_escapes_nothing(cluster):
-    fill(cluster[0], "SCHEMA login TAG", "login", [r"lab\42", "lab42"])
+    add_shop(cluster[0], "SCHEMA login TAG", "login", [r"lab\42", "lab42"])
     for query in (r'@login:{"lab\42"}', r'@login:{"lab\\42"}', r"@login:{'lab\4'*}", r"@login:{lab\\42}"):
         assert cluster[1].ask("FT.SEARCH", "shop", query, "NOCONTENT", "DIALECT", 2) == [1, b"0"]
 
@@ -86,7 +86,7 @@ def test_the_fields_of_a_document_are_those_that_redis_returns(cluster):
 
 
 def test_info_has_the_pairs_that_clients_read_by_position(cluster):
-    fill(cluster[0], "SCHEMA tag TAG", "tag", [])
+    add_shop(cluster[0], "SCHEMA tag TAG", "tag", [])
     info = pairs(cluster[1].ask("FT.INFO", "shop"))
     assert info[b"cursor_stats"] == [b"global_idle", 0, b"global_total", 0, b"index_capacity", 0,
                                      b"index_total", 0]
@@ -95,7 +95,7 @@ def test_info_has_the_pairs_that_clients_read_by_position(cluster):
 
 def test_parameters_need_no_dialect(cluster):
     vectors = [struct.pack("<f", number) for number in range(3)]
-    fill(cluster[0], "SCHEMA v VECTOR FLAT 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2", "v", vectors)
+    add_shop(cluster[0], "SCHEMA v VECTOR FLAT 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2", "v", vectors)
     query = ["shop", "*=>[KNN 1 @v $p AS d]", "PARAMS", 2, "p", vectors[2]]
     assert cluster[1].ask("FT.SEARCH", *query, "NOCONTENT") == [1, b"2"]
     assert cluster[1].ask("FT.AGGREGATE", *query) == [1, [b"d", b"0"]]
@@ -121,7 +121,7 @@ def test_a_cluster_client_may_repeat_a_change_at_each_node(cluster):
 
 
 def test_a_script_can_ask_whether_an_index_exists(cluster):
-    fill(cluster[0], "SCHEMA tag TAG", "tag", [])
+    add_shop(cluster[0], "SCHEMA tag TAG", "tag", [])
     ask = "local info = redis.pcall('FT.INFO', ARGV[1]) return info.err or info"
     across_slots = "redis.call('GET', 'a') redis.call('GET', 'b') "
     for node in cluster.nodes:
@@ -136,7 +136,7 @@ def test_a_script_can_ask_whether_an_index_exists(cluster):
 
 @pytest.mark.parametrize("keeps", [False, True])
 def test_drop_deletes_the_keys_unless_it_is_told_to_keep_them(cluster, keeps):
-    fill(cluster[0], "SCHEMA tag TAG", "tag", "abc")
+    add_shop(cluster[0], "SCHEMA tag TAG", "tag", "abc")
     assert cluster[1].ask("FT.DROP", "shop", "KEEPDOCS" if keeps else "") == b"OK"  # as redis-py 4.3 sends it
     assert (cluster[2].ask("FT._LIST"), cluster[2].ask("DBSIZE")) == ([], 3 * keeps)
 

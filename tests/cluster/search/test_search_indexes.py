@@ -30,7 +30,7 @@ def vector(number):
     return struct.pack("<2f", number, number % 7) * (DIMENSIONS // 2)
 
 
-def fill(node, count, colour="red"):
+def add_documents(node, count, colour="red"):
     keys = [f"doc:{i}" for i in range(count)]
     pipeline(node, (("HSET", key, "colour", colour, "size", i) for i, key in enumerate(keys)))
     return sorted(keys)
@@ -86,7 +86,7 @@ def test_of_clients_that_create_an_index_at_once_one_succeeds(cluster):
 
 
 def test_an_alias_leads_to_its_index_and_goes_with_it(cluster):
-    keys = fill(cluster[0], 5)
+    keys = add_documents(cluster[0], 5)
     ok(cluster[0], "FT.CREATE", "shop", *SCHEMA)
     ok(cluster[0], "FT.CREATE", "other", "PREFIX", 1, "other:", "SCHEMA", "a", "TAG")
     ok(cluster[1], "FT.ALIASADD", "live", "other")
@@ -106,14 +106,14 @@ def test_an_alias_leads_to_its_index_and_goes_with_it(cluster):
 
 def test_an_added_field_is_indexed_in_the_old_keys(cluster):
     ok(cluster[0], "FT.CREATE", "shop", "PREFIX", 1, "doc:", "SCHEMA", "colour", "TAG")
-    fill(cluster[0], 50)
+    add_documents(cluster[0], 50)
     ok(cluster[1], "FT.ALTER", "shop", "SCHEMA", "ADD", "size", "NUMERIC")
     assert found(cluster[2], "@colour:{red} @size:[3 4]") == ["doc:3", "doc:4"]
 
 
 def test_info_counts_the_whole_cluster_in_the_order_of_redis(cluster):
     ok(cluster[0], "FT.CREATE", "shop", *SCHEMA)
-    fill(cluster[0], 100)
+    add_documents(cluster[0], 100)
     ok(cluster[0], "HSET", "doc:bad", "size", "large")
     ok(cluster[0], "SET", "doc:string", "text")
     ok(cluster[0], "HSET", "dot:1", "size", 1)
@@ -127,7 +127,7 @@ def test_info_counts_the_whole_cluster_in_the_order_of_redis(cluster):
 
 def test_dropping_with_dd_deletes_only_the_indexed_keys(cluster):
     ok(cluster[0], "FT.CREATE", "shop", *SCHEMA)
-    watched = fill(cluster[0], 300)[0]
+    watched = add_documents(cluster[0], 300)[0]
     pipeline(cluster[0], [("HSET", "doc:bad", "size", "large"), ("SET", "doc:string", 1)])
     ok(cluster[0], "HSET", "else", "a", 1)
     with cluster[2].raw() as raw:
@@ -212,7 +212,7 @@ def test_an_index_follows_each_way_in_which_a_key_changes(cluster):
 def test_expired_keys_and_fields_are_no_hits_before_they_are_deleted(cluster):
     node = cluster[0]
     ok(node, "FT.CREATE", "shop", *SCHEMA)
-    fill(node, 3)
+    add_documents(node, 3)
     try:
         for each in cluster.nodes:
             ok(each, "DEBUG", "SET-ACTIVE-EXPIRE", 0)
@@ -315,7 +315,7 @@ def test_a_large_key_is_indexed_by_a_helper(cluster):
 def test_an_operator_sees_the_indexes_and_their_memory(cluster):
     node = cluster[0]
     wait_until(lambda: total(cluster, "search_used_memory_indexes") == 0)
-    fill(node, 1000)
+    add_documents(node, 1000)
     before = int(figures(node, "memory")["used_memory"])
     ok(node, "FT.CREATE", "shop", *SCHEMA)
     wait_until(lambda: total(cluster, "search_entries") == 2 * 1000)
@@ -336,7 +336,7 @@ def test_an_operator_sees_the_indexes_and_their_memory(cluster):
 def test_an_index_follows_its_keys_into_a_key_group(new_cluster):
     cluster = new_cluster(2)
     ok(cluster[0], "FT.CREATE", "shop", *SCHEMA)
-    keys = fill(cluster[0], 500)
+    keys = add_documents(cluster[0], 500)
     well(cluster, "group", "add", "docs", "doc:", "--yes")
     assert found(cluster[1]) == keys
     wait_until(lambda: total(cluster, "search_entries") == 2 * 500)
@@ -488,11 +488,11 @@ def test_a_node_stops_cleanly_while_it_builds_searches_and_deletes(new_cluster):
 def test_new_nodes_index_what_they_get_and_a_failover_builds_nothing(new_cluster):
     cluster = new_cluster(1, fast_arguments(lease_ms=2000), room=3)
     ok(cluster[0], "FT.CREATE", "shop", *SCHEMA)
-    fill(cluster[0], 2000)
+    add_documents(cluster[0], 2000)
     cluster.add()
     cluster.add()
     wait_recovered(cluster, limit=60)
-    keys = fill(cluster[1], 2000, "blue")
+    keys = add_documents(cluster[1], 2000, "blue")
     assert found(cluster[2], "@colour:{blue}") == keys
     # The first node has dropped the entries of the copies that it gave away.
     wait_until(lambda: total(cluster, "search_entries") == 2 * 2000, 30)
@@ -506,7 +506,7 @@ def test_indexes_are_built_again_after_a_crash_of_all_nodes(new_cluster):
     cluster = persisting(new_cluster, 2, "always")
     ok(cluster[0], "FT.CREATE", "shop", *SCHEMA)
     ok(cluster[0], "FT.ALIASADD", "live", "shop")
-    keys = fill(cluster[0], 1000)
+    keys = add_documents(cluster[0], 1000)
     kill_all(cluster)
     start_all(cluster)
     assert found(cluster[1], "@colour:{red}", index="live") == keys

@@ -5,6 +5,7 @@ import time
 
 import pytest
 
+from filling import fill, numbered
 from memory_limit import expect_real_peaks
 from persisted import ok, start_all, stop_all
 from released import NEW, each_of, of_levels
@@ -24,7 +25,7 @@ def ask(node, *words):
 
 def filled(new_cluster, count=1):
     cluster = new_cluster(count, ["--memory", MEMORY])
-    assert set(pipeline(cluster[0], (("SET", f"cached:{i}", "x" * 10_000) for i in range(CACHED)))) == {b"OK"}
+    fill(cluster[0], numbered("cached:", CACHED), "x" * 10_000)
     return cluster
 
 
@@ -165,7 +166,7 @@ def test_no_key_is_evicted_for_entries_far_larger_than_their_keys(new_cluster, i
 def test_keys_are_evicted_before_a_large_entry_is_built(new_cluster, size):
     node = new_cluster(1, ["--memory", MEMORY])[0]
     ok(node, "FT.CREATE", "shop", "PREFIX", 1, "doc:", "SCHEMA", "t", "TAG")
-    pipeline(node, (("SET", f"cached:{i}", "x" * size) for i in range(60_000_000 // size)))
+    fill(node, numbered("cached:", 60_000_000 // size), "x" * size, may_refuse=True)
     ok(node, "HSET", "doc:1", "t", ",".join(f"{i:012}" for i in range(55_000)))
     wait_until(lambda: ok(node, "EXISTS", "doc:1") == ok(node, "FT.SEARCH", "shop", "*", "LIMIT", 0, 0)[0])
     expect_real_peaks([node], MEMORY)

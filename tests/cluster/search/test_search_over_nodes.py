@@ -13,7 +13,7 @@ TIMED_OUT = "ERR Timeout limit was reached"
 SLOW_QUERY = "|".join(f"%%%{letter * 7}{number}%%%" for letter in "abcdefgh" for number in range(200))
 
 
-def fill(node, count=KEYS, fields=lambda n: ("rank", n, "color", f"c{n % 3}", "words", "some words")):
+def add_shop(node, count=KEYS, fields=lambda n: ("rank", n, "color", f"c{n % 3}", "words", "some words")):
     ok(node, *"FT.CREATE shop PREFIX 1 item: SCHEMA rank NUMERIC color TAG words TEXT".split())
     with node.client().pipeline(transaction=False) as pipeline:
         for n in range(count):
@@ -22,7 +22,7 @@ def fill(node, count=KEYS, fields=lambda n: ("rank", n, "color", f"c{n % 3}", "w
 
 
 def fill_with_words(node):
-    fill(node, 300, lambda n: ("words", " ".join(f"w{n}x{i}" for i in range(100))))
+    add_shop(node, 300, lambda n: ("words", " ".join(f"w{n}x{i}" for i in range(100))))
     assert ok(node, "FT.SEARCH", "shop", "*", "LIMIT", 0, 0) == [300]
 
 
@@ -32,7 +32,7 @@ def forwarded(node):
 
 @pytest.mark.parametrize("direct", [False, True])
 def test_every_node_and_port_answers_for_the_whole_cluster(cluster, direct):
-    fill(cluster[0])
+    add_shop(cluster[0])
     for node in cluster.nodes:
         with node.raw(direct=direct) as raw:
             reply = raw.command(*"FT.SEARCH shop * SORTBY rank DESC LIMIT 1 2 RETURN 1 color".split())
@@ -43,7 +43,7 @@ def test_every_node_and_port_answers_for_the_whole_cluster(cluster, direct):
 
 
 def test_a_pipelined_search_sees_the_writes_before_it_and_none_after(cluster):
-    fill(cluster[0], 0)
+    add_shop(cluster[0], 0)
     with cluster[1].client().pipeline(transaction=False) as pipeline:
         for n in range(KEYS):
             pipeline.execute_command("HSET", f"item:{n}", "rank", n)
@@ -52,7 +52,7 @@ def test_a_pipelined_search_sees_the_writes_before_it_and_none_after(cluster):
 
 
 def test_transactions_and_scripts_are_refused(cluster):
-    fill(cluster[0])
+    add_shop(cluster[0])
     with cluster[1].raw() as raw:
         for words in (["MULTI"], ["HSET", "item:0", "rank", 5], ["FT.SEARCH", "shop", "*"]):
             raw.command(*words)
@@ -68,7 +68,7 @@ def test_transactions_and_scripts_are_refused(cluster):
     (["~item[:*"], False), (["(+get ~item:*)"], False)])
 def test_a_user_must_be_allowed_to_read_the_prefix(cluster, rules, permitted):
     node = cluster[0]
-    fill(node)
+    add_shop(node)
     ok(node, "ACL", "SETUSER", "buyer", "on", ">word", "+@search", *rules)
     try:
         with node.raw() as raw:
@@ -94,7 +94,7 @@ def has_replied(raw):
 
 def test_others_are_served_while_an_aggregation_reads_its_keys(new_cluster):
     node = new_cluster(1)[0]
-    fill(node, 20_000, lambda n: ("rank", n))
+    add_shop(node, 20_000, lambda n: ("rank", n))
     assert ok(node, "FT.SEARCH", "shop", "*", "LIMIT", 0, 0) == [20_000]
     with node.raw() as slow:
         slow.send(encode("FT.AGGREGATE", "shop", "*", "FILTER", "@rank" + "+2^3" * 30_000, "TIMEOUT", 0))
@@ -117,7 +117,7 @@ def test_a_search_ends_before_the_writes_that_wait_for_it_fail(new_cluster):
 
 
 def test_hits_match_the_query_while_they_keep_changing(cluster):
-    fill(cluster[0], fields=lambda n: ("rank", 0, "color", "red"))
+    add_shop(cluster[0], fields=lambda n: ("rank", 0, "color", "red"))
     done = threading.Event()
 
     def repaint():
@@ -141,7 +141,7 @@ def test_hits_match_the_query_while_they_keep_changing(cluster):
 
 def test_the_logs_show_a_search_as_it_was_sent(new_cluster):
     node = new_cluster(1)[0]
-    fill(node)
+    add_shop(node)
     ok(node, "CONFIG", "SET", "slowlog-log-slower-than", 0, "commandlog-reply-larger-than", 100)
     words = [b"FT.SEARCH", b"shop", b"@color:{c1}"]
     ok(node, *words)
@@ -152,7 +152,7 @@ def test_the_logs_show_a_search_as_it_was_sent(new_cluster):
 
 def test_an_index_in_a_key_group_asks_one_node(new_cluster):
     cluster = new_cluster(3)
-    fill(cluster[0])
+    add_shop(cluster[0])
     ok(cluster[0], "TORC.GROUP", "ADD", "items", "PREFIXES", "item:")
     cluster.wait_formed()  # a node that has another view refuses its part, and is asked again
     home = cluster.primary("items")
@@ -165,7 +165,7 @@ def test_an_index_in_a_key_group_asks_one_node(new_cluster):
 
 def test_a_result_that_cannot_fit_into_memory_is_refused(new_cluster):
     node = new_cluster(1, ["--memory", "64mb"])[0]
-    fill(node, 1, lambda n: ("picture", "x" * 1_000_000))
+    add_shop(node, 1, lambda n: ("picture", "x" * 1_000_000))
     names = [word for n in range(300) for word in ("picture", "AS", n)]
     assert str(node.ask("FT.SEARCH", "shop", "*", "RETURN", len(names), *names)).startswith("OOM")
     assert len(ok(node, "FT.SEARCH", "shop", "*")[2][1]) == 1_000_000

@@ -2,7 +2,8 @@
 
 import contextlib
 
-from memory_peak import send, send_well
+from filling import fill
+from memory_peak import send
 from torc_cluster import FLASH_DIR, Cluster, parse_info, wait_until
 
 
@@ -41,7 +42,7 @@ def fill_all(node, keys, value):
     """Writes until all the keys exist: a write that the disk does not keep up with evicts one."""
     def is_filled():
         found = send(node, (["EXISTS", key] for key in keys))
-        send_well(node, (["SET", key, value] for key, exists in zip(keys, found) if not exists))
+        fill(node, [key for key, exists in zip(keys, found) if not exists], value)
         return all(found) and flash_metric(node.cluster, "wait_ms") == 0
 
     wait_until(is_filled, 60)

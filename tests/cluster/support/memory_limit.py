@@ -1,26 +1,14 @@
-"""Fills nodes, and watches that they stay within --memory."""
+"""Watches that nodes stay within --memory."""
 
 import contextlib
 import threading
 
 import pytest
 
-from seeds import random_bytes
-from torc_cluster import encode, parse_info, slot_of, wait_until
+from torc_cluster import encode, parse_info, wait_until
 
 MEGABYTE = 1 << 20
 MEMORY = 96 * MEGABYTE
-SMALL = random_bytes(1000)
-
-
-def fill(node, count, wanted=lambda slot: True):
-    keys = [key for key in (f"small:{i}" for i in range(count)) if wanted(slot_of(key))]
-    with node.raw() as raw:
-        while keys:
-            raw.send(b"".join(encode("SET", key, SMALL) for key in keys[:500]))
-            for _ in keys[:500]:
-                raw.reply()
-            del keys[:500]
 
 
 @contextlib.contextmanager

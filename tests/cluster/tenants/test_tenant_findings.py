@@ -4,9 +4,9 @@ import json
 
 import pytest
 
+from filling import fill, numbered
 from http_port import scrape
 from memory_limit import MEGABYTE
-from memory_peak import send
 from ring_tool import run, well
 from torc_cluster import wait_until
 
@@ -16,7 +16,7 @@ def findings(cluster):
 
 
 def write(node, prefix, count, size):
-    return send(node, [("SET", f"{prefix}{number}", "x" * size) for number in range(count)])
+    fill(node, numbered(prefix, count), "x" * size, may_refuse=True)
 
 
 def test_a_kept_tenant_is_named_before_it_is_full(new_cluster):
