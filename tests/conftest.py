@@ -59,6 +59,22 @@ def is_quick(item):
             and not {"slow", "failover"} & gate.kinds_of(item))
 
 
+@pytest.fixture(scope="module")
+def measure(request):
+    """The case of a test with the mark `counted`. A fixture that keeps nodes for several such tests must ask
+    for it, so that each case gets its own nodes."""
+    return request.param
+
+
+@pytest.hookimpl(trylast=True)  # so that the id of a case ends with its measure
+def pytest_generate_tests(metafunc):
+    if metafunc.definition.get_closest_marker("counted"):
+        if "measure" not in metafunc.fixturenames:
+            metafunc.fixturenames.append("measure")
+        cases = ["counted", pytest.param("resident", marks=pytest.mark.resident)]
+        metafunc.parametrize("measure", cases, indirect=True)
+
+
 @pytest.hookimpl(tryfirst=True)  # before -m looks at the marks
 def pytest_collection_modifyitems(config, items):
     config.collected_tests = list(items)  # for test_gate.py
@@ -72,7 +88,7 @@ def pytest_collection_modifyitems(config, items):
 @pytest.hookimpl(tryfirst=True)  # before fixtures start clusters
 def pytest_runtest_setup(item):
     torc_cluster.Cluster.steady = item.get_closest_marker("failover") is None
-    torc_cluster.Cluster.counted = item.config.option.gate and "counted" in gate.kinds_of(item)
+    torc_cluster.Cluster.counted = gate.parameter(item, "measure") == "counted"
 
 
 class Shared:

@@ -35,7 +35,7 @@ def test_clients_that_do_not_read_cost_no_key(new_cluster, size):
     wait_until(lambda: flash_metric(cluster, "open_reads") == 0)
     cluster.wait_nobody_waits()
     assert node.ask("DBSIZE") == len(keys)
-    assert node.resident_bytes(peak=True) <= 1.1 * LIMIT
+    assert node.counted_bytes(peak=True) <= 1.1 * LIMIT
 
 
 @pytest.mark.long
@@ -47,7 +47,7 @@ def test_a_client_that_writes_all_before_it_reads_is_answered(new_cluster, size)
     with node.raw(limit=60) as raw:
         raw.send(b"".join(encode("GET", key) for key in keys))
         assert sum(raw.reply() == value for _ in keys) == len(keys)
-    assert node.resident_bytes(peak=True) <= 1.1 * LIMIT
+    assert node.counted_bytes(peak=True) <= 1.1 * LIMIT
 
 
 def test_a_user_who_may_not_read_a_key_causes_no_read(new_cluster):
@@ -85,7 +85,7 @@ def test_values_that_become_kept_do_not_overfill_the_memory(new_cluster, policy,
     errors = {str(reply).split()[0] for reply in replies if isinstance(reply, Exception)}
     assert errors == {"OOM"} if use == "append" else replies.count(value) == len(keys)
     assert node.ask("DBSIZE") == len(keys)
-    assert node.resident_bytes(peak=True) <= 1.1 * LIMIT
+    assert node.counted_bytes(peak=True) <= 1.1 * LIMIT
 
 
 RENAMES = "return redis.call('RENAME', KEYS[1], KEYS[2])"
@@ -108,7 +108,7 @@ def test_a_move_is_refused_only_if_its_value_must_stay_in_a_full_memory(new_clus
     assert node.ask("CONFIG", "SET", "maxmemory-policy", policy) == b"OK"
     replies = send(node, (words for key in keys for words in MOVES[move](key)))
     errors = {str(reply).split()[0] for reply in replies if isinstance(reply, Exception)}
-    wait_until(lambda: node.resident_bytes() <= 1.1 * LIMIT)
+    wait_until(lambda: node.counted_bytes() <= 1.1 * LIMIT)
     if policy != "noeviction":
         assert "OOM" not in errors  # a slow disk may cost a key, and so cause another error
     else:

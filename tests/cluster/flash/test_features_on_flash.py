@@ -51,7 +51,7 @@ def test_a_rescue_has_several_times_the_memory(new_cluster):
     fill_all(survivor, keys, value)
     cluster[0].kill()
     wait_until(lambda: not isinstance(survivor.ask("TORC.RESCUE"), Exception), 60)
-    assert survivor.resident_bytes(peak=True) <= 1.1 * LIMIT
+    assert survivor.counted_bytes(peak=True) <= 1.1 * LIMIT
     new = new_cluster(1)
     well(new, "import", survivor.state_dir / "rescue.rdb", "--yes")
     assert send(new[0], (["GET", key] for key in keys)).count(value) == len(keys)

@@ -144,7 +144,7 @@ def test_a_request_for_more_than_the_memory_costs_no_key(new_cluster, name):
     assert [part for part in parts if isinstance(part, Exception) and "OOM" not in str(part)] == []
     assert expected is None or reply == expected
     assert node.ask("EXISTS", *FULL) == len(FULL)
-    assert node.resident_bytes(peak=True) <= 1.1 * LIMIT
+    assert node.counted_bytes(peak=True) <= 1.1 * LIMIT
 
 
 # ---- changes of the cluster ----

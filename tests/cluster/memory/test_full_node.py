@@ -54,7 +54,7 @@ def test_working_memory_evicts_nothing(new_cluster):
     keys = node.ask("DBSIZE")
     assert str(node.ask("EVAL", "local s = 'x' while true do s = s .. s end", 0)).startswith("OOM")
     assert node.ask("DBSIZE") == keys
-    assert node.resident_bytes(peak=True) <= 1.1 * MEMORY
+    assert node.counted_bytes(peak=True) <= 1.1 * MEMORY
 
 
 @pytest.mark.parametrize("first", ["redis.call('HGET', KEYS[1], 1)", "redis.call('HLEN', KEYS[1])"])

@@ -227,7 +227,7 @@ def test_a_replica_loads_the_values_that_took_it_past_its_limit(new_cluster, pol
         return writer.ask("SET", tags[writer], b"v" * (13 * MIB)) == b"OK"
 
     wait_until(takes_a_large_value)
-    wait_until(lambda: replica.resident_bytes() > 1.1 * LIMIT)
+    wait_until(lambda: replica.counted_bytes() > 1.1 * LIMIT)
     count = ok(replica, "DBSIZE")
     restart(cluster, stop_all, *[LIMIT] * 4)
     assert ok(replica, "DBSIZE") == count

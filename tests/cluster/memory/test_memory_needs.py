@@ -20,7 +20,7 @@ def full_cluster(new_cluster, count, *more):
     copies = min(count, 2)
     with cluster[0].raw(limit=60) as raw:
         for batch in range(MEMORY * count // copies // VALUE_SIZE // 100):
-            if max(node.resident_bytes() for node in cluster.nodes) > 0.92 * MEMORY:
+            if max(node.size_bytes() for node in cluster.nodes) > 0.92 * MEMORY:
                 break
             raw.send(writes(f"old{batch}", VALUE_SIZE, 100))
             assert {raw.reply() for _ in range(100)} == {b"OK"}

@@ -12,7 +12,7 @@ long_in_a_cluster = pytest.mark.long(cases=["three*"])
 
 
 @pytest.fixture(scope="module", params=[1, 3], ids=["alone", "three"])
-def full(request):
+def full(request, measure):
     """Nodes with little room left. The last node leads the slots of all large values."""
     with Cluster(request.param, ["--memory", MEMORY, "--memcached-port", MEMCACHED_PORT]) as cluster:
         primaries = cluster.primaries()
@@ -46,7 +46,7 @@ def last_reply(raw, request, count):
 
 def expect_no_harm(cluster, keys):
     assert ok(cluster[0], "DBSIZE") >= 0.9 * keys
-    assert max(node.resident_bytes(peak=True) for node in cluster.nodes) <= 1.1 * MEMORY
+    assert max(node.size_bytes(peak=True) for node in cluster.nodes) <= 1.1 * MEMORY
 
 
 @pytest.mark.parametrize("read, times", [*((read, TIMES) for read in READS), ("mget", 10 * TIMES)])

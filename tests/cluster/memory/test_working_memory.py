@@ -29,7 +29,7 @@ class Cache:
     def settle(self):
         """A node that has just filled up still learns its overhead, and evicts for that.
         Compaction leaves holes of up to 3 % of the keys, which is 2 % of MEMORY."""
-        wait_until(lambda: self.node.resident_bytes() < 1.02 * MEMORY)
+        wait_until(lambda: self.node.size_bytes() < 1.02 * MEMORY)
         self.count = self.ask(("DBSIZE",))
 
     def ask(self, *requests):

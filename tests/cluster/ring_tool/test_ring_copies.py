@@ -111,7 +111,7 @@ def test_full_nodes_refuse_more_copies_unless_they_may_evict(new_cluster):
     assert "keys will be evicted" in well(cluster, "plan", "copies", 3)
     change(cluster, 3)
     assert count / 3 < ok(cluster[0], "DBSIZE") < count
-    assert all(node.resident_bytes(peak=True) < 1.1 * (96 << 20) for node in cluster.nodes)
+    assert all(node.size_bytes(peak=True) < 1.1 * (96 << 20) for node in cluster.nodes)
 
 
 def test_a_kept_group_must_fit_the_part_of_its_primary(new_cluster):

@@ -10,7 +10,7 @@ import threading
 import pytest
 
 from http_port import scrape
-from memory_limit import expect_real_peaks, wait_resident
+from memory_limit import expect_peaks_of_searches, wait_resident
 from persisted import kill_all, ok, persisting, start_all
 from recovery import fast_arguments, wait_recovered
 from ring_tool import well
@@ -396,7 +396,7 @@ def test_a_full_node_evicts_keys_with_their_entries(new_cluster):
     peak = 0
     for first in range(30_000, 60_000, 2000):
         add_vectors(node, range(first, first + 2000))
-        peak = max(peak, node.resident_bytes())
+        peak = max(peak, node.size_bytes())
     counting = "FT.SEARCH shop * LIMIT 0 0".split()  # a list of all keys would not fit
     wait_until(lambda: ok(node, *counting)[0] == node.ask("DBSIZE") == int(figures(node)["search_entries"]))
     assert peak <= memory * 1.1
@@ -430,7 +430,7 @@ def test_no_query_empties_a_full_cache(new_cluster):
         before = node.ask("DBSIZE")
         assert str(pipeline(node, [query.split()])[0]).startswith("OOM")
         assert node.ask("DBSIZE") > before * 0.7
-    expect_real_peaks([node], memory)
+    expect_peaks_of_searches([node], memory)
 
 
 @pytest.mark.counted
@@ -439,7 +439,7 @@ def test_a_lower_limit_evicts_only_its_share_of_indexed_keys(new_cluster):
     node = full_node(new_cluster, 128 * MEGABYTE)
     before = node.ask("DBSIZE")
     ok(node, "CONFIG", "SET", "maxmemory", 96 * MEGABYTE)
-    wait_until(lambda: node.resident_bytes() <= 96 * MEGABYTE * 1.03, 60)
+    wait_until(lambda: node.size_bytes() <= 96 * MEGABYTE * 1.03, 60)
     assert node.ask("DBSIZE") > before * 0.5  # two thirds would fit
 
 
@@ -463,7 +463,7 @@ def test_without_eviction_an_index_that_does_not_fit_is_refused(new_cluster):
     info = pairs(node.ask("FT.INFO", "shop"))
     assert info[b"indexing"] == 1 and 0 < float(info[b"percent_indexed"]) < 1
     assert str(node.ask("FT.CREATE", "second", *SCHEMA)).startswith("OOM")
-    assert node.resident_bytes() <= 128 * MEGABYTE * 1.1
+    assert node.size_bytes() <= 128 * MEGABYTE * 1.1
     ok(node, "FT.DROPINDEX", "shop")
     wait_until(lambda: node.ask("SET", "key", 1) == b"OK")
     assert node.ask("DBSIZE") == 55_001

@@ -6,7 +6,7 @@ import time
 import pytest
 
 from filling import fill, numbered
-from memory_limit import expect_real_peaks
+from memory_limit import expect_peaks_of_searches
 from persisted import ok, start_all, stop_all
 from released import NEW, each_of, of_levels
 from search_requests import MEGABYTE, figures, found, pipeline
@@ -31,7 +31,7 @@ def filled(new_cluster, count=1):
 
 def assert_unharmed(cluster, share=0.9):
     assert ask(cluster[0], "EXISTS", *(f"cached:{i}" for i in range(CACHED))) >= CACHED * share
-    expect_real_peaks(cluster.nodes, MEMORY)
+    expect_peaks_of_searches(cluster.nodes, MEMORY)
 
 
 def until_refused(node, command, most):
@@ -169,7 +169,7 @@ def test_keys_are_evicted_before_a_large_entry_is_built(new_cluster, size):
     fill(node, numbered("cached:", 60_000_000 // size), "x" * size, may_refuse=True)
     ok(node, "HSET", "doc:1", "t", ",".join(f"{i:012}" for i in range(55_000)))
     wait_until(lambda: ok(node, "EXISTS", "doc:1") == ok(node, "FT.SEARCH", "shop", "*", "LIMIT", 0, 0)[0])
-    expect_real_peaks([node], MEMORY)
+    expect_peaks_of_searches([node], MEMORY)
     assert node.ask("DBSIZE") > 1000
 
 
@@ -275,4 +275,4 @@ def test_a_result_that_is_too_large_gains_nothing_by_being_asked_for_again(new_c
     for _ in range(10):
         assert is_too_large(ask(node, "FT.SEARCH", "shop", "@k:{x}", "LIMIT", 0, 10_000))
     assert node.ask("DBSIZE") >= before * 0.9
-    expect_real_peaks([node], MEMORY)
+    expect_peaks_of_searches([node], MEMORY)

@@ -15,7 +15,14 @@ def has_file(path):
     return not any(fnmatch.fnmatchcase(str(path), f"{TESTS}/{pattern}") for pattern in FILES_LEFT_OUT)
 
 
+def parameter(item, name):
+    return item.callspec.params.get(name) if hasattr(item, "callspec") else None
+
+
 def is_case(item, pattern):
+    """The pattern leaves out what the mark `counted` adds to an id."""
+    if measure := parameter(item, "measure"):
+        pattern += f"-{measure}"
     return hasattr(item, "callspec") and fnmatch.fnmatchcase(item.callspec.id, pattern)
 
 
@@ -27,7 +34,7 @@ def marks_of(item):
 
 def kinds_of(item):
     kinds = {mark.name for mark in marks_of(item)}
-    if hasattr(item, "callspec") and item.callspec.params.get("old") in COMMITS[:-1]:
+    if parameter(item, "old") in COMMITS[:-1]:
         kinds.add("earlier_release")
     return kinds
 

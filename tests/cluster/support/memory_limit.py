@@ -13,7 +13,7 @@ MEMORY = 96 * MEGABYTE
 
 @contextlib.contextmanager
 def watched(nodes, memory=MEMORY):
-    """The largest resident size of each node while the block runs, as a part of --memory."""
+    """The largest size_bytes() of each node while the block runs, as a part of --memory."""
     peaks = [0.0] * len(nodes)
     ended = threading.Event()
 
@@ -32,23 +32,25 @@ def watched(nodes, memory=MEMORY):
         thread.join()
     for i, node in enumerate(nodes):
         if node.is_pinned:  # it keeps its own peak
-            peaks[i] = node.resident_bytes(peak=True) / memory
+            peaks[i] = node.counted_bytes(peak=True) / memory
 
 
 def wait_resident(nodes, part=1.05, memory=MEMORY, limit=10):
-    """Until each node is below that part of --memory. It asks them nothing before, so they may rest."""
+    """Until each size_bytes() is below that part of --memory. It lets ordinary nodes rest meanwhile."""
     try:
-        wait_until(lambda: all(node.resident_bytes() < part * memory for node in nodes), limit)
+        wait_until(lambda: all(node.size_bytes() < part * memory for node in nodes), limit)
     except AssertionError:
-        figures = [f"{node.resident_bytes() / memory:.3f} {parse_info(node.ask('INFO', 'memory'))}"
+        figures = [f"{node.size_bytes() / memory:.3f} {parse_info(node.ask('INFO', 'memory'))}"
                    for node in nodes]
         pytest.fail("\n".join([f"not all nodes are below {part} of --memory:", *figures]))
 
 
-def expect_real_peaks(nodes, memory):
-    """For searches. Their counters include buffers that are never touched, so pinned nodes are left out."""
-    peaks = [node.resident_bytes(peak=True) / memory for node in nodes if not node.is_pinned]
-    assert max(peaks, default=0) <= 1.1
+def expect_peaks_of_searches(nodes, memory):
+    """The counters of a search include the ends of its buffers, which are never touched. So they have a wider
+    bound than the resident size."""
+    for node in nodes:
+        part = node.size_bytes(peak=True) / memory
+        assert part <= (1.25 if node.is_pinned else 1.1), f"node {node.index} has had {part:.3f} of --memory"
 
 
 def all_replies(node, commands):

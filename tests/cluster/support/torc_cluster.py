@@ -387,10 +387,18 @@ class Node:
         self.is_pinned = True
 
     def resident_bytes(self, peak=False):
-        if self.is_pinned:
-            return int(parse_info(self.ask("DEBUG", "OVERHEAD"))["peak" if peak else "counted"])
+        """What the kernel says."""
         text = pathlib.Path(f"/proc/{self.process.pid}/status").read_text()
         return int(re.search(rf"^Vm{'HWM' if peak else 'RSS'}:\s+(\d+) kB", text, re.MULTILINE).group(1)) * 1024
+
+    def counted_bytes(self, peak=False):
+        """What the node says: the sum of its counters and its overhead."""
+        return int(parse_info(self.ask("DEBUG", "OVERHEAD"))["peak" if peak else "counted"])
+
+    def size_bytes(self, peak=False):
+        """The size that the node keeps within --memory. In a test with the mark `counted`, the name of the
+        case says which one that is."""
+        return self.counted_bytes(peak) if self.is_pinned else self.resident_bytes(peak)
 
     def close_clients(self):
         for client in self._clients.values():
@@ -418,7 +426,7 @@ class Cluster:
     # A steady cluster has a long lease, no watchdog and no slow nodes, so that a busy machine causes no
     # failover. conftest.py sets this for each test: clusters are steady, unless it has the mark `failover`.
     steady = False
-    counted = False  # conftest.py sets this in the gate, for tests with the mark `counted`
+    counted = False  # conftest.py sets this for the case `counted` of a test with that mark
 
     def __init__(self, count=3, arguments=(), room=None, program=NODE, steady=None):
         self.steady = Cluster.steady if steady is None else steady
