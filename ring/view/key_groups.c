@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "ring/feature_level.h"
+#include "ring/view/key_groups_internal.h"
 #include "ring/view/key_groups_sweep.h"
 
 #include <assert.h>
@@ -10,19 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SWEEP "*" /* the name and the text of the prefix that marks a sweep */
-
 static_assert(GROUP_PREFIXES_MAX + 1 <= UINT8_MAX, "`first` has indexes of prefixes");
-
-enum prefix_flag {
-    FLAG_KEEP = 1,
-    FLAG_IN_FORCE = 2,
-    FLAG_MOVING = 4,
-    FLAG_RECENT = 8,
-    FLAG_UNSAVED = 16,
-    FLAG_PASSED = 32,
-    FLAGS = 63
-};
 
 const struct key_groups *key_groups_retain(const struct key_groups *groups)
 {
@@ -48,8 +37,7 @@ static bool overlap(struct bytes a, struct bytes b)
     return bytes_begin_with(a, b) || bytes_begin_with(b, a);
 }
 
-/* True if the prefixes cannot both be in force. The rest gives way to all other prefixes. */
-static bool conflict(struct bytes a, struct bytes b)
+bool group_prefixes_conflict(struct bytes a, struct bytes b)
 {
     return (a.size == 0) == (b.size == 0) && overlap(a, b);
 }
@@ -98,7 +86,7 @@ static bool is_of(const struct group_prefix *prefix, struct bytes name)
     return bytes_equal(bytes_of(prefix->name), name);
 }
 
-static bool is_sweep(const struct group_prefix *prefix)
+bool group_prefix_is_sweep(const struct group_prefix *prefix)
 {
     return is_of(prefix, BYTES_LITERAL(SWEEP));
 }
@@ -131,8 +119,9 @@ const struct group_prefix *key_groups_after(const struct key_groups *groups,
 static bool matches(const struct key_groups *groups, const struct group_prefix *prefix,
                     struct bytes key)
 {
-    return prefix->size > 0 ? bytes_begin_with(key, group_prefix_text(prefix)) && !is_sweep(prefix)
-                            : !slot_is_routing_key(key) && find_listed(groups, key) == NULL;
+    return prefix->size > 0
+               ? bytes_begin_with(key, group_prefix_text(prefix)) && !group_prefix_is_sweep(prefix)
+               : !slot_is_routing_key(key) && find_listed(groups, key) == NULL;
 }
 
 static bool has_moving_prefix(const struct key_groups *groups, struct bytes key)
@@ -145,18 +134,19 @@ static bool has_moving_prefix(const struct key_groups *groups, struct bytes key)
     return false;
 }
 
-static bool holds_all_keys(const struct key_groups *groups)
+bool key_groups_hold_all_keys(const struct key_groups *groups)
 {
     bool holds = key_groups_step(groups) == GROUPS_SWITCH;
     for (size_t i = 0; holds && i < groups->count; i++) {
-        holds = !groups->prefixes[i].moving || is_sweep(&groups->prefixes[i]);
+        holds = !groups->prefixes[i].moving || group_prefix_is_sweep(&groups->prefixes[i]);
     }
     return holds;
 }
 
 bool key_groups_move_key(const struct key_groups *groups, struct bytes key)
 {
-    return holds_all_keys(groups) ? !slot_is_routing_key(key) : has_moving_prefix(groups, key);
+    return key_groups_hold_all_keys(groups) ? !slot_is_routing_key(key)
+                                            : has_moving_prefix(groups, key);
 }
 
 bool key_groups_move_any(const struct key_groups *groups, struct bytes start)
@@ -205,7 +195,7 @@ const struct group_prefix *key_groups_unsaved(const struct key_groups *groups)
 bool key_groups_are_swept(const struct key_groups *groups)
 {
     for (size_t i = 0; key_groups_step(groups) >= GROUPS_SWITCH && i < groups->count; i++) {
-        if (is_sweep(&groups->prefixes[i])) {
+        if (group_prefix_is_sweep(&groups->prefixes[i])) {
             return true;
         }
     }
@@ -214,7 +204,7 @@ bool key_groups_are_swept(const struct key_groups *groups)
 
 bool key_groups_are_gathering(const struct key_groups *groups)
 {
-    return holds_all_keys(groups) && groups->failure == GROUPS_NO_OWNER;
+    return key_groups_hold_all_keys(groups) && groups->failure == GROUPS_NO_OWNER;
 }
 
 uint16_t key_groups_outer_slot(const struct key_groups *groups)
@@ -290,7 +280,7 @@ unsigned key_groups_former_slot(const struct key_groups *groups, struct bytes ke
 
 /* ---- building ---- */
 
-static struct key_groups *create(size_t room)
+struct key_groups *key_groups_create(size_t room)
 {
     struct key_groups *groups = calloc(1, sizeof(*groups) + room * sizeof(*groups->prefixes));
     if (groups != NULL) {
@@ -302,7 +292,7 @@ static struct key_groups *create(size_t room)
 /* The next version, with room for `more` prefixes. */
 static struct key_groups *copy_for_next(const struct key_groups *groups, size_t more)
 {
-    struct key_groups *next = create((groups == NULL ? 0 : groups->count) + more);
+    struct key_groups *next = key_groups_create((groups == NULL ? 0 : groups->count) + more);
     if (next != NULL && groups != NULL) {
         next->switches = groups->switches;
         next->step = groups->step;
@@ -316,7 +306,7 @@ static struct key_groups *copy_for_next(const struct key_groups *groups, size_t 
     return next;
 }
 
-static int compare_prefixes(const void *a, const void *b)
+int group_prefixes_compare(const void *a, const void *b)
 {
     const struct group_prefix *x = a;
     const struct group_prefix *y = b;
@@ -327,8 +317,7 @@ static int compare_prefixes(const void *a, const void *b)
     return order != 0 ? order : strcmp(x->name, y->name);
 }
 
-/* Drops prefixes that no longer matter, sorts the others, and computes what follows from them. */
-static const struct key_groups *seal(struct key_groups *groups)
+const struct key_groups *key_groups_seal(struct key_groups *groups)
 {
     size_t count = 0;
     size_t sweeps = 0;
@@ -338,12 +327,12 @@ static const struct key_groups *seal(struct key_groups *groups)
         prefix.slot = slot_of_key(bytes_of(prefix.name));
         if (prefix.in_force || prefix.moving || prefix.recent || prefix.unsaved) {
             groups->prefixes[count++] = prefix;
-            sweeps += is_sweep(&prefix);
+            sweeps += group_prefix_is_sweep(&prefix);
         }
         groups->in_force += prefix.in_force;
     }
     groups->count = count;
-    qsort(groups->prefixes, count, sizeof(*groups->prefixes), compare_prefixes);
+    qsort(groups->prefixes, count, sizeof(*groups->prefixes), group_prefixes_compare);
     size_t at = 0;
     for (size_t byte = 0; byte < sizeof(groups->first); byte++) {
         while (at < groups->in_force && (uint8_t)*groups->prefixes[at].text < byte) {
@@ -374,7 +363,7 @@ static bool may_follow(enum key_groups_step from, enum key_groups_step to)
 /* Seals the version after `groups`. Keys change their slots only when a copy has succeeded. */
 static const struct key_groups *seal_step(const struct key_groups *groups, struct key_groups *next)
 {
-    seal(next);
+    key_groups_seal(next);
     assert(may_follow(key_groups_step(groups), next->step));
     const bool switches = next->in_force != (groups == NULL ? 0 : groups->in_force);
     assert(!switches || key_groups_step(groups) == GROUPS_COPY);
@@ -383,7 +372,7 @@ static const struct key_groups *seal_step(const struct key_groups *groups, struc
 
 /* ---- proposals ---- */
 
-static bool is_name(struct bytes name)
+bool group_name_is_valid(struct bytes name)
 {
     for (size_t i = 0; i < name.size; i++) {
         const char c = name.data[i];
@@ -397,7 +386,7 @@ static bool is_name(struct bytes name)
 }
 
 /* Prefixes are printed in logs and in line-oriented replies. */
-static bool is_prefix(struct bytes text)
+bool group_prefix_is_valid(struct bytes text)
 {
     for (size_t i = 0; i < text.size; i++) {
         if ((uint8_t)text.data[i] < ' ' || text.data[i] == 0x7f) {
@@ -448,7 +437,7 @@ static bool add_prefix(struct key_groups *next, struct bytes name, struct bytes 
     for (size_t i = 0; i < next->count; i++) {
         const struct group_prefix *other = &next->prefixes[i];
         if (i == own || !(other->in_force || other->moving) ||
-            !conflict(group_prefix_text(other), text)) {
+            !group_prefixes_conflict(group_prefix_text(other), text)) {
             continue;
         }
         if (text.size == 0) {
@@ -479,7 +468,7 @@ static bool add_prefix(struct key_groups *next, struct bytes name, struct bytes 
 static bool is_valid(const struct group_proposal *proposal, uint16_t level,
                      char why[GROUPS_WHY_SIZE])
 {
-    if (!is_name(proposal->name)) {
+    if (!group_name_is_valid(proposal->name)) {
         snprintf(why, GROUPS_WHY_SIZE,
                  "the name of a group has 1 to %d letters, digits, '_', '.' or '-', and does not "
                  "begin with '-'",
@@ -487,7 +476,7 @@ static bool is_valid(const struct group_proposal *proposal, uint16_t level,
         return false;
     }
     for (size_t i = 0; i < proposal->prefix_count; i++) {
-        if (!is_prefix(proposal->prefixes[i])) {
+        if (!group_prefix_is_valid(proposal->prefixes[i])) {
             snprintf(why, GROUPS_WHY_SIZE, "a prefix has 1 to %d bytes, and no control character",
                      GROUP_PREFIX_SIZE_MAX);
             return false;
@@ -571,7 +560,7 @@ const struct key_groups *key_groups_next(const struct key_groups *groups,
     if (key_groups_are_gathering(groups)) {
         next->failure = GROUPS_NO_FAILURE;
         next->switches++;
-        return seal(next);
+        return key_groups_seal(next);
     }
     next->step = step == GROUPS_STEADY || step == GROUPS_CLEAN ? GROUPS_STEADY : step + 1;
     next->switches += step == GROUPS_COPY;
@@ -640,7 +629,7 @@ static const struct key_groups *begin_sweep(const struct key_groups *groups, boo
     const size_t at = index_of(next, BYTES_LITERAL(SWEEP), BYTES_LITERAL(SWEEP));
     next->prefixes[at] = (struct group_prefix){.name = SWEEP, .text = SWEEP, .moving = true};
     next->count += at == next->count;
-    return gathers || next->step == step ? seal(next) : seal_step(groups, next);
+    return gathers || next->step == step ? key_groups_seal(next) : seal_step(groups, next);
 }
 
 const struct key_groups *key_groups_sweep(const struct key_groups *groups)
@@ -652,148 +641,4 @@ const struct key_groups *key_groups_gather_and_sweep(const struct key_groups *gr
 {
     assert(!key_groups_hold_keys(groups));
     return begin_sweep(groups, true);
-}
-
-/* ---- the encoding ---- */
-
-static uint8_t flags_of(const struct group_prefix *prefix)
-{
-    return (uint8_t)((prefix->keep ? FLAG_KEEP : 0) | (prefix->in_force ? FLAG_IN_FORCE : 0) |
-                     (prefix->moving ? FLAG_MOVING : 0) | (prefix->recent ? FLAG_RECENT : 0) |
-                     (prefix->unsaved ? FLAG_UNSAVED : 0) | (prefix->passed ? FLAG_PASSED : 0));
-}
-
-/* The flags that a reader of this level gets. 0 = the reader does not get the prefix. */
-static uint8_t flags_at(const struct group_prefix *prefix, uint16_t level)
-{
-    const unsigned unknown = (level_has(level, FEATURE_GROUP_CHECKS) ? 0 : FLAG_UNSAVED) |
-                             (level_has(level, FEATURE_REST_GROUP) ? 0 : FLAG_PASSED);
-    const uint8_t flags = (uint8_t)(flags_of(prefix) & ~unknown);
-    const bool is_known = is_sweep(prefix)
-                              ? level_has(level, FEATURE_KEEP_OLDER_ONCE)
-                              : prefix->size > 0 || level_has(level, FEATURE_REST_GROUP);
-    return is_known && flags != FLAG_KEEP ? flags : 0;
-}
-
-/* A reader that knows no gathering gets the sweep that follows it. */
-static enum key_groups_step step_at(const struct key_groups *groups, uint16_t level)
-{
-    const bool is_known = level_has(level, FEATURE_GATHERING) || !holds_all_keys(groups);
-    return is_known ? groups->step : GROUPS_CLEAN;
-}
-
-bool key_groups_are_known_at(const struct key_groups *groups, uint16_t level)
-{
-    const enum key_groups_failure failure = key_groups_failure_at(groups->failure, level);
-    const enum key_groups_step step = step_at(groups, level);
-    bool suit =
-        level_has(level, FEATURE_KEY_GROUPS) && failure == groups->failure && step == groups->step;
-    for (size_t i = 0; i < groups->count; i++) {
-        const uint8_t flags = flags_at(&groups->prefixes[i], level);
-        suit = suit && flags == flags_of(&groups->prefixes[i]);
-    }
-    return suit;
-}
-
-void key_groups_write(const struct key_groups *groups, uint16_t level, struct buf *out)
-{
-    size_t count = 0;
-    bool moves = false;
-    for (size_t i = 0; i < groups->count; i++) {
-        const uint8_t flags = flags_at(&groups->prefixes[i], level);
-        count += flags != 0;
-        moves = moves || (flags & FLAG_MOVING) != 0;
-    }
-    write_u64(out, groups->version);
-    write_u32(out, groups->switches);
-    write_u8(out, (uint8_t)(moves ? step_at(groups, level) : GROUPS_STEADY));
-    write_u8(out, (uint8_t)key_groups_failure_at(groups->failure, level));
-    write_u8(out, (uint8_t)count);
-    for (size_t i = 0; i < groups->count; i++) {
-        const struct group_prefix *prefix = &groups->prefixes[i];
-        const uint8_t flags = flags_at(prefix, level);
-        if (flags != 0) {
-            write_bytes16(out, bytes_of(prefix->name));
-            write_bytes16(out, group_prefix_text(prefix));
-            write_u8(out, flags);
-        }
-    }
-}
-
-static bool read_prefix(struct reader *reader, struct group_prefix *prefix)
-{
-    read_text16(reader, prefix->name, GROUP_NAME_SIZE_MAX);
-    read_text16(reader, prefix->text, GROUP_PREFIX_SIZE_MAX);
-    const uint8_t flags = read_u8(reader);
-    prefix->keep = (flags & FLAG_KEEP) != 0;
-    prefix->in_force = (flags & FLAG_IN_FORCE) != 0;
-    prefix->moving = (flags & FLAG_MOVING) != 0;
-    prefix->recent = (flags & FLAG_RECENT) != 0;
-    prefix->unsaved = (flags & FLAG_UNSAVED) != 0;
-    prefix->passed = (flags & FLAG_PASSED) != 0;
-    if (is_sweep(prefix)) {
-        return !reader->failed && strcmp(prefix->text, SWEEP) == 0 &&
-               (flags == FLAG_MOVING || flags == FLAG_UNSAVED);
-    }
-    return !reader->failed && (flags & ~FLAGS) == 0 && (flags & ~FLAG_KEEP) != 0 &&
-           (!prefix->passed || (prefix->recent && !prefix->in_force)) &&
-           is_name(bytes_of(prefix->name)) &&
-           (*prefix->text == '\0' || is_prefix(bytes_of(prefix->text)));
-}
-
-/* True if the decoded prefix is consistent with the prefixes before it. */
-static bool fits(const struct key_groups *groups, size_t index)
-{
-    const struct group_prefix *own = &groups->prefixes[index];
-    for (const struct group_prefix *other = groups->prefixes; other < own; other++) {
-        /* Prefixes that are `unsaved` move again, in place of those that are moving now. */
-        const bool both_count =
-            ((own->in_force || own->moving) && (other->in_force || other->moving)) ||
-            ((own->in_force || own->unsaved) && (other->in_force || other->unsaved));
-        const bool move_apart =
-            ((own->moving && other->moving) || (own->unsaved && other->unsaved)) &&
-            (own->in_force != other->in_force || strcmp(own->name, other->name) != 0);
-        const bool clash =
-            move_apart || (both_count && conflict(bytes_of(own->text), bytes_of(other->text)));
-        if (compare_prefixes(other, own) >= 0 || (clash && !is_sweep(own) && !is_sweep(other))) {
-            return false;
-        }
-    }
-    return !is_sweep(own) || !own->moving || groups->step >= GROUPS_SWITCH;
-}
-
-int key_groups_read(struct reader *reader, const struct key_groups **out)
-{
-    const uint64_t version = read_u64(reader);
-    const uint32_t switches = read_u32(reader);
-    const uint8_t step = read_u8(reader);
-    const uint8_t failure = read_u8(reader);
-    const size_t count = read_u8(reader);
-    if (reader->failed || version == 0 || step > GROUPS_CLEAN || failure > GROUPS_PAUSED ||
-        count > GROUP_PREFIXES_MAX + 1) {
-        return TORC_ECORRUPT;
-    }
-    struct key_groups *groups = create(count);
-    if (groups == NULL) {
-        return TORC_ENOMEM;
-    }
-    groups->version = version;
-    groups->switches = switches;
-    groups->step = (enum key_groups_step)step;
-    groups->failure = (enum key_groups_failure)failure;
-    groups->count = count;
-    bool valid = true;
-    size_t sweeps = 0;
-    for (size_t i = 0; i < count && valid; i++) {
-        valid = read_prefix(reader, &groups->prefixes[i]) && fits(groups, i);
-        sweeps += is_sweep(&groups->prefixes[i]);
-    }
-    if (!valid || count > GROUP_PREFIXES_MAX + sweeps ||
-        (key_groups_moving(groups) == NULL) != (step == GROUPS_STEADY) ||
-        (key_groups_unsaved(groups) != NULL && step > GROUPS_MEASURE)) {
-        free(groups);
-        return TORC_ECORRUPT;
-    }
-    *out = seal(groups);
-    return TORC_OK;
 }

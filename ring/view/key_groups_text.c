@@ -1,5 +1,4 @@
-/* The steps and failures of key_groups.h, as people and older readers get them. */
-#include "ring/feature_level.h"
+/* The steps and failures of key_groups.h, in words. */
 #include "ring/view/key_groups.h"
 
 const char *key_groups_step_name(enum key_groups_step step)
@@ -21,10 +20,4 @@ const char *key_groups_failure_text(enum key_groups_failure failure)
         [GROUPS_NO_REPLICAS] = "slots have fewer replicas than min-replicas-to-write",
         [GROUPS_PAUSED] = "CLIENT PAUSE holds the writes of a node"};
     return texts[failure];
-}
-
-enum key_groups_failure key_groups_failure_at(enum key_groups_failure failure, uint16_t level)
-{
-    return failure <= GROUPS_NO_ROOM || level_has(level, FEATURE_GROUP_CHECKS) ? failure
-                                                                               : GROUPS_NO_COPY;
 }
