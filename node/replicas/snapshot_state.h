@@ -1,4 +1,4 @@
-/* What snapshot.c and snapshot_stubs.c share. */
+/* What snapshot.c, snapshot_slots.c and snapshot_stubs.c share. */
 #ifndef TORC_NODE_REPLICAS_SNAPSHOT_STATE_H
 #define TORC_NODE_REPLICAS_SNAPSHOT_STATE_H
 
@@ -6,6 +6,12 @@
 #include "node/replicas/snapshot.h"
 
 #define NO_MEMORY "there is no memory"
+#define NEW_VIEW                                                                                   \
+    "the cluster has changed: a node has gone, or keys have moved before they were saved"
+#define TOO_SLOW                                                                                   \
+    "the old values of changed keys do not fit into --memory: read faster, or when less is "       \
+    "written"
+
 /* Reads from flash begin while the queued records and the open reads have fewer bytes. */
 #define READ_AHEAD_BYTES (512u * 1024)
 
@@ -28,6 +34,13 @@ struct survey_place {
     uint32_t slot;
     unsigned database;
     uint64_t cursor;
+};
+
+struct survey_step {
+    const struct snapshot_terms *terms;
+    struct survey_place place;
+    uint16_t version;
+    size_t budget;
 };
 
 struct snapshot {
@@ -61,6 +74,23 @@ bool snapshot_lock(struct node *node, uint64_t cut) TORC_MUST_USE;
 bool snapshot_unlock(struct node *node, uint64_t cut);
 /* Ends the snapshot. `failure` is NULL if it is complete, or no longer wanted. */
 void snapshot_stop(struct node *node, uint64_t cut, const char *failure);
+/* The most bytes that the snapshot may take now. */
+uint64_t snapshot_room(const struct node *node);
+bool snapshot_has_room(const struct node *node);
+void snapshot_raise_version_locked(struct snapshot *snapshot, uint16_t version);
+
+/* ---- snapshot_slots.c; the snapshot is not locked ---- */
+
+/* True if this node is the slot's primary in that view. */
+bool snapshot_has_slot(const struct node *node, const struct view *view, uint32_t slot);
+/* Returns the slot at which to continue. `view` is the view in which the snapshot began. */
+uint32_t snapshot_scan_slots(struct worker *worker, const struct snapshot_terms *terms,
+                             const struct view *view, uint32_t slot, size_t budget,
+                             struct answer *answer);
+/* Goes on from the place of the step, until its budget is spent. */
+void snapshot_survey_slots(struct node *node, const struct view *view, struct survey_step *step);
+/* Frees what the slot holds for a snapshot. Slot lock held. */
+void snapshot_drop_part(struct slot *slot);
 /* Queues the whole record of an object that is not absent. False: the snapshot has ended. */
 bool snapshot_save(struct node *node, const struct snapshot_terms *terms, struct record_head head,
                    const struct object *object);
