@@ -74,7 +74,7 @@ struct bus_connection {
     uint64_t opened_ms;          /* monotonic */
     uint64_t term, outage_epoch; /* the node's, at that time */
     struct request *first;       /* requests in progress */
-    uint8_t *refused; /* bitmap of slots: see refuse_slot in bus_server.c; owned; or NULL */
+    uint8_t *refused; /* bitmap of slots: see refuse_slot in peer_requests.c; owned; or NULL */
     uint64_t refused_sequence; /* of the worker's last request when one was last refused */
     struct session session;    /* the session under which requests are executed */
     struct bus_connection *next, *previous; /* of the worker */

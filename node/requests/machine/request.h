@@ -188,7 +188,7 @@ struct request {
     bool is_zone_read;           /* it is at a replica: see zone_read.h */
     bool needs_primary;          /* it may not become a zone read */
     bool is_repeated;            /* the client or the peer has sent this write before */
-    bool is_stale;               /* from a peer, and must not be executed: see bus_server.c */
+    bool is_stale;               /* from a peer, and must not be executed: see peer_requests.c */
     uint16_t switches_seen;      /* see key_check_switches_seen */
     uint16_t target_sent;        /* the peer to which it was last sent */
     uint32_t invalidation_stamp; /* remote_reads_stamp when it was sent */

@@ -1,6 +1,6 @@
 /*
  * A requester is whoever sent a request and gets its reply: a client (replies.c), the parent of a
- * child request (join.c), or another node (bus_server.c). Each kind has one table of callbacks.
+ * child request (join.c), or another node (peer_requests.c). Each kind has one table of callbacks.
  */
 #ifndef TORC_NODE_REQUESTS_MACHINE_REQUESTER_H
 #define TORC_NODE_REQUESTS_MACHINE_REQUESTER_H
