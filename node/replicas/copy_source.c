@@ -215,10 +215,11 @@ static bool judge_effect(void *context, const struct bytes *argv, size_t argc)
     const struct command *command = effect_find_command(look->adapter->worker, argv, argc);
     struct bytes key = argv[command->first_key];
     const struct object *object = keyspace_find(look->keys, key, key_hash(key));
-    const enum piece_effect effect = piece_effect(object, argv, argc, look->cursor);
-    look->verdict = effect == PIECE_EFFECT_FORWARD ? PIECE_TELL
-                    : effect == PIECE_EFFECT_SKIP  ? PIECE_SKIP
-                                                   : PIECE_BEGIN;
+    switch (piece_effect(object, argv, argc, look->cursor)) {
+    case PIECE_EFFECT_FORWARD: look->verdict = PIECE_TELL; break;
+    case PIECE_EFFECT_SKIP: look->verdict = PIECE_SKIP; break;
+    case PIECE_EFFECT_RESTART: look->verdict = PIECE_BEGIN; break;
+    }
     return look->verdict != PIECE_BEGIN;
 }
 

@@ -153,7 +153,10 @@ const char *snapshot_begin(struct node *node, const struct snapshot_terms *terms
     }
     spin_unlock(&snapshot->lock);
     view_release(view);
-    return is_in_time ? NULL : is_free ? "the cut has passed" : "another export is running";
+    if (!is_free) {
+        return "another export is running";
+    }
+    return is_in_time ? NULL : "the cut has passed";
 }
 
 static const char *failure_of(struct snapshot *snapshot, uint64_t id)
@@ -257,9 +260,10 @@ enum snapshot_pace snapshot_pace(struct node *node)
     const bool is_behind = snapshot->queue.size >= QUEUED_ENOUGH / 2 + ahead ||
                            snapshot->stubs.count >= 4 * STUBS_ENOUGH;
     spin_unlock(&snapshot->lock);
-    return is_tight || (is_busy && is_behind) ? SNAPSHOT_URGENT
-           : is_busy                          ? SNAPSHOT_BUSY
-                                              : SNAPSHOT_FREE;
+    if (is_tight || (is_busy && is_behind)) {
+        return SNAPSHOT_URGENT;
+    }
+    return is_busy ? SNAPSHOT_BUSY : SNAPSHOT_FREE;
 }
 
 enum snapshot_progress snapshot_read(struct worker *worker, struct snapshot_read *read,
@@ -287,7 +291,9 @@ enum snapshot_progress snapshot_read(struct worker *worker, struct snapshot_read
     /* An older reader would take a large reply for a sign of urgency. */
     const size_t budget =
         read->tells_pace && read->pace != SNAPSHOT_BUSY ? QUICK_STEP_BYTES : SNAPSHOT_STEP_BYTES;
-    slot = scans ? snapshot_scan_slots(worker, &terms, view, slot, budget, answer) : slot;
+    if (scans) {
+        slot = snapshot_scan_slots(worker, &terms, view, slot, budget, answer);
+    }
     snapshot_read_stubs(worker, cut);
     answer_guard(answer, worker->term);
     const bool has_moved =
@@ -306,9 +312,12 @@ enum snapshot_progress snapshot_read(struct worker *worker, struct snapshot_read
     snapshot->offset += buf_size(&read->bytes);
     snapshot->next_slot = slot;
     const bool is_empty = queue->first == NULL && snapshot->stubs.count == 0;
-    const enum snapshot_progress progress = queue->within_record ? SNAPSHOT_WITHIN_RECORD
-                                            : slot == SLOT_COUNT && is_empty ? SNAPSHOT_DONE
-                                                                             : SNAPSHOT_MORE;
+    enum snapshot_progress progress = SNAPSHOT_MORE;
+    if (queue->within_record) {
+        progress = SNAPSHOT_WITHIN_RECORD;
+    } else if (slot == SLOT_COUNT && is_empty) {
+        progress = SNAPSHOT_DONE;
+    }
     if (!snapshot_unlock(node, cut) || read->bytes.failed) {
         snapshot_stop(node, cut, NO_MEMORY);
         return explain(snapshot, read);
@@ -358,11 +367,16 @@ void snapshot_tick(struct node *node, uint64_t now_ms)
         const bool hangs =
             snapshot->stubs.reads > 0 && now_ms > snapshot->stubs.moved_ms + FLASH_WAIT_MS;
         spin_unlock(&snapshot->lock);
-        const char *failure = is_overtaken(node, view, reader, next_slot) ? NEW_VIEW
-                              : is_idle ? "the node that collects it has been silent"
-                              : hangs   ? FLASH_HANGS
-                              : !snapshot_has_room(node) ? TOO_SLOW
-                                                         : NULL;
+        const char *failure = NULL;
+        if (is_overtaken(node, view, reader, next_slot)) {
+            failure = NEW_VIEW;
+        } else if (is_idle) {
+            failure = "the node that collects it has been silent";
+        } else if (hangs) {
+            failure = FLASH_HANGS;
+        } else if (!snapshot_has_room(node)) {
+            failure = TOO_SLOW;
+        }
         view_release(view);
         if (failure != NULL) {
             snapshot_stop(node, cut, failure);

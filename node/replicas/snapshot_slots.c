@@ -92,7 +92,10 @@ static enum piece_result save_piece(struct node *node, const struct snapshot_ter
     }
     const bool saved = snapshot_unlock(node, terms->cut);
     buf_deinit(&piece);
-    return !saved ? PIECE_FAILED : is_last ? PIECE_LAST : PIECE_MORE;
+    if (!saved) {
+        return PIECE_FAILED;
+    }
+    return is_last ? PIECE_LAST : PIECE_MORE;
 }
 
 static bool save_rest(struct node *node, const struct snapshot_terms *terms,
@@ -258,11 +261,13 @@ static void scan_big_value(struct slot_snapshot *part)
     assert(object != NULL); /* a change would have saved the rest */
     /* A value that flash can take is saved at once, or it might be absent for its next piece. */
     const size_t size = part->node->flash == NULL ? 0 : object_flash_size(object);
-    const enum piece_result result =
-        size == 0 || size > FLASH_VALUE_SIZE_MAX
-            ? save_piece(part->node, &part->terms, &part->scanned, head_of(keys, object), object)
-        : save(&part->sink, keys, object) ? PIECE_LAST
-                                          : PIECE_FAILED;
+    enum piece_result result;
+    if (size == 0 || size > FLASH_VALUE_SIZE_MAX) {
+        result =
+            save_piece(part->node, &part->terms, &part->scanned, head_of(keys, object), object);
+    } else {
+        result = save(&part->sink, keys, object) ? PIECE_LAST : PIECE_FAILED;
+    }
     part->sink.failed = result == PIECE_FAILED;
     if (result == PIECE_LAST) {
         part->scanned_keys = NULL;
@@ -313,8 +318,8 @@ static bool scan_slot(struct worker *worker, struct slot *slot, const struct sna
                          (slot->snapshot == NULL || scan_part(slot->snapshot, budget));
     if (is_done) {
         if (slot->snapshot != NULL && slot->snapshot->sink.failed) {
-            snapshot_stop(worker->node, cut,
-                          NO_MEMORY); /* unless it has failed for another reason */
+            /* This does nothing if the snapshot has failed for another reason. */
+            snapshot_stop(worker->node, cut, NO_MEMORY);
         }
         snapshot_drop_part(slot);
         slot_collect_acks(worker, slot, &answer->acks);
@@ -363,7 +368,9 @@ static bool survey_slot(struct node *node, struct slot *slot, struct survey_step
          keys = keyspace_next(keys)) {
         if (keyspace_number(keys) >= place->database) {
             const uint64_t from = keyspace_number(keys) == place->database ? place->cursor : 0;
-            step->budget += step->budget == 0;
+            if (step->budget == 0) {
+                step->budget = 1;
+            }
             place->database = keyspace_number(keys);
             place->cursor =
                 rdb_survey(keys, step->terms->family, from, &step->budget, &step->version);
@@ -383,7 +390,9 @@ void snapshot_survey_slots(struct node *node, const struct view *view, struct su
     while (place->slot < SLOT_COUNT && step->budget > 0 &&
            (!snapshot_has_slot(node, view, place->slot) ||
             survey_slot(node, &node->slots[place->slot], step))) {
-        step->budget -= step->budget > 0;
+        if (step->budget > 0) {
+            step->budget--;
+        }
         *place = (struct survey_place){.slot = place->slot + 1};
     }
 }

@@ -24,7 +24,8 @@ const struct key_groups *key_groups_retain(const struct key_groups *groups)
 
 void key_groups_release(const struct key_groups *groups)
 {
-    struct key_groups *own = (struct key_groups *)groups; /* only the count changes */
+    /* The count of references is the one part that changes. */
+    struct key_groups *own = (struct key_groups *)groups;
     if (own != NULL && atomic_fetch_sub_explicit(&own->references, 1, memory_order_acq_rel) == 1) {
         free(own);
     }
@@ -532,9 +533,13 @@ int key_groups_begin(const struct key_groups *groups, const struct group_proposa
             next->prefixes[i].keep = keep;
         }
     }
-    next->step = key_groups_moving(next) == NULL                      ? GROUPS_STEADY
-                 : !removes || level_has(level, FEATURE_GROUP_CHECKS) ? GROUPS_MEASURE
-                                                                      : GROUPS_DRAIN;
+    if (key_groups_moving(next) == NULL) {
+        next->step = GROUPS_STEADY;
+    } else if (!removes || level_has(level, FEATURE_GROUP_CHECKS)) {
+        next->step = GROUPS_MEASURE;
+    } else {
+        next->step = GROUPS_DRAIN;
+    }
     next->failure = GROUPS_NO_FAILURE;
     *out = seal_step(groups, next);
     return TORC_OK;
@@ -622,7 +627,9 @@ static const struct key_groups *begin_sweep(const struct key_groups *groups, boo
     const enum key_groups_step step = groups->step;
     next->step = gathers || key_groups_hold_keys(groups) ? GROUPS_SWITCH : GROUPS_CLEAN;
     const bool undoes = step >= GROUPS_MEASURE && step <= GROUPS_COPY;
-    next->failure = undoes || gathers ? GROUPS_NO_OWNER : next->failure;
+    if (undoes || gathers) {
+        next->failure = GROUPS_NO_OWNER;
+    }
     for (size_t i = 0; i < next->count && (gathers || step <= GROUPS_MEASURE); i++) {
         next->prefixes[i].moving = next->prefixes[i].unsaved = false;
     }

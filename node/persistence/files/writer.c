@@ -215,7 +215,8 @@ static bool begin_step(struct writer *writer)
     }
     const bool stops = writer->wants_stop;
     writer->following = writer->orders;
-    writer->measures = atomic_exchange(&writer->wants_measure, false);
+    writer->measures = writer->wants_measure;
+    writer->wants_measure = false;
     disk->is_kicked = writer->report.is_idle = false;
     writer->report.busy_since_ms = clock_monotonic_ms();
     pthread_mutex_unlock(&disk->mutex);
@@ -299,7 +300,9 @@ struct writer_report writer_report(struct node *node)
 
 void writer_measure(struct node *node)
 {
-    atomic_store(&node->disk.writer->wants_measure, true);
+    pthread_mutex_lock(&node->disk.mutex);
+    node->disk.writer->wants_measure = true;
+    pthread_mutex_unlock(&node->disk.mutex);
     disk_kick(&node->disk);
 }
 

@@ -108,9 +108,10 @@ int writer_sync_segment(struct writer *writer, bool must_state)
     }
     const bool is_due = must_state || began_us / 1000 >= open->stated_ms + SYNC_POINT_PERIOD_MS;
     /* A measurement leaves a sync point to the next one, which then has something to write. */
-    return (is_due && open->stated < open->synced) || writer->measures
-               ? write_sync_point(open, began_us / 1000)
-               : TORC_OK;
+    if ((is_due && open->stated < open->synced) || writer->measures) {
+        return write_sync_point(open, began_us / 1000);
+    }
+    return TORC_OK;
 }
 
 void writer_drop_segment(struct writer *writer)
@@ -146,8 +147,8 @@ static int take_room(struct writer *writer, uint64_t size)
 static int check_room(struct writer *writer, uint32_t segment)
 {
     const int64_t keys = follows_failure(writer) ? memory_plain_size(writer->node) : 0;
-    segment_room_release(&writer->room,
-                         segment - 1); /* a run that has crashed leaves its reserve */
+    /* A run that has crashed leaves its reserve. */
+    segment_room_release(&writer->room, segment - 1);
     if ((int64_t)segment_room_look(&writer->room) <= keys) {
         errno = ENOSPC;
         return TORC_EIO;
@@ -232,8 +233,10 @@ static int append_lent(struct writer *writer, const struct disk_batch *batch)
         result = loan_write(&writer->node->disk, batch,
                             (struct loan_target){open->fd, open->size, open->seed});
     }
-    open->size += result == TORC_OK ? size : 0;
-    writer->draft.file_bytes += result == TORC_OK ? size : 0;
+    if (result == TORC_OK) {
+        open->size += size;
+        writer->draft.file_bytes += size;
+    }
     return result;
 }
 
@@ -256,9 +259,10 @@ int writer_write_batch(struct writer *writer, struct disk_batch *batch)
     }
     const int result =
         is_lent ? append_lent(writer, batch) : append(writer, buf_bytes(&batch->bytes));
-    return result == TORC_OK && open->size >= open->synced + DISK_SYNC_BYTES
-               ? writer_sync_segment(writer, false)
-               : result;
+    if (result == TORC_OK && open->size >= open->synced + DISK_SYNC_BYTES) {
+        return writer_sync_segment(writer, false);
+    }
+    return result;
 }
 
 /* ---- are the files still there? ---- */
@@ -344,9 +348,10 @@ static int check_manifest(struct writer *writer)
 int writer_check_files(struct writer *writer)
 {
     const int closed = writer_check_closed_segments(writer);
-    return writer_check_open_segment(writer) == TORC_OK && closed == TORC_OK
-               ? check_manifest(writer)
-               : TORC_EIO;
+    if (writer_check_open_segment(writer) != TORC_OK || closed != TORC_OK) {
+        return TORC_EIO;
+    }
+    return check_manifest(writer);
 }
 
 /* ---- failures ---- */

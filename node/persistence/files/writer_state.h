@@ -26,11 +26,11 @@ struct writer {
     /* control thread */
     pthread_t thread;
     bool is_started;
-    _Atomic bool wants_measure; /* the writer clears it */
 
     /* disk.mutex */
     struct writer_orders orders;
     bool wants_stop;
+    bool wants_measure;
     struct writer_report report;
     pthread_cond_t reported;
 

@@ -224,10 +224,10 @@ static void report_keys(struct worker *worker, struct slot *slot, const struct e
 {
     const struct session *session = execution->session;
     const bool is_read = execution->tracked && !call_is_deferred(call);
-    const struct key_user user = {.reader = is_read ? session : NULL,
-                                  .writer = execution->writer != 0          ? execution->writer
-                                            : session->access == ACCESS_BUS ? 0
-                                                                            : session->id};
+    struct key_user user = {.reader = is_read ? session : NULL, .writer = execution->writer};
+    if (user.writer == 0 && session->access != ACCESS_BUS) {
+        user.writer = session->id;
+    }
     if (is_read && (call->command->flags & COMMAND_BATCH) == 0) {
         key_log_add_command(&call->log, execution->database, call->command, call->argv, call->argc);
     }
@@ -431,11 +431,12 @@ static inline __attribute__((always_inline)) bool may_call(struct slot *slot,
     }
     const struct key_groups *groups = node_groups(call->worker->node);
     if (TORC_UNLIKELY(groups != execution->routed_by)) {
-        const char *error = !key_check_command(groups, execution)         ? KEYS_MOVED_ERROR
-                            : key_check_may_miss_retry(groups, execution) ? GROUP_CHANGED_ERROR
-                                                                          : NULL;
-        if (error != NULL) {
-            reply_error(call->reply, "%s", error);
+        if (!key_check_command(groups, execution)) {
+            reply_error(call->reply, "%s", KEYS_MOVED_ERROR);
+            return false;
+        }
+        if (key_check_may_miss_retry(groups, execution)) {
+            reply_error(call->reply, "%s", GROUP_CHANGED_ERROR);
             return false;
         }
     }
@@ -536,7 +537,9 @@ run_in_slot(struct worker *worker, struct slot *slot, const struct execution *ex
     }
     if (run.must_wait != NULL) {
         assert(call.changes == 0);
-        call.outcome = *run.must_wait ? CALL_WAITS : call.outcome;
+        if (*run.must_wait) {
+            call.outcome = CALL_WAITS;
+        }
     }
     if (TORC_UNLIKELY(call.outcome != CALL_REPLIED)) {
         suspend(slot, execution, &call, run, before);
@@ -556,8 +559,10 @@ run_in_slot(struct worker *worker, struct slot *slot, const struct execution *ex
         usage_note_call(worker, &call, NULL);
         count_call(worker, &call, before);
     } else if (run.mode != RUN_STEP) {
-        call.hits = call.outcome == CALL_BLOCKS ? call.hits : 0; /* a retry counts them */
-        call.misses = call.outcome == CALL_BLOCKS ? call.misses : 0;
+        if (call.outcome != CALL_BLOCKS) { /* a retry counts them */
+            call.hits = 0;
+            call.misses = 0;
+        }
         count_keys(worker, &call);
     }
     return call.outcome;
@@ -614,13 +619,15 @@ enum call_outcome execute_held(struct worker *worker, struct slot *slot,
 
 static inline enum executed executed_after(enum call_outcome outcome)
 {
-    return outcome == CALL_TAKES_LONG     ? EXECUTE_BY_HELPER
-           : outcome == CALL_NEEDS_SLOTS  ? EXECUTE_OVER_SLOTS
-           : outcome == CALL_BLOCKS       ? EXECUTE_BLOCKS
-           : outcome == CALL_WAITS        ? EXECUTE_LATER
-           : outcome == CALL_NEEDS_VALUES ? EXECUTE_LOADS
-           : outcome == CALL_BACKLOGGED   ? EXECUTE_BACKLOGGED
-                                          : EXECUTED;
+    switch (outcome) {
+    case CALL_TAKES_LONG: return EXECUTE_BY_HELPER;
+    case CALL_NEEDS_SLOTS: return EXECUTE_OVER_SLOTS;
+    case CALL_BLOCKS: return EXECUTE_BLOCKS;
+    case CALL_WAITS: return EXECUTE_LATER;
+    case CALL_NEEDS_VALUES: return EXECUTE_LOADS;
+    case CALL_BACKLOGGED: return EXECUTE_BACKLOGGED;
+    default: return EXECUTED;
+    }
 }
 
 /* Slot lock held. */
@@ -717,7 +724,11 @@ lock_and_run(struct worker *worker, const struct execution *execution, struct ru
                                           : run_in_slot(worker, slot, execution, run));
             slot->commands += executed == EXECUTED || executed == EXECUTE_BLOCKS;
         }
-        is_long ? slot_unlock_long(slot) : slot_unlock(slot);
+        if (is_long) {
+            slot_unlock_long(slot);
+        } else {
+            slot_unlock(slot);
+        }
     }
     activity_leave(&worker->activity, outer);
     return executed;

@@ -77,6 +77,17 @@ static void destroy(struct request *request)
     request_destroy(request);
 }
 
+static enum response_status status_of(const struct request *request)
+{
+    if (request->uncertain) {
+        return RESPONSE_UNCERTAIN;
+    }
+    if (request->tracked) {
+        return RESPONSE_NOTED;
+    }
+    return request->crosses ? RESPONSE_CROSSED : RESPONSE_DONE;
+}
+
 static void deliver(struct request *request)
 {
     pass_messages_on(request->worker, &request->answer);
@@ -85,10 +96,7 @@ static void deliver(struct request *request)
             TORC_UNLIKELY(request_rare(request)->reads.complete) && !request->uncertain &&
             node_may_use(request->worker->node, FEATURE_READ_KEYS) &&
             read_keys_encode(&request_rare(request)->reads, &request->answer.bytes);
-        const unsigned status = request->uncertain ? RESPONSE_UNCERTAIN
-                                : request->tracked ? RESPONSE_NOTED
-                                : request->crosses ? RESPONSE_CROSSED
-                                                   : RESPONSE_DONE;
+        const unsigned status = status_of(request);
         bus_output_answer(request->bus, request->peer_request_id,
                           status | (with_reads ? RESPONSE_WITH_READS : 0), &request->answer);
     }

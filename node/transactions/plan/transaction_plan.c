@@ -249,7 +249,11 @@ static struct step *find_step(const struct plan *plan, uint16_t slot)
 
 static void append_step(struct plan *plan, struct step *step)
 {
-    *(plan->steps == NULL ? &plan->steps : &plan->last_step->next) = step;
+    if (plan->steps == NULL) {
+        plan->steps = step;
+    } else {
+        plan->last_step->next = step;
+    }
     plan->last_step = step;
     if (++plan->step_count == STEPS_UNINDEXED) {
         plan->by_slot = calloc(SLOT_COUNT, sizeof(*plan->by_slot));
@@ -324,10 +328,11 @@ static uint16_t only_slot(const struct plan *plan, const struct item *item)
 {
     const struct command *command = item->command;
     const uint16_t slot = plan_slot(plan, item->argv[command->first_key]);
-    return !command_leaves_slot(command->flags, plan->origin.groups) &&
-                   keys_in_one_slot(plan->origin.groups, command, item->argv, item->argc, slot)
-               ? slot
-               : FRAME_NO_SLOT;
+    if (command_leaves_slot(command->flags, plan->origin.groups) ||
+        !keys_in_one_slot(plan->origin.groups, command, item->argv, item->argc, slot)) {
+        return FRAME_NO_SLOT;
+    }
+    return slot;
 }
 
 /* Adds a separate command for each key, or for each key and its value. */
@@ -371,7 +376,9 @@ static void join(struct plan *plan, const struct item *item)
         const struct bytes reply = plan_take(plan, plan_slot(plan, item->argv[i]));
         struct bytes body;
         const int64_t number = element_number(reply, &body);
-        error = *reply.data == '-' ? reply : error;
+        if (*reply.data == '-') {
+            error = reply;
+        }
         sum += number;
         count++;
         if (merge == &merge_by_key) {
@@ -499,8 +506,9 @@ static bool next_item(struct plan *plan, struct item *out)
         out->argc = plan->argc;
     }
     out->command = command_find(plan->origin.worker->node->commands, *out->argv);
-    out->command =
-        out->command == NULL ? NULL : command_resolve(out->command, out->argv, out->argc);
+    if (out->command != NULL) {
+        out->command = command_resolve(out->command, out->argv, out->argc);
+    }
     return true;
 }
 

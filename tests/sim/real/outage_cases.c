@@ -273,9 +273,14 @@ static void check_large_list(struct client *client, const unsigned *pushed, unsi
     for (unsigned i = 0; i < 2 * count; i++) {
         const struct reply *value = must(client, client_call(client, "LINDEX large %u", i));
         const size_t padding = strspn(value->text, "x");
-        const bool is_right = i % 2 == 1     ? padding == 8000
-                              : padding == 0 ? value->number == pushed[i / 2]
-                                             : i == 0 && padding == 30000;
+        bool is_right;
+        if (i % 2 == 1) {
+            is_right = padding == 8000;
+        } else if (padding == 0) {
+            is_right = value->number == pushed[i / 2];
+        } else {
+            is_right = i == 0 && padding == 30000;
+        }
         if (!is_right) {
             fail("promises", "value %u of the large slot is wrong", i);
         }
