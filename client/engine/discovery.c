@@ -120,12 +120,12 @@ static void schedule_check(struct torc *handle, uint64_t now_ms)
 
 /* ------------------------------------------------------------------------------------- joining */
 
-/* All seeds have failed: asks them again later if their cluster is forming, else fails the unrouted
+/* All seeds have failed: asks them again later if that may help, else fails the unrouted
  * calls with what the seeds said. */
 static void end_round(struct torc *handle)
 {
     struct discovery *discovery = &handle->discovery;
-    if (discovery->forming && handle->unrouted.count > 0) {
+    if (discovery->asks_again && handle->unrouted.count > 0) {
         discovery->state = DISCOVERY_PAUSING;
         discovery->due_ms = clock_now_ms() + 1 + prng_below(&handle->prng, RETRY_DELAY_MS_MAX);
         engine_schedule(handle, discovery->due_ms);
@@ -150,7 +150,8 @@ static void try_next_seed(struct torc *handle, int error, const char *text)
     const size_t size = discovery->index == 0 ? 0 : strlen(discovery->text);
     topology_destroy(discovery->found);
     discovery->found = NULL;
-    discovery->forming = discovery->forming || error == TORC_EAGAIN;
+    const bool attempt_is_over = error == TORC_ETIMEOUT && handle->options.attempt_timeout_ms > 0;
+    discovery->asks_again = discovery->asks_again || error == TORC_EAGAIN || attempt_is_over;
     discovery->error = error;
     (void)snprintf(discovery->text + size, sizeof(discovery->text) - size, "%s%s",
                    size == 0 ? "" : "; ", text != NULL ? text : torc_strerror(error));
@@ -261,7 +262,7 @@ static void ask_seeds(struct torc *handle)
     struct discovery *discovery = &handle->discovery;
     discovery->state = DISCOVERY_JOINING;
     discovery->index = 0;
-    discovery->forming = false;
+    discovery->asks_again = false;
     discovery->error = TORC_OK;
     /* A little less than a call has, so that all seeds are asked before it times out. */
     discovery->deadline_ms =

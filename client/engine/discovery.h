@@ -33,7 +33,7 @@ struct discovery {
     uint64_t deadline_ms;       /* JOINING: for all seeds together */
     uint64_t due_ms;            /* PAUSING */
     uint64_t check_ms;          /* see discovery_check */
-    bool forming;               /* a seed said that its cluster has no view yet */
+    bool asks_again;            /* a seed has no view yet, or only an attempt has timed out */
     bool answered;              /* a node of this cluster answered the last refresh */
     uint64_t refreshes;         /* that have ended */
     struct topology *found;     /* JOINING: kept until the table of commands is here too */

@@ -368,15 +368,29 @@ static void expire_holder(struct torc *handle, uint16_t slot, uint64_t now_ms)
     }
 }
 
+/* True if the call's previous attempt got TRYAGAIN or the like. The pauses between attempts are
+ * random, so the deadline may cut the last one off. The refusal is then still the call's reply. */
+static bool was_refused(const struct call *call)
+{
+    struct reply_action action;
+    if (call->reply == NULL || call->reply->type != REDIS_REPLY_ERROR) {
+        return false;
+    }
+    reply_action_read(&action, call->reply, "");
+    return action.kind == REPLY_RETRY;
+}
+
 /* The call is sent and not answered. If nothing at all has arrived for that long, closes the
  * connection: packets may be lost, and a new connection may do better. */
 static void expire_in_flight(struct torc *handle, struct call *call, uint64_t now_ms)
 {
     struct connection *connection = call->connection;
-    call_set_error(call, TORC_ETIMEOUT, &connection->node->endpoint,
-                   call->route.readonly || call->repeatable
-                       ? "no answer in time"
-                       : "no answer in time; it may or may not have been executed");
+    if (!call->route.readonly || !was_refused(call)) {
+        call_set_error(call, TORC_ETIMEOUT, &connection->node->endpoint,
+                       call->route.readonly || call->repeatable
+                           ? "no answer in time"
+                           : "no answer in time; it may or may not have been executed");
+    }
     /* Also close it if the server may still be waiting to serve the call. */
     if (is_silent(handle, connection, now_ms) || connection->node->use == NODE_DEDICATED ||
         connection->node->use == NODE_SUBSCRIBER) {
@@ -391,9 +405,11 @@ static void expire_queued(struct torc *handle, struct call *call)
     struct connection *connection = call->connection;
     const bool connecting = connection->state != CONNECTION_OPEN;
     remove_from_connection(connection, &connection->queue, call);
-    call_set_error(call, TORC_ETIMEOUT, &connection->node->endpoint,
-                   connecting ? "timed out while connecting"
-                              : "not sent in time; it was not executed");
+    if (!was_refused(call)) {
+        call_set_error(call, TORC_ETIMEOUT, &connection->node->endpoint,
+                       connecting ? "timed out while connecting"
+                                  : "not sent in time; it was not executed");
+    }
     finish(handle, call, SLOT_ORDER_NOT_EXECUTED);
 }
 

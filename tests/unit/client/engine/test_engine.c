@@ -4,7 +4,6 @@
  * program's own loop. Run under ThreadSanitizer too.
  */
 #include "base/error.h"
-#include "client/engine/handle.h"
 #include "client/rules/limits.h"
 #include "ring/slot.h"
 #include "tests/unit/client/support/script.h"
@@ -24,14 +23,6 @@ static uint64_t now_ms(void)
     struct timespec now;
     clock_gettime(CLOCK_MONOTONIC, &now);
     return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}
-
-/* Set after connecting: torc_connect fails if one of its attempts times out. */
-static void set_attempt_timeout(struct torc *torc, unsigned timeout_ms)
-{
-    handle_lock(torc);
-    torc->options.attempt_timeout_ms = timeout_ms;
-    handle_unlock(torc);
 }
 
 /* A pipeline of `count` appends of their numbers to one key; the caller destroys it. */
@@ -135,6 +126,30 @@ START_TEST(a_retry_never_overtakes)
 }
 END_TEST
 
+START_TEST(a_retry_that_the_deadline_cuts_off_leaves_a_read_its_refusal)
+{
+    struct fake node;
+    const struct torc_options options = {.timeout_ms = 1000};
+    const bool writes = _i == 1;
+    begin_script(false);
+    fake_start(&node, answer, NULL);
+    struct torc *torc = connect_to(&node, &options);
+    refuse_next("-CLUSTERDOWN for ever\r\n");
+    refuse_next("");
+    redisReply *reply = torc_command(torc, writes ? "SET " KEY " x" : "GET " KEY);
+    if (writes) {
+        ck_assert_ptr_null(reply);
+        ck_assert_ptr_nonnull(strstr(torc_error(torc), "may or may not"));
+    } else {
+        ck_assert_ptr_nonnull(reply);
+        ck_assert_str_eq(reply->str, "CLUSTERDOWN for ever");
+    }
+    torc_reply_free(reply);
+    torc_close(torc);
+    fake_stop(&node);
+}
+END_TEST
+
 START_TEST(a_refusal_to_the_end_is_the_reply)
 {
     struct fake node;
@@ -146,15 +161,8 @@ START_TEST(a_refusal_to_the_end_is_the_reply)
         refuse_next("-CLUSTERDOWN for ever\r\n");
     }
     redisReply *reply = torc_command(torc, "GET " KEY);
-    if (reply != NULL) {
-        ck_assert_str_eq(reply->str, "CLUSTERDOWN for ever");
-    } else {
-        /* The last random pause may end so near the deadline that its attempt is cut off. */
-        ck_assert_ptr_nonnull(strstr(torc_error(torc), "GET: no answer in time"));
-        pthread_mutex_lock(&script.lock);
-        ck_assert_uint_gt(script.refusal_next, 1);
-        pthread_mutex_unlock(&script.lock);
-    }
+    ck_assert_ptr_nonnull(reply);
+    ck_assert_str_eq(reply->str, "CLUSTERDOWN for ever");
     torc_reply_free(reply);
     torc_close(torc);
     fake_stop(&node);
@@ -242,11 +250,10 @@ END_TEST
 START_TEST(the_timeout_of_an_attempt_does_not_end_the_pause_before_the_next)
 {
     struct fake node;
-    const struct torc_options options = {.timeout_ms = NEVER_MS};
+    const struct torc_options options = {.timeout_ms = NEVER_MS, .attempt_timeout_ms = 30};
     begin_script(false);
     fake_start(&node, answer, NULL);
     struct torc *torc = connect_to(&node, &options);
-    set_attempt_timeout(torc, 30);
     for (int i = 0; i < 10; i++) {
         refuse_next("-TRYAGAIN later\r\n");
     }
@@ -255,6 +262,23 @@ START_TEST(the_timeout_of_an_attempt_does_not_end_the_pause_before_the_next)
     ck_assert_int_ne(reply->type, REDIS_REPLY_ERROR);
     torc_reply_free(reply);
     torc_close(torc);
+    fake_stop(&node);
+}
+END_TEST
+
+static bool answer_from_the_third(struct fake *fake, unsigned connection,
+                                  const struct arguments *arguments, struct buf *out)
+{
+    return connection < 2 || answer(fake, connection, arguments, out);
+}
+
+START_TEST(a_silent_seed_is_asked_again_after_the_timeout_of_an_attempt)
+{
+    struct fake node;
+    const struct torc_options options = {.timeout_ms = NEVER_MS, .attempt_timeout_ms = 30};
+    begin_script(false);
+    fake_start(&node, answer_from_the_third, NULL);
+    torc_close(connect_to(&node, &options));
     fake_stop(&node);
 }
 END_TEST
@@ -281,11 +305,10 @@ END_TEST
 START_TEST(a_connection_that_is_silent_is_given_up)
 {
     struct fake node;
-    const struct torc_options options = {.timeout_ms = NEVER_MS};
+    const struct torc_options options = {.attempt_timeout_ms = 100, .timeout_ms = NEVER_MS};
     begin_script(false);
     fake_start(&node, answer, NULL);
     struct torc *torc = connect_to(&node, &options);
-    set_attempt_timeout(torc, 100);
     /* What only reads is asked again, on another one. */
     script.silent_below = node.connections;
     redisReply *reply = torc_command(torc, "GET " KEY);
@@ -697,11 +720,13 @@ int main(void)
     tcase_add_test(tests, ask_is_followed_once_and_in_order);
     tcase_add_test(tests, refused_together_is_retried_in_order);
     tcase_add_test(tests, a_retry_never_overtakes);
+    tcase_add_loop_test(tests, a_retry_that_the_deadline_cuts_off_leaves_a_read_its_refusal, 0, 2);
     tcase_add_test(tests, a_refusal_to_the_end_is_the_reply);
     tcase_add_test(tests, what_is_too_much_is_refused);
     tcase_add_test(tests, a_retry_that_is_never_answered_does_not_hold_its_slot_for_ever);
     tcase_add_test(tests, a_handle_closes_with_a_retry_that_nobody_awaits);
     tcase_add_test(tests, the_timeout_of_an_attempt_does_not_end_the_pause_before_the_next);
+    tcase_add_test(tests, a_silent_seed_is_asked_again_after_the_timeout_of_an_attempt);
     tcase_add_test(tests, a_command_has_its_own_deadline);
     tcase_add_test(tests, a_connection_that_is_silent_is_given_up);
     tcase_add_test(tests, a_node_that_is_gone_is_left_alone_and_there_is_a_fallback);
