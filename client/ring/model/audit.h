@@ -59,7 +59,8 @@ struct audit {
     uint32_t slots_changed; /* differed, but have other owners by now */
     struct buf problems;    /* lines, each with its '\n' */
     size_t problem_count;
-    struct buf notes; /* lines about what could not be checked, but is no problem */
+    bool lacks_ranges; /* one problem is that copies were busy, or were being filled */
+    struct buf notes;  /* lines about what could not be checked, but is no problem */
 };
 
 /* Takes a reference. 0 or TORC_ENOMEM. */

@@ -287,9 +287,11 @@ static void judge_left_out(struct audit *audit, const struct view *now)
     const uint64_t ranges = totals.ranges_unsent + totals.ranges_passed;
     struct buf *out = quiet ? &audit->problems : &audit->notes;
     if (ranges > 0) {
-        buf_append_format(out, "ranges not compared, because copies were being filled: %llu\n",
+        buf_append_format(out,
+                          "ranges not compared, because copies were busy or being filled: %llu\n",
                           (unsigned long long)ranges);
         audit->problem_count += quiet;
+        audit->lacks_ranges = quiet;
     }
     if (totals.slots_gone > 0) {
         buf_append_format(&audit->notes,

@@ -16,6 +16,7 @@
 #define VIEW_TIMEOUT_MS 1500
 #define SLOTS_TIMEOUT_MS 3000
 #define CHECK_TIMEOUT_MS 2000
+#define TRIES_MAX 3
 
 /* One run of the verb. */
 struct checking {
@@ -270,6 +271,8 @@ static int compare(struct checking *checking)
         result = collect(checking);
     }
     if (result == TORC_OK) {
+        /* A primary may have compared by a view that the node which is asked next still lacks. */
+        session_await_view_everywhere(checking->session);
         (void)session_refresh(checking->session);
         result = audit_judge_copies(&checking->audit, session_view(checking->session));
     }
@@ -277,6 +280,22 @@ static int compare(struct checking *checking)
 }
 
 /* ---- the verb ---- */
+
+/* A replica compares nothing while it applies a large write, or when a move has just begun. That is
+ * a problem only if it lasts. */
+static int check(struct checking *checking)
+{
+    for (unsigned tries = 1;; tries++) {
+        int result = look(checking);
+        if (result == TORC_OK) {
+            result = compare(checking);
+        }
+        const bool may_pass = checking->audit.lacks_ranges && checking->audit.problem_count == 1;
+        if (result != TORC_OK || !may_pass || tries == TRIES_MAX) {
+            return result;
+        }
+    }
+}
 
 static int show(struct checking *checking)
 {
@@ -298,10 +317,7 @@ enum exit_code verb_check(struct session *session)
     struct checking checking = {.session = session,
                                 .begun_ms = clock_now_ms(),
                                 .since_epoch = session_view(session)->epoch};
-    int result = look(&checking);
-    if (result == TORC_OK) {
-        result = compare(&checking);
-    }
+    int result = check(&checking);
     if (result == TORC_OK) {
         result = show(&checking);
     }

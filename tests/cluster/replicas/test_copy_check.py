@@ -5,16 +5,18 @@ import itertools
 import json
 import subprocess
 import threading
+import types
 
 import pytest
 import redis
 
 from copy_check import Checked, status
 from long_scripts import BUSY_SCRIPT
+from other_servers import rewriting
 from ring_tool import RING, well
 from seeds import generator
 from slot_locks import locked_slots
-from torc_cluster import PATIENCE, SLOT_COUNT, encode, slot_of, wait_until
+from torc_cluster import PATIENCE, SLOT_COUNT, Cluster, encode, slot_of, wait_until
 
 
 def ring_check(node, *options):
@@ -219,14 +221,30 @@ def test_a_copy_is_compared_while_slots_move(new_cluster):
         while not cluster.formed():
             checked = Checked(cluster)
             assert (checked.differing, checked.found) == (0, []), vars(checked)
-            # A check that ends just as the move begins may call the new, unfilled copies a problem.
-            wait_until(lambda: cluster.info(cluster[0])["cluster_ring_changing"] == "1" or cluster.formed(),
-                       20, "the move has begun")
             code, out = ring_check(cluster[0])
             assert code == 0, out
         checked = wait_until(lambda: (lambda seen: seen.unsent == 0 and seen)(Checked(cluster)), 20,
                              "all copies are there")
         assert checked.clean() and checked.compared == checked.sent
+
+
+@pytest.mark.parametrize("busy_runs, code", [(2, 0), (3, 1)])
+def test_a_copy_that_cannot_compare_is_a_problem_only_if_that_lasts(busy_runs, code):
+    """A proxy lets the node say, in its next runs, that it has left a range out."""
+    def report(run, unsent):
+        counts = {"run": run, "running": 0, "slots-to-check": SLOT_COUNT, "slots-checked": SLOT_COUNT,
+                  "slots-gone": 0, "ranges-sent": 0, "ranges-unsent": unsent}
+        return "".join(f"${len(name)}\r\n{name}\r\n:{count}\r\n" for name, count in counts.items()).encode()
+
+    cluster = Cluster(1, ["--copies", 1])
+    replacements = [[b"", b""] for _ in range(busy_runs)]
+    with rewriting(types.SimpleNamespace(port=cluster.base + 1000), *replacements) as url:
+        cluster.arguments += ["--announce-direct-port", url.rpartition(":")[2]]
+        with cluster:
+            assert Checked(cluster).clean()
+            for run, pair in enumerate(replacements, status(cluster[0])["run"] + 1):
+                pair[:] = report(run, 0), report(run, 1)
+            assert ring_check(cluster[0])[0] == code
 
 
 @pytest.mark.long

@@ -334,10 +334,11 @@ START_TEST(what_is_passed_over_is_wrong_only_in_a_quiet_cluster)
     struct view *later = made_view(8, 3, 2, 0);
     judge_copies(later);
     ck_assert_uint_eq(audit.problem_count, 0);
-    shown_expect(shown(), "note: ranges not compared, because copies were being filled: 2");
+    shown_expect(shown(), "note: ranges not compared, because copies were busy or being filled: 2");
     judge_copies(view);
     ck_assert_uint_eq(audit.problem_count, 1);
-    shown_expect(shown(), "problem: ranges not compared, because copies were being filled: 2");
+    shown_expect(shown(),
+                 "problem: ranges not compared, because copies were busy or being filled: 2");
     view_release(later);
 }
 END_TEST
