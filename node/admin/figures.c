@@ -96,7 +96,7 @@ static void write_group_slots(struct buf *out, struct node *node)
     for (const struct group_prefix *at = key_groups_after(groups, NULL); at != NULL;
          at = key_groups_after(groups, at)) {
         struct slot *slot = &node->slots[at->slot];
-        if (!slot_try_lock(slot)) {
+        if (!slot_lock_for_report(slot, true)) {
             continue;
         }
         const bool leads = slot->copy.role == COPY_PRIMARY;

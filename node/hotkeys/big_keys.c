@@ -76,7 +76,7 @@ static void measure_again(struct big_keys *big, struct slot *slots, const struct
 {
     const struct bytes name = name_of(key);
     struct slot *slot = &slots[key_groups_slot(groups, name)];
-    if (!slot_try_lock(slot)) {
+    if (!slot_lock_for_report(slot, true)) {
         return;
     }
     struct keyspace *keys =

@@ -77,7 +77,8 @@ static enum copy_verdict apply(struct bus_connection *bus, const struct op *op,
         (TORC_UNLIKELY(worker->node->flash != NULL) && flash_holds_writes(worker->node))) {
         return COPY_LATER;
     }
-    if (!slot_try_lock(slot)) {
+    /* A check that finds its slot locked is not tried again. */
+    if (!slot_lock_for_report(slot, op->kind == OP_CHECK)) {
         struct bytes bytes =
             encoded->whole != NULL
                 ? buf_bytes(encoded->whole)
