@@ -166,7 +166,7 @@ void log_from_handler(const struct log *log, const char *text)
     }
 }
 
-void log_flush(const struct log *log, unsigned wait_ms)
+bool log_flush(const struct log *log, unsigned wait_ms)
 {
     uint64_t next_line = 0;
     unsigned still_ms = 0;
@@ -179,11 +179,12 @@ void log_flush(const struct log *log, unsigned wait_ms)
             pthread_mutex_unlock(&log->history->lock);
         }
         if (!waits || still_ms >= wait_ms || waited_ms >= FLUSH_MS_MAX) {
-            return;
+            return !waits;
         }
         (void)poll(NULL, 0, FLUSH_STEP_MS);
         still_ms += FLUSH_STEP_MS;
     }
+    return true;
 }
 
 /* ---- rare lines ---- */

@@ -96,9 +96,9 @@ void log_event(const struct log *log, struct log_event event, const char *format
 void log_from_handler(const struct log *log, const char *text);
 
 /* Writes the lines that wait, and gives their reader up to `wait_ms` to take them. Call it
- * regularly, and before the process ends. Async-signal-safe. */
+ * regularly, and before the process ends. False: lines may still wait. Async-signal-safe. */
 #define LOG_LAST_WAIT_MS 1000
-void log_flush(const struct log *log, unsigned wait_ms);
+bool log_flush(const struct log *log, unsigned wait_ms);
 
 /* ---- reading ---- */
 

@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "node/access/access.h"
 #include "node/access/access_filter.h"
+#include "node/admin/settle.h"
 #include "node/compression/compression.h"
 #include "node/core/helpers.h"
 #include "node/core/peers.h"
@@ -698,6 +699,7 @@ void worker_close_all(struct worker *worker)
         connection_close(worker->connections);
     }
     lingering_close_all(worker);
+    settle_stop(worker);
     while (worker->bus_connections != NULL) {
         bus_connection_close(worker->bus_connections);
     }

@@ -343,6 +343,7 @@
     X(debug_segfault)                                                                              \
     X(debug_requests)                                                                              \
     X(debug_set_active_expire)                                                                     \
+    X(debug_settle)                                                                                \
     X(debug_sleep)                                                                                 \
     X(debug_workers)                                                                               \
     X(discard)                                                                                     \

@@ -81,6 +81,21 @@ static void on_wake(struct ev_loop *loop, ev_async *watcher, int events)
     takeover_driver_tick(control->takeover, clock_monotonic_ms());
 }
 
+static void on_turn(struct ev_loop *loop, ev_async *watcher, int events)
+{
+    (void)loop;
+    (void)events;
+    struct control *control = watcher->data;
+    atomic_fetch_add(&control->turns, 1);
+}
+
+uint64_t control_ask_for_turn(struct control *control)
+{
+    const uint64_t turns = atomic_load(&control->turns);
+    ev_async_send(control->thread.loop, &control->turn);
+    return turns;
+}
+
 /* ---- regularly ---- */
 
 /* Counts the keys that this node holds as a replica. Skips a slot that a long command holds. */
@@ -445,6 +460,9 @@ struct control *control_create(struct node *node)
     ev_async_init(&node->control_wake, on_wake);
     node->control_wake.data = control;
     ev_async_start(control->thread.loop, &node->control_wake);
+    ev_async_init(&control->turn, on_turn);
+    control->turn.data = control;
+    ev_async_start(control->thread.loop, &control->turn);
     node->control_loop = control->thread.loop;
     return control;
 }

@@ -95,6 +95,10 @@ struct control {
     uint64_t exchange_at_ms;
     struct rates_seen rates_seen;
     bool said_ready;
+
+    /* any thread: see control_ask_for_turn */
+    ev_async turn;
+    _Atomic uint64_t turns;
 };
 
 /* The calling thread will be the control thread. NULL without memory. */
@@ -102,6 +106,9 @@ struct control *control_create(struct node *node);
 /* Creates node->persistence, which runs in the control thread. TORC_ENOMEM. */
 int control_create_persistence(struct control *control) TORC_MUST_USE;
 void control_destroy(struct control *control);
+/* Any thread. Returns `turns`, which then grows once the thread has ended what it is doing. Unlike
+ * node_wake_control, it does not make the thread tick more often. */
+uint64_t control_ask_for_turn(struct control *control);
 /* Opens the gossip port. TORC_EIO, logged. */
 int control_listen(struct control *control) TORC_MUST_USE;
 /* Joins or founds a cluster, then runs until the node stops. An idle node (membership/removal.h)

@@ -17,8 +17,10 @@ struct helper {
     struct worker *worker;      /* constant */
     const struct task *running; /* its own thread; NULL between tasks */
     pthread_cond_t wake;
-    uint16_t slot; /* lock; of the task that it runs */
-    bool is_idle;  /* lock; it waits for `wake`, and nobody has signalled that yet */
+    uint16_t slot;      /* lock; of the task that it runs */
+    bool has_task;      /* lock; until the task is back with its worker */
+    uint64_t posted_ms; /* lock; of that task */
+    bool is_idle;       /* lock; it waits for `wake`, and nobody has signalled that yet */
 };
 
 struct helpers {
@@ -185,6 +187,7 @@ void helpers_end_waits(const struct worker *helper)
 /* Waits for a task, and takes it. NULL: the node stops, and no task can run. Lock held. */
 static struct task *take(struct helpers *helpers, struct helper *self)
 {
+    self->has_task = false;
     struct task **at = find_next(helpers);
     for (; *at == NULL; at = find_next(helpers)) {
         if (helpers->stopping) {
@@ -197,6 +200,8 @@ static struct task *take(struct helpers *helpers, struct helper *self)
     }
     struct task *task = take_out(helpers, at);
     self->slot = task->slot;
+    self->has_task = true;
+    self->posted_ms = task->posted_ms;
     if (task->waits) {
         helpers->waiting[task->in_transaction] = self->worker;
     }
@@ -266,6 +271,20 @@ static void *help(void *context)
     expansions_deinit(expansions_of_thread());
     signals_stack_destroy(signal_stack);
     return NULL;
+}
+
+bool helpers_have_task_from(struct helpers *helpers, uint64_t posted_ms)
+{
+    bool found = false;
+    pthread_mutex_lock(&helpers->lock);
+    for (const struct task *at = helpers->first; at != NULL && !found; at = at->next) {
+        found = at->posted_ms <= posted_ms;
+    }
+    for (unsigned i = 0; i < helpers->count && !found; i++) {
+        found = helpers->all[i].has_task && helpers->all[i].posted_ms <= posted_ms;
+    }
+    pthread_mutex_unlock(&helpers->lock);
+    return found;
 }
 
 bool helpers_are_idle(struct helpers *helpers)

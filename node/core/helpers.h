@@ -92,6 +92,9 @@ void helpers_refuse(struct worker *worker, uint64_t posted_before_ms);
 int64_t helpers_divide(const struct helpers *helpers, int64_t allowance);
 /* How many tasks the workers have posted. Any thread. `helpers` may be NULL. */
 uint64_t helpers_task_count(const struct helpers *helpers);
+/* True while a task waits or runs that was posted at that time or earlier; monotonic clock. Any
+ * thread. */
+bool helpers_have_task_from(struct helpers *helpers, uint64_t posted_ms);
 /* True if no helper is running a task. Any thread. */
 bool helpers_are_idle(struct helpers *helpers);
 

@@ -274,6 +274,12 @@ void remote_changes_tick(struct worker *worker, uint64_t now_ms)
     reply_to_waiters(changes, now_ms);
 }
 
+const struct links *remote_changes_links(const struct worker *worker)
+{
+    const struct remote_changes *changes = worker->tracking.remote_changes;
+    return changes == NULL ? NULL : &changes->links;
+}
+
 void remote_changes_destroy(struct remote_changes *changes)
 {
     if (changes == NULL) {

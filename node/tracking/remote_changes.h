@@ -18,6 +18,7 @@
 #include <stdint.h>
 
 struct call;
+struct links;
 struct remote_changes;
 struct worker;
 
@@ -27,6 +28,9 @@ struct worker;
 bool remote_changes_begin(struct call *call, const struct bytes *prefixes, size_t count);
 /* Sends the prefixes to nodes that have come up, and checks that the others are still there. */
 void remote_changes_tick(struct worker *worker, uint64_t now_ms);
+/* The links on which the invalidations come; NULL while no client needs them. Borrowed until the
+ * next tick. */
+const struct links *remote_changes_links(const struct worker *worker);
 /* When the worker ends. */
 void remote_changes_destroy(struct remote_changes *changes);
 

@@ -23,6 +23,7 @@ NOT_SENT = {
     "shutdown": "it stops the node",
     "debug|crash": "it stops the node",
     "debug|segfault": "it stops the node",
+    "debug|settle": "it has no arguments, and waits for all other requests",
 }
 
 FUTURE_S = 4_000_000_000
