@@ -91,6 +91,19 @@ def pytest_runtest_setup(item):
     torc_cluster.Cluster.counted = gate.parameter(item, "measure") == "counted"
 
 
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_protocol(item):
+    with torc_cluster.Cluster.seeded_for(item.path.name, item.name):
+        yield
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_fixture_setup(fixturedef, request):
+    """A module's fixture gets the same nodes whichever test needs it first."""
+    with torc_cluster.Cluster.seeded_for(pathlib.Path(request.node.nodeid).name, fixturedef.argname):
+        yield
+
+
 class Shared:
     """Three nodes for every test that breaks nothing: one start for all of them. When one of them has
     broken something after all, that test fails and the next one gets new nodes."""
@@ -101,7 +114,16 @@ class Shared:
 
     def take(self):
         if self.cluster is None:
-            self.cluster = torc_cluster.Cluster(3, self.arguments, steady=True).__enter__()
+            with torc_cluster.Cluster.seeded_for("shared", *self.arguments):
+                self.cluster = torc_cluster.Cluster(3, self.arguments, steady=True).__enter__()
+        return self.cluster
+
+    def take_empty(self):
+        try:
+            self.take().empty()
+        except AssertionError:
+            self.close()
+            raise
         return self.cluster
 
     def give_back(self):
@@ -130,9 +152,7 @@ def shared():
 @pytest.fixture
 def cluster(shared):
     """The shared three nodes, empty."""
-    cluster = shared.take()
-    cluster[0].client().flushall()
-    yield cluster
+    yield shared.take_empty()
     shared.give_back()
 
 
@@ -214,7 +234,7 @@ def compared_nodes():
 @pytest.fixture
 def comparison(redis_server, compared_nodes):
     """Three nodes beside a redis-server: see comparison.py."""
-    yield Comparison(redis_server, compared_nodes.take())
+    yield Comparison(redis_server, compared_nodes.take_empty())
     compared_nodes.give_back()
 
 

@@ -1,7 +1,6 @@
 """The state file: what a node remembers of itself and of its votes. What cannot be read or written is said,
 by name, and never replaced by something else. A file it cannot write into is in test_command_line.py."""
 
-import ctypes
 import os
 import pathlib
 import shutil
@@ -12,6 +11,7 @@ import pytest
 from data_samples import STATE_FOLDER
 from disks import SmallDisk
 from history import History, endpoints
+from node_state import checksum
 from recovery import epoch, fast_arguments, wait_recovered
 from released import COMMITS
 from torc_cluster import Cluster, free_port_base, run_node, wait_until
@@ -88,15 +88,9 @@ DAMAGE = {
 
 
 def sealed(body, like):
-    """The body with its checksum behind it, in the byte order of a file that is well."""
-    def checksum(data):
-        hashed = ctypes.CDLL("libxxhash.so.0").XXH3_64bits
-        hashed.restype = ctypes.c_uint64
-        return hashed(data, ctypes.c_size_t(len(data)))
-
-    (order,) = [order for order in ("little", "big")
-                if checksum(like[:-8]).to_bytes(8, order) == like[-8:]]
-    return body + checksum(body).to_bytes(8, order)
+    """The body with its checksum behind it, as in a file that is well."""
+    assert checksum(like[:-8]) == like[-8:]
+    return body + checksum(body)
 
 
 def flipped(data, place):

@@ -2,7 +2,6 @@
 None gives wrong data, none is overwritten, and torc-node --check-data says the same as the node."""
 
 import ast
-import ctypes
 import shutil
 import subprocess
 
@@ -11,6 +10,7 @@ import pytest
 from data_samples import ENDS, PARTS, PORT, expect_level_3, expect_level_4, FOLDER as SAMPLES
 from disks import SmallDisk
 from http_port import scrape
+from node_state import checksum
 from persisted import (MODES, arguments, contents, data_files, fill, info, kill_all, ok, persisting, probe,
                        setting, start, start_all, stop_all, wait_ready)
 from released import LEVELS, from_level
@@ -253,11 +253,9 @@ def test_idle_nodes_write_removed_files_again(new_cluster, mode):
 
 
 def make_later(path):
-    xxh3 = ctypes.CDLL("libxxhash.so.0").XXH3_64bits
-    xxh3.restype = ctypes.c_uint64
     data = bytearray(path.read_bytes())
     data[8] += 1
-    data[128:136] = xxh3(bytes(data[:128]), ctypes.c_size_t(128)).to_bytes(8, "little")
+    data[128:136] = checksum(data[:128])
     path.write_bytes(data)
 
 

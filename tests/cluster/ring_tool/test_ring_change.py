@@ -179,8 +179,7 @@ def test_of_two_at_once_one_is_refused(slow_cluster):
     out = well(cluster, "rebalance", "--by", "slots", "--yes", "--watch")
     assert "The change is done" in out or "The change is made" in out
     led = collections.Counter(cluster.primaries().values())
-    # The search bounds the largest share. The smallest one may lack what the three others have too much.
-    assert max(led.values()) / 4096 < 1.03, (led.values(), weights(cluster))
+    assert all(abs(led[node] / 4096 - 1) < 0.03 for node in cluster.nodes), (led.values(), weights(cluster))
 
 
 def test_bytes_are_evened_out(cluster):
@@ -196,10 +195,7 @@ def test_bytes_are_evened_out(cluster):
         settle(cluster)
         assert weights(cluster)[0] < 1
         second = json.loads(well(cluster, *even))
-        # With a few sets of node ids, a second search still gains the 2 % that are worth a change.
-        gain = second["imbalance_now"] - second["imbalance_best"]
-        assert second["outcome"] == "nothing to do" or 0.02 <= gain < 0.05
-        settle(cluster)
+        assert second["outcome"] == "nothing to do"
         assert second["imbalance_now"] == pytest.approx(first["imbalance_best"], abs=0.05)
     finally:
         cluster[0].client().delete(*heavy)

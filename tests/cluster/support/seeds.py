@@ -1,6 +1,7 @@
 """The one seed behind every random choice of the tests. TORC_SEED=n sets it, and a failure shows it.
 
-A seed repeats the choices of a test, not their timing. Secrets and ports are not drawn from it."""
+A seed repeats the choices of a test and the ids of its nodes, not their timing.
+Secrets and ports are not drawn from it."""
 
 import os
 import random

@@ -22,6 +22,7 @@ import time
 import redis
 from redis.crc import key_slot
 
+from node_state import NODE_ID_SIZE, write_identity
 from seeds import generator
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
@@ -35,7 +36,9 @@ PATIENCE = float(os.environ.get("TORC_TEST_PATIENCE", "1"))
 # Options of the nodes of this build, unless a test names its own: "--io poll".
 OPTIONS = os.environ.get("TORC_TEST_OPTIONS", "").split()
 # What nodes are run by, so that their threads are late now and then: see tests/programs/jitter.c.
-JITTER = ("env", f"LD_PRELOAD={BUILD / 'tests' / 'programs' / 'libjitter.so'}")
+# A library that the test preloads stays, and comes first.
+JITTER = ("sh", "-c", 'export LD_PRELOAD="$LD_PRELOAD $0" && exec "$@"',
+          str(BUILD / "tests" / "programs" / "libjitter.so"))
 
 # The least lease of a steady cluster: no machine is so busy that a node stands still for so long.
 STEADY_LEASE_MS = 20000
@@ -274,7 +277,9 @@ class Node:
         assert not self.alive()
         self.close_clients()
         self.expected_to_end = self.is_pinned = False
-        self.state_dir.mkdir(exist_ok=True)
+        if not self.state_dir.exists():
+            self.state_dir.mkdir()
+            write_identity(self.state_dir, self.cluster.node_ids.randbytes(NODE_ID_SIZE))
         options = [*OPTIONS, *(["--stuck-after-ms", -1, "--slow-node-ms", 60000] if self.cluster.steady else [])]
         command = [*self.runner, self.program, "--port", self.port, "--state-dir", self.state_dir,
                    *(options if self.program == NODE else []), *self.arguments]
@@ -347,7 +352,15 @@ class Node:
     def resume(self):
         self.signal(signal.SIGCONT)
 
+    def is_frozen(self):
+        return ") T " in pathlib.Path(f"/proc/{self.process.pid}/stat").read_text()
+
+    def wait_for_log(self, text, limit=10.0, start=0):
+        """For a line that time or a fault will cause. `start`: the length of the log before that."""
+        wait_until(lambda: text in self.log()[start:], limit, f"node {self.index} logs {text!r}")
+
     def log(self):
+        """It has the lines that a command has caused only after Cluster.settle."""
         try:
             return self.log_path.read_text(errors="replace")
         except OSError:
@@ -423,6 +436,7 @@ class Cluster:
 
     live = []  # clusters not yet closed, for the logs of a failure
     node_class = Node
+    seeds = generator("clusters")  # one for each new cluster: see seeded_for
     # A steady cluster has a long lease, no watchdog and no slow nodes, so that a busy machine causes no
     # failover. conftest.py sets this for each test: clusters are steady, unless it has the mark `failover`.
     steady = False
@@ -436,6 +450,18 @@ class Cluster:
         self.nodes = []
         self.base = free_port_base(max(count, room or count + SPARE_PORTS))
         self.count = count
+        self.node_ids = random.Random(Cluster.seeds.random())
+
+    @staticmethod
+    @contextlib.contextmanager
+    def seeded_for(*names):
+        """The ids of the nodes, and so the placement, of the clusters that this block makes follow from
+        TORC_SEED and the names. They do not depend on which tests have run before."""
+        outer, Cluster.seeds = Cluster.seeds, generator("clusters", *names)
+        try:
+            yield
+        finally:
+            Cluster.seeds = outer
 
     def __enter__(self):
         Cluster.live.append(self)
@@ -507,6 +533,35 @@ class Cluster:
     def wait_formed(self, limit=20.0):
         nodes = self.running()
         wait_until(lambda: self.formed(nodes), limit, f"{len(nodes)} nodes agree on all slots")
+
+    def settle(self):
+        """Returns when all nodes have handled what is queued now, and have the same view. Never call it
+        between two commands that Valkey orders: it would hide a fault.
+
+        Nodes that have ended or are frozen are not asked. Of a release without DEBUG SETTLE, only the view
+        counts."""
+        nodes = [node for node in self.running() if not node.is_frozen()]
+        request = encode("CLUSTER", "INFO") + encode("DEBUG", "SETTLE") + encode("CLUSTER", "INFO")
+
+        def settle_in_one_view():
+            epochs = set()
+            with contextlib.ExitStack() as stack:
+                raws = [stack.enter_context(node.raw(limit=20)) for node in nodes]
+                for raw in raws:
+                    raw.send(request + encode("QUIT"))
+                for node, raw in zip(nodes, raws):
+                    before, reply, after = raw.reply(), raw.reply(), raw.reply()
+                    assert reply == b"OK" or "unknown subcommand" in str(reply), f"node {node.index}: {reply}"
+                    epochs |= {parse_info(info)["cluster_current_epoch"] for info in (before, after)}
+                    raw.rest()  # so that the node no longer counts this client
+            return len(epochs) <= 1
+
+        wait_until(settle_in_one_view, 20)
+
+    def empty(self):
+        """Between two tests. The next one sees no key, closed client or invalidation of the last."""
+        assert self[0].client().flushall()
+        self.settle()
 
     def primaries(self, node=None):
         """slot -> the node that leads it, from CLUSTER SLOTS."""
