@@ -452,8 +452,9 @@ static void close_idle(struct worker *worker, uint32_t idle_seconds)
     while (connection != NULL) {
         struct connection *next = connection->next;
         unsigned tracking = atomic_load_explicit(&connection->session.modes, memory_order_relaxed);
+        bool has_new_reply = buf_size(&connection->out) > 0 && !connection->transport.blocked;
         bool waits = connection->first != NULL || connection->hold != HOLD_NONE ||
-                     connection->queued.queue != NULL;
+                     connection->queued.queue != NULL || has_new_reply;
         if (!waits && (tracking & SESSION_SUBSCRIBED) == 0 &&
             now > connection->session.last_active_ms + (uint64_t)idle_seconds * 1000) {
             connection_close(connection);
