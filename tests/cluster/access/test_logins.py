@@ -132,7 +132,8 @@ def test_failed_logins_are_slowed_and_logged(locked):
         assert b"OK" in (default.reply(), bystander.reply())
     assert {code(client.reply()) for client in guessers} == {"WRONGPASS", "TRYAGAIN"}
     assert try_login(node, "target", "pw") == b"OK"
-    assert wait_until(lambda: node.log().count(" as target")) == 1
+    locked.settle()
+    assert node.log().count(" as target") == 1
     assert "guess-" not in node.log()
 
 

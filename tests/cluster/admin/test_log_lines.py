@@ -66,7 +66,7 @@ def test_the_log_says_once_how_many_slots_begin_empty(new_cluster):
     start([crashes])
     wait_until(lambda: "has all its copies" in crashes.log()[crashes.log_start:], 30)
     cluster.wait_formed()
+    cluster.settle()
     for node in cluster.nodes:
-        wait_until(lambda: "begin empty" in node.log())  # a node shows a view before it logs its news
         (line,) = [line for line in node.log().splitlines() if "begin empty" in line]
         assert " warning " in line and f": {lost} slots begin empty" in line

@@ -25,7 +25,8 @@ def test_a_line_names_its_node_and_json_keeps_a_users_text_in_its_string(new_clu
     plain, structured = new_cluster(1)[0], new_cluster(1, ["--log-format", "json"])[0]
     for node in plain, structured:
         node.ask("EVAL", "redis.log(redis.LOG_WARNING, ARGV[1])", 0, text)
-    wait_until(lambda: f"Z warning torc-node 127.0.0.1:{plain.port}: {shown}\n" in plain.log())
+    plain.cluster.settle()
+    assert f"Z warning torc-node 127.0.0.1:{plain.port}: {shown}\n" in plain.log()
     # Other threads go on logging during a crash, and these lines of the start may follow the first lease.
     wait_until(lambda: all(words in structured.log() for words in ("has all its copies", "ready: clients")))
     structured.expected_to_end = True

@@ -209,7 +209,8 @@ def test_the_founder_says_how_many_there_are(new_cluster):
     cluster = new_cluster(2, ["--databases", 3])
     joined = cluster.add("--databases", 7)
     cluster.wait_formed()
-    wait_until(lambda: "the cluster has 3 databases" in joined.log())
+    cluster.settle()
+    assert "the cluster has 3 databases" in joined.log()
     assert joined.client().config_get("databases") == {"databases": "3"}
     with pytest.raises(redis.ResponseError, match="DB index is out of range"):
         joined.client().execute_command("SELECT", 3)

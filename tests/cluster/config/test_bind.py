@@ -116,7 +116,7 @@ def test_a_file_needs_only_its_first_address(tmp_path):
     cluster = Cluster(1, from_file(tmp_path, f"bind 127.0.0.1 {ABSENT} fe80::1%none 127.0.0.2 ::1"))
     with socket.create_server(("127.0.0.2", cluster.base + 2000)), cluster:
         assert open_at(cluster[0].port) == ["127.0.0.1", "::1"]
-        wait_until(lambda: "has all its copies" in cluster[0].log())  # it follows all lines of the start
+        cluster.settle()
         warnings = [line for line in cluster[0].log().splitlines() if "going on without it" in line]
         assert len(warnings) == 3 and all("warning" in line.lower() for line in warnings)
 

@@ -28,7 +28,8 @@ def test_files_as_editors_and_valkey_save_them(tmp_path):
     (tmp_path / "2.conf").write_text(f"aclfile {tmp_path}/users\nrequirepass-file {tmp_path}/password")
     (tmp_path / "main").write_text(f"include {tmp_path}/*.conf\n")
     with LockedCluster(1, ["--config", tmp_path / "main"], ["pw "], room=2) as cluster:
-        wait_until(lambda: "password ends with a blank" in cluster[0].log())
+        cluster.settle()
+        assert "password ends with a blank" in cluster[0].log()
         assert try_login(cluster[0], "a", "pw") == b"OK"
         for text, cause in [("pw \r\n", ""), ("pw  \n", "the password in the file ends with a blank")]:
             (tmp_path / "login").write_text(text, encoding="utf-16")
@@ -181,8 +182,9 @@ def test_the_last_release_follows_values_of_redis_8(old):
         wait_users_can_change(new)
         assert new.ask("CONFIG", "SET", "maxmemory-policy", "volatile-lrm", "notify-keyspace-events", "EgoS",
                        "acl-pubsub-default", "resetchannels", "min-slaves-max-lag", 0) == b"OK"
-        wait_until(lambda: "CONFIG SET maxmemory-policy: Torc uses volatile-lru" in new.log())
-        wait_until(lambda: "CONFIG SET min-slaves-max-lag has no effect: repeat it" in new.log())
+        cluster.settle()
+        assert "CONFIG SET maxmemory-policy: Torc uses volatile-lru" in new.log()
+        assert "CONFIG SET min-slaves-max-lag has no effect: repeat it" in new.log()
         assert get(new, "acl-pubsub-default", "min-replicas-max-lag") == ["allchannels", "10"]
         add_user(new, "app", "+@all")
         for node in cluster.nodes:

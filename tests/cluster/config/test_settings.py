@@ -88,9 +88,10 @@ def test_what_a_node_was_started_with_counts_until_the_cluster_has_a_setting(new
     late = cluster.add("--idle-timeout", 8)
     cluster.wait_formed()
     assert get(late, "timeout") == "41"
+    cluster.settle()
     told = "--idle-timeout {} of this node does not count"
     for node, own in ((cluster[0], 5), (joined, 6), (late, 8)):
-        assert wait_until(lambda: node.log().count(told.format(own))) == 1, node.log()
+        assert node.log().count(told.format(own)) == 1, node.log()
 
 
 def test_a_node_that_looks_for_its_cluster_blames_no_older_release(new_cluster):

@@ -34,6 +34,7 @@ def three():
 @pytest.fixture
 def nodes(three):
     force(three)
+    three.settle()
     yield three
     assert Checked(three).differing == 0
     assert three[0].ask("FLUSHALL") == b"OK"
@@ -54,13 +55,6 @@ def append_to_all(node, keys, way):
     if way == "script":
         return node.ask("EVAL", READS_EACH, 1, "{t}runs", *keys)
     return send(node, in_multi([["INCR", "{t}runs"], *(["APPEND", key, "+"] for key in keys)]))[-1][1:]
-
-
-def new_tracker(node):
-    tracker = resp3(node.port, "ON")
-    # All nodes report the last test's flush before they answer this. Later it would invalidate the reads.
-    tracker.ask("DBSIZE")
-    return tracker
 
 
 def calls(cluster, name):
@@ -124,7 +118,7 @@ def test_an_operator_sees_the_same_as_without_flash(nodes, requests):
 def test_watch_and_tracking_hear_only_of_changes(nodes, keys):
     force(nodes, False)
     fill(nodes[0], keys, value_of)
-    with nodes[1].raw() as watcher, new_tracker(nodes[2]) as tracker:
+    with nodes[1].raw() as watcher, resp3(nodes[2].port, "ON") as tracker:
         assert watcher.command("WATCH", *keys) == b"OK"
         for key in keys:
             tracker.ask("GET", key)
@@ -140,7 +134,7 @@ def test_watch_and_tracking_hear_only_of_changes(nodes, keys):
 
 def test_a_tracked_read_from_flash_is_invalidated(nodes):
     store(nodes, SEVERAL_SLOTS)
-    with new_tracker(nodes[2]) as tracker:
+    with resp3(nodes[2].port, "ON") as tracker:
         tracker.ask("MGET", *SEVERAL_SLOTS[1:])
         tracker.ask("GET", SEVERAL_SLOTS[0])
         assert tracker.changes() == []

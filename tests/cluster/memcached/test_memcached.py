@@ -51,6 +51,7 @@ def shared_nodes():
 @pytest.fixture
 def nodes(shared_nodes):
     assert shared_nodes[0].ask("FLUSHALL") == b"OK"
+    shared_nodes.settle()
     return shared_nodes
 
 
@@ -222,8 +223,8 @@ def test_a_delayed_flush_empties_the_slots_of_a_release(new_cluster, old):
         add_items(client)
         assert client.ask("flush_all 1") == b"OK"
     wait_until(lambda: info(first)["memcached_flush_at"] == "0", 30)
-    assert first.ask("DBSIZE") == 0
-    wait_until(lambda: "is flushed" in first.log())
+    cluster.settle()
+    assert first.ask("DBSIZE") == 0 and "is flushed" in first.log()
     well(cluster, "check")
 
 
@@ -360,7 +361,8 @@ def test_an_http_request_executes_nothing(nodes, head):
         browser.send(head + b"\r\nHost: localhost\r\n\r\n" + storing("planted", "1") + b"flush_all\r\n")
         assert all(line.startswith(b"CLIENT_ERROR") for line in browser.rest().splitlines())
     assert nodes[0].ask("DBSIZE") == len(KEYS)
-    wait_until(lambda: "sent an HTTP request to a port for memcached clients" in nodes[0].log())
+    nodes.settle()
+    assert "sent an HTTP request to a port for memcached clients" in nodes[0].log()
 
 
 def test_the_wrong_kind_of_port_is_explained(nodes, tls_node):
@@ -643,7 +645,8 @@ def test_a_client_that_does_not_read_is_disconnected_at_its_limit(new_cluster):
         assert client.ask(storing("key", bytes(100000))) == b"STORED"
         client.send(b"get" + b" key" * 1000 + b"\r\n")
         wait_until(lambda: info(node)["memcached_clients"] == "0")
-    wait_until(lambda: info(node)["clients_output_bytes"] == "0")
+    node.cluster.settle()
+    assert info(node)["clients_output_bytes"] == "0"
 
 
 @pytest.mark.failover

@@ -320,7 +320,8 @@ def test_questions_get_true_answers(cluster):
     assert node.ask("DEBUG", "PROTOCOL", "attrib") == b"Some real reply following the attribute"
     assert str(node.ask("DEBUG", "ERROR", "MINE a\r\n+b")) == "MINE a  +b"
     assert node.ask("DEBUG", "LOG", "one\nline") == b"OK"
-    wait_until(lambda: "DEBUG LOG: one\\nline" in node.log())
+    cluster.settle()
+    assert "DEBUG LOG: one\\nline" in node.log()
     node.ask("SET", "source", "hello")
     for key in key_of_each_node(cluster):
         assert node.ask("RESTORE-ASKING", key, 0, node.ask("DUMP", "source")) == b"OK"

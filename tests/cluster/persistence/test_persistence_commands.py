@@ -51,8 +51,8 @@ def test_the_names_of_redis_count_once_persist_has_been_said(new_cluster):
         return [setting(node, name) for name in ("persist", "save", "appendonly", "appendfsync")]
 
     assert after("appendonly", "yes", "save", "1 1", "appendfsync", "always") == ["off", "", "no", "no"]
-    wait_until(lambda: "CONFIG SET appendonly has no effect until persist" in node.log())
-    assert data_files(node) == []
+    node.cluster.settle()
+    assert "CONFIG SET appendonly has no effect until persist" in node.log() and data_files(node) == []
     assert after("persist", "off") == ["off", "", "no", "no"]
     assert after("save", "900 1 60 100") == ["snapshot", "60 1", "no", "no"]
     assert after("appendonly", "yes") == ["everysec", "60 1", "yes", "everysec"]

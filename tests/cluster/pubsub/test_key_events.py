@@ -432,7 +432,6 @@ def test_which_events_the_direct_port_gets(events, setting):
     table = events.primaries()
     keys = [key_for(lambda slot: table[slot] is node).encode() for node in events.nodes]
     channel = "__keyevent@0__:set"
-    wait_until(lambda: events[0].ask("PUBLISH", channel, "") == 0, what="earlier subscribers are gone")
     with contextlib.ExitStack() as stack:
         stack.callback(events[0].ask, "CONFIG", "SET", "direct-port-events", "all")
         assert events[1].ask("CONFIG", "SET", "direct-port-events", setting) == b"OK"

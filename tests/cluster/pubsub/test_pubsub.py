@@ -18,7 +18,6 @@ def messages(raw, count):
 
 @pytest.mark.promise(9)
 def test_a_message_reaches_subscribers_at_every_node(cluster):
-    wait_until(lambda: cluster[0].ask("PUBLISH", "news", "") == 0, what="earlier subscribers are gone")
     listeners = [node.raw() for node in cluster.nodes for _ in range(3)]
     for raw in listeners:
         assert raw.command("SUBSCRIBE", "news") == [b"subscribe", b"news", 1]
@@ -100,7 +99,6 @@ def test_a_huge_name_closes_only_those_whose_patterns_multiply_it(cluster, is_ev
 
 
 def test_patterns_and_shard_channels(cluster):
-    wait_until(lambda: cluster[0].ask("PUBSUB", "NUMPAT") == 0, what="earlier subscribers are gone")
     with cluster[0].raw() as raw, cluster[1].raw() as shard:
         raw.send(b"PSUBSCRIBE user:* *:17 [ab]x\r\n")
         assert messages(raw, 3) == [[b"psubscribe", b"user:*", 1], [b"psubscribe", b"*:17", 2],
@@ -119,8 +117,6 @@ def test_patterns_and_shard_channels(cluster):
 
 
 def test_who_listens(cluster):
-    wait_until(lambda: not cluster[0].client().client_list(_type="pubsub"),
-               what="earlier subscribers are gone")
     with cluster[0].raw() as one, cluster[1].raw() as two:
         for raw in (one, two):
             raw.send(b"SUBSCRIBE a b\r\n")

@@ -15,7 +15,6 @@ from long_scripts import BUSY_SCRIPT
 from other_servers import rewriting
 from ring_tool import RING, well
 from seeds import generator
-from slot_locks import locked_slots
 from torc_cluster import PATIENCE, SLOT_COUNT, Cluster, encode, slot_of, wait_until
 
 
@@ -26,11 +25,6 @@ def ring_check(node, *options):
                           stderr=subprocess.PIPE, text=True, timeout=60 * PATIENCE, check=False)
     assert done.stderr == ""
     return done.returncode, done.stdout
-
-
-def wait_applied(cluster):
-    """A replica acknowledges a large write at once, and compares nothing there until it has applied it."""
-    wait_until(lambda: locked_slots(cluster) == 0, what="the replicas have applied all writes")
 
 
 @pytest.fixture
@@ -140,7 +134,7 @@ def test_big_values_are_compared_in_parts_while_they_change(copied):
     for i in range(8000):
         pipe.xadd("big:stream", {"field": f"{i:050}"})
     pipe.execute()
-    wait_applied(copied)
+    copied.settle()  # a replica acknowledges a large write first, and then applies it
     with Writer(copied[0], change_big) as writer:
         for checked in checks_beside(copied, writer):
             assert checked.clean(), str(vars(checked))
@@ -153,7 +147,7 @@ def test_a_damaged_replica_is_found(copied):
     names = [f"{{damage:{i}}}:{j}" for i in range(3) for j in range(1000)]
     client = copied[0].client()
     client.mset({name: "x" for name in names})
-    wait_applied(copied)
+    copied.settle()  # a replica acknowledges a large write first, and then applies it
     damaged = names[1234]
     slot = slot_of(damaged)
     primary = copied.primary(damaged)

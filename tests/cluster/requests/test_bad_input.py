@@ -106,8 +106,9 @@ def test_http_is_logged_once(cluster):
             ports.append(raw.socket.getsockname()[1])
             raw.send(FOREIGN["POST"])
             assert raw.rest() == b"-ERR Protocol error: this port speaks RESP, not HTTP\r\n"
-    wait_until(lambda: f"127.0.0.1:{ports[0]} sent an HTTP request" in cluster[1].log())
+    cluster.settle()
     assert cluster[1].log().count("sent an HTTP request") == 1
+    assert f"127.0.0.1:{ports[0]} sent an HTTP request" in cluster[1].log()
 
 
 def test_a_large_request_of_a_peer_that_ends_wrongly_is_not_executed(cluster):

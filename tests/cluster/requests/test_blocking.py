@@ -41,8 +41,8 @@ def test_any_node_lets_wait(cluster, waiters):
         key = led_by(cluster, owner, f"any{owner.index}")
         raws = [crowd.add(node, "BLPOP", "{%s}none" % key, key, 0) for node in cluster.nodes]
         assert waiting(owner) == len(raws)
-        # A worker queues the command first, and then counts its client as blocked.
-        wait_until(lambda: all(clients_info(node)["blocked_clients"] == "1" for node in cluster.nodes))
+        cluster.settle()
+        assert [clients_info(node)["blocked_clients"] for node in cluster.nodes] == ["1"] * len(raws)
         # In the order in which they came, wherever they came from.
         for number, raw in enumerate(raws):
             assert cluster[number].ask("RPUSH", key, f"v{number}") == 1
@@ -139,8 +139,10 @@ def test_client_unblock(cluster, waiters):
                 raw.send(encode("BLPOP", key, 0))
                 wait_until(lambda: waiting(cluster[1]) == 1)
                 other = crowd.add(node, "BLPOP", key, 0)
-                # A worker queues the command first, and then marks its client as blocked.
-                wait_until(lambda: b" flags=b " in node.ask("CLIENT", "LIST", "ID", number))
+                cluster.settle()
+                line = next(line for line in node.ask("CLIENT", "LIST").decode().splitlines()
+                            if line.startswith(f"id={number} "))
+                assert " flags=b " in line
                 assert node.ask("CLIENT", "UNBLOCK", number, *how) == 1
                 assert str(raw.reply()).startswith(expected)
                 assert node.ask("CLIENT", "UNBLOCK", number, *how) == 0

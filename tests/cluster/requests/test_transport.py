@@ -71,7 +71,8 @@ def test_a_batch_keeps_the_order_of_arrival(new_cluster, io):
     assert count_in_one_batch(node) == list(range(1, 101))
     uring = io == "auto" and kernel_has_uring()
     assert info(node, "io_transport") == ("uring" if uring else "poll")
-    wait_until(lambda: ("network I/O: io_uring" if uring else "network I/O: recv and send") in node.log())
+    node.cluster.settle()
+    assert ("network I/O: io_uring" if uring else "network I/O: recv and send") in node.log()
 
 
 @pytest.mark.failover

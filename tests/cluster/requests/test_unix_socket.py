@@ -6,7 +6,7 @@ import subprocess
 import pytest
 import redis
 
-from torc_cluster import NODE, PATIENCE, wait_until
+from torc_cluster import NODE, PATIENCE
 
 
 def connect(path):
@@ -41,7 +41,8 @@ def test_a_node_starts_without_a_socket_that_it_cannot_make(new_cluster, tmp_pat
     for path, cause in [(tmp_path / "none" / "s", "No such file"), (tmp_path / ("x" * 120), "too long"),
                         (file, "in use"), (used, "in use")]:
         node = new_cluster(1, ["--unixsocket", path])[0]
-        warning, = wait_until(lambda: [line for line in node.log().splitlines() if "--unixsocket" in line])
+        node.cluster.settle()
+        warning, = [line for line in node.log().splitlines() if "--unixsocket" in line]
         assert " warning " in warning and str(path) in warning and cause in warning
         assert node.terminate() == 0
     assert file.read_text() == "mine"

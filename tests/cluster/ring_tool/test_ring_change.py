@@ -42,12 +42,7 @@ def set_rate(cluster, rate):
         node.client().config_set("migration-rate", rate)
 
 
-def wait_changing(cluster):
-    """torc-ring waits only for a moment until all nodes have the new view."""
-    wait_until(lambda: all(cluster.info(node)["cluster_ring_changing"] == "1" for node in cluster.running()))
-
-
-def settle(cluster):
+def end_change(cluster):
     set_rate(cluster, AT_ONCE)
     run(cluster, "watch")
     cluster.wait_formed()
@@ -95,7 +90,7 @@ def test_nothing_is_changed_unasked(cluster):
     assert weights(cluster) == [1, 1, 1, 0]
     code, err = answer(b"y\n")
     assert code == WELL and "[y/N]" in err
-    settle(cluster)
+    end_change(cluster)
     assert weights(cluster) == [1, 1, 1, 1]
     expect_keys(cluster)
 
@@ -117,7 +112,7 @@ def slow_cluster(cluster):
     """Slots move slowly in it; afterwards all that was begun is done."""
     set_rate(cluster, SLOWLY)
     yield cluster
-    settle(cluster)
+    end_change(cluster)
 
 
 def test_a_change_goes_on_without_the_tool_and_is_the_only_one(slow_cluster):
@@ -128,12 +123,12 @@ def test_a_change_goes_on_without_the_tool_and_is_the_only_one(slow_cluster):
             break
     watcher.kill()
     watcher.communicate(timeout=10)
-    wait_changing(cluster)
+    cluster.settle()  # the tool was killed before it could wait for the views
     assert status(cluster)["changing"]
     for second in (("weight", address(cluster[1]), 2, "--yes"), ("plan", "drain", address(cluster[2]))):
         code, out, err = run(cluster, *second)
         assert (code, out) == (REFUSED, "") and "one at a time" in err
-    settle(cluster)
+    end_change(cluster)
     assert weights(cluster) == [2, 1, 1, 1]
     expect_keys(cluster)
 
@@ -154,7 +149,6 @@ def test_the_tool_ends_when_all_nodes_have_its_change(new_cluster, monkeypatch):
 def test_a_change_is_turned_back(slow_cluster):
     cluster = slow_cluster
     well(cluster, "weight", address(cluster[0]), 1, "--yes")
-    wait_changing(cluster)
     follower = begin(cluster, "watch", "--json")
     assert json.loads(follower.stdout.readline())["changing"]
     turned = json.loads(well(cluster, "cancel", "--yes", "--json"))
@@ -163,7 +157,7 @@ def test_a_change_is_turned_back(slow_cluster):
     code, out, _ = end(follower)
     last = json.loads(out.splitlines()[-1])
     assert code == REFUSED and last["turned_back"] and not last["changing"]
-    settle(cluster)
+    end_change(cluster)
     assert weights(cluster) == [2, 1, 1, 1]
     expect_keys(cluster)
 
@@ -173,7 +167,7 @@ def test_of_two_at_once_one_is_refused(slow_cluster):
     both = [begin(cluster, "weight", address(node), 1.5, "--yes") for node in cluster.nodes[:2]]
     codes, _, errors = zip(*map(end, both))
     assert sorted(codes) == [WELL, REFUSED], errors
-    settle(cluster)
+    end_change(cluster)
     assert weights(cluster) == ([1.5, 1, 1, 1] if codes[0] == WELL else [2, 1.5, 1, 1])
     expect_keys(cluster)
     out = well(cluster, "rebalance", "--by", "slots", "--yes", "--watch")
@@ -192,7 +186,7 @@ def test_bytes_are_evened_out(cluster):
         even = ("rebalance", "--by", "bytes", "--yes", "--json")
         first = json.loads(well(cluster, *even))
         assert first["imbalance_now"] > 0.2 and first["imbalance_best"] < first["imbalance_now"] / 2
-        settle(cluster)
+        end_change(cluster)
         assert weights(cluster)[0] < 1
         second = json.loads(well(cluster, *even))
         assert second["outcome"] == "nothing to do"
@@ -203,14 +197,14 @@ def test_bytes_are_evened_out(cluster):
 
 def test_drain_and_remove(cluster):
     well(cluster, "drain", address(cluster[3]), "--yes")
-    settle(cluster)
+    end_change(cluster)
     assert weights(cluster)[3] == 0
     expect_keys(cluster)
     id = cluster[2].ask("CLUSTER", "MYID").decode()
     cluster[2].expected_to_end = True
     well(cluster, "remove", id[:10], "--yes")
     wait_until(lambda: not cluster[2].alive(), 20, "the removed node stops")
-    settle(cluster)
+    end_change(cluster)
     assert weights(cluster)[2:] == [None, 0]
     assert cluster.info(cluster[0])["cluster_known_nodes"] == "3"
     expect_keys(cluster)

@@ -131,7 +131,8 @@ def test_a_report_has_no_password_secret_key_or_value(new_cluster, tmp_path):
             assert isinstance(raw.attempt(*wrong.split()), Exception)
         raw.send(encode("GET", "hush-metric:1") * 3000)  # a hot key
         assert {raw.reply() for _ in range(3000)} == {b"hush-value"}
-    wait_until(lambda: "hush-script" in cluster[0].log() + cluster[1].log())
+    cluster.settle()
+    assert "hush-script" in cluster[0].log() + cluster[1].log()
     assert b'prefix="hush-metric:"' in cluster[0].ask("INFO", "metrics")
     assert cluster[0].ask("CONFIG", "SET", "requirepass", "hush-default") == b"OK"
 

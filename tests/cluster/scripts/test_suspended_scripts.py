@@ -50,7 +50,8 @@ def test_a_script_is_not_executed_again_for_each_reply(nodes, count):
         raw.command("MSET", *(word for number in range(count) for word in (f"{name}{number}", number)))
         assert raw.command("EVAL", walk, 1, name, name) == sum(range(count))
         assert raw.command("KEYS", name + "*") == []
-    assert wait_until(lambda: beginnings(nodes, name)) <= EXECUTIONS_MAX
+    nodes.settle()
+    assert 0 < beginnings(nodes, name) <= EXECUTIONS_MAX
 
 
 def test_a_script_may_use_the_clock_and_random_numbers(cluster):

@@ -154,7 +154,7 @@ def test_an_index_in_a_key_group_asks_one_node(new_cluster):
     cluster = new_cluster(3)
     add_shop(cluster[0])
     ok(cluster[0], "TORC.GROUP", "ADD", "items", "PREFIXES", "item:")
-    cluster.wait_formed()  # a node that has another view refuses its part, and is asked again
+    cluster.settle()  # a node that has another view refuses its part, and is asked again
     home = cluster.primary("items")
     for node in cluster.nodes:
         ok(node, "FT.SEARCH", "shop", "*")  # it waits until the keys have moved

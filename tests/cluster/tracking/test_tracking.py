@@ -22,7 +22,7 @@ def alone_cluster():
 def alone(alone_cluster):
     """One node, empty, with nobody who tracks."""
     node = alone_cluster[0]
-    node.client().flushall()
+    alone_cluster.empty()
     yield node
     for client in Client.opened:
         client.socket.close()
@@ -42,9 +42,6 @@ def test_a_client_that_redirects_to_itself_is_told_of_keys_at_all_nodes(cluster,
     keys = [f"own:{number}" for number in range(30)]
     client = Client(cluster[0].port)
     with client.socket:
-        # The fixture's flush is reported before this reply. Later it would invalidate the tracked read,
-        # while the client cannot be told yet.
-        client.ask("MGET", *keys)
         own_id = client.number("CLIENT", "ID")
         assert client.ask("CLIENT", "TRACKING", "ON", "REDIRECT", own_id, *options) == b"+OK"
         client.ask("MGET", *keys)
@@ -454,6 +451,8 @@ def test_what_was_read_at_another_node(quick):
     """At the client port of a node that leads none of the keys, or some."""
     wait_recovered(quick)
     asked, owner = quick[0], quick[1]
+    owner.ask("FLUSHALL")
+    quick.settle()
     keys = led_by(quick, owner, "far")[:20] + led_by(quick, asked, "near")[:20]
     to, client = subscriber(asked.port), resp3(asked.port, "ON", "OPTOUT")
     other = redirected(asked.port, to)
@@ -491,8 +490,8 @@ def test_what_was_read_at_another_node(quick):
     quick[2].ask("FLUSHALL")
     told(client, ALL)
     told(to, ALL)
-    # Each worker hears of the flush on its own links, and the next test counts tracked keys.
-    wait_until(lambda: not any(tracking_info(node)["tracking_total_keys"] for node in quick.nodes))
+    quick.settle()
+    assert not any(tracking_info(node)["tracking_total_keys"] for node in quick.nodes)
 
 
 def test_a_change_that_overtakes_the_reply(quick):
