@@ -432,6 +432,28 @@ static void write_path(const struct flash_file *file, char path[PATH_MAX])
     snprintf(path, PATH_MAX, "%s/" FLASH_FILE_NAME, file->node->config.flash_dir);
 }
 
+/* Finds out whether the disk can read single sectors of 512 bytes. The probe must read what it has
+ * written: the kernel answers a read of unwritten space by itself, whatever its alignment. */
+static int find_alignment(struct flash_file *file)
+{
+    alignas(FLASH_BLOCK_SIZE) char block[FLASH_BLOCK_SIZE];
+    memset(block, 0xff, sizeof(block)); /* a file system may store zeros as a hole */
+    const int written = data_file_write(file->fd, 0, (struct bytes){block, sizeof(block)});
+    if (written != TORC_OK && errno == EINVAL) {
+        log_error(&file->node->log,
+                  "the disk of %s (--flash-dir) cannot write blocks of %u bytes: use a disk whose "
+                  "sectors are no larger than that",
+                  file->node->config.flash_dir, FLASH_BLOCK_SIZE);
+        return written;
+    }
+    /* Other errors are those of a bad disk, which the writers and the readers report. */
+    const bool reads_sectors =
+        written == TORC_OK &&
+        data_file_read(file->fd, SECTOR_SIZE, block + SECTOR_SIZE, SECTOR_SIZE) == TORC_OK;
+    file->alignment = reads_sectors ? SECTOR_SIZE : FLASH_BLOCK_SIZE;
+    return TORC_OK;
+}
+
 static int create(struct flash_file *file, uint64_t size)
 {
     struct log *log = &file->node->log;
@@ -464,11 +486,7 @@ static int create(struct flash_file *file, uint64_t size)
                     "cache will take memory beside --memory",
                     folder);
     }
-    alignas(FLASH_BLOCK_SIZE) char probe[2 * SECTOR_SIZE];
-    const bool reads_sectors =
-        data_file_read(file->fd, SECTOR_SIZE, probe + SECTOR_SIZE, SECTOR_SIZE) == TORC_OK;
-    file->alignment = reads_sectors ? SECTOR_SIZE : FLASH_BLOCK_SIZE;
-    return TORC_OK;
+    return find_alignment(file);
 }
 
 int flash_file_open(struct flash_file *file, struct node *node)

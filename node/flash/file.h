@@ -17,7 +17,7 @@
 #include <pthread.h>
 
 #define FLASH_FILE_NAME "torc.flash"
-/* Buffers are padded to it, and no disk needs a larger alignment. */
+/* Buffers are padded to it, so a disk must not have larger sectors. */
 #define FLASH_BLOCK_SIZE 4096u
 #define FLASH_WRITERS 2
 #define FLASH_PIN (UINT64_C(1) << 40) /* in a page's count, above the live bytes */

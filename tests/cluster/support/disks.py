@@ -1,5 +1,6 @@
-"""File systems of a test's own: one that is small, and one that can lose power. Both need root."""
+"""File systems of a test's own: small, with a given size of sectors, or able to lose power. All need root."""
 
+import contextlib
 import os
 import pathlib
 import subprocess
@@ -11,6 +12,22 @@ def run(*command):
                           text=True, check=False)
     assert done.returncode == 0, f"{command[0]} fails here: {done.stdout.strip()}"
     return done.stdout.strip()
+
+
+@contextlib.contextmanager
+def disk_with_sectors(folder, file_system, sector_size):
+    """Mounts a new loop device at `folder`."""
+    image = folder.with_suffix(".image")
+    folder.mkdir()
+    with contextlib.ExitStack() as undo:
+        run("truncate", "--size", "320M", image)  # XFS needs 300 MB
+        undo.callback(image.unlink)
+        device = run("losetup", "--find", "--show", "--sector-size", sector_size, image)
+        undo.callback(run, "losetup", "--detach", device)
+        run(f"mkfs.{file_system}", "-q", device)
+        run("mount", device, folder)
+        undo.callback(run, "umount", "-l", folder)
+        yield folder
 
 
 class SmallDisk:
