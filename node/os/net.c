@@ -17,6 +17,10 @@
 #include <unistd.h>
 
 #define LISTEN_BACKLOG 4096 /* the kernel limits it to net.core.somaxconn */
+/* Firewalls and NATs forget a connection that is idle, some after only 30 s. */
+#define BUS_IDLE_SECONDS 15
+#define BUS_KEEP_ALIVE_PROBES 8 /* one in 5 s; so many that a lossy link does not lose them all */
+#define BUS_UNACKNOWLEDGED_MS_MAX 55000 /* as long as the idle time and all probes take */
 
 static const uint8_t mapped_prefix[12] = {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff};
 
@@ -167,10 +171,17 @@ void net_tune(int fd)
 void net_tune_bus(int fd)
 {
     net_tune(fd);
-    /* So data flows soon after a partition ends. Kernels before 6.15 do not have this option. TCP
-     * then gives up after 15 s, which would cost clients their subscriptions; nodes reconnect. */
+    net_keep_alive(fd, BUS_IDLE_SECONDS);
+    const int probes = BUS_KEEP_ALIVE_PROBES;
+    setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &probes, sizeof(probes));
+    /* So data flows soon after a partition ends. TCP then gives up after 15 s, which would cost
+     * clients their subscriptions; nodes reconnect. */
     int retry_ms_max = NET_RETRY_MS_MAX;
-    setsockopt(fd, IPPROTO_TCP, TCP_RTO_MAX_MS, &retry_ms_max, sizeof(retry_ms_max));
+    if (setsockopt(fd, IPPROTO_TCP, TCP_RTO_MAX_MS, &retry_ms_max, sizeof(retry_ms_max)) != 0) {
+        /* Kernels before 6.15 lack that option, and would retransmit for 15 minutes. */
+        const int limit_ms = BUS_UNACKNOWLEDGED_MS_MAX;
+        setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &limit_ms, sizeof(limit_ms));
+    }
 }
 
 void net_keep_alive(int fd, unsigned seconds)

@@ -41,7 +41,8 @@ void net_accept_with_data(int fd, unsigned seconds);
 void net_tune(int fd);
 /* The same for a connection between nodes; net_connect does it too. Where the kernel can, it also
  * retransmits at least every NET_RETRY_MS_MAX. TCP then gives up after 15 s, not 15 minutes: nodes
- * reconnect, but a client would lose its session. */
+ * reconnect, but a client would lose its session. Keepalives keep a firewall from forgetting the
+ * connection, and end one that is dead within a minute. */
 void net_tune_bus(int fd);
 /* Has the kernel ask the other side whether it is still there after a silence of so many seconds,
  * and close the connection if that is not answered for as long again. 0: never. */

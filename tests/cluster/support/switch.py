@@ -12,6 +12,7 @@ IP packets from one place to another; pairs not named are without fault. A rule 
     jitter_ms  up to so much more, at random for each packet, so that packets overtake each other
     mtu        larger packets vanish
     bits_per_s the speed of the link of the device `narrow`, which all its traffic in one direction shares
+    forget_s   a firewall drops all further packets of a TCP connection that was idle for so long
 
 Why not tc netem and nft: kernels are built without them (the one of our CI has no netem), and what is
 asked of them differs between versions. This needs TUN devices and nothing else.
@@ -32,6 +33,7 @@ PACKET_SIZE_MAX = 65536
 READS_AT_ONCE = 64      # packets of one device before the others have their turn
 DELAYED_MAX = 20000     # packets on their way; more are dropped, as a full queue does
 QUEUE_SECONDS = 0.3     # of a narrow link
+TCP_SYN = 2
 NO_FAULT = {}
 
 
@@ -43,6 +45,7 @@ class Switch:
         self.delayed = []  # heap of (due, number, device, packet)
         self.number = itertools.count()
         self.busy_until = {}  # for each direction of a narrow link
+        self.last_seen = {}  # for each TCP connection through the firewall
 
     def forward(self, source, packet):
         if len(packet) < 20 or packet[0] >> 4 != 4 or packet[16:19] != b"\x0a\x4d\x00":
@@ -56,6 +59,8 @@ class Switch:
             return
         if rule.get("cut") or self.rng.random() < rule.get("loss", 0):
             return
+        if "forget_s" in rule and self.is_forgotten(packet, rule["forget_s"]):
+            return
         queued_ms = self.queue(rule, source, len(packet))
         if queued_ms is None or len(packet) > rule.get("mtu", PACKET_SIZE_MAX):
             return
@@ -66,6 +71,16 @@ class Switch:
             elif len(self.delayed) < DELAYED_MAX:
                 due = time.monotonic() + delay_ms / 1000
                 heapq.heappush(self.delayed, (due, next(self.number), target, packet))
+
+    def is_forgotten(self, packet, idle_seconds):
+        if packet[9] != socket.IPPROTO_TCP:
+            return False
+        tcp, now = packet[4 * (packet[0] & 15):], time.monotonic()
+        ends = frozenset([packet[12:16] + tcp[0:2], packet[16:20] + tcp[2:4]])
+        if not tcp[13] & TCP_SYN and now > self.last_seen.get(ends, now) + idle_seconds:
+            return True
+        self.last_seen[ends] = now
+        return False
 
     def queue(self, rule, source, size):
         """The milliseconds until a packet has passed a narrow link; None if its queue is full."""

@@ -6,7 +6,19 @@
 #include <netinet/tcp.h>
 #include <stdlib.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <unistd.h>
+
+static bool is_old_kernel;
+
+int setsockopt(int fd, int level, int name, const void *value, socklen_t size)
+{
+    if (is_old_kernel && level == IPPROTO_TCP && name == TCP_RTO_MAX_MS) {
+        errno = ENOPROTOOPT;
+        return -1;
+    }
+    return (int)syscall(SYS_setsockopt, fd, level, name, value, size);
+}
 
 static int option(int fd, int level, int name)
 {
@@ -34,6 +46,21 @@ START_TEST(sockets_are_prompt_and_only_the_bus_retransmits_each_second)
 }
 END_TEST
 
+START_TEST(a_dead_bus_connection_ends_within_a_minute_also_on_an_old_kernel)
+{
+    int fd = socket(AF_INET, SOCK_STREAM, 0);
+    is_old_kernel = true;
+    net_tune_bus(fd);
+    is_old_kernel = false;
+    const int probing_seconds =
+        option(fd, IPPROTO_TCP, TCP_KEEPCNT) * option(fd, IPPROTO_TCP, TCP_KEEPINTVL);
+    ck_assert_int_le(option(fd, IPPROTO_TCP, TCP_KEEPIDLE) + probing_seconds, 60);
+    ck_assert_int_gt(option(fd, IPPROTO_TCP, TCP_USER_TIMEOUT), 0);
+    ck_assert_int_le(option(fd, IPPROTO_TCP, TCP_USER_TIMEOUT), 60000);
+    close(fd);
+}
+END_TEST
+
 START_TEST(loopback_is_told_from_other_addresses)
 {
     const char *const loopback[] = {"127.0.0.1", "127.0.1.1", "::1"};
@@ -55,6 +82,7 @@ int main(void)
     Suite *suite = suite_create("net");
     TCase *tests = tcase_create("all");
     tcase_add_test(tests, sockets_are_prompt_and_only_the_bus_retransmits_each_second);
+    tcase_add_test(tests, a_dead_bus_connection_ends_within_a_minute_also_on_an_old_kernel);
     tcase_add_test(tests, loopback_is_told_from_other_addresses);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
