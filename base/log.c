@@ -161,7 +161,8 @@ void log_from_handler(const struct log *log, const char *text)
     if (log->history != NULL && pthread_mutex_trylock(&log->history->lock) == 0) {
         add_line_locked(log, &entry);
         pthread_mutex_unlock(&log->history->lock);
-    } else {
+    } else if (log->history == NULL || log->history->writer == NULL ||
+               !log_writer_is_full(log->history->writer)) {
         write_past_history(log, &entry);
     }
 }

@@ -4,12 +4,14 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <poll.h>
 #include <pthread.h>
 #include <semaphore.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
@@ -19,6 +21,7 @@
 /* It uses semaphores, because a signal handler may post them. */
 struct log_writer {
     int fd;
+    bool is_socket; /* it needs no thread, since each send can be told not to wait */
     sem_t asked, done;
     bool is_writing;        /* callers: the result of a write is not taken yet */
     _Atomic size_t size;    /* of `text`; the thread takes it. 0 = the thread is to end */
@@ -58,7 +61,12 @@ struct log_writer *log_writer_create(int fd)
     if (writer == NULL) {
         return NULL;
     }
+    struct stat status;
     writer->fd = fd;
+    writer->is_socket = fstat(fd, &status) == 0 && S_ISSOCK(status.st_mode);
+    if (writer->is_socket) {
+        return writer;
+    }
     sem_init(&writer->asked, 0, 0);
     sem_init(&writer->done, 0, 0);
     /* The thread takes no signals: a handler that logs would wait for its own thread. */
@@ -78,7 +86,9 @@ struct log_writer *log_writer_create(int fd)
 
 void log_writer_destroy(struct log_writer *writer)
 {
-    if (writer != NULL) {
+    if (writer == NULL || writer->is_socket) {
+        free(writer);
+    } else {
         sem_post(&writer->asked); /* the thread frees the writer */
     }
 }
@@ -98,12 +108,23 @@ static bool await_result(struct log_writer *writer)
     return true;
 }
 
+bool log_writer_is_full(const struct log_writer *writer)
+{
+    return poll(&(struct pollfd){.fd = writer->fd, .events = POLLOUT}, 1, 0) == 0;
+}
+
 ssize_t log_writer_write(struct log_writer *writer, struct bytes bytes)
 {
     assert(bytes.size > 0);
     assert(bytes.size <= sizeof(writer->text));
+    if (writer->is_socket) {
+        return send(writer->fd, bytes.data, bytes.size, MSG_DONTWAIT);
+    }
     if (writer->is_writing) {
         writer->is_writing = sem_trywait(&writer->done) != 0;
+    } else if (log_writer_is_full(writer)) {
+        errno = EAGAIN; /* or a slow reader would make the caller wait for each line */
+        return -1;
     } else {
         memcpy(writer->text, bytes.data, bytes.size);
         atomic_store(&writer->size, bytes.size);

@@ -1,7 +1,8 @@
 /*
- * Makes writes to a regular file non-blocking. Linux ignores O_NONBLOCK there, so a disk that hangs
- * would stop each thread that logs. A thread of the writer makes the system call instead, and the
- * caller waits only briefly for it. One caller at a time, of any thread.
+ * Makes writes non-blocking where O_NONBLOCK cannot. Linux ignores that flag for a regular file,
+ * and we must not set it on a pipe or socket that other processes share. A disk or reader that
+ * hangs would then stop each thread that logs. A thread of the writer makes the system call
+ * instead, and the caller waits only briefly for it. One caller at a time, of any thread.
  */
 #ifndef TORC_BASE_LOG_WRITER_H
 #define TORC_BASE_LOG_WRITER_H
@@ -20,6 +21,9 @@ struct log_writer;
 struct log_writer *log_writer_create(int fd);
 /* Does not wait for a write that hangs. `writer` may be NULL. */
 void log_writer_destroy(struct log_writer *writer);
+
+/* True if a write would wait for the reader of a pipe, socket or terminal. Async-signal-safe. */
+bool log_writer_is_full(const struct log_writer *writer);
 
 /* As write(2), of 1 to PIPE_BUF bytes. After EAGAIN the write may still go on: call again with the
  * same bytes to get its result. Only the first call waits. Async-signal-safe. */

@@ -49,9 +49,9 @@ static bool begins_with(int argc, char **argv, const char *option)
     return argc > 1 && strncmp(argv[1], option, strlen(option)) == 0;
 }
 
-/* Makes writes to a pipe, terminal or socket non-blocking. All processes that have inherited the
- * descriptor share that flag, and a shell does not expect it. So the node opens the file again if
- * it can; for a socket it cannot. */
+/* Makes writes to a pipe or terminal non-blocking. All processes that have inherited a descriptor
+ * share that flag, and do not expect it, so the node opens the file again. It cannot open a socket,
+ * or another user's pipe. Those stay as they are: see base/log_writer.h. */
 static void stop_waiting_for_reader(int fd)
 {
     struct stat status;
@@ -65,7 +65,6 @@ static void stop_waiting_for_reader(int fd)
         (void)dup2(own, fd);
         (void)close(own);
     }
-    (void)fcntl(fd, F_SETFL, fcntl(fd, F_GETFL) | O_NONBLOCK);
 }
 
 static void *run(void *context)

@@ -58,17 +58,22 @@ def channel(kind):
         writer.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 65536)
         return reader.detach(), writer.detach()
     reader, writer = os.pipe()
-    fcntl.fcntl(writer, fcntl.F_SETPIPE_SZ, 4096)
+    if kind == "foreign pipe":
+        os.fchmod(writer, 0)  # the node cannot open it again, as if another user owned it
+    else:
+        fcntl.fcntl(writer, fcntl.F_SETPIPE_SZ, 4096)
     return reader, writer
 
 
-@pytest.fixture(params=["pipe", "socket", "terminal"])
+@pytest.fixture(params=["pipe", "foreign pipe", "socket", "terminal"])
 def unread(request, tmp_path):
     """A node that has written 1 000 lines which nobody has read, a client, and a function that reads."""
     reader, writer = channel(request.param)
     port = free_port_base(1)
-    process = subprocess.Popen([NODE, "--port", str(port), "--state-dir", tmp_path, "--threads", "1"],
-                               stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=writer)
+    drops_rights = request.param == "foreign pipe" and os.geteuid() == 0
+    runner = ["setpriv", "--bounding-set=-dac_override", "--inh-caps=-dac_override"] if drops_rights else []
+    command = [*runner, NODE, "--port", str(port), "--state-dir", tmp_path, "--threads", "1"]
+    process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=writer)
     taken = bytearray()
 
     def read_until(end):
@@ -91,7 +96,7 @@ def unread(request, tmp_path):
         with Raw(port) as raw:
             raw.send(b"".join(encode("DEBUG", "LOG", f"{'x' * 100} {number}.") for number in range(1000)))
             assert {raw.reply() for _ in range(1000)} == {b"OK"} and serves()
-            assert os.get_blocking(writer) or request.param == "socket", "a shell's descriptor is unchanged"
+            assert os.get_blocking(writer), "the descriptor of other writers is unchanged"
             yield process, raw, read_until
     finally:
         process.kill()
