@@ -458,6 +458,9 @@ static void execute_again(struct coordinator *self)
 
 static void follow_plan(struct coordinator *self, enum plan_state state, uint64_t now_ms)
 {
+    if (state == PLAN_DONE && self->far_ahead_us >= self->clock.same_until_us) {
+        state = plan_fail(self->plan, CLOCK_SKEW_ERROR);
+    }
     if (state == PLAN_DONE && is_outdated(self)) {
         execute_again(self);
         return;

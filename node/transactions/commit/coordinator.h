@@ -22,6 +22,10 @@
  * if it has used the time. If any slot's clock is past that limit, all steps are executed again.
  * Reads at a slot's replicas count as later than any clock: see replication/copy_reads.h.
  *
+ * If a slot's primary has a very different clock, the transaction commits only if both clocks give
+ * the same result. The node whose clock is behind checks that, since a time from the future cannot
+ * be explained by a delay. See CLOCK_SKEW_US_MAX.
+ *
  * A transaction is *long* if its request or its replies are large, or if a step would occupy a
  * worker for more than about a millisecond (which forces a restart). Helper threads then plan,
  * execute, prepare, decide and commit it, and the workers only pass messages. The small rounds of a

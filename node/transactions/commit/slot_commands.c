@@ -241,6 +241,32 @@ static enum call_outcome execute_within_memory(struct worker *worker, const stru
     return outcome;
 }
 
+/* The time at which a step executes: that of its transaction, unless that is far ahead of this
+ * node's clock. Keys must not expire by such a time. */
+static uint64_t step_time_us(const struct worker *worker, const struct transaction_head *head)
+{
+    if (head->clock_us == 0) {
+        return worker->now_wall_us;
+    }
+    if (head->clock_us <= worker->now_wall_us + CLOCK_SKEW_US_MAX) {
+        return head->clock_us;
+    }
+    const uint64_t now_us = clock_wall_us(); /* the thread may have read its clock long ago */
+    return head->clock_us <= now_us + CLOCK_SKEW_US_MAX ? head->clock_us : now_us;
+}
+
+/* The slot's time, for the reply to its first step. A coordinator that seems far behind gets this
+ * node's clock instead: only the coordinator can tell a wrong clock from a slow request. So does
+ * one whose slot was last used before this node's clock was set back. */
+static uint64_t slot_time_us(const struct worker *worker, const struct slot_step *step)
+{
+    if (worker->now_wall_us > step->head.latest_us + CLOCK_SKEW_US_MAX ||
+        step->slot->clock_us > worker->now_wall_us + CLOCK_SKEW_US_MAX) {
+        return clock_wall_us();
+    }
+    return step->slot->clock_us;
+}
+
 /* Executes the step, and replies. `slot_us`: see step_times. False: the reply is a refusal. */
 static bool run(struct call *call, const struct slot_step *step, uint64_t slot_us)
 {
@@ -262,7 +288,7 @@ static bool run(struct call *call, const struct slot_step *step, uint64_t slot_u
         long_hold_note(slot);
     }
     const bool has_clock = head->clock_us != 0;
-    struct transaction_clock clock = {.now_us = has_clock ? head->clock_us : worker->now_wall_us,
+    struct transaction_clock clock = {.now_us = step_time_us(worker, head),
                                       .same_until_us = UINT64_MAX};
     reply_array(call->reply, has_clock ? 3 : 2);
     reply_integer(call->reply, (int64_t)head->hold);
@@ -276,6 +302,11 @@ static bool run(struct call *call, const struct slot_step *step, uint64_t slot_u
         step->has_room && refusal == NULL && !lacks_replicas
             ? execute_within_memory(worker, step, &execution, &clock, &refusal)
             : CALL_REPLIED;
+    /* A step at this node's time stands only if the transaction's time gives the same result. */
+    if (refusal == NULL && outcome == CALL_REPLIED && clock.now_us < head->clock_us &&
+        clock.same_until_us <= head->clock_us) {
+        refusal = CLOCK_SKEW_ERROR;
+    }
     if (lacks_replicas) {
         reply_error(call->reply, "%s", no_replicas_error(worker_node(call->worker)));
     } else if (!step->has_room) {
@@ -356,9 +387,10 @@ static bool run_step(struct call *call, struct slot_step *step, bool has_voted, 
     bool has_run = false;
     if (state == STEP_LOCKED) {
         const bool is_read_elsewhere = step->is_first && slot_is_read_elsewhere(slot, head);
-        const uint64_t slot_us = is_read_elsewhere ? SLOT_READ_ELSEWHERE
-                                 : step->is_first  ? slot->clock_us
-                                                   : 0;
+        uint64_t slot_us = 0;
+        if (step->is_first) {
+            slot_us = is_read_elsewhere ? SLOT_READ_ELSEWHERE : slot_time_us(call->worker, step);
+        }
         follow_clock(call->worker, slot, head);
         state = copy_is_held(&slot->copy, &head->name, head->hold) ? STEP_LOCKED : STEP_LOST;
         has_run = state == STEP_LOCKED && run(call, step, slot_us);

@@ -49,6 +49,10 @@ static void take_times(struct coordinator *self, struct buf *reply)
         const uint64_t now_us = clock_wall_us();
         const uint64_t slot_us = times.slot_us < now_us ? times.slot_us : now_us;
         self->head.latest_us = slot_us > self->head.latest_us ? slot_us : self->head.latest_us;
+        if (times.slot_us != SLOT_READ_ELSEWHERE && times.slot_us > now_us + CLOCK_SKEW_US_MAX &&
+            times.slot_us > self->far_ahead_us) {
+            self->far_ahead_us = times.slot_us;
+        }
     }
     if (times.same_until_us < self->clock.same_until_us) {
         self->clock.same_until_us = times.same_until_us;

@@ -13,15 +13,29 @@
 /* Keeps a request from growing far beyond REQUEST_LARGE. */
 #define SHARING_BYTES_MAX (REQUEST_LARGE / REQUEST_SLOTS_MAX)
 
+static uint64_t hold_of(const struct coordinator *self, const struct step *step)
+{
+    if (step->slot == self->head.slot) {
+        return self->head.hold;
+    }
+    const struct ballot_part *part = ballot_find(&self->ballot, step->slot);
+    return part != NULL ? part->hold : 0;
+}
+
 struct transaction_head step_head(const struct coordinator *self, const struct step *step)
 {
-    const struct ballot_part *part = ballot_find(&self->ballot, step->slot);
     struct transaction_head head = self->head;
     if (step->command != NULL) {
         return head;
     }
     head.slot = step->slot;
-    head.hold = step->slot == self->head.slot ? self->head.hold : part != NULL ? part->hold : 0;
+    head.hold = hold_of(self, step);
+    /* A transaction that has run for long must not look like one whose node's clock is behind. The
+     * slot would report the present time, and the transaction would be executed again. */
+    const uint64_t recent_us = clock_wall_us() - CLOCK_SKEW_US_MAX / 2;
+    if (head.clock_us != 0 && head.latest_us < recent_us) {
+        head.latest_us = recent_us;
+    }
     return head;
 }
 
@@ -76,7 +90,7 @@ static void ask_together(struct coordinator *self, struct step *first, enum step
     table.votes = votes;
     table.count = 0;
     for (struct step *at = first; at != NULL; at = at->companion) {
-        const uint64_t hold = step_head(self, at).hold;
+        const uint64_t hold = hold_of(self, at);
         table.entries[table.count++] = (struct step_entry){at->slot, (uint32_t)at->argc, hold};
         argc += at->argc;
         at->asked = true;
@@ -95,8 +109,7 @@ static void ask_together(struct coordinator *self, struct step *first, enum step
         for (const struct step *at = first; at != NULL; argc += at->argc, at = at->companion) {
             memcpy(argv + argc, at->argv, at->argc * sizeof(*argv));
         }
-        struct transaction_head head = self->head;
-        head.slot = first->slot;
+        struct transaction_head head = step_head(self, first);
         head.may_free = !self->is_read_elsewhere;
         const struct rpc rpc = {.command = "torc.txn.steps",
                                 .head = &head,
