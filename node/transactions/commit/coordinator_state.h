@@ -146,6 +146,7 @@ static inline void extend_deadline_for_home(struct coordinator *self)
 {
     if (slot_is_worth_waiting(self->worker->node, home_of(self))) {
         extend_deadline(self);
+        open_script_note_moving_up(&self->scripts);
     }
 }
 

@@ -19,6 +19,7 @@ static void open_script(struct open_scripts *all, struct coordinator *self)
     assert(all->count < OPEN_SCRIPTS_MAX);
     all->count++;
     self->scripts.state = SCRIPTS_OPEN;
+    self->scripts.all = all;
     script_watch_begin(&self->worker->node->scripts->watches, &self->scripts.watch);
 }
 
@@ -42,7 +43,7 @@ struct coordinator *open_scripts_next(struct open_scripts *all, uint64_t now_ms)
     }
     const uint64_t timeout_ms = request_timeout_ms(self->worker);
     extend_deadline_for_home(self); /* it would wait for its slot anyway */
-    if (now_ms > self->deadline_ms && now_ms > all->committed_ms + NOTE_MS + timeout_ms) {
+    if (now_ms > self->deadline_ms && now_ms > all->moved_ms + NOTE_MS + timeout_ms) {
         self->scripts.state = SCRIPTS_NONE;
     } else if (all->count < OPEN_SCRIPTS_MAX) {
         self->deadline_ms = now_ms + timeout_ms;
@@ -56,14 +57,30 @@ struct coordinator *open_scripts_next(struct open_scripts *all, uint64_t now_ms)
 
 /* The queue is moving, so keep the queued transactions and the requests behind them from timing
  * out. */
-static void note_commit(struct open_scripts *all, uint64_t now_ms)
+static void note_move(struct open_scripts *all, uint64_t now_ms)
 {
-    if (now_ms < all->committed_ms + NOTE_MS) {
+    if (now_ms < all->moved_ms + NOTE_MS) {
         return;
     }
-    all->committed_ms = now_ms;
+    all->moved_ms = now_ms;
     for (const struct coordinator *at = all->queue; at != NULL; at = at->next) {
-        slot_note_progress(home_of(at), now_ms);
+        struct slot *home = home_of(at);
+        if (!slot_try_lock(home)) {
+            continue;
+        }
+        /* A transaction that has locked the slot must show progress itself. Otherwise an open
+         * script that waits for it would prolong its own wait. */
+        if (slot_serves(home)) {
+            slot_note_progress(home, now_ms);
+        }
+        slot_unlock(home);
+    }
+}
+
+void open_script_note_moving_up(struct script_progress *progress)
+{
+    if (progress->state == SCRIPTS_OPEN && progress->all->queue != NULL) {
+        note_move(progress->all, clock_monotonic_ms());
     }
 }
 
@@ -75,7 +92,7 @@ void open_scripts_remove(struct open_scripts *all, struct coordinator *self)
     all->count--;
     script_watch_end(&self->worker->node->scripts->watches, &self->scripts.watch);
     if (self->decided && all->queue != NULL) {
-        note_commit(all, clock_monotonic_ms());
+        note_move(all, clock_monotonic_ms());
     }
 }
 

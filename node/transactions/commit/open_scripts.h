@@ -18,12 +18,14 @@ struct coordinator;
 struct open_scripts {
     unsigned count;
     struct coordinator *queue; /* the oldest first */
-    uint64_t committed_ms; /* roughly when an open transaction last committed; monotonic clock */
+    uint64_t moved_ms; /* roughly when an open transaction last committed, or moved up in the queue
+                          of a slot; monotonic clock */
 };
 
 /* One for each coordinator. Zeroed = not begun. */
 struct script_progress {
     enum { SCRIPTS_NONE, SCRIPTS_QUEUED, SCRIPTS_OPEN } state;
+    struct open_scripts *all;  /* while it is open */
     struct script_watch watch; /* lets SCRIPT KILL find the script while it is open */
     uint64_t steps, steps_max; /* steps that have replied: in this attempt, and at most in any */
     bool was_long;             /* in some round */
@@ -46,6 +48,8 @@ void open_scripts_remove(struct open_scripts *all, struct coordinator *self);
 void open_script_note_attempt(struct script_progress *progress);
 void open_script_note_step(struct coordinator *self);
 void open_script_note_long_step(struct script_progress *progress, uint16_t slot);
+/* Call it when any transaction waits for a slot whose holders make progress. */
+void open_script_note_moving_up(struct script_progress *progress);
 /* Call it with each result of plan_next. Chooses whether workers or helpers run the next round. */
 void open_script_follow(struct coordinator *self, enum plan_state state);
 

@@ -25,6 +25,7 @@ static void take_refusal(struct coordinator *self, struct step *step, int64_t wh
     }
     if (why == STEP_WAITS_LONG) {
         note_progress(self);
+        open_script_note_moving_up(&self->scripts);
     }
     open_script_set_waiting(&self->scripts, why == STEP_WAITS || why == STEP_WAITS_LONG);
     step->asked = false; /* retry: the slot is locked, or is changing its primary */

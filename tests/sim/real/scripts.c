@@ -3,6 +3,7 @@
  * they drop, and must not go on from there. */
 #include "tests/sim/real/scripts.h"
 
+#include "tests/sim/real/faults.h"
 #include "tests/sim/real/scenario.h"
 
 #include <stdio.h>
@@ -95,4 +96,37 @@ void suspend_scripts(struct client *client)
     fiber_sleep(100 * MS);
     scenario_end_load(client);
     check(client);
+}
+
+/* The open scripts of a worker wait behind older transactions, for longer than the timeout. Its
+ * queued scripts once got TRYAGAIN then, although all were moving up. */
+void queue_scripts_for_long(struct client *client)
+{
+    enum { TRANSACTIONS = 40, SCRIPTS = 20 };
+    struct client others[TRANSACTIONS + SCRIPTS];
+    for (size_t i = 0; i < COUNT_OF(others); i++) {
+        others[i] = (struct client){.name = "contender", .is_steady = true};
+        client_connect_to(&others[i], host_at(0));
+    }
+    faults_slow_all_links(40 * MS);
+    for (size_t i = 0; i < COUNT_OF(others); i++) {
+        if (i < TRANSACTIONS) {
+            client_queue(&others[i], "MSETNX own:%zu 1 {shared}%zu 1", i, i);
+        } else {
+            client_queue(&others[i],
+                         "EVAL `redis.call('incr', KEYS[1]) return redis.call('incr', KEYS[2])` "
+                         "2 own:%zu {shared}%zu",
+                         i, i);
+        }
+        client_send(&others[i]);
+        fiber_sleep(2 * MS);
+    }
+    for (size_t i = 0; i < COUNT_OF(others); i++) {
+        if (must(&others[i], client_read(&others[i]))->number != 1) {
+            fail("scripts", "request %zu was not executed exactly once", i);
+        }
+        client_close(&others[i]);
+    }
+    faults_slow_all_links(0);
+    scenario_end_load(client);
 }
