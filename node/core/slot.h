@@ -72,8 +72,9 @@ struct slot {
     uint64_t passed_cut;             /* the cut of the last snapshot that has seen this slot */
     bool wanted;                     /* a request waits until a transaction has left the slot */
     uint32_t uncommitted_kib;        /* its transaction's part of ledger.uncommitted */
-    uint64_t left_epoch; /* epoch of the last view that took the slot from this node while it served
-                            it; the next primary must ask this node before it serves. 0 = none */
+    /* Epoch of the last view that took the slot from this node while it served it; the next primary
+     * must ask this node before it serves. 0 = none. It is also read without the lock. */
+    _Atomic uint64_t left_epoch;
     uint64_t unshared_until_ms; /* no replica reads before this time: see replica_read.h */
     char padding[16];
 };

@@ -97,10 +97,12 @@ static void assign_slot(struct node *node, const struct copy_adapter *adapter,
     if (!slot_leads(slot) && (served || slot->listened != 0)) {
         slot_stopped(node, slot);
     }
-    if (installed->demoted) {
+    bool led = slot->copy.role == COPY_PRIMARY;
+    if (slot->copy.acting) {
+        slot->left_epoch = led ? 0 : slot->copy.epoch;
+    } else if (installed->demoted) {
         slot->left_epoch = 0;
     }
-    bool led = slot->copy.role == COPY_PRIMARY;
     assigned->led += led;
     assigned->copied += slot->copy.role == COPY_FOLLOWER;
     assigned->unserved += led && !slot_leads(slot);

@@ -202,6 +202,18 @@ static void carry_out_by_slot(struct connection *connection, const struct execut
     }
 }
 
+/* If the slot was busy, only the view tells who leads it. A read after READONLY waits for the slot,
+ * since this node's copy may answer it. */
+static bool may_be_redirected(const struct connection *connection,
+                              const struct execution *execution, enum executed why)
+{
+    if (why == EXECUTE_LATER) {
+        return execution->slot != FRAME_NO_SLOT &&
+               (!connection->session.readonly || (execution->command->flags & COMMAND_WRITE) != 0);
+    }
+    return why == EXECUTE_ELSEWHERE;
+}
+
 /* Begins a request, because the command was not executed at once. `why`: EXECUTE_ELSEWHERE also
  * if earlier requests for the slot are waiting. */
 static void begin_request(struct connection *connection, const struct execution *execution,
@@ -209,7 +221,7 @@ static void begin_request(struct connection *connection, const struct execution 
 {
     struct worker *worker = connection->worker;
     struct reply_writer writer = early_reply_writer(connection);
-    if (why == EXECUTE_ELSEWHERE && is_direct(connection, execution) &&
+    if (may_be_redirected(connection, execution, why) && is_direct(connection, execution) &&
         redirect_moved(worker, execution->slot, connection->session.tls, &writer)) {
         refuse(connection, execution->command, &worker->reply_buffer.bytes);
         return;

@@ -586,11 +586,11 @@ static bool redirect_blocked(struct request *request)
         return false;
     }
     struct slot *slot = &request->worker->node->slots[request->slot];
-    if (!slot_try_lock(slot)) {
-        return false;
+    bool served = false;
+    if (slot_try_lock(slot)) {
+        served = slot_serves(slot);
+        slot_unlock(slot);
     }
-    const bool served = slot_serves(slot);
-    slot_unlock(slot);
     struct reply_writer writer = {.out = &request->answer.bytes, .protocol = request->protocol};
     return !served && redirect_moved(request->worker, request->slot, client->session.tls, &writer);
 }

@@ -8,13 +8,11 @@
 static bool may_lack_view(struct worker *worker, uint16_t slot, const struct node_id *owner)
 {
     struct node *node = worker->node;
-    if (!slot_try_lock(&node->slots[slot])) {
-        return true; /* a long command holds the slot */
+    if (spin_is_claimed(&node->slots[slot].lock)) {
+        return true; /* the slot gets the view only after a long command */
     }
-    /* A former primary sets left_epoch only when it stops acting. */
-    const struct copy *copy = &node->slots[slot].copy;
-    const uint64_t left_epoch = copy->acting ? copy->epoch : node->slots[slot].left_epoch;
-    slot_unlock(&node->slots[slot]);
+    /* Without the slot's lock, so that a busy copy does not change the reply. */
+    const uint64_t left_epoch = atomic_load(&node->slots[slot].left_epoch);
     const struct peer *peer = left_epoch == 0 ? NULL : peers_find(node->peers, owner);
     return peer != NULL && atomic_load(&peer->asked_epoch) < left_epoch;
 }

@@ -1,5 +1,6 @@
 #include "tests/sim/real/ports.h"
 
+#include "node/core/node.h"
 #include "ring/slot.h"
 #include "tests/sim/real/faults.h"
 #include "tests/sim/real/healing.h"
@@ -153,6 +154,40 @@ void ports_redirect_during_hand_overs(struct client *client)
     faults_slow_all_links(0);
     scenario_end_load(client);
     check_direct(client);
+}
+
+/* Another thread has the lock of a node's copy, as for a checkpoint. The node once forwarded the
+ * request then, so that a write could overtake an earlier one that had got MOVED. */
+void ports_redirect_beside_a_busy_copy(struct client *client)
+{
+    struct client direct = {.name = "direct", .port = DIRECT_PORT, .is_steady = true};
+    unsigned redirecting = 0;
+    must(client, client_call(client, "SET key 0"));
+    for (unsigned i = 0; i < scenario.node_count; i++) {
+        client_connect_to(&direct, host_at(i));
+        const struct host *leader = redirection(client_call(&direct, "SET key 1"), "key");
+        if (leader == NULL) {
+            continue;
+        }
+        redirecting++;
+        struct slot *slot = &host_at(i)->node->slots[slot_of_key(BYTES_LITERAL("key"))];
+        while (!spin_take(&slot->lock)) {
+            fiber_sleep(MS);
+        }
+        spin_is_long(&slot->lock);
+        client_queue(&direct, "SET key 2");
+        client_send(&direct);
+        fiber_sleep(20 * MS);
+        spin_unlock_long(&slot->lock);
+        if (redirection(client_read(&direct), "key") != leader) {
+            fail("ports", "%s does not redirect while its copy is busy", host_at(i)->name);
+        }
+    }
+    if (redirecting != scenario.node_count - 1) {
+        fail("ports", "%u nodes redirect", redirecting);
+    }
+    client_close(&direct);
+    scenario_end_load(client);
 }
 
 /* ---- the Sentinel port ---- */

@@ -10,6 +10,7 @@
 
 /* For three nodes and no fault. */
 void ports_redirect_during_hand_overs(struct client *client);
+void ports_redirect_beside_a_busy_copy(struct client *client);
 
 void ports_set_up_sentinels(void);
 void ports_cut_off_the_master(struct client *client);

@@ -225,6 +225,7 @@ const struct script scripts[] = {
     {"searches-after-a-lost-commit", searches_set_up, searches_after_a_lost_commit},
     {"searches-after-a-failover", searches_set_up, searches_after_a_failover},
     {"moved-during-hand-overs", with_three_nodes_and_no_fault, ports_redirect_during_hand_overs},
+    {"moved-beside-a-busy-copy", with_three_nodes_and_no_fault, ports_redirect_beside_a_busy_copy},
     {"master-is-cut-off", ports_set_up_sentinels, ports_cut_off_the_master},
     {"once-beside-groups", once_set_up_groups, once_beside_groups},
     {"once-overtaken-by-a-retry", with_three_nodes, once_overtaken_by_a_retry},
