@@ -13,7 +13,8 @@ from disks import SmallDisk
 from history import History, endpoints
 from node_state import checksum
 from recovery import epoch, fast_arguments, wait_recovered
-from released import COMMITS
+from released import COMMITS, LEVELS
+from released_tenants import expect_tenants
 from torc_cluster import Cluster, free_port_base, run_node, wait_until
 
 DISK_BYTES = 256 * 1024
@@ -51,23 +52,27 @@ def refuses(folder, path):
 
 
 @pytest.mark.failover
-@pytest.mark.parametrize("commit", [commit[:12] for commit in COMMITS])
+@pytest.mark.parametrize("commit", COMMITS, ids=lambda commit: commit[:12])
 @pytest.mark.sample
 def test_a_state_file_of_a_release_opens(new_cluster, commit):
     """The node is still the one that wrote the file. The torc-node of that released commit wrote it in a
     cluster of three (--cluster-name kept, --zone rack-1), after the two others had been removed."""
-    written = STATE_FOLDER / f"{commit}.state"
+    written = STATE_FOLDER / f"{commit[:12]}.state"
     data = written.read_bytes()
     name, last_epoch = data[6:26].hex(), int.from_bytes(data[40:48], "little")
     cluster = new_cluster(1, ["--cluster-name", "kept"])
     node = cluster[0]
     assert node.terminate() == 0
     shutil.copyfile(written, state_file(node.state_dir))
+    if LEVELS[commit] >= 5:
+        shutil.copyfile(written.with_suffix(".settings"), node.state_dir / "settings.state")
     node.start().wait_answers()
     assert node.ask("CLUSTER", "MYID").decode() == name
     wait_until(lambda: epoch(cluster, node) > last_epoch, what="a view has the restarted node")
     cluster.wait_formed()
     assert node.client().set("a", "b")
+    if LEVELS[commit] >= 5:
+        expect_tenants(node)
 
 
 DAMAGE = {

@@ -11,7 +11,8 @@ import pytest
 from data_samples import BACKUP_FOLDER
 from everything import FLAGS, GROUPS, INDEXES, ask, contents, fill
 from persisted import ok
-from released import each_of, from_level, of_levels
+from released import LEVELS, each_of, from_level, of_levels
+from released_tenants import expect_tenants
 from ring_tool import BAD_SOURCE, PROBLEM, REFUSED, UNFINISHED, USAGE, WELL, address, run, run_at, well
 from server_dumps import LATER_MS
 from torc_cluster import ROOT, Cluster, Raw, running_server, slot_of, wait_until
@@ -270,12 +271,14 @@ def test_the_released_tool_reads_a_new_export(backup, one, tmp_path, old):
     assert ok(one[0], "DBSIZE") == ok(backup[3][0], "DBSIZE") and ok(one[0], "GET", "item:4") == b"\0text"
 
 
-@pytest.mark.parametrize("commit", [commit[:12] for commit in from_level(4)])
+@pytest.mark.parametrize("commit", from_level(4), ids=lambda commit: commit[:12])
 @pytest.mark.sample
 def test_the_backup_of_a_release_is_restored(one, commit):
     """data_samples.py has made it."""
-    well(one, "import", BACKUP_FOLDER / f"{commit}.rdb")
-    assert contents(one[0]) == ast.literal_eval((BACKUP_FOLDER / f"{commit}.txt").read_text())
+    well(one, "import", BACKUP_FOLDER / f"{commit[:12]}.rdb")
+    assert contents(one[0]) == ast.literal_eval((BACKUP_FOLDER / f"{commit[:12]}.txt").read_text())
+    if LEVELS[commit] >= 5:
+        expect_tenants(one[0])
 
 
 @each_of(of_levels(2, 3))

@@ -16,7 +16,8 @@ from everything import LIBRARY
 from disks import SmallDisk, run as run_tool
 from persisted import (MODES, Bank, contents, data_files, fill, kill_all, ok, persisting, probe, start_all,
                        stop_all)
-from released import from_level
+from released import LEVELS, from_level
+from released_tenants import expect_tenants
 from ring_tool import WELL, address, run, well
 from torc_cluster import NODE, PATIENCE, SLOT_COUNT, run_node, slot_of, wait_until
 
@@ -96,12 +97,12 @@ def sample_contents(folder):
 
 # ---- one node
 
-@pytest.mark.parametrize("commit", [commit[:12] for commit in from_level(2)])
+@pytest.mark.parametrize("commit", from_level(2), ids=lambda commit: commit[:12])
 @pytest.mark.sample
 def test_the_files_of_a_release_are_exported(target, tmp_path, commit):
     """They have all types, two databases, a key group, a function and a recovery: see data_samples.py."""
     for name in (f"{mode}-{end}" for mode in MODES for end in ENDS):
-        folder = unpack(tmp_path, commit, name)
+        folder = unpack(tmp_path, commit[:12], name)
         for _ in ("with the state file", "without it"):
             before = listing(folder)
             node, text = exported(target, tmp_path, folder)
@@ -110,6 +111,9 @@ def test_the_files_of_a_release_are_exported(target, tmp_path, commit):
             assert ("every write" in text) == (name.endswith("stop") or name.startswith("always")), text
             assert ("groups    1" in text) == (folder / "node.state").exists(), text
             assert [group[1] for group in ok(node, "TORC.GROUP", "LIST")] == [b"jobs"]
+            if LEVELS[commit] >= 5:
+                assert "tenants   4" in text
+                expect_tenants(node)
             assert listing(folder) == before
             (folder / "node.state").unlink(missing_ok=True)
 

@@ -8,7 +8,9 @@ end. Each has a checkpoint, a recovery, later writes and settings; `contents.txt
 From feature level 3 on it also has JSON documents, Bloom filters, memcached's items and search indexes,
 and from level 4 on vectors of 16 bits.
 state_files/COMMIT.state is from the last node of a cluster of three.
-backups/COMMIT.rdb is an export of all that everything.py writes, and COMMIT.txt lists its contents."""
+backups/COMMIT.rdb is an export of all that everything.py writes, and COMMIT.txt lists its contents.
+From level 5 on, all three have the tenants of released_tenants.py. Those of the state file are in
+state_files/COMMIT.settings."""
 
 import itertools
 import pathlib
@@ -22,6 +24,7 @@ from memcached_wire import Memcached
 from persisted import MODES, arguments, contents, fill, kill_all, ok, start_all, stop_all
 from recovery import fast_arguments
 from released import released
+from released_tenants import set_tenants
 from ring_tool import address
 from torc_cluster import MEMCACHED_PORT, Cluster
 
@@ -104,6 +107,9 @@ def write_history(cluster, mode, level):
     node = cluster[0]
     fill(node, large=False)
     write_part(node, PARTS[0], level)
+    if level >= 5:
+        set_tenants(node)
+        ok(node, "SET", "session:1", "kept")
     ok(node, "RPUSH", "in pieces", *["element" * 20] * 5000)
     ok(node, "CONFIG", "SET", "persist", mode, "timeout", 777)
     ok(node, "ACL", "SETUSER", "reader", "on", ">word", "~*", "+get", "db=0")
@@ -137,6 +143,8 @@ def make_data_files(programs, name):
 def make_state_file(programs, name):
     words = [*fast_arguments(lease_ms=2000), "--cluster-name", "kept", "--zone", "rack-1"]
     with Cluster(3, words, program=programs.node) as cluster:
+        if programs.level >= 5:
+            set_tenants(cluster[0])
         for node in cluster.nodes[1:]:
             node.expected_to_end = True
             programs.run_ring(cluster[0], "remove", address(node), "--yes", "--watch")
@@ -144,11 +152,16 @@ def make_state_file(programs, name):
             cluster.wait_formed()
         assert cluster[0].terminate() == 0
         shutil.copyfile(cluster[0].state_dir / "node.state", STATE_FOLDER / f"{name}.state")
+        if programs.level >= 5:
+            shutil.copyfile(cluster[0].state_dir / "settings.state", STATE_FOLDER / f"{name}.settings")
 
 
 def make_backup(programs, name):
     with Cluster(2, [], program=programs.node) as cluster:
         everything.fill(cluster[0])
+        if programs.level >= 5:
+            set_tenants(cluster[0])
+            ok(cluster[0], "SET", "session:1", "kept")
         programs.run_ring(cluster[0], "export", BACKUP_FOLDER / f"{name}.rdb")
         (BACKUP_FOLDER / f"{name}.txt").write_text(repr(everything.contents(cluster[0])))
 
