@@ -6,7 +6,7 @@ import shlex
 import subprocess
 
 from other_servers import ask, serving
-from released import COMMITS, NEW, each_of
+from released import NEW, each_of, of_levels
 from secure_cluster import write_secrets
 from torc_cluster import BUILD, Cluster, Raw, free_port_base, pairs, run_node, running_server, wait_until
 from users import LockedCluster, add_user, code, error, login, set_user, try_login
@@ -173,8 +173,8 @@ def test_a_pattern_narrows_the_channels_that_only_the_default_gave(new_cluster, 
     assert "Try 'resetchannels'" in error(node.ask("ACL", "SETUSER", "default", "&a"))
 
 
-@each_of(COMMITS[-1:])
-def test_the_last_release_follows_values_of_redis_8(old):
+@each_of(of_levels(4))
+def test_a_release_without_the_values_of_redis_8_follows_them(old):
     with Cluster(1, ["--threads", 1], room=2, program=old.node) as cluster:
         cluster.program = NEW.node
         new = cluster.add("--acl-pubsub-default", "allchannels")

@@ -7,7 +7,7 @@ import pytest
 import ring_tool
 from multi_exec import exchange
 from persisted import probe
-from released import COMMITS, each_of
+from released import each_of, from_level
 from ring_tool import address, run, well
 from torc_cluster import key_for, parse_info, wait_until
 
@@ -56,12 +56,12 @@ def set_rate(cluster, rate):
 def expect_refusal(cluster, old, *words):
     code, _, err = run(cluster, *words, "--yes")
     assert code == ring_tool.REFUSED and "--min-replicas-to-write 1, all writes" in err, err
-    # The node refuses it too: a released torc-ring sends it unchecked.
+    # The node refuses it too: the torc-ring of 0.4.0 sends it unchecked.
     with pytest.raises(AssertionError, match="all writes would be refused"):
         old.run_ring(cluster[0], *words, "--yes")
 
 
-@each_of(COMMITS[-1:])
+@each_of(from_level(4))
 def test_no_change_of_the_ring_takes_the_last_replica_away(new_cluster, old):
     cluster = new_cluster(2, ["--threads", 1, "--copies", 1])
     set_rate(cluster, "10kb")

@@ -6,7 +6,7 @@ import struct
 import pytest
 
 from recovery import fast_arguments
-from released import COMMITS, each_of, of_levels
+from released import each_of, from_level, of_levels
 from search_requests import found, pipeline
 from torc_cluster import key_for, pairs, wait_until
 from upgrade_steps import upgrade
@@ -191,7 +191,7 @@ def test_no_search_fails_or_repeats_a_hit_during_an_upgrade(new_cluster, old):
 
 
 @pytest.mark.failover
-@each_of(COMMITS[-1:])
+@each_of(from_level(4))
 @pytest.mark.upgrade
 def test_all_nodes_make_the_same_groups_of_arrays_during_an_upgrade(new_cluster, old):
     cluster = new_cluster(2, fast_arguments(lease_ms=2000), program=old.node)

@@ -1,5 +1,6 @@
 """Transactions, scripts, messages, tracking and the cluster's settings go on working at every step of an
-upgrade, between any two nodes. So do persistence and key groups. test_upgrade.py has faults and tools."""
+upgrade, between any two nodes. So do persistence, key groups and tenants. test_upgrade.py has faults
+and tools."""
 
 import itertools
 import subprocess
@@ -10,6 +11,7 @@ from memcached_wire import Memcached, storing
 from persisted import MODES, Bank, contents, data_files, fill, kill_all, ok, persisting, start_all
 from recovery import epoch, fast_arguments, wait_recovered
 from released import LATER, NEW, each_of, from_level
+from released_tenants import MEGABYTE, expect_tenants, listed, set_tenants
 from server_dumps import recorded, value_of
 from torc_cluster import MEMCACHED_PORT, PATIENCE, key_for, slot_of, wait_until
 from tracking_client import resp3
@@ -234,6 +236,25 @@ def expect_level_3_works(cluster, step):
                 assert client.ask(f"mg item:{{{key}}} f") == b"HD f%d" % number
 
 
+def expect_tenants_work(cluster, step):
+    """Each node changes a tenant for all nodes, enforces a limit, and knows what the others hold of it."""
+    table = cluster.primaries()
+    size = 50_000
+    for node in cluster.nodes:
+        ok(node, "TORC.TENANT", "SET", "added", "DB", 9, "LIMIT", MEGABYTE)
+        assert all([b"added", MEGABYTE] in listed(other, b"name", b"limit") for other in cluster.nodes)
+        ok(cluster[node.index - 1], "TORC.TENANT", "REMOVE", "added")
+        expect_tenants(node)
+        key = key_for(lambda slot: table[slot] is node, prefix=f"session:{step}:")
+        assert "tenant 'sessions'" in str(cluster[node.index - 1].ask("SET", key, b"x" * 2 * MEGABYTE))
+        ok(node, "SET", key, b"x" * size)
+    count = (step + 1) * len(cluster.nodes)
+    for node in cluster.nodes:
+        assert len(ok(node, "KEYS", "session:*")) == count
+        wait_until(lambda: 1 <= dict(listed(node, b"name", b"bytes"))[b"sessions"] / (count * size) < 1.25,
+                   30, "the node has added up the sizes of all nodes")
+
+
 @each_of(LATER)
 @pytest.mark.upgrade
 def test_features_work_between_any_two_nodes_at_every_step(new_cluster, old):
@@ -243,12 +264,16 @@ def test_features_work_between_any_two_nodes_at_every_step(new_cluster, old):
     if old.level >= 3:
         ok(cluster[0], "FT.CREATE", "shared", "ON", "JSON", "PREFIX", 1, "shared:", "SCHEMA",
            "$.n", "AS", "n", "NUMERIC", "$.text", "AS", "text", "TEXT")
+    if old.level >= 5:
+        set_tenants(cluster[0])
     for node in cluster.nodes:
         upgrade(cluster, node)
+        if old.level >= 5:
+            expect_tenants_work(cluster, node.index)
         if old.level >= 3:
             expect_level_3_works(cluster, node.index)
             expect_short_floats(node, old.level >= 4 or node is cluster.nodes[-1])
-            expect_scan_pages(cluster, node, node is cluster.nodes[-1])
+            expect_scan_pages(cluster, node, old.level >= 5 or node is cluster.nodes[-1])
         expect_features(cluster)
         allowed = old.level >= 3 or node is cluster.nodes[-1]
         expect_level_3_settings(node, allowed)
@@ -345,12 +370,15 @@ def test_persistence_and_key_groups_work_at_every_step(new_cluster, old, mode):
     fill(cluster[0], large=False)
     cluster[0].client().mset({key: key for keys in groups.values() for key in keys})
     ok(cluster[0], "TORC.GROUP", "ADD", "group0", "KEEP", "PREFIXES", "step0:")
+    if old.level >= 5:
+        set_tenants(cluster[0])
     written = contents(cluster[0])
     bank = Bank(cluster)
     for step, node in enumerate(cluster.nodes, 1):
         upgrade(cluster, node)
         ok(node, "TORC.GROUP", "ADD", f"group{step}", "PREFIXES", f"step{step}:")
-        assert step == 3 or "all nodes" in str(node.ask("TORC.TENANT", "SET", "a", "DB", 0))
+        if old.level < 5 and step < 3:
+            assert "all nodes" in str(node.ask("TORC.TENANT", "SET", "a", "DB", 0))
         bank.open()
         bank.wait_transfers(30)
         saved = bank.acknowledged()
@@ -363,6 +391,9 @@ def test_persistence_and_key_groups_work_at_every_step(new_cluster, old, mode):
         start_all(cluster)
         bank.check(None if mode == "always" else saved)
         assert written.items() <= contents(node).items()
+        if old.level >= 5:
+            for each in cluster.nodes:
+                expect_tenants(each)
         for name in list(groups)[:step + 1]:
             expect_group(cluster, name, groups[name])
     assert old.run_ring(cluster[0], "check").endswith("\nAll is well.\n")
