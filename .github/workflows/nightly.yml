@@ -9,6 +9,9 @@ on:
 permissions:
   contents: read
 
+env:
+  LANG: C.UTF-8 # a bare container has no locale
+
 jobs:
   nightly:
     name: ${{ matrix.arguments }}
@@ -23,8 +26,8 @@ jobs:
     timeout-minutes: 330
     container:
       image: debian:12
-      # The tests make network namespaces, mount disks and use io_uring. An init reaps the nodes that they kill.
-      options: --privileged --init --shm-size 2g
+      # The tests make network namespaces, mount disks, and use io_uring and ::1. An init reaps the nodes that they kill.
+      options: --privileged --init --shm-size 2g --sysctl net.ipv6.conf.all.disable_ipv6=0
     steps:
       # Without git, the checkout would be an archive. Its folder belongs to another user than root.
       - run: |
@@ -34,6 +37,16 @@ jobs:
         with:
           fetch-depth: 0 # the upgrade tests build released commits
           persist-credentials: false
+      # Debian 12 has Node.js 18, and the client libraries need 20.19.
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 20
+      # A container has only the devices that the host had at its start.
+      - run: for i in $(seq 0 63); do [ -e "/dev/loop$i" ] || mknod "/dev/loop$i" b 7 "$i"; done
+      # For what Debian 12 lacks: Valkey, newer versions of Redis, helm and RedisVL.
+      - uses: mamba-org/setup-micromamba@v3
+        with:
+          init-shell: none
       - run: ./dev ${{ matrix.arguments }}
       - if: always()
         uses: actions/upload-artifact@v7

@@ -1,4 +1,4 @@
-# A tag such as v0.5.0 publishes that version. See "Make a release" in docs/internals/contributing.md.
+# A tag such as v0.6.0 publishes that version. See "Make a release" in docs/internals/contributing.md.
 name: Release
 
 on:
@@ -8,9 +8,29 @@ on:
 permissions:
   contents: read
 
+env:
+  LANG: C.UTF-8 # a bare container has no locale
+
 jobs:
   gate:
     uses: ./.github/workflows/ci.yml
+
+  arm64:
+    runs-on: ubuntu-24.04-arm
+    timeout-minutes: 60
+    container:
+      image: debian:12
+      options: --privileged --init --shm-size 2g --sysctl net.ipv6.conf.all.disable_ipv6=0 # as for the gate
+    steps:
+      # Without git, the checkout would be an archive. Its folder belongs to another user than root.
+      - run: |
+          apt-get update && apt-get install -y --no-install-recommends git ca-certificates
+          git config --system --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/checkout@v7
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - run: ./dev test
 
   packages:
     strategy:
@@ -19,9 +39,9 @@ jobs:
         system:
           # The oldest glibc, so that the tarball runs on the most systems. GitHub retires its runners with
           # Ubuntu 22.04, so that is a container too.
-          - {image: "ubuntu:22.04", files: "*.tar.gz"}
-          - {image: "debian:12", files: "*.deb"}
-          - {image: "debian:13", files: "*.deb"}
+          - {name: tarball, image: "ubuntu:22.04", files: "*.tar.gz"}
+          - {name: debian12, image: "debian:12", files: "*.deb"}
+          - {name: debian13, image: "debian:13", files: "*.deb"}
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 60
     container: ${{ matrix.system.image }}
@@ -36,9 +56,37 @@ jobs:
       - run: ./dev package
       - uses: actions/upload-artifact@v7
         with:
-          name: packages-${{ strategy.job-index }}
+          name: packages-${{ matrix.system.name }}-${{ matrix.runner }}
           path: build/packages/${{ matrix.system.files }}
           if-no-files-found: error
+
+  # The very files that are published, on systems that have nothing of the build.
+  installed:
+    needs: packages
+    strategy:
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+        system:
+          - {name: tarball, image: "ubuntu:22.04"}
+          - {name: tarball, image: "debian:13"}
+          - {name: debian12, image: "debian:12"}
+          - {name: debian13, image: "debian:13"}
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 15
+    container: ${{ matrix.system.image }}
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@v8
+        with:
+          name: packages-${{ matrix.system.name }}-${{ matrix.runner }}
+          path: build/packages/
+      - if: matrix.system.name == 'tarball'
+        run: tar -xf build/packages/*.tar.gz -C /usr/local --strip-components=1 --keep-directory-symlink
+      - if: matrix.system.name != 'tarball'
+        run: apt-get update && apt-get install -y --no-install-recommends ./build/packages/*.deb
+      - run: tools/try_installed.sh
 
   image:
     strategy:
@@ -51,6 +99,7 @@ jobs:
         with:
           persist-credentials: false
       - run: ./dev package --image
+      - run: docker run --rm --volume "$PWD/tools:/tools:ro" --entrypoint /tools/try_installed.sh "torc:$(uname -m)"
       - uses: actions/upload-artifact@v7
         with:
           name: packages-image-${{ matrix.runner }}
@@ -58,7 +107,7 @@ jobs:
           if-no-files-found: error
 
   publish:
-    needs: [gate, packages, image]
+    needs: [gate, arm64, installed, image]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     permissions:
