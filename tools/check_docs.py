@@ -3,7 +3,7 @@
 
 usage: check_docs.py [ROOT]
 
-Looks at *.md and the pages under docs/ and node/. A link must lead to a file, and to a heading if it names
+Looks at *.md and the pages under PAGE_FOLDERS. A link must lead to a file, and to a heading if it names
 one. A file in `code` must exist, as seen from the root or from a folder in BASES. A name with underscores in
 `code` must be a word somewhere in the sources.
 """
@@ -13,6 +13,7 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
+PAGE_FOLDERS = ["docs", "ring", "replication", "node", "client", "bench"]
 BASES = ("", "node", "client", "client/include", "tests")
 SOURCES = {".c", ".h", ".py", ".sh", ".js", ".txt", ".json", ".bash"}
 NOT_OURS = {"build", "node_modules", ".git"}
@@ -80,7 +81,8 @@ def main() -> int:
         if path.suffix in SOURCES or path.name == "dev":
             words.update(re.findall(r"\w+", path.read_text(encoding="utf-8", errors="replace")))
     wrong = 0
-    for page in sorted([*root.glob("*.md"), *root.glob("docs/**/*.md"), *root.glob("node/**/*.md")]):
+    inner = [page for folder in PAGE_FOLDERS for page in (root / folder).rglob("*.md")]
+    for page in sorted([*root.glob("*.md"), *inner]):
         text = FENCE.sub("", page.read_text(encoding="utf-8"))
         for line in [*wrong_links(page, text), *wrong_names(root, text, files, words)]:
             print(f"{page.relative_to(root)}: {line}")
