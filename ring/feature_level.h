@@ -129,6 +129,7 @@ enum feature {
 
     FEATURE_KEPT_COPIES,   /* a lease request says which copies of a slow node may be spared */
     FEATURE_OVERDUE_LEAVE, /* a lease request says that a leaver has waited for --leave-timeout */
+    FEATURE_OPTION_HASHES, /* the settings record a node's password and ACL file separately */
 
     FEATURE_COUNT
 };
@@ -240,6 +241,7 @@ static const uint16_t feature_levels[FEATURE_COUNT] = {
 
     [FEATURE_KEPT_COPIES] = 6,
     [FEATURE_OVERDUE_LEAVE] = 6,
+    [FEATURE_OPTION_HASHES] = 6,
 };
 
 /* True if software, or a cluster, of this level has the feature. For a constant feature this

@@ -214,6 +214,25 @@ bool draft_set_limit(struct draft *draft, bool of_user, struct bytes name, struc
 
 /* ---- files ---- */
 
+/* Gives the default user the password that goes with the file, or else those that it has now. */
+static void apply_file_password(struct draft *draft, struct user *user,
+                                const struct user_file *file)
+{
+    struct user *present = begin_user(draft, USER_DEFAULT);
+    if (present == NULL) {
+        return;
+    }
+    if (file->is_password_old && file->password.size > 0 && !present->nopass) {
+        words_clear(&user->passwords);
+        user->passwords = present->passwords;
+        user->nopass = false;
+        present->passwords = (struct words){0};
+    } else {
+        apply_password(draft, user, file->password);
+    }
+    user_release(present);
+}
+
 static void load_line(struct draft *draft, const struct user_file *file, struct bytes line)
 {
     const struct bytes keyword = word_next(&line);
@@ -234,7 +253,7 @@ static void load_line(struct draft *draft, const struct user_file *file, struct 
     apply(draft, user, &BYTES_LITERAL("reset"), 1);
     if (user != NULL && user_apply_text(user, &reader, line, &draft->error) && user->nopass &&
         bytes_equal(name, USER_DEFAULT)) {
-        apply_password(draft, user, file->password);
+        apply_file_password(draft, user, file);
     }
     end_user(draft, user);
 }
@@ -259,6 +278,43 @@ bool draft_load(struct draft *draft, const struct user_file *file)
         }
     }
     return edits(draft, SETTING_USER, USER_DEFAULT);
+}
+
+/* The rules in the file's line for the default user. False if it has no such line. */
+static bool find_default_rules(const struct user_file *file, struct bytes *rules)
+{
+    for (struct bytes rest = file->text; rest.size > 0;) {
+        *rules = text_take_line(&rest);
+        if (bytes_equal(word_next(rules), BYTES_LITERAL("user")) &&
+            bytes_equal(word_next(rules), USER_DEFAULT)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool says_nopass(struct draft *draft, struct bytes rules)
+{
+    const struct rule_reader reader = {.table = draft->table};
+    struct user *user = user_create(USER_DEFAULT, 0);
+    draft->error.failed |= user == NULL;
+    const bool nopass =
+        user != NULL && user_apply_text(user, &reader, rules, &draft->error) && user->nopass;
+    user_release(user);
+    return nopass;
+}
+
+void draft_load_password(struct draft *draft, const struct user_file *file)
+{
+    struct user *user = begin_user(draft, USER_DEFAULT);
+    struct bytes rules;
+    if (user == NULL) {
+        return;
+    }
+    if (find_default_rules(file, &rules) ? says_nopass(draft, rules) : file->password.size > 0) {
+        apply_file_password(draft, user, file);
+    }
+    end_user(draft, user);
 }
 
 void user_file_line(const struct user *user, struct buf *out)

@@ -45,10 +45,14 @@ struct user_file {
     const char *path;      /* for errors */
     struct bytes text;     /* lines of "user NAME RULE ..." */
     struct bytes password; /* for the default user, if the file says nopass; may be empty */
+    bool is_password_old;  /* it may be revoked, so it counts only for a user that is nopass now */
 };
 /* Replaces all users by those of the file. Leaves the default user alone and returns false if the
  * file has no line for it. */
 bool draft_load(struct draft *draft, const struct user_file *file);
+/* Applies only the file's `password`, unless its text gives the default user passwords of its own.
+ * Stores that user in any case. */
+void draft_load_password(struct draft *draft, const struct user_file *file);
 /* Appends the user's line of such a file, without a newline. */
 void user_file_line(const struct user *user, struct buf *out);
 

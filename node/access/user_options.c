@@ -13,8 +13,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define SETTING_IMPORTED "access:imported" /* digest of the options that were imported last */
-#define SETTING_OPTIONS "access:options:"  /* and a node's id: digest of that node's options */
+#define NAMES_SHOWN_MAX 5
 #define RETRY_MS 1000
 #define USER_LINES "the list of users in --config"
 
@@ -144,55 +143,33 @@ static void write_users(struct draft *draft, const struct node *node, struct byt
 
 /* ---- edits ---- */
 
-static struct password_hash digest_of(const struct user_options *options, const struct buf *file)
+static struct option_hashes hashes_of(const struct user_options *options, const struct buf *file)
 {
-    const struct password_hash both[] = {password_hash(buf_bytes(&options->password)),
-                                         password_hash(buf_bytes(file))};
-    return password_hash((struct bytes){(const char *)both, sizeof(both)});
+    return (struct option_hashes){password_hash(buf_bytes(&options->password)),
+                                  password_hash(buf_bytes(file))};
 }
 
-static void record(struct draft *draft, const struct node *node, struct password_hash digest,
-                   bool imported)
+/* Records that the cluster's users are those of this file. */
+static void record_file(struct draft *draft, const struct node *node, const struct buf *file)
 {
-    const struct bytes value = {digest.digits, sizeof(digest)};
-    char id[NODE_ID_TEXT_SIZE];
-    node_id_format(&node->id, id);
-    (void)draft_put(draft, SETTING_OPTIONS, bytes_of(id), value);
-    if (imported) {
-        (void)draft_put(draft, SETTING_IMPORTED, BYTES_LITERAL(""), value);
-    }
+    const struct option_hashes hashes = hashes_of(&node->access->options, file);
+    option_records_write(draft, node, &hashes, (struct option_set){.file = true});
 }
 
-/* A node that was replaced at its address is in no list of removed nodes. Its record looks like
- * that of a node which has just joined, so such records go only when there are very many. */
-static void forget_removed_nodes(struct draft *draft, struct node *node)
+static struct option_set all_options(const struct user_options *options)
 {
-    const struct view *view = node_view(node);
-    const struct setting_range range =
-        settings_with_prefix(draft->settings, bytes_of(SETTING_OPTIONS));
-    for (size_t i = 0; i < range.count && view != NULL; i++) {
-        const struct bytes name = word_after(range.items[i].name, strlen(SETTING_OPTIONS));
-        struct node_id id;
-        if (node_id_parse(&id, name) == TORC_OK &&
-            (range.count > NODES_MAX ? view_find(view, &id) < 0 : view_was_removed(view, &id))) {
-            (void)draft_put(draft, SETTING_OPTIONS, name, BYTES_LITERAL(""));
-        }
-    }
-    view_release(view);
+    return (struct option_set){.password = true, .file = options->source != NULL};
 }
 
 /* Always stores the default user: that shows every node that the cluster has users. */
-static void import(struct draft *draft, const struct user_options *options)
+static void import(struct draft *draft, const struct user_options *options, struct option_set which)
 {
-    const struct user_file file = {options->source, buf_bytes(&options->file),
-                                   buf_bytes(&options->password)};
-    if (file.path != NULL && draft_load(draft, &file)) {
-        return;
-    }
-    if (file.password.size > 0) {
-        draft_set_password(draft, file.password);
-    } else {
-        draft_set_user(draft, USER_DEFAULT, NULL, 0);
+    const struct user_file file = {.path = options->source,
+                                   .text = buf_bytes(&options->file),
+                                   .password = buf_bytes(&options->password),
+                                   .is_password_old = !which.password};
+    if (!which.file || !draft_load(draft, &file)) {
+        draft_load_password(draft, &file);
     }
 }
 
@@ -202,14 +179,16 @@ void user_options_load(struct draft *draft, const struct node *node)
     struct buf text = {0};
     pthread_mutex_lock(&node->access->file_lock);
     const bool outdated_copy = read_users(draft, node, &text);
-    const struct user_file file = {node->config.aclfile, buf_bytes(&text),
-                                   buf_bytes(&options->password)};
+    const struct user_file file = {.path = node->config.aclfile,
+                                   .text = buf_bytes(&text),
+                                   .password = buf_bytes(&options->password),
+                                   .is_password_old = true};
     (void)draft_load(draft, &file);
     if (outdated_copy && !draft_failed(draft)) {
         remove_copy(node);
     }
     pthread_mutex_unlock(&node->access->file_lock);
-    record(draft, node, digest_of(options, &text), true);
+    record_file(draft, node, &text);
     buf_deinit(&text);
 }
 
@@ -227,7 +206,7 @@ void user_options_save(struct draft *draft, const struct node *node)
         write_users(draft, node, buf_bytes(&text));
     }
     pthread_mutex_unlock(&node->access->file_lock);
-    record(draft, node, digest_of(&node->access->options, &text), true);
+    record_file(draft, node, &text);
     buf_deinit(&text);
     policy_release(policy);
 }
@@ -254,8 +233,8 @@ int user_options_init(struct user_options *options, const struct node *node)
     const bool outdated_copy = config->aclfile[0] != '\0' && !draft_failed(&draft) &&
                                read_users(&draft, node, &options->file);
     read_user_lines(&draft, config, &options->file);
-    options->digest = digest_of(options, &options->file);
-    import(&draft, options);
+    options->hashes = hashes_of(options, &options->file);
+    import(&draft, options, all_options(options));
     options->limits_databases = draft.limits_databases;
     int result = TORC_EINVAL;
     options->users = NULL;
@@ -281,28 +260,80 @@ void user_options_deinit(struct user_options *options)
 
 /* ---- telling the cluster ---- */
 
-static bool has_digest(const struct user_options *options, const struct settings *settings,
-                       const char *name)
+/* Lists the existing users that the draft removes, or else those that it changes. */
+static void list_users(struct buf *out, const struct draft *draft, bool removed)
 {
-    struct bytes value;
-    return settings_find(settings, bytes_of(name), &value) &&
-           bytes_equal(value, (struct bytes){options->digest.digits, sizeof(options->digest)});
+    size_t count = 0;
+    for (size_t i = 0; i < draft->count; i++) {
+        const struct setting_edit *edit = &draft->edits[i];
+        struct bytes name = edit->name;
+        struct bytes before;
+        if (edit->remove != removed || !text_take_prefix(&name, SETTING_USER) ||
+            !settings_find(draft->settings, edit->name, &before) ||
+            bytes_equal(before, edit->value)) {
+            continue;
+        }
+        if (count++ == 0) {
+            buf_append_text(out, removed ? "; removed:" : "; changed:");
+        }
+        if (count <= NAMES_SHOWN_MAX) {
+            buf_append_format(out, " %.*s", word_shown(name), name.data);
+        }
+    }
+    if (count > NAMES_SHOWN_MAX) {
+        buf_append_format(out, " and %zu more", count - NAMES_SHOWN_MAX);
+    }
 }
 
-static void post(const struct user_options *options, struct node *node,
-                 const struct settings *settings, bool imports)
+/* Appends nothing if the cluster has no users to lose. */
+static void describe_import(struct buf *out, const struct draft *draft,
+                            const struct user_options *options, struct option_set which)
 {
+    if (settings_with_prefix(draft->settings, bytes_of(SETTING_USER)).count == 0) {
+        return;
+    }
+    if (which.file) {
+        buf_append_format(out, "%s is new, and has replaced the cluster's users", options->source);
+    } else if (which.password) {
+        buf_append_text(out, "the password in this node's options is new");
+    }
+    list_users(out, draft, true);
+    list_users(out, draft, false);
+}
+
+static void log_import(struct node *node, struct bytes description)
+{
+    if (description.size > 0) {
+        log_own_event(&node->log, LOG_EVENT_SETTING, LOG_WARNING, "%.*s", (int)description.size,
+                      description.data);
+    }
+}
+
+/* Asks the cluster to record the options, and to import `which`. Does nothing while the last
+ * attempt may still succeed. */
+static void post(struct user_options *options, struct node *node, const struct settings *settings,
+                 struct option_set which)
+{
+    const uint64_t now_ms = clock_monotonic_ms();
+    if (now_ms < options->retry_at_ms &&
+        settings_number_compare(settings->number, options->tried) == 0) {
+        return;
+    }
+    options->tried = settings->number;
+    options->retry_at_ms = now_ms + RETRY_MS;
     struct draft draft = {.table = node->commands,
                           .settings = settings,
                           .all_channels = node->config.users_get_all_channels != 0};
-    if (imports) {
-        import(&draft, options);
+    if (which.password || which.file) {
+        import(&draft, options, which);
     }
-    record(&draft, node, options->digest, imports);
-    forget_removed_nodes(&draft, node);
+    option_records_write(&draft, node, &options->hashes, which);
+    option_records_forget_removed(&draft, node);
     struct shared_change *change = draft_failed(&draft) ? NULL : calloc(1, sizeof(*change));
     if (change != NULL) {
         setting_edits_encode(draft.edits, draft.count, &change->edits);
+        describe_import(&change->context, &draft, options, which);
+        change->made = log_import;
         change->after = settings->number; /* newer settings trigger the next attempt */
         shared_change_post(node, change);
     }
@@ -319,7 +350,8 @@ static void settle(struct user_options *options, struct node *node, const struct
         log_warning(&node->log, "the password in this node's options does not count: the cluster "
                                 "has other rules for the default user");
     }
-    if (options->source != NULL && !has_digest(options, settings, SETTING_IMPORTED)) {
+    if (options->source != NULL &&
+        !option_records_imported(node, settings, &options->hashes).file) {
         log_warning(&node->log, "the cluster's users are not from %s%s", options->source,
                     node->config.aclfile[0] != '\0' ? "; ACL LOAD would replace them" : "");
     }
@@ -340,34 +372,49 @@ static bool must_postpone(struct user_options *options, const struct node *node,
     return must;
 }
 
+static struct option_set options_to_import(const struct user_options *options,
+                                           const struct node *node, const struct settings *settings,
+                                           const struct access_cluster_state *cluster)
+{
+    if (stored_user_find(settings, USER_DEFAULT).size == 0) {
+        return all_options(options);
+    }
+    /* A new node may come from an old template: it must not replace the cluster's users. */
+    if (!cluster->was_member) {
+        return (struct option_set){0};
+    }
+    struct option_set which = option_records_new(node, settings, &options->hashes);
+    which.file = which.file && options->source != NULL;
+    return which;
+}
+
 bool user_options_follow(struct user_options *options, struct node *node,
                          const struct settings *settings,
                          const struct access_cluster_state *cluster)
 {
-    if (!options->given || options->settled || settings == NULL) {
+    if (!options->given || settings == NULL) {
         return options->given && !options->settled;
     }
-    char own[sizeof(SETTING_OPTIONS) + NODE_ID_TEXT_SIZE] = SETTING_OPTIONS;
-    node_id_format(&node->id, own + strlen(SETTING_OPTIONS));
-    if (has_digest(options, settings, own)) {
+    const enum own_record own = option_records_own(node, settings, &options->hashes);
+    if (own == OWN_RECORD_DIGEST && cluster->current && node_may_use(node, FEATURE_OPTION_HASHES)) {
+        post(options, node, settings, (struct option_set){0});
+    }
+    if (options->settled) {
+        return false;
+    }
+    if (own != OWN_RECORD_DIFFERS) {
         if (cluster->current) {
             settle(options, node, settings);
         }
         return false;
     }
-    /* A new node may come from an old template: it must not replace the cluster's users. */
-    const bool imports =
-        !has_digest(options, settings, SETTING_IMPORTED) &&
-        (cluster->was_member || stored_user_find(settings, USER_DEFAULT).size == 0);
-    if (imports && cluster->current && must_postpone(options, node, cluster->level)) {
-        return false;
+    const struct option_set which = options_to_import(options, node, settings, cluster);
+    if (cluster->current) {
+        if (which.file && must_postpone(options, node, cluster->level)) {
+            return false;
+        }
+        post(options, node, settings, which);
     }
-    const uint64_t now_ms = clock_monotonic_ms();
-    if (cluster->current && (now_ms >= options->retry_at_ms ||
-                             settings_number_compare(settings->number, options->tried) != 0)) {
-        options->tried = settings->number;
-        options->retry_at_ms = now_ms + RETRY_MS;
-        post(options, node, settings, imports);
-    }
-    return imports && !options->postponed; /* a node that has served meanwhile goes on */
+    /* A node that has served meanwhile goes on. */
+    return (which.password || which.file) && !options->postponed;
 }

@@ -1,13 +1,13 @@
 /*
  * The users that --requirepass, --requirepass-file, --aclfile and the user lines of --config
- * describe. They are in force at this node until the cluster has users. The node imports them into
- * the cluster once, when they are new, so a restart with the same options undoes no ACL SETUSER.
- * Control thread, unless noted.
+ * describe. They are in force at this node until the cluster has users. The node imports the
+ * password and the file into the cluster, each only when it is new: see option_records.h. Control
+ * thread, unless noted.
  */
 #ifndef TORC_NODE_ACCESS_USER_OPTIONS_H
 #define TORC_NODE_ACCESS_USER_OPTIONS_H
 
-#include "node/access/draft.h"
+#include "node/access/option_records.h"
 
 struct access_cluster_state;
 struct node;
@@ -18,7 +18,7 @@ struct user_options {
     struct buf password;
     const char *source;          /* of `file`, for messages; NULL = there is none */
     struct buf file;             /* the text of --aclfile at the start, or the user lines */
-    struct password_hash digest; /* of `password` and `file` */
+    struct option_hashes hashes; /* of `password` and `file` */
     struct settings *users;      /* the users that the options describe; empty if none is given */
     bool limits_databases;       /* one of these users has rules on databases */
 

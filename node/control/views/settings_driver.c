@@ -80,6 +80,9 @@ int settings_post_message(struct settings_driver *driver, struct bytes message)
 
 static void answer(struct node *node, struct shared_change *change, const char *error)
 {
+    if (error == NULL && change->made != NULL) {
+        change->made(node, buf_bytes(&change->context));
+    }
     if (change->reply == NULL) {
         shared_change_destroy(change);
         return;
@@ -87,8 +90,6 @@ static void answer(struct node *node, struct shared_change *change, const char *
     if (error != NULL) {
         buf_reset(&change->reply->bytes, 0);
         buf_append_format(&change->reply->bytes, "-%s\r\n", error);
-    } else if (change->made != NULL) {
-        change->made(node, buf_bytes(&change->context));
     }
     if (error == NULL && change->goes_on != NULL) {
         change->goes_on(node, change->reply, change->argument);
