@@ -80,9 +80,9 @@ _torc_ring() {
         [ "$verb" != delete ] || choices+=' --db --yes'
         [ "$verb" != report ] || choices+=' --replace'
         [ "$verb" != export ] || choices+=' --for --replace'
-        [ "$verb $action" != 'group add' ] || choices+=' --keep --rest --yes'
+        [ "$verb $action" != 'group add' ] || choices+=' --keep --rest --escaped --yes'
         [ "$verb $action" != 'group remove' ] || choices+=' --yes'
-        [ "$verb $action" != 'tenant set' ] || choices+=' --db --prefix --evict --limit --yes'
+        [ "$verb $action" != 'tenant set' ] || choices+=' --db --prefix --escaped --evict --limit --yes'
         [ "$verb $action" != 'tenant remove' ] || choices+=' --yes'
         if [[ $verb == import || $verb == compare ]]; then
             choices+=' --source-master --source-password-file --source-ca --source-cert --source-key'

@@ -221,6 +221,17 @@ static bool append_line(char *lines, size_t size, struct bytes line)
            size - used;
 }
 
+static void warn_of_prefixes(const struct file *file, const struct config_line *line,
+                             const struct typed_prefixes *typed, const char *start, struct buf *out)
+{
+    struct buf warning = {0};
+    if (typed_prefixes_warn(&warning, typed, start) && !warning.failed) {
+        buf_append_format(out, PROGRAM ": warning: %s:%u: %.*s\n", file->path, line->number,
+                          (int)buf_size(&warning), buf_head(&warning));
+    }
+    buf_deinit(&warning);
+}
+
 static bool keep_group_line(struct config *config, const struct file *file,
                             const struct config_line *line, struct buf *out)
 {
@@ -228,6 +239,12 @@ static bool keep_group_line(struct config *config, const struct file *file,
     char why[GROUPS_WHY_SIZE] = "these lines are too long together";
     if (group_line_read(&group, line->rest, why) &&
         append_line(config->group_lines, sizeof(config->group_lines), line->rest)) {
+        const struct group_proposal *proposal = &group.proposal;
+        char start[sizeof("group  --keep --rest") + GROUP_NAME_SIZE_MAX];
+        snprintf(start, sizeof(start), "group %.*s%s%s", (int)proposal->name.size,
+                 proposal->name.data, proposal->keep ? " --keep" : "",
+                 proposal->rest ? " --rest" : "");
+        warn_of_prefixes(file, line, &group.typed, start, out);
         return true;
     }
     buf_append_format(out, PROGRAM ": %s:%u: group: %s\n", file->path, line->number, why);
@@ -237,10 +254,13 @@ static bool keep_group_line(struct config *config, const struct file *file,
 static bool keep_tenant_line(struct config *config, const struct file *file,
                              const struct config_line *line, struct buf *out)
 {
-    struct tenant tenant;
+    struct tenant_line parsed;
     char why[TENANTS_WHY_SIZE] = "these lines are too long together";
-    if (tenant_line_read(&tenant, line->rest, why) &&
+    if (tenant_line_read(&parsed, line->rest, why) &&
         append_line(config->tenant_lines, sizeof(config->tenant_lines), line->rest)) {
+        char start[sizeof("tenant ") + TENANT_NAME_SIZE_MAX];
+        snprintf(start, sizeof(start), "tenant %s", parsed.tenant.name);
+        warn_of_prefixes(file, line, &parsed.typed, start, out);
         return true;
     }
     buf_append_format(out, PROGRAM ": %s:%u: tenant: %s\n", file->path, line->number, why);

@@ -29,13 +29,16 @@ static struct bytes next_word(struct bytes *text)
 bool group_line_read(struct group_line *out, struct bytes text, char why[GROUPS_WHY_SIZE])
 {
     struct group_proposal *proposal = &out->proposal;
-    *proposal = (struct group_proposal){.name = next_word(&text), .prefixes = out->prefixes};
+    *proposal = (struct group_proposal){.name = next_word(&text), .prefixes = out->read.words};
+    out->typed = (struct typed_prefixes){.words = out->prefixes, .in_config = true};
     bool is_plain = true;
     for (struct bytes word = next_word(&text); word.size > 0 && is_plain; word = next_word(&text)) {
         if (bytes_equal(word, BYTES_LITERAL("--keep"))) {
             proposal->keep = true;
         } else if (bytes_equal(word, BYTES_LITERAL("--rest"))) {
             proposal->rest = true;
+        } else if (bytes_equal(word, BYTES_LITERAL(ESCAPED_OPTION))) {
+            out->typed.escaped = true;
         } else if (*word.data == '-' || *word.data == '"' || *word.data == '\'' ||
                    proposal->prefix_count == GROUP_PREFIXES_MAX) {
             is_plain = false;
@@ -50,6 +53,8 @@ bool group_line_read(struct group_line *out, struct bytes text, char why[GROUPS_
                  GROUP_PREFIXES_MAX);
         return false;
     }
+    out->typed.count = proposal->prefix_count;
+    typed_prefixes_read(&out->read, &out->typed);
     const struct key_groups *groups = NULL;
     const int result = key_groups_begin(NULL, proposal, FEATURE_LEVEL, &groups, why);
     key_groups_release(groups);

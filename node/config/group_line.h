@@ -2,11 +2,14 @@
 #ifndef TORC_NODE_CONFIG_GROUP_LINE_H
 #define TORC_NODE_CONFIG_GROUP_LINE_H
 
-#include "ring/view/key_groups.h"
+#include "ring/settings/typed_prefixes.h"
 
+/* Its parts borrow from the text, and from each other. */
 struct group_line {
-    struct group_proposal proposal; /* borrows from the text, and from `prefixes` */
+    struct group_proposal proposal;
+    struct typed_prefixes typed;
     struct bytes prefixes[GROUP_PREFIXES_MAX];
+    struct read_prefixes read;
 };
 
 /* Reads what follows the word "group". False: `why` says what is wrong. */

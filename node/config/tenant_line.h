@@ -2,9 +2,17 @@
 #ifndef TORC_NODE_CONFIG_TENANT_LINE_H
 #define TORC_NODE_CONFIG_TENANT_LINE_H
 
-#include "ring/settings/tenants.h"
+#include "ring/settings/typed_prefixes.h"
 
-/* Reads what follows the word "tenant". *out borrows from the text. False: see `why`. */
-bool tenant_line_read(struct tenant *out, struct bytes text, char why[TENANTS_WHY_SIZE]);
+/* Its parts borrow from the text, and from each other. */
+struct tenant_line {
+    struct tenant tenant;
+    struct typed_prefixes typed;
+    struct bytes words[TENANT_WORDS_MAX];
+    struct read_prefixes read;
+};
+
+/* Reads what follows the word "tenant". False: see `why`. */
+bool tenant_line_read(struct tenant_line *out, struct bytes text, char why[TENANTS_WHY_SIZE]);
 
 #endif

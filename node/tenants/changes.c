@@ -348,16 +348,17 @@ void torc_tenant_list_command(struct call *call)
  * again until the settings have it. */
 static bool follow_line(struct node *node, struct bytes text)
 {
-    struct tenant tenant;
+    struct tenant_line line;
+    const struct tenant *tenant = &line.tenant;
     struct tenant_plan plan;
-    const bool is_read = tenant_line_read(&tenant, text, plan.why);
+    const bool is_read = tenant_line_read(&line, text, plan.why);
     assert(is_read); /* the node would not have started */
-    const bool is_valid = make_plan(&plan, node, bytes_of(tenant.name), &tenant);
+    const bool is_valid = make_plan(&plan, node, bytes_of(tenant->name), tenant);
     const bool changes = is_valid && buf_size(&plan.change.edits) > 0;
     /* The other nodes may not have joined yet, and the keys are safer with the tenant. */
     if (!is_valid || !limits_fit(&plan, node)) {
         char source[160];
-        snprintf(source, sizeof(source), "the tenant '%s' of the config file is %s", tenant.name,
+        snprintf(source, sizeof(source), "the tenant '%s' of the config file is %s", tenant->name,
                  is_valid ? "set, but check its limit" : "not set");
         log_quote(&node->log, LOG_WARNING, source, plan.why,
                   strlen(plan.why)); /* it may name a prefix */

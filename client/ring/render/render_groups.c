@@ -1,6 +1,7 @@
 #include "client/ring/render/render_groups.h"
 
 #include "client/ring/shared/json_parts.h"
+#include "ring/settings/typed_prefixes.h"
 
 #include <string.h>
 
@@ -36,26 +37,51 @@ static bool is_member(const struct group_prefix *prefix, const char *name)
 }
 
 /* Appends a blank and the word, on a new, indented line if it does not fit on the last one. */
-static void append_word(struct buf *out, const char *word)
+static void append_bytes(struct buf *out, struct bytes word)
 {
-    struct buf shown = {0};
-    const char *quote = strchr(word, ' ') != NULL ? "'" : "";
-    buf_append_text(&shown, quote);
-    cells_key(&shown, bytes_of(word));
-    buf_append_text(&shown, quote);
     size_t column = 0;
     while (column < buf_size(out) && buf_head(out)[buf_size(out) - 1 - column] != '\n') {
         column++;
     }
-    const size_t size = buf_size(&shown);
-    const size_t room = RENDER_WIDTH - 2;
-    buf_append_text(out, column + 1 + size > RENDER_WIDTH ? "\n  " : " ");
+    buf_append_text(out, column + 1 + word.size > RENDER_WIDTH ? "\n  " : " ");
+    buf_append(out, word.data, word.size);
+}
+
+static void append_word(struct buf *out, const char *word)
+{
+    struct buf shown = {0};
+    cells_key(&shown, bytes_of(word));
+    append_bytes(out, buf_bytes(&shown));
     out->failed = out->failed || shown.failed;
-    if (!shown.failed) {
-        buf_append_format(out, "%.*s%s", (int)(size > room ? room - 1 : size), buf_head(&shown),
-                          size > room ? "~" : "");
-    }
     buf_deinit(&shown);
+}
+
+/* As the arguments of `group add`, so that they can be pasted. */
+static void append_prefixes(struct buf *out, const struct bytes *prefixes, size_t count)
+{
+    const bool escaped = typed_prefixes_need_escapes(prefixes, count);
+    for (size_t i = 0; i < count; i++) {
+        struct buf shown = {0};
+        typed_prefix_write(&shown, prefixes[i], escaped);
+        append_bytes(out, prefixes[i].size > 0 ? buf_bytes(&shown) : BYTES_LITERAL("--rest"));
+        out->failed = out->failed || shown.failed;
+        buf_deinit(&shown);
+    }
+    if (escaped) {
+        append_word(out, ESCAPED_OPTION);
+    }
+}
+
+static void append_members(struct buf *out, const struct key_groups *groups, const char *name)
+{
+    struct bytes prefixes[GROUP_PREFIXES_MAX] = {0};
+    size_t count = 0;
+    for (size_t i = 0; i < groups->count && count < GROUP_PREFIXES_MAX; i++) {
+        if (is_member(&groups->prefixes[i], name)) {
+            prefixes[count++] = (struct bytes){groups->prefixes[i].text, groups->prefixes[i].size};
+        }
+    }
+    append_prefixes(out, prefixes, count);
 }
 
 static void render_change(struct buf *out, const struct key_groups *groups, struct look look)
@@ -90,12 +116,7 @@ void render_groups(struct buf *out, const struct view *view, struct look look)
         }
         buf_append_format(out, "%-*s %5u %-*s %-4s", width, group->name, group->slot,
                           ADDRESS_WIDTH_MAX, address, group->keep ? "yes" : "no");
-        for (size_t i = 0; i < groups->count; i++) {
-            if (is_member(&groups->prefixes[i], group->name)) {
-                append_word(out,
-                            groups->prefixes[i].size > 0 ? groups->prefixes[i].text : "--rest");
-            }
-        }
+        append_members(out, groups, group->name);
         buf_append_text(out, "\n");
     }
     render_change(out, groups, look);
@@ -124,9 +145,7 @@ static void render_moves(struct buf *out, const struct group_plan *plan)
         buf_append_text(out, "All keys move that are in no other group.");
     } else {
         buf_append_text(out, "Keys move that begin with:");
-        for (size_t i = 0; i < prefix_count; i++) {
-            append_word(out, prefixes[i].data);
-        }
+        append_prefixes(out, prefixes, prefix_count);
     }
     if (slot == GROUPS_OWN_SLOTS) {
         buf_append_format(out, "\nThey leave slot %u for their own slots, on all nodes.\n",

@@ -13,7 +13,7 @@
 #define ACCEPTED_OPTIONS                                                                           \
     "-s HOST:PORT, --by WHAT, --json, --yes, --watch, --keep, --rest, --replace, --flush, "        \
     "--dry-run, --follow, --switch, --for WHOM, --db N, --source-*, --user, --password[-file], "   \
-    "--prefix, --evict, --limit, --tls[-ca|-cert|-key|-name], --help, --version"
+    "--prefix, --escaped, --evict, --limit, --tls[-ca|-cert|-key|-name], --help, --version"
 #define ACCEPTED_VERBS                                                                             \
     "status, slots, plan, " ACCEPTED_CHANGES ", cancel, watch, check, group, tenant, import, "     \
     "compare, export, prefixes, curve, links, delete, events, report"
@@ -66,7 +66,7 @@ const char *ring_balance_name(enum balance by)
 #define TENANT_OPTIONS_HELP                                                                        \
     "Tenant set\n"                                                                                 \
     "      --db N               the keys of this database\n"                                       \
-    "      --prefix TEXT        the keys that begin so; may be repeated\n"                         \
+    "      --prefix TEXT        the keys that begin so (no pattern); may be repeated\n"            \
     "      --evict WHICH        any, expiring or never; default: by the policy\n"                  \
     "      --limit SIZE         the most for one copy of its keys, such as 2gb\n"
 
@@ -144,6 +144,7 @@ const char *ring_options_help(void)
            "      --watch          after a change has begun, go on as watch\n"
            "      --rest           group add: take all keys that are in no other group\n"
            "      --keep           group add: never evict the keys of the group\n"
+           "      --escaped        group add, tenant set: \\xNN in a prefix is a byte\n"
            "  -h, --help           print this and exit\n"
            "      --version        print the version and exit\n"
            "\n" TENANT_OPTIONS_HELP "\n" TRANSFER_OPTIONS_HELP "\n" LOGIN_OPTIONS_HELP "\n"
@@ -417,6 +418,14 @@ static int parse_group(struct ring_options *out, const struct words *words,
     return TORC_OK;
 }
 
+struct typed_prefixes ring_options_tenant_words(const struct ring_options *options)
+{
+    return (struct typed_prefixes){.words = options->tenant.words,
+                                   .count = options->tenant.word_count,
+                                   .of_tenant = true,
+                                   .escaped = options->escaped};
+}
+
 static int parse_tenant(struct ring_options *out, const struct words *words,
                         char error[RING_ERROR_SIZE])
 {
@@ -424,12 +433,14 @@ static int parse_tenant(struct ring_options *out, const struct words *words,
     const bool sets = strcmp(action, "set") == 0 && words->count == 2;
     const bool lists = strcmp(action, "list") == 0 && words->count == 1;
     struct tenant_request *request = &out->tenant;
+    const struct typed_prefixes typed = ring_options_tenant_words(out);
+    struct read_prefixes read;
+    typed_prefixes_read(&read, &typed);
     struct tenant tenant;
     char why[TENANTS_WHY_SIZE] = "accepted: " ACCEPTED_TENANT;
     out->verb = lists ? RING_TENANT_LIST : RING_TENANT_CHANGE;
     request->name = words->count == 2 ? words->words[1] : NULL;
-    if (sets ? tenant_read(&tenant, bytes_of(words->words[1]), request->words, request->word_count,
-                           why)
+    if (sets ? tenant_read(&tenant, bytes_of(words->words[1]), read.words, typed.count, why)
              : request->word_count == 0 &&
                    (lists || (strcmp(action, "remove") == 0 && words->count == 2))) {
         return TORC_OK;
@@ -547,6 +558,11 @@ static int check(const struct ring_options *options, const struct words *words,
                        group->keep ? "--keep" : "--rest");
         return TORC_EINVAL;
     }
+    const bool sets = options->verb == RING_TENANT_CHANGE && options->tenant.word_count > 0;
+    if (options->escaped && !adds && !sets) {
+        (void)snprintf(error, RING_ERROR_SIZE, "--escaped: only with group add and tenant set");
+        return TORC_EINVAL;
+    }
     if (check_import(options) != NULL) {
         (void)snprintf(error, RING_ERROR_SIZE, "%s", check_import(options));
         return TORC_EINVAL;
@@ -633,6 +649,7 @@ static const struct option long_options[] = {
     {"keep", no_argument, NULL, 'k'},
     {"rest", no_argument, NULL, 'r'},
     {"prefix", required_argument, NULL, 'p'},
+    {"escaped", no_argument, NULL, 'x'},
     {"evict", required_argument, NULL, 'e'},
     {"limit", required_argument, NULL, 'l'},
     {"help", no_argument, NULL, 'h'},
@@ -681,6 +698,7 @@ int ring_options_parse(struct ring_options *out, int argc, char **argv, char err
         case 'w': out->watch = true; break;
         case 'k': out->group.keep = true; break;
         case 'r': out->group.rest = true; break;
+        case 'x': out->escaped = true; break;
         case 'h': out->help = true; return TORC_OK;
         case 'v': out->version = true; return TORC_OK;
         case ':':

@@ -7,7 +7,7 @@
 #include "base/attributes.h"
 #include "client/secure/login_options.h"
 #include "ring/node_id.h"
-#include "ring/settings/tenants.h"
+#include "ring/settings/typed_prefixes.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -101,8 +101,9 @@ struct ring_options {
     const char *seeds; /* as given: "host:port,..."; checked by torc_connect. Borrowed from argv */
     struct login_options login;
     bool json;
-    bool yes;   /* changing verbs: do not ask */
-    bool watch; /* changing verbs: go on as RING_WATCH does */
+    bool yes;     /* changing verbs: do not ask */
+    bool watch;   /* changing verbs: go on as RING_WATCH does */
+    bool escaped; /* group add and tenant set: \xNN in a prefix is a byte */
     bool help;
     bool version;
     char **keys; /* of RING_SLOTS; borrowed from argv */
@@ -122,6 +123,9 @@ struct ring_options {
  * what is accepted. */
 int ring_options_parse(struct ring_options *out, int argc, char **argv,
                        char error[RING_ERROR_SIZE]) TORC_MUST_USE;
+
+/* The words of `tenant set`, borrowed from the options. */
+struct typed_prefixes ring_options_tenant_words(const struct ring_options *options);
 
 /* The text of --help; static. */
 const char *ring_options_help(void);

@@ -2,6 +2,7 @@
  * moved. */
 #include "base/error.h"
 #include "client/ring/render/render_groups.h"
+#include "client/ring/verbs/prefix_warning.h"
 #include "client/ring/verbs/verb.h"
 #include "ring/feature_level.h"
 
@@ -201,8 +202,13 @@ enum exit_code verb_group_change(struct session *session)
     for (size_t i = 0; i < request->prefix_count; i++) {
         prefixes[i] = bytes_of(request->prefixes[i]);
     }
+    const struct typed_prefixes typed = {
+        .words = prefixes, .count = request->prefix_count, .escaped = session->options->escaped};
+    struct read_prefixes read;
+    typed_prefixes_read(&read, &typed);
+    prefix_warning_print(session->options, &typed);
     const struct group_proposal proposal = {.name = bytes_of(request->name),
-                                            .prefixes = prefixes,
+                                            .prefixes = read.words,
                                             .prefix_count = request->prefix_count,
                                             .keep = request->keep,
                                             .rest = request->rest};

@@ -2,7 +2,9 @@
 #include "base/error.h"
 #include "client/import/tenant_list.h"
 #include "client/ring/shared/json_parts.h"
+#include "client/ring/verbs/prefix_warning.h"
 #include "client/ring/verbs/verb.h"
+#include "ring/diagnosis/json.h"
 #include "ring/feature_level.h"
 
 #include <string.h>
@@ -11,7 +13,7 @@
 #define WORDS_BEFORE_OPTIONS 3 /* TORC.TENANT SET name */
 /* The nodes scan kept keys again, and wait for a silent node until its lease ends. */
 #define CHANGE_TIMEOUT_MS (SIZE_TIMEOUT_MS + 60000)
-#define ROW "%-*s %-8s %5s %5s %5s %7s %7s  "
+#define ROW "%-*s %-8s %5s %5s %5s %7s %7s "
 
 /* Asks the nodes that are up. Unless the result is EXIT_WELL, *out needs no answers_deinit. */
 static enum exit_code ask_all(struct session *session, struct question question,
@@ -35,15 +37,18 @@ static enum exit_code ask_all(struct session *session, struct question question,
 
 /* ---- list ---- */
 
+/* As the options of `tenant set`, so that they can be pasted. Each follows a blank. */
 static void write_keys(struct buf *out, const struct tenant *tenant)
 {
+    const bool escaped = typed_prefixes_need_escapes(tenant->prefixes, tenant->prefix_count);
     if (tenant->database != TENANT_ALL_DATABASES) {
-        buf_append_format(out, "db %d%s", tenant->database, tenant->prefix_count > 0 ? ": " : "");
+        buf_append_format(out, " --db %d", tenant->database);
     }
     for (size_t i = 0; i < tenant->prefix_count; i++) {
-        cells_key(out, tenant->prefixes[i]);
-        buf_append_text(out, i + 1 < tenant->prefix_count ? "* " : "*");
+        buf_append_text(out, " --prefix ");
+        typed_prefix_write(out, tenant->prefixes[i], escaped);
     }
+    buf_append_text(out, escaped ? " " ESCAPED_OPTION : "");
 }
 
 static void write_row(struct buf *out, int name_width, const struct listed_tenant *tenant)
@@ -81,7 +86,7 @@ static enum exit_code show_table(const redisReply *list)
     if (list->elements == 0) {
         buf_append_text(&text, "There are no tenants.\n");
     } else {
-        buf_append_format(&text, ROW "keys\n", width, "tenant", "evict", "bytes", "limit", "hits",
+        buf_append_format(&text, ROW " keys\n", width, "tenant", "evict", "bytes", "limit", "hits",
                           "evicted", "refused");
     }
     for (size_t i = 0; tenant_list_read(list, i, &tenant); i++) {
@@ -94,8 +99,7 @@ static json_t *json_of(const struct listed_tenant *tenant)
 {
     json_t *prefixes = json_array();
     for (size_t i = 0; i < tenant->is.prefix_count; i++) {
-        /* hiredis ends each string with a zero. */
-        prefixes = json_parts_append(prefixes, json_parts_text(tenant->is.prefixes[i].data));
+        prefixes = json_parts_append(prefixes, text_json(tenant->is.prefixes[i]));
     }
     json_t *json =
         json_pack("{s:s, s:o, s:o, s:s, s:I, s:o}", "name", tenant->is.name, "db",
@@ -200,7 +204,7 @@ static enum exit_code show_plan(const struct tenant_plan *plan, const char *name
     if (plan->removes) {
         buf_append_format(&text, "The tenant '%s' is removed. No key is deleted.\n", name);
     } else {
-        buf_append_format(&text, "The tenant '%s' has %s bytes in ", name, size);
+        buf_append_format(&text, "The tenant '%s' has %s bytes in", name, size);
         write_keys(&text, &plan->tenant);
         buf_append_text(&text, plan->changes ? "\n" : "\nIt is set like this already.\n");
     }
@@ -245,9 +249,13 @@ enum exit_code verb_tenant_change(struct session *session)
         BYTES_LITERAL("TORC.TENANT"), BYTES_LITERAL("SIZE"), bytes_of(request->name)};
     struct tenant_plan plan = {.removes = request->word_count == 0};
     char why[TENANTS_WHY_SIZE];
-    memcpy(argv + WORDS_BEFORE_OPTIONS, request->words, request->word_count * sizeof(*argv));
+    const struct typed_prefixes typed = ring_options_tenant_words(session->options);
+    struct read_prefixes read;
+    typed_prefixes_read(&read, &typed);
+    prefix_warning_print(session->options, &typed);
+    memcpy(argv + WORDS_BEFORE_OPTIONS, read.words, request->word_count * sizeof(*argv));
     if (!plan.removes &&
-        !tenant_read(&plan.tenant, argv[2], request->words, request->word_count, why)) {
+        !tenant_read(&plan.tenant, argv[2], read.words, request->word_count, why)) {
         return session_refuse(EXIT_USAGE, "%s", why);
     }
     const struct question size = {.argv = argv, .argc = argc, .timeout_ms = SIZE_TIMEOUT_MS};

@@ -212,7 +212,7 @@ OPTIONS = ("--server --json --help --version "
     ("torc-ring tenant ", "set list remove"),
     ("torc-ring tenant set a --evict ", "any expiring never"),
     ("torc-ring group ", "add list remove"),
-    ("torc-ring group add jobs rq: --", OPTIONS + " --keep --rest --yes"),
+    ("torc-ring group add jobs rq: --", OPTIONS + " --keep --rest --escaped --yes"),
     ("torc-ring import /dev/nul", "/dev/null"),
     ("torc-ring import x --sw", "--switch"),
     ("torc-ring compare --source-ca /dev/nul", "/dev/null"),

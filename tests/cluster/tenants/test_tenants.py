@@ -186,7 +186,7 @@ def test_the_owner_sees_the_counters(new_cluster):
     expected = {"hits": left, "misses": 102 - left, "evictions": 100 - left, "refusals": 1, "limit": MEGABYTE}
     wait_until(lambda: expected.items() <=
                json.loads(well(cluster, "tenant", "list", "--json"))["tenants"][0].items())
-    assert well(cluster, "tenant", "list").splitlines()[1].endswith("db 0: s:*")
+    assert well(cluster, "tenant", "list").splitlines()[1].endswith("--db 0 --prefix s:")
     pages = [urllib.request.urlopen(f"http://127.0.0.1:{each.http_port}/metrics") for each in cluster.nodes]
     samples = [line.decode().split() for page in pages for line in page]
     assert sum(int(each[1]) for each in samples if each[:1] == ['torc_tenant_hits_total{tenant="s"}']) == left
