@@ -73,6 +73,9 @@ int main(int argc, char **argv)
         (void)printf("%s", options.help ? ring_options_help() : "torc-ring " TORC_VERSION "\n");
         return fflush(stdout) == 0 ? EXIT_WELL : EXIT_PROBLEM;
     }
+    if (options.warning != NULL) {
+        (void)fprintf(stderr, "torc-ring: warning: %s\n", options.warning);
+    }
     const struct torc_options connect = {.seeds = options.seeds,
                                          .user = options.login.user,
                                          .password = options.login.password,

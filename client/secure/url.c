@@ -145,6 +145,20 @@ void url_list_deinit(struct url_list *list)
     explicit_bzero(list, sizeof(*list));
 }
 
+bool url_names_database(const char *text)
+{
+    for (struct bytes rest = bytes_of(text); rest.size > 0;) {
+        struct bytes member = text_trim(text_take_until(&rest, ','));
+        /* The two slashes of the scheme come before a host, which may be called 0. */
+        (void)text_take_until(&member, '/');
+        if (skip(&member, "/") && member.size > 2 &&
+            memcmp(member.data + member.size - 2, "/0", 2) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 const char *url_without_login(const char *text)
 {
     const char *at = strrchr(text, '@');

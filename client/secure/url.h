@@ -30,6 +30,9 @@ struct url_list {
 int url_list_parse(struct url_list *out, const char *text, const char **reason) TORC_MUST_USE;
 void url_list_deinit(struct url_list *list); /* erases the password */
 
+/* True if a member of a valid list ends with /0. */
+bool url_names_database(const char *text);
+
 /* For messages: the part of the text behind every login. */
 const char *url_without_login(const char *text);
 

@@ -63,6 +63,21 @@ const char *ring_balance_name(enum balance by)
     return balances[by];
 }
 
+#define COMMON_OPTIONS_HELP                                                                        \
+    "  -s, --server HOST:PORT[,..]  ports of any nodes; the first that answers\n"                  \
+    "                       is asked (required)\n"                                                 \
+    "      --by WHAT        rebalance: bytes, ops or slots\n"                                      \
+    "      --db N           delete: only in this database, not in all; a URL\n"                    \
+    "                       that ends with /0 means --db 0\n"                                      \
+    "      --json           JSON instead of text\n"                                                \
+    "      --yes            change without asking\n"                                               \
+    "      --watch          after a change has begun, go on as watch\n"                            \
+    "      --rest           group add: take all keys that are in no other group\n"                 \
+    "      --keep           group add: never evict the keys of the group\n"                        \
+    "      --escaped        group add, tenant set: \\xNN in a prefix is a byte\n"                  \
+    "  -h, --help           print this and exit\n"                                                 \
+    "      --version        print the version and exit\n"
+
 #define TENANT_OPTIONS_HELP                                                                        \
     "Tenant set\n"                                                                                 \
     "      --db N               the keys of this database\n"                                       \
@@ -134,20 +149,8 @@ const char *ring_options_help(void)
            "SOURCE is an RDB or append-only file, maybe compressed; an append-only folder;\n"
            "or the URL of a server, of a cluster's node or of a sentinel:\n"
            "redis[s]://[USER:PASSWORD@]HOST[:PORT].\n"
-           "\n"
-           "  -s, --server HOST:PORT[,..]  ports of any nodes; the first that answers\n"
-           "                       is asked (required)\n"
-           "      --by WHAT        rebalance: bytes, ops or slots\n"
-           "      --db N           delete: only in this database, not in all\n"
-           "      --json           JSON instead of text\n"
-           "      --yes            change without asking\n"
-           "      --watch          after a change has begun, go on as watch\n"
-           "      --rest           group add: take all keys that are in no other group\n"
-           "      --keep           group add: never evict the keys of the group\n"
-           "      --escaped        group add, tenant set: \\xNN in a prefix is a byte\n"
-           "  -h, --help           print this and exit\n"
-           "      --version        print the version and exit\n"
-           "\n" TENANT_OPTIONS_HELP "\n" TRANSFER_OPTIONS_HELP "\n" LOGIN_OPTIONS_HELP "\n"
+           "\n" COMMON_OPTIONS_HELP "\n" TENANT_OPTIONS_HELP "\n" TRANSFER_OPTIONS_HELP
+           "\n" LOGIN_OPTIONS_HELP "\n"
            "Exit codes: 0 all is well; 1 a problem was found; 2 wrong usage; 3 cannot\n"
            "connect; 4 refused, or not what was asked for; 5 not confirmed; 6 not begun\n"
            "in time; 7 waits for a node; 8 the source cannot be used; 9 not finished.\n"
@@ -618,7 +621,42 @@ static int parse_database(struct ring_options *out, const char *word, char error
                        word, DATABASES_MAX - 1);
         return TORC_EINVAL;
     }
+    if (out->database >= 0 && out->database != (int)number) {
+        (void)snprintf(error, RING_ERROR_SIZE,
+                       "--db: given twice; accepted: one database for each command");
+        return TORC_EINVAL;
+    }
     out->database = (int)number;
+    return TORC_OK;
+}
+
+/* A URL may end with /0, as those of applications do. Then no key of another database may be
+ * destroyed, and a verb that covers other databases says so. */
+static int follow_url_database(struct ring_options *out, char error[RING_ERROR_SIZE])
+{
+    const struct import_request *import = &out->import;
+    if (!url_names_database(out->seeds) &&
+        !(import->is_url && url_names_database(import->source))) {
+        return TORC_OK;
+    }
+    if (out->verb == RING_DELETE && out->database > 0) {
+        (void)snprintf(error, RING_ERROR_SIZE, "--db %d: the URL names database 0; leave one out",
+                       out->database);
+        return TORC_EINVAL;
+    }
+    if (import->flush || import->replace) {
+        (void)snprintf(error, RING_ERROR_SIZE,
+                       "%s: covers all databases, but a URL names database 0; leave out its /0",
+                       import->flush ? "--flush" : "--replace");
+        return TORC_EINVAL;
+    }
+    const bool tenant_spans_all = out->tenant.word_count > 0 && out->database < 0;
+    if (out->verb == RING_DELETE) {
+        out->database = 0;
+    } else if (import->source != NULL || out->verb == RING_EXPORT ||
+               out->verb == RING_GROUP_CHANGE || tenant_spans_all) {
+        out->warning = "this covers all databases, though a URL names database 0";
+    }
     return TORC_OK;
 }
 
@@ -722,5 +760,6 @@ int ring_options_parse(struct ring_options *out, int argc, char **argv, char err
     words.count = argc - optind;
     words.words = argv + optind;
     int result = parse_verb(out, words, error);
-    return result == TORC_OK ? check(out, &words, error) : result;
+    result = result == TORC_OK ? check(out, &words, error) : result;
+    return result == TORC_OK ? follow_url_database(out, error) : result;
 }

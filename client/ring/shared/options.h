@@ -110,7 +110,8 @@ struct ring_options {
     int key_count;
     const char *prefix;           /* of RING_PREFIXES; "" = all keys. Borrowed from argv */
     const char *pattern;          /* of RING_DELETE; borrowed from argv */
-    int database;                 /* of --db; -1 = not given */
+    int database;                 /* of --db, or of the URL for delete; -1 = not given */
+    const char *warning;          /* about the command line; static. NULL = none */
     struct change_request change; /* of RING_PLAN and RING_CHANGE */
     struct group_request group;   /* of RING_GROUP_CHANGE */
     struct tenant_request tenant; /* of RING_TENANT_CHANGE */

@@ -338,7 +338,8 @@ def test_a_url_of_valkey_and_a_password_file_with_a_blank(source, target, tmp_pa
     (tmp_path / "password").write_text("secret \n")
     assert_unusable(target, url, UNREACHABLE, "the password in the file ends with a blank",
                     "--source-password-file", tmp_path / "password")
-    assert "copied 1 keys" in well(target, "import", url.replace("//", "//default:secret@") + "/0")
+    code, out, err = run(target, "import", url.replace("//", "//default:secret@") + "/0")
+    assert code == 0 and "copied 1 keys" in out and "covers all databases" in err
     code, _, err = run(target, "compare", f"valkeys://{address(target[0])}")
     assert code == UNREACHABLE and "TLS" in err
 
