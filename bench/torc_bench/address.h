@@ -1,5 +1,5 @@
 /*
- * HOST:PORT as a user writes it and as servers advertise it. Values, no sockets: bench/socket.h
+ * HOST:PORT as a user writes it and as servers advertise it. Values, no sockets: connection.h
  * turns one into a connection.
  */
 #ifndef TORC_BENCH_ADDRESS_H
