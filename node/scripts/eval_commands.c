@@ -31,6 +31,7 @@
 #include "node/scripts/known_scripts.h"
 #include "node/scripts/run_script.h"
 #include "node/scripts/script_access.h"
+#include "node/scripts/script_debug.h"
 #include "node/scripts/script_worker.h"
 #include "node/scripts/scripts.h"
 
@@ -208,6 +209,18 @@ static void begin_long(struct call *call, const struct script_request *request,
 
 /* ---- as the client sends it ---- */
 
+/* False: an error was replied. A script in MULTI was checked for SCRIPT DEBUG when it was queued.
+ */
+static bool may_run(struct call *call)
+{
+    const char *refusal = call->inner ? NULL : script_debug_take_refusal(call->session);
+    if (refusal != NULL) {
+        reply_error(call->reply, "%s", refusal);
+        return false;
+    }
+    return known_scripts_allowed(call);
+}
+
 /* False: an error was replied. */
 static bool read_arguments(struct call *call, struct script_request *request)
 {
@@ -316,7 +329,7 @@ static bool remember(struct call *call, struct bytes text)
 static void eval(struct call *call, bool readonly)
 {
     struct script_request request = {.text = call->argv[1], .readonly = readonly};
-    if (!known_scripts_allowed(call) || !read_arguments(call, &request)) {
+    if (!may_run(call) || !read_arguments(call, &request)) {
         return;
     }
     if (remember(call, request.text)) {
@@ -341,7 +354,7 @@ static void fcall(struct call *call, bool readonly)
     struct script_request request = {
         .text = call->argv[1], .is_function = true, .readonly = readonly};
     const struct library_set *set = NULL;
-    if (!known_scripts_allowed(call)) {
+    if (!may_run(call)) {
         return;
     }
     if (has_functions(call) && (set = script_worker_libraries(call->worker)) != NULL &&
@@ -417,7 +430,7 @@ static void evalsha(struct call *call, bool readonly)
         reply_error(call->reply, UNKNOWN_SCRIPT);
         return;
     }
-    if (!known_scripts_allowed(call) || !read_arguments(call, &request)) {
+    if (!may_run(call) || !read_arguments(call, &request)) {
         return;
     }
     struct known_script *known = script_worker_find(call->worker, call->argv[1]);

@@ -167,12 +167,3 @@ void script_kill_command(struct call *call)
 {
     scripts_kill(call, false);
 }
-
-void script_debug_command(struct call *call)
-{
-    if (call_argument_is(call, 2, "no")) {
-        reply_ok(call->reply);
-    } else {
-        refused_command(call);
-    }
-}

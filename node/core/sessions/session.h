@@ -118,6 +118,7 @@ struct session {
     uint16_t next_database;           /* to be selected once the EXEC under way has succeeded */
     uint16_t moving_database;         /* the database that was selected when it set `moving` */
     uint8_t moving;                   /* enum session_moving */
+    bool wants_debugger;              /* for its next script: see scripts/script_debug.h */
 
     /* registry lock */
     unsigned worker_index; /* the worker that owns it may read it without the lock */

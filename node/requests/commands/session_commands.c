@@ -128,6 +128,7 @@ void reset_command(struct call *call)
     session->pipeline_order = ORDER_DEFAULT;
     session->counts_nodes = false;
     session->moving = MOVING_OFF;
+    session->wants_debugger = false;
     session->readonly = false;
     session_select(session, 0);
     /* Before a login, the filters hold only the login deadline and the count of requests. RESET

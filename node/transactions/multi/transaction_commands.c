@@ -22,6 +22,7 @@
 #include "node/resp/number.h"
 #include "node/scripts/script_access.h"
 #include "node/scripts/script_cache.h"
+#include "node/scripts/script_debug.h"
 #include "node/transactions/batch/batch.h"
 #include "node/transactions/multi/local_commands.h"
 #include "node/transactions/multi/transaction.h"
@@ -289,6 +290,9 @@ static enum filtered before(struct connection *connection, const struct prepared
                             ? "ERR TORC.ONCE cannot be part of a transaction"
                             : find_fault(connection->worker->node, session->transaction, command);
     const struct node *node = connection->worker->node;
+    if (fault == NULL && (command->flags & COMMAND_SCRIPT) != 0) {
+        fault = script_debug_take_refusal(session);
+    }
     if (fault == NULL && lacks_script(node, prepared)) {
         return FILTER_REWRITE;
     }

@@ -1,0 +1,44 @@
+"""A script that its sender believes to run in a debugger changes nothing."""
+
+import subprocess
+
+import pytest
+
+WRITE = "return redis.call('incr', 'runs')"
+REFUSED = "it follows SCRIPT DEBUG"
+
+
+@pytest.mark.parametrize("option", ["--ldb", "--ldb-sync-mode"])
+def test_the_dry_run_of_redis_cli(cluster, tmp_path, option):
+    (tmp_path / "script").write_text(WRITE)
+    done = subprocess.run(["redis-cli", "-p", str(cluster[0].port), option, "--eval", tmp_path / "script"],
+                          input="", capture_output=True, text=True, timeout=60)
+    assert cluster[0].ask("GET", "runs") is None
+    assert REFUSED in done.stdout
+
+
+def test_only_the_next_script_of_that_connection_is_refused(cluster):
+    with cluster[0].raw() as raw:
+        sha = raw.command("SCRIPT", "LOAD", WRITE)
+        for script in (("EVAL", WRITE, 1, "runs"), ("EVALSHA", sha, 0), ("FCALL", "any", 0)):
+            assert "no debugger" in str(raw.attempt("SCRIPT", "DEBUG", "YES"))
+            raw.command("DEL", "runs")
+            assert cluster[0].ask("EVAL", WRITE, 0) == 1
+            assert REFUSED in str(raw.attempt(*script))
+            assert raw.command("EVAL", WRITE, 0) == 2
+
+
+def test_its_transaction_is_discarded(cluster):
+    with cluster[0].raw() as raw:
+        raw.attempt("SCRIPT", "DEBUG", "YES")
+        raw.command("MULTI")
+        assert REFUSED in str(raw.attempt("EVAL", WRITE, 1, "runs"))
+        assert "EXECABORT" in str(raw.attempt("EXEC"))
+
+
+@pytest.mark.parametrize("command", ["SCRIPT DEBUG NO", "RESET"])
+def test_a_client_can_take_it_back(cluster, command):
+    with cluster[0].raw() as raw:
+        raw.attempt("SCRIPT", "DEBUG", "YES")
+        raw.command(*command.split())
+        assert raw.command("EVAL", WRITE, 0) == 1
