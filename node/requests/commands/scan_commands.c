@@ -13,8 +13,8 @@
  * further, it drops the keys of that slot and of all later ones.
  *
  * A script that loops over SCAN pays a round trip to all nodes for each page, and keeps its slots
- * locked meanwhile. So in a transaction a node goes on beyond `count`, until it has found its share
- * of SCAN_PAGE_SIZE or has visited TRANSACTION_VISITS keys.
+ * locked meanwhile. So in a transaction a node goes on beyond `count`, until it has found `count`
+ * keys that match, or its share of SCAN_PAGE_SIZE, or has visited TRANSACTION_VISITS keys.
  */
 #include "node/commands/handlers.h"
 #include "node/commands/shared/name_filter.h"
@@ -243,8 +243,8 @@ void torc_scan_command(struct call *call)
                              .keys = {.out = &keys, .protocol = call->reply->protocol}};
     /* An older node stops after COUNT keys, and the merge drops all that lies beyond them. */
     if (call->transaction != NULL && node_may_use(call->worker->node, FEATURE_SCAN_PAGES)) {
-        /* One share is spare, because a table may visit a few keys more than it is asked to. */
-        walk.share = SCAN_PAGE_SIZE / (worker_view(call->worker)->node_count + 1u);
+        const size_t most = scan_page_share(SCAN_PAGE_SIZE, worker_view(call->worker)->node_count);
+        walk.share = count < most ? count : most;
     }
     struct scan_position next = scan_walk(call, &walk, position, scan_collect_slot, &result);
     if (result.out.failed || keys.failed) {

@@ -47,6 +47,7 @@ struct gather_wrapper {
     struct bytes argument;
     const struct reply_merge *merge; /* in place of that of the wrapped command */
     bool only_here;                  /* no other node gets a part */
+    unsigned earlier_pages;          /* of a SCAN: see scan_request_grow */
 };
 /* Sends a command to every node that is up (ROUTE_ALL_...), and later finishes `request`. `wrapper`
  * may be NULL. With a wrapper, the request needs no client. */

@@ -171,6 +171,9 @@ void gather_nodes(struct request *request, const struct execution *execution,
     part.slot = FRAME_NO_SLOT;
     /* Starting a part may switch to a newer view, so keep this one for the whole loop. */
     const struct view *view = view_retain(worker_view(worker));
+    if (wrapper != NULL && execution->command->merge == &merge_scan) {
+        scan_request_grow(&scan, wrapper->earlier_pages, view->node_count);
+    }
     struct bytes *wrapped = wrapper != NULL ? wrap(&part, wrapper) : NULL;
     struct gather *gather =
         wrapper != NULL && wrapped == NULL ? NULL : create_by_node(request, view);

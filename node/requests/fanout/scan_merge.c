@@ -6,6 +6,9 @@
 #include <hiredis/hiredis.h>
 #include <stdlib.h>
 
+#define PAGES_BEFORE_GROWTH 8
+#define COUNT_AT 3 /* index of the count in torc.scan */
+
 static struct bytes int64_text(char out[NUMBER_INT64_SIZE], int64_t value)
 {
     return (struct bytes){out, format_int64(out, value)};
@@ -38,7 +41,7 @@ bool scan_request_build(struct scan_request *request, const struct command_table
         request->argv[argc++] = BYTES_LITERAL("TYPE");
         request->argv[argc++] = options.type;
     }
-    request->page_size = options.count > SCAN_PAGE_SIZE ? options.count : SCAN_PAGE_SIZE;
+    request->page_size = options.count;
     *out = *scan;
     /* out->command is only for the nodes. The client's own command says how to combine the
      * replies. */
@@ -46,6 +49,21 @@ bool scan_request_build(struct scan_request *request, const struct command_table
     out->argv = request->argv;
     out->argc = argc;
     return true;
+}
+
+void scan_request_grow(struct scan_request *request, unsigned earlier_pages, size_t node_count)
+{
+    const size_t count = request->page_size;
+    size_t size = count;
+    for (unsigned page = PAGES_BEFORE_GROWTH; page <= earlier_pages && size < SCAN_PAGE_SIZE;
+         page++) {
+        size += (size + 1) / 2;
+        request->page_size = size < SCAN_PAGE_SIZE ? size : SCAN_PAGE_SIZE;
+    }
+    const size_t share = scan_page_share(request->page_size, node_count);
+    if (share > count) {
+        request->argv[COUNT_AT] = int64_text(request->count, (int64_t)share);
+    }
 }
 
 static redisReply *read_part(const struct buf *part)

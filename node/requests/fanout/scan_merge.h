@@ -24,7 +24,7 @@ struct scan_request {
     char place[NUMBER_INT64_SIZE];
     char count[NUMBER_INT64_SIZE];
     struct bytes argv[SCAN_REQUEST_ARGUMENTS_MAX];
-    size_t page_size; /* in a transaction: see SCAN_PAGE_SIZE */
+    size_t page_size; /* COUNT, until scan_request_grow raises it */
 };
 
 /* Builds the request between nodes from a client's SCAN. *out is `scan` with another command and
@@ -33,6 +33,18 @@ struct scan_request {
 bool scan_request_build(struct scan_request *request, const struct command_table *commands,
                         const struct key_groups *groups, const struct execution *scan,
                         struct execution *out, struct reply_writer *writer) TORC_MUST_USE;
+
+/* Raises the page size of a built request, for a transaction that has had `earlier_pages` of this
+ * scan. A script may read the values of a whole page, so the first pages respect COUNT. Later ones
+ * grow, so that a long loop needs few round trips. */
+void scan_request_grow(struct scan_request *request, unsigned earlier_pages, size_t node_count);
+
+/* One node's share of a page. One share is spare, because a table may visit a few keys more than it
+ * is asked to. */
+static inline size_t scan_page_share(size_t page_size, size_t node_count)
+{
+    return page_size / (node_count + 1);
+}
 
 /* Merges the nodes' answers. The new cursor is the lowest position that any node reached, or an
  * earlier one if `page_size` demands it (0 = no limit). A page never ends before its first slot

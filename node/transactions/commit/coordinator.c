@@ -230,6 +230,7 @@ static bool release_all(struct coordinator *self)
     buf_deinit(&slots);
     ballot_deinit(&self->ballot);
     plan_restart(self->plan);
+    self->scan_pages = 0;
     return release_home(self);
 }
 
@@ -453,6 +454,7 @@ static void execute_again(struct coordinator *self)
     }
     self->votes_last = true;
     plan_restart(self->plan);
+    self->scan_pages = 0;
     begin_execution(self, true);
 }
 

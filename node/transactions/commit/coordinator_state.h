@@ -101,6 +101,7 @@ struct coordinator {
     bool is_long;         /* helpers do the work in the slots too */
     bool gives_way;       /* could continue at once, but yields to the worker's other work */
     unsigned attempts;
+    unsigned scan_pages; /* that this execution has asked for, since its last SCAN 0 */
     struct round_size round;
     struct script_progress scripts;
     enum help help;

@@ -165,7 +165,8 @@ bool rpc_send_to_all(struct join *join, const struct rpc *rpc, const struct comm
         .command = command_find(worker->node->commands, bytes_of(rpc->command)),
         .argument = buf_bytes(&child->text),
         .merge = command_flushes(command) ? &merge_arrays : command->merge,
-        .only_here = only_here};
+        .only_here = only_here,
+        .earlier_pages = rpc->earlier_pages};
     const struct execution execution = {.command = command,
                                         .argv = rpc->argv,
                                         .argc = rpc->argc,

@@ -26,11 +26,12 @@ struct rpc {
     const struct transaction_head *head; /* the first argument; names the slot */
     const struct bytes *argv;            /* the remaining arguments */
     size_t argc;
-    int protocol;        /* of the reply; 0 = RESP2 */
-    uint16_t database;   /* of the commands among the arguments */
-    struct buf *encoded; /* optional: the result of rpc_encode, which the RPC takes over */
-    struct buf *reply;   /* optional: the result of rpc_execute, which the RPC only delivers */
-    void *context;       /* becomes the child's context */
+    int protocol;           /* of the reply; 0 = RESP2 */
+    uint16_t database;      /* of the commands among the arguments */
+    struct buf *encoded;    /* optional: the result of rpc_encode, which the RPC takes over */
+    struct buf *reply;      /* optional: the result of rpc_execute, which the RPC only delivers */
+    void *context;          /* becomes the child's context */
+    unsigned earlier_pages; /* of a SCAN: see scan_request_grow */
 };
 
 /* The reply may arrive before rpc_send returns. False: nothing was sent, and no reply will come. */

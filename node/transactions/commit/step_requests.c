@@ -4,6 +4,7 @@
  * A step goes alone if it is large or long, if it has to wait for its slot, and in an older
  * cluster.
  */
+#include "node/commands/handlers.h"
 #include "node/transactions/commit/coordinator_state.h"
 #include "node/transactions/commit/rpc.h"
 
@@ -47,6 +48,18 @@ static bool has_syncing_leader(const struct view *view, uint16_t slot)
            view->nodes[owners[0]].status == NODE_SYNCING;
 }
 
+/* If the step is a SCAN, counts it, and returns how many pages of its scan came before. */
+static unsigned count_scan_page(struct coordinator *self, const struct step *step)
+{
+    if (step->command == NULL || step->command->handler != scan_command) {
+        return 0;
+    }
+    if (bytes_equal(step->argv[1], BYTES_LITERAL("0"))) {
+        self->scan_pages = 0;
+    }
+    return self->scan_pages++;
+}
+
 /* `is_last`: the vote request may follow without waiting for the step's reply. */
 static void ask_alone(struct coordinator *self, struct step *step, bool is_last)
 {
@@ -73,7 +86,8 @@ static void ask_alone(struct coordinator *self, struct step *step, bool is_last)
                             .database = plan_database(self->plan),
                             .encoded = &step->request,
                             .reply = step->is_executed ? &step->reply : NULL,
-                            .context = step};
+                            .context = step,
+                            .earlier_pages = count_scan_page(self, step)};
     step->is_executed = false;
     if (!(step->command != NULL
               ? rpc_send_to_all(&self->rpcs, &rpc, step->command, self->direct != NULL)

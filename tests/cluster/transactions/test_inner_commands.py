@@ -8,6 +8,7 @@ import pytest
 import redis
 
 from differential import Wire
+from filling import fill, numbered
 from placement import keys_of
 from torc_cluster import encode, key_for, slot_of, wait_until
 from users import add_user, forget_users, login, set_user
@@ -110,10 +111,31 @@ def test_a_script_scans_in_few_pages_that_it_can_unpack(cluster, tag):
     assert cluster[0].ask("MSET", *[word for key in keys for word in (key, 1)]) == b"OK"
     found, sizes = scan("MATCH", "*777")
     assert found == [key for key in keys if key.endswith(b"777")] and len(sizes) <= 2
-    for options in ((), ("COUNT", 900)):
-        found, sizes = scan(*options)
-        assert found == keys and len(sizes) <= 25 and max(sizes) <= 1000
+    found, sizes = scan()
+    assert found == keys and len(sizes) <= 45 and max(sizes) <= 1000
+    assert max(sizes[:8]) <= 40  # within a slot, a page ends only between buckets
+    found, sizes = scan("COUNT", 900)
+    assert found == keys and len(sizes) <= 25 and max(sizes) <= 1000
     assert scan("COUNT", 6001) == (keys, [6000])
+
+
+def test_each_new_scan_respects_count(cluster):
+    fill(cluster[0], numbered("key:", 500), "1")
+    again = "local page for _ = 1, 20 do page = redis.call('scan', 0, 'count', 5) end return page[2]"
+    with cluster[0].raw() as raw:
+        assert 0 < len(raw.command("EVAL", again, 0)) <= 5
+        raw.command("MULTI")
+        raw.command("SCAN", 0, "COUNT", 5)
+        assert 0 < len(raw.command("EXEC")[0][1]) <= 5
+
+
+@pytest.mark.long
+def test_a_script_can_read_the_large_values_of_a_page(new_cluster):
+    node = new_cluster(3, ["--memory", "96mb"])[0]
+    fill(node, numbered("key:", 3000), b"x" * 50000)
+    script = "return #redis.call('mget', unpack(redis.call('scan', 0, 'count', 10)[2]))"
+    with node.raw() as raw:
+        assert 0 < raw.command("EVAL", script, 0) <= 10
 
 
 def test_what_redis_refuses_in_scripts_is_refused(cluster):

@@ -195,8 +195,8 @@ def expect_scan_pages(cluster, node, are_large):
     with node.raw() as raw:
         assert raw.command("SELECT", 7) == b"OK"
         assert raw.command("MSET", *(word for key in keys for word in (key, 1))) == b"OK"
-        page = raw.command("EVAL", "return redis.call('SCAN', 0)[2]", 0)
-        assert (len(page) == len(keys)) == are_large
+        cursor = raw.command("EVAL", "return redis.call('SCAN', 0, 'MATCH', '*absent')[1]", 0)
+        assert (cursor == b"0") == are_large
         assert raw.command("DEL", *keys) == len(keys)
 
 
