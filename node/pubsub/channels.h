@@ -33,6 +33,7 @@ struct subscription {
     struct subscription *own_next, *own_previous; /* of the client, oldest first */
     /* Of the request whose reply confirms the subscription; 0 = confirmed at once. */
     uint64_t sequence;
+    uint64_t number; /* see last_subscription in struct pubsub */
     bool may_search; /* see channels_add */
 };
 

@@ -16,7 +16,8 @@
 /* The bytes of a message, which several workers read. */
 struct shared_text {
     _Atomic unsigned references;
-    struct message message; /* its bytes follow */
+    uint64_t last_subscription; /* that gets it */
+    struct message message;     /* its bytes follow */
     char bytes[];
 };
 
@@ -32,7 +33,8 @@ static void release(struct shared_text *text)
     }
 }
 
-static void deliver_own(struct worker *worker, const struct message *message);
+static void deliver_own(struct worker *worker, const struct message *message,
+                        uint64_t last_subscription);
 
 static void open_message(struct worker *worker, struct pubsub_mail *mail)
 {
@@ -42,12 +44,12 @@ static void open_message(struct worker *worker, struct pubsub_mail *mail)
     audience->workers = 0;
     channels_hear(worker->node->pubsub->channels, worker->index, message->text->message.kind,
                   message->text->message.channel, audience);
-    deliver_own(worker, &message->text->message);
+    deliver_own(worker, &message->text->message, message->text->last_subscription);
     release(message->text);
     free(message);
 }
 
-static struct shared_text *copy_text(const struct message *message)
+static struct shared_text *copy_text(const struct message *message, uint64_t last_subscription)
 {
     const struct bytes channel = message->channel, payload = message->payload;
     struct shared_text *text = malloc(sizeof(*text) + channel.size + payload.size);
@@ -61,6 +63,7 @@ static struct shared_text *copy_text(const struct message *message)
         memcpy(text->bytes + channel.size, payload.data, payload.size);
     }
     atomic_init(&text->references, 1);
+    text->last_subscription = last_subscription;
     text->message = (struct message){.kind = message->kind,
                                      .source = message->source,
                                      .channel = {text->bytes, channel.size},
@@ -74,10 +77,9 @@ static void stop_without_memory(struct worker *worker)
     abort(); /* otherwise they would miss some without knowing it */
 }
 
-/* Posts the message to these workers, by their bits. */
-static void post(struct worker *worker, const struct message *message, uint64_t workers)
+/* Posts the message to these workers, by their bits. Takes `text` over; NULL = no memory. */
+static void post(struct worker *worker, struct shared_text *text, uint64_t workers)
 {
-    struct shared_text *text = copy_text(message);
     for (unsigned i = 0; i < worker->node->worker_count; i++) {
         if ((workers >> i & 1) == 0) {
             continue;
@@ -119,7 +121,8 @@ static bool skips_direct_port(const struct node *node, const struct message *mes
 }
 
 /* To the clients of this worker that have subscribed to the channel, or to a pattern. */
-static void deliver_to(struct worker *worker, struct hearer hearer, const struct message *message)
+static void deliver_to(struct worker *worker, struct hearer hearer, const struct message *message,
+                       uint64_t last_subscription)
 {
     const struct channel *channel = hearer.channel;
     struct pubsub *pubsub = worker->node->pubsub;
@@ -129,7 +132,8 @@ static void deliver_to(struct worker *worker, struct hearer hearer, const struct
     for (const struct subscription *at = channel->first[worker->index]; at != NULL; at = at->next) {
         struct connection *connection = at->connection;
         struct buf *text = &texts[connection->session.protocol == 3];
-        if (skips_direct && connection->session.access == ACCESS_DIRECT) {
+        if (at->number > last_subscription ||
+            (skips_direct && connection->session.access == ACCESS_DIRECT)) {
             continue;
         }
         if (hearer.is_unknown) {
@@ -160,7 +164,8 @@ static bool may_deliver(const struct worker *worker)
 }
 
 /* To everybody in the worker's audience. */
-static void deliver_to_audience(struct worker *worker, const struct message *message)
+static void deliver_to_audience(struct worker *worker, const struct message *message,
+                                uint64_t last_subscription)
 {
     struct buf *own = &pubsub_worker_of(worker)->audience.own;
     if (own->failed) {
@@ -170,22 +175,24 @@ static void deliver_to_audience(struct worker *worker, const struct message *mes
         struct hearer hearer;
         memcpy(&hearer, buf_head(own), sizeof(hearer));
         buf_consume(own, sizeof(hearer));
-        deliver_to(worker, hearer, message);
+        deliver_to(worker, hearer, message, last_subscription);
     }
     buf_reset(own, KEPT_BYTES);
 }
 
 /* Like deliver_to_audience, but withholds the message until the lease is back. */
-static void deliver_own(struct worker *worker, const struct message *message)
+static void deliver_own(struct worker *worker, const struct message *message,
+                        uint64_t last_subscription)
 {
     struct pubsub_worker *own = pubsub_worker_of(worker);
     if (buf_size(&own->audience.own) == 0 ||
         (buf_size(&own->withheld) == 0 && may_deliver(worker))) {
-        deliver_to_audience(worker, message);
+        deliver_to_audience(worker, message, last_subscription);
         return;
     }
     message_write(&own->withheld, message);
     write_u8(&own->withheld, (uint8_t)message->source);
+    write_u64(&own->withheld, last_subscription);
     buf_reset(&own->audience.own, KEPT_BYTES);
     if (own->withheld.failed) {
         stop_without_memory(worker);
@@ -203,14 +210,16 @@ void deliver_withheld(struct worker *worker)
     reader_init(&reader, buf_bytes(&own->withheld));
     while (message_next(&reader, &message)) {
         message.source = (enum message_source)read_u8(&reader);
+        const uint64_t last_subscription = read_u64(&reader);
         channels_hear(worker->node->pubsub->channels, worker->index, message.kind, message.channel,
                       &own->audience);
-        deliver_to_audience(worker, &message);
+        deliver_to_audience(worker, &message, last_subscription);
     }
     buf_deinit(&own->withheld);
 }
 
-size_t deliver_here(struct worker *worker, const struct message *message)
+size_t deliver_here(struct worker *worker, const struct message *message,
+                    uint64_t last_subscription)
 {
     struct pubsub *pubsub = worker->node->pubsub;
     struct audience *audience = &pubsub_worker_of(worker)->audience;
@@ -218,17 +227,20 @@ size_t deliver_here(struct worker *worker, const struct message *message)
     audience->workers = 0;
     channels_hear(pubsub->channels, worker->index, message->kind, message->channel, audience);
     const size_t count = audience->count;
+    if (last_subscription == ALL_SUBSCRIPTIONS) {
+        last_subscription = atomic_load(&pubsub->last_subscription);
+    }
     /* Do not overtake messages that other workers have posted. */
     const bool behind = !mailbox_is_empty(&pubsub_worker_of(worker)->mail);
     const uint64_t posted =
         behind ? audience->workers : audience->workers & ~(UINT64_C(1) << worker->index);
     if (posted != 0) {
-        post(worker, message, posted);
+        post(worker, copy_text(message, last_subscription), posted);
     }
     if (behind) {
         buf_reset(&audience->own, KEPT_BYTES);
     } else {
-        deliver_own(worker, message);
+        deliver_own(worker, message, last_subscription);
     }
     return count;
 }

@@ -10,6 +10,7 @@
 #include "node/os/mailbox.h"
 
 #include <stddef.h>
+#include <stdint.h>
 
 struct worker;
 
@@ -19,8 +20,12 @@ struct pubsub_mail {
     void (*open)(struct worker *worker, struct pubsub_mail *mail); /* takes the mail over */
 };
 
-/* Delivers the message at this node. Returns the number of subscriptions that it goes to. */
-size_t deliver_here(struct worker *worker, const struct message *message);
+#define ALL_SUBSCRIPTIONS UINT64_MAX
+
+/* Delivers the message to the subscriptions that this node has now, except those with a number
+ * above `last_subscription`. Returns how many subscriptions match the channel. */
+size_t deliver_here(struct worker *worker, const struct message *message,
+                    uint64_t last_subscription);
 /* Delivers the messages that came while the node had no lease, if the lease is back in the same
  * term. */
 void deliver_withheld(struct worker *worker);

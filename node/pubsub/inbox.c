@@ -68,7 +68,7 @@ static void deliver_batch(struct call *call, size_t first, struct last_batch *la
                                             is_event ? MESSAGE_OTHER_EVENT : MESSAGE_PUBLISHED,
                                         .channel = parts[1],
                                         .payload = parts[2]};
-        reply_integer(&writer, (int64_t)deliver_here(call->worker, &message));
+        reply_integer(&writer, (int64_t)deliver_here(call->worker, &message, ALL_SUBSCRIPTIONS));
     }
 }
 

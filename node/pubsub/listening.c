@@ -7,6 +7,7 @@
 #include "node/commands/handlers.h"
 #include "node/core/peers.h"
 #include "node/os/clock.h"
+#include "node/pubsub/events.h"
 #include "node/pubsub/pubsub.h"
 #include "node/resp/number.h"
 #include "node/resp/reply.h"
@@ -225,6 +226,7 @@ void torc_listens_command(struct call *call)
         return;
     }
     spin_lock(&node->pubsub->receiver_lock);
+    events_exclude_new_interest(call->worker, bus->peer->index);
     const int result = interest_receiver_read(node->pubsub->receiver, bus->peer->index, run,
                                               call->argv[2], &version);
     spin_unlock(&node->pubsub->receiver_lock);

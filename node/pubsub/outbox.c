@@ -227,8 +227,16 @@ static size_t next_listener(const struct worker *worker, const struct channel_pl
     return index;
 }
 
+const struct former_interest *former_interest_find(const struct former_interest *list, size_t peer)
+{
+    while (list != NULL && list->peer != peer) {
+        list = list->next;
+    }
+    return list;
+}
+
 void outbox_send(struct worker *worker, const struct message *message,
-                 struct publishing *publishing)
+                 struct publishing *publishing, const _Atomic(struct former_interest *) *former)
 {
     const size_t count = atomic_load_explicit(&worker->node->peers->count, memory_order_acquire);
     struct channel_places places;
@@ -238,6 +246,12 @@ void outbox_send(struct worker *worker, const struct message *message,
     channel_places_find(&places, message->kind, message->channel);
     for (size_t i = next_listener(worker, &places, 0); i < count;
          i = next_listener(worker, &places, i + 1)) {
+        /* Read after the present interest, because it is saved before that changes. */
+        const struct former_interest *before =
+            former == NULL ? NULL : former_interest_find(atomic_load(former), i);
+        if (before != NULL && !heard_has(&before->heard, &places)) {
+            continue;
+        }
         if (publishing != NULL) {
             publishing->missing++;
         }

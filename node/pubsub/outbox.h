@@ -12,6 +12,7 @@
 #define TORC_NODE_PUBSUB_OUTBOX_H
 
 #include "node/pubsub/delivery.h"
+#include "ring/interest/interest.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -29,10 +30,21 @@ struct publishing {
     size_t missing; /* outstanding answers: one for each message and node */
 };
 
+/* What another node listened to before it announced a change. Constant once it is in a list. */
+struct former_interest {
+    struct former_interest *next;
+    uint16_t peer;
+    struct heard heard;
+};
+
+/* NULL if the list has nothing of that peer. */
+const struct former_interest *former_interest_find(const struct former_interest *list, size_t peer);
+
 /* Sends the message to every other node that may have a listener, and counts these as missing.
- * `publishing`: NULL = nobody waits. */
+ * `publishing`: NULL = nobody waits. Unless `former` is NULL, a node in that list must have
+ * listened then too. Other threads may add to the list. */
 void outbox_send(struct worker *worker, const struct message *message,
-                 struct publishing *publishing);
+                 struct publishing *publishing, const _Atomic(struct former_interest *) *former);
 /* The number of nodes that outbox_send would send the message to. */
 size_t outbox_reaches(const struct worker *worker, const struct message *message);
 /* Before the loop sleeps: sends what was added. */

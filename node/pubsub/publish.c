@@ -35,14 +35,12 @@ bool publish_is_possible(const struct worker *worker)
            interest_receiver_is_ready(worker->node->pubsub->receiver, worker->term);
 }
 
-void publish_message(struct worker *worker, const struct message *message,
-                     struct publishing *publishing)
+/* publish_is_possible must be true. */
+static void publish_message(struct worker *worker, const struct message *message,
+                            struct publishing *publishing)
 {
-    const size_t count = deliver_here(worker, message);
-    if (publishing != NULL) {
-        publishing->count += count;
-    }
-    outbox_send(worker, message, publishing);
+    publishing->count += deliver_here(worker, message, ALL_SUBSCRIPTIONS);
+    outbox_send(worker, message, publishing, NULL);
 }
 
 /* ---- replies that wait for their messages ---- */
@@ -206,7 +204,7 @@ static void publish(struct call *call, enum listen_kind kind)
     const bool at_once = publish_is_possible(worker) && replies_may_publish(connection) &&
                          !session_is_subscribed(call->session);
     if (at_once && outbox_reaches(worker, &message) == 0) {
-        reply_integer(call->reply, (int64_t)deliver_here(worker, &message));
+        reply_integer(call->reply, (int64_t)deliver_here(worker, &message, ALL_SUBSCRIPTIONS));
         return;
     }
     struct request *request = async_request_begin(call);

@@ -13,16 +13,10 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-struct message;
-struct publishing;
 struct worker;
 
 /* True if this node has its lease, and knows the subscriptions of all other nodes. */
 bool publish_is_possible(const struct worker *worker);
-/* Sends a message to all subscribers. publish_is_possible must be true. For `publishing`, see
- * outbox_send. */
-void publish_message(struct worker *worker, const struct message *message,
-                     struct publishing *publishing);
 /* Publishes for the requests in worker->waits.publishers if possible, and fails those that have
  * waited too long. */
 void publish_waiting(struct worker *worker, uint64_t now_ms);

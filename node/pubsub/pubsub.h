@@ -42,6 +42,13 @@ struct pubsub {
     uint64_t sweep_at_ms;                 /* worker 0; monotonic */
     _Atomic(struct received *) received[INTEREST_PEERS_MAX]; /* by peer: see inbox.c */
     struct pubsub_worker *workers;
+    /* Subscriptions are numbered from 1. A message that has to wait remembers the last number, so
+     * that it reaches nobody who subscribes meanwhile. */
+    _Atomic uint64_t last_subscription;
+
+    struct spinlock events_lock;
+    struct event_batch *events; /* events_lock; waiting keyspace events, oldest first */
+    _Atomic bool has_events;    /* written under events_lock */
 };
 
 /* Of one worker. */
@@ -51,7 +58,6 @@ struct pubsub_worker {
     struct audience audience;   /* of the message that is being delivered */
     struct buf texts[2];        /* that message, encoded as RESP2 and RESP3 */
     struct buf withheld;        /* messages for its clients that wait for the lease */
-    struct event_batch *events; /* waiting keyspace events, oldest first: see events.h */
     uint64_t epoch;             /* of the last view that it has followed */
     uint64_t term;              /* the node's term in which this worker's clients subscribed */
 };

@@ -3,6 +3,7 @@
 #include "base/limits.h"
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
+#include "node/pubsub/events.h"
 #include "node/pubsub/listening.h"
 #include "node/pubsub/pubsub.h"
 #include "node/pubsub/subscriptions.h"
@@ -140,6 +141,7 @@ static void subscribe(struct call *call, enum listen_kind kind)
     }
     struct connection *connection =
         (void *)((char *)call->session - offsetof(struct connection, session));
+    events_exclude_new_subscribers(call->worker);
     for (size_t i = 0; i < count; i++) {
         add(connection, kind, names[i], request, writer);
     }

@@ -45,11 +45,15 @@ int subscriptions_add(struct connection *connection, enum listen_kind kind, stru
     const bool may_search = kind == LISTEN_PATTERN &&
                             session->searching_patterns < SEARCHING_PATTERNS_MAX &&
                             glob_searches(name);
+    /* Numbered first, so that it gets every message whose PUBLISH has counted it. */
+    const uint64_t number =
+        atomic_fetch_add(&connection->worker->node->pubsub->last_subscription, 1) + 1;
     struct subscription *added = channels_add(channels, worker, connection, kind, name, may_search);
     if (added == NULL) {
         return TORC_ENOMEM;
     }
     session->searching_patterns += may_search;
+    added->number = number;
     added->sequence = request == NULL ? 0 : request->sequence;
     LIST_APPEND(session->subscribed[kind], added, own_next, own_previous);
     count(session, kind, 1);

@@ -195,10 +195,9 @@ def test_switching_it_off_loses_no_key(new_cluster):
 
 
 def test_nobody_hears_of_it(new_cluster):
-    cluster = new_cluster(3)
+    cluster = new_cluster(3, ("--notify-keyspace-events", "KEA"))
     node = cluster.primary("key:0")
     write(node, range(100))
-    ok(node, "CONFIG", "SET", "notify-keyspace-events", "KEA")  # the events of the writes could come late
     with Wire(node.port, 30) as watcher:
         for words in (("HELLO", 3), ("CLIENT", "TRACKING", "ON"), ("WATCH", "key:0"), ("GET", "key:0")):
             watcher.command(*words)
