@@ -43,6 +43,7 @@
 #include "node/requests/fanout/room_request.h"
 #include "node/requests/machine/advance.h"
 #include "node/requests/machine/blocking.h"
+#include "node/requests/machine/client_review.h"
 #include "node/requests/machine/connection.h"
 #include "node/requests/machine/forward.h"
 #include "node/requests/machine/pause.h"
@@ -98,19 +99,23 @@ const struct session_filter *const node_filters[] = {
 
 /* ---- requests of other threads ---- */
 
-static void close_killed(struct worker *worker)
+static void review_clients(struct worker *worker)
 {
+    client_review_begin(worker);
     struct connection *connection = worker->connections;
     while (connection != NULL) {
         struct connection *next = connection->next;
-        if (atomic_load_explicit(&connection->session.kill_wanted, memory_order_relaxed) ||
-            !filters_review(worker->node, connection)) {
+        if (!filters_review(worker->node, connection)) {
+            atomic_store(&connection->session.kill_wanted, true);
+        }
+        if (atomic_load(&connection->session.kill_wanted)) {
             connection_close(connection);
         } else if (!connection_end_waiting(connection) && !connection->transport.reading) {
             connection_want_flush(connection); /* a pause may have ended */
         }
         connection = next;
     }
+    client_review_end(worker);
 }
 
 /* Closes the connections that clients have reset. This process may have been paused for long. A
@@ -159,7 +164,7 @@ static void on_wake(struct ev_loop *loop, ev_async *watcher, int events)
         command_stats_restart(&worker->command_stats);
     }
     if (atomic_exchange(&worker->look_at_clients, false)) {
-        close_killed(worker);
+        review_clients(worker);
     }
     if (atomic_load(&worker->node->draining)) {
         worker_begin(worker);
@@ -647,7 +652,9 @@ struct worker *worker_create(struct node *node, unsigned index)
     worker->loop = ev_loop_new(EVFLAG_AUTO);
     worker_attach(worker, &whole->parts);
     int listed = client_index_init(worker->client_index);
-    if (worker->loop == NULL || listed != TORC_OK) {
+    worker->review = client_review_create(worker);
+    if (worker->loop == NULL || listed != TORC_OK || worker->review == NULL) {
+        client_review_destroy(worker->review);
         client_index_deinit(worker->client_index);
         free(whole);
         return NULL;
@@ -734,6 +741,7 @@ void worker_destroy(struct worker *worker)
     view_release(worker->view);
     client_index_deinit(worker->client_index);
     ev_loop_destroy(worker->loop);
+    client_review_destroy(worker->review);
     argument_list_deinit(&worker->arguments);
     argument_list_deinit(&worker->replayed);
     argument_list_deinit(&worker->looked_at);

@@ -31,10 +31,10 @@ struct io_call;
 enum frame_kind {
     FRAME_HELLO = 1,
     FRAME_WELCOME = 2,
-    FRAME_REFUSED = 3,  /* payload: the reason, as text */
-    FRAME_REQUEST = 4,  /* payload: one command, RESP */
-    FRAME_RESPONSE = 5, /* payload: if executed, the reply, RESP */
-    FRAME_CANCEL = 6,   /* answer the blocking command with this id now; or see FRAME_MAY_CANCEL */
+    FRAME_REFUSED = 3,    /* payload: the reason, as text */
+    FRAME_REQUEST = 4,    /* payload: one command, RESP */
+    FRAME_RESPONSE = 5,   /* payload: if executed, the reply, RESP */
+    FRAME_CANCEL = 6,     /* end the blocking command, long read or waiting write with this id */
     FRAME_INVALIDATE = 7, /* a tracked key has changed; without a slot: any key may have */
     FRAME_WORKING = 8,    /* the request with this id takes long, and will be answered; level 1 */
     FRAME_PART = 9,       /* payload: a part of the large frame with this id; level 1 */

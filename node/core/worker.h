@@ -36,6 +36,7 @@ struct bus_connection;
 struct copy_audit_walk;
 struct client_index;
 struct guesses;
+struct client_review;
 struct compression_thread;
 struct connection;
 struct coordinators;
@@ -341,6 +342,9 @@ struct worker {
     uint64_t room_request;
     struct flush_run *flush; /* of worker 0; usually NULL: see delayed_flush.h */
     bool holds_clients;      /* some connection may be held: see requests/machine/pause.h */
+
+    /* constant */
+    struct client_review *review; /* see requests/machine/client_review.h */
 };
 
 /* Any thread. Makes the worker look at acknowledgements, views, kills and streams. */

@@ -15,6 +15,7 @@
 #include "node/memory/memory.h"
 #include "node/os/clock.h"
 #include "node/requests/commands/shared_change.h"
+#include "node/requests/machine/client_review.h"
 #include "node/requests/replies/async_reply.h"
 #include "ring/settings/settings_agreement.h"
 
@@ -47,6 +48,8 @@ struct settings_driver {
     bool syncing;                         /* this node's status in that view */
     bool has_view, was_member;            /* was_member: in an earlier run, or at level 0 */
     int refused_last;                     /* the last error for which a message was refused */
+    uint64_t reviews[WORKERS_MAX];        /* by worker: its review after the users last changed */
+    uint64_t reviews_until_ms;            /* when to stop waiting for those; monotonic clock */
 };
 
 struct letter {
@@ -210,11 +213,34 @@ static void apply(struct settings_driver *driver)
     apply_options(driver, settings);
 }
 
+static void ask_for_reviews(struct settings_driver *driver)
+{
+    const struct node *node = driver->node;
+    for (unsigned i = 0; i < node->worker_count; i++) {
+        driver->reviews[i] = client_review_ask(node->workers[i], NULL);
+    }
+    driver->reviews_until_ms = clock_monotonic_ms() + client_review_limit_ms(node);
+}
+
+/* True while a client that has lost its rights may still be served. */
+static bool awaits_reviews(const struct settings_driver *driver, uint64_t now_ms)
+{
+    const struct node *node = driver->node;
+    for (unsigned i = 0; now_ms < driver->reviews_until_ms && i < node->worker_count; i++) {
+        if (!client_review_is_complete(node->workers[i], driver->reviews[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* This also confirms to the other nodes that the settings hold here. */
 static void write_down(struct settings_driver *driver)
 {
     uint64_t now_ms = clock_monotonic_ms();
     bool wanted = settings_agreement_must_write(driver->agreement) || driver->file.failing;
-    if (!wanted || takeover_driver_is_urgent(driver->takeover, now_ms)) {
+    if (!wanted || takeover_driver_is_urgent(driver->takeover, now_ms) ||
+        awaits_reviews(driver, now_ms)) {
         return;
     }
     const struct settings *settings = settings_agreement_settings(driver->agreement);
@@ -261,7 +287,11 @@ static void tell_access(struct settings_driver *driver)
             .shared = level_has(driver->level, FEATURE_SHARED_SETTINGS),
             .current = settings_agreement_is_current(driver->agreement),
             .was_member = driver->was_member};
+        const uint64_t generation = atomic_load(&driver->node->access->generation);
         access_follow(driver->node, &cluster);
+        if (atomic_load(&driver->node->access->generation) != generation) {
+            ask_for_reviews(driver);
+        }
     }
 }
 

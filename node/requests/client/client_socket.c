@@ -15,6 +15,7 @@
 #include "node/requests/client/read_ahead.h"
 #include "node/requests/machine/abandon.h"
 #include "node/requests/machine/advance.h"
+#include "node/requests/machine/client_review.h"
 #include "node/requests/machine/pause.h"
 #include "node/requests/peer/arrival.h"
 #include "node/requests/replies/cork.h"
@@ -184,6 +185,9 @@ static bool must_linger(const struct connection *connection)
 void connection_close(struct connection *connection)
 {
     struct worker *worker = connection->worker;
+    if (atomic_load(&connection->session.kill_wanted)) {
+        client_review_withdraw(connection);
+    }
     filters_ended(worker->node, &connection->session);
     client_leave_worker(connection);
     session_unregister(&worker->node->sessions, &connection->session);
@@ -217,6 +221,7 @@ bool connection_end_waiting(struct connection *connection)
     if (connection->blocked == NULL || wanted <= SESSION_BLOCKED) {
         return false;
     }
+    client_review_await(connection->blocked);
     blocking_end_early(connection->blocked,
                        wanted == SESSION_UNBLOCK_ERROR ? UNBLOCK_ERROR : UNBLOCK_TIMEOUT);
     return true;

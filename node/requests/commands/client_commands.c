@@ -3,6 +3,7 @@
 #include "node/core/node.h"
 #include "node/core/sessions/session.h"
 #include "node/requests/commands/session_commands.h"
+#include "node/requests/machine/client_review.h"
 #include "node/requests/machine/pause.h"
 #include "node/resp/number.h"
 
@@ -172,8 +173,9 @@ void client_unpause_command(struct call *call)
 }
 
 /* Makes the session's worker end its wait. False if it does not wait. */
-static bool unblock(struct node *node, uint64_t id, enum session_blocking how)
+static bool unblock(struct call *call, uint64_t id, enum session_blocking how)
 {
+    struct node *node = worker_node(call->worker);
     struct session_registry *registry = &node->sessions;
     bool unblocked = false;
     pthread_mutex_lock(&registry->lock);
@@ -182,7 +184,7 @@ static bool unblock(struct node *node, uint64_t id, enum session_blocking how)
             int blocked = SESSION_BLOCKED;
             unblocked = atomic_compare_exchange_strong(&session->blocking, &blocked, how);
             if (unblocked) {
-                node_wake_worker(node, session->worker_index);
+                (void)client_review_ask(node->workers[session->worker_index], call->answer);
             }
             break;
         }
@@ -203,6 +205,6 @@ void client_unblock_command(struct call *call)
         return;
     }
     bool error = call->argc == 4 && call_argument_is(call, 3, "error");
-    reply_integer(call->reply, unblock(worker_node(call->worker), (uint64_t)id,
+    reply_integer(call->reply, unblock(call, (uint64_t)id,
                                        error ? SESSION_UNBLOCK_ERROR : SESSION_UNBLOCK_TIMEOUT));
 }

@@ -7,6 +7,7 @@
 #include "node/core/sessions/session.h"
 #include "node/requests/commands/client_filter.h"
 #include "node/requests/commands/session_commands.h"
+#include "node/requests/machine/client_review.h"
 
 /* Fields that have no meaning in Torc have the
  * value of an idle client in Redis. */
@@ -92,7 +93,7 @@ static size_t kill_matching(struct call *call, const struct client_filter *filte
             session_end(session); /* so that it still gets the reply */
         } else {
             atomic_store(&session->kill_wanted, true);
-            node_wake_worker(node, session->worker_index);
+            (void)client_review_ask(node->workers[session->worker_index], call->answer);
         }
         killed++;
     }

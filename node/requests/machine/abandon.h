@@ -1,7 +1,11 @@
 /*
  * A request is *abandoned* once nobody waits for its reply: its client was killed or has reset the
  * connection, its peer has cancelled it or is gone, or its transaction has let go of it. An
- * abandoned read that takes long is ended. All other requests go on.
+ * abandoned read that takes long is ended. Other requests go on, because a client may send a
+ * pipeline and close its socket.
+ *
+ * The requests of a killed client are also *withdrawn*: they are dropped unless their execution has
+ * begun. FRAME_CANCEL withdraws a forwarded write: see client_review.h.
  *
  * Abandoning only sets a flag. Those who do the long work look at it, and decide whether the
  * request only reads (node->only_reads):

@@ -44,6 +44,7 @@
     "not have been made"
 #define OVERTAKEN                                                                                  \
     "TRYAGAIN the reply to this read was lost, and a later one in the pipeline has passed it"
+#define WITHDRAWN "ERR the client was killed"
 #define STEP_WAIT_MS 50 /* see call_attempt; less than the shortest --proxy-timeout-ms */
 #define TRY_AGAIN_SECONDS 0.01
 #define WALKS_PER_SLICE 10 /* see retry_held_for_a_slice */
@@ -633,6 +634,12 @@ static bool may_be_dropped(const struct request *request)
            command_is_plain_read(request->command);
 }
 
+/* A command on several slots is not cut short once a part has begun. A pause holds all parts. */
+static bool is_withdrawn(const struct request *request)
+{
+    return whole_of(request)->is_withdrawn && (request->parent == NULL || request->paused);
+}
+
 static inline bool step_ready(struct request *request)
 {
     struct worker *worker = request->worker;
@@ -656,9 +663,14 @@ static inline bool step_ready(struct request *request)
             return replied(request, STATE_EXECUTED);
         }
     }
-    if (TORC_UNLIKELY(request_is_abandoned(request)) && may_be_dropped(request)) {
-        stat_add(&worker->stats.reads_dropped, 1);
-        return fail(request, REQUEST_DROPPED);
+    if (TORC_UNLIKELY(request_is_abandoned(request))) {
+        if (is_withdrawn(request)) {
+            return fail(request, WITHDRAWN);
+        }
+        if (may_be_dropped(request)) {
+            stat_add(&worker->stats.reads_dropped, 1);
+            return fail(request, REQUEST_DROPPED);
+        }
     }
     enum wait_reason reason = admit(worker, request->command, request->slot, is_first(request));
     if (reason == WAIT_EARLIER && (request->command->flags & COMMAND_WRITE) == 0 &&

@@ -119,7 +119,10 @@ struct request {
     /* some waits */
     void *context; /* for the module that has the request in STATE_UNDER_WAY */
     struct request *client_next, *client_previous; /* see request_list_by_client */
-    uint64_t heard; /* ack_set_heard when the deadline for the replicas was set */
+    union {
+        uint64_t awaited_until_ms; /* before STATE_EXECUTED: see client_review_await; or 0 */
+        uint64_t heard;            /* ack_set_heard when the deadline for the replicas was set */
+    };
 
     /* a write: see forward.h */
     uint64_t named_ms;                     /* when the request ID was assigned; monotonic clock */
@@ -189,6 +192,7 @@ struct request {
     bool needs_primary;          /* it may not become a zone read */
     bool is_repeated;            /* the client or the peer has sent this write before */
     bool is_stale;               /* from a peer, and must not be executed: see peer_requests.c */
+    bool is_withdrawn;           /* its client was killed, here or at a peer: see abandon.h */
     uint16_t switches_seen;      /* see key_check_switches_seen */
     uint16_t target_sent;        /* the peer to which it was last sent */
     uint32_t invalidation_stamp; /* remote_reads_stamp when it was sent */

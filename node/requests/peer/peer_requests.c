@@ -254,7 +254,7 @@ static bool follows_a_refused(struct bus_connection *bus, const struct frame *fr
     return is_refused(bus, frame->slot);
 }
 
-/* Ends the wait of a blocking command, or a long read, unless it is over. */
+/* Ends the wait of a blocking command, or a long read, unless it is over. Withdraws a write. */
 static void cancel_request(struct bus_connection *bus, uint64_t id)
 {
     struct request *at = bus->first;
@@ -265,6 +265,7 @@ static void cancel_request(struct bus_connection *bus, uint64_t id)
         blocking_end_early(at, UNBLOCK_TIMEOUT);
     } else if (at != NULL) {
         request_abandon(at);
+        at->is_withdrawn = (at->command->flags & COMMAND_WRITE) != 0;
         /* Cancels come in the order of this list, so the next search is short. */
         LIST_REMOVE(bus->first, at, next, previous);
         LIST_APPEND(bus->first, at, next, previous);

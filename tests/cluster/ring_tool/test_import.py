@@ -303,12 +303,9 @@ def test_a_file_that_may_replace_keys_outlives_a_lost_connection(new_cluster, tm
         ask(raw, "CLIENT PAUSE 60000 WRITE")
         process = begin(cluster, "import", tmp_path / "file", "--replace")
         wait_until(lambda: b"blocked_clients:1" in ask(raw, "INFO clients"))
-        ask(raw, "CLIENT KILL TYPE normal")
-        # Another worker closes the connection later. Without the pause, it could answer first.
-        await_line(process, "connecting to the cluster again")
-        ask(raw, "CLIENT UNPAUSE")
+        ask(raw, "CLIENT KILL TYPE normal", "CLIENT UNPAUSE")
         code, out, _ = end(process)
-        assert code == WELL and rows("\n" + out)["string"][0] == 2
+        assert code == WELL and "connecting to the cluster again" in out and rows(out)["string"][0] == 2
         assert ask(raw, "MGET a b") == [b"x", b"y"]
 
 

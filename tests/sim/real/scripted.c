@@ -169,6 +169,7 @@ const struct script scripts[] = {
     {"crowd-of-group-readers", with_three_nodes_and_no_fault, waits_of_a_crowd},
     {"job-of-a-stalled-waiter", with_three_nodes, waits_beside_a_stalled_waiter},
     {"unblock-after-a-lost-reply", with_three_nodes, waits_unblocked_after_a_lost_reply},
+    {"kill-over-a-slow-link", with_three_nodes, waits_ended_over_a_slow_link},
     {"turns-of-list-waiters", turns_set_up, turns_of_list_waiters},
     {"turns-of-group-readers", turns_set_up, turns_of_group_readers},
     {"turns-after-a-hand-over", turns_set_up, turns_after_a_hand_over},

@@ -316,3 +316,54 @@ void waits_unblocked_after_a_lost_reply(struct client *client)
     }
     scenario_end_load(client);
 }
+
+/* ---- a wait that another client ends ---- */
+
+#define SLOW_LINK (LEASE / 3)
+
+/* The waiter's node has a slow link to the primary. `command` comes through the third node. Returns
+ * how long it took. */
+static uint64_t end_a_wait(struct client *client, unsigned home, const char *command)
+{
+    struct client waiter;
+    struct client admin;
+    connect_waiter(&waiter, home);
+    connect_waiter(&admin, 1 - home);
+    must(client, client_call(client, "ACL SETUSER app on nopass allkeys +@all"));
+    must(&waiter, client_call(&waiter, "AUTH app any"));
+    client_queue(&waiter, "BLPOP wait:0 0");
+    client_listen(&waiter, LEASE);
+
+    struct route *slow = network_route(host_at(home), host_at(2));
+    const uint64_t began = world_now();
+    slow->delay = SLOW_LINK;
+    must(&admin, client_call(&admin, "%s", command));
+    slow->delay = 0;
+    client_close(&waiter);
+    client_close(&admin);
+    return world_now() - began;
+}
+
+void waits_ended_over_a_slow_link(struct client *client)
+{
+    static const char *const commands[] = {"CLIENT KILL USER app", "ACL DELUSER app",
+                                           "ACL SETUSER app -blpop"};
+    client_connect_to(client, host_at(2));
+    must(client, client_call(client, "CLUSTER FAILOVER")); /* node 2 leads all slots */
+    fiber_sleep(LEASE);
+    for (size_t i = 0; i < sizeof(commands) / sizeof(*commands); i++) {
+        (void)end_a_wait(client, chance(0.5), commands[i]);
+        must(client, client_call(client, "RPUSH wait:0 job"));
+        if (must(client, client_call(client, "DEL wait:0"))->number != 1) {
+            fail("waits", "a client has taken a job after %s", commands[i]);
+        }
+    }
+    fiber_sleep(LEASE);
+    client_connect_to(client, host_at(1));
+    must(client, client_call(client, "CONFIG SET proxy-timeout-ms 100"));
+    if (end_a_wait(client, 1, commands[0]) >= SLOW_LINK) {
+        fail("waits", "CLIENT KILL waits for longer than its limit");
+    }
+    must(client, client_call(client, "CONFIG SET proxy-timeout-ms 5000"));
+    scenario_end_load(client);
+}

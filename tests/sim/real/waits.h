@@ -10,5 +10,6 @@ void waits_for_a_burst_of_jobs(struct client *client);
 void waits_beside_a_stalled_waiter(struct client *client);
 void waits_of_a_crowd(struct client *client);
 void waits_unblocked_after_a_lost_reply(struct client *client);
+void waits_ended_over_a_slow_link(struct client *client);
 
 #endif

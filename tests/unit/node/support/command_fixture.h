@@ -21,6 +21,7 @@
 #include "node/pubsub/pubsub.h"
 #include "node/replicas/copy_audit.h"
 #include "node/replicas/refills.h"
+#include "node/requests/machine/client_review.h"
 #include "node/scripts/scripts.h"
 #include "node/search/search.h"
 #include "node/tenants/tenants.h"
@@ -83,6 +84,7 @@ static inline void make_threads(struct fixture *fixture)
     for (unsigned i = 0; i < WORKERS; i++) {
         fixture->workers[i].node = node;
         fixture->workers[i].index = i;
+        fixture->workers[i].review = client_review_create(&fixture->workers[i]);
         fixture->workers[i].refills = &fixture->refills[i];
         fixture->workers[i].scripts = &fixture->scripts[i];
         fixture->workers[i].compression = &fixture->compression[i];
@@ -174,6 +176,7 @@ static inline void fixture_destroy(struct fixture *fixture)
     cluster_text_destroy(node->cluster_text);
     for (unsigned i = 0; i < WORKERS; i++) {
         command_stats_deinit(&fixture->workers[i].command_stats);
+        client_review_destroy(fixture->workers[i].review);
     }
     totals_base_deinit(&node->totals_base);
     command_table_destroy(node->commands);
