@@ -1,5 +1,6 @@
 #include "ring/membership/absent.h"
 
+#include "ring/membership/trouble.h"
 #include "ring/view/view_places.h"
 
 #include <string.h>
@@ -79,6 +80,21 @@ bool absent_hold_up_rest(const struct view *view, const struct member_state *sta
         any = view_slot_moved(view, (uint16_t)slot) || places_await_missing(view, (uint16_t)slot);
     }
     return any;
+}
+
+bool absent_is_due_for_replacement(const struct membership_input *input, size_t index)
+{
+    const struct member_state *state = &input->states[index];
+    return input->replace_after_ms > 0 && (state->down_ms >= input->replace_after_ms ||
+                                           (trouble_is_excluded(&input->view->nodes[index]) &&
+                                            state->health.out_ms >= input->replace_after_ms &&
+                                            !view_has_last_copy(input->view, index)));
+}
+
+bool absent_is_replaced(const struct membership_input *input, const struct view_node *node,
+                        size_t index)
+{
+    return node->status == NODE_DOWN && node->lost && absent_is_due_for_replacement(input, index);
 }
 
 static bool same_address(const struct view_node *a, const struct view_node *b)

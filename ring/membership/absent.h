@@ -36,6 +36,13 @@ bool absent_holds_up_change(const struct view *view, const struct member_state *
  * time to come back. */
 bool absent_hold_up_rest(const struct view *view, const struct member_state *states);
 
+/* True if the node has been down for --replace-after. An excluded node may have returned in
+ * between: that does not put its replacement off, unless it has gone down with a last copy. */
+bool absent_is_due_for_replacement(const struct membership_input *input, size_t index);
+/* True if `node`, which has that index, was given up for that reason. */
+bool absent_is_replaced(const struct membership_input *input, const struct view_node *node,
+                        size_t index);
+
 /* True if persistence is on, and a slot without a live owner needs this node's data files. Only the
  * operator may give up such a node. */
 bool absent_has_last_files(const struct view *view, size_t index);

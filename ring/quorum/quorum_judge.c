@@ -79,7 +79,7 @@ static bool known_gone(const struct quorum *quorum, const struct view_node *node
 }
 
 /* Within two leases, a node that ended at the same time is silent. After that a voter that cannot
- * hear some live node must not hold the view back any longer: see awaits_other_ends. */
+ * hear some live node must not hold the view back any longer: see membership_nodes.h. */
 static bool is_recent_death(const struct quorum *quorum, uint64_t died_ms)
 {
     return died_ms != 0 && quorum->now_ms < died_ms + 2 * (uint64_t)quorum->view->lease_ms;
@@ -129,7 +129,7 @@ static struct member_state judge(struct quorum *quorum, const struct view_node *
     if (support != NULL) {
         state.incarnation = support->incarnation;
         state.first_heard_ms = support->first_heard_ms;
-        /* A node that is only expected may have died with the others: see awaits_other_ends. */
+        /* A node that is only expected may have died with the others: see membership_nodes.h. */
         state.heard_ms = support->is_expected ? 0 : support->heard_ms;
         state.heard = quorum_hears(quorum, &node->id);
         state.late =

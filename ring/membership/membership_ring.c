@@ -1,0 +1,385 @@
+#include "ring/membership/membership_ring.h"
+
+#include "base/error.h"
+#include "ring/feature_level.h"
+#include "ring/membership/absent.h"
+#include "ring/membership/membership_input.h"
+#include "ring/view/announced.h"
+#include "ring/view/view_places.h"
+
+#include <string.h>
+
+/* ---- a ring change under way ---- */
+
+/* True if nothing of the slot is left with those the current ring gives it to. */
+static bool is_gone(const struct view *view, uint16_t slot)
+{
+    uint16_t placed[COPIES_MAX];
+    size_t count = view_owners_placed(view, slot, placed);
+    for (size_t i = 0; i < count; i++) {
+        const struct view_node *node = &view->nodes[placed[i]];
+        if (node->status != NODE_DOWN || !node->lost) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Both rings place the slot alike: nothing has to be done for it to move. */
+static bool stays(const struct view *view, uint16_t slot)
+{
+    uint16_t from[COPIES_MAX];
+    uint16_t to[COPIES_MAX];
+    size_t from_count = view_owners_placed(view, slot, from);
+    size_t to_count = view_owners_target(view, slot, to);
+    return from_count == to_count && memcmp(from, to, from_count * sizeof(from[0])) == 0;
+}
+
+/* Nobody has to be asked. */
+static bool moves_by_itself(const struct view *view, uint16_t slot)
+{
+    uint16_t owners[COPIES_MAX];
+    return stays(view, slot) || (view_owners(view, slot, owners) == 0 && is_gone(view, slot));
+}
+
+/* True if the slot is served and everybody whom the other ring gives it to is given up. */
+static bool cannot_go(const struct view *view, uint16_t slot)
+{
+    uint16_t nodes[COPIES_MAX];
+    size_t count = view_owners(view, slot, nodes);
+    if (count == 0 || view->nodes[nodes[0]].status != NODE_UP) {
+        return false;
+    }
+    count = view_owners_other(view, slot, nodes);
+    for (size_t i = 0; i < count; i++) {
+        const struct view_node *node = &view->nodes[nodes[i]];
+        if (node->status != NODE_DOWN || !node->lost) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Of level 0: turns the change back if it cannot come to its end, because those who were to have
+ * some slot are lost. Not if other slots cannot go back either. */
+static bool get_unstuck(const struct view *view, struct view *next)
+{
+    bool stuck = false;
+    bool way_back = true;
+    for (uint32_t slot = 0; slot < SLOT_COUNT; slot++) {
+        bool shut = cannot_go(view, (uint16_t)slot);
+        bool moved = view_slot_moved(view, (uint16_t)slot);
+        stuck = stuck || (shut && !moved);
+        way_back = way_back && !(shut && moved);
+    }
+    if (stuck && way_back) {
+        view_turn_back(next);
+    }
+    return stuck && way_back;
+}
+
+/* Notes the nodes that may be gone before they know the next view: those that leave and lead
+ * nothing. */
+static void note_leavers(const struct view *view, bool leaves[NODES_MAX])
+{
+    bool any = false;
+    for (size_t i = 0; i < view->node_count; i++) {
+        leaves[i] = view->nodes[i].leaving;
+        any = any || leaves[i];
+    }
+    for (uint32_t slot = 0; slot < SLOT_COUNT && any; slot++) {
+        uint16_t owners[COPIES_MAX];
+        if (view_owners(view, (uint16_t)slot, owners) > 0) {
+            leaves[owners[0]] = false;
+        }
+    }
+}
+
+/* True if all nodes that are to have the slot are up, and one of them stays. Before level 1 nobody
+ * can stand in for one that is lost, and one that is up is enough. */
+static bool is_awaited(const struct view *view, const bool leaves[NODES_MAX], uint16_t slot)
+{
+    uint16_t targets[COPIES_MAX];
+    size_t count = view_owners_target(view, slot, targets);
+    size_t up = 0;
+    bool stays = false;
+    for (size_t i = 0; i < count; i++) {
+        bool is_up = view->nodes[targets[i]].status == NODE_UP;
+        up += is_up;
+        stays = stays || (is_up && !leaves[targets[i]]);
+    }
+    return stays && (!level_has(view->level, FEATURE_LEFT_OUT_NODES) ||
+                     (up == count && !places_await_missing(view, slot)));
+}
+
+/* Slots whose primary says so, and is the same in the next view. */
+static bool move_ready(const struct membership_input *input, struct view *next)
+{
+    const struct view *view = input->view;
+    bool leaves[NODES_MAX];
+    bool moved = false;
+    note_leavers(view, leaves);
+    for (uint32_t slot = 0; slot < SLOT_COUNT; slot++) {
+        uint16_t owners[COPIES_MAX];
+        const bool waits =
+            !view_slot_moved(view, (uint16_t)slot) && view_owners(view, (uint16_t)slot, owners) > 0;
+        const uint8_t *ready = waits ? input->states[owners[0]].ready : NULL;
+        if (ready != NULL && (ready[slot / 8] >> slot % 8 & 1) != 0 &&
+            is_awaited(view, leaves, (uint16_t)slot)) {
+            view_set_slot_moved(next, (uint16_t)slot);
+            moved = true;
+        }
+    }
+    return moved;
+}
+
+static bool move_by_themselves(const struct view *view, struct view *next)
+{
+    bool moved = false;
+    for (uint32_t slot = 0; slot < SLOT_COUNT; slot++) {
+        if (!view_slot_moved(view, (uint16_t)slot) && moves_by_itself(view, (uint16_t)slot)) {
+            view_set_slot_moved(next, (uint16_t)slot);
+            moved = true;
+        }
+    }
+    return moved;
+}
+
+static bool all_moved(const struct view *view)
+{
+    bool all = true;
+    for (size_t i = 0; i < sizeof(view->moved); i++) {
+        all = all && view->moved[i] == 0xff;
+    }
+    return all;
+}
+
+static bool fits(const struct membership_input *input, const struct view *next)
+{
+    return input->shortage == NULL ||
+           capacity_allows(input->view, input->states, next, input->shortage);
+}
+
+/* Ends a ring change. The next one begins at once to take the slots away from nodes that are down,
+ * if the other nodes have the memory. */
+static void finish_change(const struct membership_input *input, struct view *next)
+{
+    view_finish_change(next);
+    absent_leave_ring(next);
+    if (next->changing && !fits(input, next)) {
+        next->changing = false;
+        for (size_t i = 0; i < next->node_count; i++) {
+            next->nodes[i].weight_target = next->nodes[i].weight_current;
+            next->nodes[i].weight_asked = input->view->nodes[i].weight_asked;
+        }
+    }
+}
+
+/* True if a node wants to free slots that have moved away. It may only do so under a later view,
+ * which says that the present view is settled. */
+static bool anybody_holds_moved_slots(const struct membership_input *input)
+{
+    bool any = false;
+    for (size_t i = 0; i < input->view->node_count; i++) {
+        any = any || (input->view->nodes[i].status == NODE_UP &&
+                      input->states[i].capacity.holds_moved_slots);
+    }
+    return any;
+}
+
+static bool move_slots(const struct membership_input *input, struct view *next)
+{
+    const struct view *view = input->view;
+    if (all_moved(view)) {
+        bool settled = membership_is_settled(input);
+        if (settled) {
+            finish_change(input, next);
+        }
+        return settled;
+    }
+    bool look = input->looked == NULL || !*input->looked;
+    bool changed = move_ready(input, next);
+    changed = (look && move_by_themselves(view, next)) || changed;
+    if (!changed && level_has(view->level, FEATURE_LEFT_OUT_NODES)) {
+        changed = absent_hold_up_rest(view, input->states) && places_leave_out_missing(next, view);
+    } else if (!changed) {
+        changed = look && get_unstuck(view, next);
+    }
+    if (!changed && input->looked != NULL) {
+        *input->looked = true;
+    }
+    return changed || (anybody_holds_moved_slots(input) && membership_is_settled(input));
+}
+
+/* ---- the beginning of a ring change ---- */
+
+/* True if the node leads slots that nobody who stays owns, or is about to own again. */
+static bool leads_alone(const struct view *view, size_t index)
+{
+    for (uint32_t slot = 0; slot < SLOT_COUNT; slot++) {
+        uint16_t owners[COPIES_MAX];
+        size_t count = view_owners(view, (uint16_t)slot, owners);
+        bool alone = count > 0 && owners[0] == index;
+        for (size_t i = 0; i < count && alone; i++) {
+            alone = view->nodes[owners[i]].leaving;
+        }
+        if (alone && !set_aside_is_returning(view, (uint16_t)slot)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* What the node itself, or what has become of it, makes of its weight; true if that changes the
+ * view. */
+static bool want_weight(const struct membership_input *input, struct view *next, size_t index)
+{
+    struct view_node *node = &next->nodes[index];
+    const struct member_fact *fact = membership_fact(input, &node->id);
+    /* A leaving node hands over the slots of which it has the only copy. Not with persistence: its
+     * files keep those slots, and the other nodes may be about to stop too. */
+    bool alone = !persistence_is_on(&next->persistence) && node->leaving &&
+                 node->status == NODE_UP && input->view->nodes[index].leaving &&
+                 node->weight_current > 0 && leads_alone(input->view, index);
+    node->weight_target = node->weight_current;
+    if (node->removing || node->left_out || alone || absent_is_replaced(input, node, index)) {
+        absent_lose_share(node);
+    } else if (!node->leaving && node->status == NODE_UP && fact != NULL &&
+               member_fact_is_valid(fact) && fact->node.weight_asked != node->weight_asked) {
+        node->weight_asked = fact->node.weight_asked;
+        if (!fact->waits) {
+            node->weight_target = node->weight_asked;
+        }
+        return true;
+    }
+    return node->weight_target != node->weight_current;
+}
+
+/* Members that are not in the view yet, as they ask for. */
+static bool admit(const struct membership_input *input, struct view *next)
+{
+    bool admitted = false;
+    for (size_t i = 0; i < input->fact_count; i++) {
+        const struct member_fact *fact = &input->facts[i];
+        if (view_find(input->view, &fact->node.id) >= 0 ||
+            view_was_removed(input->view, &fact->node.id)) {
+            continue;
+        }
+        struct view_node joiner = {.id = fact->node.id,
+                                   .status = NODE_UP,
+                                   .weight_asked = fact->node.weight_asked,
+                                   .weight_target = fact->waits ? 0 : fact->node.weight_asked};
+        if (fact->gone || !level_supports(fact->level, input->view->level) ||
+            !member_fact_is_valid(fact)) {
+            continue; /* an invalid one would keep every other change from being made */
+        }
+        const struct view_node *before = absent_at_address(input->view, &fact->node);
+        if (before != NULL && before->status != NODE_DOWN) {
+            continue; /* that run has ended, and the voters will see it in a moment */
+        }
+        if (before != NULL && fact->waits) {
+            joiner.weight_target = before->weight_current; /* no new share: it takes that place */
+        }
+        announced_copy(&joiner, &fact->node, input->view->level);
+        admitted = view_put_node(next, &joiner) == TORC_OK || admitted;
+    }
+    return admitted;
+}
+
+/* True if some node that stays would have slots. */
+static bool anybody_left(const struct view *next)
+{
+    for (size_t i = 0; i < next->node_count; i++) {
+        if (next->nodes[i].weight_target > 0 && next->nodes[i].status != NODE_DOWN) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool files_are_needed(const struct membership_input *input, const struct node_id *id)
+{
+    const int index = view_find(input->view, id);
+    return index >= 0 && input->view->nodes[index].status == NODE_UP &&
+           input->states[index].capacity.files_are_needed;
+}
+
+static bool remove_nodes(const struct membership_input *input, struct view *next)
+{
+    bool removed = false;
+    for (size_t i = next->node_count; i > 0; i--) {
+        struct node_id id = next->nodes[i - 1].id;
+        if (next->nodes[i - 1].removing && next->nodes[i - 1].weight_current == 0 &&
+            !view_is_voter(next, &id) && !files_are_needed(input, &id)) {
+            removed = view_note_removed(next, &id) == TORC_OK && view_remove_node(next, &id);
+        } else if (absent_is_superseded(next, i - 1) && membership_fact(input, &id) == NULL) {
+            removed = view_remove_node(next, &id) || removed;
+        }
+    }
+    return removed;
+}
+
+/* Not now: nobody would be left to have the slots. */
+static void put_back(const struct view *view, struct view *next)
+{
+    next->copies_target = 0;
+    for (size_t i = 0; i < view->node_count; i++) {
+        int index = view_find(next, &view->nodes[i].id);
+        next->nodes[index] = view->nodes[i];
+    }
+}
+
+/* Postpones a ring change for which the nodes lack memory. New members still join, with weight 0,
+ * and ask for their weight again later. True if there are new members. */
+static bool hold_back(const struct membership_input *input, struct view *next)
+{
+    put_back(input->view, next);
+    for (size_t i = 0; i < next->node_count; i++) {
+        struct view_node *node = &next->nodes[i];
+        if (view_find(input->view, &node->id) < 0) {
+            node->weight_asked = node->weight_target = 0;
+        }
+    }
+    return next->node_count > input->view->node_count;
+}
+
+bool membership_begin_change(const struct membership_input *input, struct view *next)
+{
+    bool changed = false;
+    for (size_t i = 0; i < next->node_count; i++) {
+        changed = want_weight(input, next, i) || changed;
+    }
+    changed = admit(input, next) || changed;
+    if (input->ring != NULL && ring_proposal_check(input->ring, input->view) == TORC_OK) {
+        ring_proposal_apply(input->ring, next);
+        changed = true;
+    }
+    absent_lose_shares(next);
+    if (view_rings_differ(next) && !anybody_left(next)) {
+        put_back(input->view, next);
+        changed = false;
+    } else if (view_rings_differ(next) && !fits(input, next)) {
+        changed = hold_back(input, next);
+    }
+    next->changing = view_rings_differ(next);
+    for (size_t i = 0; next->changing && i < next->node_count; i++) {
+        next->nodes[i].preferred = false; /* the balance is made anew */
+    }
+    return changed || remove_nodes(input, next);
+}
+
+static bool turn_back(const struct membership_input *input, struct view *next)
+{
+    if (input->ring == NULL || !input->ring->cancel ||
+        ring_proposal_check(input->ring, input->view) != TORC_OK) {
+        return false;
+    }
+    ring_proposal_apply(input->ring, next);
+    view_turn_back(next);
+    return true;
+}
+
+bool membership_continue_change(const struct membership_input *input, struct view *next)
+{
+    return turn_back(input, next) || move_slots(input, next);
+}
