@@ -30,7 +30,7 @@
 enum finding_flag {
     FINDING_FAILS = 1, /* a probe has had no answer, or the peer admits that a worker is stuck */
     FINDING_LAGS = 2,  /* it takes much longer than it used to, and than the other neighbours */
-    FINDING_SLOW = 4,  /* it has lagged for SLOW_AFTER_MS, in which no node was being refilled */
+    FINDING_SLOW = 4,  /* it has lagged for SLOW_AFTER_MS without a refill, and it still does */
     FINDING_DISK = 8,  /* most of that wait is for its disk */
     FINDING_WRITES_WAIT = 16, /* it is set aside, and writes or a takeover still wait for it */
     FINDING_BACKLOG = 32,     /* writes wait for it, and it is SLOW_AFTER_MS behind */
@@ -54,6 +54,8 @@ struct probe_series {
     unsigned count;
     unsigned long_count;       /* long waits in the episode; 0 = there is none */
     uint32_t long_us;          /* the last of them */
+    unsigned short_count;      /* short waits between those */
+    unsigned short_since;      /* short waits since the last long one */
     uint64_t since_us, end_us; /* of the episode */
 };
 

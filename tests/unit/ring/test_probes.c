@@ -122,7 +122,9 @@ START_TEST(a_peer_that_becomes_late_is_slow_after_five_seconds_and_recovers)
     run(&world, 600000); /* it never becomes usual */
     ck_assert_uint_eq(found(&world, 1).flags, SLOW);
     delay(&world, 1, 0);
-    run(&world, 4000);
+    run(&world, 200);
+    ck_assert_uint_eq(found(&world, 1).flags, FINDING_LAGS); /* which excludes nobody */
+    run(&world, 3800);
     ck_assert_uint_eq(found(&world, 1).flags, 0);
     ck_assert_uint_eq(world.ever[2], 0);
     rig_deinit(&world.rig);
