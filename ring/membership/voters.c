@@ -1,15 +1,19 @@
 #include "ring/membership/voters.h"
 
+#include "ring/membership/trouble.h"
+
 #include <string.h>
 
-/* Not one that merely started anew, and lost its data by that: it will be back in a moment. */
+/* Not one that merely started anew, and lost its data by that: it will be back in a moment. Nor one
+ * in trouble, whose slots the others have taken: it still runs, and votes. */
 static bool is_given_up(const struct view_node *node)
 {
     if (node->removing && node->weight_current == 0 && node->weight_target == 0) {
         return true; /* it owns nothing any more */
     }
+    const bool is_replaced = node->lost && node->weight_target == 0;
     return node->status == NODE_DOWN &&
-           (node->removing || (node->lost && node->weight_target == 0));
+           (node->removing || (is_replaced && node->trouble.kind == TROUBLE_NONE));
 }
 
 /* May be made a voter. */
@@ -23,6 +27,18 @@ static bool is_candidate(const struct view *view, const struct view_node *node)
 static bool is_weak(const struct view_node *node)
 {
     return node->status == NODE_DOWN || node->leaving || node->removing;
+}
+
+/* An excluded node is down, but it answers. A view may be too large to reach an unreachable one. */
+static bool can_vote(const struct view_node *node)
+{
+    return node->status != NODE_DOWN ||
+           (trouble_is_excluded(node) && node->trouble.kind != TROUBLE_UNREACHABLE);
+}
+
+static bool goes_on_voting(const struct view_node *node)
+{
+    return can_vote(node) && !node->leaving && !node->removing;
 }
 
 static size_t wanted_count(const struct view *view)
@@ -152,14 +168,16 @@ static void outlast_leavers(struct view *view, const struct view *present)
 {
     const struct view_node *last = NULL;
     size_t lasting = 0;
+    size_t voting = 0;
     bool leaves = false;
     for (size_t i = 0; i < view->voter_count; i++) {
         const struct view_node *node = &view->nodes[view_find(view, &view->voters[i])];
         last = is_weak(node) ? last : node;
         lasting += !is_weak(node);
+        voting += goes_on_voting(node);
         leaves = leaves || (node->leaving && node->status != NODE_DOWN);
     }
-    if (!leaves || last == NULL || lasting > view->voter_count / 2) {
+    if (!leaves || last == NULL || voting > view->voter_count / 2) {
         return;
     }
     const bool persists = persistence_is_on(&view->persistence);
@@ -208,7 +226,7 @@ static bool most_stay(const struct view *view)
     size_t staying = 0;
     for (size_t i = 0; i < view->voter_count; i++) {
         const struct view_node *node = &view->nodes[view_find(view, &view->voters[i])];
-        staying += node->status != NODE_DOWN && !node->leaving;
+        staying += can_vote(node) && !node->leaving;
     }
     return staying > view->voter_count / 2;
 }

@@ -16,7 +16,8 @@
  *
  * A voter that is down or leaving is replaced as soon as another node can take its place. Until
  * then it stays, unless it will never come back (it is removed, or replaced). Without it there
- * would be fewer voters, and the cluster would survive fewer failures, not more.
+ * would be fewer voters, and the cluster would survive fewer failures, not more. So slowness
+ * never lowers their number: a node that was replaced because it is slow still counts.
  *
  * If orderly stops would take the majority away, the voters shrink to those that stay. With
  * persistence they shrink below three only to a node that has every slot in `present`, the sealed
