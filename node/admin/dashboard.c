@@ -145,7 +145,7 @@ void dashboard_write_ring(struct dashboard *dashboard, const struct node *node,
         dashboard->ring_epoch = view->epoch;
         buf_reset(ring, 0);
         buf_append_text(ring, "{\"view\":");
-        view_json_write(view, troubles_policy(node), ring);
+        view_json_write(view, troubles_policy(node, view), ring);
         buf_append_text(ring, ",\"runs\":[");
         write_runs(ring, view);
         buf_append_text(ring, "],\"prefixes\":[");

@@ -88,7 +88,7 @@ static void answer_view(struct http_routes *routes, struct http_reply *reply)
     const struct view *view = need_view(routes, reply);
     if (view != NULL) {
         reply->type = "application/json";
-        view_json_write(view, troubles_policy(routes->node), &reply->body);
+        view_json_write(view, troubles_policy(routes->node, view), &reply->body);
         view_release(view);
     }
 }

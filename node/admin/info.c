@@ -14,6 +14,7 @@
 #include "node/control/commands/cluster_commands.h"
 #include "node/control/commands/cluster_text.h"
 #include "node/control/control.h"
+#include "node/control/health/troubles.h"
 #include "node/core/helpers.h"
 #include "node/core/node.h"
 #include "node/core/peers.h"
@@ -419,6 +420,7 @@ static void write_torc_view(struct buf *out, struct node *node)
         view != NULL && view->changing ? 1 : 0, summary.slots_assigned, summary.slots_primary,
         summary.slots_replica, summary.slots_below_copies, count_held_slots(node));
     lone_node_write_info(node, view, out);
+    buf_append_format(out, "slow_node_copies_min:%u\r\n", troubles_copies_min(node, view));
     buf_append_format(out, "worker_overrun_steps:%lld\r\n",
                       (long long)atomic_load(&node->overrun_max));
     buf_append_format(out, "helper_tasks:%llu\r\n",

@@ -20,6 +20,9 @@ static const struct config_choice tls_clients_choices[] = {{"no", TLS_CLIENTS_NO
 static const struct config_choice direct_events_choices[] = {
     {"all", DIRECT_EVENTS_ALL}, {"own", DIRECT_EVENTS_OWN}, {NULL, 0}};
 
+static const struct config_choice exclude_choices[] = {
+    {"auto", EXCLUDE_AUTO}, {"yes", EXCLUDE_YES}, {"no", EXCLUDE_NO}, {NULL, 0}};
+
 static const struct config_choice last_copy_choices[] = {{"empty", 0}, {"older", 1}, {NULL, 0}};
 
 #define CREDENTIALS_FILE                                                                           \
@@ -396,6 +399,20 @@ static const struct config_option options[] = {
      .initial = "50",
      .help = "a node that has become slow, so that its peers wait longer than this, is set aside; "
              "0 only reports it (default 50)"},
+    {.name = "slow-node-exclude",
+     .argument = "WHEN",
+     .group = CONFIG_GROUP_CLUSTER,
+     .kind = CONFIG_CHOICE,
+     .storage = STORE_ATOMIC_INT,
+     AT(slow_node_exclude),
+     .choices = exclude_choices,
+     .changeable = true,
+     .shared = true,
+     .level = 6,
+     .initial = "auto",
+     .help = "yes: writes stop waiting for a slow node, and its slots have one copy less; no: they "
+             "wait; auto: as yes, but a cluster that keeps any keys from eviction never goes down "
+             "to one copy (default auto)"},
     {.name = "replace-after",
      .argument = "SECONDS",
      .group = CONFIG_GROUP_CLUSTER,

@@ -81,6 +81,7 @@ static const struct {
     {"memory_unevictable_bytes:", AT(memory_unevictable)},
     {"min_replicas_to_write:", AT(min_replicas)},
     {"slow_node_ms:", AT(slow_node_ms)},
+    {"slow_node_copies_min:", AT(slow_node_copies_min)},
     {"total_system_memory:", AT(machine_bytes)},
     {"transaction_calls:", AT(transaction_calls)},
     {"transactions_committed:", AT(crossing_calls)},

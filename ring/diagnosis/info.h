@@ -53,10 +53,11 @@ struct node_info {
     uint64_t refill_slots, refill_seconds; /* that it has yet to send; 0 s = not known */
     uint64_t pause_us_p99;                 /* of writes to a slot that changes hands */
     uint64_t pause_us_max;
-    uint64_t min_replicas;    /* --min-replicas-to-write */
-    uint64_t slow_node_ms;    /* --slow-node-ms */
-    uint64_t rate_limit;      /* bytes a second of its migrations; 0 = none */
-    uint64_t removal_stalled; /* 1: some node has long waited to be drained */
+    uint64_t min_replicas;         /* --min-replicas-to-write */
+    uint64_t slow_node_ms;         /* --slow-node-ms */
+    uint64_t slow_node_copies_min; /* that --slow-node-exclude leaves to each slot; 0 = all */
+    uint64_t rate_limit;           /* bytes a second of its migrations; 0 = none */
+    uint64_t removal_stalled;      /* 1: some node has long waited to be drained */
     uint64_t threads, clients, clients_max;
     uint64_t certificate_expiry_s; /* Unix time */
     uint64_t unindexed_keys;

@@ -22,14 +22,37 @@
 
 /* ---- nodes that fail ---- */
 
+/* The command goes to a healthy node, which answers sooner. */
+static void write_drain_command(struct finding *finding, const struct view *view, size_t index)
+{
+    size_t asked = index;
+    for (size_t i = 0; i < view->node_count && asked == index; i++) {
+        asked = view->nodes[i].status == NODE_UP ? i : index;
+    }
+    buf_append_text(&finding->command, "torc-ring -s ");
+    text_append_shell_word(&finding->command, naming_address(&view->nodes[asked]).text);
+    buf_append_text(&finding->command, " drain ");
+    text_append_shell_word(&finding->command, naming_address(&view->nodes[index]).text);
+}
+
 static void is_in_trouble(const struct summary *summary, size_t index, struct findings *out)
 {
     const struct trouble *trouble = &summary->view->nodes[index].trouble;
+    if (trouble->kind == TROUBLE_NONE) {
+        return;
+    }
+    const struct set_aside_policy policy = summary_policy(summary);
     char text[TROUBLE_TEXT_SIZE];
-    if (trouble->kind != TROUBLE_NONE) {
-        trouble_describe(summary->view, index, summary_policy(summary), text);
-        finding_step(findings_add_node(out, summary, index, "%s", text), "%s",
-                     trouble_advice(trouble));
+    trouble_describe(summary->view, index, policy, text);
+    struct finding *finding = findings_add_node(out, summary, index, "%s", text);
+    if (trouble_slows_writes(summary->view, index, policy)) {
+        finding_step(
+            finding,
+            "%s. Writes wait for it meanwhile. If it stays bad, move its copies to the other nodes",
+            trouble_advice(trouble));
+        write_drain_command(finding, summary->view, index);
+    } else {
+        finding_step(finding, "%s", trouble_advice(trouble));
     }
 }
 

@@ -380,6 +380,8 @@ struct set_aside_policy summary_policy(const struct summary *summary)
             policy.min_replicas = (unsigned)info->min_replicas;
         }
         policy.only_reports = policy.only_reports || info->slow_node_ms == 0;
+        policy.never_excludes = policy.never_excludes || info->slow_node_copies_min == 0;
+        policy.keeps_keys = policy.keeps_keys || info_is_above(info->slow_node_copies_min, 1);
     }
     return policy;
 }

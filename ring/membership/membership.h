@@ -35,11 +35,12 @@ struct member_state {
     uint64_t first_heard_ms, heard_ms; /* when it first and last heard that incarnation */
     bool heard;                        /* it hears the node now, at that incarnation */
     bool late;                         /* but its last requests for a lease are missing */
-    bool silent;    /* a majority of voters has not heard the view's incarnation of the node
-                       for a lease; or that incarnation is known to be gone */
-    bool has_ended; /* that incarnation is known to be gone */
-    bool accused;   /* the node holds up writes, and the voter no longer supports it */
-    bool leaving;   /* the node wants to leave */
+    bool silent;           /* a majority of voters has not heard the view's incarnation of the node
+                              for a lease; or that incarnation is known to be gone */
+    bool has_ended;        /* that incarnation is known to be gone */
+    bool accused;          /* the node holds up writes, and the voter no longer supports it */
+    bool leaving;          /* the node wants to leave */
+    bool leave_is_overdue; /* and has waited for its --leave-timeout: see leavers.h */
     uint64_t complete_epoch; /* newest view that the node has carried out: it serves the slots that
                                 it leads, and follows the others that it owns */
     uint64_t down_ms;        /* for how long it has been down */

@@ -52,3 +52,9 @@ bool membership_is_settled(const struct membership_input *input)
     }
     return true;
 }
+
+bool membership_change_fits(const struct membership_input *input, const struct view *next)
+{
+    return input->shortage == NULL ||
+           capacity_allows(input->view, input->states, next, input->shortage);
+}

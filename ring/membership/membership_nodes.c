@@ -2,6 +2,7 @@
 
 #include "ring/feature_level.h"
 #include "ring/membership/absent.h"
+#include "ring/membership/leavers.h"
 #include "ring/membership/membership_input.h"
 #include "ring/view/announced.h"
 
@@ -64,7 +65,8 @@ static bool update_status(const struct membership_input *input, struct view_node
 {
     const size_t index = (size_t)(state - input->states);
     uint64_t epoch = input->view->epoch;
-    bool in_the_way = node->status == NODE_SYNCING && state->accused;
+    bool in_the_way =
+        node->status == NODE_SYNCING && (state->accused || leavers_bypass(input, index));
     if (node->status != NODE_DOWN && (state->silent || in_the_way)) {
         take_down(node, state, epoch);
         return true;

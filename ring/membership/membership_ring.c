@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "ring/feature_level.h"
 #include "ring/membership/absent.h"
+#include "ring/membership/leavers.h"
 #include "ring/membership/membership_input.h"
 #include "ring/view/announced.h"
 #include "ring/view/view_places.h"
@@ -154,19 +155,13 @@ static bool all_moved(const struct view *view)
     return all;
 }
 
-static bool fits(const struct membership_input *input, const struct view *next)
-{
-    return input->shortage == NULL ||
-           capacity_allows(input->view, input->states, next, input->shortage);
-}
-
 /* Ends a ring change. The next one begins at once to take the slots away from nodes that are down,
  * if the other nodes have the memory. */
 static void finish_change(const struct membership_input *input, struct view *next)
 {
     view_finish_change(next);
     absent_leave_ring(next);
-    if (next->changing && !fits(input, next)) {
+    if (next->changing && !membership_change_fits(input, next)) {
         next->changing = false;
         for (size_t i = 0; i < next->node_count; i++) {
             next->nodes[i].weight_target = next->nodes[i].weight_current;
@@ -213,36 +208,15 @@ static bool move_slots(const struct membership_input *input, struct view *next)
 
 /* ---- the beginning of a ring change ---- */
 
-/* True if the node leads slots that nobody who stays owns, or is about to own again. */
-static bool leads_alone(const struct view *view, size_t index)
-{
-    for (uint32_t slot = 0; slot < SLOT_COUNT; slot++) {
-        uint16_t owners[COPIES_MAX];
-        size_t count = view_owners(view, (uint16_t)slot, owners);
-        bool alone = count > 0 && owners[0] == index;
-        for (size_t i = 0; i < count && alone; i++) {
-            alone = view->nodes[owners[i]].leaving;
-        }
-        if (alone && !set_aside_is_returning(view, (uint16_t)slot)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* What the node itself, or what has become of it, makes of its weight; true if that changes the
  * view. */
 static bool want_weight(const struct membership_input *input, struct view *next, size_t index)
 {
     struct view_node *node = &next->nodes[index];
     const struct member_fact *fact = membership_fact(input, &node->id);
-    /* A leaving node hands over the slots of which it has the only copy. Not with persistence: its
-     * files keep those slots, and the other nodes may be about to stop too. */
-    bool alone = !persistence_is_on(&next->persistence) && node->leaving &&
-                 node->status == NODE_UP && input->view->nodes[index].leaving &&
-                 node->weight_current > 0 && leads_alone(input->view, index);
     node->weight_target = node->weight_current;
-    if (node->removing || node->left_out || alone || absent_is_replaced(input, node, index)) {
+    if (node->removing || node->left_out || leavers_must_move_slots(input->view, index) ||
+        absent_is_replaced(input, node, index)) {
         absent_lose_share(node);
     } else if (!node->leaving && node->status == NODE_UP && fact != NULL &&
                member_fact_is_valid(fact) && fact->node.weight_asked != node->weight_asked) {
@@ -358,7 +332,7 @@ bool membership_begin_change(const struct membership_input *input, struct view *
     if (view_rings_differ(next) && !anybody_left(next)) {
         put_back(input->view, next);
         changed = false;
-    } else if (view_rings_differ(next) && !fits(input, next)) {
+    } else if (view_rings_differ(next) && !membership_change_fits(input, next)) {
         changed = hold_back(input, next);
     }
     next->changing = view_rings_differ(next);

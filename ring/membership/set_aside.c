@@ -1,6 +1,7 @@
 #include "ring/membership/set_aside.h"
 
 #include "ring/feature_level.h"
+#include "ring/membership/leavers.h"
 #include "ring/membership/membership.h"
 #include "ring/membership/probes.h"
 
@@ -21,6 +22,14 @@ uint64_t set_aside_wait_ms(const struct view *view, unsigned strikes)
 }
 
 /* ---- can the cluster do without it? ---- */
+
+unsigned set_aside_replicas_needed(struct set_aside_policy policy)
+{
+    if (policy.never_excludes || policy.min_replicas > COPIES_MAX) {
+        return COPIES_MAX;
+    }
+    return policy.keeps_keys && policy.min_replicas == 0 ? 1 : policy.min_replicas;
+}
 
 /* A node that is down, and whose slots the others have taken for good. */
 static bool is_replaced(const struct view_node *node)
@@ -50,17 +59,24 @@ enum set_aside_limit set_aside_limit(const struct view *view, const struct membe
     }
     const unsigned replicas = view_least_copies(view) - 1;
     const unsigned other_copies = replicas < others ? replicas : others;
-    return policy.only_reports                   ? LIMIT_ONLY_REPORTS
-           : replicas == 0                       ? LIMIT_ONE_COPY
-           : others < 2                          ? LIMIT_TWO_NODES
-           : !are_sound                          ? LIMIT_OTHER_FAULT
-           : other_copies <= policy.min_replicas ? LIMIT_MIN_REPLICAS
-                                                 : LIMIT_NONE;
+    if (policy.only_reports) {
+        return LIMIT_ONLY_REPORTS;
+    }
+    if (replicas == 0) {
+        return LIMIT_ONE_COPY;
+    }
+    if (others < 2) {
+        return LIMIT_TWO_NODES;
+    }
+    if (!are_sound) {
+        return LIMIT_OTHER_FAULT;
+    }
+    return other_copies <= set_aside_replicas_needed(policy) ? LIMIT_COPIES_NEEDED : LIMIT_NONE;
 }
 
 static bool can_spare_slots(const struct membership_input *input, size_t index)
 {
-    return set_aside_limit(input->view, input->states, input->policy, index) <= LIMIT_MIN_REPLICAS;
+    return set_aside_limit(input->view, input->states, input->policy, index) <= LIMIT_COPIES_NEEDED;
 }
 
 static bool can_spare_copies(const struct membership_input *input, size_t index)
@@ -70,22 +86,29 @@ static bool can_spare_copies(const struct membership_input *input, size_t index)
 
 /* ---- exclusion and return ---- */
 
-bool set_aside_excludes(const struct membership_input *input, size_t index)
+static bool holds_up_writes(const struct membership_input *input, size_t index)
 {
     const struct view_node *node = &input->view->nodes[index];
     const struct member_health *health = &input->states[index].health;
-    /* On a narrow link the refill itself is a backlog. So each new attempt gets twice the time. */
-    const bool has_had_time =
-        health->strikes == 0 ||
-        health->aside_ms >= set_aside_wait_ms(input->view, health->strikes + 2);
-    const bool holds_up_writes = node->status == NODE_SYNCING
-                                     ? (health->most & FINDING_LAGS) != 0 &&
-                                           (health->any & FINDING_BACKLOG) != 0 && has_had_time
-                                     : node->status == NODE_UP && node->trouble.set_aside &&
-                                           health->aside_ms >= HAND_OVER_MS &&
-                                           (health->most & FINDING_SLOW) != 0 &&
-                                           (health->any & FINDING_WRITES_WAIT) != 0;
-    return holds_up_writes && can_spare_copies(input, index);
+    if ((health->most & FINDING_LAGS) == 0) {
+        return false;
+    }
+    if (node->status == NODE_SYNCING) {
+        /* On a narrow link the refill itself is a backlog. So each attempt gets twice the time. */
+        const bool has_had_time =
+            health->strikes == 0 ||
+            health->aside_ms >= set_aside_wait_ms(input->view, health->strikes + 2);
+        return (health->any & FINDING_BACKLOG) != 0 && has_had_time;
+    }
+    /* Most neighbours have found it slow, so one that still does is enough. Each of them misses
+     * the losses of a link now and then. */
+    return node->status == NODE_UP && node->trouble.set_aside && health->aside_ms >= HAND_OVER_MS &&
+           (health->any & FINDING_SLOW) != 0 && (health->any & FINDING_WRITES_WAIT) != 0;
+}
+
+bool set_aside_excludes(const struct membership_input *input, size_t index)
+{
+    return holds_up_writes(input, index) && can_spare_copies(input, index);
 }
 
 bool set_aside_keeps_out(const struct membership_input *input, size_t index)
@@ -97,9 +120,15 @@ bool set_aside_keeps_out(const struct membership_input *input, size_t index)
     if (!level_has(view->level, FEATURE_PROBES)) {
         return false;
     }
+    if (leavers_bypass(input, index)) {
+        return true;
+    }
     const bool is_known_bad = node->trouble.kind != TROUBLE_NONE || state->accused;
     if (is_known_bad && (health->any & FINDING_FAILS) != 0) {
         return !view_has_last_copy(view, index); /* it could not sync, and would stall writes */
+    }
+    if (health->is_self && node->status == NODE_DOWN && can_spare_slots(input, index)) {
+        return true; /* it may have missed the views that count against it: other voters decide */
     }
     const bool must_wait = node->trouble.kind != TROUBLE_NONE ||
                            (node->status == NODE_DOWN && (health->strikes > 1 || health->is_self));
@@ -169,6 +198,16 @@ static bool is_another_set_aside(const struct view *next, size_t index)
     return found;
 }
 
+/* True if a node that returns has not been well for long enough, but its copies are needed. It
+ * spends the rest of that time as a replica. */
+static bool returns_early(const struct membership_input *input, size_t index)
+{
+    const struct member_state *state = &input->states[index];
+    return !state->leaving &&
+           state->health.well_ms < set_aside_wait_ms(input->view, state->health.strikes) &&
+           set_aside_limit(input->view, input->states, input->policy, index) == LIMIT_COPIES_NEEDED;
+}
+
 static struct trouble trouble_while_up(const struct membership_input *input,
                                        const struct view *next, size_t index)
 {
@@ -176,6 +215,10 @@ static struct trouble trouble_while_up(const struct membership_input *input,
     const struct trouble trouble = view->nodes[index].trouble;
     const struct member_state *state = &input->states[index];
     const struct member_health *health = &state->health;
+    if (is_returning(&view->nodes[index]) && returns_early(input, index) &&
+        !is_another_set_aside(next, index)) {
+        return as_set_aside(trouble, set_aside_wait_ms(view, health->strikes + 1));
+    }
     const bool is_slow = (health->most & FINDING_SLOW) != 0 && !state->leaving;
     if (!is_slow &&
         (trouble.kind == TROUBLE_NONE ||
@@ -205,10 +248,11 @@ static struct trouble trouble_while_down(const struct membership_input *input, s
         return (struct trouble){0};
     }
     const bool goes_down = node->status != NODE_DOWN;
+    const bool is_found_bad =
+        (health->any & FINDING_FAILS) != 0 || (health->most & FINDING_LAGS) != 0;
     const bool is_kept_out =
-        goes_down
-            ? state->accused && ((health->any & FINDING_FAILS) | (health->most & FINDING_LAGS))
-            : state->heard && !health->is_self && set_aside_keeps_out(input, index);
+        goes_down ? (state->accused && is_found_bad) || leavers_bypass(input, index)
+                  : state->heard && !health->is_self && set_aside_keeps_out(input, index);
     if (node->trouble.set_aside || !is_kept_out) {
         return node->trouble;
     }
@@ -216,6 +260,22 @@ static struct trouble trouble_while_down(const struct membership_input *input, s
     return as_set_aside(node->trouble.kind != TROUBLE_NONE ? node->trouble
                                                            : diagnose(health, flags),
                         set_aside_wait_ms(view, health->strikes + goes_down));
+}
+
+static struct trouble trouble_while_syncing(const struct membership_input *input, size_t index)
+{
+    const struct view_node *node = &input->view->nodes[index];
+    const struct member_health *health = &input->states[index].health;
+    if (node->trouble.kind != TROUBLE_NONE) {
+        return as_only_named(node->trouble);
+    }
+    const bool has_relapsed =
+        node->status == NODE_DOWN && health->strikes > 1 && returns_early(input, index);
+    /* A refill may saturate a sound link, so usually no syncing node is named for lagging. But a
+     * leaver with last copies cannot wait for such a node, whatever the cause. */
+    const bool holds_up_leaver = (health->most & (FINDING_LAGS | FINDING_FAILS)) != 0 &&
+                                 leavers_have_last_copies(input->view);
+    return has_relapsed || holds_up_leaver ? diagnose(health, health->most) : node->trouble;
 }
 
 bool set_aside_update(const struct membership_input *input, struct view *next, size_t index)
@@ -230,7 +290,7 @@ bool set_aside_update(const struct membership_input *input, struct view *next, s
     } else if (node->status == NODE_DOWN) {
         node->trouble = trouble_while_down(input, index);
     } else {
-        node->trouble = as_only_named(before->trouble);
+        node->trouble = trouble_while_syncing(input, index);
     }
     node->preferred = node->preferred && !node->trouble.set_aside;
     return memcmp(&node->trouble, &before->trouble, sizeof(node->trouble)) != 0;

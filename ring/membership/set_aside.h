@@ -10,6 +10,7 @@
  *
  * A node is *set aside* in the last two states. That must never make things worse. So it happens to
  * one node at a time, and only while all others are sound. Otherwise the node is let back at once.
+ * A cache may trade a copy for speed, but a cluster that keeps keys may not go down to one copy.
  *
  * A node that is silent, or acknowledges nothing, is taken down whatever the others' state. This
  * module only decides when it returns: not while probes fail, and later after each relapse.
@@ -29,7 +30,13 @@ struct membership_input;
 struct set_aside_policy {
     bool only_reports;     /* slow nodes are named, and nothing else */
     unsigned min_replicas; /* that a write needs */
+    bool keeps_keys;       /* some keys are never evicted, so each slot must keep two copies */
+    bool never_excludes;
 };
+
+/* How many replicas each slot must still have without a slow node; at most COPIES_MAX. A node tells
+ * the voters only this number, as its `min_replicas`. */
+unsigned set_aside_replicas_needed(struct set_aside_policy policy);
 
 /* What a voter knows of a node from the findings of others (probes.h), and from earlier views. */
 struct member_health {
@@ -50,9 +57,9 @@ struct member_health {
 /* What keeps the cluster from doing without a slow node. */
 enum set_aside_limit {
     LIMIT_NONE,
-    LIMIT_MIN_REPLICAS, /* it may be set aside, but not excluded; with the others, neither */
-    LIMIT_OTHER_FAULT,  /* another node is down, syncing, leaving or set aside */
-    LIMIT_TWO_NODES,    /* neither can tell which one is slow */
+    LIMIT_COPIES_NEEDED, /* it may be set aside, but not excluded; with the others, neither */
+    LIMIT_OTHER_FAULT,   /* another node is down, syncing, leaving or set aside */
+    LIMIT_TWO_NODES,     /* neither can tell which one is slow */
     LIMIT_ONE_COPY,
     LIMIT_ONLY_REPORTS,
 };

@@ -61,6 +61,24 @@ static void write_evidence(const struct trouble *trouble, char out[EVIDENCE_SIZE
     }
 }
 
+static const char *why_copies_are_needed(struct set_aside_policy policy)
+{
+    if (policy.never_excludes) {
+        return "--slow-node-exclude is no";
+    }
+    if (policy.min_replicas > 0) {
+        return "--min-replicas-to-write needs its copies";
+    }
+    return "the cluster keeps keys from eviction, and they would have only one copy";
+}
+
+bool trouble_slows_writes(const struct view *view, size_t index, struct set_aside_policy policy)
+{
+    const struct view_node *node = &view->nodes[index];
+    return trouble_stage(node) == STAGE_SET_ASIDE && node->weight_target > 0 &&
+           set_aside_limit(view, NULL, policy, index) == LIMIT_COPIES_NEEDED;
+}
+
 /* Why the cluster cannot do without the node; NULL if the view shows no reason. */
 static const char *why_needed(const struct view *view, size_t index, struct set_aside_policy policy,
                               bool needs_replicas)
@@ -71,8 +89,10 @@ static const char *why_needed(const struct view *view, size_t index, struct set_
     }
     switch (limit) {
     case LIMIT_NONE: break;
-    case LIMIT_MIN_REPLICAS:
-        return needs_replicas ? "--min-replicas-to-write needs its copies" : NULL;
+    case LIMIT_COPIES_NEEDED:
+        return needs_replicas && view->nodes[index].weight_current > 0
+                   ? why_copies_are_needed(policy)
+                   : NULL;
     case LIMIT_OTHER_FAULT: return "another node is down, syncing, leaving or set aside";
     case LIMIT_TWO_NODES: return "fewer than two other nodes have slots";
     case LIMIT_ONE_COPY: return "slots have only one copy";

@@ -39,6 +39,8 @@ const char *trouble_kind_name(const struct trouble *trouble);
  * stop. `policy` is the voters', as far as the caller knows it. Returns `out`. */
 const char *trouble_describe(const struct view *view, size_t index, struct set_aside_policy policy,
                              char out[TROUBLE_TEXT_SIZE]);
+/* True if the node is set aside but may not be excluded, so that writes go on waiting for it. */
+bool trouble_slows_writes(const struct view *view, size_t index, struct set_aside_policy policy);
 /* The operator's next step: a sentence without its full stop. */
 const char *trouble_advice(const struct trouble *trouble);
 

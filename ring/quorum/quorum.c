@@ -542,9 +542,8 @@ void quorum_leave(struct quorum *quorum, uint64_t now_ms)
 
 void quorum_set_policy(struct quorum *quorum, struct set_aside_policy policy)
 {
-    quorum->policy = policy;
-    quorum->policy.min_replicas =
-        policy.min_replicas < COPIES_MAX ? policy.min_replicas : COPIES_MAX;
+    quorum->policy = (struct set_aside_policy){.only_reports = policy.only_reports,
+                                               .min_replicas = set_aside_replicas_needed(policy)};
 }
 
 void quorum_abstain(struct quorum *quorum)

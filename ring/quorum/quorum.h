@@ -65,7 +65,8 @@ struct quorum_report {
         certain_count; /* so many of them come first, for a disk or for memory: no witness needed */
     const struct probe_finding *findings;
     size_t finding_count;
-    bool leaving; /* the node wants to leave */
+    bool leaving;          /* the node wants to leave */
+    bool leave_is_overdue; /* see ring/membership/leavers.h */
     struct capacity capacity;
 };
 

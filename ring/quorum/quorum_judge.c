@@ -153,6 +153,7 @@ static struct member_state judge(struct quorum *quorum, const struct view_node *
     state.down_ms = peer->down_since_ms == 0 ? 0 : quorum->now_ms - peer->down_since_ms;
     if (peer->incarnation == node->incarnation) {
         state.leaving = peer->leaving;
+        state.leave_is_overdue = peer->leave_is_overdue;
         state.capacity = peer->capacity;
         state.complete_epoch = peer->complete_epoch;
         state.ready = peer->report_epoch == quorum->view->epoch ? peer->ready : NULL;

@@ -52,6 +52,8 @@ void quorum_ask_lease(struct quorum *quorum, bool farewell)
     struct quorum_wire wire = quorum_wire_begin(quorum, QUORUM_LEASE_REQUEST);
     wire.asked_ms = quorum->now_ms;
     wire.leaving = quorum->leaving;
+    wire.leave_is_overdue =
+        quorum->leave_is_overdue && level_has(quorum->view->level, FEATURE_OVERDUE_LEAVE);
     wire.farewell = farewell;
     wire.complete_epoch = quorum->complete_epoch;
     wire.has_capacity = level_has(quorum->view->level, FEATURE_CAPACITY);
@@ -130,6 +132,7 @@ static void note_peer(struct quorum *quorum, const struct quorum_wire *wire)
     }
     peer->complete_epoch = wire->complete_epoch;
     peer->leaving = wire->leaving;
+    peer->leave_is_overdue = wire->leave_is_overdue;
     peer->capacity = wire->capacity;
     peer->silent_ms = quorum->now_ms;
     peer->silent_epoch = wire->epoch;

@@ -19,7 +19,9 @@
 #define FLAG_FILES_ARE_NEEDED 64
 #define FLAG_FINDINGS 128
 
-#define POLICY_ONLY_REPORTS 128 /* the other bits are the replicas */
+#define POLICY_ONLY_REPORTS 128u
+#define POLICY_LEAVE_IS_OVERDUE 64u
+#define POLICY_REPLICAS 63u
 
 #define MAGIC_SIZE 4
 
@@ -147,21 +149,24 @@ static void read_findings(struct reader *reader, struct quorum_wire *wire)
 }
 
 /* The default is left out. */
-static void write_policy(struct buf *out, struct set_aside_policy policy)
+static void write_policy(struct buf *out, const struct quorum_wire *wire)
 {
-    if (policy.only_reports || policy.min_replicas > 0) {
-        write_u8(out,
-                 (uint8_t)((policy.only_reports ? POLICY_ONLY_REPORTS : 0) | policy.min_replicas));
+    const unsigned byte = (wire->policy.only_reports ? POLICY_ONLY_REPORTS : 0) |
+                          (wire->leave_is_overdue ? POLICY_LEAVE_IS_OVERDUE : 0) |
+                          wire->policy.min_replicas;
+    if (byte != 0) {
+        write_u8(out, (uint8_t)byte);
     }
 }
 
-static void read_policy(struct reader *reader, struct set_aside_policy *policy)
+static void read_policy(struct reader *reader, struct quorum_wire *wire)
 {
     if (reader_left(reader) > 0) {
         const uint8_t byte = read_u8(reader);
-        policy->only_reports = byte >= POLICY_ONLY_REPORTS;
-        policy->min_replicas = byte % POLICY_ONLY_REPORTS;
-        reader->failed = byte == 0 || policy->min_replicas > COPIES_MAX;
+        wire->policy.only_reports = (byte & POLICY_ONLY_REPORTS) != 0;
+        wire->leave_is_overdue = (byte & POLICY_LEAVE_IS_OVERDUE) != 0;
+        wire->policy.min_replicas = byte & POLICY_REPLICAS;
+        reader->failed = byte == 0 || wire->policy.min_replicas > COPIES_MAX;
     }
 }
 
@@ -186,7 +191,7 @@ static void write_lease(struct buf *out, const struct quorum_wire *wire)
     if (wire->finding_count > 0) {
         write_findings(out, wire);
     }
-    write_policy(out, wire->policy);
+    write_policy(out, wire);
 }
 
 static int read_lease(struct reader *reader, struct quorum_wire *wire)
@@ -210,7 +215,7 @@ static int read_lease(struct reader *reader, struct quorum_wire *wire)
     if ((flags & FLAG_FINDINGS) != 0) {
         read_findings(reader, wire);
     }
-    read_policy(reader, &wire->policy);
+    read_policy(reader, wire);
     const bool valid =
         wire->has_capacity || (flags & (FLAG_HOLDS_MOVED_SLOTS | FLAG_FILES_ARE_NEEDED)) == 0;
     return valid ? TORC_OK : TORC_ECORRUPT;

@@ -58,7 +58,8 @@ struct quorum_wire {
     struct capacity capacity;
     size_t finding_count; /* request, with FEATURE_PROBES */
     struct probe_finding findings[QUORUM_FINDINGS_MAX];
-    struct set_aside_policy policy; /* likewise; its min_replicas is at most COPIES_MAX */
+    struct set_aside_policy policy; /* likewise: see set_aside_replicas_needed */
+    bool leave_is_overdue;          /* request, with FEATURE_OVERDUE_LEAVE */
 
     struct agreement_message agreement; /* its view is retained by the decoder */
     const struct view *view;            /* retained by the decoder */

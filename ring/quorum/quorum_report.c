@@ -75,6 +75,7 @@ int quorum_set_report(struct quorum *quorum, const struct quorum_report *report)
                       report->leaving != quorum->leaving;
     quorum->complete_epoch = report->complete_epoch;
     quorum->leaving = report->leaving;
+    quorum->leave_is_overdue = report->leave_is_overdue;
     quorum->capacity = report->capacity;
     bool had = quorum->has_ready || quorum->slow_count > 0;
     if (report->ready != NULL &&

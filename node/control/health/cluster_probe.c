@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "node/control/health/peer_figures.h"
+#include "node/control/health/troubles.h"
 #include "node/control/thread/control_thread.h"
 #include "node/core/node.h"
 #include "node/flash/flash.h"
@@ -40,6 +41,7 @@ static void tell_own(const struct cluster_probe *probe, struct summary *summary,
     info->lease_ms_left = node_has_lease(node);
     info->min_replicas = config_min_replicas(&node->config);
     info->slow_node_ms = node->config.slow_node_ms;
+    info->slow_node_copies_min = troubles_copies_min(node, summary->view);
     info->removal_stalled = atomic_load(&probe->removal_is_stalled);
     info->stuck_slots = status.stage == RECOVERY_STUCK ? status.waiting_slots : 0;
     info->flash_failed = node->flash == NULL ? INFO_UNKNOWN : flash_failure(node) != NULL;

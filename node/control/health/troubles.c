@@ -2,20 +2,45 @@
 
 #include "node/control/health/view_log.h"
 #include "node/core/node.h"
+#include "node/core/tenancy.h"
+#include "ring/membership/leavers.h"
 #include "ring/view/naming.h"
 #include "ring/view/waits.h"
 
-struct set_aside_policy troubles_policy(const struct node *node)
+static bool keeps_keys(const struct node *node, const struct view *view)
 {
+    bool keeps = node_evictable(node) != EVICT_ANY || tenancy_keeps_keys(node);
+    const struct key_groups *groups = view == NULL ? NULL : view->groups;
+    for (size_t i = 0; groups != NULL && i < groups->in_force && !keeps; i++) {
+        keeps = groups->prefixes[i].keep;
+    }
+    return keeps;
+}
+
+unsigned troubles_copies_min(const struct node *node, const struct view *view)
+{
+    switch ((enum slow_node_exclude)atomic_load(&node->config.slow_node_exclude)) {
+    case EXCLUDE_NO: return 0;
+    case EXCLUDE_YES: return 1;
+    case EXCLUDE_AUTO: break;
+    }
+    return keeps_keys(node, view) ? 2 : 1;
+}
+
+struct set_aside_policy troubles_policy(const struct node *node, const struct view *view)
+{
+    const unsigned copies_min = troubles_copies_min(node, view);
     return (struct set_aside_policy){.only_reports = node->config.slow_node_ms == 0,
-                                     .min_replicas = config_min_replicas(&node->config)};
+                                     .min_replicas = config_min_replicas(&node->config),
+                                     .keeps_keys = copies_min > 1,
+                                     .never_excludes = copies_min == 0};
 }
 
 static void log_news(struct node *node, const struct view *before, const struct view *view,
                      size_t index, enum trouble_news news)
 {
     const struct view_node *member = &view->nodes[index];
-    const struct set_aside_policy policy = troubles_policy(node);
+    const struct set_aside_policy policy = troubles_policy(node, view);
     const struct log_event good = view_log_event(before, view, LOG_EVENT_NODE, LOG_INFO);
     const struct log_event bad = view_log_event(before, view, LOG_EVENT_NODE, LOG_WARNING);
     const struct node_label label = naming_label(member);
@@ -45,6 +70,22 @@ static void log_news(struct node *node, const struct view *before, const struct 
     }
 }
 
+/* The leaver's own events end with its process, so the other nodes must tell. */
+static void log_last_copies(struct node *node, const struct view *before, const struct view *view,
+                            size_t index)
+{
+    const struct view_node *member = &view->nodes[index];
+    if (member->status != NODE_DOWN || !member->leaving || !view_has_up(before, member)) {
+        return;
+    }
+    const uint32_t count = leavers_count_last_copies(view, index);
+    if (count > 0) {
+        log_event(&node->log, view_log_event(before, view, LOG_EVENT_DATA, LOG_WARNING),
+                  "%s has left with the last copies of %u slots: their keys are lost",
+                  naming_label(member).text, count);
+    }
+}
+
 void troubles_log(struct node *node, const struct view *before, const struct view *view)
 {
     if (before == NULL) {
@@ -55,6 +96,7 @@ void troubles_log(struct node *node, const struct view *before, const struct vie
         if (news != NEWS_NONE) {
             log_news(node, before, view, i, news);
         }
+        log_last_copies(node, before, view, i);
     }
     const uint32_t emptied = waits_count_emptied(before, view);
     if (emptied > 0) {
@@ -71,7 +113,7 @@ enum trouble_stage troubles_describe_own(struct node *node, char out[TROUBLE_TEX
                                          ? STAGE_WELL
                                          : trouble_stage(&view->nodes[self]);
     if (stage != STAGE_WELL) {
-        trouble_describe(view, (size_t)self, troubles_policy(node), out);
+        trouble_describe(view, (size_t)self, troubles_policy(node, view), out);
     }
     view_release(view);
     return stage;

@@ -9,8 +9,11 @@
 
 struct node;
 
-/* By this node's options. */
-struct set_aside_policy troubles_policy(const struct node *node);
+/* The fewest copies with which --slow-node-exclude may leave a slot; 0 = it excludes no node.
+ * `view` may be NULL. */
+unsigned troubles_copies_min(const struct node *node, const struct view *view);
+/* By this node's options, and by which keys the cluster keeps. */
+struct set_aside_policy troubles_policy(const struct node *node, const struct view *view);
 /* Logs what is new in `view`. `before` is the view that this node had; NULL = none. */
 void troubles_log(struct node *node, const struct view *before, const struct view *view);
 /* Returns the stage of this node's own trouble. Unless that is STAGE_WELL, describes it. */

@@ -10,6 +10,8 @@
 #include "node/os/clock.h"
 #include "node/os/service_manager.h"
 #include "node/store/keys/databases.h"
+#include "ring/feature_level.h"
+#include "ring/membership/leavers.h"
 #include "ring/membership/set_aside.h"
 #include "ring/membership/voters.h"
 #include "ring/quorum/quorum.h"
@@ -21,7 +23,7 @@
 #define CLOSE_LIMIT_MS 1000   /* to wait for clients that do not take their last replies */
 #define TOGETHER_MS 3000      /* for the signal to reach the other nodes, when all stop together */
 #define SAY_PERIOD_MS 5000    /* between lines about what is not handed over */
-#define REFILL_TIMEOUTS 10    /* times --leave-timeout, to refill a node that was set aside */
+#define BAD_NODE_TIMEOUTS 10  /* times --leave-timeout, for last copies beside a bad node */
 
 /* True if that node has said goodbye, which the view may not show yet. The caller holds the gossip
  * lock. */
@@ -143,7 +145,6 @@ static void say_goodbye(struct leave *leave, uint64_t now_ms)
     assert(leave->state == LEAVE_HANDING_OVER);
     leave->state = LEAVE_SAID_GOODBYE;
     leave->until_ms = now_ms + GOODBYE_LIMIT_MS;
-    log_info(&leave->thread->node->log, "leaving: nothing depends on this node any more");
     quorum_driver_leave(leave->quorum_driver);
 }
 
@@ -247,18 +248,32 @@ static void begin(struct leave *leave, uint64_t now_ms)
     service_manager_stopping(&node->log, node->config.leave_timeout_s);
 }
 
-/* The cluster chose to do without that node's copies, and a refill takes longer than a handover.
- * That choice must not cost keys. */
-static void extend_for_refill(struct leave *leave, uint64_t now_ms)
+/* The cluster chose to do without that node's copies, and to copy slots takes longer than to hand
+ * them over. That choice must not cost keys. */
+static void wait_for_bad_node(struct leave *leave, const struct view *view, uint64_t now_ms)
 {
     struct node *node = leave->thread->node;
-    const uint32_t timeout_s = node->config.leave_timeout_s;
-    const uint64_t until_ms = leave->began_ms + REFILL_TIMEOUTS * UINT64_C(1000) * timeout_s;
+    const uint64_t timeout_ms = UINT64_C(1000) * node->config.leave_timeout_s;
+    const uint64_t until_ms = leave->began_ms + BAD_NODE_TIMEOUTS * timeout_ms;
     if (leave->until_ms < until_ms) {
         leave->until_ms = until_ms;
-        log_info(&node->log,
-                 "leaving: waiting for a node that was set aside, and is being refilled");
+        log_info(&node->log, "leaving: this may take longer, because a bad node lacks its copies");
         service_manager_stopping(&node->log, (uint32_t)((until_ms - now_ms) / 1000));
+    }
+    if (now_ms >= leave->began_ms + timeout_ms && !leave->thread->leave_is_overdue &&
+        !persistence_is_on(&view->persistence) && level_has(view->level, FEATURE_OVERDUE_LEAVE)) {
+        leave->thread->leave_is_overdue = true;
+        log_info(&node->log, "leaving: the bad node takes too long. Healthy nodes get the slots "
+                             "instead, if they have the memory");
+    }
+}
+
+static void warn_of_last_copies(struct node *node, const struct view *view, int self)
+{
+    const uint32_t count = leavers_count_last_copies(view, (size_t)self);
+    if (count > 0) {
+        log_warning(&node->log, "leaving with the last copies of %u slots: their keys are lost",
+                    count);
     }
 }
 
@@ -268,6 +283,7 @@ static void hand_over(struct leave *leave, const struct view *view, int self, ui
     assert(leave->state == LEAVE_HANDING_OVER);
     const bool is_together = atomic_load(&leave->thread->stops_together);
     if (!is_together && is_cut_off(node, view)) {
+        warn_of_last_copies(node, view, self);
         node_stop(node);
         return;
     }
@@ -280,14 +296,16 @@ static void hand_over(struct leave *leave, const struct view *view, int self, ui
         return;
     }
     size_t led = count_led(node, view);
-    if (led > 0 && now_ms < leave->until_ms && set_aside_has_returning(view)) {
-        extend_for_refill(leave, now_ms);
+    if (led > 0 && now_ms < leave->until_ms && leavers_wait_for_bad_node(view, (size_t)self)) {
+        wait_for_bad_node(leave, view, now_ms);
     }
     if (is_done(leave, view, self, led, now_ms) && clients_are_drained(leave, now_ms)) {
+        log_info(&node->log, "leaving: nothing depends on this node any more");
         say_goodbye(leave, now_ms);
     } else if (now_ms >= leave->until_ms) {
         log_warning(&node->log,
                     "--leave-timeout has passed: leaving with %zu slots not handed over", led);
+        warn_of_last_copies(node, view, self);
         (void)drain(node);
         say_goodbye(leave, now_ms);
     } else {

@@ -5,12 +5,12 @@
  *                                              └─► LEAVE_ALONE ────────┘
  *
  * The node reports that it is leaving. The voters then give its slots to their other owners, or
- * move the slots if they have none. The node waits until it leads no slot, its copies are up to
- * date, its clients have moved (sentinel/moving.h), and the other owners have answered
- * (ring/gossip/farewell.h). Then it drains its clients (requests/client/drain.h), while it still
- * has the lease that their requests need. At last it says goodbye, so that nobody waits for its
- * lease to end. If no other node can take its slots, it only drains its clients. It does the same
- * if the whole cluster stops: see voters_stop_with_leavers and leave_together.
+ * move the slots if they have none (ring/membership/leavers.h). The node waits until it leads no
+ * slot, its copies are up to date, its clients have moved (sentinel/moving.h), and the other owners
+ * have answered (ring/gossip/farewell.h). Then it drains its clients (requests/client/drain.h),
+ * while it still has the lease that their requests need. At last it says goodbye, so that nobody
+ * waits for its lease to end. If no other node can take its slots, it only drains its clients. It
+ * does the same if the whole cluster stops: see voters_stop_with_leavers and leave_together.
  */
 #ifndef TORC_NODE_CONTROL_MEMBERSHIP_LEAVE_H
 #define TORC_NODE_CONTROL_MEMBERSHIP_LEAVE_H

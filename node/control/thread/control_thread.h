@@ -38,6 +38,7 @@ struct control_thread {
     bool steps_down;                   /* the node accuses itself: see membership/step_down.h */
 
     _Atomic bool stops_together; /* any thread: see leave_together */
+    bool leave_is_overdue;       /* see ring/membership/leavers.h */
 };
 
 static inline bool control_thread_is_current(const struct control_thread *thread)

@@ -198,10 +198,12 @@ void voter_report_update(struct voter_report *report, uint64_t now_ms)
                                  .findings = report->held.findings,
                                  .finding_count = report->held.finding_count,
                                  .leaving = leaving,
+                                 .leave_is_overdue = report->thread->leave_is_overdue,
                                  .capacity = memory_capacity(report->thread->node)};
     told.capacity.files_are_needed =
         persistence_files_are_needed(report->thread->node->persistence);
-    quorum_set_policy(report->thread->quorum, troubles_policy(report->thread->node));
+    quorum_set_policy(report->thread->quorum,
+                      troubles_policy(report->thread->node, quorum_view(report->thread->quorum)));
     if (quorum_set_report(report->thread->quorum, &told) != TORC_OK) {
         log_warning(&report->thread->node->log, "out of memory for the report to the voters");
     }

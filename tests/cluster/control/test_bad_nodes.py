@@ -1,6 +1,7 @@
 """One machine turns bad, but does not die: see bad_machines.py. The simulator checks the timing."""
 
 import contextlib
+import subprocess
 
 import pytest
 
@@ -11,7 +12,7 @@ from node_figures import counter
 from recovery import epoch, status, wait_recovered
 from seeds import SEED
 from starved import starved, wait_probed
-from torc_cluster import PATIENCE, encode, key_for, wait_until
+from torc_cluster import PATIENCE, RING, encode, key_for, wait_until
 from zones import in_zones
 
 pytestmark = pytest.mark.failover
@@ -90,6 +91,69 @@ def test_a_node_that_stops_waits_for_the_slow_one(persist):
             assert status(cluster[0])["slots_without_owner"] == 0
             assert "--leave-timeout" not in cluster[1].log()
             assert_all_keys(cluster, [*KEYS, *load.written.copy()])
+
+
+def ring(node, *words):
+    return subprocess.run([*map(str, node.runner), RING, "-s", f"{node.host}:{node.port}", *words], check=False,
+                          capture_output=True, text=True, timeout=LIMIT_SECONDS * PATIENCE).stdout
+
+
+def write_megabytes(node, count):
+    keys = [f"large:{number}" for number in range(20 * count)]
+    with node.raw() as raw:
+        for key in keys:
+            assert raw.command("SET", key, b"v" * 50_000) == b"OK"
+    return keys
+
+
+@contextlib.contextmanager
+def excluded_for(fault, cluster, machine):
+    with contextlib.ExitStack() as stack:
+        with load_on(cluster, 10_000) as load:
+            wait_until(lambda: len(load.written) > 50, what="the nodes know their usual delays")
+            stack.enter_context(FAULTS[fault](machine))
+            assert_only_the_last_gives_way(cluster)
+        yield
+
+
+@pytest.mark.parametrize("fault", [bad_machines.LOSSY, bad_machines.NARROW])
+def test_a_node_that_stops_gives_its_slots_to_a_healthy_node_if_the_refill_takes_too_long(fault):
+    with filled_cluster(3, "--leave-timeout", int(4 * PATIENCE)) as (cluster, machine):
+        with excluded_for(fault, cluster, machine):
+            keys = write_megabytes(cluster[0], 30)
+            assert cluster[1].terminate(LIMIT_SECONDS) == 0
+            assert "--leave-timeout has passed" not in cluster[1].log()
+        cluster[1].start().wait_answers()
+        wait_recovered(cluster, limit=LIMIT_SECONDS)
+        assert_all_keys(cluster, [*KEYS, *keys])
+
+
+def test_a_node_that_stops_with_last_copies_says_so():
+    with filled_cluster(3, "--copies", 1, "--leave-timeout", 1) as (cluster, machine):
+        write_megabytes(cluster[0], 10)
+        with FAULTS[bad_machines.NARROW](machine):
+            assert cluster[1].terminate(LIMIT_SECONDS) == 0
+        assert "leaving with the last copies of" in cluster[1].log()
+        assert "nothing depends on this node" not in cluster[1].log()
+        wait_until(lambda: "has left with the last copies of" in " ".join(ring(cluster[0], "events").split()))
+
+
+def test_where_keys_are_kept_a_slow_node_stays_a_replica_until_it_is_drained():
+    with filled_cluster(3) as (cluster, machine), load_on(cluster) as load:
+        assert cluster[0].ask("TORC.TENANT", "SET", "kept", "PREFIX", "key:", "EVICT", "never",
+                              "LIMIT", "1mb") == b"OK"
+        slow = f"{cluster[-1].host}:{cluster[-1].port}"
+        wait_until(lambda: len(load.written) > 50, what="the nodes know their usual delays")
+        with FAULTS[bad_machines.LATE](machine):
+            wait_until(lambda: "It is set aside" in cluster[0].log(), LIMIT_SECONDS)
+            advice = " ".join(ring(cluster[0], "status").split())
+            assert "because the cluster keeps keys" in advice and f"drain {slow}" in advice, advice
+            ring(cluster[0], "drain", slow, "--yes", "--watch")
+            assert "drain" not in ring(cluster[0], "status").replace("drained", "")
+            assert "It is excluded" not in cluster[0].log()
+            cluster[1].kill_process()
+            cluster[1].start().wait_answers()
+            wait_until(lambda: cluster[1].ask("EXISTS", *KEYS) == len(KEYS), LIMIT_SECONDS)
 
 
 def test_reads_and_clients_leave_a_slow_node(new_cluster):

@@ -97,12 +97,12 @@ def slow_disk(machine: Machine) -> Iterator[None]:
 
 
 Fault = Callable[[Machine], contextlib.AbstractContextManager[None]]
-LATE, NARROW = "100 ms late", "a link of 1 Mbit/s"
+LATE, LOSSY, NARROW = "100 ms late", "loses 20 % of its packets", "a link of 1 Mbit/s"
 STARVED, SLOW_DISK = "runs for 10 ms in 200", "300 ms for a sync"
 WRONG_MTU, SENDS_NO_LARGE = "loses packets over 1 400 bytes", "cannot send such packets"
 FAULTS: dict[str, Fault] = {
     LATE: functools.partial(bad_link, receives_well=True, delay_ms=100),
-    "loses 20 % of its packets": functools.partial(bad_link, loss=0.2),
+    LOSSY: functools.partial(bad_link, loss=0.2),
     NARROW: functools.partial(bad_link, bits_per_s=10**6),
     STARVED: functools.partial(freezing, frozen_seconds=0.19, period_seconds=0.2),
     SLOW_DISK: slow_disk,

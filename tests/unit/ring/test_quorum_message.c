@@ -197,12 +197,18 @@ static void check_last_byte(const struct quorum_wire *wire, struct quorum_wire *
 
 START_TEST(a_lease_request_may_have_a_policy)
 {
-    static const struct set_aside_policy policies[] = {{true, 0}, {false, 1}, {true, COPIES_MAX}};
-    for (size_t i = 0; i < 3; i++) {
+    static const struct set_aside_policy policies[] = {
+        {.only_reports = true},
+        {.min_replicas = 1},
+        {.only_reports = true, .min_replicas = COPIES_MAX},
+        {.min_replicas = 0}};
+    for (size_t i = 0; i < 4; i++) {
         struct quorum_wire wire = with_findings(i);
         struct quorum_wire back;
         wire.policy = policies[i];
+        wire.leave_is_overdue = i >= 2;
         check_last_byte(&wire, &back, COPIES_MAX + 1);
+        ck_assert(back.leave_is_overdue == wire.leave_is_overdue);
         ck_assert(back.policy.only_reports == wire.policy.only_reports);
         ck_assert_uint_eq(back.policy.min_replicas, wire.policy.min_replicas);
     }

@@ -255,19 +255,42 @@ START_TEST(a_node_that_keeps_freezing_stays_out_after_the_second_time)
 }
 END_TEST
 
-enum { TWO_NODES, ONE_COPY, ONLY_REPORTS, MIN_REPLICAS, LIMIT_CASES };
+START_TEST(where_keys_are_kept_a_node_that_keeps_freezing_returns_as_a_replica)
+{
+    struct net net;
+    begin(&net, 3);
+    set_policy(&net, (struct set_aside_policy){.keeps_keys = true});
+    for (int round = 0; round < 3; round++) {
+        net.dead[BAD] = true;
+        run(&net, LEASE * 3 / 2);
+        net.dead[BAD] = false;
+        run(&net, LEASE * 3 / 2);
+        ck_assert_int_eq((int)bad(&net)->status, NODE_UP);
+        ck_assert_uint_eq(bad(&net)->trouble.kind, round == 0 ? TROUBLE_NONE : TROUBLE_UNSTABLE);
+        ck_assert((count_led(view_of(&net, 1)) > 0) == (round == 0));
+    }
+    run(&net, bad(&net)->trouble.return_after_s * UINT64_C(1000));
+    ck_assert_uint_eq(bad(&net)->trouble.kind, TROUBLE_NONE);
+    net_deinit(&net);
+}
+END_TEST
+
+enum { TWO_NODES, ONE_COPY, ONLY_REPORTS, MIN_REPLICAS, KEEPS_KEYS, NEVER_EXCLUDES, LIMIT_CASES };
 
 START_TEST(a_slow_node_that_is_needed_is_named_and_stays_up)
 {
     struct net net;
     begin_with(&net, _i == TWO_NODES ? 2 : 3, _i == ONE_COPY ? 1 : 2, 0);
-    set_policy(&net, (struct set_aside_policy){_i == ONLY_REPORTS, _i == MIN_REPLICAS});
+    set_policy(&net, (struct set_aside_policy){.only_reports = _i == ONLY_REPORTS,
+                                               .min_replicas = _i == MIN_REPLICAS,
+                                               .keeps_keys = _i == KEEPS_KEYS,
+                                               .never_excludes = _i == NEVER_EXCLUDES});
     all_find(&net, WAITED_FOR);
     run(&net, 10 * LEASE);
     ck_assert_uint_eq(view_of(&net, 1)->epoch, 6);
     ck_assert_int_eq((int)bad(&net)->status, NODE_UP);
     ck_assert_uint_eq(bad(&net)->trouble.kind, TROUBLE_SLOW);
-    ck_assert(bad(&net)->trouble.set_aside == (_i == MIN_REPLICAS));
+    ck_assert(bad(&net)->trouble.set_aside == (_i >= MIN_REPLICAS));
     net_deinit(&net);
 }
 END_TEST
@@ -279,7 +302,8 @@ START_TEST(all_voters_follow_the_most_careful_member)
     const size_t careful = _i < 2 ? 2 : 3; /* the last node is no voter */
     const bool only_reports = _i % 2 == 0;
     quorum_set_policy(net.nodes[careful],
-                      (struct set_aside_policy){only_reports, only_reports ? 0 : 1000});
+                      (struct set_aside_policy){.only_reports = only_reports,
+                                                .min_replicas = only_reports ? 0 : 1000});
     run(&net, LEASE);
     all_find(&net, WAITED_FOR);
     run(&net, 10 * LEASE);
@@ -338,6 +362,49 @@ START_TEST(another_node_that_leaves_or_fails_lets_the_slow_node_back)
     ck_assert_int_eq((int)bad(&net)->status, NODE_SYNCING);
     ck_assert(_i == 0 ? view->nodes[2].leaving : view->nodes[2].status == NODE_DOWN);
     ck_assert(!view->changing); /* the leaver waits, and keeps its share */
+    net_deinit(&net);
+}
+END_TEST
+
+START_TEST(an_overdue_leaver_bypasses_the_slow_node_if_the_kept_keys_fit)
+{
+    const bool fits = _i == 0;
+    struct net net;
+    begin(&net, 3);
+    for (size_t i = 0; i < net.count; i++) {
+        net.reports[i].capacity = (struct capacity){.unevictable_bytes = 100000000,
+                                                    .bytes_max = fits ? 200000000 : 110000000};
+    }
+    all_find(&net, WAITED_FOR);
+    run_until_status(&net, 1, BAD, NODE_DOWN, 4 * LEASE);
+    net.lazy[BAD] = true;
+    net.reports[2].leaving = true;
+    run_until_status(&net, 1, BAD, NODE_SYNCING, LEASE);
+    net.reports[2].leave_is_overdue = true;
+    run(&net, LEASE);
+    const uint64_t epoch = view_of(&net, 1)->epoch;
+    run(&net, 3 * LEASE);
+    const struct view *view = view_of(&net, 1);
+    ck_assert_uint_eq(view->epoch, epoch);
+    ck_assert_int_eq((int)bad(&net)->status, fits ? NODE_DOWN : NODE_SYNCING);
+    ck_assert((bad(&net)->weight_target == 0) == fits);
+    ck_assert((view->nodes[2].weight_target == 0) == fits);
+    ck_assert_uint_eq(view->voter_count, 3);
+    net_deinit(&net);
+}
+END_TEST
+
+START_TEST(a_replaced_node_keeps_its_vote_while_it_answers)
+{
+    struct net net;
+    begin_with(&net, 3, 2, 2 * LEASE);
+    all_find(&net, WAITED_FOR);
+    run(&net, 10 * LEASE);
+    ck_assert_uint_eq(bad(&net)->weight_target, 0);
+    ck_assert_uint_eq(view_of(&net, 1)->voter_count, 3);
+    net.dead[BAD] = true;
+    run(&net, 7 * LEASE);
+    ck_assert_uint_eq(view_of(&net, 1)->voter_count, 1);
     net_deinit(&net);
 }
 END_TEST
@@ -431,6 +498,9 @@ int main(void)
     tcase_add_test(tcase, a_third_copy_is_spared_despite_min_replicas);
     tcase_add_test(tcase, of_two_slow_nodes_one_is_set_aside);
     tcase_add_loop_test(tcase, another_node_that_leaves_or_fails_lets_the_slow_node_back, 0, 2);
+    tcase_add_test(tcase, where_keys_are_kept_a_node_that_keeps_freezing_returns_as_a_replica);
+    tcase_add_loop_test(tcase, an_overdue_leaver_bypasses_the_slow_node_if_the_kept_keys_fit, 0, 2);
+    tcase_add_test(tcase, a_replaced_node_keeps_its_vote_while_it_answers);
     tcase_add_test(tcase, a_node_whose_refill_falls_behind_is_excluded_again);
     tcase_add_test(tcase, replacement_counts_from_the_first_exclusion);
     tcase_add_test(tcase, a_last_copy_gets_the_whole_time_before_its_replacement);

@@ -34,6 +34,13 @@ static const struct {
      SLOW ASIDE ". It is not excluded, because --min-replicas-to-write needs its copies",
      .set_aside = true, .policy.min_replicas = 1},
     {TROUBLE_SLOW, SLOW ASIDE, .set_aside = true, .copies = 3, .policy.min_replicas = 1},
+    {TROUBLE_SLOW,
+     SLOW ASIDE ". It is not excluded, because the cluster keeps keys from eviction, and they "
+                "would have only one copy",
+     .set_aside = true, .policy.keeps_keys = true},
+    {TROUBLE_SLOW, SLOW ASIDE, .set_aside = true, .copies = 3, .policy.keeps_keys = true},
+    {TROUBLE_SLOW, SLOW ASIDE ". It is not excluded, because --slow-node-exclude is no",
+     .set_aside = true, .copies = 3, .policy.never_excludes = true},
     {TROUBLE_SLOW, SLOW EXCLUDED, .set_aside = true, .status = NODE_DOWN},
     {TROUBLE_SLOW, SLOW "It is not set aside", .policy.min_replicas = 1},
     {TROUBLE_SLOW, SLOW KEPT "--slow-node-ms is 0", .policy.only_reports = true},

@@ -682,12 +682,25 @@ START_TEST(says_which_option_keeps_a_slow_node_in)
 }
 END_TEST
 
+START_TEST(advises_to_drain_a_slow_node_whose_copies_are_needed)
+{
+    begin_with_slow_node(NODE_UP, true);
+    summary_read_info(&summary, 0, BYTES_LITERAL("used_memory:1\r\nslow_node_copies_min:2\r\n"));
+    const char *shown = render(false);
+    shown_expect(shown, "It is not excluded, because the cluster keeps keys");
+    shown_expect(shown, "torc-ring -s n1:7001 drain n2:7002\n");
+    shown_expect_fits(shown);
+    end();
+}
+END_TEST
+
 int main(void)
 {
     TCase *tests = tcase_create("ring_status");
     tcase_add_test(tests, warns_of_a_node_that_is_set_aside);
     tcase_add_test(tests, an_excluded_node_is_not_called_down);
     tcase_add_test(tests, says_which_option_keeps_a_slow_node_in);
+    tcase_add_test(tests, advises_to_drain_a_slow_node_whose_copies_are_needed);
     tcase_add_test(tests, counts_a_healthy_cluster);
     tcase_add_test(tests, warns_of_a_node_that_is_down);
     tcase_add_test(tests, says_how_many_slots_wait_for_a_node);
