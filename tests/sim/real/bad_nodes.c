@@ -11,8 +11,7 @@
 #include <assert.h>
 #include <string.h>
 
-#define MBIT 125000            /* bytes */
-#define FADE_TIME (3 * SECOND) /* for which probes still find a node slow that is cured */
+#define MBIT 125000     /* bytes */
 #define LONG_SHARE 0.08 /* of the random faults: they last until a slow node has been found */
 
 /* ---- defects ---- */
@@ -118,7 +117,7 @@ void bad_node_happen(const struct host *host, bool is_alone)
     const bool is_long = chance(LONG_SHARE);
     fiber_sleep(draw(LEASE, 8 * LEASE) + (is_long ? (SLOW_AFTER_MS + 2000) * MS : 0));
     bad_node_cure(host);
-    fiber_sleep(is_long ? FADE_TIME : LEASE); /* a view may still come for it */
+    fiber_sleep(is_long ? BAD_NODE_FADE_TIME : LEASE); /* a view may still come for it */
     if (is_alone) {
         bad_nodes_check_end();
     }

@@ -8,7 +8,8 @@
 #include "ring/view/view.h"
 #include "tests/sim/real/host.h"
 
-#define PACKET_SIZE_MAX 1372 /* of the payload, on a link with an MTU of 1400 */
+#define PACKET_SIZE_MAX 1372            /* of the payload, on a link with an MTU of 1400 */
+#define BAD_NODE_FADE_TIME (3 * SECOND) /* for which probes still find that a cured node lags */
 
 /* Only links between nodes are affected. */
 enum defect {

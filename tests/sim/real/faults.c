@@ -14,8 +14,10 @@
 #include <string.h>
 
 #define FAULTS_MAX 5
-#define LEAVE_LIMIT (40 * SECOND) /* more than --leave-timeout */
+#define LEAVE_LIMIT (40 * SECOND)   /* more than --leave-timeout */
+#define SLOW_TIME_MAX (12 * SECOND) /* enough to find a node slow, and to exclude it */
 
+static bool prefers_slow_neighbour;
 static unsigned under_way;
 static uint64_t last_ended;
 static bool a_node_may_die; /* at any moment, so no other fault begins */
@@ -63,10 +65,10 @@ static void crash(struct host *host)
     scenario_start_node(host);
 }
 
-static void await_stop(const struct host *host)
+void faults_await_stop(const struct host *host, uint64_t limit)
 {
     for (uint64_t began = world_now(); host_runs(host); fiber_sleep(10 * MS)) {
-        if (world_now() > began + LEAVE_LIMIT) {
+        if (world_now() > began + limit) {
             fail("healing", "%s does not leave", host->name);
         }
     }
@@ -75,7 +77,7 @@ static void await_stop(const struct host *host)
 static void stop_in_order(struct host *host)
 {
     host_ask_to_stop(host);
-    await_stop(host);
+    faults_await_stop(host, LEAVE_LIMIT);
     fiber_sleep(draw(MS, LEASE));
     scenario_start_node(host);
 }
@@ -91,7 +93,7 @@ static void black_out(struct host *host)
     }
     for (unsigned i = 0; i < scenario.node_count; i++) {
         if (in_order) {
-            await_stop(host_at(i));
+            faults_await_stop(host_at(i), LEAVE_LIMIT);
         }
         host_kill(host_at(i), true);
     }
@@ -307,6 +309,67 @@ static void turn_bad(struct host *host)
     a_node_may_die = a_node_may_die && !is_alone;
 }
 
+/* ---- a node ends beside a slow one ---- */
+
+/* These faults never ask what the views say of the slow node's copies. If the cluster has given a
+ * copy up that it needs now, the checkers find the loss. */
+
+static void stop_beside_slow_node(struct host *host)
+{
+    const struct host *slow = other_than(host);
+    a_node_may_die = true;
+    bad_node_begin(slow, (enum defect)draw(DEFECT_LATE, DEFECT_STARVED));
+    fiber_sleep(draw(0, SLOW_TIME_MAX));
+    stop_in_order(host);
+    bad_node_cure(slow);
+    fiber_sleep(BAD_NODE_FADE_TIME);
+    a_node_may_die = false;
+}
+
+/* The node is only late. The other defects may outlast a lease, which rightly costs a copy. */
+static void crash_beside_slow_node(struct host *host)
+{
+    struct client client = {.name = "operator", .is_steady = true};
+    const struct host *slow = other_than(host);
+    a_node_may_die = true;
+    const bool keeps_keys =
+        client_connect_to(&client, host) &&
+        outcome_of(&client,
+                   client_call(&client, "TORC.TENANT SET spared PREFIX spared: EVICT expiring")) ==
+            OUTCOME_DONE;
+    client_close(&client);
+    if (keeps_keys) {
+        bad_node_begin(slow, DEFECT_LATE);
+        fiber_sleep(draw(SLOW_TIME_MAX / 2, SLOW_TIME_MAX));
+        crash(host);
+        bad_node_cure(slow);
+        fiber_sleep(BAD_NODE_FADE_TIME);
+    }
+    a_node_may_die = false;
+}
+
+static void end_beside_slow_node(struct host *host)
+{
+    if (chance(0.5)) {
+        stop_beside_slow_node(host);
+    } else {
+        crash_beside_slow_node(host);
+    }
+}
+
+void faults_set_up_slow_neighbour(void)
+{
+    scenario.node_count = (unsigned)draw(3, 4);
+    scenario.copies = 2;
+    scenario.is_calm = false;
+    scenario.memory_is_limited = false;
+    scenario.allocations_fail = false;
+    scenario.persist = PERSIST_OFF;
+    scenario.pause_max = SECOND; /* so that the clients' steps last */
+    APPEND(scenario.options, "--leave-timeout 3 ");
+    prefers_slow_neighbour = true;
+}
+
 /* ---- choosing ---- */
 
 static const struct fault {
@@ -349,6 +412,12 @@ static void *let_one_happen(void *argument)
             weights += weight;
             chosen = draw_index(weights) < weight ? at : chosen;
         }
+    }
+    if (prefers_slow_neighbour && may_lose_a_node()) {
+        static const struct fault preferred = {"a node ends beside a slow one",
+                                               end_beside_slow_node, 0, true};
+        prefers_slow_neighbour = false; /* once, because it takes long */
+        chosen = &preferred;
     }
     struct host *host = scenario_any_host();
     trace("fault: %s, at %s", chosen->name, host->name);

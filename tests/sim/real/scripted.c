@@ -203,6 +203,7 @@ const struct script scripts[] = {
     {"diagnosis-of-a-fault", diagnoses_set_up_fault, diagnoses_of_a_fault},
     {"diagnosis-of-a-lost-zone", diagnoses_set_up_zones, diagnoses_of_a_lost_zone},
     {"bad-nodes", trials_set_up, trials_play},
+    {"end-beside-a-slow-node", faults_set_up_slow_neighbour, NULL},
     {"suspended-scripts", with_three_nodes_and_no_fault, suspend_scripts},
     {"scripts-behind-a-long-queue", with_three_nodes_and_no_fault, queue_scripts_for_long},
     {"read-before-a-script-writes", with_three_nodes_and_no_fault, read_before_a_script_writes},

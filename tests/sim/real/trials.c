@@ -1,5 +1,6 @@
 #include "tests/sim/real/trials.h"
 
+#include "node/core/node.h"
 #include "tests/sim/real/bad_nodes.h"
 #include "tests/sim/real/crowd.h"
 #include "tests/sim/real/disk.h"
@@ -13,7 +14,7 @@
 #include <string.h>
 
 #define DEFAULT_LEASE (2 * SECOND)
-#define TRIALS 30
+#define TRIALS 40
 #define KEYS 200                  /* so many that nearly every slot has one */
 #define REQUESTS_PER_SECOND 48    /* at all healthy nodes together */
 #define SLOW (50 * MS)            /* a request that takes longer, or fails */
@@ -24,6 +25,9 @@
 #define RETURN_TIME (30 * SECOND)
 #define REFILL_TIME (300 * SECOND) /* enough for four attempts on a narrow link */
 #define REPLACE_AFTER (40 * SECOND)
+#define CATCH_UP_TIME (5 * SECOND) /* for the refill of a few keys over a sound link */
+#define SHORT_LEAVE "--leave-timeout 3"
+#define SHORT_LEAVE_TIME (20 * SECOND) /* well within ten such timeouts */
 
 /* The worst that a view has said of the bad node. */
 enum fate { FATE_UNNAMED, FATE_NAMED, FATE_LEADS_NOTHING, FATE_EXCLUDED };
@@ -37,8 +41,9 @@ struct trial {
     unsigned nodes, copies;                 /* 0 = three or five; 0 = two */
     enum persist_mode persist;
     const char *options;
-    bool joins_later;      /* the bad node is not started with the others */
-    uint64_t command_time; /* of scenario.h, while the trial plays */
+    const char *first_command; /* NULL = none */
+    bool joins_later;          /* the bad node is not started with the others */
+    uint64_t command_time;     /* of scenario.h, while the trial plays */
 };
 
 static const struct trial *trial;
@@ -388,14 +393,106 @@ static void stop_another(struct client *client)
     bad_nodes_check_begin(leaver);
     host_ask_to_stop(leaver);
     await(bad, is_let_back, SECOND, "let back");
-    for (const uint64_t began = world_now(); host_runs(leaver); fiber_sleep(20 * MS)) {
-        if (world_now() > began + NOTICE_TIME) {
-            fail(trial->name, "%s does not leave", leaver->name);
-        }
-    }
+    faults_await_stop(leaver, NOTICE_TIME);
     end_load();
     expect_all_keys(client);
     scenario_start_node(leaver);
+}
+
+/* ---- no loss beside a slow node. No view excuses one: only the faults count ---- */
+
+static void stop_without_loss(struct client *client)
+{
+    struct host *leaver = other(1);
+    bad_nodes_check_begin(leaver);
+    host_ask_to_stop(leaver);
+    faults_await_stop(leaver, SHORT_LEAVE_TIME);
+    end_load();
+    client_connect_to(client, other(2));
+    expect_all_keys(client);
+    scenario_start_node(leaver);
+}
+
+/* A narrow link needs more than ten timeouts for these values. */
+static void stop_beside_long_refill(struct client *client)
+{
+    turn_bad();
+    await(bad, is_kept_out, 2 * NOTICE_TIME, "excluded");
+    client_connect_to(client, other(2));
+    add_large_values(client, 30, 100000);
+    stop_without_loss(client);
+}
+
+/* The restart clears the node's record, so the view does not call it slow. */
+static void stop_beside_restarted(struct client *client)
+{
+    add_large_values(client, 30, 100000);
+    turn_bad();
+    host_kill(bad, false);
+    scenario_start_node(bad);
+    fiber_sleep(NOTICE_TIME);
+    stop_without_loss(client);
+}
+
+static void crash_and_restart(struct host *host)
+{
+    bad_nodes_check_begin(host);
+    host_kill(host, false);
+    scenario_start_node(host);
+    fiber_sleep(2 * DEFAULT_LEASE);
+}
+
+static void crash_beside_slow(struct client *client)
+{
+    (void)client;
+    turn_bad();
+    fiber_sleep(NOTICE_TIME);
+    crash_and_restart(other(1));
+}
+
+static void crash_after_pauses(struct client *client)
+{
+    (void)client;
+    bad_nodes_check_begin(bad);
+    for (int i = 0; i < 3; i++) {
+        faults_pause(bad, DEFAULT_LEASE * 3 / 2);
+        fiber_sleep(CATCH_UP_TIME);
+    }
+    crash_and_restart(other(1));
+}
+
+/* The first voter would be the only one of three, if the slow node had lost its vote. */
+static void lose_voter_after_replacement(struct client *client)
+{
+    turn_bad();
+    await(bad, is_replaced, 2 * NOTICE_TIME, "replaced");
+    fiber_sleep(CATCH_UP_TIME);
+    const bool is_first = node_id_equal(&other(1)->node->view->voters[0], &other(1)->node->id);
+    struct host *victim = other(is_first ? 1 : 2);
+    bad_nodes_check_begin(victim);
+    bad_node_cure(bad);
+    host_kill(victim, false);
+    fiber_sleep(2 * DEFAULT_LEASE);
+    end_load();
+    client_connect_to(client, other(is_first ? 2 : 1));
+    expect_all_keys(client);
+    scenario_start_node(victim);
+}
+
+static bool is_set_aside(const struct view_node *node)
+{
+    return node->trouble.set_aside;
+}
+
+static void end_delay_before_exclusion(struct client *client)
+{
+    (void)client;
+    turn_bad();
+    await(bad, is_set_aside, NOTICE_TIME, "set aside");
+    fiber_sleep(draw(1500 * MS, 2500 * MS));
+    bad_node_cure(bad);
+    fiber_sleep(4 * DEFAULT_LEASE);
+    expect_fate(bad, trial->fate);
 }
 
 /* ---- nobody is slow ---- */
@@ -526,7 +623,28 @@ static const struct trial trials[] = {
      .joins_later = true},
     {"overload", overload, .request = read_or_write, .command_time = 100 * MS},
     {"hot key", overload, .request = write_hot_key, .command_time = 25 * MS},
-    {"long script", run_long_script, .request = read_or_write, .command_time = 5 * MS}};
+    {"long script", run_long_script, .request = read_or_write, .command_time = 5 * MS},
+
+    {"stop beside a narrow link", stop_beside_long_refill, DEFECT_NARROW, .request = read_or_write,
+     .options = SHORT_LEAVE},
+    {"stop beside a restarted node", stop_beside_restarted, DEFECT_NARROW, .request = only_read,
+     .options = SHORT_LEAVE},
+    {"kept tenant", crash_beside_slow, DEFECT_LATE, .request = read_or_write,
+     .first_command = "TORC.TENANT SET counts PREFIX count: EVICT never LIMIT 10mb"},
+    {"kept after pauses", crash_after_pauses, .request = read_or_write,
+     .options = "--eviction none"},
+    {"replaced voter", lose_voter_after_replacement, DEFECT_LATE, .request = read_or_write,
+     .options = "--replace-after 5"},
+    {"delay is over", end_delay_before_exclusion, DEFECT_LATE, FATE_LEADS_NOTHING,
+     .request = read_or_write},
+    {"kept group", stay, DEFECT_LATE, FATE_LEADS_NOTHING, read_or_write,
+     .first_command = "TORC.GROUP ADD jobs KEEP PREFIXES job:"},
+    {"kept with three copies", stay, DEFECT_LATE, FATE_EXCLUDED, read_or_write, .copies = 3,
+     .options = "--eviction volatile-lru"},
+    {"always excludes", stay, DEFECT_LATE, FATE_EXCLUDED, read_or_write,
+     .options = "--eviction none", .first_command = "CONFIG SET slow-node-exclude yes"},
+    {"never excludes", stay, DEFECT_LATE, FATE_LEADS_NOTHING, read_or_write, .copies = 3,
+     .options = "--slow-node-exclude no"}};
 static_assert(COUNT_OF(trials) == TRIALS, "CMakeLists.txt has a seed for each trial");
 
 void trials_set_up(void)
@@ -551,6 +669,9 @@ void trials_play(struct client *client)
 {
     bad = trial->joins_later ? host_at(scenario.node_count) : scenario_any_host();
     client_connect(client);
+    if (trial->first_command != NULL) {
+        must(client, client_call(client, "%s", trial->first_command));
+    }
     for (unsigned key = 0; key < KEYS; key++) {
         counters[key] = (struct counter){.sent = 1, .acknowledged = 1};
         must(client, client_call(client, "SET count:%u 1", key));
