@@ -95,6 +95,8 @@ def measure(options: harness.Options, report: Report, stack: contextlib.ExitStac
             action()
             wait_whole(cluster)
             cells = {SECONDS: time.monotonic() - began}
+        if load and load["operations"] == 0:
+            raise servers.Failed(f"{label}: no request was answered; errors: {load['errors']}")
         if (found := contents(first)) != expected:
             raise servers.Failed(f"after {label}, keys and hits are {found}, not {expected}")
         cells[PEAK] = 100 * max(node.resident_bytes(peak=True) for node in cluster.nodes) / limit

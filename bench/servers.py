@@ -30,7 +30,7 @@ SERVER_CORE, LOAD_CORE, ALL_CORES = "0", "1", ""
 LOOPBACK = "127.0.0.1"
 VALUE_SIZE = 64
 LIMIT_SECONDS = 600  # for whatever takes as long as the data is large
-CONNECT_SECONDS = 0.3  # after which torc-bench is at work
+CONNECT_SECONDS = 0.3  # for the handshakes of torc-bench, once it has its sockets
 
 Words = Sequence[object]
 Process = subprocess.Popen[Any]
@@ -140,6 +140,9 @@ class Target:
         figures: Figures = {}
         with self._start_bench([*words, "--seconds", 86400]) as load:
             try:
+                clients = int(str(words[words.index("--clients") + 1])) if "--clients" in words else 1
+                torc_cluster.wait_until(lambda: load.poll() is not None or socket_count(load) >= clients,
+                                        LIMIT_SECONDS, "torc-bench has read its files, and connects")
                 time.sleep(CONNECT_SECONDS * torc_cluster.PATIENCE)
                 yield figures
                 load.send_signal(signal.SIGINT)
@@ -161,6 +164,11 @@ class Target:
         """Its __key__ has 10 bytes, and is nearly always a new one."""
         return self.bench(*commands(command), "--key-prefix", "k", "--keys", 10**9, "--requests", times,
                           "--clients", 4, "--pipeline", 64)
+
+
+def socket_count(process: Process) -> int:
+    descriptors = pathlib.Path(f"/proc/{process.pid}/fd").iterdir()
+    return sum(descriptor.is_socket() for descriptor in descriptors)
 
 
 def figures_of(load: Process, may_fail: bool = False) -> Figures:

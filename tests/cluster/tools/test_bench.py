@@ -1,6 +1,7 @@
 """torc-bench against real nodes, and each verb of ./dev bench in its tiny form."""
 
 import concurrent.futures
+import importlib
 import json
 import lzma
 import os
@@ -207,6 +208,17 @@ def test_a_comparison_has_all_its_figures(tables, control_program, verb, words, 
 @pytest.mark.long
 def test_a_measurement_has_all_its_figures(tables, verb, expected):
     assert shape(tables(verb)) == expected
+
+
+@pytest.mark.long
+def test_a_measurement_waits_for_a_load_that_starts_slowly(cluster, monkeypatch):
+    monkeypatch.syspath_prepend(ROOT / "bench")
+    servers = importlib.import_module("servers")
+    slowly = ["sh", "-c", f'sleep {PATIENCE}; exec "$@"', "sh"]
+    target = servers.Target([], [(cluster[0].host, cluster[0].port)], runner=slowly)
+    with target.under_load("--clients", 20, "--rate", 500) as figures:
+        pass
+    assert figures["operations"] > 0
 
 
 @pytest.mark.long
