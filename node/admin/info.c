@@ -245,6 +245,15 @@ static double kilobytes(const _Atomic uint64_t *bytes)
     return (double)stat_read(bytes) / 1024;
 }
 
+static void write_eviction_causes(struct buf *out, struct node *node)
+{
+    for (enum eviction_cause cause = 0; cause < EVICTION_CAUSES; cause++) {
+        const size_t offset = offsetof(struct worker_stats, evicted_for) + cause * sizeof(uint64_t);
+        buf_append_format(out, "evicted_for_%s:keys=%llu\r\n", eviction_cause_name(cause),
+                          (unsigned long long)node_stat_shown(node, offset));
+    }
+}
+
 static void write_stats(struct buf *out, struct node *node, const struct call *call)
 {
     (void)call;
@@ -292,6 +301,7 @@ static void write_stats(struct buf *out, struct node *node, const struct call *c
         (unsigned long long)striped_sum(&node->tracking->items),
         (unsigned long long)stat_read(&node->tracking->prefixes), STAT(node, error_replies),
         STAT(node, transactions_committed), STAT(node, transactions_restarted));
+    write_eviction_causes(out, node);
     access_write_stats(node->access, out);
 }
 

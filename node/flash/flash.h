@@ -10,6 +10,7 @@
 
 #include "base/attributes.h"
 #include "base/buf.h"
+#include "node/core/stats/eviction_cause.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -31,7 +32,7 @@ struct worker;
 
 /* Evicts a key of a led slot. False: not now. Slot lock held. */
 typedef bool flash_evictor(struct worker *worker, struct slot *slot, struct keyspace *keys,
-                           const struct object *object);
+                           const struct object *object, enum eviction_cause cause);
 
 /* Creates the file, and starts its threads. Call it before the workers start. Logs why it fails. */
 int flash_start(struct node *node, flash_evictor *evict) TORC_MUST_USE;

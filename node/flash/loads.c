@@ -68,7 +68,8 @@ static bool settle_loss(struct worker *worker, struct slot *slot, struct keyspac
 {
     /* On a bad disk, evictions would delete the keys from the healthy copies too. */
     return !slot_leads(slot) || flash_is_kept(worker, keys, lost) ||
-           flash_steps_down(worker->node) || worker->node->flash->evict(worker, slot, keys, lost);
+           flash_steps_down(worker->node) ||
+           worker->node->flash->evict(worker, slot, keys, lost, EVICTED_FOR_LOST_VALUE);
 }
 
 /* False: the read has failed, and the slot is busy. After a read that has succeeded, it is simpler

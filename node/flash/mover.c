@@ -221,7 +221,9 @@ static enum append_result take(struct worker *thread, struct evictor *evictor, e
     }
     if (result == APPEND_REFUSED ? fallback != KEEP : result == APPEND_BUSY && fallback == EVICT) {
         const size_t size = object_memory(object);
-        if (node->flash->evict(thread, slot, keys, object)) {
+        const bool is_full = result == APPEND_REFUSED && LOAD(node->flash->is_full);
+        if (node->flash->evict(thread, slot, keys, object,
+                               is_full ? EVICTED_FOR_FLASH_FILE : EVICTED_FOR_SLOW_DISK)) {
             *freed += (int64_t)size;
             result = APPENDED;
         }

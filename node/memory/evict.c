@@ -126,7 +126,7 @@ static void note_if_queue(struct worker *worker, struct keyspace *keys, const st
 }
 
 static void evict_key(struct worker *worker, struct slot *slot, struct keyspace *keys,
-                      const struct object *victim)
+                      const struct object *victim, enum eviction_cause cause)
 {
     if (TORC_UNLIKELY(object_has_stub(victim))) {
         flash_note_evicted(worker->node, object_stub(victim).value_size);
@@ -136,17 +136,17 @@ static void evict_key(struct worker *worker, struct slot *slot, struct keyspace 
     if (snapshot_is_on(worker->node)) {
         snapshot_before_changes(worker, slot);
     }
+    eviction_cause_count(cause, &worker->stats, 1);
     maintenance_delete(worker, slot, keys, victim, EVENT_EVICTED);
-    stat_add(&worker->stats.evicted, 1);
 }
 
 bool evict_one(struct worker *worker, struct slot *slot, struct keyspace *keys,
-               const struct object *object)
+               const struct object *object, enum eviction_cause cause)
 {
     const bool may_evict = maintenance_may_delete(worker, slot) && worker_is_current(worker) &&
                            tenancy_is_current(worker);
     if (may_evict) {
-        evict_key(worker, slot, keys, object);
+        evict_key(worker, slot, keys, object, cause);
     }
     return may_evict;
 }
@@ -203,7 +203,7 @@ static enum evict_progress take(struct worker *worker, struct evictor *evictor,
             return EVICT_NEEDLESS;
         }
         *bytes += size + (counts_flash(scope) ? object_absent_size(victim) : 0);
-        evict_key(worker, slot, keys, victim);
+        evict_key(worker, slot, keys, victim, scope->cause);
         if (size >= BUDGET_LARGE) {
             end_large(node);
         }

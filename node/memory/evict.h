@@ -2,6 +2,7 @@
 #ifndef TORC_NODE_MEMORY_EVICT_H
 #define TORC_NODE_MEMORY_EVICT_H
 
+#include "node/core/stats/eviction_cause.h"
 #include "node/store/store.h"
 
 #include <stdbool.h>
@@ -15,8 +16,9 @@ struct slot;
 struct tenant;
 struct worker;
 
-/* The keys that may be evicted. */
+/* The keys that may be evicted, and why. */
 struct evict_scope {
+    enum eviction_cause cause;
     uint16_t replica;         /* only slots that this peer replicates; COPY_PEER_NONE = all */
     uint64_t slot_bytes_max;  /* larger slots are spared */
     uint64_t value_bytes_max; /* and so are larger values */
@@ -41,7 +43,7 @@ bool evict_should_wait(const struct node *node);
 bool evict_holds_writes(const struct node *node);
 /* A flash_evictor: see flash/flash.h. */
 bool evict_one(struct worker *worker, struct slot *slot, struct keyspace *keys,
-               const struct object *object);
+               const struct object *object, enum eviction_cause cause);
 
 /* Evicts until `wanted` bytes are gone, but for no longer than a client may wait unnoticed. No slot
  * lock may be held. */

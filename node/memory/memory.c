@@ -128,6 +128,7 @@ uint64_t memory_unevictable_percent(struct node *node)
 /* ---- evicting ---- */
 
 struct room_wish {
+    enum eviction_cause cause;
     const _Atomic int64_t *led_max; /* the limit that the led slots exceed */
     int64_t bytes;                  /* to free now */
     int64_t urgent_bytes;           /* the part that cannot wait for compression or flash */
@@ -158,7 +159,8 @@ static struct eviction evict(struct worker *worker, struct room_wish wish)
     if ((wish.was_shrinking || will_shrink(worker->node, true)) && wish.urgent_bytes < wish.bytes) {
         wish.bytes = wish.urgent_bytes;
     }
-    const struct evict_scope scope = {.replica = COPY_PEER_NONE,
+    const struct evict_scope scope = {.cause = wish.cause,
+                                      .replica = COPY_PEER_NONE,
                                       .slot_bytes_max = UINT64_MAX,
                                       .value_bytes_max = (uint64_t)wish.victim_max,
                                       .led_max = wish.led_max};
@@ -205,7 +207,8 @@ static __attribute__((noinline)) bool make_room(struct worker *worker, int64_t s
     if (waits && fits_gap) {
         return true; /* only writes that cannot be held get further: see evict_holds_writes */
     }
-    const struct room_wish wish = {.led_max = &ledger->led_max,
+    const struct room_wish wish = {.cause = EVICTED_FOR_MEMORY,
+                                   .led_max = &ledger->led_max,
                                    .bytes = waits && size <= above ? size + 1 : above + 1,
                                    .urgent_bytes = fits_gap ? 0 : size,
                                    .victim_max = INT64_MAX,
@@ -269,7 +272,8 @@ static bool evict_for_a_while(struct worker *worker)
             break;
         }
         /* All workers see this excess, so each takes only its part. */
-        const struct room_wish wish = {.led_max = most,
+        const struct room_wish wish = {.cause = is_over ? EVICTED_FOR_MEMORY : EVICTED_FOR_REQUEST,
+                                       .led_max = most,
                                        .bytes = (led - allowed) / node->worker_count + 1,
                                        .victim_max = is_over ? INT64_MAX : LOAD(ledger->victim_max),
                                        .was_shrinking = was_shrinking};
@@ -291,7 +295,8 @@ static bool evict_for_a_while(struct worker *worker)
 
 void memory_use_flash(struct worker *worker)
 {
-    const struct evict_scope scope = {.replica = COPY_PEER_NONE,
+    const struct evict_scope scope = {.cause = EVICTED_FOR_FLASH_FILE,
+                                      .replica = COPY_PEER_NONE,
                                       .slot_bytes_max = UINT64_MAX,
                                       .value_bytes_max = UINT64_MAX,
                                       .only_on_flash = true};

@@ -135,7 +135,8 @@ static void begin_request(struct worker *worker, struct peer *peer, uint64_t now
 static void evict_excess(struct worker *worker, struct peer *peer)
 {
     struct replica_room *room = &peer->room;
-    const struct evict_scope scope = {.replica = peer->index,
+    const struct evict_scope scope = {.cause = EVICTED_FOR_REPLICA,
+                                      .replica = peer->index,
                                       .slot_bytes_max = room->slot_bytes_max,
                                       .value_bytes_max = UINT64_MAX};
     const uint64_t until_us = clock_monotonic_us() + MEMORY_SLICE_US;
@@ -197,8 +198,11 @@ static bool evict_for_write(struct worker *worker, uint16_t slot, uint16_t repli
     if (!evicts(node)) {
         return false;
     }
-    const struct evict_scope scope = {
-        .replica = replica, .slot_bytes_max = UINT64_MAX, .value_bytes_max = ADMIT_BYTES_MAX};
+    const bool is_own = replica == COPY_PEER_NONE;
+    const struct evict_scope scope = {.cause = is_own ? EVICTED_FOR_MEMORY : EVICTED_FOR_REPLICA,
+                                      .replica = replica,
+                                      .slot_bytes_max = UINT64_MAX,
+                                      .value_bytes_max = ADMIT_BYTES_MAX};
     const uint64_t wanted = size < ADMIT_BYTES_MAX ? size : ADMIT_BYTES_MAX;
     struct evictor evictor; /* not the worker's, which has candidates in other slots */
     evictor_init(&evictor, prng_next(&worker->prng));

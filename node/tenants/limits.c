@@ -31,7 +31,8 @@ static bool evict(struct worker *thread, const struct tenant *tenant, int64_t ad
         }
         evictor_init(*evictor, prng_next(&thread->prng));
     }
-    const struct evict_scope scope = {.replica = COPY_PEER_NONE,
+    const struct evict_scope scope = {.cause = EVICTED_FOR_TENANT,
+                                      .replica = COPY_PEER_NONE,
                                       .slot_bytes_max = UINT64_MAX,
                                       .value_bytes_max = UINT64_MAX,
                                       .tenant = tenant};

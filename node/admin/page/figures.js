@@ -87,6 +87,18 @@ function busiestWorker(figures) {
   return Math.max(figures.rate('total_workers_busy_usec') / figures.value('threads'), ...rates) / 1e6;
 }
 
+// [cause, keys per second] for each cause for which keys are being evicted, the most frequent first.
+function evictionCauses(all) {
+  const prefix = 'evicted_for_';
+  const rates = new Map();
+  for (const figures of all) {
+    for (const line of Object.keys(figures.now).filter((name) => name.startsWith(prefix))) {
+      addTo(rates, line.slice(prefix.length).replace('_', ' '), figures.itemRates(line).keys);
+    }
+  }
+  return [...rates].filter(([, rate]) => rate > 0).sort(([, a], [, b]) => b - a);
+}
+
 // The totals of some nodes. A total that none of them has reported is NaN.
 export function summarize(nodes) {
   const all = nodes.map((node) => node.figures).filter((figures) => figures.state === 'fresh');
@@ -109,6 +121,7 @@ export function summarize(nodes) {
     hitRatio: rate('keyspace_hits') / (rate('keyspace_hits') + rate('keyspace_misses')),
     misses: rate('keyspace_misses'),
     evictions: rate('evicted_keys'),
+    evictionCauses: evictionCauses(all),
     cpu: rate('used_cpu_user') + rate('used_cpu_sys'),
     busy: rate('total_workers_busy_usec') / 1e6 /
       total((figures) => (Number.isFinite(figures.rate('total_workers_busy_usec')) ? figures.value('threads') : NaN)),

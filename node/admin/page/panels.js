@@ -54,7 +54,8 @@ export function tiles(history) {
     tile('Workers busy', 'busy', percent, `busiest ${percent(now.busiest)}`),
     tile('Wait, mean', 'waitNs', nanoseconds, `${count(now.postponed)} put off/s`, `${count(now.dropped)} dropped/s`),
     tile('Execution time, p99', 'p99', nanoseconds, `p50 ${nanoseconds(now.p50)}`, `p99.9 ${nanoseconds(now.p999)}`),
-    tile('Hit ratio', 'hitRatio', percent, `${count(now.misses)} misses/s`, `${count(now.evictions)} evictions/s`),
+    tile('Hit ratio', 'hitRatio', percent, `${count(now.misses)} misses/s`, `${count(now.evictions)} evictions/s`,
+      ...now.evictionCauses.map(([cause, rate]) => `${cause}: ${count(rate)}/s`)),
     tile('Memory', 'memory', bytes,
       now.memoryLimit ? `of ${bytes(now.memoryLimit)}` : 'no limit', `${bytes(now.dataset)} of data`, ...compression, ...flash),
   ];

@@ -5,6 +5,7 @@
 #ifndef TORC_NODE_CORE_STATS_WORKER_STATS_H
 #define TORC_NODE_CORE_STATS_WORKER_STATS_H
 
+#include "node/core/stats/eviction_cause.h"
 #include "node/memcached/counters.h"
 
 #include <stdatomic.h>
@@ -39,6 +40,7 @@ struct worker_stats {
     _Atomic uint64_t clients_moved, streams_moved; /* to other workers */
     _Atomic uint64_t wakes; /* by other threads, which have handed it something */
     _Atomic uint64_t memcached[MEMCACHED_COUNTER_COUNT];
+    _Atomic uint64_t evicted_for[EVICTION_CAUSES]; /* their sum is `evicted` */
 };
 
 /* Each counter has one writer, so that adding needs no locked instruction. */

@@ -204,7 +204,8 @@ static void load_slots(struct task *task, struct worker *helper, bool stopping)
     }
     claim_result(loader);
     end_chains_of_thinned(loader);
-    stat_add(&helper->stats.evicted, loader->result == TORC_OK ? loader->evicted_keys : 0);
+    eviction_cause_count(EVICTED_FOR_MEMORY, &helper->stats,
+                         loader->result == TORC_OK ? loader->evicted_keys : 0);
     free(job.targets);
 }
 
