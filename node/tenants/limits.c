@@ -8,6 +8,7 @@
 
 /* The background ignores 1/64 of a limit, which the reports in flight may explain. */
 #define NOISE_SHARE 64
+#define TARGET_MS 1000 /* by then the other nodes have reported their evictions */
 
 static bool may_evict(const struct worker *thread, const struct tenant *tenant)
 {
@@ -17,12 +18,48 @@ static bool may_evict(const struct worker *thread, const struct tenant *tenant)
            atomic_load(&thread->node->tenancy->summed_digest) == thread->tenancy->tenants->digest;
 }
 
+/*
+ * The own size down to which this node evicts while the tenant is beyond its limit. It stays fixed
+ * for a while, unless the excess grows. The total lacks the latest evictions of the other nodes, so
+ * with a new target after each batch, every node would evict the whole excess.
+ */
+static int64_t find_target(struct tenant_watch *watch, const struct tenant *tenant,
+                           struct tenant_size size)
+{
+    if (size.total <= tenant->limit) {
+        return size.own;
+    }
+    struct fixed_target *target = &watch->targets[tenant->id];
+    const uint64_t now_ms = clock_coarse_ms();
+    if (now_ms >= atomic_load(&target->until_ms) || tenant->limit != atomic_load(&target->limit) ||
+        size.total > atomic_load(&target->total) + tenant->limit / NOISE_SHARE) {
+        /* The bytes come first, so that no other thread takes the old ones for valid. */
+        atomic_store(&target->bytes, tenant_target(tenant->limit, size));
+        atomic_store(&target->limit, tenant->limit);
+        atomic_store(&target->total, size.total);
+        atomic_store(&target->until_ms, now_ms + TARGET_MS);
+    }
+    return atomic_load(&target->bytes);
+}
+
+/* The bytes that this node should evict before it adds so many. */
+static int64_t find_excess(const struct worker *thread, const struct tenant *tenant, int64_t added)
+{
+    const struct tenant_size size = tenancy_own_size(thread, tenant);
+    if (size.total + added <= tenant->limit || added > tenant->limit ||
+        !may_evict(thread, tenant)) {
+        return 0;
+    }
+    const int64_t target = find_target(thread->node->tenancy->watch, tenant, size);
+    return tenant_excess(tenant->limit, target, size, added);
+}
+
 /* Evicts some of the excess. False: there is none, or this node has no key to evict for it. */
 static bool evict(struct worker *thread, const struct tenant *tenant, int64_t added)
 {
-    const int64_t excess = tenant_excess(tenant->limit, tenancy_own_size(thread, tenant), added);
+    const int64_t excess = find_excess(thread, tenant, added);
     struct evictor **evictor = &thread->tenancy->tallies[tenant->id].evictor;
-    if (excess == 0 || added > tenant->limit || !may_evict(thread, tenant)) {
+    if (excess == 0) {
         return false;
     }
     if (*evictor == NULL) {

@@ -35,6 +35,13 @@ struct tenant_watch {
     size_t lines_read; /* bytes of config.tenant_lines */
     uint64_t line_due_ms, line_settings_count;
 
+    /* any thread; by id. See find_target in limits.c */
+    struct fixed_target {
+        _Atomic int64_t bytes;
+        _Atomic int64_t limit, total; /* from which it was computed */
+        _Atomic uint64_t until_ms;
+    } targets[TENANTS_MAX];
+
     /* lock */
     pthread_mutex_t lock;
     bool has_news; /* a size or a report has changed since the last sum */

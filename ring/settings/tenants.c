@@ -491,13 +491,22 @@ int64_t tenants_kept_max(const struct view *view, const struct node_id *id, int6
     return part >= 1 ? node_bytes : (int64_t)((double)node_bytes / part);
 }
 
-int64_t tenant_excess(int64_t limit, struct tenant_size size, int64_t added)
+int64_t tenant_target(int64_t limit, struct tenant_size size)
+{
+    assert(limit > 0);
+    if (size.total <= limit) {
+        return size.own;
+    }
+    return (int64_t)((double)size.own * (double)limit / (double)size.total);
+}
+
+int64_t tenant_excess(int64_t limit, int64_t target, struct tenant_size size, int64_t added)
 {
     assert(limit > 0);
     const int64_t beyond = size.total - limit;
     if (beyond <= 0) {
         return beyond + added > 0 ? beyond + added : 0;
     }
-    const double part = size.own >= size.total ? 1 : (double)size.own / (double)size.total;
-    return added + (part > 0 ? (int64_t)((double)beyond * part) : 0);
+    const int64_t part = size.own > target ? size.own - target : 0;
+    return added + (part < beyond ? part : beyond);
 }

@@ -177,8 +177,12 @@ struct tenant_size {
     int64_t total; /* in the cluster */
     int64_t own;   /* in the slots that this node leads */
 };
-/* What this node evicts before it adds `added` bytes. It evicts as much as it adds, and its part of
- * what the tenant has beyond the limit. So no node has a quota, and one slot may use the limit. */
-int64_t tenant_excess(int64_t limit, struct tenant_size size, int64_t added);
+/* The own size that is left if every node evicts its part of what the tenant has beyond the limit.
+ */
+int64_t tenant_target(int64_t limit, struct tenant_size size);
+/* What this node evicts before it adds `added` bytes. At the limit it evicts as much as it adds.
+ * Beyond the limit it also evicts down to `target`, which is a recent result of tenant_target. So
+ * no node has a quota, and one slot may use the limit. */
+int64_t tenant_excess(int64_t limit, int64_t target, struct tenant_size size, int64_t added);
 
 #endif

@@ -174,8 +174,7 @@ def test_the_owner_sees_the_counters(new_cluster):
     assert well(cluster, "tenant", "list") == "There are no tenants.\n"
     words = ["tenant", "set", "s", "--db", "0", "--prefix", "s:", "--yes"]
     assert "beyond the limit" in well(cluster, *words, "--limit", "300kb")
-    # The excess of 110 kB is so small that each node may evict all of it before it hears of the other.
-    await_bytes(cluster, "s", 180_000, 330_000)
+    await_bytes(cluster, "s", 250_000, 330_000)
     assert "evicts nothing" in well(cluster, *words, "--evict", "never", "--limit", "1mb")
     assert "already" in well(cluster, *words, "--evict", "never", "--limit", "1mb")
     left = count(node, "s:")

@@ -161,10 +161,15 @@ END_TEST
 
 START_TEST(a_node_evicts_what_it_adds_and_its_part_of_the_excess)
 {
-    ck_assert_int_eq(tenant_excess(1000, (struct tenant_size){900, 900}, 100), 0);
-    ck_assert_int_eq(tenant_excess(1000, (struct tenant_size){950, 0}, 100), 50);
-    ck_assert_int_eq(tenant_excess(1000, (struct tenant_size){2000, 500}, 10), 260);
-    ck_assert_int_eq(tenant_excess(1000, (struct tenant_size){2000, 0}, 0), 0);
+    ck_assert_int_eq(tenant_excess(1000, 900, (struct tenant_size){900, 900}, 100), 0);
+    ck_assert_int_eq(tenant_excess(1000, 0, (struct tenant_size){950, 0}, 100), 50);
+    ck_assert_int_eq(tenant_excess(1000, 250, (struct tenant_size){2000, 500}, 10), 260);
+    ck_assert_int_eq(tenant_excess(1000, 0, (struct tenant_size){2000, 0}, 0), 0);
+    ck_assert_int_eq(tenant_target(1000, (struct tenant_size){2000, 500}), 250);
+    /* It has evicted its part, and has not heard yet that the others have too. */
+    ck_assert_int_eq(tenant_excess(1000, 250, (struct tenant_size){1750, 250}, 0), 0);
+    /* Keys were deleted elsewhere, so less than its part is needed. */
+    ck_assert_int_eq(tenant_excess(1000, 250, (struct tenant_size){1020, 500}, 0), 20);
 }
 END_TEST
 
