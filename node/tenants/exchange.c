@@ -84,15 +84,27 @@ static void add_up(struct worker *worker, uint64_t now_ms)
             sums[i] += report->figures[tenants->items[i].id].bytes;
         }
     }
-    if (has_all && (is_of_one_view || now_ms >= watch->summed_ms + SUM_ANYWAY_MS ||
-                    atomic_load(&tenancy->summed_digest) != tenants->digest)) {
-        for (size_t i = 0; i < tenants->count; i++) {
-            struct tenant_account *account = &tenancy->accounts[tenants->items[i].id];
-            atomic_store(&account->total_base, sums[i] + atomic_load(&account->own_base));
-        }
-        atomic_store(&tenancy->summed_digest, tenants->digest);
-        watch->summed_ms = now_ms;
+    if (!has_all) {
+        return;
     }
+    if (!is_of_one_view && watch->sum_anyway_ms == 0) {
+        watch->sum_anyway_ms = now_ms + SUM_ANYWAY_MS;
+    }
+    if (!is_of_one_view && now_ms < watch->sum_anyway_ms) {
+        return;
+    }
+    /* Counts of several views may have a key twice, so they only lower a total that is known. */
+    const bool may_raise =
+        is_of_one_view || atomic_load(&tenancy->summed_digest) != tenants->digest;
+    for (size_t i = 0; i < tenants->count; i++) {
+        struct tenant_account *account = &tenancy->accounts[tenants->items[i].id];
+        const int64_t base = sums[i] + atomic_load(&account->own_base);
+        if (may_raise || base < atomic_load(&account->total_base)) {
+            atomic_store(&account->total_base, base);
+        }
+    }
+    atomic_store(&tenancy->summed_digest, tenants->digest);
+    watch->sum_anyway_ms = 0;
 }
 
 void tenants_exchange(struct worker *worker, uint64_t now_ms, bool at_once)

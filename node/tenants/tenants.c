@@ -62,7 +62,7 @@ void tenancy_destroy(struct node *node)
 
 /* ---- the census ---- */
 
-/* Charges miss what is undone, so they are trusted only for small changes. */
+/* Charges miss some changes, such as compression, so they are trusted only for small changes. */
 static bool has_changed_much(const struct tenancy *tenancy, const struct tenants *tenants)
 {
     for (const struct tenant *at = tenants->items; at < tenants->items + tenants->count; at++) {
@@ -151,7 +151,8 @@ static void end_census(struct tenancy *tenancy, uint64_t now_ms)
     atomic_store(&tenancy->has_census, true);
     watch->is_counting = false;
     watch->counted_digest = watch->digest;
-    watch->counted_epoch = watch->epoch;
+    /* After a new view, another node may have counted some of these keys too. */
+    watch->counted_epoch = watch->census.newest_epoch > watch->epoch ? 0 : watch->epoch;
     watch->ended_ms = now_ms;
 }
 
@@ -171,6 +172,7 @@ void tenants_tick(struct worker *worker, uint64_t now_ms)
     tenants_follow_config(worker, now_ms);
     if (worker->tenancy == NULL) {
         watch->digest = watch->counted_digest = 0;
+        watch->sum_anyway_ms = 0;
         watch->is_counting = watch->is_evicting = false;
         atomic_store(&tenancy->summed_digest, 0);
         atomic_store(&tenancy->has_census, false);

@@ -30,7 +30,8 @@ struct tenant_watch {
 
     /* worker 0 */
     struct buf sent; /* the last report */
-    uint64_t sent_ms, summed_ms;
+    uint64_t sent_ms;
+    uint64_t sum_anyway_ms; /* when counts of several views are added up; 0 = they are of one */
     bool is_evicting;
     size_t lines_read; /* bytes of config.tenant_lines */
     uint64_t line_due_ms, line_settings_count;
