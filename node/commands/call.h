@@ -128,6 +128,7 @@ struct call {
     bool lacks_replicas; /* for COMMAND_SCRIPT: the slot is under --min-replicas-to-write */
     bool may_consume;    /* the arguments are not needed again: see base/consume.h */
     uint8_t attempt;     /* enum call_attempt */
+    bool is_uncharged;   /* it changes only second copies of keys, which count for no tenant */
     /* Set *must_wait if the read cannot be answered here and now. NULL except in the reads of
      * locked_read.h and replica_read.h. */
     bool *must_wait;

@@ -7,6 +7,7 @@
 #include "node/resp/request_text.h"
 #include "node/store/keys/compress.h"
 #include "node/store/keys/databases.h"
+#include "node/store/keys/journal.h"
 #include "node/store/keys/on_flash.h"
 
 #include <stdio.h>
@@ -18,6 +19,13 @@
 #define GAP_SHARE 16
 
 #define LOAD(field) atomic_load_explicit(&(field), memory_order_relaxed)
+
+/* What one tenant was charged during an undo journal. */
+struct journal_charge {
+    struct journal_charge *next;
+    unsigned id;
+    int64_t bytes;
+};
 
 /* ---- the rules ---- */
 
@@ -160,20 +168,27 @@ void tenancy_review(struct tenancy *tenancy, const struct tenant *tenant)
     }
 }
 
+/* Makes growth known to the other threads, and much growth to the other nodes. */
+static void grow(struct node *node, struct tenant_account *account, int64_t bytes)
+{
+    struct tenancy *tenancy = node->tenancy;
+    const int64_t grown = atomic_fetch_add(&account->grown, bytes) + bytes;
+    const int64_t step = LOAD(account->report_step);
+    if (step != 0 && llabs(grown - LOAD(account->reported)) >= step && !LOAD(tenancy->is_urgent)) {
+        atomic_store(&tenancy->is_urgent, true);
+        worker_wake(node->workers[0]);
+    }
+}
+
 static void post(struct worker *thread, const struct tenant *tenant)
 {
     struct tenancy *tenancy = thread->node->tenancy;
     struct tenant_account *account = &tenancy->accounts[tenant->id];
     struct tenant_tally *tally = &thread->tenancy->tallies[tenant->id];
-    const int64_t grown = atomic_fetch_add(&account->grown, tally->unposted) + tally->unposted;
     atomic_fetch_add(&account->grown_behind, tally->unposted_behind);
+    grow(thread->node, account, tally->unposted);
     tally->unposted = tally->unposted_behind = 0;
     tenancy_review(tenancy, tenant);
-    const int64_t step = LOAD(account->report_step);
-    if (step != 0 && llabs(grown - LOAD(account->reported)) >= step && !LOAD(tenancy->is_urgent)) {
-        atomic_store(&tenancy->is_urgent, true);
-        worker_wake(thread->node->workers[0]);
-    }
 }
 
 void tenancy_charge(struct worker *thread, const struct tenant *tenant, uint16_t slot,
@@ -192,6 +207,56 @@ void tenancy_charge(struct worker *thread, const struct tenant *tenant, uint16_t
     if (thread->is_helper || held >= UNPOSTED_MAX ||
         (tenant->limit != 0 && held >= tenant->limit / 1024)) {
         post(thread, tenant);
+    }
+}
+
+static void note_for_undo(struct node *node, const struct tenant *tenant, uint16_t slot,
+                          int64_t bytes)
+{
+    struct journal_charge **first = &node->tenancy->journal_charges[slot];
+    for (struct journal_charge *at = *first; at != NULL; at = at->next) {
+        if (at->id == tenant->id) {
+            at->bytes += bytes;
+            return;
+        }
+    }
+    struct journal_charge *charge = malloc(sizeof(*charge));
+    if (charge == NULL) {
+        tenancy_want_census(node);
+        return;
+    }
+    *charge = (struct journal_charge){.next = *first, .id = tenant->id, .bytes = bytes};
+    *first = charge;
+}
+
+void tenancy_charge_call(const struct call *call, const struct tenant *tenant,
+                         const struct keyspace *keys, int64_t bytes)
+{
+    if (call->is_uncharged) {
+        return;
+    }
+    if (keyspace_is_journaled(keys)) {
+        note_for_undo(call->worker->node, tenant, keyspace_slot(keys), bytes);
+    }
+    tenancy_charge(call->worker, tenant, keyspace_slot(keys), bytes);
+}
+
+void tenancy_end_journal(struct node *node, uint16_t slot, bool is_undone)
+{
+    struct tenancy *tenancy = node->tenancy;
+    if (tenancy == NULL || LOAD(tenancy->version) == 0) {
+        return; /* the node has never had a tenant */
+    }
+    while (tenancy->journal_charges[slot] != NULL) {
+        struct journal_charge *charge = tenancy->journal_charges[slot];
+        tenancy->journal_charges[slot] = charge->next;
+        if (is_undone) {
+            struct tenant_account *account = &tenancy->accounts[charge->id];
+            const bool is_behind = slot < LOAD(tenancy->census_slot);
+            atomic_fetch_sub(&account->grown_behind, is_behind ? charge->bytes : 0);
+            grow(node, account, -charge->bytes);
+        }
+        free(charge);
     }
 }
 
@@ -292,8 +357,7 @@ void tenancy_call_mixed(struct call *call, void (*run)(struct call *call))
     for (size_t i = 0; i < own->tenants->count; i++) {
         const struct tenant *tenant = &own->tenants->items[i];
         if (own->tallies[tenant->id].mixed != 0) {
-            tenancy_charge(call->worker, tenant, keyspace_slot(keys),
-                           own->tallies[tenant->id].mixed);
+            tenancy_charge_call(call, tenant, keys, own->tallies[tenant->id].mixed);
             own->tallies[tenant->id].mixed = 0;
         }
     }

@@ -63,6 +63,9 @@ struct tenancy {
     _Atomic bool has_census;               /* one has ended since there have been tenants */
     struct tenant_account accounts[TENANTS_MAX];
 
+    /* each under its slot's lock; owned. The charges since the slot's undo journal began */
+    struct journal_charge *journal_charges[SLOT_COUNT];
+
     struct tenancy_thread threads[]; /* workers, then helpers */
 };
 
@@ -111,6 +114,13 @@ const struct tenant *tenancy_find(const struct worker *thread, const struct keys
 /* Adds to the size of a tenant, which may be NULL. This node leads the slot. */
 void tenancy_charge(struct worker *thread, const struct tenant *tenant, uint16_t slot,
                     int64_t bytes);
+/* The same for what a call has changed in `keys`. If they have an undo journal, the charge is noted
+ * until tenancy_end_journal. */
+void tenancy_charge_call(const struct call *call, const struct tenant *tenant,
+                         const struct keyspace *keys, int64_t bytes);
+/* Call it when the slot's undo journal ends. An undo takes the charges back. Any thread, also
+ * without tenants; slot lock held. */
+void tenancy_end_journal(struct node *node, uint16_t slot, bool is_undone);
 /* Makes all of the thread's charges known to the other threads. */
 void tenancy_post_all(struct worker *thread);
 /* After a flush of the database, or of TENANT_ALL_DATABASES, in all led slots. */
@@ -182,7 +192,7 @@ tenancy_call(struct call *call, unsigned database, bool is_inner, void (*run)(st
         run(call);
         const int64_t grown = (int64_t)(tenancy_weigh(call, keys) - before);
         if (grown != 0) {
-            tenancy_charge(thread, tenant, keyspace_slot(keys), grown);
+            tenancy_charge_call(call, tenant, keys, grown);
         }
     }
     if (call->hits != hits && call->outcome == CALL_REPLIED) {

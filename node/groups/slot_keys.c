@@ -140,6 +140,7 @@ static void run_for_each(struct call *call, struct bytes *words, size_t count, s
     struct buf reply = {0};
     struct reply_writer writer = {.out = &reply, .protocol = 2};
     call->may_consume = false;
+    call->is_uncharged = true;
     for (size_t at = FIRST; at + step <= call->argc && writer.errors == 0; at += step) {
         if (only_absent &&
             keyspace_find(call->keys, call->argv[at], key_hash(call->argv[at])) != NULL) {

@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "base/limits.h"
 #include "node/commands/command.h"
+#include "node/core/tenancy.h"
 #include "node/core/worker.h"
 #include "node/os/time_slice.h"
 #include "node/requests/execute/inner_command.h"
@@ -139,6 +140,7 @@ static void roll_back(struct execution_of_script *execution)
     struct call *call = execution->call;
     if (execution->journaled) {
         keyspace_journal_undo(call->keys);
+        tenancy_end_journal(call->worker->node, keyspace_slot(call->keys), true);
         *call = execution->before;
         if (call->effects != NULL) {
             call->effects->end = call->effects->start + execution->effects_before;
@@ -330,6 +332,7 @@ static enum script_result run(struct execution_of_script *execution, struct byte
     }
     if (execution->journaled) {
         keyspace_journal_end(call->keys);
+        tenancy_end_journal(call->worker->node, keyspace_slot(call->keys), false);
     }
     if (execution->run != NULL) {
         script_run_end(execution->run);

@@ -49,6 +49,9 @@ void tenancy_destroy(struct node *node)
             free(tenancy->threads[i].tallies[id].evictor);
         }
     }
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+        tenancy_end_journal(node, (uint16_t)slot, false);
+    }
     for (size_t i = 0; i < NODES_MAX; i++) {
         free(tenancy->watch->reports[i]);
     }

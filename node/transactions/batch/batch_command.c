@@ -1,6 +1,7 @@
 #include "base/error.h"
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
+#include "node/core/tenancy.h"
 #include "node/core/worker.h"
 #include "node/requests/execute/inner_command.h"
 #include "node/requests/execute/key_check.h"
@@ -128,6 +129,7 @@ static void run_with_journal(struct call *call, struct batch_reader *reader, siz
     const bool is_done = run_all(call, reader);
     if (has_journal) {
         is_done ? keyspace_journal_end(call->keys) : keyspace_journal_undo(call->keys);
+        tenancy_end_journal(call->worker->node, keyspace_slot(call->keys), !is_done);
     }
     if (!is_done) {
         worker_cut_messages(call->worker, messages);

@@ -45,7 +45,8 @@ enum scratch_result scratch_run(struct worker *worker, struct keyspace *keys,
                         .session = &worker->peer_session,
                         .worker = worker,
                         .prng = &worker->prng,
-                        .copy = &copy};
+                        .copy = &copy,
+                        .is_uncharged = true};
     call_set_clock(&call, clock);
     inner_command_run(&call, command, argv, argc, &writer, may_defer);
     return call_is_deferred(&call) ? SCRATCH_TAKES_LONG
