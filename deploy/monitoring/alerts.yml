@@ -177,6 +177,15 @@ groups:
         annotations:
           summary: "The tenant {{ $labels.tenant }} of {{ $labels.job }} uses {{ $value | humanizePercentage }} of its limit."
 
+      - alert: TorcTenantOverLimit
+        expr: >-
+          sum by (job, tenant) (torc_tenant_bytes)
+          / max by (job, tenant) (torc_tenant_limit_bytes > 0 and torc_tenant_kept == 1) >= 1.25
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "The tenant {{ $labels.tenant }} of {{ $labels.job }} uses {{ $value | humanizePercentage }} of its limit. Look for scripts that delete before they add."
+
       - alert: TorcQueuesEvicted
         expr: increase(torc_evicted_queues_total[10m]) > 0
         labels: {severity: warning}

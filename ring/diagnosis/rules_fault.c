@@ -15,6 +15,7 @@
 /* The limit moves a little with the overhead, and large writes fail first. */
 #define FULL_PERCENT 95
 #define FILLING_PERCENT 80
+#define OVER_LIMIT_PERCENT 125 /* a tenant's limit holds only within 20 % */
 #define WAIT_US_MAX 25000
 #define WAITING_MIN 8 /* commands at a time: a few long ones are no overload */
 /* Less than that over its due is no reason to move slots, however few keys there are. */
@@ -201,7 +202,19 @@ static void has_full_tenants(const struct summary *summary, struct findings *out
     for (size_t i = 0; i < summary->tenant_count; i++) {
         const struct info_tenant *tenant = &summary->tenants[i];
         const uint64_t percent = tenant->limit == 0 ? 0 : 100 * tenant->bytes / tenant->limit;
-        if (tenant->is_kept && is_due(out, percent)) {
+        if (!tenant->is_kept || !is_due(out, percent)) {
+            continue;
+        }
+        if (percent >= OVER_LIMIT_PERCENT) {
+            struct finding *finding =
+                findings_add(out,
+                             "the tenant %s is far over its limit: its keys take %u %% of it, and "
+                             "displace other keys. The usual cause is a script that deletes before "
+                             "it adds, or has the flag allow-oom: the limit does not refuse those",
+                             tenant->name, (unsigned)percent);
+            finding_step(finding, "Delete some of its keys. Begin such scripts with the line "
+                                  "#!lua, without allow-oom");
+        } else {
             findings_add(out,
                          "the tenant %s %s: its keys take %u %% of its limit, and it may not evict "
                          "them. At 100 %% its writes are refused",

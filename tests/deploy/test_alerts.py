@@ -141,6 +141,13 @@ CASES = {
          'torc_tenant_kept{tenant="t"}': steady(1)},
         [{'torc_tenant_bytes{tenant="t"}': steady(70)}, {'torc_tenant_kept{tenant="t"}': steady(0)},
          {'torc_tenant_limit_bytes{tenant="t"}': steady(0)}]),
+    "TorcTenantOverLimit": Case(
+        8, {"tenant": "t"},
+        "The tenant t of JOB uses 300% of its limit. Look for scripts that delete before they add.",
+        {'torc_tenant_bytes{tenant="t"}': "0 0 0 0 0 0 " + steady(300),
+         'torc_tenant_limit_bytes{tenant="t"}': steady(100), 'torc_tenant_kept{tenant="t"}': steady(1)},
+        [{'torc_tenant_bytes{tenant="t"}': "120 120 120 120 " + steady(70)},
+         {'torc_tenant_kept{tenant="t"}': steady(0)}]),
     "TorcQueuesEvicted": Case(
         3, NODE, "a has evicted lists or streams that have no expiry.",
         {"torc_evicted_queues_total": "0 0 0 " + steady(1)}, [{"torc_evicted_queues_total": steady(5)}]),

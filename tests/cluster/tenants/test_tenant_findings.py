@@ -31,6 +31,16 @@ def test_a_kept_tenant_is_named_before_it_is_full(new_cluster):
     wait_until(lambda: "tenant-full" in findings(cluster))
 
 
+def test_a_tenant_that_scripts_grow_beyond_its_limit_is_named(new_cluster):
+    cluster = new_cluster(1)
+    well(cluster, *"tenant set jobs --db 0 --evict never --limit 100kb --yes".split())
+    script = "redis.call('DEL', KEYS[1]) return redis.call('HSET', KEYS[1], 'field', ARGV[1])"
+    assert set(send(cluster[0], [("EVAL", script, 1, number, "x" * 4000) for number in range(60)])) == {1}
+    wait_until(lambda: "the tenant jobs is far over its limit" in run(cluster, "status")[1])
+    assert "deletes before it adds" in str(findings(cluster)["tenant-full"])
+    assert "OOM" in str(cluster[0].ask("EVAL", "#!lua\n" + script, 1, "next", "x"))
+
+
 @pytest.mark.long
 def test_the_advised_tenant_keeps_sessions_and_locks(new_cluster):
     cluster = new_cluster(1, ["--memory", 128 * MEGABYTE, "--eviction", "lru"])

@@ -200,6 +200,8 @@ static const struct {
     {"tenant_jobs:limit=0,cluster_bytes=100,kept=1\r\n", NULL, NULL},
     {TENANT("jobs", "80", "1"), "tenant-nearly-full", "jobs is nearly full: its keys take 80 %"},
     {TENANT("jobs", "95", "1"), "tenant-full", "jobs is full"},
+    {TENANT("jobs", "124", "1"), "tenant-full", "jobs is full"},
+    {TENANT("jobs", "125", "1"), "tenant-full", "jobs is far over its limit"},
     {"memory_led_unevictable_perc:80\r\n", "nearly-full", "is nearly full"},
     {TENANT("pages", "1", "0") "memory_led_unevictable_perc:95\r\n", "full", "never evict: jobs"},
 };
