@@ -1,6 +1,7 @@
 #include "tests/sim/real/inputs.h"
 
 #include "node/resp/element.h"
+#include "tests/sim/real/evictions.h"
 #include "tests/sim/real/groups.h"
 #include "tests/sim/real/healing.h"
 #include "tests/sim/real/network.h"
@@ -292,6 +293,7 @@ static void set_up(void)
                                  .memory_is_limited = true,
                                  .eviction = "s3fifo"};
     APPEND(scenario.options, "--memcached-port %d ", MEMCACHED_PORT);
+    evictions_trust_causes();
     fibers_init(0);
 }
 

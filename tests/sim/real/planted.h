@@ -123,6 +123,9 @@ enum {
     READ_PASSES_WRITE,  /* a read behind another request in its slot is no zone read */
     NO_WITNESSES,       /* an accuser whom witnesses contradict gives way */
     KEPT_EVICTED,       /* eviction and loads spare the keys of a tenant that never evicts */
+    ACTING_COUNTED,     /* in a hand-over, a tenant's keys count only at the new primary */
+    DOUBLES_COUNTED,    /* a key that a group moves counts once for its tenant */
+    UNDONE_CHARGED,     /* an undo takes its charges to tenants back */
     REPORTS_UNHEARD,    /* a tenant's limit holds for the sum of all nodes */
     CHECKSUM_IGNORED,   /* a record on flash counts only if its checksum is right */
     LIVE_PAGE_REUSED,   /* a page on flash is reused only when no stub points to it */

@@ -25,6 +25,7 @@
 #include "tests/sim/real/losses.h"
 #include "tests/sim/real/lower_limits.h"
 #include "tests/sim/real/memory.h"
+#include "tests/sim/real/mixed_cache.h"
 #include "tests/sim/real/network.h"
 #include "tests/sim/real/once.h"
 #include "tests/sim/real/outages.h"
@@ -36,6 +37,7 @@
 #include "tests/sim/real/stops.h"
 #include "tests/sim/real/strays.h"
 #include "tests/sim/real/surges.h"
+#include "tests/sim/real/tenant_sizes.h"
 #include "tests/sim/real/tenants.h"
 #include "tests/sim/real/time_limits.h"
 #include "tests/sim/real/trials.h"
@@ -318,6 +320,11 @@ const struct script scripts[] = {
     {"outage-before-a-lower-limit", outages_set_up_two_logs, lower_limits_with_plain_keys},
     {"start-without-refills", outages_set_up_two_logs, lower_limits_that_suffice},
     {"tenants-beside-a-flood", tenants_set_up, tenants_beside_a_flood},
+    {"tenant-size-through-restarts", tenant_sizes_set_up, tenant_sizes_through_restarts},
+    {"tenant-size-through-group-changes", tenant_sizes_set_up, tenant_sizes_through_group_changes},
+    {"tenant-size-beside-undone-writes", tenant_sizes_set_up, tenant_sizes_beside_undone_writes},
+    {"tenant-size-at-a-halved-limit", tenant_sizes_set_up, tenant_sizes_at_a_halved_limit},
+    {"mixed-cache", mixed_cache_set_up, mixed_cache_under_faults},
     {"tenants-at-a-lower-limit", lower_limits_set_up_tenants, lower_limits_with_eviction},
     {"lower-limits-with-eviction", lower_limits_set_up, lower_limits_with_eviction},
     {"lower-limits-without-eviction", lower_limits_set_up_no_eviction,

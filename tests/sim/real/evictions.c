@@ -1,0 +1,363 @@
+#include "tests/sim/real/evictions.h"
+
+#include "node/core/tenancy.h"
+#include "node/flash/flash_state.h"
+#include "node/memory/maintenance.h"
+#include "node/store/keys/databases.h"
+#include "node/store/keys/observer.h"
+#include "tests/sim/real/scenario.h"
+
+#include <string.h>
+
+#define REACHED_PERCENT 90
+#define WINDOW (2 * SECOND)
+#define WALK_EVERY (100 * MS) /* a look at every key is slow */
+#define OVERHEAD_SHARE 16     /* of the memory of a full node, as system.c models it */
+#define GAP_PERCENT 4         /* as in node/core/budget.c */
+#define STUBS_PERCENT 75      /* as in node/flash/space.c */
+#define SPARE_SHARE 16        /* likewise */
+
+/* How near something is to its limit. */
+struct gauge {
+    int64_t percent;        /* at the last look */
+    uint64_t reached_until; /* it justifies evictions until then */
+};
+
+static struct watched {
+    const struct process *process; /* whose node may be looked at; NULL = none */
+    struct gauge whole;            /* all keys, and what requests have or await */
+    struct gauge led;              /* the led slots, against their share */
+    struct gauge led_with_loans;
+    struct gauge file;
+} watched[NODE_HOSTS];
+
+static struct gauge tenant_gauges[TENANTS_MAX]; /* by id */
+static uint64_t walked_at, evicted_keys;
+static enum eviction_cause last_cause;
+static bool trusts_causes;
+
+void evictions_trust_causes(void)
+{
+    trusts_causes = true;
+}
+
+uint64_t evictions_count(void)
+{
+    return evicted_keys;
+}
+
+/* ---- measuring. It takes no lock and reads no clock, so it changes no run ---- */
+
+static void set_gauge(struct gauge *gauge, int64_t used, int64_t limit)
+{
+    gauge->percent = 100 * used / (limit > 0 ? limit : 1);
+    if (gauge->percent >= REACHED_PERCENT) {
+        gauge->reached_until = world_now() + WINDOW;
+    }
+}
+
+static bool was_reached(const struct gauge *gauge)
+{
+    return world_now() < gauge->reached_until;
+}
+
+/* NULL while the node starts or stops, and after its end. */
+static struct node *node_at(unsigned host)
+{
+    const struct process *process = watched[host].process;
+    return process == NULL || process->ended ? NULL : host_at(host)->node;
+}
+
+/* The memory that a full node has for keys. */
+static int64_t room_at(unsigned host)
+{
+    const int64_t limit = (int64_t)atomic_load(&node_at(host)->config.memory_bytes_max);
+    const int64_t room = limit - limit / OVERHEAD_SHARE - watched[host].process->heap.holes;
+    return room * (100 - GAP_PERCENT) / 100;
+}
+
+/* The led slots' part of `bytes`. */
+static int64_t led_share(const struct node *node, int64_t bytes)
+{
+    int64_t led = 0;
+    int64_t held = 0;
+    for (unsigned i = 0; i < SLOT_COUNT; i++) {
+        led += node->slots[i].copy.role == COPY_PRIMARY;
+        held += node->slots[i].copy.role != COPY_NONE;
+    }
+    return held == 0 ? 0 : bytes * led / held;
+}
+
+static void measure_memory(unsigned host)
+{
+    struct node *node = node_at(host);
+    if (node == NULL || atomic_load(&node->config.memory_bytes_max) == 0) {
+        return;
+    }
+    int64_t all = (int64_t)store_eviction_memory(node->store);
+    int64_t led = all;
+    for (const struct slot *slot = node->slots; slot < node->slots + SLOT_COUNT; slot++) {
+        size_t bytes = databases_memory(slot->incoming);
+        for (struct keyspace *keys = slot_keys(slot); keys != NULL; keys = keyspace_next(keys)) {
+            bytes += keyspace_memory(keys) + keyspace_journal_memory(keys);
+        }
+        all += (int64_t)bytes;
+        led += slot->copy.role == COPY_PRIMARY ? (int64_t)bytes : 0;
+    }
+    const int64_t indexes = (int64_t)store_derived_memory(node->store);
+    led += indexes * led / (all + 1);
+    int64_t loans = atomic_load(&node->ledger.wanted) + atomic_load(&node->ledger.refused);
+    for (enum account account = 0; account < ACCOUNTS; account++) {
+        loans += (int64_t)ledger_balance(&node->ledger, account);
+    }
+    const int64_t share = led_share(node, room_at(host));
+    set_gauge(&watched[host].whole, all + indexes + loans, room_at(host));
+    if (share > 0) {
+        set_gauge(&watched[host].led, led, share);
+        set_gauge(&watched[host].led_with_loans, led + loans, share);
+    }
+}
+
+/* What one copy of a slot has. */
+struct contents {
+    const struct node *node;
+    const struct keyspace *keys; /* that are being walked */
+    int64_t tenant_bytes[TENANTS_MAX];
+    int64_t absent_bytes, stub_bytes;
+};
+
+static void add_object(void *context, const struct object *object)
+{
+    struct contents *contents = context;
+    const int64_t memory = (int64_t)object_memory(object) + TENANCY_KEY_BYTES;
+    const int64_t absent = (int64_t)object_absent_size(object);
+    contents->absent_bytes += absent;
+    contents->stub_bytes += absent > 0 ? memory : 0;
+
+    const struct tenants *tenants = contents->node->tenancy->tenants;
+    const struct bytes key = object_key(object);
+    if (tenants == NULL ||
+        key_groups_slot(node_groups(contents->node), key) != keyspace_slot(contents->keys)) {
+        return;
+    }
+    const struct tenant *tenant = tenants_find(tenants, keyspace_number(contents->keys), key);
+    if (tenant != NULL) {
+        contents->tenant_bytes[tenant->id] += memory + absent;
+    }
+}
+
+static struct contents walk_slot(const struct node *node, unsigned slot)
+{
+    struct contents contents = {.node = node};
+    struct keyspace *keys = slot_keys(&node->slots[slot]);
+    for (; keys != NULL; keys = keyspace_next(keys)) {
+        contents.keys = keys;
+        uint64_t cursor = 0;
+        do {
+            cursor = keyspace_scan(keys, cursor, 1024, add_object, &contents);
+        } while (cursor != 0);
+    }
+    return contents;
+}
+
+/* A file has three limits: see space_is_full. */
+static void measure_file(unsigned host)
+{
+    const struct node *node = node_at(host);
+    if (node == NULL || node->flash == NULL || scenario.flash != FLASH_USUAL) {
+        return;
+    }
+    const struct flash_file *file = &node->flash->file;
+    int64_t used_pages = 0;
+    for (uint32_t page = 0; page < file->page_count; page++) {
+        used_pages += atomic_load(&file->counts.pages[page]) != 0;
+    }
+    int64_t led = 0;
+    int64_t stubs = 0;
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+        const struct contents contents = walk_slot(node, slot);
+        led += node->slots[slot].copy.role == COPY_PRIMARY ? contents.absent_bytes : 0;
+        stubs += contents.stub_bytes;
+    }
+    struct gauge *gauge = &watched[host].file;
+    const int64_t pages = file->page_count;
+    const int64_t share = led_share(node, pages * (int64_t)flash_page_size(file));
+    set_gauge(gauge, stubs, room_at(host) * STUBS_PERCENT / 100);
+    set_gauge(gauge, used_pages, pages - FLASH_PAGES_FOR_COLLECTOR - pages / SPARE_SHARE);
+    set_gauge(gauge, led, share * CAPACITY_FLASH_PERCENT / 100);
+}
+
+/* Each slot counts with its largest copy, since its primary may be dead. */
+static void measure_tenants(const struct tenants *tenants)
+{
+    int64_t sums[TENANTS_MAX] = {0};
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+        int64_t most[TENANTS_MAX] = {0};
+        for (unsigned host = 0; host < NODE_HOSTS; host++) {
+            if (node_at(host) == NULL) {
+                continue;
+            }
+            const struct contents contents = walk_slot(node_at(host), slot);
+            for (size_t id = 0; id < TENANTS_MAX; id++) {
+                if (contents.tenant_bytes[id] > most[id]) {
+                    sums[id] += contents.tenant_bytes[id] - most[id];
+                    most[id] = contents.tenant_bytes[id];
+                }
+            }
+        }
+    }
+    for (const struct tenant *at = tenants->items; at < tenants->items + tenants->count; at++) {
+        if (at->limit != 0) {
+            set_gauge(&tenant_gauges[at->id], sums[at->id], at->limit);
+        }
+    }
+}
+
+/* `tenants` may be NULL. */
+static void measure_all(const struct tenants *tenants)
+{
+    for (unsigned host = 0; host < NODE_HOSTS; host++) {
+        measure_memory(host);
+        measure_file(host);
+    }
+    if (tenants != NULL) {
+        measure_tenants(tenants);
+    }
+    walked_at = world_now();
+}
+
+int64_t evictions_tenant_percent(const char *name)
+{
+    const struct tenants *tenants = scenario_any_host()->node->tenancy->tenants;
+    measure_tenants(tenants);
+    return tenant_gauges[tenants_named(tenants, bytes_of(name))->id].percent;
+}
+
+/* A node decides here what it evicts later, and what it asks its primaries for. */
+struct room_plan __real_ledger_plan(struct node *node, bool is_stuck);
+REPLACE(struct room_plan, ledger_plan, struct node *node, bool is_stuck)
+{
+    const unsigned host = host_self()->index;
+    watched[host].process = process_self();
+    const struct room_plan plan = __real_ledger_plan(node, is_stuck);
+    if (world_now() >= walked_at + WALK_EVERY) {
+        measure_all(node->tenancy->tenants);
+    } else {
+        measure_memory(host);
+    }
+    return plan;
+}
+
+/* Every node calls it before it frees its stores. */
+void __real_flash_stop(struct node *node);
+REPLACE(void, flash_stop, struct node *node)
+{
+    watched[host_self()->index].process = NULL;
+    __real_flash_stop(node);
+}
+
+/* ---- judging ---- */
+
+static bool another_was_full(const struct watched *own)
+{
+    for (const struct watched *other = watched; other < watched + NODE_HOSTS; other++) {
+        if (other != own && was_reached(&other->whole)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool cause_holds(const struct object *victim, const struct tenant *tenant)
+{
+    const struct watched *own = &watched[host_self()->index];
+    const bool was_full = was_reached(&own->whole) || was_reached(&own->led);
+    const bool lacked_room = was_full || was_reached(&own->led_with_loans);
+    switch (last_cause) {
+    case EVICTED_FOR_MEMORY: return was_full;
+    case EVICTED_FOR_REQUEST: return lacked_room;
+    case EVICTED_FOR_REPLICA: return another_was_full(own);
+    case EVICTED_FOR_TENANT: return tenant != NULL && was_reached(&tenant_gauges[tenant->id]);
+    case EVICTED_FOR_FLASH_FILE: return was_reached(&own->file);
+    case EVICTED_FOR_SLOW_DISK: return lacked_room && host_self()->node->flash != NULL;
+    case EVICTED_FOR_LOST_VALUE: return object_is_lost(victim);
+    default: return false;
+    }
+}
+
+static void check_eviction(const struct worker *worker, const struct keyspace *keys,
+                           const struct object *victim)
+{
+    const struct bytes key = object_key(victim);
+    const struct tenant *tenant = tenancy_find(worker, keys, key);
+    if (cause_holds(victim, tenant)) {
+        return;
+    }
+    measure_all(worker_keep_rules(worker).tenants);
+    if (!cause_holds(victim, tenant)) {
+        const struct watched *own = &watched[host_self()->index];
+        fail("evictions",
+             "%s evicts %.*s with the cause %s. In %% of their limits: the node %ld, its led slots "
+             "%ld, their flash %ld, the tenant %ld",
+             host_self()->name, (int)key.size, key.data, eviction_cause_name(last_cause),
+             (long)own->whole.percent, (long)own->led.percent, (long)own->file.percent,
+             tenant == NULL ? 0 : (long)tenant_gauges[tenant->id].percent);
+    }
+}
+
+/* A node counts a key just before it deletes it. lower_limits.c judges what a load evicts. */
+void __real_eviction_cause_count(enum eviction_cause cause, struct worker_stats *stats,
+                                 uint64_t keys);
+REPLACE(void, eviction_cause_count, enum eviction_cause cause, struct worker_stats *stats,
+        uint64_t keys)
+{
+    last_cause = cause;
+    evicted_keys += keys;
+    __real_eviction_cause_count(cause, stats, keys);
+}
+
+void __real_maintenance_delete(struct worker *worker, struct slot *slot, struct keyspace *keys,
+                               const struct object *object, enum event_class why);
+REPLACE(void, maintenance_delete, struct worker *worker, struct slot *slot, struct keyspace *keys,
+        const struct object *object, enum event_class why)
+{
+    if (why == EVENT_EVICTED && !trusts_causes) {
+        check_eviction(worker, keys, object);
+    }
+    __real_maintenance_delete(worker, slot, keys, object, why);
+}
+
+/* `error` has the tenant's name in quotes; NULL = nothing was refused. Returns it. */
+static const char *check_refusal(const struct worker *thread, const char *error)
+{
+    if (error == NULL || trusts_causes) {
+        return error;
+    }
+    const struct tenants *tenants = thread->tenancy->tenants;
+    const char *name = strchr(error, '\'') + 1;
+    const struct tenant *tenant = tenants_named(tenants, (struct bytes){name, strcspn(name, "'")});
+    const struct gauge *gauge = &tenant_gauges[tenant->id];
+    if (!was_reached(gauge)) {
+        measure_tenants(tenants);
+    }
+    if (!was_reached(gauge)) {
+        fail("evictions", "%s refuses a write to the tenant %s, which has %ld %% of its limit",
+             host_self()->name, tenant->name, (long)gauge->percent);
+    }
+    return error;
+}
+
+const char *__real_tenancy_judge(struct call *call);
+REPLACE(const char *, tenancy_judge, struct call *call)
+{
+    return check_refusal(call->worker, __real_tenancy_judge(call));
+}
+
+const char *__real_tenancy_refusal(struct worker *thread, unsigned database,
+                                   const struct command *command, const struct bytes *argv,
+                                   size_t argc);
+REPLACE(const char *, tenancy_refusal, struct worker *thread, unsigned database,
+        const struct command *command, const struct bytes *argv, size_t argc)
+{
+    return check_refusal(thread, __real_tenancy_refusal(thread, database, command, argv, argc));
+}
