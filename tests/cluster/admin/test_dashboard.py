@@ -134,6 +134,19 @@ def test_tenants(new_cluster, browser):
     assert browser.get_log("browser") == []
 
 
+def test_the_cause_of_evictions_is_shown(new_cluster, browser):
+    node = new_cluster(1)[0]
+    wait_until(lambda: node.ask("TORC.TENANT", "SET", "pages", "DB", 0, "LIMIT", "64kb") == b"OK")
+    browser.show(node)
+
+    def is_shown():
+        for number in range(40):
+            node.ask("SET", number, "x" * 4000)
+        return any("tenant: " in text for text in browser.texts("#tile-hitRatio"))
+
+    wait_until(is_shown)
+
+
 def test_the_curve_leaves_out_sizes_that_the_kept_keys_do_not_fit(new_cluster, browser):
     cluster = new_cluster(1, ["--memory", "32mb", "--eviction", "none"])
     cluster[0].pin_overhead(1 << 20)

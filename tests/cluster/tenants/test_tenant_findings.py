@@ -7,6 +7,7 @@ import pytest
 from filling import fill, numbered
 from http_port import scrape
 from memory_limit import MEGABYTE
+from memory_peak import send
 from ring_tool import run, well
 from torc_cluster import wait_until
 
