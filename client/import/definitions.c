@@ -1,6 +1,7 @@
 #include "client/import/definitions.h"
 
 #include "base/limits.h"
+#include "client/import/key_rules.h"
 #include "client/import/tally.h"
 #include "client/import/tenant_list.h"
 #include "client/rules/reply.h"
@@ -13,7 +14,8 @@
 #define COUNT_MAX (SETTINGS_COUNT_MAX + GROUP_PREFIXES_MAX)
 #define SIZE_MAX_OF_ALL (2 * (size_t)SETTINGS_BYTES_MAX)
 #define REASON_SIZE 400
-#define LIMIT_FACTOR 2 /* of a tenant, while its keys are copied */
+#define LIMIT_FACTOR 2 /* a raised limit admits so many times the estimate for the keys */
+#define LIMITS_DO_NOT_FIT "fit after the loss of a node" /* in a refusal of TORC.TENANT SET */
 #define IS_KEPT "the cluster has one of that name that differs, and keeps it"
 
 enum state { TO_ADD, PRESENT, LEFT_OUT };
@@ -22,6 +24,7 @@ struct definition {
     struct definition *next;
     struct rdb_definition is; /* borrows from `bytes` */
     enum state state;
+    bool protects;            /* it keeps keys, and the plan has added it to the rules */
     bool is_raised;           /* a tenant whose limit is higher than the file's for now */
     char reason[REASON_SIZE]; /* why it is left out */
     char bytes[];
@@ -67,18 +70,6 @@ static struct group_proposal proposal_of(const struct rdb_definition *group, str
     return proposal;
 }
 
-/* Takes the groups over, and returns them as they are once their change has succeeded. NULL without
- * memory. */
-static const struct key_groups *finish_change(const struct key_groups *groups)
-{
-    while (key_groups_step(groups) != GROUPS_STEADY) {
-        const struct key_groups *next = key_groups_next(groups, GROUPS_NO_FAILURE);
-        key_groups_release(groups);
-        groups = next;
-    }
-    return groups;
-}
-
 static bool is_same_group(const struct key_groups *groups, const struct group_prefix *first,
                           const struct group_proposal *proposal)
 {
@@ -95,13 +86,17 @@ static int plan_group(struct definitions *definitions, struct definition *group)
 {
     struct bytes prefixes[GROUP_PREFIXES_MAX];
     const struct group_proposal proposal = proposal_of(&group->is, prefixes);
-    const struct group_prefix *existing = key_groups_named(definitions->groups, proposal.name);
-    const struct key_groups *next = NULL;
+    const struct group_prefix *existing =
+        key_groups_named(definitions->rules.groups, proposal.name);
     char why[GROUPS_WHY_SIZE];
     if (proposal.prefix_count > GROUP_PREFIXES_MAX) {
         return TORC_ETOOBIG;
     }
-    if (existing != NULL && is_same_group(definitions->groups, existing, &proposal)) {
+    if (key_rules_add_group(&definitions->source_rules, &proposal, FEATURE_LEVEL, why) ==
+        TORC_ENOMEM) {
+        return job_fail_memory(definitions->job);
+    }
+    if (existing != NULL && is_same_group(definitions->rules.groups, existing, &proposal)) {
         group->state = PRESENT;
         return TORC_OK;
     }
@@ -109,26 +104,62 @@ static int plan_group(struct definitions *definitions, struct definition *group)
         leave_out(group, existing != NULL ? IS_KEPT : "the cluster's release has no key groups");
         return TORC_OK;
     }
-    const int result =
-        key_groups_begin(definitions->groups, &proposal, definitions->level, &next, why);
+    const int result = key_rules_add_group(&definitions->rules, &proposal, definitions->level, why);
     if (result == TORC_EINVAL) {
         leave_out(group, "%s", why);
         return TORC_OK;
     }
-    if (result != TORC_OK || (next = finish_change(next)) == NULL) {
+    group->protects = proposal.keep;
+    return result == TORC_OK ? result : job_fail_memory(definitions->job);
+}
+
+/* ---- tenants ---- */
+
+/* *out borrows from the definition. False if that is invalid. */
+static bool read_tenant(const struct definition *definition, struct tenant *out)
+{
+    struct bytes words[TENANT_WORDS_MAX];
+    char why[TENANTS_WHY_SIZE];
+    return tenant_read(out, definition->is.name, words, tenant_split(definition->is.body, words),
+                       why);
+}
+
+/* Judges the tenant by the rules that the nodes apply. */
+static int plan_tenant(struct definitions *definitions, struct definition *definition)
+{
+    struct tenant tenant;
+    char why[TENANTS_WHY_SIZE];
+    if (!read_tenant(definition, &tenant)) {
+        definition->protects = true; /* it may: the nodes can be of a later release */
+        return TORC_OK;
+    }
+    if (key_rules_set_tenant(&definitions->source_rules, &tenant, DATABASES_MAX, why) ==
+        TORC_ENOMEM) {
         return job_fail_memory(definitions->job);
     }
-    key_groups_release(definitions->groups);
-    definitions->groups = next;
-    return TORC_OK;
+    if (definition->state == LEFT_OUT ||
+        tenants_named(definitions->rules.tenants, definition->is.name) != NULL) {
+        return TORC_OK;
+    }
+    const int result =
+        key_rules_set_tenant(&definitions->rules, &tenant, definitions->databases, why);
+    if (result == TORC_EINVAL) {
+        leave_out(definition, "%s", why);
+        return TORC_OK;
+    }
+    definition->protects = tenant.evict == EVICT_NEVER || tenant.evict == EVICT_EXPIRING;
+    return result == TORC_OK ? result : job_fail_memory(definitions->job);
 }
 
 /* ---- the list ---- */
 
-void definitions_init(struct definitions *definitions, struct job *job, const struct view *view)
+int definitions_init(struct definitions *definitions, struct link *link, const struct view *view)
 {
-    *definitions = (struct definitions){
-        .job = job, .level = view->level, .groups = finish_change(key_groups_retain(view->groups))};
+    *definitions =
+        (struct definitions){.job = link->job, .level = view->level, .databases = view->databases};
+    key_rules_init(&definitions->rules, view->groups);
+    key_rules_init(&definitions->source_rules, NULL);
+    return key_rules_ask(&definitions->rules, link);
 }
 
 void definitions_deinit(struct definitions *definitions)
@@ -138,7 +169,9 @@ void definitions_deinit(struct definitions *definitions)
         definitions->first = definition->next;
         free(definition);
     }
-    key_groups_release(definitions->groups);
+    key_rules_deinit(&definitions->rules);
+    key_rules_deinit(&definitions->source_rules);
+    buf_deinit(&definitions->warnings);
     buf_deinit(&definitions->dropped);
     *definitions = (struct definitions){0};
 }
@@ -166,7 +199,11 @@ int definitions_add(struct definitions *definitions, const struct rdb_definition
                !level_has(definitions->level, FEATURE_TENANTS)) {
         leave_out(copy, "the cluster's release has no tenants");
     }
-    return definition->kind == RDB_DEFINITION_GROUP ? plan_group(definitions, copy) : TORC_OK;
+    switch (definition->kind) {
+    case RDB_DEFINITION_GROUP: return plan_group(definitions, copy);
+    case RDB_DEFINITION_TENANT: return plan_tenant(definitions, copy);
+    default: return TORC_OK;
+    }
 }
 
 static size_t count_of(const struct definitions *definitions, enum rdb_definition_kind kind,
@@ -191,6 +228,31 @@ bool definitions_are_left_out(const struct definitions *definitions)
         each = each->next;
     }
     return each != NULL;
+}
+
+int definitions_check_protection(const struct definitions *definitions)
+{
+    char quoted[QUOTE_SIZE];
+    for (const struct definition *each = definitions->first; each != NULL; each = each->next) {
+        if (each->protects && each->state == LEFT_OUT) {
+            return job_fail(definitions->job, TORC_EREPLY,
+                            "the %s %s cannot be added, so its kept keys could be evicted: %s",
+                            kind_names[each->is.kind], job_quote(each->is.name, quoted),
+                            each->reason);
+        }
+    }
+    return TORC_OK;
+}
+
+bool definitions_have_tenant(const struct definitions *definitions, const struct tenant *tenant)
+{
+    for (const struct definition *each = definitions->first; each != NULL; each = each->next) {
+        if (each->is.kind == RDB_DEFINITION_TENANT && each->state != LEFT_OUT &&
+            bytes_equal(each->is.name, bytes_of(tenant->name))) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* ---- requests ---- */
@@ -432,20 +494,37 @@ static int add_tenant(struct link *link, struct definition *tenant, struct buf *
     return change(link, tenant, argv);
 }
 
-/* Limits are approximate, so the file may have more kept keys than their limit admits. If the user
- * may not raise the limit, the keys may fit all the same. */
-static int raise_limit(struct link *link, struct definition *definition, struct buf *argv)
+/* Adds a tenant that was refused only because its limit is too high for this cluster. Its keys may
+ * fit all the same, and without the tenant they would be evicted. */
+static int force_tenant(struct link *link, struct definition *tenant, struct buf *argv,
+                        struct buf *warnings)
 {
-    struct bytes words[TENANT_WORDS_MAX];
+    char quoted[QUOTE_SIZE];
+    tenant->state = TO_ADD;
+    put_tenant(argv, tenant->is.name, tenant->is.body);
+    put_argument(argv, BYTES_LITERAL("FORCE"));
+    const int result = change(link, tenant, argv);
+    if (result == TORC_OK && tenant->state == TO_ADD) {
+        buf_append_format(
+            warnings,
+            "warning: the tenant %s is added, but lower its limit with `tenant set`: %s\n",
+            job_quote(tenant->is.name, quoted), tenant->reason);
+    }
+    return result;
+}
+
+/* The file may have more than the limit admits: limits are approximate, and count compressed values
+ * as they are stored. If the user may not raise the limit, the keys may fit all the same. */
+static int raise_limit(struct link *link, struct definition *definition, uint64_t added_bytes,
+                       struct buf *argv)
+{
     struct tenant tenant;
-    char why[TENANTS_WHY_SIZE];
-    if (!tenant_read(&tenant, definition->is.name, words, tenant_split(definition->is.body, words),
-                     why) ||
-        tenant.limit == 0 || tenant.evict == EVICT_ANY) {
+    if (added_bytes == 0 || !read_tenant(definition, &tenant) || tenant.limit == 0) {
         return TORC_OK;
     }
     struct buf body = {0};
-    tenant.limit *= LIMIT_FACTOR;
+    const uint64_t estimate = LIMIT_FACTOR * added_bytes;
+    tenant.limit += estimate > (uint64_t)tenant.limit ? (int64_t)estimate : tenant.limit;
     tenant_write(&tenant, &body);
     put_tenant(argv, definition->is.name, buf_bytes(&body));
     put_argument(argv, BYTES_LITERAL("FORCE"));
@@ -509,7 +588,17 @@ static int add_alias(struct link *link, struct definition *alias, struct buf *ar
     return change(link, alias, argv);
 }
 
-int definitions_restore(struct definitions *definitions, struct link *link)
+static int add_definition(struct link *link, struct definition *definition, struct buf *argv)
+{
+    switch (definition->is.kind) {
+    case RDB_DEFINITION_GROUP: return add_group(link, definition, argv);
+    case RDB_DEFINITION_TENANT: return add_tenant(link, definition, argv);
+    case RDB_DEFINITION_INDEX: return add_index(link, definition, argv);
+    default: return add_alias(link, definition, argv);
+    }
+}
+
+int definitions_restore(struct definitions *definitions, struct link *link, bool allows_eviction)
 {
     struct buf argv = {0};
     int result = TORC_OK;
@@ -519,17 +608,30 @@ int definitions_restore(struct definitions *definitions, struct link *link)
             if (each->is.kind != kind || each->state != TO_ADD) {
                 continue;
             }
-            result = kind == RDB_DEFINITION_GROUP    ? add_group(link, each, &argv)
-                     : kind == RDB_DEFINITION_TENANT ? add_tenant(link, each, &argv)
-                     : kind == RDB_DEFINITION_INDEX  ? add_index(link, each, &argv)
-                                                     : add_alias(link, each, &argv);
-            each->state = result == TORC_OK && each->state == TO_ADD ? PRESENT : each->state;
+            result = add_definition(link, each, &argv);
+            if (allows_eviction && kind == RDB_DEFINITION_TENANT &&
+                strstr(each->reason, LIMITS_DO_NOT_FIT) != NULL) {
+                result = force_tenant(link, each, &argv, &definitions->warnings);
+            }
+            if (result == TORC_OK && each->state == TO_ADD) {
+                each->state = PRESENT;
+            }
         }
     }
+    buf_deinit(&argv);
+    return result;
+}
+
+int definitions_raise_limits(struct definitions *definitions, struct link *link,
+                             const struct demand *demand)
+{
+    struct buf argv = {0};
+    int result = TORC_OK;
     for (struct definition *each = definitions->first; each != NULL && result == TORC_OK;
          each = each->next) {
-        if (each->is.kind == RDB_DEFINITION_TENANT && each->state == PRESENT) {
-            result = raise_limit(link, each, &argv);
+        const struct tenant *tenant = tenants_named(definitions->rules.tenants, each->is.name);
+        if (each->is.kind == RDB_DEFINITION_TENANT && each->state == PRESENT && tenant != NULL) {
+            result = raise_limit(link, each, demand->tenant_bytes[tenant->id], &argv);
         }
     }
     buf_deinit(&argv);

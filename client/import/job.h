@@ -14,7 +14,9 @@
  *      input           reads a file, or the files of an appendonlydir, and decompresses them
  *      backup          warns of a file that is only a part of a backup
  *      load            makes a pass over an input: first to check and count, then to copy
- *      definitions     restores the key groups, indexes and aliases of a file of Torc
+ *      definitions     restores the key groups, tenants, indexes and aliases of a file of Torc
+ *      key_rules       the groups, tenants and policy that the cluster will then have
+ *      demand          estimates the memory of the keys, and of the kept ones
  *      item_dump       the payload of RESTORE for a string with memcached's flags
  *      replay          executes the commands of an append-only file or a replication stream
  *      plain_command   rewrites commands that only a replica would accept

@@ -32,6 +32,22 @@ static int restore_item(struct pass *pass, uint64_t database, struct rdb_record 
     return result;
 }
 
+static int plan_key(struct pass *pass, uint64_t database, const struct rdb_record *key)
+{
+    const struct definitions *definitions = pass->definitions;
+    const int result = target_check_database(pass->target, database);
+    if (result != TORC_OK) {
+        return result;
+    }
+    pass->tally->rows[key->value_kind].taken++;
+    demands_add(pass->demands, &definitions->rules, &definitions->source_rules, (unsigned)database,
+                key);
+    if (pass->hints != NULL) {
+        group_hints_add(pass->hints, definitions->rules.groups, key);
+    }
+    return TORC_OK;
+}
+
 int load_key(struct pass *pass, uint64_t database, struct rdb_record *key, uint16_t version)
 {
     const struct tally_place place = {database, key->name};
@@ -56,12 +72,7 @@ int load_key(struct pass *pass, uint64_t database, struct rdb_record *key, uint1
     } else if (payload_size > (uint64_t)REQUEST_BULK_SIZE_MAX) {
         tally_leave_out(pass->tally, key->value_kind, LOAD_TOO_LONG, place);
     } else if (pass->planning) {
-        const uint16_t slot = key_groups_slot(pass->definitions->groups, key->name);
-        pass->slot_bytes[slot] += tally_add_planned(pass->tally, key);
-        if (pass->hints != NULL) {
-            group_hints_add(pass->hints, pass->definitions->groups, key);
-        }
-        return target_check_database(pass->target, database);
+        return plan_key(pass, database, key);
     } else {
         if (pass->holds_expiry &&
             held_expiry_rewrite_key(&pass->holder, key, &version) != TORC_OK) {

@@ -22,7 +22,7 @@ struct pass {
     bool holds_expiry; /* commands will be replayed */
     struct holder holder;
     struct definitions *definitions; /* while planning */
-    uint64_t *slot_bytes;            /* while planning: the memory of the keys, by slot */
+    struct demands *demands;         /* while planning */
     struct group_hints *hints;       /* while planning; NULL = none are wanted */
 };
 

@@ -19,8 +19,9 @@ struct dumped_key {
     struct bytes name;
     struct bytes value; /* encoded as in an RDB file */
     uint64_t expire_at_ms;
-    int64_t idle_s;    /* -1 = unknown */
-    int16_t frequency; /* -1 = unknown */
+    int64_t idle_s;        /* -1 = unknown */
+    uint32_t memory_bytes; /* at a node; an estimate */
+    int16_t frequency;     /* -1 = unknown */
     uint16_t slot;
     uint16_t database;
     uint16_t version;

@@ -1,46 +1,7 @@
 #include "client/import/tally.h"
 
-#include "ring/membership/capacity.h"
-
 #include <inttypes.h>
 #include <stdio.h>
-
-/* Bytes that a node takes besides the data: see the bytes per key in docs/benchmarks.md. */
-#define KEY_COST 20
-#define EXPIRY_COST 8
-#define CONTAINER_COST 32
-/* A node packs lists, and small collections, also if the source has not. */
-#define PACKED_MEMBER_COST 3
-#define PACKED_MEMBERS_MAX 128
-#define PACKED_MEAN_SIZE_MAX 48
-
-uint64_t tally_add_planned(struct tally *tally, const struct rdb_record *key)
-{
-    static const uint64_t member_costs[RDB_KIND_COUNT] = {
-        [RDB_KIND_LIST] = PACKED_MEMBER_COST,
-        [RDB_KIND_SET] = 22,
-        [RDB_KIND_ZSET] = 43,
-        [RDB_KIND_HASH] = 24,
-        [RDB_KIND_STREAM] = 48,
-    };
-    const bool is_packed = key->value_kind != RDB_KIND_STREAM &&
-                           key->members <= PACKED_MEMBERS_MAX &&
-                           key->expanded <= key->name.size + key->members * PACKED_MEAN_SIZE_MAX;
-    const uint64_t member_cost = is_packed ? PACKED_MEMBER_COST : member_costs[key->value_kind];
-    tally->rows[key->value_kind].taken++;
-    tally->largest_bytes =
-        key->expanded > tally->largest_bytes ? key->expanded : tally->largest_bytes;
-    tally->data_bytes += key->expanded;
-    const uint64_t size = key->expanded - key->name.size;
-    const bool may_move = key->value_kind == RDB_KIND_STRING && size >= FLASH_VALUE_SIZE_MIN &&
-                          size <= FLASH_VALUE_SIZE_MAX;
-    tally->flash_bytes += may_move ? size : 0;
-    const uint64_t bytes = KEY_COST + key->expanded + key->members * member_cost +
-                           (key->expire_at_ms != 0 ? EXPIRY_COST : 0) +
-                           (key->value_kind != RDB_KIND_STRING ? CONTAINER_COST : 0);
-    tally->memory_bytes += bytes;
-    return bytes;
-}
 
 void tally_add_reason(struct tally *tally, const char *reason, struct tally_place place)
 {

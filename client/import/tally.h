@@ -25,10 +25,6 @@ struct tally {
     struct tally_row rows[RDB_KIND_COUNT];
     uint64_t commands;
     uint64_t keys_left_out;
-    uint64_t memory_bytes;  /* an estimate for one copy of the keys */
-    uint64_t data_bytes;    /* of the keys alone; they take at least about so much */
-    uint64_t flash_bytes;   /* of the values that a node with --flash-dir can move out */
-    uint64_t largest_bytes; /* of one key's data */
     struct tally_reason reasons[TALLY_REASONS_MAX];
     size_t reason_count; /* 0: nothing is left out */
 };
@@ -39,8 +35,6 @@ struct tally_place {
     struct bytes key; /* data is NULL for a library or module data */
 };
 
-/* Counts a key as taken, with the memory that it will need. Returns that memory. */
-uint64_t tally_add_planned(struct tally *tally, const struct rdb_record *key);
 void tally_leave_out(struct tally *tally, enum rdb_kind kind, const char *reason,
                      struct tally_place place);
 /* Records a reason without counting a value as left out. */

@@ -92,6 +92,7 @@ static void close_lanes(struct target *target)
     target->events = NULL;
     target->lane_count = 0;
     target->step_lane = 0;
+    target->room_bytes = 0;
     target->step = (struct footprint){0};
     target->claim_on_all = (struct claim){0};
     memset(target->claims, 0, sizeof(target->claims));
@@ -146,6 +147,11 @@ int target_open_link(struct target *target, struct link *out)
     }
     view_release(view);
     return result == TORC_ECONNECT ? job_fail(job, result, "no node is up") : result;
+}
+
+void target_set_rules(struct target *target, const struct keep_rules *rules)
+{
+    target->rules = rules;
 }
 
 bool target_has_feature(const struct target *target, enum feature feature)

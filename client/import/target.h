@@ -7,6 +7,8 @@
  * their order: the later step uses the same lane, or waits for the reply to the earlier step. A
  * step over several slots stalls its lane, so such steps use extra *side lanes*.
  *
+ * Keys and steps wait while a node must first move values to flash.
+ *
  * Replies arrive asynchronously, and are counted in the tally. A key that is refused is left out.
  * Any other error makes a later call fail. If a node is lost, the target is *in doubt*: it is
  * unknown which of the requests since the last drain have been executed.
@@ -19,7 +21,11 @@
 #include "client/import/tally.h"
 #include "client/rules/command_table.h"
 #include "ring/feature_level.h"
+#include "ring/settings/tenants.h"
 #include "ring/view/view.h"
+
+/* The end of a message that stops an import. */
+#define TARGET_ALLOW_EVICTION_HINT "with --allow-eviction, only the kept keys must fit"
 
 struct target;
 
@@ -30,7 +36,8 @@ struct target_options {
     const struct view *view;
     const struct credentials *credentials;
     const struct command_table *commands;
-    bool replace; /* overwrite keys and libraries that exist */
+    bool replace;         /* overwrite keys and libraries that exist */
+    bool allows_eviction; /* a key that is not kept is left out if it gets OOM */
 };
 
 /* Connects. Call target_destroy in any case. */
@@ -39,6 +46,10 @@ void target_destroy(struct target *target); /* NULL is allowed */
 
 /* Replaces all connections, by the newest view. No request may be unanswered. */
 int target_reopen(struct target *target) TORC_MUST_USE;
+
+/* Says which keys the cluster keeps. Call it before target_restore. The rules are borrowed until
+ * target_destroy. */
+void target_set_rules(struct target *target, const struct keep_rules *rules);
 
 /* Retains a newer view. The caller has checked that no slot has lost its data. */
 void target_note_view(struct target *target, const struct view *view);

@@ -12,6 +12,7 @@ static void handle_value_reply(struct target *target, const struct lane *lane,
     const struct tally_place place = {note->database,
                                       {is_key ? note->name : NULL, note->name_size}};
     struct tally *tally = target->options.tally;
+    const bool need_not_fit = note->is_evictable && reply_is_error(reply, "OOM");
     char quoted[QUOTE_SIZE];
     if (reply->type != REDIS_REPLY_ERROR) {
         tally->rows[note->value_kind].taken++;
@@ -19,12 +20,14 @@ static void handle_value_reply(struct target *target, const struct lane *lane,
         tally_leave_out(tally, note->value_kind, "the key exists; --replace overwrites it", place);
     } else if (reply_is_error(reply, is_key ? "ERR Bad data format" : "ERR ")) {
         tally_leave_out(tally, note->value_kind, reply->str + strlen("ERR "), place);
+    } else if (need_not_fit && target->options.allows_eviction) {
+        tally_leave_out(tally, note->value_kind, reply->str, place);
     } else {
         target_note_refusal(target, reply_is_transient(reply));
         (void)job_fail(target->options.job, TORC_EREPLY,
-                       "%s refuses %s in database %" PRIu64 ": %.300s", lane->link.name,
+                       "%s refuses %s in database %" PRIu64 ": %.300s%s", lane->link.name,
                        is_key ? job_quote(place.key, quoted) : "a library", note->database,
-                       reply->str);
+                       reply->str, need_not_fit ? " (" TARGET_ALLOW_EVICTION_HINT ")" : "");
     }
 }
 
@@ -64,6 +67,8 @@ int target_serve_lane(struct target *target, struct lane *lane)
         lane->answered++;
         if (note.kind == NOTE_KEY || note.kind == NOTE_LIBRARY) {
             handle_value_reply(target, lane, &note, reply);
+        } else if (note.kind == NOTE_ROOM) {
+            target_note_room(target, reply);
         } else {
             handle_command_reply(target, &note, reply);
         }

@@ -2,6 +2,7 @@
 #include "client/import/target_state.h"
 
 #include "client/engine/clock.h"
+#include "client/import/demand.h"
 #include "rdb/rdb_crc.h"
 
 #define SEND_SIZE ((size_t)32 * 1024)   /* bytes that are queued before they are sent */
@@ -152,7 +153,11 @@ int target_put_key(void *context, const struct dumped_key *key)
         options[count++] = link_decimal((uint64_t)key->frequency, use);
     }
     struct note note = {.kind = NOTE_KEY, .value_kind = key->kind, .database = key->database};
-    int result = begin_request(target, lane, key->database, 4 + count);
+    note.is_evictable =
+        !keep_rules_keep(target->rules, key->database, key->name, key->expire_at_ms != 0);
+    int result = target_await_room(target);
+    target_use_room(target, key->memory_bytes);
+    result = result == TORC_OK ? begin_request(target, lane, key->database, 4 + count) : result;
     result = result == TORC_OK ? put_arguments(target, lane, head, 3) : result;
     result = result == TORC_OK ? put_dump(target, lane, key) : result;
     result = result == TORC_OK ? put_arguments(target, lane, options, count) : result;
@@ -162,11 +167,13 @@ int target_put_key(void *context, const struct dumped_key *key)
 int target_restore(struct target *target, uint64_t database, const struct rdb_record *key,
                    uint16_t version)
 {
+    const uint64_t memory_bytes = demand_of_key(key);
     const struct dumped_key dumped = {
         .name = key->name,
         .value = key->value,
         .expire_at_ms = key->expire_at_ms,
         .idle_s = key->idle_s,
+        .memory_bytes = memory_bytes < UINT32_MAX ? (uint32_t)memory_bytes : UINT32_MAX,
         .frequency = (int16_t)key->frequency,
         .slot = key_groups_slot(topology_groups(target->topology), key->name),
         .database = (uint16_t)database,

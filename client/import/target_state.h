@@ -8,7 +8,7 @@
 
 #define KEEP_ALIVE_MS 1000 /* a connection that has been silent for longer is idle */
 
-enum note_kind { NOTE_KEY, NOTE_LIBRARY, NOTE_OWN, NOTE_COMMAND };
+enum note_kind { NOTE_KEY, NOTE_LIBRARY, NOTE_OWN, NOTE_COMMAND, NOTE_ROOM };
 
 /* What is needed to count or report the reply to a request. */
 struct note {
@@ -17,6 +17,7 @@ struct note {
     uint64_t database;
     const char *origin;
     uint64_t offset;
+    bool is_evictable; /* it is a key that the cluster does not keep */
     uint8_t name_size;
     char name[QUOTED_BYTES_MAX + 1]; /* the beginning of the key, or of the command */
 };
@@ -50,6 +51,10 @@ struct target {
     bool in_doubt;       /* the failure was a lost node, so a retry may work */
     uint64_t doubted_ms; /* when the target fell into doubt; 0 after a successful drain */
     struct slot_batches batches;
+    const struct keep_rules *rules;
+
+    uint64_t room_bytes;     /* that may be sent before the nodes are asked again */
+    bool has_waited_in_vain; /* no room came, so nothing waits until there is some */
 
     struct footprint step; /* the current step; it has not claimed its slots yet */
     size_t step_lane;
@@ -96,5 +101,14 @@ key_receiver target_put_key;
 /* Queues a command for the note's database. */
 int target_put_command(struct target *target, struct lane *lane, const struct bytes *argv,
                        size_t argc, struct note *note) TORC_MUST_USE;
+
+/* ---- target_pace.c ---- */
+
+/* Waits until the nodes can take more. No transaction may be open. */
+int target_await_room(struct target *target) TORC_MUST_USE;
+/* Counts the memory that a request will take. */
+void target_use_room(struct target *target, uint64_t bytes);
+/* Reads the reply to a request with NOTE_ROOM. */
+void target_note_room(struct target *target, const redisReply *info);
 
 #endif

@@ -2,6 +2,7 @@
 #include "client/import/target_state.h"
 
 #define NO_LANE SIZE_MAX
+#define ARGUMENT_COST 24 /* about the memory that a member takes besides its bytes */
 
 static void end_step(struct target *target)
 {
@@ -69,8 +70,8 @@ static int choose_side_lane(struct target *target, size_t *out)
 int target_begin_step(struct target *target, const struct footprint *footprint)
 {
     size_t lane = NO_LANE;
-    int result = TORC_OK;
     end_step(target);
+    int result = target_await_room(target);
     while (result == TORC_OK && !find_earlier_steps(target, footprint, &lane)) {
         result = target_poll_lanes(target);
     }
@@ -92,6 +93,9 @@ int target_begin_step(struct target *target, const struct footprint *footprint)
 
 int target_execute(struct target *target, const struct target_command *command)
 {
+    for (size_t i = 0; i < command->argc; i++) {
+        target_use_room(target, command->argv[i].size + ARGUMENT_COST);
+    }
     return target_put_command(target, &target->lanes[target->step_lane], command->argv,
                               command->argc,
                               &(struct note){.kind = NOTE_COMMAND,

@@ -76,7 +76,7 @@ _torc_ring() {
         choices='--server --json --help --version'
         choices+=' --user --password --password-file --tls --tls-ca --tls-cert --tls-key --tls-name'
         [ "$change" != rebalance ] || choices+=' --by'
-        [ "$verb" != import ] || choices+=' --dry-run --replace --flush --follow --switch --yes'
+        [ "$verb" != import ] || choices+=' --dry-run --replace --flush --allow-eviction --follow --switch --yes'
         [ "$verb" != delete ] || choices+=' --db --yes'
         [ "$verb" != report ] || choices+=' --replace'
         [ "$verb" != export ] || choices+=' --for --replace'

@@ -341,6 +341,33 @@ uint64_t flash_wait_ms(const struct node *node, uint64_t now_ms)
 
 /* ---- INFO ---- */
 
+/* True if waiting gives free memory, because values still move to the file. */
+static bool is_worth_waiting(const struct node *node)
+{
+    const struct flash *flash = node->flash;
+    const bool led_move = !LOAD(flash->is_at_a_loss[SIDE_LED]);
+    const bool copies_move = LOAD(flash->has_copies) && flash_will_make_room(node, false);
+    return flash_free_bytes(node) > 0 && !LOAD(flash->is_full) && (led_move || copies_move);
+}
+
+/* The bytes that an import may send before it asks again; 0 = it is to wait for the disk. That is
+ * half of the free memory, because the import only estimates what its keys will take. */
+static uint64_t import_room(const struct node *node)
+{
+    const int64_t limit = (int64_t)LOAD(node->config.memory_bytes_max);
+    if (limit == 0) {
+        return INT64_MAX;
+    }
+    const int64_t for_all = LOAD(node->ledger.all_max) - node_kept_memory(node);
+    const int64_t for_led = LOAD(node->ledger.led_max) - node_led_memory(node);
+    const int64_t free_bytes = for_all < for_led ? for_all : for_led;
+    const int64_t least = limit / AHEAD_SHARE / 2;
+    if (free_bytes >= least) {
+        return (uint64_t)free_bytes / 2;
+    }
+    return is_worth_waiting(node) ? 0 : (uint64_t)least;
+}
+
 void flash_write_info(struct buf *out, struct node *node, const struct call *call)
 {
     (void)call;
@@ -359,6 +386,7 @@ void flash_write_info(struct buf *out, struct node *node, const struct call *cal
         {"value_bytes", flash_absent(node)},
         {"live_bytes", LOAD(flash->live_bytes)},
         {"free_bytes", flash_free_bytes(node)},
+        {"room_bytes", import_room(node)},
         {"full", LOAD(flash->is_full)},
         {"moved_values", LOAD(flash->moved)},
         {"admitted_bytes", LOAD(file->admitted_bytes)},

@@ -12,6 +12,7 @@
 
 #define ACCEPTED_OPTIONS                                                                           \
     "-s HOST:PORT, --by WHAT, --json, --yes, --watch, --keep, --rest, --replace, --flush, "        \
+    "--allow-eviction, "                                                                           \
     "--dry-run, --follow, --switch, --for WHOM, --db N, --source-*, --user, --password[-file], "   \
     "--prefix, --escaped, --evict, --limit, --tls[-ca|-cert|-key|-name], --help, --version"
 #define ACCEPTED_VERBS                                                                             \
@@ -94,6 +95,8 @@ const char *ring_balance_name(enum balance by)
     "                           needed only if the export says so\n"                               \
     "      --flush              check the source, then delete ALL keys, functions\n"               \
     "                           and indexes of the cluster before copying\n"                       \
+    "      --allow-eviction     go on when the cluster evicts keys: only the\n"                    \
+    "                           kept keys must fit\n"                                              \
     "      --follow             go on applying the source's writes until Ctrl-C\n"                 \
     "      --switch             follow, then pause the source's writes and compare;\n"             \
     "                           refused if a replica of the source can be promoted\n"              \
@@ -521,6 +524,9 @@ static const char *check_import(const struct ring_options *options)
         return "--replace, --flush, --dry-run: only with import; --replace also with export and "
                "report";
     }
+    if (import->allows_eviction && (options->verb != RING_IMPORT || import->switches)) {
+        return "--allow-eviction: only with import, and not with --switch, which needs every key";
+    }
     if (import->follow && (options->verb != RING_IMPORT || !import->is_url || import->dry_run)) {
         return "--follow, --switch: only with import redis://..., and not with --dry-run";
     }
@@ -601,6 +607,7 @@ static bool set_import_option(struct import_request *out, int code, const char *
     switch (code) {
     case 'R': out->replace = true; return true;
     case 'E': out->flush = true; return true;
+    case 'V': out->allows_eviction = true; return true;
     case 'D': out->dry_run = true; return true;
     case 'F': out->follow = true; return true;
     case 'S': out->follow = out->switches = true; return true;
@@ -694,6 +701,7 @@ static const struct option long_options[] = {
     {"version", no_argument, NULL, 'v'},
     {"replace", no_argument, NULL, 'R'},
     {"flush", no_argument, NULL, 'E'},
+    {"allow-eviction", no_argument, NULL, 'V'},
     {"dry-run", no_argument, NULL, 'D'},
     {"follow", no_argument, NULL, 'F'},
     {"switch", no_argument, NULL, 'S'},

@@ -85,6 +85,7 @@ struct import_request {
     const char *master_name;       /* if the URL is a sentinel's; NULL = its only master */
     bool replace;
     bool flush;
+    bool allows_eviction;
     bool dry_run;
     bool follow; /* also with `switches` */
     bool switches;

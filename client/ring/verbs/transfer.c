@@ -1,10 +1,12 @@
 #include "client/ring/verbs/transfer.h"
 
+#include "base/text.h"
 #include "client/engine/clock.h"
 #include "client/import/compare.h"
 #include "client/rules/reply.h"
 #include "rdb/aof.h"
 #include "ring/diagnosis/info.h"
+#include "ring/membership/capacity.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -13,7 +15,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define FLASH_USABLE 0.5 /* of a flash file, at worst; the rest is uncollected garbage */
 #define INFO_TIMEOUT_MS 3000
 #define INDEX_STILL_MS 60000
 /* A node averages its overhead, so it may notice so late that it is full. */
@@ -120,8 +121,22 @@ static uint64_t count_in(const redisReply *info, const char *name)
 /* How many of the keys' bytes need no memory, by the file of a node with this share of them. */
 static double on_flash(const struct cluster_memory *memory, uint64_t file_bytes, double share)
 {
-    const double fit = (double)file_bytes * FLASH_USABLE / share;
+    const double fit = (double)file_bytes / share;
     return fit < (double)memory->flash_bytes ? fit : (double)memory->flash_bytes;
+}
+
+/* The bytes of values that a node's empty flash file takes before the node evicts. */
+static uint64_t flash_capacity(const redisReply *info)
+{
+    return count_in(info, "flash_size") / 100 * CAPACITY_FLASH_PERCENT;
+}
+
+/* The same for the file as it is. */
+static uint64_t flash_capacity_left(const redisReply *info)
+{
+    const uint64_t reserve = count_in(info, "flash_size") - flash_capacity(info);
+    const uint64_t free_bytes = count_in(info, "flash_free_bytes");
+    return free_bytes > reserve ? free_bytes - reserve : 0;
 }
 
 /* Lowers *memory to what fits into a node with this share of the keys. */
@@ -136,10 +151,10 @@ static void limit_memory(struct cluster_memory *memory, const struct node_info *
         info->memory_overhead == INFO_UNKNOWN ? 0 : (double)info->memory_overhead;
     const double room = (double)info->memory_limit - overhead;
     const double in_memory = room > 0 ? room / share : 0;
-    const double empty = in_memory + on_flash(memory, count_in(reply, "flash_size"), share);
+    const double empty = in_memory + on_flash(memory, flash_capacity(reply), share);
     const double used = (double)info->memory_bytes / share;
     const double left = (in_memory > used ? in_memory - used : 0) +
-                        on_flash(memory, count_in(reply, "flash_free_bytes"), share);
+                        on_flash(memory, flash_capacity_left(reply), share);
     memory->node_bytes = room < memory->node_bytes ? room : memory->node_bytes;
     memory->empty_bytes = empty < memory->empty_bytes ? empty : memory->empty_bytes;
     memory->free_bytes = left < memory->free_bytes ? left : memory->free_bytes;
@@ -157,11 +172,72 @@ static void add_indexing(struct indexing *sums, const redisReply *info)
     sums->pending_slots += count_in(info, "search_pending_slots");
 }
 
-/* Fails if the node has evicted keys since the last check. `memory` may be NULL. */
+static bool is_untouched(const struct transfer *transfer, struct bytes tenant_name)
+{
+    const struct tenant *tenant = tenants_named(transfer->tenants, tenant_name);
+    return tenant != NULL && (transfer->untouched_tenants >> tenant->id & 1) != 0;
+}
+
+/* A node reads its counters at different moments, so none is subtracted from another. */
+static struct evictions read_evictions(const struct transfer *transfer, const redisReply *info)
+{
+    struct evictions evictions = {.is_known = true, .all = count_in(info, "evicted_keys")};
+    bool tells_causes = false;
+    for (struct bytes rest = reply_bytes(info); rest.size > 0;) {
+        struct bytes value = text_trim(text_take_line(&rest));
+        struct bytes name = text_take_until(&value, ':');
+        uint64_t count = 0;
+        if (text_take_prefix(&name, "evicted_for_") &&
+            aof_parse_number(text_item(value, "keys"), &count)) {
+            tells_causes = true;
+            evictions.for_room += bytes_equal(name, BYTES_LITERAL("tenant")) ? 0 : count;
+        } else if (text_take_prefix(&name, "tenant_") && !is_untouched(transfer, name) &&
+                   aof_parse_number(text_item(value, "evictions"), &count)) {
+            evictions.of_receivers += count;
+        }
+    }
+    if (!tells_causes) { /* release 0.5.0 or earlier */
+        evictions.for_room = evictions.all;
+    }
+    return evictions;
+}
+
+/* Counts the node's evictions since the last check, and fails if they must stop the import. */
+static int check_evictions(struct transfer *transfer, size_t index, const redisReply *info)
+{
+    const struct import_request *request = &transfer->session->options->import;
+    const struct evictions before = transfer->evicted[index];
+    const struct evictions now = read_evictions(transfer, info);
+    transfer->evicted[index] = now;
+    if (!before.is_known || now.all < before.all) {
+        return TORC_OK;
+    }
+    transfer->evicted_keys += now.all - before.all;
+    if (request->allows_eviction) {
+        return TORC_OK;
+    }
+    const char *hint = request->switches ? "" : "; " TARGET_ALLOW_EVICTION_HINT;
+    char address[CELL_SIZE];
+    cells_address(address, &transfer->watched->nodes[index], CELL_SIZE - 1);
+    if (now.for_room > before.for_room) {
+        return job_fail(&transfer->job, TORC_ENOMEM,
+                        "the cluster is full: %s has evicted %" PRIu64
+                        " keys; add a node, or raise --memory%s",
+                        address, now.for_room - before.for_room, hint);
+    }
+    if (now.of_receivers > before.of_receivers) {
+        return job_fail(&transfer->job, TORC_ENOMEM,
+                        "a tenant is full: %s has evicted %" PRIu64
+                        " of its keys; see `tenant list`, and raise its limit%s",
+                        address, now.of_receivers - before.of_receivers, hint);
+    }
+    return TORC_OK;
+}
+
+/* `memory` may be NULL. */
 static int check_node(struct transfer *transfer, size_t index, const redisReply *reply,
                       struct cluster_memory *memory)
 {
-    uint64_t *before = &transfer->evicted[index];
     struct node_info info;
     info_read(&info, reply != NULL ? reply_bytes(reply) : BYTES_LITERAL(""));
     if (reply != NULL && bytes_equal(link_info_field(reply, "acks"), BYTES_LITERAL("primary"))) {
@@ -172,16 +248,10 @@ static int check_node(struct transfer *transfer, size_t index, const redisReply 
         limit_memory(memory, &info, reply,
                      share_of_node(transfer->watched, index, memory->slot_bytes));
     }
-    if (info.evicted_keys != INFO_UNKNOWN && info.evicted_keys > *before) {
-        char address[CELL_SIZE];
-        cells_address(address, &transfer->watched->nodes[index], CELL_SIZE - 1);
-        return job_fail(&transfer->job, TORC_ENOMEM,
-                        "the cluster is full: %s has evicted %" PRIu64
-                        " keys; add a node, or raise --memory",
-                        address, info.evicted_keys - *before);
+    if (reply == NULL || info.evicted_keys == INFO_UNKNOWN) {
+        return TORC_OK;
     }
-    *before = info.evicted_keys != INFO_UNKNOWN ? info.evicted_keys : *before;
-    return TORC_OK;
+    return check_evictions(transfer, index, reply);
 }
 
 /* Fails unless each slot still has a live copy that was in sync in the previous view. */
@@ -218,7 +288,7 @@ static int follow_view(struct transfer *transfer)
     if (result != TORC_OK) {
         return result;
     }
-    uint64_t *evicted = calloc(now->node_count + 1, sizeof(*evicted));
+    struct evictions *evicted = calloc(now->node_count + 1, sizeof(*evicted));
     if (evicted == NULL) {
         return job_fail_memory(&transfer->job);
     }
@@ -226,7 +296,9 @@ static int follow_view(struct transfer *transfer)
         const int index = before == NULL ? -1 : view_find(before, &now->nodes[i].id);
         const bool is_known =
             index >= 0 && before->nodes[index].incarnation == now->nodes[i].incarnation;
-        evicted[i] = is_known ? transfer->evicted[index] : INFO_UNKNOWN;
+        if (is_known) {
+            evicted[i] = transfer->evicted[index];
+        }
     }
     transfer_stop_watching(transfer);
     transfer->watched = view_retain(now);
@@ -238,7 +310,8 @@ int transfer_watch(struct transfer *transfer, struct cluster_memory *memory)
 {
     const struct bytes argv[] = {BYTES_LITERAL("INFO"),   BYTES_LITERAL("memory"),
                                  BYTES_LITERAL("stats"),  BYTES_LITERAL("torc"),
-                                 BYTES_LITERAL("search"), BYTES_LITERAL("flash")};
+                                 BYTES_LITERAL("search"), BYTES_LITERAL("flash"),
+                                 BYTES_LITERAL("tenants")};
     bool is_up[NODES_MAX];
     struct answers answers;
     if (memory != NULL) {
@@ -303,6 +376,9 @@ int transfer_await_indexes(struct transfer *transfer)
                             INDEX_STILL_MS / 1000);
         }
     }
+    if (transfer->session->options->import.allows_eviction) {
+        return result;
+    }
     until_ms = clock_now_ms() + EVICTION_DELAY_MS;
     while (result == TORC_OK && now->entries > 0 && memory.free_bytes < memory.empty_bytes / 4 &&
            clock_now_ms() < until_ms) {
@@ -363,6 +439,7 @@ enum exit_code transfer_init(struct transfer *transfer, struct session *session)
                                           .view = session_view(session),
                                           .credentials = &transfer->credentials,
                                           .commands = &session->handle->table,
+                                          .allows_eviction = options->import.allows_eviction,
                                           .replace =
                                               options->import.replace || options->import.follow};
     int result = target_create(&transfer->target, &target);

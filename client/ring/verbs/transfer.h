@@ -13,6 +13,14 @@ struct indexing {
     uint64_t entries, indexed_keys, pending_keys, pending_slots;
 };
 
+/* How many keys a node has evicted since it started. */
+struct evictions {
+    bool is_known;
+    uint64_t all;
+    uint64_t for_room;     /* not at a tenant's limit */
+    uint64_t of_receivers; /* keys of the tenants that the import may write to */
+};
+
 struct transfer {
     struct session *session;
     struct job job;
@@ -24,10 +32,13 @@ struct transfer {
     bool following;    /* the progress line shows the replication lag */
     uint64_t shown_ms; /* when the progress was last shown */
     uint64_t begun_ms;
-    const struct view *watched; /* retained; NULL = the cluster is not watched */
-    uint64_t *evicted;          /* for each node of `watched`: its evicted_keys at the last check */
-    struct indexing indexing;   /* at the last check */
-    bool acks_early;            /* a node runs with --acks primary */
+    const struct view *watched;    /* retained; NULL = the cluster is not watched */
+    struct evictions *evicted;     /* for each node of `watched`, at the last check */
+    uint64_t evicted_keys;         /* by all nodes while they were watched */
+    const struct tenants *tenants; /* borrowed; may be NULL */
+    uint64_t untouched_tenants;    /* a bit for the id of each one that gets no key */
+    struct indexing indexing;      /* at the last check */
+    bool acks_early;               /* a node runs with --acks primary */
 };
 
 /* Blocks signals (job_hold_signals), and connects to the cluster and, for a URL, to the source.
@@ -45,8 +56,8 @@ struct cluster_memory {
     double node_bytes; /* what the smallest node that gets keys can hold */
 };
 
-/* From the first call on, the job fails if a node evicts keys, or a slot loses its data. `memory`
- * may be NULL. */
+/* From the first call on, the job fails if a slot loses its data. Without --allow-eviction it also
+ * fails if a node evicts keys, except at the limit of an untouched tenant. `memory` may be NULL. */
 int transfer_watch(struct transfer *transfer, struct cluster_memory *memory) TORC_MUST_USE;
 /* Watches until the indexes have caught up with the writes so far, since they need memory too.
  * Fails if they stand still. */

@@ -25,8 +25,9 @@ struct import {
     struct inputs inputs; /* files, the snapshots of the shards, or their scan */
     struct load_facts facts;
     struct tally plan;
-    uint64_t slot_bytes[SLOT_COUNT]; /* plan.memory_bytes, by slot */
-    struct cluster_memory memory;    /* for these keys, when the plan was made */
+    struct demands demands;
+    struct cluster_memory memory;      /* for all these keys, when the plan was made */
+    struct cluster_memory kept_memory; /* likewise for the kept ones alone */
     struct definitions definitions;
     struct group_hints hints;
     struct pass pass; /* the pass that copies */
@@ -100,6 +101,18 @@ static enum exit_code fetch(struct import *import)
     return EXIT_WELL;
 }
 
+/* The plan does not know to which tenants replayed commands will write. */
+static void find_untouched_tenants(struct import *import)
+{
+    struct transfer *transfer = &import->transfer;
+    transfer->tenants = import->definitions.rules.tenants;
+    for (unsigned id = 0; id < TENANTS_MAX && !import->replays; id++) {
+        if (import->demands.all.tenant_bytes[id] == 0) {
+            transfer->untouched_tenants |= UINT64_C(1) << id;
+        }
+    }
+}
+
 static int make_plan(struct import *import)
 {
     struct transfer *transfer = &import->transfer;
@@ -108,16 +121,22 @@ static int make_plan(struct import *import)
                         .tally = &import->plan,
                         .planning = true,
                         .definitions = &import->definitions,
-                        .slot_bytes = import->slot_bytes,
+                        .demands = &import->demands,
                         .hints = import->request->dry_run ? &import->hints : NULL,
                         .holds_expiry = import->request->follow};
-    int result = TORC_OK;
+    struct link link;
     transfer_refresh_view(transfer);
-    definitions_init(&import->definitions, &transfer->job, session_view(transfer->session));
+    int result = target_open_link(transfer->target, &link);
+    if (result == TORC_OK) {
+        result = definitions_init(&import->definitions, &link, session_view(transfer->session));
+    }
+    link_close(&link);
     for (size_t i = 0; i < import->inputs.count && result == TORC_OK; i++) {
         result = load(import, &pass, i, &import->facts);
     }
     import->replays = import->request->follow || import->plan.commands > 0;
+    target_set_rules(transfer->target, &import->definitions.rules);
+    find_untouched_tenants(import);
     return result;
 }
 
@@ -171,17 +190,69 @@ static enum exit_code code_of(const struct import *import, const struct tally *t
                                                                                      : EXIT_WELL;
 }
 
-static bool largest_value_fits(const struct import *import)
+static bool largest_value_fits(const struct demand *demand, const struct cluster_memory *memory)
 {
-    return (double)import->plan.largest_bytes * RESTORE_COPIES <= import->memory.node_bytes;
+    return (double)demand->largest_bytes * RESTORE_COPIES <= memory->node_bytes;
+}
+
+static bool fits_empty_cluster(const struct demand *demand, const struct cluster_memory *memory)
+{
+    return (double)demand->memory_bytes <= memory->empty_bytes &&
+           largest_value_fits(demand, memory);
+}
+
+static bool kept_keys_fit(const struct import *import)
+{
+    return fits_empty_cluster(&import->demands.kept, &import->kept_memory);
+}
+
+/* Asks the nodes for their memory. Evictions are not the import's fault until it writes, so the
+ * cluster is not watched afterwards. */
+static int measure(struct import *import, struct cluster_memory *memory)
+{
+    const int result = transfer_watch(&import->transfer, memory);
+    transfer_stop_watching(&import->transfer);
+    return result;
+}
+
+static void write_kept_keys(const struct import *import, struct buf *text)
+{
+    const struct demand *kept = &import->demands.kept;
+    char number[CELL_SIZE];
+    if (kept->keys > 0) {
+        cells_number(number, (double)kept->memory_bytes, 1024);
+        buf_append_format(
+            text, "kept keys: %" PRIu64 ", with about %s bytes a copy; they %s the empty cluster\n",
+            kept->keys, number, kept_keys_fit(import) ? "fit" : "do not fit");
+    }
+}
+
+static void write_full_tenants(const struct import *import, struct buf *text)
+{
+    const struct tenants *tenants = import->definitions.rules.tenants;
+    for (size_t i = 0; tenants != NULL && i < tenants->count; i++) {
+        const struct tenant *tenant = &tenants->items[i];
+        const uint64_t bytes = import->demands.all.tenant_bytes[tenant->id];
+        const bool evicts = bytes > import->demands.kept.tenant_bytes[tenant->id];
+        char number[CELL_SIZE], limit[CELL_SIZE];
+        if (tenant->limit == 0 || bytes <= (uint64_t)tenant->limit) {
+            continue;
+        }
+        cells_number(number, (double)bytes, 1024);
+        cells_number(limit, (double)tenant->limit, 1024);
+        buf_append_format(text,
+                          "the tenant '%s' gets about %s bytes, and its limit is %s: it will %s\n",
+                          tenant->name, number, limit,
+                          evicts ? "evict keys, unless the nodes compress them" : "refuse writes");
+    }
 }
 
 /* Explains why keys do not fit although the nodes together have the room. */
 static void write_uneven(const struct import *import, const struct cluster_memory *even,
                          struct buf *text)
 {
-    const struct key_groups *groups = import->definitions.groups;
-    const double bytes = (double)import->plan.memory_bytes;
+    const struct key_groups *groups = import->definitions.rules.groups;
+    const double bytes = (double)import->demands.all.memory_bytes;
     const struct group_prefix *group = NULL;
     char number[CELL_SIZE];
     unsigned largest = 0;
@@ -190,12 +261,14 @@ static void write_uneven(const struct import *import, const struct cluster_memor
         return;
     }
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
-        largest = import->slot_bytes[slot] > import->slot_bytes[largest] ? slot : largest;
+        if (import->demands.all.slot_bytes[slot] > import->demands.all.slot_bytes[largest]) {
+            largest = slot;
+        }
     }
     do {
         group = key_groups_after(groups, group);
     } while (group != NULL && group->slot != largest);
-    cells_number(number, (double)import->slot_bytes[largest], 1024);
+    cells_number(number, (double)import->demands.all.slot_bytes[largest], 1024);
     buf_append_format(
         text, "a node lacks the memory for its slots; the largest is slot %u, with %s bytes",
         largest, number);
@@ -211,16 +284,17 @@ static int show_plan(struct import *import)
     const struct view *view = session_view(transfer->session); /* valid until transfer_watch */
     const size_t most = view_most_copies(view);
     const size_t copies = most < view->node_count ? most : view->node_count;
-    const double needed = (double)import->plan.memory_bytes * (double)copies;
+    const double needed = (double)import->demands.all.memory_bytes * (double)copies;
     struct buf text = {0};
     char number[CELL_SIZE];
-    struct cluster_memory even = {.flash_bytes = import->plan.flash_bytes};
-    int result = transfer_watch(transfer, &even);
-    import->memory.slot_bytes = import->slot_bytes;
+    struct cluster_memory even = {.flash_bytes = import->demands.all.flash_bytes};
+    import->memory.slot_bytes = import->demands.all.slot_bytes;
     import->memory.flash_bytes = even.flash_bytes;
-    result = result == TORC_OK ? transfer_watch(transfer, &import->memory) : result;
+    import->kept_memory.slot_bytes = import->demands.kept.slot_bytes;
+    int result = measure(import, &even);
+    result = result == TORC_OK ? measure(import, &import->memory) : result;
+    result = result == TORC_OK ? measure(import, &import->kept_memory) : result;
     const double free_bytes = even.free_bytes * (double)copies;
-    transfer_stop_watching(transfer); /* evictions are not the import's fault until it writes */
     for (size_t i = 0; i < import->inputs.count; i++) {
         cells_number(number, (double)import->inputs.items[i].size, 1024);
         buf_append_format(&text, "%s: %s bytes\n", import->inputs.items[i].name, number);
@@ -248,13 +322,15 @@ static int show_plan(struct import *import)
     }
     buf_append_text(&text, "\n");
     write_uneven(import, &even, &text);
-    if (!largest_value_fits(import)) {
-        cells_number(number, (double)import->plan.largest_bytes, 1024);
+    if (!largest_value_fits(&import->demands.all, &import->memory)) {
+        cells_number(number, (double)import->demands.all.largest_bytes, 1024);
         buf_append_format(
             &text,
             "the largest value has %s bytes, and a node lacks the memory for %d times that\n",
             number, RESTORE_COPIES);
     }
+    write_kept_keys(import, &text);
+    write_full_tenants(import, &text);
     group_hints_write(&import->hints, &text);
     transfer_print(transfer, &text);
     if (!import->request->is_url) {
@@ -283,20 +359,49 @@ static int check_rights(struct import *import)
     return result;
 }
 
+/* The import raises the limits of the file's own tenants, but of no others. */
+static bool kept_keys_exceed_a_limit(const struct import *import)
+{
+    const struct tenants *tenants = import->definitions.rules.tenants;
+    for (size_t i = 0; tenants != NULL && i < tenants->count; i++) {
+        const struct tenant *tenant = &tenants->items[i];
+        if (tenant->limit != 0 &&
+            import->demands.kept.tenant_bytes[tenant->id] > (uint64_t)tenant->limit &&
+            !definitions_have_tenant(&import->definitions, tenant)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Why the source cannot replace the cluster's keys, of which there are so many; or NULL. */
+static const char *find_obstacle(const struct import *import, uint64_t keys)
+{
+    if (!kept_keys_fit(import)) {
+        return "needs more memory than the cluster has, even for its kept keys alone";
+    }
+    if (kept_keys_exceed_a_limit(import)) {
+        return "has more kept keys than a tenant's limit admits";
+    }
+    if (!import->request->allows_eviction &&
+        !fits_empty_cluster(&import->demands.all, &import->memory)) {
+        return "needs more memory than the cluster has (" TARGET_ALLOW_EVICTION_HINT ")";
+    }
+    return keys > 0 && !plan_has_keys(import) ? "has no keys to copy" : NULL;
+}
+
 /* Refuses to delete the cluster's keys, functions and indexes for an import that cannot replace
  * them. Otherwise asks the operator. */
 static enum exit_code confirm_flush(struct import *import, uint64_t keys)
 {
     struct transfer *transfer = &import->transfer;
-    const bool fits = (double)import->plan.memory_bytes <= import->memory.empty_bytes &&
-                      largest_value_fits(import);
+    const char *obstacle = find_obstacle(import, keys);
     char question[128];
-    if ((keys > 0 && !plan_has_keys(import)) || !fits) {
-        return session_refuse(
-            EXIT_BAD_SOURCE,
-            "the source %s, so --flush keeps the cluster's %" PRIu64
-            " keys and nothing is changed; " FLUSH_BY_HAND,
-            fits ? "has no keys to copy" : "needs more memory than the cluster has", keys);
+    if (obstacle != NULL) {
+        return session_refuse(EXIT_BAD_SOURCE,
+                              "the source %s, so --flush keeps the cluster's %" PRIu64
+                              " keys and nothing is changed; " FLUSH_BY_HAND,
+                              obstacle, keys);
     }
     if (check_rights(import) != TORC_OK) {
         return session_refuse(transfer_fail(transfer, EXIT_REFUSED),
@@ -317,18 +422,37 @@ static enum exit_code confirm_evictions(struct import *import, uint64_t keys)
     const double room_bytes =
         import->request->replace ? import->memory.empty_bytes : import->memory.free_bytes;
     const bool is_script = !session->options->yes && isatty(STDIN_FILENO) != 1;
-    const uint64_t bytes = is_script ? import->plan.data_bytes : import->plan.memory_bytes;
-    if (keys == 0 || (double)bytes <= room_bytes) {
+    const uint64_t bytes =
+        is_script ? import->demands.all.data_bytes : import->demands.all.memory_bytes;
+    if (keys == 0 || (double)bytes <= room_bytes ||
+        (import->request->allows_eviction && kept_keys_fit(import))) {
         return EXIT_WELL;
     }
     if (is_script) {
-        return session_refuse(EXIT_REFUSED,
-                              "the source does not fit beside the cluster's %" PRIu64
-                              " keys, which might be evicted, so nothing is changed; add a node, "
-                              "raise --memory, or give --yes to try anyway",
-                              keys);
+        return session_refuse(
+            EXIT_REFUSED,
+            "the source does not fit beside the cluster's %" PRIu64
+            " keys, which might be evicted, so nothing is changed; add a node, "
+            "raise --memory, or give --yes to try anyway; " TARGET_ALLOW_EVICTION_HINT,
+            keys);
     }
     return ask_operator(import, "The cluster may evict keys that it has now. Import anyway?");
+}
+
+/* Evictions may be allowed only while the cluster keeps every key that the source has kept. */
+static int check_protection(struct import *import)
+{
+    if (!import->request->allows_eviction) {
+        return TORC_OK;
+    }
+    if (import->demands.unprotected_keys > 0) {
+        return job_fail(&import->transfer.job, TORC_ESTALE,
+                        "the cluster could evict %" PRIu64
+                        " keys that the source keeps, because its tenants or key groups differ; "
+                        "remove those, or import without --allow-eviction",
+                        import->demands.unprotected_keys);
+    }
+    return definitions_check_protection(&import->definitions);
 }
 
 /* Everything that can refuse the import once the plan is known. *keys is the cluster's number. */
@@ -340,13 +464,16 @@ static enum exit_code confirm_plan(struct import *import, uint64_t *keys)
                               "no switch, because keys would be left out, and nothing is changed; "
                               "delete those keys at the source, or use --follow");
     }
+    if (check_protection(import) != TORC_OK) {
+        return session_refuse(transfer_fail(transfer, EXIT_REFUSED), "nothing is changed");
+    }
     if (import->replays || import->request->flush) {
         enum exit_code code = refuse_if_in_use(import, keys);
         const bool deletes = *keys > 0 || import->definitions.flush_deletes;
         code = code == EXIT_WELL && deletes ? refuse_if_mute(transfer->session) : code;
         return code == EXIT_WELL && deletes ? confirm_flush(import, *keys) : code;
     }
-    if ((double)import->plan.memory_bytes > import->memory.free_bytes &&
+    if ((double)import->demands.all.memory_bytes > import->memory.free_bytes &&
         target_count_keys(transfer->target, keys) != TORC_OK) {
         return transfer_fail(transfer, EXIT_UNREACHABLE);
     }
@@ -398,7 +525,14 @@ static int restore_definitions(struct import *import)
     }
     job_begin(&transfer->job, NULL, 0);
     int result = target_open_link(transfer->target, &link);
-    result = result == TORC_OK ? definitions_restore(&import->definitions, &link) : result;
+    if (result == TORC_OK) {
+        result = definitions_restore(&import->definitions, &link, import->request->allows_eviction);
+        transfer_warn(transfer, &import->definitions.warnings);
+    }
+    result = result == TORC_OK ? check_protection(import) : result;
+    if (result == TORC_OK) {
+        result = definitions_raise_limits(&import->definitions, &link, &import->demands.all);
+    }
     link_close(&link);
     result = result == TORC_OK ? transfer_watch(transfer, NULL) : result; /* for the new groups */
     return result == TORC_OK ? target_reopen(transfer->target) : result;
@@ -540,7 +674,7 @@ static bool clean_up(struct import *import)
     if (lower_limits(import) != TORC_OK) {
         (void)transfer_fail(transfer, EXIT_UNFINISHED);
         (void)session_refuse(EXIT_UNFINISHED,
-                             "some tenants have twice their limit: see `tenant list`");
+                             "some tenants still have a raised limit: see `tenant list`");
         transfer_forget_failure(transfer);
     }
     if (release_expiries(import) != TORC_OK) {
@@ -563,6 +697,10 @@ static void show_summary(struct import *import, bool finished)
                       finished          ? ""
                       : import->replays ? "; NOT FINISHED: run it again with --flush"
                                         : "; NOT FINISHED: run it again with --replace");
+    if (import->request->allows_eviction && transfer->evicted_keys > 0) {
+        buf_append_format(&text, "the nodes have evicted %" PRIu64 " keys meanwhile\n",
+                          transfer->evicted_keys);
+    }
     if (import->switched) {
         buf_append_format(&text,
                           "Turn the applications over to the cluster now, then stop the source.\n"
@@ -589,10 +727,11 @@ static enum exit_code write_all(struct import *import)
     if (result == TORC_OK) {
         result = request->switches ? switch_over(import) : release_expiries(import);
     }
-    result = result == TORC_OK ? lower_limits(import) : result;
     if (result == TORC_OK && !import->switched) {
         result = transfer_await_indexes(transfer);
     }
+    transfer_stop_watching(transfer); /* a tenant may evict once it has its own limit again */
+    result = result == TORC_OK ? lower_limits(import) : result;
     if (result != TORC_OK) {
         if (!finished) {
             (void)transfer_fail(transfer, EXIT_UNFINISHED);

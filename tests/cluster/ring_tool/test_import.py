@@ -294,6 +294,7 @@ def test_a_cluster_that_fills_up(new_cluster, tmp_path, eviction, message):
     path.write_bytes(b"REDIS0011" + keys + b"\xff" + bytes(8))
     code, out, err = run(small, "import", path)
     assert code == UNFINISHED and message in err and "which is too little" in out and "NOT FINISHED" in out
+    assert ("--allow-eviction" in err) == (eviction != "noeviction")
 
 
 def test_a_file_that_may_replace_keys_outlives_a_lost_connection(new_cluster, tmp_path):

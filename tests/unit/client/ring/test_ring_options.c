@@ -138,6 +138,8 @@ START_TEST(changes)
     REFUSE("import: one source is needed", "-s", "a:1", "import");
     REFUSE("accepted: compare redis[s]://", "-s", "a:1", "compare", "dump.rdb");
     REFUSE("--follow, --switch: only with", "-s", "a:1", "import", "dump.rdb", "--switch");
+    REFUSE("--allow-eviction: only with", "-s", "a:1", "check", "--allow-eviction");
+    REFUSE("not with --switch", "-s", "a:1", "import", "redis://b", "--switch", "--allow-eviction");
     REFUSE("--replace, --flush, --dry-run: only with import; --replace also with export", "-s",
            "a:1", "check", "--replace");
     REFUSE("--source-*: only with", "-s", "a:1", "import", "dump.rdb", "--source-ca", "x");

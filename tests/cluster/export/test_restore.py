@@ -1,0 +1,174 @@
+"""Imports into clusters that are full, or nearly so. Each test counts the keys before and after."""
+
+import concurrent.futures
+import struct
+
+import pytest
+
+from filling import fill, numbered
+from forced_flash import fill_all, flash_metric, flash_options
+from memory_limit import MEGABYTE
+from persisted import ok
+from ring_tool import BAD_SOURCE, PROBLEM, REFUSED, UNFINISHED, WELL, run, well
+from seeds import random_bytes
+from torc_cluster import pairs, parse_info, wait_until
+
+MEMORY = 64 * MEGABYTE
+RESTORE = ("--flush", "--allow-eviction", "--yes")  # as in the runbook
+SESSIONS = numbered("session:", 1000)
+KEPT = "sessions PREFIX session: EVICT never LIMIT 6mb"
+PAGE = random_bytes(16000)
+
+
+def with_room(new_cluster, nodes, megabytes, *options):
+    cluster = new_cluster(nodes, ["--memory", MEMORY, *options])
+    for node in cluster.nodes:
+        node.pin_overhead(MEMORY - megabytes * MEGABYTE)
+    wait_until(lambda: all(node.ask("FUNCTION", "FLUSH") == b"OK" for node in cluster.nodes))
+    return cluster
+
+
+def set_tenant(cluster, words):
+    ok(cluster[0], "TORC.TENANT", "SET", *words.split())
+
+
+def limits(cluster):
+    return {each[b"name"]: each[b"limit"] for each in map(pairs, ok(cluster[0], "TORC.TENANT", "LIST"))}
+
+
+def count(cluster, prefix):
+    return len(ok(cluster[0], "KEYS", prefix + "*"))
+
+
+def evicted(cluster):
+    return sum(int(parse_info(node.ask("INFO", "stats"))["evicted_keys"]) for node in cluster.nodes)
+
+
+def write_file(path, values):
+    def string(data):
+        return b"\x80" + struct.pack(">I", len(data)) + data
+
+    keys = b"".join(b"\0" + string(key.encode()) + string(value) for key, value in values.items())
+    path.write_bytes(b"REDIS0011" + keys + b"\xff" + bytes(8))
+    return path
+
+
+def compressible(key):
+    return key.encode() + PAGE[:2000] + bytes(14000)
+
+
+def half_random(key):
+    return random_bytes(7000, key) + bytes(9000)
+
+
+@pytest.mark.parametrize("nodes, room, options, value, written", [
+    pytest.param(1, 12, [], PAGE, 1000, id="one"),
+    pytest.param(3, 12, [], PAGE, 1600, id="three", marks=pytest.mark.long),
+    pytest.param(3, 24, ["--compress", "auto", *flash_options()], half_random, 8000, id="compressed on flash",
+                 marks=pytest.mark.long)])
+def test_a_full_cluster_is_restored_also_into_less_memory(new_cluster, tmp_path, nodes, room, options, value,
+                                                          written):
+    full, path = with_room(new_cluster, nodes, room, *options), tmp_path / "backup.rdb"
+    set_tenant(full, "sessions PREFIX session: EVICT never LIMIT 12mb")
+    fill(full[0], SESSIONS)
+    fill(full[0], numbered("page:", written), value)
+    well(full, "export", path)
+    pages = count(full, "page:")
+    assert count(full, "session:") == len(SESSIONS) and pages < written
+
+    assert "kept keys: 1000," in well(full, "import", path, *RESTORE)
+    assert count(full, "session:") == len(SESSIONS) and count(full, "page:") >= 0.8 * pages
+
+    small = with_room(new_cluster, nodes, 8)
+    ok(small[0], "SET", "old", 1)
+    code, _, err = run(small, "import", path, "--flush", "--yes")
+    assert code == BAD_SOURCE and "--allow-eviction" in err and count(small, "old") == 1
+    code, out, err = run(small, "import", path, *RESTORE)
+    assert code == WELL and "the nodes have evicted" in out and "lower its limit" in err, (out, err)
+    assert count(small, "session:") == len(SESSIONS) and count(small, "page:") * len(PAGE) > 5 * MEGABYTE
+    assert limits(small) == limits(full) == {b"sessions": 12 * MEGABYTE}
+
+
+def test_a_restore_that_would_lose_kept_keys_changes_nothing(new_cluster, tmp_path):
+    cluster, path = with_room(new_cluster, 1, 12), tmp_path / "backup.rdb"
+
+    def assert_refused(code, reason):
+        result = run(cluster, "import", path, *RESTORE)
+        assert result[0] == code and reason in result[2] and count(cluster, "old") == 1, result
+
+    set_tenant(cluster, KEPT)
+    fill(cluster[0], SESSIONS)
+    well(cluster, "export", path)
+    ok(cluster[0], "FLUSHALL")
+    ok(cluster[0], "SET", "old", 1)
+    set_tenant(cluster, "sessions PREFIX session: EVICT any")
+    assert_refused(REFUSED, "could evict 1000 keys that the source keeps")
+    set_tenant(cluster, "sessions PREFIX session: EVICT never LIMIT 500kb")
+    assert_refused(BAD_SOURCE, "than a tenant's limit admits")
+    set_tenant(cluster, "sessions PREFIX session: EVICT never LIMIT 2mb")
+    assert run(cluster, "import", path, *RESTORE)[0] == PROBLEM  # the tenant differs, but keeps them
+    assert count(cluster, "session:") == len(SESSIONS)
+
+    ok(cluster[0], "SET", "old", 1)
+    write_file(path, dict.fromkeys(numbered("page:", 1000), PAGE))
+    ok(cluster[0], "CONFIG", "SET", "maxmemory-policy", "volatile-lru")
+    assert_refused(BAD_SOURCE, "even for its kept keys alone")
+
+
+@pytest.mark.long
+def test_a_value_that_is_too_large_is_left_out_unless_it_is_kept(new_cluster, tmp_path):
+    cluster = with_room(new_cluster, 1, 12)
+    path = write_file(tmp_path / "file", {"large": bytes(20 * MEGABYTE), **dict.fromkeys(SESSIONS, b"x")})
+    code, _, err = run(cluster, "import", path)
+    assert code == UNFINISHED and "OOM" in err and "--allow-eviction" in err
+    code, out, _ = run(cluster, "import", path, *RESTORE)
+    assert code == PROBLEM and "left out: 1, first 'large'" in out
+    assert count(cluster, "session:") == len(SESSIONS)
+    set_tenant(cluster, "large PREFIX large EVICT expiring")
+    assert run(cluster, "import", path, "--replace", "--allow-eviction", "--yes")[0] == UNFINISHED
+
+
+def test_only_the_limit_of_a_tenant_that_gets_keys_stops_an_import(new_cluster, tmp_path):
+    cluster = with_room(new_cluster, 1, 32)
+    set_tenant(cluster, "pages PREFIX page: LIMIT 1mb")
+    path = write_file(tmp_path / "file", dict.fromkeys(SESSIONS, PAGE))
+    pages = numbered("page:", 200)
+    wait_until(lambda: fill(cluster[0], pages, PAGE) or evicted(cluster) > 0)
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        importing = pool.submit(well, cluster, "import", path)
+        while not importing.done():
+            fill(cluster[0], pages, PAGE)
+        importing.result()
+    assert count(cluster, "session:") == len(SESSIONS)
+    code, _, err = run(cluster, "import", write_file(path, dict.fromkeys(pages, PAGE)), "--replace")
+    assert code == UNFINISHED and "a tenant is full" in err and "--allow-eviction" in err
+
+
+def test_a_tenant_whose_plain_values_exceed_its_limit_is_imported(new_cluster, tmp_path):
+    source, target, path = with_room(new_cluster, 1, 32), with_room(new_cluster, 1, 32), tmp_path / "file"
+    ok(source[0], "DEBUG", "COMPRESS-ALL", 1)
+    fill(source[0], numbered("page:", 500), compressible)
+    wait_until(lambda: int(parse_info(source[0].ask("INFO", "memory"))["used_memory"]) < 1.8 * MEGABYTE)
+    set_tenant(source, "pages PREFIX page: EVICT any LIMIT 2mb")
+    well(source, "export", path)
+    out = well(target, "import", path)
+    assert "copied 500 keys" in out and "it will evict keys, unless the nodes compress them" in out
+    assert limits(target) == {b"pages": 2 * MEGABYTE}
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("nodes", [1, 3])
+def test_an_import_waits_for_flash(new_cluster, tmp_path, nodes):
+    cluster = with_room(new_cluster, nodes, 12, *flash_options("128mb"), "--flash-write-rate", "4mb")
+    well(cluster, "import", write_file(tmp_path / "file", dict.fromkeys(numbered("page:", 2500), PAGE)))
+    assert (count(cluster, "page:"), evicted(cluster)) == (2500, 0)
+
+
+@pytest.mark.long
+def test_flush_restores_a_flash_file_that_is_two_thirds_full(new_cluster, tmp_path):
+    cluster, path = with_room(new_cluster, 1, 12, *flash_options("64mb")), tmp_path / "backup.rdb"
+    fill_all(cluster[0], numbered("page:", 3400), PAGE)
+    assert flash_metric(cluster, "value_bytes") > 0.6 * 64 * MEGABYTE
+    well(cluster, "export", path)
+    well(cluster, "import", path, "--flush", "--yes")
+    assert count(cluster, "page:") == 3400
