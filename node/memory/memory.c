@@ -1,6 +1,7 @@
 #include "node/memory/memory.h"
 
 #include "node/compression/compression.h"
+#include "node/core/tenancy.h"
 #include "node/core/worker.h"
 #include "node/flash/flash.h"
 #include "node/memory/compaction.h"
@@ -18,6 +19,8 @@
 #define HURRIED_MS 10    /* between two looks at the process, while room is being made */
 #define ASK_AGAIN_MS 150 /* primaries are asked again when their deletions have arrived */
 #define SPARED_LOOKS 4   /* between two purges: the overhead needs two samples a second */
+
+#define KEPT_ERROR_SHARE 32 /* the count of kept keys may be too low by 1/32 */
 
 /* With less --memory, the allowed overshoot is too small for the buffers of threads and peers. */
 #define MEMORY_BYTES_LEAST (64u * 1024 * 1024)
@@ -182,6 +185,16 @@ static bool holds_large(struct node *node, uint64_t size)
            (kept == 0 || kept + (int64_t)size <= LOAD(node->ledger.share_max));
 }
 
+/* True if kept keys alone take the led slots' share. Their count is some seconds old, so it says
+ * nothing at a node that is handing its slots over. */
+static bool kept_keys_fill_share(struct node *node)
+{
+    const struct slot_counts slots = ledger_budget(node).slots;
+    const int64_t share = LOAD(node->ledger.share_max);
+    return slots.protected_led > share - share / KEPT_ERROR_SHARE &&
+           2 * slots.led_permille > slots.even_permille;
+}
+
 /* For a write of `size` bytes, while the led slots are at their limit. False: refuse the write. */
 static __attribute__((noinline)) bool make_room(struct worker *worker, int64_t size)
 {
@@ -203,6 +216,9 @@ static __attribute__((noinline)) bool make_room(struct worker *worker, int64_t s
     }
     /* The gap is there for what eviction cannot do at once, or not at all. */
     const bool fits_gap = led < LOAD(ledger->share_max);
+    if (!fits_gap && kept_keys_fill_share(node)) {
+        return false; /* or they would displace what memory_admit_beside_kept admits, without end */
+    }
     const bool waits = evict_should_wait(node);
     if (waits && fits_gap) {
         return true; /* only writes that cannot be held get further: see evict_holds_writes */
@@ -243,6 +259,58 @@ bool memory_admit(struct worker *worker, uint16_t slot, const struct bytes *argv
     const struct node *node = worker->node;
     return (limit_of(node) == 0 && !ledger_any_is_full(&node->ledger)) ||
            admit_within_limits(worker, slot, argv, argc, reserved);
+}
+
+/* A script or a transaction may write keys that it does not name, and COPY to another database. */
+static bool writes_no_kept_key(const struct worker *worker, unsigned database,
+                               const struct command *command, const struct bytes *argv, size_t argc)
+{
+    if ((command->flags & (COMMAND_BATCH | COMMAND_SCRIPT)) != 0 ||
+        command->databases == USES_SELECTED_AND_DB || command->first_key <= 0) {
+        return false;
+    }
+    const struct keep_rules rules = worker_keep_rules(worker);
+    const size_t end = command_keys_end(command, argv, argc);
+    for (size_t i = (size_t)command->first_key; i < end; i = command_key_next(command, i)) {
+        if (keep_rules_keep(&rules, database, argv[i], false)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Beyond the share, keys get what the copied slots leave free: they are evicted when those grow. */
+static void make_room_beyond_share(struct worker *worker, uint16_t slot, uint64_t size)
+{
+    struct node *node = worker->node;
+    if (!kept_keys_fill_share(node)) {
+        tenancy_want_census(node); /* until it shows them, the next write evicts this one */
+    }
+    const struct room_wish wish = {.cause = EVICTED_FOR_MEMORY,
+                                   .led_max = &node->ledger.idle_max,
+                                   .bytes = node_led_memory(node) - LOAD(node->ledger.idle_max),
+                                   .urgent_bytes = (int64_t)size,
+                                   .victim_max = INT64_MAX};
+    if (wish.bytes > 0) {
+        (void)evict(worker, wish);
+    }
+    (void)!replica_room_admit(worker, slot, size);
+}
+
+/* The write needs no victim now, because it is one for the next write. */
+bool memory_admit_beside_kept(struct worker *worker, uint16_t slot, unsigned database,
+                              const struct command *command, const struct bytes *argv, size_t argc)
+{
+    struct node *node = worker->node;
+    if (limit_of(node) == 0 || !writes_no_kept_key(worker, database, command, argv, argc)) {
+        return false;
+    }
+    if (node_led_memory(node) >= LOAD(node->ledger.share_max)) {
+        make_room_beyond_share(worker, slot, arguments_size(argv, argc));
+    }
+    const struct budget budget = ledger_budget(node);
+    return budget.kept <
+           budget_room_for_keys(budget_watermark(budget.limit, WATERMARK_CEILING), budget.overhead);
 }
 
 /* Evicts down to the limit, and what the ledger's plan asks for. True if more is to be evicted. */

@@ -16,6 +16,7 @@
 /* How long a tick evicts, compacts or frees at a time. A command may have to wait so long. */
 #define MEMORY_SLICE_US 450
 
+struct command;
 struct node;
 struct worker;
 
@@ -24,6 +25,11 @@ struct worker;
  * slot lock may be held. */
 bool memory_admit(struct worker *worker, uint16_t slot, const struct bytes *argv, size_t argc,
                   uint64_t reserved) TORC_MUST_USE;
+/* Call this for a small write that memory_admit has refused. True: only kept keys lack the room,
+ * and the command writes none, so it may go on. No slot lock may be held. */
+bool memory_admit_beside_kept(struct worker *worker, uint16_t slot, unsigned database,
+                              const struct command *command, const struct bytes *argv,
+                              size_t argc) TORC_MUST_USE;
 /* True while keys and values (led, copied, and waiting to be freed) exceed what --memory leaves for
  * them. Any thread. */
 bool memory_is_short(const struct node *node);

@@ -180,7 +180,7 @@ static void is_full(const struct summary *summary, size_t index, struct findings
     struct finding *finding = findings_add_node(
         out, summary, index,
         "%s: keys that it may not evict take %u %% of the memory for its primary slots. At "
-        "100 %% it refuses all writes that add data%s%.*s%s%.*s",
+        "100 %% it refuses to add data to such keys%s%.*s%s%.*s",
         fullness(percent), (unsigned)percent, has_groups ? ". Its key groups with --keep: " : "",
         (int)buf_size(&groups), has_groups ? buf_head(&groups) : "",
         has_tenants ? ". Tenants that never evict: " : "", (int)buf_size(&tenants),

@@ -330,8 +330,14 @@ static inline bool lacks_memory(struct worker *worker, const struct execution *e
     }
     tenancy_make_room(worker, execution->database, execution->command, execution->argv,
                       execution->argc);
-    return !memory_admit(worker, execution->slot, execution->argv, execution->argc,
-                         execution->intake != NULL ? execution->intake->bytes : 0);
+    const uint64_t reserved = execution->intake != NULL ? execution->intake->bytes : 0;
+    if (TORC_LIKELY(
+            memory_admit(worker, execution->slot, execution->argv, execution->argc, reserved))) {
+        return false;
+    }
+    return reserved > 0 ||
+           !memory_admit_beside_kept(worker, execution->slot, execution->database,
+                                     execution->command, execution->argv, execution->argc);
 }
 
 /* Notes in the slot what the call has changed. */

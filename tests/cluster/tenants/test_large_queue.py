@@ -1,0 +1,45 @@
+"""One kept queue that fills its primary's share of the memory."""
+
+import pytest
+
+from filling import fill, numbered
+from memory_limit import MEGABYTE
+from memory_peak import send
+from persisted import ok
+from torc_cluster import wait_until
+
+MEMORY, ROOM = 64 * MEGABYTE, 32 * MEGABYTE
+VALUE = b"x" * 8000
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("rule", ["TORC.TENANT SET jobs PREFIX jobs EVICT never LIMIT 26mb",
+                                  "TORC.GROUP ADD jobs KEEP PREFIXES jobs"], ids=["tenant", "group"])
+def test_only_the_queue_is_refused(new_cluster, rule):
+    cluster = new_cluster(3, ["--memory", MEMORY])
+    node = cluster[0]
+    for each in cluster.nodes:
+        each.pin_overhead(MEMORY - ROOM)
+
+    def is_refused():
+        return "OOM" in str(send(node, [("RPUSH", "jobs", VALUE)] * 100)[0])
+
+    wait_until(lambda: node.ask(*rule.split()) == b"OK")
+    wait_until(is_refused, 30)
+    assert ok(node, "LLEN", "jobs") * len(VALUE) > 0.45 * ROOM
+    pages = numbered("page:", 300)
+
+    def stores_pages():
+        fill(node, pages, VALUE)
+        return ok(node, "EXISTS", *pages) == len(pages)
+
+    wait_until(stores_pages)  # a census must first count the queue
+
+    for turn in range(12):
+        fill(node, numbered(f"flood:{turn}:", 400), VALUE)
+        is_refused()
+    length = ok(node, "LLEN", "jobs")
+    assert length * len(VALUE) < 0.6 * ROOM
+    assert max(each.resident_bytes(peak=True) for each in cluster.nodes) <= 1.1 * MEMORY
+    ok(node, "LTRIM", "jobs", length // 2, -1)
+    wait_until(lambda: not is_refused())
