@@ -125,15 +125,20 @@ bool unread_note(struct connection *connection)
 }
 
 /* Unlike replies, pushed messages cannot wait for memory, nor for eviction that lags behind. */
-static bool overfills_node(struct node *node, size_t unread, size_t size)
+static bool overfills_node(struct node *node, const struct buf *out, size_t size)
 {
+    const size_t unread = buf_size(out);
     if (unread < CONNECTION_TURN_BYTES) {
         return false;
     }
     const uint64_t margin =
         ledger_watermark(node, WATERMARK_CEILING) - ledger_watermark(node, WATERMARK_LIMIT);
+    const bool fill_margin =
+        unread > margin || ledger_balance(&node->ledger, ACCOUNT_PUSHES) > margin;
+    /* A buffer that grows is copied, and those of a channel's subscribers grow at one message. */
+    const size_t added = buf_room(out) < size ? unread + size : size;
     return (ledger_lacks_for_replies(node) && !node_may_evict(node)) ||
-           (unread > margin && headroom_is_used_up(node, size));
+           (headroom_is_used_up(node, added) && fill_margin);
 }
 
 void unread_close(struct connection *connection, const char *why)
@@ -152,7 +157,7 @@ bool unread_has_room(struct connection *connection, size_t size)
     const size_t unread = buf_size(&connection->out);
     if (TORC_UNLIKELY(hard != 0 && unread + size >= hard)) {
         unread_close(connection, "and the next message exceeds client-output-buffer-limit");
-    } else if (TORC_UNLIKELY(overfills_node(connection->worker->node, unread, size))) {
+    } else if (TORC_UNLIKELY(overfills_node(connection->worker->node, &connection->out, size))) {
         unread_close(connection, "and the node has no memory for the next message");
     }
     /* Replies wait for room. Messages cannot, so keys are evicted for them. */

@@ -1,0 +1,27 @@
+"""Messages that subscribers do not read, on a full node."""
+
+import contextlib
+
+import pytest
+
+from filling import fill, numbered
+from memory_peak import MIB, assert_within, send_well
+
+MEMORY = 128 * MIB
+MESSAGE = b"x" * 16000
+
+pytestmark = [pytest.mark.long, pytest.mark.resident]
+
+
+def test_many_subscribers_that_do_not_read_stay_within_the_limit(new_cluster):
+    node = new_cluster(1, ["--memory", MEMORY])[0]
+    fill(node, numbered("key:", MEMORY // 2000), b"x" * 2000)
+    with contextlib.ExitStack() as stack:
+        subscribers = [stack.enter_context(node.raw()) for _ in range(21)]
+        for subscriber in subscribers[1:]:
+            subscriber.command("SUBSCRIBE", "unread", "read")
+        subscribers[0].command("SUBSCRIBE", "read")
+        for _ in range(6):
+            send_well(node, [("PUBLISH", "unread", MESSAGE)] * 200 + [("PUBLISH", "read", MESSAGE)] * 10)
+            assert [subscribers[0].reply()[2] for _ in range(10)] == [MESSAGE] * 10
+        assert_within(node, MEMORY)
