@@ -464,6 +464,16 @@ static bool plan_eviction(struct pass *pass, int64_t size, struct victims victim
     return larger(evict, ask) > tolerance(budget);
 }
 
+/* Working memory is promised the margin. If the process has outgrown its overhead, the keys will
+ * give that much back within seconds, whether or not anybody waits. Larger work does not wait: what
+ * it holds uncounted would become overhead meanwhile, and so evict keys. */
+static bool awaits_overhead(const struct budget *budget, const struct budget_waiter *waiter)
+{
+    const int64_t lag = rise(budget) + keys_excess(budget);
+    return waiter->need.kind == NEED_WORK && lag > 0 && lag <= evictable(budget, 0, INT64_MAX) &&
+           budget->balance[ACCOUNT_WORK] + waiter->more <= margin(budget);
+}
+
 /* A loan gets one of four answers. It fits: grant it. It would not fit even alone, and eviction
  * helps: make room. Others will give bytes back: wait. Else it overdraws, or is refused. */
 static enum room_verdict decide_for_loan(struct pass *pass, const struct budget_waiter *waiter,
@@ -497,6 +507,9 @@ static enum room_verdict decide_for_loan(struct pass *pass, const struct budget_
     if (can_fit || overdraws) {
         const bool goes_on = awaited <= tolerance(budget) && (overdraws || size <= most);
         return goes_on ? VERDICT_GRANT : VERDICT_WAIT;
+    }
+    if (awaits_overhead(budget, waiter)) {
+        return VERDICT_WAIT;
     }
     /* Input has not begun, so it can wait for an earlier stage. But that may be waiting for this
      * node, so a request waits only briefly. */

@@ -522,8 +522,28 @@ START_TEST(work_does_not_make_the_node_full_while_the_overhead_lags)
     budget.sample += 30 * MB;
     ask(&waiter, copy(NEED_WORK, (_i == 0 ? 20 : 35) * MB));
     (void)plan_at(0);
-    ck_assert_int_eq(waiter.verdict, _i == 0 ? VERDICT_GRANT : VERDICT_REFUSE);
+    ck_assert_int_eq(waiter.verdict, _i == 0 ? VERDICT_GRANT : VERDICT_WAIT);
     ck_assert_int_ge(budget_key_limits(&budget).full, budget.kept);
+}
+END_TEST
+
+START_TEST(work_within_the_margin_waits_until_the_overhead_has_caught_up)
+{
+    struct budget_waiter ordinary, multiplying;
+    follow_for(100);
+    budget.sample += 45 * MB;
+    ask(&ordinary, copy(NEED_WORK, 20 * MB));
+    ask(&multiplying, copy(NEED_WORK, 60 * MB));
+    ck_assert_int_eq(plan_at(0).evict, 0);
+    ck_assert_int_eq(ordinary.verdict, VERDICT_WAIT);
+    ck_assert_int_eq(multiplying.verdict, VERDICT_REFUSE);
+    follow_for(2000);
+    ck_assert_int_eq(plan_at(2000).evict, 0);
+    ck_assert_int_eq(ordinary.verdict, VERDICT_WAIT);
+    evict(budget.led - budget_key_limits(&budget).idle);
+    compact();
+    (void)plan_at(2100);
+    ck_assert_int_eq(ordinary.verdict, VERDICT_GRANT);
 }
 END_TEST
 
@@ -768,6 +788,7 @@ int main(void)
     tcase_add_test(tests, what_has_evicted_already_waits_for_the_pages_even_if_they_are_too_few);
     tcase_add_test(tests, without_eviction_the_led_slots_take_what_the_copied_ones_leave);
     tcase_add_test(tests, nothing_is_evicted_for_work);
+    tcase_add_test(tests, work_within_the_margin_waits_until_the_overhead_has_caught_up);
     tcase_add_loop_test(tests, work_does_not_make_the_node_full_while_the_overhead_lags, 0, 2);
     tcase_add_test(tests, writes_do_not_fill_the_margin_or_the_room_of_a_reply);
     tcase_add_test(tests, growing_requests_do_not_wait_long_for_each_other);
