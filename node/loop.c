@@ -452,7 +452,7 @@ static void look_at_held(struct worker *worker)
 
 static void close_idle(struct worker *worker, uint32_t idle_seconds)
 {
-    uint64_t now = clock_wall_ms();
+    uint64_t now = clock_monotonic_ms();
     struct connection *connection = worker->connections;
     while (connection != NULL) {
         struct connection *next = connection->next;
@@ -576,7 +576,7 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
     worker->acks_arrived = worker->acks_arrived || worker->waits.unacknowledged != NULL;
     links_expire(worker->links, now_ms);
     accepting_tick(worker, now_ms);
-    pause_end(worker->node, worker->now_wall_ms);
+    pause_end(worker->node, worker->now_monotonic_ms);
     if (worker->holds_clients) {
         look_at_held(worker);
     }

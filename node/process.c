@@ -59,7 +59,10 @@ static int create_parts(struct node *node)
 {
     node->commands = command_table_create(command_families);
     node->store = store_create();
-    node->incoming_store = node->store == NULL ? NULL : store_create_beside(node->store);
+    if (node->store != NULL) {
+        store_set_time(node->store, clock_monotonic_ms());
+        node->incoming_store = store_create_beside(node->store);
+    }
     node->peers = peers_create();
     handover_stats_init(&node->handovers);
     node->tracking = tracking_create();
@@ -492,6 +495,7 @@ static void init_node(struct node *node)
     pthread_mutex_init(&node->totals_base.lock, NULL);
     session_registry_init(&node->sessions);
     node->started_ms = clock_wall_ms();
+    node->started_monotonic_ms = clock_monotonic_ms();
     ledger_init(&node->ledger);
 }
 

@@ -168,7 +168,7 @@ static void reply_object(struct call *call, const struct object *object, size_t 
 {
     char line[TEXT_SIZE_MAX];
     uint64_t idle_ms = 0;
-    const bool known = keyspace_idle_ms(call->keys, object, call->now_ms, &idle_ms);
+    const bool known = keyspace_idle_ms(call->keys, object, &idle_ms);
     snprintf(line, sizeof(line),
              "Value at:0x0 refcount:1 encoding:%s serializedlength:%zu lru:%lld "
              "lru_seconds_idle:%lld%s",

@@ -62,8 +62,7 @@ static uint16_t port_shown(const struct node *node, const struct session *sessio
 static void write_server(struct buf *out, struct node *node, const struct call *call)
 {
     struct utsname system = {0};
-    uint64_t uptime_s =
-        call->now_ms > node->started_ms ? (call->now_ms - node->started_ms) / 1000 : 0;
+    uint64_t uptime_s = node_uptime_ms(node) / 1000;
     uname(&system);
     const struct node_id shown = cluster_id_shown(call);
     buf_append_format(out,

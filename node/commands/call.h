@@ -235,7 +235,7 @@ static inline struct object *call_count_read(struct call *call, struct bytes key
     }
     call->hits++;
     if (!call->no_touch) {
-        keyspace_touch(call->keys, object, call->now_ms);
+        keyspace_touch(call->keys, object);
         if (TORC_UNLIKELY(call->used_keys != NULL)) {
             call_note_use(call, key);
         }

@@ -238,7 +238,7 @@ void reply_stored_value(struct call *call, struct bytes key, size_t count)
 {
     struct object *object = keyspace_find(call->keys, key, key_hash(key));
     struct buf dump = {0};
-    keyspace_touch(call->keys, object, call->now_ms);
+    keyspace_touch(call->keys, object);
     if (call->effects != NULL) {
         object_dump(object, &dump);
         call->effects->failed = call->effects->failed || dump.failed;

@@ -70,7 +70,7 @@ static void take_plain(struct compressor *compressor, struct walk *walk, struct 
     if (plain.size == 0) {
         return;
     }
-    if (compressor->is_forced || !keyspace_is_hot(keys, object, compressor->thread->now_wall_ms)) {
+    if (compressor->is_forced || !keyspace_is_hot(keys, object)) {
         compressor_compress(compressor, keys, object, plain);
     } else if (object_is_edited(object)) {
         return; /* its next edit would expand it at once */

@@ -674,8 +674,8 @@ void headroom_protect_value(const struct call *call)
     if (object != NULL && object_memory(object) >= BUDGET_LARGE) {
         atomic_fetch_add(&call->worker->node->ledger.large_writes, 1);
         atomic_store(&call->worker->node->ledger.newest_large, object_memory(object));
-        keyspace_touch(call->keys, object, call->now_ms);
-        keyspace_touch(call->keys, object, call->now_ms);
+        keyspace_touch(call->keys, object);
+        keyspace_touch(call->keys, object);
     }
 }
 

@@ -19,6 +19,7 @@
 #include "node/core/stats/worker_stats.h"
 #include "node/core/strays.h"
 #include "node/core/totals.h"
+#include "node/os/clock.h"
 #include "node/os/mailbox.h"
 #include "node/store/eviction/evictor.h"
 #include "node/store/store.h"
@@ -134,6 +135,7 @@ struct node {
      * lately. */
     void (*feed_monitors)(struct node *node, const struct buf *lines);
     uint64_t started_ms; /* wall clock */
+    uint64_t started_monotonic_ms;
 
     /* these have their own locks */
     struct event_queue event_queue;
@@ -284,8 +286,13 @@ static inline bool node_has_expiries(const struct node *node)
     return store_has_expiries(node->store) || store_has_expiries(node->incoming_store);
 }
 
+static inline uint64_t node_uptime_ms(const struct node *node)
+{
+    return clock_monotonic_ms() - node->started_monotonic_ms;
+}
+
 /* True if reads and the sweep leave expired keys in place: during CLIENT PAUSE of either kind, and
- * while disk.stops_expiry. `now_ms`: wall clock. Any thread. */
+ * while disk.stops_expiry. `now_ms`: monotonic clock. Any thread. */
 static inline bool node_pauses_expiry(const struct node *node, uint64_t now_ms)
 {
     return atomic_load_explicit(&node->expiry_pause_until_ms, memory_order_relaxed) > now_ms;

@@ -71,7 +71,12 @@ void workers_retry_held(struct node *node)
 void worker_read_clock(struct worker *worker)
 {
     worker->now_wall_us = clock_wall_us();
-    worker->now_wall_ms = worker->now_wall_us / 1000;
+    const uint64_t wall_ms = worker->now_wall_us / 1000;
+    if (wall_ms != worker->now_wall_ms) { /* so most batches read only one clock */
+        worker->now_wall_ms = wall_ms;
+        worker->now_monotonic_ms = clock_monotonic_ms();
+        store_set_time(worker->node->store, worker->now_monotonic_ms);
+    }
 }
 
 void worker_begin(struct worker *worker)

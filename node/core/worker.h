@@ -271,6 +271,7 @@ struct worker {
     struct histories *histories;
     struct copy_audit_walk *audit_walk;       /* its part in checking copies */
     uint64_t now_wall_us, now_wall_ms;        /* when the present batch began */
+    uint64_t now_monotonic_ms;                /* the same moment, for ages and deadlines */
     struct session peer_session;              /* the session under which effects are applied */
     struct connection *connections;           /* the oldest first */
     struct lingering_close *lingering_closes; /* the oldest first; refused_count of them */

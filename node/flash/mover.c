@@ -165,7 +165,7 @@ static unsigned look_in_slot(struct worker *thread, struct flash_search *search,
         search->has_found = LOAD(thread->node->flash->is_forced);
     }
     const bool is_barren = !search->has_found && size <= LOAD(*barren_size);
-    is_barren ? evictor_skip(evictor) : evictor_look(evictor, keys_of(slot), thread->now_wall_ms);
+    is_barren ? evictor_skip(evictor) : evictor_look(evictor, keys_of(slot));
     if (evictor->cursor == 0) {
         atomic_store_explicit(barren_size, search->has_found ? 0 : size, memory_order_relaxed);
     }
@@ -213,9 +213,8 @@ static enum append_result take(struct worker *thread, struct evictor *evictor, e
         return result;
     }
     struct keyspace *keys = keys_of(slot);
-    const struct object *object = side_of(slot) == side && is_at_rest(slot)
-                                      ? evictor_claim(evictor, &keys, thread->now_wall_ms)
-                                      : NULL;
+    const struct object *object =
+        side_of(slot) == side && is_at_rest(slot) ? evictor_claim(evictor, &keys) : NULL;
     if (object != NULL && !spares(evictor->filter, keys, object)) {
         result = move(node, slot, keys, object, freed);
     }

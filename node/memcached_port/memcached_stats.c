@@ -105,8 +105,7 @@ static void add_general(struct pairs *pairs, struct node *node, const struct cal
     getrusage(RUSAGE_SELF, &usage);
     memory_report_take(&memory, node);
     add(pairs, "pid", (uint64_t)getpid());
-    add(pairs, "uptime",
-        call->now_ms > node->started_ms ? (call->now_ms - node->started_ms) / 1000 : 0);
+    add(pairs, "uptime", node_uptime_ms(node) / 1000);
     add(pairs, "time", call->now_ms / 1000);
     reply_bulk_text(add_name(pairs, "version"), MEMCACHED_VERSION);
     reply_bulk_text(add_name(pairs, "torc_version"), TORC_VERSION);

@@ -106,7 +106,7 @@ static enum evict_progress look(struct worker *worker, struct evictor *evictor,
         const bool is_plain =
             filter.rules.groups == NULL && filter.rules.tenants == NULL && !scope->only_on_flash;
         evictor->filter = is_plain ? NULL : &filter.base;
-        evictor_look(evictor, slot_keys(slot), worker->now_wall_ms);
+        evictor_look(evictor, slot_keys(slot));
         evictor->filter = NULL;
     } else {
         evictor_skip(evictor);
@@ -188,9 +188,8 @@ static enum evict_progress take(struct worker *worker, struct evictor *evictor,
         return EVICT_MORE;
     }
     struct keyspace *keys = slot_keys(slot);
-    const struct object *victim = maintenance_may_delete(worker, slot)
-                                      ? evictor_claim(evictor, &keys, worker->now_wall_ms)
-                                      : NULL;
+    const struct object *victim =
+        maintenance_may_delete(worker, slot) ? evictor_claim(evictor, &keys) : NULL;
     const struct filter filter = filter_of(worker, scope);
     if (victim != NULL && (object_memory(victim) > scope->value_bytes_max ||
                            spares(&filter.base, keys, victim) || !tenancy_is_current(worker))) {

@@ -150,7 +150,7 @@ static bool sweep_slot(struct sweep *sweep)
 bool maintenance_sweep_wanted(const struct worker *worker)
 {
     return node_has_expiries(worker->node) &&
-           !node_pauses_expiry(worker->node, worker->now_wall_ms) &&
+           !node_pauses_expiry(worker->node, worker->now_monotonic_ms) &&
            !atomic_load_explicit(&worker->node->keeps_expired, memory_order_relaxed) &&
            (!node_rests(worker->node) || worker->swept_at_rest < SLOT_COUNT ||
             worker->sweep_due_ms < worker->now_wall_ms + SWEEP_AHEAD_MS);

@@ -125,7 +125,7 @@ static void on_timer(struct ev_loop *loop, ev_timer *timer, int events)
     (void)events;
     struct monitor *monitor = timer->data;
     /* A monitor sends nothing, but --idle-timeout must not close it. */
-    atomic_store(&monitor->connection->session.last_active_ms, clock_wall_ms());
+    atomic_store(&monitor->connection->session.last_active_ms, clock_monotonic_ms());
     if (monitor->reply == NULL) {
         read_feeds(monitor);
     }

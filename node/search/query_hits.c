@@ -148,7 +148,7 @@ static int read_value(struct walk *walk, const struct hit *hit, struct keyspace 
     const struct query_part *part = walk->part;
     /* A hit is a use of its key, for eviction. A pass over all matches is not. */
     if (!part->no_touch && (walk->visit->limit != INDEX_ALL_HITS || walk->visit->query->has_knn)) {
-        keyspace_touch(keys, object, part->scope.now_ms);
+        keyspace_touch(keys, object);
     }
     if (marks_have_key(part->source, walk->trace, (uint16_t)hit->slot, hit->key)) {
         return judge_anew(walk, hit, object);

@@ -111,7 +111,6 @@ void sentinel_tick(struct worker *worker, uint64_t now_ms)
     if (*lapsed_ms == 0 || now_ms < *lapsed_ms + worker->view->lease_ms / 4) {
         return;
     }
-    const uint64_t lapsed_wall_ms = worker->now_wall_ms - (now_ms - *lapsed_ms);
     struct connection *next;
     unsigned closed = 0;
     for (struct connection *at = worker->connections; at != NULL; at = next) {
@@ -120,7 +119,7 @@ void sentinel_tick(struct worker *worker, uint64_t now_ms)
         if (session->access != ACCESS_ANY || session->is_unix || session->has_secret) {
             continue;
         }
-        if (session->created_ms < lapsed_wall_ms) {
+        if (session->created_ms < *lapsed_ms) {
             connection_close(at);
             closed++;
         } else if (at->first != NULL) {

@@ -126,11 +126,9 @@ static void reply_common_fields(const struct call *call, struct reply_writer *wr
 static void reply_role_fields(const struct call *call, struct reply_writer *writer,
                               const struct instance *instance)
 {
-    const uint64_t started_ms = call->worker->node->started_ms;
     reply_field(writer, "info-refresh", "0");
     reply_field(writer, "role-reported", instance->role);
-    reply_number_field(writer, "role-reported-time",
-                       call->now_ms > started_ms ? call->now_ms - started_ms : 0);
+    reply_number_field(writer, "role-reported-time", node_uptime_ms(call->worker->node));
 }
 
 static void reply_sentinel(const struct call *call, struct reply_writer *writer,

@@ -148,26 +148,25 @@ static inline bool object_expired_at(uint64_t expire_at_ms, uint64_t now_ms)
 {
     return expire_at_ms != 0 && expire_at_ms <= now_ms;
 }
+/* Sets the time at which accesses are recorded. It comes from the monotonic clock: if the wall
+ * clock were set back, the keys that were used before would seem the newest. Any thread. */
+void store_set_time(struct store *store, uint64_t monotonic_ms);
 /* Records an access, for eviction; the policy decides what is stored (see store_set_eviction).
- * `now_ms` is the wall clock, as everywhere. The first touch of a new object marks its creation,
- * and is not a hit: touch what keyspace_set_... returns. An object that replaces another inherits
- * its record. */
-void keyspace_touch(struct keyspace *keys, struct object *object, uint64_t now_ms);
+ * The first touch of a new object marks its creation, and is not a hit: touch what keyspace_set_...
+ * returns. An object that replaces another inherits its record. */
+void keyspace_touch(struct keyspace *keys, struct object *object);
 /* The time since the last access, in steps of a second or of 64 ms. False: the policy does not
  * record it. */
-bool keyspace_idle_ms(struct keyspace *keys, const struct object *object, uint64_t now_ms,
-                      uint64_t *idle_ms);
-/* Sets the time of the last access, if the policy records it. */
-void keyspace_set_idle(struct keyspace *keys, struct object *object, uint64_t then_ms);
+bool keyspace_idle_ms(struct keyspace *keys, const struct object *object, uint64_t *idle_ms);
+/* Sets the time since the last access, if the policy records it. */
+void keyspace_set_idle(struct keyspace *keys, struct object *object, uint64_t idle_ms);
 /* How often the key is used, 0 to 255; a new key has 5. With LFU that is a logarithm. False: the
  * policy records the time of the last access instead. */
-bool keyspace_frequency(struct keyspace *keys, const struct object *object, uint64_t now_ms,
-                        unsigned *frequency);
+bool keyspace_frequency(struct keyspace *keys, const struct object *object, unsigned *frequency);
 /* Sets that figure as closely as the policy can record it. Touch a new object first. */
-void keyspace_set_frequency(struct keyspace *keys, struct object *object, unsigned frequency,
-                            uint64_t now_ms);
+void keyspace_set_frequency(struct keyspace *keys, struct object *object, unsigned frequency);
 /* True if the record says that the key was used lately, or often. */
-bool keyspace_is_hot(struct keyspace *keys, const struct object *object, uint64_t now_ms);
+bool keyspace_is_hot(struct keyspace *keys, const struct object *object);
 
 enum object_type object_type(const struct object *object);
 const char *object_type_name(const struct object *object); /* as TYPE: "string", "zset" */

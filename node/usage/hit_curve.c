@@ -63,6 +63,7 @@ struct hit_curve {
     uint32_t swept; /* the entry that is checked for expiry next */
     uint16_t free;
     uint64_t now_ms, counted_ms;
+    uint64_t stamp_ms; /* the time for stamps, which does not follow the wall clock */
     struct curve_totals {
         double reads, misses;        /* of all keys */
         double sampled_misses;       /* the node's misses of sampled keys, weighted as a model's */
@@ -296,7 +297,7 @@ static void look(struct hit_curve *curve, size_t point, const struct entry *spar
         }
     }
     if (curve->setting.policy != EVICTION_NONE) {
-        evictor_offer(&model->evictor, &model->eviction, candidates, count, curve->now_ms);
+        evictor_offer(&model->evictor, &model->eviction, candidates, count, curve->stamp_ms);
     }
 }
 
@@ -349,7 +350,7 @@ static void insert(struct hit_curve *curve, struct entry *entry, size_t point)
 {
     if (make_room(curve, point, entry)) {
         struct eviction *eviction = &curve->models[point].eviction;
-        entry->in[point] = (struct held){eviction_admit(eviction, id_of(entry), curve->now_ms),
+        entry->in[point] = (struct held){eviction_admit(eviction, id_of(entry), curve->stamp_ms),
                                          fresh_expiry(curve, entry)};
         toggle(curve, entry, point);
     }
@@ -361,7 +362,7 @@ static inline void touch(struct hit_curve *curve, struct entry *entry, size_t po
     uint32_t *stamp = &entry->in[point].stamp;
     *stamp = curve->setting.policy == EVICTION_S3FIFO
                  ? stamp_after_hit(eviction, *stamp)
-                 : eviction_touch(eviction, *stamp, NULL, curve->now_ms);
+                 : eviction_touch(eviction, *stamp, NULL, curve->stamp_ms);
 }
 
 /* The usual use: one that changes nothing but the stamps, of a key that all models have. */
@@ -468,6 +469,7 @@ void hit_curve_use(struct hit_curve *curve, const struct sampled_use *use)
         return;
     }
     curve->now_ms = use->now_ms;
+    curve->stamp_ms = STAMP_START_MS + use->monotonic_ms;
     struct entry *entry = find(curve, use);
     if (touch_in_all(curve, entry, use)) {
         return;

@@ -41,6 +41,7 @@ enum use_flag {
 struct sampled_use {
     uint64_t hash;
     uint64_t now_ms, expire_at_ms; /* wall clock; 0 = it never expires */
+    uint64_t monotonic_ms;         /* see store_set_time */
     uint32_t size;                 /* bytes; 0 = the key does not exist */
     uint16_t database;
     uint16_t flags; /* enum use_flag */

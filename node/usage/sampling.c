@@ -77,6 +77,7 @@ static void describe(struct sampled_use *use, const struct worker *thread, struc
     const struct object *object =
         keyspace_find_with_expiry(keys, key, use->hash, &use->expire_at_ms);
     use->now_ms = thread->now_wall_ms;
+    use->monotonic_ms = thread->now_monotonic_ms;
     use->slot = keyspace_slot(keys);
     use->database = (uint16_t)keyspace_number(keys);
     if (object != NULL && !object_expired_at(use->expire_at_ms, use->now_ms)) {

@@ -25,7 +25,6 @@ struct replay {
     struct evictor evictor;
     enum eviction_policy policy;
     size_t keys_max;
-    uint64_t now_ms;
 };
 
 struct policy {
@@ -45,8 +44,7 @@ static const struct policy policies[] = {
 static bool evict(struct replay *replay)
 {
     struct keyspace *keys;
-    const struct object *victim =
-        evict_step(&replay->evictor, replay->store, replay->now_ms, &keys);
+    const struct object *victim = evict_step(&replay->evictor, replay->store, &keys);
     if (victim == NULL) {
         return false;
     }
@@ -75,7 +73,7 @@ static bool request(struct replay *replay, struct bytes key, size_t *count)
         }
         ++*count;
     }
-    keyspace_touch(keys, object, replay->now_ms);
+    keyspace_touch(keys, object);
     return hit;
 }
 
@@ -91,7 +89,7 @@ static double miss_ratio(const struct trace *trace, enum eviction_policy policy,
     size_t count = 0;
     size_t misses = 0;
     for (size_t i = 0; i < trace->count; i++) {
-        replay.now_ms = UINT64_C(1700000000000) + i * 1000 / REQUESTS_PER_SECOND;
+        store_set_time(replay.store, i * 1000 / REQUESTS_PER_SECOND);
         misses += !request(&replay, trace_key(trace, i), &count);
     }
     store_destroy(replay.store);

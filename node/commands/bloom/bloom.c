@@ -180,7 +180,7 @@ void bf_reserve_command(struct call *call)
     }
     struct object *object = wrong ? NULL : create(call, &creation, 0);
     if (object != NULL) {
-        keyspace_touch(call->keys, object, call->now_ms);
+        keyspace_touch(call->keys, object);
         reply_ok(call->reply);
     }
 }
@@ -247,7 +247,7 @@ static void add(struct call *call, const struct creation *creation, size_t first
     if (object == NULL) {
         return;
     }
-    keyspace_touch(call->keys, object, call->now_ms);
+    keyspace_touch(call->keys, object);
     if (as_array) {
         reply_array(call->reply, call->argc - first);
     }
@@ -491,7 +491,7 @@ void bf_loadchunk_command(struct call *call)
     } else if (error != TORC_OK) {
         reply_error(call->reply, "ERR " BAD_CHUNK ": it is not the next chunk of this filter");
     } else {
-        keyspace_touch(call->keys, find_existing(call), call->now_ms);
+        keyspace_touch(call->keys, find_existing(call));
         call_effect_verbatim(call);
         reply_ok(call->reply);
     }

@@ -37,7 +37,7 @@ static bool set_field(struct call *call, struct bytes name, struct bytes value,
             keyspace_hash_put(call->keys, call->argv[1], call->hash, &field, added, &object))) {
         return false;
     }
-    keyspace_touch(call->keys, object, call->now_ms);
+    keyspace_touch(call->keys, object);
     return true;
 }
 
@@ -110,7 +110,7 @@ void hdel_command(struct call *call)
     size_t removed = 0;
     size_t left = object == NULL ? 0 : hash_count(object);
     if (object != NULL) {
-        keyspace_touch(call->keys, object, call->now_ms);
+        keyspace_touch(call->keys, object);
     }
     for (size_t i = 2; i < call->argc && removed < left; i++) {
         removed +=

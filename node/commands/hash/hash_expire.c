@@ -222,7 +222,7 @@ void hgetex_command(struct call *call)
     if (find_hash(call, false, &object) && field_options_parse(call, SYNTAX_HGETEX, &options)) {
         /* Counts for eviction, but as in Redis not as a hit. */
         if (object != NULL && !call->no_touch) {
-            keyspace_touch(call->keys, object, call->now_ms);
+            keyspace_touch(call->keys, object);
         }
         change_fields(call, object, action_of(call, &options), &options, true);
     }
@@ -268,7 +268,7 @@ static bool set_fields(struct call *call, const struct field_options *options,
                                                 &added, &object))) {
             return false;
         }
-        keyspace_touch(call->keys, object, call->now_ms);
+        keyspace_touch(call->keys, object);
         *effect->end++ = field.name;
         *effect->end++ = field.value;
     }

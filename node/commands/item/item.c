@@ -116,7 +116,7 @@ static inline bool write_as(struct call *call, struct bytes key, uint64_t hash,
     }
     record_effect(call, key, change, use);
     if (event != NULL) {
-        keyspace_touch(call->keys, object, call->now_ms);
+        keyspace_touch(call->keys, object);
         call_event(call, EVENT_STRING, event, key);
     }
     if (change->expire_at_ms != implied_ms) {

@@ -138,11 +138,11 @@ static struct object *find(const struct fetch *fetch, struct item_details *detai
     struct object *object = find_unnoticed(call, fetch->key, fetch->hash);
     uint64_t idle_ms = 0;
     if (object != NULL && has(fetch, ITEM_DETAILS) &&
-        keyspace_idle_ms(call->keys, object, call_time_ms(call), &idle_ms)) {
+        keyspace_idle_ms(call->keys, object, &idle_ms)) {
         details->idle_s = (uint32_t)(idle_ms / 1000);
     }
     if (object != NULL && !has(fetch, ITEM_NO_ACCESS) && !call->no_touch) {
-        keyspace_touch(call->keys, object, call->now_ms);
+        keyspace_touch(call->keys, object);
     }
     return object;
 }

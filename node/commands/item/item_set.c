@@ -129,7 +129,7 @@ static void set_conditional(struct call *call, const struct item_options *option
         store(call, options, change);
     } else {
         if (old.string != NULL) { /* as in memcached, a failed add protects from eviction */
-            keyspace_touch(call->keys, old.string, call->now_ms);
+            keyspace_touch(call->keys, old.string);
         }
         item_reply_status(call, ITEM_NOT_STORED);
     }

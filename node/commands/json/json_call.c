@@ -362,7 +362,7 @@ bool json_call_apply(struct json_call *json, struct json_edits *edits, struct by
     if (call->may_defer && !json_call_spend(json, json_edit_steps(root, encoded))) {
         return false;
     }
-    keyspace_touch(call->keys, json->object, call->now_ms);
+    keyspace_touch(call->keys, json->object);
     json->object = NULL;
     applied->data = encoded.data;
     result = keyspace_json_edit(call->keys, json->key, json->hash, encoded, &applied->size);

@@ -68,7 +68,7 @@ static bool put_document(struct json_call *json, struct put *put)
     if (result != TORC_OK) {
         return json_call_fail(json, result);
     }
-    keyspace_touch(call->keys, json->object, call->now_ms);
+    keyspace_touch(call->keys, json->object);
     put->has_replaced_document = true;
     return true;
 }

@@ -113,14 +113,14 @@ static void effect_restore(struct call *call, struct bytes value, uint64_t expir
 static void note_use(struct call *call, const struct restore_options *options)
 {
     struct object *object = keyspace_find(call->keys, call->argv[1], call->hash);
-    keyspace_touch(call->keys, object, call->now_ms);
+    keyspace_touch(call->keys, object);
     if (options->idle_s >= 0) {
         uint64_t idle_s = (uint64_t)options->idle_s;
-        uint64_t idle_ms = idle_s > call->now_ms / 1000 ? call->now_ms : idle_s * 1000;
-        keyspace_set_idle(call->keys, object, call->now_ms - idle_ms);
+        uint64_t idle_ms = idle_s > UINT64_MAX / 1000 ? UINT64_MAX : idle_s * 1000;
+        keyspace_set_idle(call->keys, object, idle_ms);
     }
     if (options->frequency >= 0) {
-        keyspace_set_frequency(call->keys, object, (unsigned)options->frequency, call->now_ms);
+        keyspace_set_frequency(call->keys, object, (unsigned)options->frequency);
     }
 }
 

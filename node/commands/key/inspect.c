@@ -39,7 +39,7 @@ void object_idletime_command(struct call *call)
     if (object == NULL) {
         return;
     }
-    if (keyspace_idle_ms(call->keys, object, call->now_ms, &idle_ms)) {
+    if (keyspace_idle_ms(call->keys, object, &idle_ms)) {
         reply_integer(call->reply, (int64_t)(idle_ms / 1000));
     } else {
         reply_error(call->reply,
@@ -55,7 +55,7 @@ void object_freq_command(struct call *call)
     if (object == NULL) {
         return;
     }
-    if (keyspace_frequency(call->keys, object, call->now_ms, &frequency)) {
+    if (keyspace_frequency(call->keys, object, &frequency)) {
         reply_integer(call->reply, frequency);
     } else {
         reply_error(call->reply,

@@ -40,8 +40,7 @@ void touch_command(struct call *call)
     for (size_t i = 1; i < call->argc; i++) {
         struct object *object = find_unnoticed(call, call->argv[i], key_argument_hash(call, i, 1));
         if (object != NULL) {
-            keyspace_touch(call->keys, object,
-                           call->now_ms); /* also for a connection with NO-TOUCH */
+            keyspace_touch(call->keys, object); /* also for a connection with NO-TOUCH */
             count++;
         }
     }

@@ -76,7 +76,7 @@ static struct bytes look_up(void *context, struct bytes key, struct bytes field)
     }
     call->hits++;
     if (!call->no_touch) {
-        keyspace_touch(call->keys, object, call->now_ms);
+        keyspace_touch(call->keys, object);
     }
     if (object_type(object) != (field.size == 0 ? OBJECT_STRING : OBJECT_HASH) ||
         call_lacks_value(call, object)) {

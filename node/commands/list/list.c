@@ -56,7 +56,7 @@ struct bytes list_value_at_end(const struct object *list, enum list_end end)
 static void remove_at_end(struct call *call, struct bytes key, uint64_t hash, struct object *list,
                           enum list_end end, size_t count)
 {
-    keyspace_touch(call->keys, list, call->now_ms);
+    keyspace_touch(call->keys, list);
     size_t first = end == LIST_HEAD ? 0 : list_count(list) - count;
     keyspace_list_remove(call->keys, key, hash, first, count);
 }
@@ -109,7 +109,7 @@ static void push(struct call *call, enum list_end end, bool create)
                                              call->argv + 2, call->argc - 2, &list))) {
         return;
     }
-    keyspace_touch(call->keys, list, call->now_ms);
+    keyspace_touch(call->keys, list);
     call_effect_verbatim(call);
     reply_integer(call->reply, (int64_t)list_count(list));
 }
@@ -182,7 +182,7 @@ void linsert_command(struct call *call)
         return;
     }
     size_t count = list_count(list) + 1;
-    keyspace_touch(call->keys, list, call->now_ms);
+    keyspace_touch(call->keys, list);
     if (member_change_ok(call, "list",
                          keyspace_list_insert(call->keys, call->argv[1], call->hash,
                                               index + (behind ? 1 : 0), call->argv[4]))) {
@@ -275,7 +275,7 @@ void lrem_command(struct call *call)
     }
     if (list != NULL) {
         size_t limit = count == 0 ? SIZE_MAX : (size_t)(count < 0 ? -count : count);
-        keyspace_touch(call->keys, list, call->now_ms);
+        keyspace_touch(call->keys, list);
         removed = keyspace_list_remove_equal(call->keys, call->argv[1], call->hash, call->argv[3],
                                              count < 0 ? LIST_TAIL : LIST_HEAD, limit);
     }
@@ -404,7 +404,7 @@ void lset_command(struct call *call)
     if (defer_removal(call, list, 1, list_count(list))) {
         return;
     }
-    keyspace_touch(call->keys, list, call->now_ms);
+    keyspace_touch(call->keys, list);
     if (member_change_ok(
             call, "list",
             keyspace_list_replace(call->keys, call->argv[1], call->hash, index, call->argv[3]))) {
@@ -431,7 +431,7 @@ void ltrim_command(struct call *call)
         return;
     }
     if (kept.count < count) {
-        keyspace_touch(call->keys, list, call->now_ms);
+        keyspace_touch(call->keys, list);
         /* With nothing kept the second one removes all. */
         size_t behind = count - kept.first - kept.count;
         if (kept.first > 0) {

@@ -114,7 +114,7 @@ void xdel_command(struct call *call)
         deleted += keyspace_stream_delete(call->keys, call->argv[1], call->hash, id) ? 1 : 0;
     }
     if (deleted > 0) {
-        keyspace_touch(call->keys, object, call->now_ms);
+        keyspace_touch(call->keys, object);
         call_effect_verbatim(call);
     }
     reply_integer(call->reply, deleted);

@@ -219,7 +219,7 @@ void xadd_command(struct call *call)
     if (TORC_UNLIKELY(count > 0) && !by_rule) {
         keyspace_stream_trim(call->keys, key, call->hash, count);
     }
-    keyspace_touch(call->keys, object, call->now_ms);
+    keyspace_touch(call->keys, object);
     tell(call, &addition, stream, count > 0 && !by_rule);
     if (is_idempotent) {
         idempotence_tell(call, stream, &addition.idempotence.message);

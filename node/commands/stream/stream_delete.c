@@ -87,7 +87,7 @@ static void delete_entries(struct call *call, struct stream *stream, enum refere
     }
     ids->count = deleted;
     if (deleted > 0) {
-        keyspace_touch(call->keys, keyspace_find(call->keys, key, call->hash), call->now_ms);
+        keyspace_touch(call->keys, keyspace_find(call->keys, key, call->hash));
         call_change(call, KEY_USE_CHANGE, key);
         call_event(call, EVENT_STREAM, "xdel", key);
         id_list_write_effect(call, 2, (const struct bytes[]){BYTES_LITERAL("XDEL"), key}, ids);

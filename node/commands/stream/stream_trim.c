@@ -296,7 +296,7 @@ void xtrim_command(struct call *call)
     if (trim_defer(call, object, &trim, count)) {
         return;
     }
-    keyspace_touch(call->keys, object, call->now_ms);
+    keyspace_touch(call->keys, object);
     if (reference_rule_minds_groups(trim.rule)) {
         count = trim_by_rule(call, object_stream(object), &trim, count);
     } else {

@@ -34,7 +34,7 @@ bool bitmap_extend(struct call *call, uint64_t bits, struct bytes *map, bool *gr
         return false;
     }
     map->data = data;
-    keyspace_touch(call->keys, keyspace_find(call->keys, key, call->hash), call->now_ms);
+    keyspace_touch(call->keys, keyspace_find(call->keys, key, call->hash));
     return true;
 }
 
@@ -296,7 +296,7 @@ static void store_combined(struct call *call, enum bit_operation operation, stru
         return;
     }
     combine_in_parts(call, operation, sources, data, size);
-    keyspace_touch(call->keys, keyspace_find(call->keys, key, call->hash), call->now_ms);
+    keyspace_touch(call->keys, keyspace_find(call->keys, key, call->hash));
     call_effect_verbatim(call);
     reply_integer(call->reply, (int64_t)size);
 }

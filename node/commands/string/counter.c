@@ -34,7 +34,7 @@ static void add_integer(struct call *call, int64_t amount)
         call_reply_no_memory(call);
         return;
     }
-    keyspace_touch(call->keys, object, call->now_ms);
+    keyspace_touch(call->keys, object);
     call_effect_verbatim(call);
     reply_integer(call->reply, value);
 }
@@ -107,7 +107,7 @@ void incrbyfloat_command(struct call *call)
         call_reply_no_memory(call);
         return;
     }
-    keyspace_touch(call->keys, object, call->now_ms);
+    keyspace_touch(call->keys, object);
     call_event(call, EVENT_STRING, "incrbyfloat", key);
     call->events = NULL; /* the effect also sets the expiry, which has not changed */
     effect_set(call, key, sum, expire_at_ms);

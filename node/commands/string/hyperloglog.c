@@ -54,7 +54,7 @@ static bool store_draft(struct call *call, const struct hll_draft *draft)
         return false;
     }
     if (created) {
-        keyspace_touch(call->keys, object, call->now_ms);
+        keyspace_touch(call->keys, object);
     }
     call_effect_verbatim(call);
     return true;
@@ -104,7 +104,7 @@ void pfadd_command(struct call *call)
         return;
     }
     if (object != NULL) {
-        keyspace_touch(call->keys, object, call->now_ms);
+        keyspace_touch(call->keys, object);
     }
     if (hll_encoding_of(text) == HLL_DENSE) {
         add_to_dense(call, text);

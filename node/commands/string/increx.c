@@ -150,7 +150,7 @@ static bool store_sum(struct call *call, const struct increx *increx, struct obj
     if (keyspace_set_string(call->keys, key, call->hash, value, expire_at_ms, &object) != TORC_OK) {
         return false;
     }
-    keyspace_touch(call->keys, object, call->now_ms);
+    keyspace_touch(call->keys, object);
     call_event(call, EVENT_STRING, increx->is_float ? "incrbyfloat" : "incrby", key);
     if (!keeps && (expire_at_ms != 0 || before_ms != 0)) {
         call_event(call, EVENT_GENERIC, expire_at_ms != 0 ? "expire" : "persist", key);

@@ -116,7 +116,7 @@ void torc_lock_command(struct call *call)
         call_reply_no_memory(call);
         return;
     }
-    keyspace_touch(call->keys, object, call->now_ms);
+    keyspace_touch(call->keys, object);
     effect_set(call, call->argv[1], value, expire_at_ms);
     reply_integer(call->reply, (int64_t)token);
 }

@@ -27,11 +27,11 @@ void append_command(struct call *call)
     if (object == NULL) {
         error = keyspace_set_string(call->keys, key, call->hash, value, 0, &object);
         if (error == TORC_OK) {
-            keyspace_touch(call->keys, object, call->now_ms);
+            keyspace_touch(call->keys, object);
         }
     } else {
         char *data;
-        keyspace_touch(call->keys, object, call->now_ms);
+        keyspace_touch(call->keys, object);
         error = keyspace_edit_string(call->keys, key, call->hash, size + value.size, size,
                                      value.size, &data);
         if (error == TORC_OK && value.size > 0) {
@@ -61,7 +61,7 @@ static void setrange_apply(struct call *call, size_t size, size_t offset, struct
         return;
     }
     memcpy(data + offset, value.data, value.size);
-    keyspace_touch(call->keys, keyspace_find(call->keys, key, call->hash), call->now_ms);
+    keyspace_touch(call->keys, keyspace_find(call->keys, key, call->hash));
     call_effect_verbatim(call);
     reply_integer(call->reply, (int64_t)end);
 }

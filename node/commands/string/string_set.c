@@ -24,7 +24,7 @@ static __attribute__((noinline)) bool store_large(struct call *call, struct byte
                              &object, &data) != TORC_OK) {
         return false;
     }
-    keyspace_touch(call->keys, object, call->now_ms);
+    keyspace_touch(call->keys, object);
     bytes_consume(data, value.data, value.size);
     const struct bytes stored = {data, value.size};
     if (call->clock == NULL) { /* a transaction's next command may change the stored value */
@@ -45,7 +45,7 @@ static bool store_string(struct call *call, struct bytes value, uint64_t expire_
         TORC_OK) {
         return false;
     }
-    keyspace_touch(call->keys, object, call->now_ms);
+    keyspace_touch(call->keys, object);
     effect_set(call, call->argv[1], value, expire_at_ms);
     return true;
 }
@@ -164,7 +164,7 @@ static bool set_pairs(struct call *call)
                                 call->argv[done + 1], 0, &object) != TORC_OK) {
             break;
         }
-        keyspace_touch(call->keys, object, call->now_ms);
+        keyspace_touch(call->keys, object);
     }
     if (done > 1) {
         call_effect(call, done, call->argv);
@@ -228,7 +228,7 @@ void msetex_command(struct call *call)
             call_reply_no_memory(call);
             return;
         }
-        keyspace_touch(call->keys, object, call->now_ms);
+        keyspace_touch(call->keys, object);
         effect_set(call, key, value, expire_at_ms);
     }
     reply_integer(call->reply, 1);

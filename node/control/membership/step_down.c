@@ -59,7 +59,7 @@ static void end_run(struct step_down *step_down, const struct view *view, size_t
         [SEQUEL_NO_FLASH] = "its flash has failed twice, and the cluster needs its vote. So it "
                             "goes on without flash. Replace the disk, and restart the node"};
     struct node *node = step_down->thread->node;
-    const bool is_bad = step_down->is_second_try && clock_wall_ms() < node->started_ms + RELAPSE_MS;
+    const bool is_bad = step_down->is_second_try && node_uptime_ms(node) < RELAPSE_MS;
     step_down->sequel = !is_bad                    ? SEQUEL_NEW_FLASH
                         : can_stay_out(view, self) ? SEQUEL_STAY_OUT
                                                    : SEQUEL_NO_FLASH;

@@ -84,13 +84,13 @@ struct session {
     uint64_t id; /* grows; unique in the cluster: see session_registry_init */
     enum session_access access;
     int fd;
-    bool tls;          /* it came to a TLS port, and is sent to TLS ports */
-    bool has_secret;   /* a node with --join, which has proved that it has the cluster secret */
-    bool is_sentinel;  /* it came to the Sentinel port */
-    bool is_replica;   /* it came to the replica port, whose access is ACCESS_ANY */
-    bool is_unix;      /* it came to the Unix socket */
-    bool is_memcached; /* it came to a memcached port: see memcached/memcached_codec.h */
-    uint64_t created_ms;
+    bool tls;            /* it came to a TLS port, and is sent to TLS ports */
+    bool has_secret;     /* a node with --join, which has proved that it has the cluster secret */
+    bool is_sentinel;    /* it came to the Sentinel port */
+    bool is_replica;     /* it came to the replica port, whose access is ACCESS_ANY */
+    bool is_unix;        /* it came to the Unix socket */
+    bool is_memcached;   /* it came to a memcached port: see memcached/memcached_codec.h */
+    uint64_t created_ms; /* monotonic clock */
     char address[SESSION_ADDRESS_SIZE];       /* of the client, "ip:port" */
     char local_address[SESSION_ADDRESS_SIZE]; /* the address it connected to */
 
@@ -129,7 +129,7 @@ struct session {
     struct session *next, *previous;
 
     /* any thread, relaxed */
-    _Atomic uint64_t last_active_ms;
+    _Atomic uint64_t last_active_ms; /* monotonic clock */
     _Atomic uint64_t command_count;
     _Atomic uint64_t bytes_in, bytes_out;
     _Atomic uint64_t output_bytes;     /* not yet written to the socket */

@@ -306,7 +306,7 @@ static void serve_input(struct client_input *input, struct prepared *batch)
     struct connection *connection = input->connection;
     struct worker *worker = connection->worker;
     struct buf rest = {0};
-    atomic_store_explicit(&connection->session.last_active_ms, worker->now_wall_ms,
+    atomic_store_explicit(&connection->session.last_active_ms, worker->now_monotonic_ms,
                           memory_order_relaxed);
     worker->made = input->made;
     const size_t done = execute_input(input, batch);

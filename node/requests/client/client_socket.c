@@ -107,7 +107,7 @@ void connection_open(struct worker *worker, int fd, enum listener_kind kind, str
     session->tls = tunnel != NULL && tunnel->kind == TUNNEL_CERTIFICATE;
     session->has_secret = tunnel != NULL && tunnel->kind == TUNNEL_SECRET;
     session->worker_index = worker->index;
-    session->created_ms = clock_wall_ms();
+    session->created_ms = clock_monotonic_ms();
     session->protocol = 2;
     session->protocol_shown = 2;
     session->last_active_ms = session->created_ms;

@@ -2,6 +2,7 @@
 #include "node/commands/handlers.h"
 #include "node/core/node.h"
 #include "node/core/sessions/session.h"
+#include "node/core/worker.h"
 #include "node/requests/commands/session_commands.h"
 #include "node/requests/machine/client_review.h"
 #include "node/requests/machine/pause.h"
@@ -157,7 +158,7 @@ void client_pause_command(struct call *call)
     } else if ((uint64_t)timeout_ms > INT64_MAX - call->now_ms) {
         reply_error(call->reply, "ERR timeout is out of range");
     } else {
-        pause_begin(node, call->now_ms + (uint64_t)timeout_ms, writes_only);
+        pause_begin(node, call->worker->now_monotonic_ms + (uint64_t)timeout_ms, writes_only);
         reply_ok(call->reply);
     }
 }

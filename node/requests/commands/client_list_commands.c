@@ -5,6 +5,7 @@
 #include "node/commands/handlers.h"
 #include "node/core/node.h"
 #include "node/core/sessions/session.h"
+#include "node/core/worker.h"
 #include "node/requests/commands/client_filter.h"
 #include "node/requests/commands/session_commands.h"
 #include "node/requests/machine/client_review.h"
@@ -55,7 +56,7 @@ void client_info_command(struct call *call)
     struct session_registry *registry = &worker_node(call->worker)->sessions;
     struct buf line = {0};
     pthread_mutex_lock(&registry->lock);
-    client_describe(&line, call->session, call->now_ms);
+    client_describe(&line, call->session, call->worker->now_monotonic_ms);
     pthread_mutex_unlock(&registry->lock);
     call_reply_text(call, &line);
 }
@@ -70,8 +71,8 @@ void client_list_command(struct call *call)
     struct buf lines = {0};
     pthread_mutex_lock(&registry->lock);
     for (struct session *session = registry->first; session != NULL; session = session->next) {
-        if (client_filter_matches(&filter, session, call->now_ms)) {
-            client_describe(&lines, session, call->now_ms);
+        if (client_filter_matches(&filter, session, call->worker->now_monotonic_ms)) {
+            client_describe(&lines, session, call->worker->now_monotonic_ms);
         }
     }
     pthread_mutex_unlock(&registry->lock);
@@ -86,7 +87,7 @@ static size_t kill_matching(struct call *call, const struct client_filter *filte
     size_t killed = 0;
     pthread_mutex_lock(&registry->lock);
     for (struct session *session = registry->first; session != NULL; session = session->next) {
-        if (!client_filter_matches(filter, session, call->now_ms)) {
+        if (!client_filter_matches(filter, session, call->worker->now_monotonic_ms)) {
             continue;
         }
         if (session == call->session) {

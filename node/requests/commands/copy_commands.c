@@ -67,7 +67,7 @@ void copy_command(struct call *call)
         return;
     }
     keyspace_reset_item(there, target, target_hash);
-    keyspace_touch(there, keyspace_find(there, target, target_hash), call->now_ms);
+    keyspace_touch(there, keyspace_find(there, target, target_hash));
     call_effect_verbatim(call);
     reply_integer(call->reply, 1);
 }

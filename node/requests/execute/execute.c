@@ -385,7 +385,7 @@ static inline __attribute__((always_inline)) void
 prepare_call(struct worker *worker, struct call *call, struct run run, struct large_value *large)
 {
     call->must_wait = run.must_wait;
-    if (TORC_UNLIKELY(node_pauses_expiry(worker->node, worker->now_wall_ms))) {
+    if (TORC_UNLIKELY(node_pauses_expiry(worker->node, worker->now_monotonic_ms))) {
         call->paused = true;
     }
     switch (run.mode) {

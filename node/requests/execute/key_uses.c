@@ -118,7 +118,7 @@ static void touch(const struct call *call, struct slot *slot, struct use use, ui
     struct keyspace *keys = keyspace_find_in(slot_keys(slot), use.database);
     struct object *object = keys == NULL ? NULL : keyspace_find(keys, use.key, hash);
     if (object != NULL) {
-        keyspace_touch(keys, object, call->now_ms);
+        keyspace_touch(keys, object);
         usage_note_replica_hit(call->worker, keys, use.key, hash);
     }
     slot_unlock(slot);

@@ -48,7 +48,7 @@ static uint64_t look(struct worker *worker, const struct queued_command *queued)
         return SOON_MS; /* a long command holds the slot */
     }
     const bool may_write = slot_serves(slot) && worker->may_execute &&
-                           !node_pauses_expiry(worker->node, worker->now_wall_ms);
+                           !node_pauses_expiry(worker->node, worker->now_monotonic_ms);
     const uint64_t next_ms = may_write ? look_locked(worker, slot, queued) : SOON_MS;
     slot_unlock(slot);
     return next_ms;

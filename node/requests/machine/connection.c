@@ -21,7 +21,7 @@ void connection_count_sent(struct connection *connection, size_t size)
     stat_add(&connection->worker->stats.bytes_out, (uint64_t)size);
     stat_add(&connection->session.bytes_out, (uint64_t)size);
     /* As in Valkey, a client that has waited long for its reply is idle only from now on. */
-    atomic_store_explicit(&connection->session.last_active_ms, connection->worker->now_wall_ms,
+    atomic_store_explicit(&connection->session.last_active_ms, connection->worker->now_monotonic_ms,
                           memory_order_relaxed);
 }
 

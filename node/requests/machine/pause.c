@@ -59,7 +59,7 @@ void pause_end(struct node *node, uint64_t until_ms)
 /* After one request timeout, what the node still lacks is not likely to come soon. */
 static bool has_just_started(const struct worker *worker)
 {
-    return clock_wall_ms() - worker->node->started_ms < request_timeout_ms(worker);
+    return node_uptime_ms(worker->node) < request_timeout_ms(worker);
 }
 
 static bool is_starting(const struct worker *worker)

@@ -26,11 +26,11 @@ static inline uint64_t pause_left_ms(const struct node *node, bool writes)
     if (TORC_LIKELY(until == 0)) {
         return 0;
     }
-    uint64_t now_ms = clock_wall_ms();
+    uint64_t now_ms = clock_monotonic_ms();
     return until > now_ms ? until - now_ms : 0;
 }
 
-/* Pauses until `until_ms`, by the wall clock. Never shortens a pause. Any thread. */
+/* Pauses until `until_ms`, by the monotonic clock. Never shortens a pause. Any thread. */
 void pause_begin(struct node *node, uint64_t until_ms, bool writes_only);
 /* Ends the pauses that would expire by `until_ms`. Any thread. */
 void pause_end(struct node *node, uint64_t until_ms);

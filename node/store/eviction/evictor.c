@@ -234,7 +234,7 @@ static bool has_no_candidate(const struct evictor *evictor, const struct keyspac
                 : eviction_only_volatile(evictor->policy) && keyspace_expiry_count(keys) == 0);
 }
 
-void evictor_look(struct evictor *evictor, struct keyspace *all, uint64_t now_ms)
+void evictor_look(struct evictor *evictor, struct keyspace *all)
 {
     uint64_t place;
     struct keyspace *keys = databases_at(all, evictor->cursor, &place);
@@ -245,7 +245,8 @@ void evictor_look(struct evictor *evictor, struct keyspace *all, uint64_t now_ms
         evictor_skip(evictor);
         return;
     }
-    struct look look = begin_look(evictor, keyspace_store(keys)->eviction, now_ms);
+    const struct eviction *eviction = keyspace_store(keys)->eviction;
+    struct look look = begin_look(evictor, eviction, eviction_now_ms(eviction));
     look.keys = keys;
     look.database = keyspace_number(keys);
     (void)keyspace_scan(keys, place, EVICTOR_LOOK, pull_object, NULL);
@@ -316,7 +317,7 @@ uint32_t evictor_judge(struct evictor *evictor, struct eviction *eviction)
     return 0;
 }
 
-struct object *evictor_claim(struct evictor *evictor, struct keyspace **keys, uint64_t now_ms)
+struct object *evictor_claim(struct evictor *evictor, struct keyspace **keys)
 {
     const struct evictor_candidate *chosen = &evictor->chosen;
     struct eviction *eviction = keyspace_store(*keys)->eviction;
@@ -327,7 +328,7 @@ struct object *evictor_claim(struct evictor *evictor, struct keyspace **keys, ui
     }
     *keys = there;
     if (chosen->stamp == 0 && !evictor->keeps_keys) {
-        object_set_stamp(object, eviction_touch(eviction, 0, object, now_ms));
+        object_set_stamp(object, eviction_touch(eviction, 0, object, eviction_now_ms(eviction)));
         if (evictor->policy != EVICTION_TTL && !is_random(evictor->policy)) {
             return NULL;
         }

@@ -89,12 +89,12 @@ void evictor_jump(struct evictor *evictor, unsigned slot);
 /* Goes on at the beginning of the next slot. */
 void evictor_skip(struct evictor *evictor);
 /* Looks at some keys, and moves on. */
-void evictor_look(struct evictor *evictor, struct keyspace *all, uint64_t now_ms);
+void evictor_look(struct evictor *evictor, struct keyspace *all);
 /* Chooses the best candidate for evictor_claim, and returns its slot. */
 unsigned evictor_choose(struct evictor *evictor, const struct store *store);
 /* The chosen object, which the caller now deletes, and in *keys the keyspace that has it. NULL if
  * it is gone, was accessed meanwhile, or gets another chance. */
-struct object *evictor_claim(struct evictor *evictor, struct keyspace **keys, uint64_t now_ms);
+struct object *evictor_claim(struct evictor *evictor, struct keyspace **keys);
 /* True once so many keys were evicted that the caller should call store_fit_eviction. */
 bool evictor_due(struct evictor *evictor, const struct store *store);
 

@@ -2,10 +2,16 @@
 #include "node/store/keys/keyspace.h"
 
 #define HOT_MS 10000
+#define TIME_STEP_MS 8 /* divides the unit of each kind of stamp */
 
 static struct eviction *eviction_of(struct keyspace *keys)
 {
     return keyspace_database(keys)->eviction;
+}
+
+static uint64_t now_ms(struct keyspace *keys)
+{
+    return eviction_now_ms(eviction_of(keys));
 }
 
 static bool tells_time(enum stamp_kind kind)
@@ -44,24 +50,34 @@ size_t store_eviction_memory(const struct store *store)
            atomic_load_explicit(&eviction->main.memory, memory_order_relaxed);
 }
 
-void keyspace_touch(struct keyspace *keys, struct object *object, uint64_t now_ms)
+void store_set_time(struct store *store, uint64_t monotonic_ms)
+{
+    /* All threads read this cache line at each access, so it is written seldom. */
+    const uint64_t time_ms = STAMP_START_MS + monotonic_ms - monotonic_ms % TIME_STEP_MS;
+    if (time_ms != eviction_now_ms(store->eviction)) {
+        atomic_store_explicit(&store->eviction->now_ms, time_ms, memory_order_relaxed);
+    }
+}
+
+void keyspace_touch(struct keyspace *keys, struct object *object)
 {
     uint32_t stamp = object_stamp(object);
-    uint32_t touched = eviction_touch(eviction_of(keys), stamp, object, now_ms);
+    struct eviction *eviction = eviction_of(keys);
+    uint32_t touched = eviction_touch(eviction, stamp, object, eviction_now_ms(eviction));
     if (touched != stamp) {
         object_set_stamp(object, touched); /* else its cache line stays clean */
     }
 }
 
-bool keyspace_idle_ms(struct keyspace *keys, const struct object *object, uint64_t now_ms,
-                      uint64_t *idle_ms)
+bool keyspace_idle_ms(struct keyspace *keys, const struct object *object, uint64_t *idle_ms)
 {
-    *idle_ms = stamp_age_ms(eviction_of(keys), object_stamp(object), now_ms);
+    *idle_ms = stamp_age_ms(eviction_of(keys), object_stamp(object), now_ms(keys));
     return tells_time(eviction_kind(eviction_of(keys)));
 }
 
-void keyspace_set_idle(struct keyspace *keys, struct object *object, uint64_t then_ms)
+void keyspace_set_idle(struct keyspace *keys, struct object *object, uint64_t idle_ms)
 {
+    const uint64_t then_ms = now_ms(keys) - (idle_ms < STAMP_START_MS ? idle_ms : STAMP_START_MS);
     if (tells_time(eviction_kind(eviction_of(keys)))) {
         object_set_stamp(object, stamp_of_time(eviction_of(keys), then_ms));
     }
@@ -82,34 +98,33 @@ static uint32_t with_frequency_in_queues(uint32_t stamp, unsigned frequency)
                     stamp & STAMP_TIME);
 }
 
-bool keyspace_frequency(struct keyspace *keys, const struct object *object, uint64_t now_ms,
-                        unsigned *frequency)
+bool keyspace_frequency(struct keyspace *keys, const struct object *object, unsigned *frequency)
 {
     const enum stamp_kind kind = eviction_kind(eviction_of(keys));
     const uint32_t stamp = object_stamp(object);
-    *frequency = kind == STAMP_QUEUES ? frequency_in_queues(stamp) : stamp_frequency(stamp, now_ms);
+    *frequency =
+        kind == STAMP_QUEUES ? frequency_in_queues(stamp) : stamp_frequency(stamp, now_ms(keys));
     return !tells_time(kind);
 }
 
-void keyspace_set_frequency(struct keyspace *keys, struct object *object, unsigned frequency,
-                            uint64_t now_ms)
+void keyspace_set_frequency(struct keyspace *keys, struct object *object, unsigned frequency)
 {
     const enum stamp_kind kind = eviction_kind(eviction_of(keys));
     if (kind == STAMP_FREQUENCY) {
-        object_set_stamp(object, stamp_of_frequency(frequency, now_ms));
+        object_set_stamp(object, stamp_of_frequency(frequency, now_ms(keys)));
     } else if (kind == STAMP_QUEUES) {
         object_set_stamp(object, with_frequency_in_queues(object_stamp(object), frequency));
     }
 }
 
-bool keyspace_is_hot(struct keyspace *keys, const struct object *object, uint64_t now_ms)
+bool keyspace_is_hot(struct keyspace *keys, const struct object *object)
 {
     const uint32_t stamp = object_stamp(object);
     switch (eviction_kind(eviction_of(keys))) {
     case STAMP_QUEUES: return stamp_hits(stamp) >= HITS_PROMOTING;
-    case STAMP_FREQUENCY: return stamp_frequency(stamp, now_ms) > FREQUENCY_NEW + 1;
+    case STAMP_FREQUENCY: return stamp_frequency(stamp, now_ms(keys)) > FREQUENCY_NEW + 1;
     case STAMP_SECONDS:
     case STAMP_FINE: break;
     }
-    return stamp != 0 && stamp_age_ms(eviction_of(keys), stamp, now_ms) < HOT_MS;
+    return stamp != 0 && stamp_age_ms(eviction_of(keys), stamp, now_ms(keys)) < HOT_MS;
 }

@@ -33,6 +33,7 @@ void eviction_init(struct eviction *eviction)
     atomic_init(&eviction->share_step, 0);
     atomic_init(&eviction->small_share, SHARE_START);
     atomic_init(&eviction->key_count, 0);
+    atomic_init(&eviction->now_ms, STAMP_START_MS);
     ghosts_init(&eviction->small);
     ghosts_init(&eviction->main);
 }
@@ -171,6 +172,9 @@ unsigned stamp_frequency(uint32_t stamp, uint64_t now_ms)
 {
     uint32_t minutes = (uint32_t)(now_ms / MINUTE_MS - (stamp >> 8)) & 0xffff;
     unsigned frequency = stamp & FREQUENCY_MAX;
+    if (minutes == 0xffff) {
+        return frequency; /* the thread that has stamped it had already seen the next minute */
+    }
     return minutes >= frequency ? 0 : frequency - minutes;
 }
 
@@ -216,7 +220,7 @@ uint32_t stamp_of_time(const struct eviction *eviction, uint64_t then_ms)
 uint64_t stamp_age_ms(const struct eviction *eviction, uint32_t stamp, uint64_t now_ms)
 {
     uint32_t age = (stamp_of_time(eviction, now_ms) - stamp) & 0xffffff;
-    /* A clock that was set back makes the last access lie ahead: that is not 194 days of idling. */
+    /* Another thread may have stamped it with a later time: that is not 194 days of idling. */
     if (age > 0xff0000) {
         return 0;
     }

@@ -34,6 +34,8 @@
 #define STAMP_TIME 0x1fffffu /* of the queues' clock; never 0 */
 #define HITS_PROMOTING 2u    /* hits that move an object from the small queue to the main queue */
 #define FREQUENCY_NEW 5u     /* the count of a new key, as in Redis */
+/* So that RESTORE can date an access back to before the machine has started. */
+#define STAMP_START_MS UINT64_C(1200000000000)
 
 enum stamp_kind { STAMP_SECONDS, STAMP_FINE, STAMP_QUEUES, STAMP_FREQUENCY };
 
@@ -42,8 +44,9 @@ struct eviction {
     _Atomic uint32_t clock;       /* of the queues: 1 .. STAMP_TIME, then 1 again */
     _Atomic uint32_t clock_mask;  /* the clock advances when a new key has hash & mask == 0 */
     _Atomic uint32_t share_step;  /* by how much each key that comes back changes the share */
-    _Atomic uint32_t small_share; /* largest part of the keys in the small queue, in 2^-32 */
+    _Atomic uint32_t small_share; /* largest part of the bytes in the small queue, in 2^-32 */
     _Atomic uint32_t key_count;   /* at the last eviction_resize */
+    _Atomic uint64_t now_ms;      /* STAMP_START_MS plus the time of store_set_time */
     struct ghosts small;          /* keys evicted from the small queue */
     struct ghosts main;
 };
@@ -79,6 +82,11 @@ static inline enum stamp_kind eviction_kind(const struct eviction *eviction)
 static inline uint32_t eviction_clock(const struct eviction *eviction)
 {
     return atomic_load_explicit(&eviction->clock, memory_order_relaxed);
+}
+
+static inline uint64_t eviction_now_ms(const struct eviction *eviction)
+{
+    return atomic_load_explicit(&eviction->now_ms, memory_order_relaxed);
 }
 
 /* eviction_touch with STAMP_QUEUES, for a key that is not new. */

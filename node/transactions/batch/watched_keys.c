@@ -24,7 +24,7 @@ struct watched_keys {
     struct place places[PLACES];
     /* guarded by each slot's lock */
     uint64_t since[SLOT_COUNT];    /* changes are recorded from this version on; 0 = not recorded */
-    uint64_t until_ms[SLOT_COUNT]; /* wall clock */
+    uint64_t until_ms[SLOT_COUNT]; /* monotonic clock */
 };
 
 void watched_keys_destroy(struct watched_keys *watched)
@@ -107,7 +107,7 @@ static void used(struct worker *worker, struct slot *slot, const struct key_log 
     if ((slot->listened & LISTENS_WATCHED) == 0) {
         return;
     }
-    if (worker->now_wall_ms > watched->until_ms[slot->copy.index]) {
+    if (worker->now_monotonic_ms > watched->until_ms[slot->copy.index]) {
         stop(watched, slot);
         return;
     }
@@ -160,7 +160,7 @@ bool watched_keys_look(struct call *call, struct bytes key, struct key_state *ou
         node->slots[index].listened |= LISTENS_WATCHED;
         watched->since[index] = next_number(watched);
     }
-    watched->until_ms[index] = call->now_ms + KEPT_MS;
+    watched->until_ms[index] = call->worker->now_monotonic_ms + KEPT_MS;
     const struct object *object = call_find(call, key, key_hash(key));
     const struct key_groups *groups = node_groups(node);
     *out = (struct key_state){.switches = groups == NULL ? 0 : groups->switches,

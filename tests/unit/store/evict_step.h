@@ -9,17 +9,17 @@
 /* One step: looks at some keys, or claims one. The object to delete, in *keys; NULL if there is
  * none yet. The store must have keys. */
 static inline const struct object *evict_step(struct evictor *evictor, struct store *store,
-                                              uint64_t now_ms, struct keyspace **keys)
+                                              struct keyspace **keys)
 {
     if (evictor_must_look(evictor)) {
         unsigned slot = store_next_filled(store, evictor_slot(evictor));
         slot = slot == SLOT_COUNT ? store_next_filled(store, 0) : slot;
         evictor_jump(evictor, slot);
-        evictor_look(evictor, store_keyspace(store, (uint16_t)slot), now_ms);
+        evictor_look(evictor, store_keyspace(store, (uint16_t)slot));
         return NULL;
     }
     *keys = store_keyspace(store, (uint16_t)evictor_choose(evictor, store));
-    const struct object *victim = evictor_claim(evictor, keys, now_ms);
+    const struct object *victim = evictor_claim(evictor, keys);
     if (evictor_due(evictor, store)) {
         store_fit_eviction(store, store_key_count(store));
     }

@@ -253,7 +253,7 @@ START_TEST(all_are_evicted_from)
     for (unsigned evicted = 0; evicted < 150;) {
         struct keyspace *keys;
         evictor_begin(&evictor, EVICTION_LRU);
-        const struct object *victim = evict_step(&evictor, store, 1000, &keys);
+        const struct object *victim = evict_step(&evictor, store, &keys);
         if (victim != NULL) {
             require(delete_number(keys, key_number(victim)));
             evicted++;

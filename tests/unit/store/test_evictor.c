@@ -8,12 +8,19 @@ static struct store *store;
 static struct evictor evictor;
 static uint64_t now_ms;
 
+static void pass(uint64_t time_ms)
+{
+    now_ms += time_ms;
+    store_set_time(store, now_ms);
+}
+
 static void setup(void)
 {
     store = store_create();
     ck_assert_ptr_nonnull(store);
     evictor_init(&evictor, 3);
     now_ms = UINT64_C(1700000000000);
+    store_set_time(store, now_ms);
 }
 
 static void teardown(void)
@@ -30,14 +37,14 @@ static struct keyspace *keys_of(uint64_t number)
 static void add(uint64_t number, uint64_t expire_at_ms)
 {
     set_number(keys_of(number), number, "x", expire_at_ms);
-    keyspace_touch(keys_of(number), find_number(keys_of(number), number), now_ms);
+    keyspace_touch(keys_of(number), find_number(keys_of(number), number));
 }
 
 static void use(uint64_t number)
 {
     struct object *object = find_number(keys_of(number), number);
     if (object != NULL) {
-        keyspace_touch(keys_of(number), object, now_ms);
+        keyspace_touch(keys_of(number), object);
     }
 }
 
@@ -47,7 +54,7 @@ static uint64_t evict(enum eviction_policy policy)
     evictor_begin(&evictor, policy);
     for (unsigned i = 0; i < STEPS_MAX; i++) {
         struct keyspace *keys;
-        const struct object *victim = evict_step(&evictor, store, now_ms, &keys);
+        const struct object *victim = evict_step(&evictor, store, &keys);
         if (victim != NULL) {
             uint64_t number = key_number(victim);
             require(delete_number(keys, number));
@@ -61,10 +68,10 @@ START_TEST(the_longest_unused_goes_first)
 {
     store_set_eviction(store, EVICTION_LRU, true);
     for (unsigned i = 0; i < 1000; i++) {
-        now_ms += 100;
+        pass(100);
         add(i, 0);
     }
-    now_ms += 100;
+    pass(100);
     for (unsigned i = 0; i < 500; i++) {
         use(i);
     }
@@ -92,11 +99,11 @@ START_TEST(the_least_often_used_goes_first)
         ck_assert_uint_ge(evict(EVICTION_LFU), 500);
     }
     unsigned frequency = 0;
-    ck_assert(keyspace_frequency(keys_of(0), find_number(keys_of(0), 0), now_ms, &frequency));
+    ck_assert(keyspace_frequency(keys_of(0), find_number(keys_of(0), 0), &frequency));
     ck_assert_uint_gt(frequency, 8);
     unsigned later = 0;
-    uint64_t later_ms = now_ms + UINT64_C(5) * 60000;
-    ck_assert(keyspace_frequency(keys_of(0), find_number(keys_of(0), 0), later_ms, &later));
+    pass(UINT64_C(5) * 60000);
+    ck_assert(keyspace_frequency(keys_of(0), find_number(keys_of(0), 0), &later));
     ck_assert_uint_eq(later, frequency - 5);
 }
 END_TEST
@@ -191,7 +198,7 @@ START_TEST(who_comes_back_is_remembered)
     ck_assert_uint_gt(back, 90);
     ck_assert_uint_gt(atomic_load(&store->eviction->small_share), share);
     uint64_t idle_ms;
-    ck_assert(!keyspace_idle_ms(keys_of(1), find_number(keys_of(1), 1), now_ms, &idle_ms));
+    ck_assert(!keyspace_idle_ms(keys_of(1), find_number(keys_of(1), 1), &idle_ms));
 }
 END_TEST
 
@@ -203,7 +210,7 @@ START_TEST(what_was_never_accessed_is_as_new)
     for (unsigned i = 0; i < 500; i++) {
         add(i, 0);
     }
-    now_ms += 60000;
+    pass(60000);
     for (unsigned i = 500; i < 1000; i++) {
         set_number(keys_of(i), i, "x", 0);
     }

@@ -266,7 +266,8 @@ END_TEST
 static uint64_t idle_ms(const struct object *object, uint64_t now_ms)
 {
     uint64_t idle_ms;
-    ck_assert(keyspace_idle_ms(keys, object, now_ms, &idle_ms));
+    store_set_time(store, now_ms);
+    ck_assert(keyspace_idle_ms(keys, object, &idle_ms));
     return idle_ms;
 }
 
@@ -276,7 +277,8 @@ START_TEST(expiry_of_a_key)
     uint64_t hash = key_hash(key);
     ck_assert_int_eq(keyspace_set_expiry(keys, key, hash, 5), TORC_ENOTFOUND);
     set_text(keys, "a", bytes_of("17"), 0);
-    keyspace_touch(keys, find_text(keys, "a"), 50000);
+    store_set_time(store, 50000);
+    keyspace_touch(keys, find_text(keys, "a"));
     ck_assert_int_eq(keyspace_set_expiry(keys, key, hash, 1000), 0);
     ck_assert_uint_eq(keyspace_expire_at_ms(keys, find_text(keys, "a")), 1000);
     ck_assert_uint_eq(keyspace_expiry_count(keys), 1);
@@ -302,18 +304,20 @@ START_TEST(idle_time_by_lru_is_finer)
 {
     store_set_eviction(store, EVICTION_LRU, true);
     struct object *object = set_text(keys, "a", bytes_of("x"), 0);
-    keyspace_touch(keys, object, 1700000000000);
+    store_set_time(store, 1700000000000);
+    keyspace_touch(keys, object);
     ck_assert_uint_ge(idle_ms(object, 1700000000200), 128);
     ck_assert_uint_le(idle_ms(object, 1700000000200), 256);
-    keyspace_set_idle(keys, object, 1700000000000 - 64000);
-    ck_assert_uint_eq(idle_ms(object, 1700000000000), 64000);
+    keyspace_set_idle(keys, object, 64000);
+    ck_assert_uint_eq(idle_ms(object, 1700000000200), 64000);
 }
 END_TEST
 
 START_TEST(idle_time)
 {
     struct object *object = set_text(keys, "a", bytes_of("x"), 0);
-    keyspace_touch(keys, object, 1700000000999);
+    store_set_time(store, 1700000000999);
+    keyspace_touch(keys, object);
     ck_assert_uint_eq(idle_ms(object, 1700000000999), 0);
     ck_assert_uint_eq(idle_ms(object, 1700000123000), 123000);
     ck_assert_uint_eq(idle_ms(object, 1699999990000), 0);

@@ -73,8 +73,10 @@ static struct keyspace *keys_of(const struct cache *cache, uint32_t id)
 static void tell(const struct cache *cache, uint32_t id, unsigned flags)
 {
     const bool is_refused = flags == USE_WRITE && cache->load->policy == EVICTION_NONE;
-    struct sampled_use use = {
-        .hash = key_hash(key_of(&id)), .now_ms = cache->now_ms, .flags = (uint16_t)flags};
+    struct sampled_use use = {.hash = key_hash(key_of(&id)),
+                              .now_ms = cache->now_ms,
+                              .monotonic_ms = cache->now_ms,
+                              .flags = (uint16_t)flags};
     if (cache->curve != NULL) {
         const struct object *object =
             keyspace_find_with_expiry(keys_of(cache, id), key_of(&id), use.hash, &use.expire_at_ms);
@@ -107,7 +109,7 @@ static void fill(struct cache *cache, uint32_t id)
         evictor_begin(&cache->evictor, cache->load->policy);
         const struct object *victim = NULL;
         while (victim == NULL) {
-            victim = evict_step(&cache->evictor, cache->store, cache->now_ms, &keys);
+            victim = evict_step(&cache->evictor, cache->store, &keys);
         }
         delete_object(cache, keys, (struct object *)(uintptr_t)victim);
     }
@@ -117,7 +119,7 @@ static void fill(struct cache *cache, uint32_t id)
                             BYTES_LITERAL("v"), expiry_ms, &object) != 0) {
         abort();
     }
-    keyspace_touch(keys_of(cache, id), object, cache->now_ms);
+    keyspace_touch(keys_of(cache, id), object);
     cache->bytes += size_of(id);
     tell(cache, id, USE_WRITE);
 }
@@ -126,7 +128,7 @@ static bool read_key(struct cache *cache, uint32_t id, bool at_replica)
 {
     struct object *object = find(cache, id);
     if (object != NULL) {
-        keyspace_touch(keys_of(cache, id), object, cache->now_ms);
+        keyspace_touch(keys_of(cache, id), object);
         tell(cache, id, USE_HIT);
         return true;
     }
@@ -185,6 +187,7 @@ static double replay(const struct load *load, uint64_t room, struct hit_curve *c
         fill(&cache, id * 7919 % (KEYS / 5));
     }
     for (size_t i = 1; i <= READS; i++, cache.now_ms++) {
+        store_set_time(cache.store, cache.now_ms);
         const uint32_t id = next_id(load, &prng, &looped, i);
         const bool is_hit = read_key(&cache, id, load->has_replica && i % 2 == 0);
         hits += is_hit;

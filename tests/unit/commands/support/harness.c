@@ -142,6 +142,7 @@ const char *harness_run_arguments(struct harness *harness, size_t argc, const st
     buf_reset(&harness->reply, SIZE_MAX);
     buf_reset(&harness->effects, SIZE_MAX);
     struct reply_writer writer = {.out = &harness->reply, .protocol = harness->protocol};
+    store_set_time(harness->store, harness->now_ms);
     harness->call = (struct call){.argv = argv,
                                   .argc = argc,
                                   .now_ms = harness->now_ms,

@@ -261,6 +261,8 @@ static inline const char *ask(struct fixture *fixture, const char *line)
                         .reply = &reply,
                         .session = &fixture->sessions[0],
                         .worker = &fixture->workers[0]};
+    call.worker->now_monotonic_ms = NOW_MS;
+    fixture->node.started_monotonic_ms = clock_monotonic_ms() - 90000;
     command->handler(&call);
     fixture->protocol = reply.protocol;
     buf_append(&fixture->reply, "", 1);
