@@ -132,8 +132,14 @@ bool set_aside_keeps_out(const struct membership_input *input, size_t index)
     }
     const bool must_wait = node->trouble.kind != TROUBLE_NONE ||
                            (node->status == NODE_DOWN && (health->strikes > 1 || health->is_self));
-    return must_wait && health->well_ms < set_aside_wait_ms(view, health->strikes) &&
-           (can_spare_copies(input, index) || (is_replaced(node) && !input->policy.only_reports));
+    if (!must_wait || health->well_ms >= set_aside_wait_ms(view, health->strikes)) {
+        return false;
+    }
+    /* A node that has lost its share would ask for it again. That ring change would take long over
+     * its bad link, and hold up the next one. */
+    const bool has_lost_share = node->status == NODE_DOWN && node->weight_target == 0;
+    return can_spare_copies(input, index) ||
+           (has_lost_share && !input->policy.only_reports && !view_has_last_copy(view, index));
 }
 
 static bool is_returning(const struct view_node *node)

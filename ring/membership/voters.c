@@ -1,6 +1,6 @@
 #include "ring/membership/voters.h"
 
-#include "ring/membership/trouble.h"
+#include "ring/feature_level.h"
 
 #include <string.h>
 
@@ -29,11 +29,11 @@ static bool is_weak(const struct view_node *node)
     return node->status == NODE_DOWN || node->leaving || node->removing;
 }
 
-/* An excluded node is down, but it answers. A view may be too large to reach an unreachable one. */
+/* A node in trouble answers, even if it is down. A view may be too large for an unreachable one. */
 static bool can_vote(const struct view_node *node)
 {
     return node->status != NODE_DOWN ||
-           (trouble_is_excluded(node) && node->trouble.kind != TROUBLE_UNREACHABLE);
+           (node->trouble.kind != TROUBLE_NONE && node->trouble.kind != TROUBLE_UNREACHABLE);
 }
 
 static bool goes_on_voting(const struct view_node *node)
@@ -78,6 +78,20 @@ static const struct view_node *best_candidate(const struct view *view)
     return best;
 }
 
+/* A node in trouble is a better voter than none. NULL = there is no such node. */
+static const struct view_node *last_resort(const struct view *view)
+{
+    /* A voter of an older level would take the vote away again. */
+    for (size_t i = 0; i < view->node_count && level_has(view->level, FEATURE_KEPT_COPIES); i++) {
+        const struct view_node *node = &view->nodes[i];
+        if (node->trouble.kind != TROUBLE_NONE && !node->leaving && !node->removing &&
+            !view_is_voter(view, &node->id)) {
+            return node;
+        }
+    }
+    return NULL;
+}
+
 static void remove_voter(struct view *view, size_t at)
 {
     view->voter_count--;
@@ -114,6 +128,9 @@ static void replace_weak(struct view *view, bool down)
         const struct view_node *node = &view->nodes[view_find(view, &view->voters[i - 1])];
         bool due = is_weak(node) && (node->status == NODE_DOWN) == down;
         const struct view_node *better = due ? best_candidate(view) : NULL;
+        if (due && better == NULL && is_given_up(node) && view->voter_count > 1) {
+            better = last_resort(view);
+        }
         if (better != NULL) {
             remove_voter(view, i - 1);
             add_voter(view, better);
@@ -200,6 +217,9 @@ bool voters_choose(struct view *next, const struct view *present)
     replace_weak(next, false);
     while (next->voter_count < wanted) {
         const struct view_node *node = best_candidate(next);
+        if (node == NULL && next->voter_count % 2 == 0) {
+            node = last_resort(next);
+        }
         if (node == NULL) {
             break;
         }

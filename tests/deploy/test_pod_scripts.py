@@ -158,7 +158,7 @@ def test_scaling_to_0_is_one_stop_after_which_any_volume_may_be_lost(new_cluster
 
 @pytest.mark.failover
 def test_a_rolling_restart_beside_a_slow_node_loses_nothing(new_cluster, pre_stop):
-    cluster = new_cluster(3, ["--threads", 1, "--copies", 2, "--leave-timeout", 3])
+    cluster = new_cluster(3, ["--threads", 1, "--copies", 2])
     *healthy, slow = cluster.nodes
     with Load(contextlib.nullcontext(), [(node.host, node.port) for node in healthy], 100) as load:
         wait_until(lambda: len(load.written) > 50)
@@ -167,7 +167,7 @@ def test_a_rolling_restart_beside_a_slow_node_loses_nothing(new_cluster, pre_sto
                 wait_until(lambda: other.log().count("It is excluded") > node.index, 120)
                 done = pre_stop(node, node.index, [3])
                 assert done.returncode == 0 and done.stdout.endswith("is excluded\n"), done
-                assert node.terminate(60) == 0 and "waiting for a node that was set aside" in node.log()
+                assert node.terminate(60) == 0 and "this may take longer, because of a bad node" in node.log()
                 before = epoch(cluster, other)
                 node.start().wait_answers()
                 wait_until(lambda: epoch(cluster, other) > before + 1, 60)

@@ -81,7 +81,8 @@ static void log_last_copies(struct node *node, const struct view *before, const 
     const uint32_t count = leavers_count_last_copies(view, index);
     if (count > 0) {
         log_event(&node->log, view_log_event(before, view, LOG_EVENT_DATA, LOG_WARNING),
-                  "%s has left with the last copies of %u slots: their keys are lost",
+                  "%s was leaving, and is down with the last copies of %u slots. If it has "
+                  "stopped, their keys are lost",
                   naming_label(member).text, count);
     }
 }

@@ -33,14 +33,17 @@ static bool has_left(const struct node *node, const struct node_id *id)
     return member != NULL && member->status == GOSSIP_LEFT;
 }
 
-/* True if another node could lead this node's slots. */
+/* True if another node could lead this node's slots. Without files, a bad node that must first be
+ * refilled is better than none. */
 static bool somebody_takes(struct node *node, const struct view *view, int self)
 {
     bool found = false;
     pthread_mutex_lock(&node->gossip_lock);
     for (size_t i = 0; i < view->node_count && !found; i++) {
         const struct view_node *other = &view->nodes[i];
-        found = (int)i != self && other->status == NODE_UP && !other->leaving &&
+        const bool runs = other->status == NODE_UP || (other->trouble.kind != TROUBLE_NONE &&
+                                                       !persistence_is_on(&view->persistence));
+        found = (int)i != self && runs && !other->leaving &&
                 (other->weight_current > 0 || other->weight_target > 0) &&
                 !has_left(node, &other->id);
     }
@@ -257,14 +260,15 @@ static void wait_for_bad_node(struct leave *leave, const struct view *view, uint
     const uint64_t until_ms = leave->began_ms + BAD_NODE_TIMEOUTS * timeout_ms;
     if (leave->until_ms < until_ms) {
         leave->until_ms = until_ms;
-        log_info(&node->log, "leaving: this may take longer, because a bad node lacks its copies");
+        leave->saves_last_copies = !persistence_is_on(&view->persistence);
+        log_info(&node->log, "leaving: this may take longer, because of a bad node");
         service_manager_stopping(&node->log, (uint32_t)((until_ms - now_ms) / 1000));
     }
     if (now_ms >= leave->began_ms + timeout_ms && !leave->thread->leave_is_overdue &&
-        !persistence_is_on(&view->persistence) && level_has(view->level, FEATURE_OVERDUE_LEAVE)) {
+        leave->saves_last_copies && level_has(view->level, FEATURE_OVERDUE_LEAVE)) {
         leave->thread->leave_is_overdue = true;
-        log_info(&node->log, "leaving: the bad node takes too long. Healthy nodes get the slots "
-                             "instead, if they have the memory");
+        log_info(&node->log, "leaving: the bad node takes too long. The cluster goes on without "
+                             "it, if the healthy nodes can hold its keys");
     }
 }
 
@@ -282,7 +286,7 @@ static void hand_over(struct leave *leave, const struct view *view, int self, ui
     struct node *node = leave->thread->node;
     assert(leave->state == LEAVE_HANDING_OVER);
     const bool is_together = atomic_load(&leave->thread->stops_together);
-    if (!is_together && is_cut_off(node, view)) {
+    if (!is_together && !leave->saves_last_copies && is_cut_off(node, view)) {
         warn_of_last_copies(node, view, self);
         node_stop(node);
         return;

@@ -37,10 +37,11 @@ struct leave {
     const struct twins *twins;
     enum leave_state state;
     uint64_t began_ms;
-    uint64_t until_ms;    /* when the present state ends at the latest */
-    uint64_t look_at_ms;  /* when to check again */
-    uint64_t say_at_ms;   /* when to log again what is not handed over */
-    uint64_t answered_ms; /* when the drained clients all had their replies; 0 = not yet */
+    uint64_t until_ms;      /* when the present state ends at the latest */
+    uint64_t look_at_ms;    /* when to check again */
+    uint64_t say_at_ms;     /* when to log again what is not handed over */
+    uint64_t answered_ms;   /* when the drained clients all had their replies; 0 = not yet */
+    bool saves_last_copies; /* beside a bad node. That takes long, so it outlasts a lost lease */
     struct farewell farewell;
 };
 

@@ -10,9 +10,10 @@ from bad_machines import FAULTS, Load, Machine
 from netns import NetCluster, Network
 from node_figures import counter
 from recovery import epoch, status, wait_recovered
+from ring_tool import RING
 from seeds import SEED
 from starved import starved, wait_probed
-from torc_cluster import PATIENCE, RING, encode, key_for, wait_until
+from torc_cluster import PATIENCE, encode, key_for, wait_until
 from zones import in_zones
 
 pytestmark = pytest.mark.failover
@@ -135,7 +136,7 @@ def test_a_node_that_stops_with_last_copies_says_so():
             assert cluster[1].terminate(LIMIT_SECONDS) == 0
         assert "leaving with the last copies of" in cluster[1].log()
         assert "nothing depends on this node" not in cluster[1].log()
-        wait_until(lambda: "has left with the last copies of" in " ".join(ring(cluster[0], "events").split()))
+        wait_until(lambda: "is down with the last copies of" in " ".join(ring(cluster[0], "events").split()))
 
 
 def test_where_keys_are_kept_a_slow_node_stays_a_replica_until_it_is_drained():

@@ -88,9 +88,9 @@ if(NOT TORC_SANITIZE)
   add_test(NAME sim/real_stops_4 COMMAND sim_real --script stop-orders-of-four --seeds 96 --from ${first_seed})
   add_test(NAME sim/real_stops_5 COMMAND sim_real --script stop-orders-of-five --seeds 600 --from ${first_seed})
   # So many seeds in a row have each row of trials.c, with three nodes and with five.
-  add_test(NAME sim/real_bad_nodes COMMAND sim_real --script bad-nodes --seeds 80 --from ${first_seed})
+  add_test(NAME sim/real_bad_nodes COMMAND sim_real --script bad-nodes --seeds 84 --from ${first_seed})
   add_test(NAME sim/real_slow_nodes COMMAND sim_real --script bad-nodes --seeds 6 --from 5)
-  add_test(NAME sim/real_no_loss_beside_slow COMMAND sim_real --script bad-nodes --seeds 10 --from 31)
+  add_test(NAME sim/real_no_loss_beside_slow COMMAND sim_real --script bad-nodes --seeds 12 --from 31)
   set_tests_properties(sim/real_no_loss_beside_slow PROPERTIES LABELS gate)
   # So many seeds in a row have each fault of diagnoses.c.
   add_test(NAME sim/real_diagnoses COMMAND sim_real --script diagnosis-of-a-fault --seeds 11 --from ${first_seed})

@@ -14,7 +14,7 @@
 #include <string.h>
 
 #define DEFAULT_LEASE (2 * SECOND)
-#define TRIALS 40
+#define TRIALS 42
 #define KEYS 200                  /* so many that nearly every slot has one */
 #define REQUESTS_PER_SECOND 48    /* at all healthy nodes together */
 #define SLOW (50 * MS)            /* a request that takes longer, or fails */
@@ -401,6 +401,11 @@ static void stop_another(struct client *client)
 
 /* ---- no loss beside a slow node. No view excuses one: only the faults count ---- */
 
+static bool has_share(const struct view_node *node)
+{
+    return node->status == NODE_UP && !node->leaving && node->weight_current > 0;
+}
+
 static void stop_without_loss(struct client *client)
 {
     struct host *leaver = other(1);
@@ -411,6 +416,7 @@ static void stop_without_loss(struct client *client)
     client_connect_to(client, other(2));
     expect_all_keys(client);
     scenario_start_node(leaver);
+    await(leaver, has_share, NOTICE_TIME, "back with its slots");
 }
 
 /* A narrow link needs more than ten timeouts for these values. */
@@ -421,6 +427,37 @@ static void stop_beside_long_refill(struct client *client)
     client_connect_to(client, other(2));
     add_large_values(client, 30, 100000);
     stop_without_loss(client);
+}
+
+static void stop_with_a_pause(struct client *client)
+{
+    turn_bad();
+    await(bad, is_kept_out, 2 * NOTICE_TIME, "excluded");
+    client_connect_to(client, other(2));
+    add_large_values(client, 30, 100000);
+    bad_nodes_check_begin(other(1));
+    host_ask_to_stop(other(1));
+    fiber_sleep(SECOND);
+    faults_pause(other(1), 4 * DEFAULT_LEASE);
+    faults_await_stop(other(1), 2 * NOTICE_TIME);
+    scenario_start_node(other(1));
+    fiber_sleep(2 * DEFAULT_LEASE);
+}
+
+static void stop_all_but_the_slow(struct client *client)
+{
+    turn_bad();
+    await(bad, is_kept_out, NOTICE_TIME, "excluded");
+    end_load();
+    bad_nodes_check_end();
+    host_ask_to_stop(other(1));
+    host_ask_to_stop(other(2));
+    faults_await_stop(other(1), NOTICE_TIME);
+    faults_await_stop(other(2), NOTICE_TIME);
+    client_connect_to(client, bad);
+    expect_all_keys(client);
+    scenario_start_node(other(1));
+    scenario_start_node(other(2));
 }
 
 /* The restart clears the node's record, so the view does not call it slow. */
@@ -629,6 +666,9 @@ static const struct trial trials[] = {
      .options = SHORT_LEAVE},
     {"stop beside a restarted node", stop_beside_restarted, DEFECT_NARROW, .request = only_read,
      .options = SHORT_LEAVE},
+    {"stop with a pause", stop_with_a_pause, DEFECT_NARROW, .request = read_or_write,
+     .options = SHORT_LEAVE},
+    {"two stops", stop_all_but_the_slow, DEFECT_LATE, .request = read_or_write, .nodes = 3},
     {"kept tenant", crash_beside_slow, DEFECT_LATE, .request = read_or_write,
      .first_command = "TORC.TENANT SET counts PREFIX count: EVICT never LIMIT 10mb"},
     {"kept after pauses", crash_after_pauses, .request = read_or_write,

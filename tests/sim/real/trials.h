@@ -1,7 +1,7 @@
 /*
  * Scripted scenarios in which a node turns bad (bad_nodes.h), with the default lease. Each trial is
  * a row of a table. The seed chooses the row, and whether there are three nodes or five: any
- * 80 seeds in a row have all of them.
+ * 84 seeds in a row have all of them.
  */
 #ifndef TORC_TESTS_SIM_REAL_TRIALS_H
 #define TORC_TESTS_SIM_REAL_TRIALS_H

@@ -1,5 +1,6 @@
 /* Voters hear accusations and findings, and decide which node gives way, and when it returns. */
 #include "ring/feature_level.h"
+#include "ring/membership/voters.h"
 #include "tests/unit/ring/support/quorum_net.h"
 
 #define BAD 0 /* it has the lowest id, so it would win a tie */
@@ -409,6 +410,29 @@ START_TEST(a_replaced_node_keeps_its_vote_while_it_answers)
 }
 END_TEST
 
+START_TEST(an_excluded_node_gets_a_vote_that_no_healthy_node_can_take)
+{
+    const bool has_removal = _i == 1;
+    struct view *old = make_view(has_removal ? 4 : 3, has_removal ? 3 : 1);
+    struct view *view = view_clone(old);
+    struct view_node *excluded = &view->nodes[view->node_count - 1];
+    view->level = FEATURE_LEVEL;
+    excluded->status = NODE_DOWN;
+    excluded->trouble = (struct trouble){.kind = TROUBLE_SLOW, .set_aside = true};
+    if (has_removal) {
+        view->nodes[0].removing = true;
+        view->nodes[0].status = NODE_DOWN;
+    }
+    ck_assert(voters_choose(view, NULL));
+    ck_assert_uint_eq(view->voter_count, 3);
+    ck_assert(view_is_voter(view, &excluded->id));
+    ck_assert(view_is_voter(view, &view->nodes[0].id) != has_removal);
+    ck_assert(!voters_choose(view, NULL));
+    view_release(view);
+    view_release(old);
+}
+END_TEST
+
 START_TEST(a_node_whose_refill_falls_behind_is_excluded_again)
 {
     struct net net;
@@ -501,6 +525,7 @@ int main(void)
     tcase_add_test(tcase, where_keys_are_kept_a_node_that_keeps_freezing_returns_as_a_replica);
     tcase_add_loop_test(tcase, an_overdue_leaver_bypasses_the_slow_node_if_the_kept_keys_fit, 0, 2);
     tcase_add_test(tcase, a_replaced_node_keeps_its_vote_while_it_answers);
+    tcase_add_loop_test(tcase, an_excluded_node_gets_a_vote_that_no_healthy_node_can_take, 0, 2);
     tcase_add_test(tcase, a_node_whose_refill_falls_behind_is_excluded_again);
     tcase_add_test(tcase, replacement_counts_from_the_first_exclusion);
     tcase_add_test(tcase, a_last_copy_gets_the_whole_time_before_its_replacement);
