@@ -128,8 +128,7 @@ enum feature {
     FEATURE_FLASH,      /* gossip says whether a node has flash */
 
     FEATURE_CANCELLED_WRITES, /* FRAME_CANCEL withdraws a write that has not begun */
-
-    FEATURE_KEPT_COPIES,   /* a lease request says which copies of a slow node may be spared */
+    FEATURE_BAD_VOTERS,       /* a node in trouble gets a vote that no healthy node can take */
     FEATURE_OVERDUE_LEAVE, /* a lease request says that a leaver has waited for --leave-timeout */
     FEATURE_OPTION_HASHES, /* the settings record a node's password and ACL file separately */
 
@@ -242,7 +241,7 @@ static const uint16_t feature_levels[FEATURE_COUNT] = {
     [FEATURE_FLASH] = 5,
 
     [FEATURE_CANCELLED_WRITES] = 6,
-    [FEATURE_KEPT_COPIES] = 6,
+    [FEATURE_BAD_VOTERS] = 6,
     [FEATURE_OVERDUE_LEAVE] = 6,
     [FEATURE_OPTION_HASHES] = 6,
 };

@@ -82,7 +82,7 @@ static const struct view_node *best_candidate(const struct view *view)
 static const struct view_node *last_resort(const struct view *view)
 {
     /* A voter of an older level would take the vote away again. */
-    for (size_t i = 0; i < view->node_count && level_has(view->level, FEATURE_KEPT_COPIES); i++) {
+    for (size_t i = 0; i < view->node_count && level_has(view->level, FEATURE_BAD_VOTERS); i++) {
         const struct view_node *node = &view->nodes[i];
         if (node->trouble.kind != TROUBLE_NONE && !node->leaving && !node->removing &&
             !view_is_voter(view, &node->id)) {
