@@ -1,5 +1,7 @@
 """DEBUG SETTLE, and Cluster.settle, on which other tests rely."""
 
+import contextlib
+
 import pytest
 
 from long_scripts import BUSY_SCRIPT
@@ -51,12 +53,15 @@ def test_blocked_clients_are_counted_and_closed_ones_are_gone(late):
 @pytest.mark.parametrize("options", [(), ("BCAST",)], ids=["reads", "prefixes"])
 def test_invalidations_have_reached_their_clients(late, options):
     key = led_by(late, late[1])
-    with resp3(late[0].port, "ON", *options) as tracker:
-        for _ in range(5):
-            assert tracker.value(key) is None and tracker.changes() == []
-            assert late[1].ask("FLUSHALL", direct=True) == b"OK"
-            assert late[0].ask("DEBUG", "SETTLE") == b"OK"
-            assert replied(tracker) and {ALL, key} & set(tracker.changes())
+    with contextlib.ExitStack() as stack:
+        trackers = [stack.enter_context(resp3(late[0].port, "ON", *options)) for _ in range(8)]
+        for _ in range(3):
+            assert all(tracker.value(key) is None and tracker.changes() == [] for tracker in trackers)
+            stack.enter_context(late[0].raw()).send(encode("DEBUG", "SLEEP", 0.1))  # one worker is late
+            late[1].kept_raw().command("FLUSHALL")
+            late.settle()
+            assert all(map(replied, trackers))
+            assert all({ALL, key} & set(tracker.changes()) for tracker in trackers)
 
 
 def test_it_waits_for_a_replica(late):

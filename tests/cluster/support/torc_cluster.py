@@ -551,7 +551,9 @@ class Cluster:
                     raw.send(request + encode("QUIT"))
                 for node, raw in zip(nodes, raws):
                     before, reply, after = raw.reply(), raw.reply(), raw.reply()
-                    assert reply == b"OK" or "unknown subcommand" in str(reply), f"node {node.index}: {reply}"
+                    if reply != b"OK" and "unknown subcommand" not in str(reply):
+                        # It is asked again: the node's 10 s do not grow with PATIENCE.
+                        raise redis.ResponseError(f"node {node.index}: {reply}")
                     epochs |= {parse_info(info)["cluster_current_epoch"] for info in (before, after)}
                     raw.rest()  # so that the node no longer counts this client
             return len(epochs) <= 1
