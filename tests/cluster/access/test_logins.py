@@ -157,7 +157,7 @@ def test_a_nodes_proof_opens_only_the_questions_of_a_join(locked):
                 for words in (["GET", "a"], ["INFO"], ["ACL", "LIST"])} == {"NOAUTH"}
     stranger = Node(locked, 2, locked.base + 2, ["--requirepass", "other", *locked.join_words()]).start()
     try:
-        wait_until(lambda: "it asks for a login" in stranger.log())
+        stranger.wait_for_log("it asks for a login")
     finally:
         stranger.kill()
 
@@ -302,7 +302,7 @@ def test_protected_mode_refuses_clients_from_elsewhere(outside):
         assert "running in protected mode" in node.log()
         joiner = Node(cluster, 1, cluster.base + 1, ["--join", f"{outside}:{node.port}"]).start()
         try:
-            wait_until(lambda: "it is in protected mode" in joiner.log())
+            joiner.wait_for_log("it is in protected mode")
         finally:
             joiner.kill()
 
@@ -324,7 +324,7 @@ def test_the_secret_admits_nodes_but_no_clients(outside, tmp_path):
         assert cluster[0].ask("CONFIG", "SET", "requirepass", "pw") == b"OK"
         cluster.credentials = ["pw"]
         late = cluster.add("--requirepass", "outdated")
-        wait_until(lambda: "options does not count" in late.log())
+        late.wait_for_log("options does not count")
         assert ask_from(outside, late, "AUTH", "pw") == b"OK"
         assert code(ask_from(outside, late, "AUTH", "outdated")) == "WRONGPASS"
 
@@ -346,7 +346,7 @@ def test_a_cluster_of_a_release_serves_on_and_gets_users_after_its_upgrade(outsi
             node.program = NEW.node
             restart(cluster, node)
             assert ask_from(outside, node, "PING") == b"PONG"
-            wait_until(lambda: "an older release founded the cluster" in node.log())
+            node.wait_for_log("an older release founded the cluster")
             if node is cluster[0]:
                 assert "all nodes of the cluster run this release" in error(node.ask("ACL", "SETUSER", "app"))
         wait_until(lambda: cluster[0].ask("ACL", "SETUSER", "app") == b"OK")

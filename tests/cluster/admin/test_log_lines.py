@@ -20,7 +20,7 @@ def test_starts_and_stops_cause_no_warning(new_cluster):
     for node in cluster.nodes:
         assert node.terminate(30) == 0
         start([node])
-        wait_until(lambda: "has all its copies" in node.log()[node.log_start:], 30)
+        node.wait_for_log("has all its copies", 30, start=node.log_start)
         cluster.wait_formed()
     stop_all(cluster)
     start_all(cluster)
@@ -33,7 +33,7 @@ def test_a_seed_causes_a_warning_only_if_it_stays_away(new_cluster):
     cluster.join_words = list
     seed = f"127.0.0.1:{cluster.base + 2}"
     node = cluster.start_next("--join", seed)
-    wait_until(lambda: " warning " in node.log(), 20)
+    node.wait_for_log(" warning ", 20)
     lines = [line for line in node.log().splitlines() if f"--join {seed}: cannot connect" in line]
     assert [line.split()[1] for line in lines] == ["info", "warning"]
 
@@ -45,12 +45,12 @@ def test_a_node_says_why_it_has_lost_its_lease(new_cluster):
     node.pause()
     wait_until(lambda: cluster.info(others[0])["cluster_nodes_down"] == "1", 20)
     node.resume()
-    wait_until(lambda: "this node serves again, after" in node.log(), 20)
+    node.wait_for_log("this node serves again, after", 20)
     assert "has lost its lease, and does not serve: it stood still for" in node.log()
     cluster.wait_formed()
     for other in others:
         other.pause()
-    wait_until(lambda: "does not serve: no majority of the voters answers" in node.log(), 20)
+    node.wait_for_log("does not serve: no majority of the voters answers", 20)
     for other in others:
         other.resume()
     wait_until(lambda: node.log().count("this node serves again") >= 2, 20)
@@ -64,7 +64,7 @@ def test_the_log_says_once_how_many_slots_begin_empty(new_cluster):
     lost = SLOT_COUNT - stays.client().info("torc")["slots_primary"]
     crashes.kill_process()
     start([crashes])
-    wait_until(lambda: "has all its copies" in crashes.log()[crashes.log_start:], 30)
+    crashes.wait_for_log("has all its copies", 30, start=crashes.log_start)
     cluster.wait_formed()
     cluster.settle()
     for node in cluster.nodes:

@@ -143,7 +143,7 @@ def test_a_log_file_whose_disk_hangs_stops_neither_the_node_nor_its_exit(new_clu
         assert {raw.command("DEBUG", "LOG", f"line {number}.") for number in range(300)} == {b"OK"}
         assert counter(raw, "log_lines_dropped") > 0 and "line 299." not in node.log()
     hang.unlink()
-    wait_until(lambda: "line 299." in node.log())
+    node.wait_for_log("line 299.")
     assert node.log().count("line 0.") <= 1 and "lines are lost here" in node.log()
     hang.touch()
     node.expected_to_end = True

@@ -94,7 +94,7 @@ def test_a_second_address_is_protected(tmp_path):
         node = cluster[0]
         assert code(ask_at(OUTSIDE, node.port, "PING")) == "DENIED"
         assert [http_get(node, path, host=OUTSIDE).status for path in ("/healthz", "/view")] == [200, 403]
-        wait_until(lambda: "running in protected mode" in node.log())
+        node.wait_for_log("running in protected mode")
         assert f"put {OUTSIDE} first in --bind" in node.log()
         with Raw(node.http_port) as raw, pytest.raises(OSError, match="HANDSHAKE_FAILURE"):
             Keys(tmp_path).context().wrap_socket(raw.socket, server_hostname="127.0.0.1")

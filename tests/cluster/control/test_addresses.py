@@ -122,7 +122,7 @@ def test_a_node_alone_says_what_it_misses():
         cluster.kill_all()
         before = len(cluster[0].log())
         cluster[0].start()
-        wait_until(lambda: "reaches no majority of the voters" in cluster[0].log(), 15)
+        cluster[0].wait_for_log("reaches no majority of the voters", 15)
         assert "has met 0 of the 2 other nodes" in cluster[0].log()
         assert "ready" not in cluster[0].log()[before:]
 
@@ -209,9 +209,9 @@ def test_a_name_may_follow_its_node_late():
             move([node])
             before = len(node.log())
             cluster.start_all()
-            wait_until(lambda: "the other nodes look for this node at 127.0.0.13:" in node.log(), 20)
+            node.wait_for_log("the other nodes look for this node at 127.0.0.13:", 20)
             names.set({each.name: each.host for each in cluster.nodes})
-            wait_until(lambda: "has all its copies" in node.log()[before:], 30)
+            node.wait_for_log("has all its copies", 30, start=before)
             assert f"has a new address: other nodes are sent to {node.host}:" in node.log()
 
 

@@ -146,7 +146,7 @@ def test_where_keys_are_kept_a_slow_node_stays_a_replica_until_it_is_drained():
         slow = f"{cluster[-1].host}:{cluster[-1].port}"
         wait_until(lambda: len(load.written) > 50, what="the nodes know their usual delays")
         with FAULTS[bad_machines.LATE](machine):
-            wait_until(lambda: "It is set aside" in cluster[0].log(), LIMIT_SECONDS)
+            cluster[0].wait_for_log("It is set aside", LIMIT_SECONDS)
             advice = " ".join(ring(cluster[0], "status").split())
             assert "because the cluster keeps keys" in advice and f"drain {slow}" in advice, advice
             ring(cluster[0], "drain", slow, "--yes", "--watch")
@@ -171,7 +171,7 @@ def test_reads_and_clients_leave_a_slow_node(new_cluster):
 
     wait_until(reads_at_slow_node)
     with slow.raw(limit=LIMIT_SECONDS) as client, starved(slow):
-        wait_until(lambda: "It is set aside" in healthy.log(), LIMIT_SECONDS)
+        healthy.wait_for_log("It is set aside", LIMIT_SECONDS)
         assert [reads_at_slow_node() for _ in range(6)] == [0] * 6
 
         def is_excluded():

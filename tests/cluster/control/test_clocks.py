@@ -23,7 +23,7 @@ def test_a_wrong_clock_is_logged_where_it_is(new_cluster, ahead_ms, said):
     assert node.terminate() == 0
     node.runner = ("env", f"LD_PRELOAD={SHIFTED}", f"TORC_TEST_CLOCK_MS={ahead_ms}")
     node.start()
-    wait_until(lambda: WRONG in node.log(), 20, "its clock is found to be wrong")
+    node.wait_for_log(WRONG, 20)
     line = next(line for line in node.log().splitlines() if WRONG in line)
     shown = float(line.split(WRONG)[1].split()[0])
     assert 4.5 < shown < 5.5 and said.split(" s ")[1] in line

@@ -25,7 +25,7 @@ def wait_named(cluster, original, copy):
 
     wait_until(named, 15, "torc-ring status names both")
     wait_until(lambda: addresses in original.log() + copy.log(), what="the log of one of them does")
-    wait_until(lambda: addresses in cluster[0].log(), 15, "and that of another node")
+    cluster[0].wait_for_log(addresses, 15)
 
 
 @pytest.mark.failover

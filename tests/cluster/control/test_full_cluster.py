@@ -145,7 +145,7 @@ def test_a_node_that_restarts_with_less_memory_takes_what_fits(new_cluster, evic
     small.arguments += ["--memory", MEMORY]
     with watched([small.start()], MEMORY) as peaks:
         if eviction == "none":
-            wait_until(lambda: "bytes of memory for new copies" in small.log(), 30)
+            small.wait_for_log("bytes of memory for new copies", 30)
             assert figure(small, "memory_lacking_bytes") > MEMORY // 10
             assert "bytes of memory for new copies" in ring(other, "status")
             assert small.client().get("key:000001") is not None

@@ -56,7 +56,7 @@ def start(node, seeds, *arguments):
 def test_it_waits_for_its_seed_and_joins_but_a_former_member_does_not(empty):
     seed, node = installed(empty), installed(empty)
     start(node, [0])
-    wait_until(lambda: "waits for the nodes of --join" in node.log())
+    node.wait_for_log("waits for the nodes of --join")
     node.kill()
     node.start()
     seed.start()
@@ -152,7 +152,7 @@ def test_users_of_the_options_leave_a_cluster_fresh(empty):
 def test_a_fresh_node_gives_way_although_it_is_listed_first(empty):
     fresh, used = running(empty), installed(empty)
     start(used, [0, 1], "--bootstrap", "yes")
-    wait_until(lambda: "its cluster is empty" in used.log())
+    used.wait_for_log("its cluster is empty")
     fresh.terminate()
     start(fresh, [0, 1], "--bootstrap", "yes")
     empty.wait_formed()

@@ -165,7 +165,7 @@ def test_the_last_node_to_stop_never_returns(new_cluster, section, keeps_older):
 
     start(cluster.nodes[:2])
     page.sees(cluster[0])
-    wait_until(lambda: f"TORC.RECOVER KEEP-OLDER {name}" in cluster[0].log())
+    cluster[0].wait_for_log(f"TORC.RECOVER KEEP-OLDER {name}")
     emptied = re.findall(r"(\d+) slots would begin empty", cluster[0].log())[-1]
     status = page.step(1)
     assert f"{emptied} slots would begin empty" in status and f"TORC.RECOVER KEEP-OLDER {name}" in status
@@ -196,7 +196,7 @@ def test_older_keys_stay_out_of_the_slots_that_they_have_left(new_cluster, lost)
     start(cluster.nodes[:2])
     cluster[2].forget()
     start(cluster.nodes[2:])
-    wait_until(lambda: "another state directory runs at its address" in cluster[0].log(), 30, "the advice")
+    cluster[0].wait_for_log("another state directory runs at its address", 30)
     for node in cluster.nodes[:2]:
         health = probe(node, "/cluster-health")[1]
         assert f"files of node {name.decode()[:8]} " in health.splitlines()[0], health

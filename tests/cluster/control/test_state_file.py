@@ -190,7 +190,7 @@ def test_a_voter_whose_disk_is_full_goes_on_and_recovers(disk, new_cluster):
         disk.fill()
         joiner = cluster.add()  # a change of the view, which the victim cannot write down
         wait_until(lambda: epoch(cluster, joiner) > before, 20, "the others agree on a view")
-        wait_until(lambda: "No space left on device" in victim.log(), 20, "the trouble is in the log")
+        victim.wait_for_log("No space left on device", 20)
         assert str(victim.state_dir) in victim.log()
         history.wait_progress(what="every key takes writes while the disk is full")
         assert victim.alive()

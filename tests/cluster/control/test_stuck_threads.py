@@ -103,7 +103,7 @@ def test_a_control_thread_that_waits_for_a_file_is_stuck(new_cluster, tmp_path):
         os.utime(secret)  # the control thread reloads it
         wait_until(lambda: probes(node) == [503, 503])
         assert http_get(node, "/healthz", None)[1] == b"the control thread is stuck\n"
-    wait_until(lambda: "makes progress again" in node.log())
+    node.wait_for_log("makes progress again")
     assert "no progress in the control thread" in node.log()
     wait_until(lambda: probes(node) == [200, 200])
     assert node.terminate() == 0
@@ -138,5 +138,5 @@ def test_sighup_reloads_the_secret_and_the_certificate(new_cluster, tmp_path):
     with node.raw() as raw:
         node.signal(signal.SIGHUP)
         wait_until(lambda: security(node)["tls_cert_loads"] == 2)
-        wait_until(lambda: "reloaded the cluster secret" in node.log())
+        node.wait_for_log("reloaded the cluster secret")
         assert raw.command("MSET", *range(40)) == b"OK"

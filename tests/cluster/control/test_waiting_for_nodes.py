@@ -84,7 +84,7 @@ def test_all_say_first_that_the_majority_is_gone(new_cluster):
     for node in cluster.nodes[1:]:
         node.kill()
     said = "no majority of the voters answers, only 1 of 3"
-    wait_until(lambda: said in cluster[0].log(), 30, said)
+    cluster[0].wait_for_log(said, 30)
     code, health = probe(cluster[0], "/cluster-health")
     assert code == 503 and health.startswith(said) and "Do not stop" in health
     code, out, _ = ring_tool.run(cluster, "status")

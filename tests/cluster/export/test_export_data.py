@@ -372,7 +372,7 @@ def test_a_crash_during_a_change_of_groups_gives_each_key_once(new_cluster, targ
     node.client().mset(values)
     with node.raw() as raw:
         raw.send(b"TORC.GROUP ADD jobs PREFIXES job:\r\n")
-        wait_until(lambda: f"step {step}" in node.log(), 30)
+        node.wait_for_log(f"step {step}", 30)
         kill_all(cluster)
     # A node uses a view before it saves it, so the state file may lack the last groups.
     saved_epoch = int.from_bytes((node.state_dir / "node.state").read_bytes()[40:48], "little")
@@ -425,7 +425,7 @@ def test_a_survivor_goes_by_the_users_that_it_knew_last(new_cluster):
     wait_until(lambda: voter.ask("ACL", "SETUSER", "app", "on", ">a", "~*", "+@all", "-@admin") == b"OK")
     ok(voter, "CONFIG", "SET", "requirepass", "word")
     voter.kill()
-    wait_until(lambda: "reaches no majority" in survivor.log(), 30)
+    survivor.wait_for_log("reaches no majority", 30)
 
     def rescue(*login):
         with survivor.raw() as raw:

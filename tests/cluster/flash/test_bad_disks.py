@@ -169,7 +169,7 @@ def test_the_last_copy_stays_and_evicts_what_is_lost():
         assert "flash-reads-fail" in kinds(cluster)
         assert count_lost(node) == len(VALUES)
         assert "flash-failed" in kinds(cluster)
-        wait_until(lambda: "so it stays" in node.log())
+        node.wait_for_log("so it stays")
         moved = node.flash("moved_values")
         fill(cluster[0], VALUES, VALUES.get)
         assert count_lost(node) == 0 and node.flash("moved_values") == moved
@@ -184,7 +184,7 @@ def test_a_kept_key_at_the_last_copy_is_an_error_and_never_a_miss():
         node.client().config_set("eviction", "none")
         node.corrupt()
         assert "cannot be read" in str(node.ask("GET", "key:0"))
-        wait_until(lambda: "so it stays" in node.log())
+        node.wait_for_log("so it stays")
         for key in ("key:0", "key:1", "key:1"):
             assert "cannot be read" in str(node.ask("GET", key))
         assert node.ask("DBSIZE") == len(VALUES)
@@ -223,7 +223,7 @@ def test_a_rescue_beside_a_bad_disk_saves_the_keys_in_memory(hanging, hangs):
             node.client().hset(f"hash:{number}", "field", number)
         node.move_out()
         cluster[0].kill()
-        wait_until(lambda: "has lost its lease" in node.log(), 20)
+        node.wait_for_log("has lost its lease", 20)
         hanging(node).touch() if hangs else node.corrupt()
         with node.raw(limit=60) as raw:
             reply = raw.command("TORC.RESCUE")
@@ -270,7 +270,7 @@ def test_status_shows_flash_and_names_the_node_without_it_and_persistence_is_ref
                 assert "persistence is off" in str(node.ask(command))
         cluster.with_flash = []
         asker = cluster.add("--persist", "always")
-        wait_until(lambda: "--persist always has no effect" in asker.log())
+        asker.wait_for_log("--persist always has no effect")
         assert asker.ask("CONFIG", "GET", "persist") == [b"persist", b"off"]
 
 

@@ -243,7 +243,7 @@ def test_a_node_that_dies_while_keys_are_copied_loses_none(new_cluster, is_mover
     asker.client().mset(values)
     with asker.raw(limit=LIMIT) as raw:
         raw.send(encode("TORC.GROUP", "ADD", "jobs", "PREFIXES", "q:"))
-        wait_until(lambda: "step copy" in mover.log())
+        mover.wait_for_log("step copy")
         (mover if is_mover else other).kill()
         assert raw.reply() == b"OK"
     wait_until(lambda: asker.client().dbsize() == len(values))

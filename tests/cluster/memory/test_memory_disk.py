@@ -78,7 +78,7 @@ def test_a_hanging_disk_costs_no_key(hanging, new_cluster, mode, eviction):
             ok(node, "BGSAVE")
             wait_until(lambda: int(info(node)["disk_queued_bytes"]) > 0)
         assert overwrite(node, 50) == set()
-        wait_until(lambda: "slower than the writes" in node.log(), what="the operator is told")
+        node.wait_for_log("slower than the writes")
         wait_until(lambda: info(node)["disk_failing"] == "1")  # INFO has it only after the log
         assert int(info(node)["disk_queued_bytes"]) < MEGABYTE
     assert (evicted(node), ok(node, "DBSIZE")) == (0, KEYS + 10)

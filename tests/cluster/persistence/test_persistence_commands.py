@@ -40,7 +40,7 @@ def test_the_promise_holds_when_config_set_replies_and_outlasts_the_option(new_c
     kill_all(cluster)
     start_all(cluster)
     assert ok(cluster[0], "DBSIZE") == 101 and setting(cluster[0], "persist") == "always"
-    wait_until(lambda: "--persist off has no effect" in cluster[0].log())
+    cluster[0].wait_for_log("--persist off has no effect")
 
 
 def test_the_names_of_redis_count_once_persist_has_been_said(new_cluster):

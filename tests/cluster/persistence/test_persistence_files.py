@@ -88,7 +88,7 @@ def test_damage_at_one_node_loses_nothing(new_cluster, damage):
     assert f"{path} {said}" in cluster[1].log() and scrape(cluster[1]).value("torc_disk_damaged_files") == 1
     assert "found damaged files" in run(cluster, "status")[1]
     well(cluster, "check")
-    wait_until(lambda: "the damaged files are no longer in use" in cluster[1].log(), 20)
+    cluster[1].wait_for_log("the damaged files are no longer in use", 20)
     assert not path.exists() and path.with_suffix(".data.damaged").exists() == (damage != "missing")
 
 
@@ -115,7 +115,7 @@ def test_damage_of_the_only_copy_waits_for_the_operator(new_cluster, damage):
     ok(node, "SET", "new", 1)
     if left is not None:
         wait_until(lambda: path.with_suffix(".data.damaged").read_bytes() == left)
-    wait_until(lambda: "the damaged files are no longer in use" in node.log(), 20)
+    node.wait_for_log("the damaged files are no longer in use", 20)
     salvaged = contents(node)
     stop_all(cluster)
     start_all(cluster)
@@ -138,7 +138,7 @@ def test_every_node_names_the_damage_and_an_accepted_loss_ends_it(new_cluster, m
     ok(cluster[0], "TORC.RECOVER", "ACCEPT-LOSS")
     wait_ready(cluster)
     for node in cluster.nodes[:2]:
-        wait_until(lambda: "the damaged files are no longer in use" in node.log(), 20)
+        node.wait_for_log("the damaged files are no longer in use", 20)
     stop_all(cluster)
     start_all(cluster)
     assert [info(node)["disk_damaged_files"] for node in cluster.nodes] == ["0"] * 3
@@ -296,7 +296,7 @@ def test_after_a_crash_the_cluster_waits_for_every_holder_and_says_so(new_cluste
     named = f"files of node {late[:8]} (127.0.0.1:{cluster[2].port})"
     wait_until(lambda: named in probe(cluster[0], "/readyz")[1])
     assert "wait for the files of node" in probe(cluster[0], "/safe-to-stop")[1]
-    wait_until(lambda: f"CLUSTER FORGET {late}" in cluster[0].log(), 20)
+    cluster[0].wait_for_log(f"CLUSTER FORGET {late}", 20)
     assert info(cluster[0])["loading"] == "1"
     code, text, _ = run(cluster, "status")
     assert code == PROBLEM and f"wait for the files of node {late[:8]}" in text

@@ -238,7 +238,7 @@ def test_a_subscriber_that_does_not_read_is_disconnected(new_cluster):
     with pytest.raises(redis.ResponseError, match="larger than a subscriber may leave unread"):
         publisher.publish("a", b"x" * limit)
     assert publisher.publish("a", "") == 1
-    wait_until(lambda: "client-output-buffer-limit" in cluster[0].log())
+    cluster[0].wait_for_log("client-output-buffer-limit")
 
 
 @pytest.mark.failover

@@ -45,7 +45,7 @@ def test_the_worker_serves_others_while_such_commands_wait_for_a_slot(new_cluste
     connections = [node.raw(direct) for _ in waiting]
     with node.raw() as script:
         script.send(encode("EVAL_RO", BUSY_SCRIPT, 1, "k"))
-        wait_until(lambda: "looping" in node.log())
+        node.wait_for_log("looping")
         for connection, words in zip(connections, waiting):
             connection.send(encode(*words) + encode("PING"))
         assert node.ask("GET", "other") is None

@@ -86,13 +86,13 @@ def test_the_limits_of_each_class(new_cluster):
         return raw
 
     with leaves_unread() as raw:
-        wait_until(lambda: "the hard limit of client-output-buffer-limit" in node.log())
+        node.wait_for_log("the hard limit of client-output-buffer-limit")
         assert closed(raw)
     client.config_set(name, "normal 0 1mb 1 pubsub 1mb 0 0")
     assert client.config_get(name)[name] == (
         "normal 0 1048576 1 slave 268435456 67108864 60 pubsub 1048576 0 0")
     with leaves_unread() as raw:
-        wait_until(lambda: "too long above the soft limit" in node.log())
+        node.wait_for_log("too long above the soft limit")
         assert closed(raw)
     client.config_set(name, "normal 0 0 0")
     with leaves_unread() as normal, node.raw(direct=True) as subscribed, node.raw(direct=True) as writer:

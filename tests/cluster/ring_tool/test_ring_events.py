@@ -88,7 +88,7 @@ def test_an_outage_is_listed_once_also_if_a_node_learns_of_it_late(new_cluster):
     wait_until(lambda: cluster.info(cluster[0])["cluster_nodes_down"] == "1", 20)
     assert f"note: {address(paused)} does not answer" in well(cluster, "events")
     paused.resume()
-    wait_until(lambda: "this node serves again" in paused.log(), 20)
+    paused.wait_for_log("this node serves again", 20)
     cluster.wait_formed()
     found = events(cluster)[before:]
     assert [(each["level"], each["message"]) for each in found if each["event"] == "node"] == [

@@ -86,7 +86,7 @@ def test_a_slow_node_is_named_at_each_step(new_cluster):
         with pytest.raises(urllib.error.HTTPError) as refusal:
             fetch(slow, "/readyz")
         assert re.search("this node " + EVIDENCE + "It is excluded", refusal.value.read().decode())
-        wait_until(lambda: "does not serve: it is set aside" in slow.log(), 20)
+        slow.wait_for_log("does not serve: it is set aside", 20)
     wait_logged([first], "info", slow, "is let back")
     wait_logged(cluster.nodes, "info", slow, "is well again")
     wait_until(lambda: run(cluster, "status")[0] == WELL, 30)

@@ -57,7 +57,7 @@ def test_a_script_can_be_killed_while_a_table_grows(cluster):
               "redis.log(redis.LOG_WARNING, 'the table is full') t.more = 1")
     node = cluster[0]
     running = Running(node, script, 1, key_of(cluster, node))
-    wait_until(lambda: "the table is full" in node.log())
+    node.wait_for_log("the table is full")
     assert node.client().script_kill()
     assert "Script killed by user" in str(running.wait())
 

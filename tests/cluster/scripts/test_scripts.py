@@ -271,7 +271,7 @@ def test_a_script_without_end_does_not_keep_a_node_from_stopping(new_cluster):
     cluster = new_cluster(1, ["--leave-timeout", "1"])
     script = "redis.call('set', KEYS[1], 1) redis.log(redis.LOG_WARNING, 'looping') while true do end"
     running = Running(cluster[0], script, 1, "key")
-    wait_until(lambda: "looping" in cluster[0].log())
+    cluster[0].wait_for_log("looping")
     cluster[0].terminate(20)
     assert isinstance(running.wait(), redis.RedisError)
 
@@ -279,11 +279,11 @@ def test_a_script_without_end_does_not_keep_a_node_from_stopping(new_cluster):
 def test_a_node_stops_while_a_view_and_a_command_wait_for_the_slot_of_a_script(new_cluster):
     cluster = new_cluster(1, ["--leave-timeout", 1, "--busy-reply-threshold", 0], room=2)
     node = cluster[0]
-    wait_until(lambda: "view 1 is applied" in node.log())  # or no other view would follow
+    node.wait_for_log("view 1 is applied")  # or no other view would follow
     running = Running(node, "redis.call('set', KEYS[1], 1) while true do end", 1, "key")
     wait_until(lambda: on_helpers(node) == 1)
     cluster.add()
-    wait_until(lambda: "view 2:" in node.log())
+    node.wait_for_log("view 2:")
     with node.raw() as client:
         client.send(encode("CLUSTER", "COUNTKEYSINSLOT", slot_of("key")))
         wait_until(lambda: on_helpers(node) == 2)

@@ -72,7 +72,7 @@ def test_the_bus_needs_the_key_and_drops_a_secret_that_is_withdrawn(new_cluster,
         client.stdin.write(bus_ping())
         assert b"PONG" in client.stdout.read(100)
         write_secrets(path, NEXT)
-        wait_until(lambda: "reloaded the cluster secret" in node.log())
+        node.wait_for_log("reloaded the cluster secret")
         client.stdin.write(bus_ping())
         assert client.stdout.read(100) == b""
 
@@ -87,8 +87,8 @@ def test_nodes_without_the_secret_get_nothing_and_the_log_says_why_once(new_clus
     assert member.ask("SET", "key", "value") == b"OK"
     without = cluster.add("--proxy-timeout-ms", 200)
     wrong = cluster.add("--secret-file", write_secrets(tmp_path / "wrong", NEXT))
-    wait_until(lambda: "start this node with --secret-file" in without.log())
-    wait_until(lambda: "does not accept this node's cluster secret" in wrong.log())
+    without.wait_for_log("start this node with --secret-file")
+    wrong.wait_for_log("does not accept this node's cluster secret")
     for stranger in without, wrong:
         assert isinstance(stranger.ask("GET", "key"), Exception)
     wait_until(lambda: security(member)["datagrams_refused"] > 3)

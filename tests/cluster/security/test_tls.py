@@ -219,7 +219,7 @@ def test_handshakes_share_the_limit_on_clients(keys):
         node = cluster[0]
         silent = [stack.enter_context(connect(node.tls_port, None)) for _ in range(50)]
         assert silent[0].rest() == b""
-        wait_until(lambda: "too many handshakes" in node.log())
+        node.wait_for_log("too many handshakes")
         for _ in range(4):
             assert stack.enter_context(node.raw()).command("PING") == b"PONG"
         assert "max number of clients" in str(stack.enter_context(node.raw()).reply())
@@ -242,7 +242,7 @@ def test_changed_files_are_reloaded_unless_they_are_bad(keys, other_keys, tmp_pa
             earlier.socket.getpeercert()["notAfter"])
         (tmp_path / "node.crt").write_bytes(other_keys.pair("node")[0].read_bytes()[:300])
         wait_until(lambda: security(node)["failed_reloads"] > 0)
-        wait_until(lambda: "not a complete, usable certificate" in node.log())
+        node.wait_for_log("not a complete, usable certificate")
 
         shutil.copytree(other_keys.folder, tmp_path, dirs_exist_ok=True)
         cluster.context = other_keys.context(other_keys.pair("client"))
@@ -278,7 +278,7 @@ def test_certificates_are_reloaded_only_while_they_are_valid(tmp_path):
         assert http_get(node, "/", cluster.context, {"Host": "early.example"})[0] == 403
 
         install("lapsed", "ca")
-        wait_until(lambda: "no authority in --tls-ca is valid now" in node.log())
+        node.wait_for_log("no authority in --tls-ca is valid now")
         assert node.ask("PING") == b"PONG"
 
 
@@ -338,11 +338,11 @@ def test_the_secret_alone_lets_a_node_join_a_cluster_with_passwords_and_certific
 
 def test_without_a_secret_joining_verifies_the_certificate(keys):
     with TlsCluster(keys, 2, ["--tls-clients", "required"]) as cluster:
-        wait_until(lambda: "the bus port is unencrypted" in cluster[1].log())
+        cluster[1].wait_for_log("the bus port is unencrypted")
     cluster = TlsCluster(keys, 1, keys.options("elsewhere"), room=2)
     cluster.context.check_hostname = False
     with cluster:
         joiner = cluster.add(*keys.options())
-        wait_until(lambda: "IP address mismatch" in joiner.log())
-        wait_until(lambda: "is not valid for 127.0.0.1" in cluster[0].log())
-        wait_until(lambda: "expires in 7" in cluster[0].log())
+        joiner.wait_for_log("IP address mismatch")
+        cluster[0].wait_for_log("is not valid for 127.0.0.1")
+        cluster[0].wait_for_log("expires in 7")

@@ -205,7 +205,7 @@ def test_a_node_that_is_cut_off_sends_its_clients_away(new_cluster):
     for other in others:
         other.resume()
     wait_until(lambda: ask(node, *ADDRESS, "mymaster"), 20)
-    wait_until(lambda: "this node serves again, after" in node.log())
+    node.wait_for_log("this node serves again, after")
     assert "has lost its lease, and does not serve: " in node.log() and "no lease: disconnected" in node.log()
 
 

@@ -70,7 +70,7 @@ def test_a_file_that_limits_databases_waits_for_the_last_node(new_cluster, old, 
     cluster = new_cluster(2, fast_arguments(), program=old.node)
     cluster[0].arguments += ["--aclfile", str(tmp_path / "users")]
     restart(cluster, cluster[0], NEW)
-    wait_until(lambda: "gets its users once all nodes run this release" in cluster[0].log())
+    cluster[0].wait_for_log("gets its users once all nodes run this release")
     assert cluster[1].ask("ACL", "USERS") == [b"default"]
     assert cluster[0].ask("SET", "key", "value") == b"OK"
     restart(cluster, cluster[1], NEW)

@@ -84,7 +84,7 @@ def test_nodes_are_replaced_one_by_one_under_load(new_cluster, old, tmp_path):
             clients.replace(node, NEW)
             assert big_contents(node.client()) == written
     clients.check()
-    wait_until(lambda: f"the feature level has risen from {old.level} to" in cluster[0].log(), 30)
+    cluster[0].wait_for_log(f"the feature level has risen from {old.level} to", 30)
     expect_tools_work(old, cluster[0], tmp_path)
 
 

@@ -138,7 +138,7 @@ def test_beside_an_older_release_the_watcher_is_silent(long_lease, old):
 def test_a_node_goes_on_without_its_watcher(long_lease):
     node = long_lease(1)[0]
     os.kill(watcher_of(node), signal.SIGKILL)
-    wait_until(lambda: "torc-watcher has died" in node.log())
+    node.wait_for_log("torc-watcher has died")
     assert watcher_of(node) == 0 and node.children() == []
     assert ok(node, "SET", "k", "v") == b"OK" and node.terminate() == 0
 
@@ -172,6 +172,6 @@ def test_as_process_1_the_watcher_passes_signals_on(long_lease):
     # A fork switches jemalloc's thread off. Sanitizer builds have no jemalloc.
     assert has_allocator_thread(pid) == has_allocator_thread(long_lease(1)[0].process.pid)
     os.kill(watcher, signal.SIGHUP)
-    wait_until(lambda: "SIGHUP: reloading" in node.log())
+    node.wait_for_log("SIGHUP: reloading")
     os.kill(watcher, signal.SIGTERM)
     assert node.wait_ended() == 0
