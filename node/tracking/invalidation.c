@@ -131,6 +131,7 @@ static void check_room(struct connection *connection)
     struct worker *worker = connection->worker;
     if (buf_size(&connection->out) > CONNECTION_INVALIDATIONS_MAX &&
         !atomic_exchange(&connection->session.kill_wanted, true)) {
+        connection->is_closed_for_output = true;
         log_rare(&worker->node->log, LOG_WARNING,
                  "%s does not read its invalidation messages: closing the connection",
                  connection->session.address);

@@ -185,7 +185,7 @@ static bool must_linger(const struct connection *connection)
 void connection_close(struct connection *connection)
 {
     struct worker *worker = connection->worker;
-    if (atomic_load(&connection->session.kill_wanted)) {
+    if (atomic_load(&connection->session.kill_wanted) && !connection->is_closed_for_output) {
         client_review_withdraw(connection);
     }
     filters_ended(worker->node, &connection->session);

@@ -240,7 +240,7 @@ struct gather *gather_create(struct worker *worker, const struct command *comman
 static struct request *add_child(void *owner, size_t index, uint16_t slot)
 {
     struct gather *gather = owner;
-    const struct request *request = gather->request;
+    struct request *request = gather->request;
     struct request *child = join_add(&gather->join, index);
     if (child == NULL) {
         gather->failed = true;
@@ -448,6 +448,7 @@ static void send_outbound(struct gather *gather, struct outbound *all, struct ex
         all->count -= count;
         if (count > 1 && bundle_send(gather->request, &bundle_owner, gather, &gather->split, taken,
                                      count, target)) {
+            gather->request->has_begun_part = true;
             continue;
         }
         for (size_t i = 0; i < count; i++) {
@@ -493,6 +494,7 @@ void gather_keys(struct gather *gather, struct request *request, const struct ex
     struct outbound outbound;
     outbound.count = 0;
     gather->request = request;
+    request->has_begun_part = gather->missing < gather->parts.count;
     answer_join(&request->answer, &gather->here); /* the whole waits for what a part does */
     if (TORC_UNLIKELY(gather->is_sizing)) {
         begin_sizing(gather);

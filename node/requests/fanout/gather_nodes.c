@@ -38,6 +38,7 @@ static void begin_own_part(struct gather *gather, struct execution part, size_t 
     const bool is_first = client != NULL && client->first == gather->request;
     if (execute_at_once(gather->join.worker, &part, is_first) == EXECUTED) {
         answer_join(&gather->request->answer, &answer); /* the whole waits for what a part does */
+        gather->request->has_begun_part = true;
         gather_keep_reply(gather, index, &answer.bytes);
     } else {
         answer_deinit(&answer); /* a handler that defers may have begun its reply */

@@ -634,10 +634,11 @@ static bool may_be_dropped(const struct request *request)
            command_is_plain_read(request->command);
 }
 
-/* A command on several slots is not cut short once a part has begun. A pause holds all parts. */
+/* A command on several slots is not cut short once a part has begun. */
 static bool is_withdrawn(const struct request *request)
 {
-    return whole_of(request)->is_withdrawn && (request->parent == NULL || request->paused);
+    const struct request *whole = whole_of(request);
+    return whole->is_withdrawn && !whole->has_begun_part;
 }
 
 static inline bool step_ready(struct request *request)
@@ -693,6 +694,9 @@ static inline bool step_ready(struct request *request)
         return fail(request, OVERTAKEN);
     }
     set_paused(request, false);
+    if (request->parent != NULL) {
+        request->parent->has_begun_part = true;
+    }
     return route(request);
 }
 

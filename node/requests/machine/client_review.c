@@ -160,11 +160,24 @@ static void cancel_writes(struct worker *worker, const struct request *newest)
     }
 }
 
+/* A write over several slots that has begun is finished. So are the requests before it, or one of
+ * its slots would execute a write after it has dropped an earlier one. */
+static struct request *first_to_withdraw(const struct connection *connection)
+{
+    struct request *first = connection->unfinished;
+    for (const struct request *at = first; at != NULL; at = at->next) {
+        if (at->has_begun_part && (at->command->flags & COMMAND_WRITE) != 0) {
+            first = at->next;
+        }
+    }
+    return first;
+}
+
 void client_review_withdraw(struct connection *connection)
 {
     struct request *forwarded =
         NULL; /* linked by `previous`, which a client's queue does not use */
-    for (struct request *at = connection->unfinished; at != NULL; at = at->next) {
+    for (struct request *at = first_to_withdraw(connection); at != NULL; at = at->next) {
         at->is_withdrawn = true;
         if (at->blocked != NULL) {
             client_review_await(at);

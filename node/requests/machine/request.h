@@ -142,7 +142,7 @@ struct request {
     /* the requester */
     const struct requester *requester;
     struct connection *connection; /* a client; NULL once it is gone */
-    const struct request *parent;  /* the client's command of which this is a part; or NULL */
+    struct request *parent;        /* the client's command of which this is a part; or NULL */
     struct request *next;          /* in the requester's queue */
     struct request_origin origin;  /* blamed if the node crashes while executing the request */
     size_t following; /* bytes of connection->following that go right after this reply */
@@ -195,6 +195,7 @@ struct request {
     bool is_withdrawn;           /* its client was killed, here or at a peer: see abandon.h */
     uint16_t switches_seen;      /* see key_check_switches_seen */
     uint16_t target_sent;        /* the peer to which it was last sent */
+    bool has_begun_part;         /* a part of it may have been executed, or was sent */
     uint32_t invalidation_stamp; /* remote_reads_stamp when it was sent */
     struct link_request link_request;
 

@@ -144,6 +144,7 @@ static bool overfills_node(struct node *node, const struct buf *out, size_t size
 void unread_close(struct connection *connection, const char *why)
 {
     if (!atomic_exchange(&connection->session.kill_wanted, true)) {
+        connection->is_closed_for_output = true;
         unread_count(connection);
         log_closing(connection, why);
         node_wake_worker(connection->worker->node, connection->worker->index);

@@ -8,6 +8,8 @@ from placement import keys_of
 from torc_cluster import Cluster, encode, wait_until
 
 ROUNDS = 4  # for each placement; the workers race, so one round proves little
+# Logs once it has run for so long that a helper thread executes it, and holds its slot.
+ENDLESS = "for i = 1, 1e6 do end redis.log(redis.LOG_WARNING, ARGV[1]) while true do end"
 
 
 @pytest.fixture(scope="module")
@@ -91,3 +93,44 @@ def test_a_paused_write_outlives_a_client_that_only_closes(nodes, home):
             wait_until(lambda: "wait=pause" in requests_at(owner))
         admin.command("CLIENT", "UNPAUSE")
         wait_until(lambda: admin.command("GETDEL", key) == b"made")
+
+
+@pytest.mark.parametrize("other", [0, 1], ids=["executed", "sent"])
+def test_an_mset_that_has_begun_is_finished_with_the_writes_before_it(nodes, other):
+    owner = nodes[0]
+    held, free, remote = keys_of(nodes, owner, nodes[other], nodes[1])
+    earlier = f"{{{held}}}:earlier"
+    with owner.raw() as admin, owner.raw() as victim, owner.raw() as script:
+        # A new connection has one request under way at a time, until its replies have proved small.
+        send_together(victim, *[("DEL", held, free, earlier, remote)] * 20)
+        client = victim.command("CLIENT", "ID")
+        script.send(encode("EVAL", ENDLESS, 1, held, f"holds up {client}"))
+        wait_until(lambda: f"holds up {client}" in owner.log())
+        victim.send(encode("SET", earlier, "new") + encode("MSET", held, "new", free, "new"))
+        wait_until(lambda: admin.command("GET", free) == b"new")
+        admin.command("CLIENT", "PAUSE", 60000, "WRITE")
+        wait_until(lambda: "wait=pause" in requests_at(owner))
+        assert send_together(admin, ("CLIENT", "KILL", "ID", client), ("CLIENT", "UNPAUSE")) == [1, b"OK"]
+        wait_until(lambda: admin.attempt("SCRIPT", "KILL") == b"OK")
+        wait_until(lambda: "wait=" not in requests_at(owner))
+        assert [admin.command("GETDEL", key) for key in (earlier, held, free)] == [b"new"] * 3
+
+
+def test_a_paused_write_outlives_a_client_that_exceeds_its_output_limit(nodes):
+    owner = nodes[0]
+    key, = keys_of(nodes, owner)
+    with owner.raw() as admin, owner.raw() as writer:
+        limits = admin.command("CONFIG", "GET", "client-output-buffer-limit")
+        admin.command("CONFIG", "SET", "client-output-buffer-limit", "pubsub 10000 0 0")
+        admin.command("DEL", key)
+        writer.send(encode("HELLO", 3) + encode("SUBSCRIBE", "news"))
+        with owner.raw(direct=True) as only_here:
+            only_here.command("CLIENT", "PAUSE", 60000, "WRITE")
+        writer.send(encode("SET", key, "made"))
+        wait_until(lambda: "wait=pause" in requests_at(owner))
+        nodes[1].ask("PUBLISH", "news", "x" * 20000)
+        assert b"xxx" not in writer.rest()
+        admin.command("CLIENT", "UNPAUSE")
+        admin.command("CONFIG", "SET", *limits)
+        wait_until(lambda: "wait=" not in requests_at(owner))
+        assert admin.command("GETDEL", key) == b"made"
