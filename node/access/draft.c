@@ -280,11 +280,12 @@ bool draft_load(struct draft *draft, const struct user_file *file)
     return edits(draft, SETTING_USER, USER_DEFAULT);
 }
 
-/* The rules in the file's line for the default user. False if it has no such line. */
-static bool find_default_rules(const struct user_file *file, struct bytes *rules)
+/* The file's line for the default user, and the rules in it. False if it has no such line. */
+static bool find_default_line(struct bytes text, struct bytes *line, struct bytes *rules)
 {
-    for (struct bytes rest = file->text; rest.size > 0;) {
-        *rules = text_take_line(&rest);
+    while (text.size > 0) {
+        *line = text_take_line(&text);
+        *rules = *line;
         if (bytes_equal(word_next(rules), BYTES_LITERAL("user")) &&
             bytes_equal(word_next(rules), USER_DEFAULT)) {
             return true;
@@ -293,8 +294,13 @@ static bool find_default_rules(const struct user_file *file, struct bytes *rules
     return false;
 }
 
-static bool says_nopass(struct draft *draft, struct bytes rules)
+bool draft_file_says_nopass(struct draft *draft, struct bytes text)
 {
+    struct bytes line;
+    struct bytes rules;
+    if (draft_failed(draft) || !find_default_line(text, &line, &rules)) {
+        return false;
+    }
     const struct rule_reader reader = {.table = draft->table};
     struct user *user = user_create(USER_DEFAULT, 0);
     draft->error.failed |= user == NULL;
@@ -304,14 +310,16 @@ static bool says_nopass(struct draft *draft, struct bytes rules)
     return nopass;
 }
 
-void draft_load_password(struct draft *draft, const struct user_file *file)
+void draft_load_default(struct draft *draft, const struct user_file *file)
 {
-    struct user *user = begin_user(draft, USER_DEFAULT);
+    struct bytes line;
     struct bytes rules;
-    if (user == NULL) {
+    if (!draft_failed(draft) && find_default_line(file->text, &line, &rules)) {
+        load_line(draft, file, line);
         return;
     }
-    if (find_default_rules(file, &rules) ? says_nopass(draft, rules) : file->password.size > 0) {
+    struct user *user = begin_user(draft, USER_DEFAULT);
+    if (user != NULL && file->password.size > 0) {
         apply_file_password(draft, user, file);
     }
     end_user(draft, user);

@@ -50,9 +50,11 @@ struct user_file {
 /* Replaces all users by those of the file. Leaves the default user alone and returns false if the
  * file has no line for it. */
 bool draft_load(struct draft *draft, const struct user_file *file);
-/* Applies only the file's `password`, unless its text gives the default user passwords of its own.
- * Stores that user in any case. */
-void draft_load_password(struct draft *draft, const struct user_file *file);
+/* Applies only the file's line for the default user, or else only its `password`. Stores that user
+ * in any case. */
+void draft_load_default(struct draft *draft, const struct user_file *file);
+/* True if the text of a file has a line for the default user, and that line says nopass. */
+bool draft_file_says_nopass(struct draft *draft, struct bytes text);
 /* Appends the user's line of such a file, without a newline. */
 void user_file_line(const struct user *user, struct buf *out);
 

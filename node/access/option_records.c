@@ -73,6 +73,18 @@ static struct option_set recorded(const struct node *node, const struct settings
     return (struct option_set){.file = has_file(node, settings, record, options->file)};
 }
 
+void option_records_fill_in(const struct node *node, const struct settings *settings,
+                            struct option_hashes *options, struct option_set given)
+{
+    const struct bytes record = find_own_record(node, settings);
+    struct option_hashes last;
+    if (record.size == sizeof(last)) {
+        memcpy(&last, record.data, sizeof(last));
+        options->password = given.password ? options->password : last.password;
+        options->file = given.file ? options->file : last.file;
+    }
+}
+
 enum own_record option_records_own(const struct node *node, const struct settings *settings,
                                    const struct option_hashes *options)
 {
@@ -89,17 +101,25 @@ struct option_set option_records_imported(const struct node *node, const struct 
     return recorded(node, settings, find_record(settings, SETTING_IMPORTED), options);
 }
 
+/* True if the default user needs no password. */
+static bool is_open(const struct node *node, const struct settings *settings)
+{
+    struct user *user = stored_user_read(node->commands, settings, USER_DEFAULT, 0);
+    const bool nopass = user != NULL && user->nopass;
+    user_release(user);
+    return nopass;
+}
+
 struct option_set option_records_new(const struct node *node, const struct settings *settings,
                                      const struct option_hashes *options)
 {
     const struct bytes record = find_own_record(node, settings);
     const struct option_set own = recorded(node, settings, record, options);
     const struct option_set imported = option_records_imported(node, settings, options);
-    const struct password_hash none = password_hash(NO_TEXT);
-    const bool is_file_given = !bytes_equal(hash_bytes(&options->file), hash_bytes(&none));
     /* A digest of another file says nothing of the password. To ignore a new password gives a
      * warning, but to bring a revoked one back would go unnoticed. */
-    const bool is_in_doubt = record.size == sizeof(none) && is_file_given && !own.file;
+    const bool is_in_doubt =
+        record.size == sizeof(struct password_hash) && !own.file && !is_open(node, settings);
     return (struct option_set){.password = !own.password && !imported.password && !is_in_doubt,
                                .file = !own.file && !imported.file};
 }

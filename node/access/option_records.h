@@ -13,7 +13,7 @@
 
 struct node;
 
-/* An option that is not given has the hash of the empty text. */
+/* An option that was never given has the hash of the empty text. */
 struct option_hashes {
     struct password_hash password, file;
 };
@@ -29,6 +29,10 @@ enum own_record {
     OWN_RECORD_HASHES
 };
 
+/* Gives each option that is not `given` the hash from this node's record, if it has one. An option
+ * that is left out for one start must not be new at the next. */
+void option_records_fill_in(const struct node *node, const struct settings *settings,
+                            struct option_hashes *options, struct option_set given);
 enum own_record option_records_own(const struct node *node, const struct settings *settings,
                                    const struct option_hashes *options);
 /* The options that the cluster imported last. */

@@ -149,11 +149,45 @@ static struct option_hashes hashes_of(const struct user_options *options, const 
                                   password_hash(buf_bytes(file))};
 }
 
-/* Records that the cluster's users are those of this file. */
-static void record_file(struct draft *draft, const struct node *node, const struct buf *file)
+static struct option_set given_options(const struct user_options *options)
 {
-    const struct option_hashes hashes = hashes_of(&node->access->options, file);
-    option_records_write(draft, node, &hashes, (struct option_set){.file = true});
+    return (struct option_set){.password = buf_size(&options->password) > 0,
+                               .file = options->source != NULL};
+}
+
+/* Records this node's password and this file, and that the cluster has taken `imported`. */
+static void record(struct draft *draft, const struct node *node, const struct buf *file,
+                   struct option_set imported)
+{
+    struct option_hashes hashes = hashes_of(&node->access->options, file);
+    const struct option_set given = given_options(&node->access->options);
+    if (imported.file && !given.password && draft_file_says_nopass(draft, buf_bytes(file))) {
+        /* The file opens the cluster. Forget the last password, so that it can close it again. */
+        imported.password = true;
+    } else {
+        option_records_fill_in(node, draft->settings, &hashes, given);
+    }
+    option_records_write(draft, node, &hashes, imported);
+}
+
+/* Call it when a file is loaded beside an old password. Nothing tells whether a password of the
+ * default user came from a command or from an earlier file, so all of them stay. */
+static void warn_of_kept_passwords(struct draft *draft, const struct node *node,
+                                   const struct buf *file)
+{
+    const struct user_options *options = &node->access->options;
+    if (!given_options(options).password || !draft_file_says_nopass(draft, buf_bytes(file))) {
+        return;
+    }
+    const struct password_hash hash = password_hash(buf_bytes(&options->password));
+    struct user *user = stored_user_read(draft->table, draft->settings, USER_DEFAULT, 0);
+    if (user != NULL && user->passwords.count > (user_accepts(user, &hash) ? 1u : 0u)) {
+        log_warning(&node->log,
+                    "the default user keeps passwords that are neither in %s nor in this node's "
+                    "options; to revoke them, run ACL SETUSER default resetpass >PASSWORD",
+                    options->source);
+    }
+    user_release(user);
 }
 
 static struct option_set all_options(const struct user_options *options)
@@ -169,7 +203,7 @@ static void import(struct draft *draft, const struct user_options *options, stru
                                    .password = buf_bytes(&options->password),
                                    .is_password_old = !which.password};
     if (!which.file || !draft_load(draft, &file)) {
-        draft_load_password(draft, &file);
+        draft_load_default(draft, &file);
     }
 }
 
@@ -188,7 +222,8 @@ void user_options_load(struct draft *draft, const struct node *node)
         remove_copy(node);
     }
     pthread_mutex_unlock(&node->access->file_lock);
-    record_file(draft, node, &text);
+    warn_of_kept_passwords(draft, node, &text);
+    record(draft, node, &text, (struct option_set){.file = true});
     buf_deinit(&text);
 }
 
@@ -206,7 +241,7 @@ void user_options_save(struct draft *draft, const struct node *node)
         write_users(draft, node, buf_bytes(&text));
     }
     pthread_mutex_unlock(&node->access->file_lock);
-    record_file(draft, node, &text);
+    record(draft, node, &text, (struct option_set){.file = true});
     buf_deinit(&text);
     policy_release(policy);
 }
@@ -327,7 +362,10 @@ static void post(struct user_options *options, struct node *node, const struct s
     if (which.password || which.file) {
         import(&draft, options, which);
     }
-    option_records_write(&draft, node, &options->hashes, which);
+    if (which.file && !which.password) {
+        warn_of_kept_passwords(&draft, node, &options->file);
+    }
+    record(&draft, node, &options->file, which);
     option_records_forget_removed(&draft, node);
     struct shared_change *change = draft_failed(&draft) ? NULL : calloc(1, sizeof(*change));
     if (change != NULL) {
@@ -384,7 +422,9 @@ static struct option_set options_to_import(const struct user_options *options,
         return (struct option_set){0};
     }
     struct option_set which = option_records_new(node, settings, &options->hashes);
-    which.file = which.file && options->source != NULL;
+    const struct option_set given = given_options(options);
+    which.password = which.password && given.password;
+    which.file = which.file && given.file;
     return which;
 }
 
@@ -395,7 +435,9 @@ bool user_options_follow(struct user_options *options, struct node *node,
     if (!options->given || settings == NULL) {
         return options->given && !options->settled;
     }
-    const enum own_record own = option_records_own(node, settings, &options->hashes);
+    struct option_hashes hashes = options->hashes;
+    option_records_fill_in(node, settings, &hashes, given_options(options));
+    const enum own_record own = option_records_own(node, settings, &hashes);
     if (own == OWN_RECORD_DIGEST && cluster->current && node_may_use(node, FEATURE_OPTION_HASHES)) {
         post(options, node, settings, (struct option_set){0});
     }
@@ -409,12 +451,13 @@ bool user_options_follow(struct user_options *options, struct node *node,
         return false;
     }
     const struct option_set which = options_to_import(options, node, settings, cluster);
+    const bool imports = which.password || which.file;
     if (cluster->current) {
-        if (which.file && must_postpone(options, node, cluster->level)) {
+        if (imports && must_postpone(options, node, cluster->level)) {
             return false;
         }
         post(options, node, settings, which);
     }
     /* A node that has served meanwhile goes on. */
-    return (which.password || which.file) && !options->postponed;
+    return imports && !options->postponed;
 }

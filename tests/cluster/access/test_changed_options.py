@@ -42,6 +42,15 @@ def restart(node):
     node.cluster.wait_formed()
 
 
+def restart_without(node, option):
+    """The next restart has the option again."""
+    words = node.arguments
+    at = words.index(option)
+    node.arguments = words[:at] + words[at + 2:]
+    restart(node)
+    node.arguments = words
+
+
 def digest(data):
     return hashlib.sha256(data).hexdigest().encode()
 
@@ -89,7 +98,7 @@ def test_acl_load_keeps_the_present_passwords_but_never_nopass(files):
 
 
 @pytest.mark.parametrize("default, expected", [
-    ("", "third"), (NOPASS, "third"), ("user default on >first\n", "second")],
+    ("", "third"), (NOPASS, "third"), ("user default on >first\n", "first")],
     ids=["no_line", "nopass", "own_password"])
 def test_a_changed_password_replaces_no_users(files, default, expected):
     with files.cluster(ADMIN + default) as cluster:
@@ -98,6 +107,45 @@ def test_a_changed_password_replaces_no_users(files, default, expected):
         restart(cluster[0])
         assert users(cluster[0]) == "admin by-command default"
         expect_passwords(cluster[0], expected)
+
+
+@pytest.mark.parametrize("default", ["", NOPASS], ids=["no_line", "nopass"])
+def test_a_password_that_is_left_out_once_changes_nothing(files, default):
+    with files.cluster(ADMIN + default) as cluster:
+        rotate(cluster[0])
+        restart_without(cluster[0], "--requirepass-file")
+        expect_passwords(cluster[0], "second")
+        restart(cluster[0])
+        expect_passwords(cluster[0], "second")
+
+
+def test_the_same_password_closes_a_cluster_that_a_file_has_opened(files):
+    with files.cluster(ADMIN) as cluster:
+        files.users.write_text(ADMIN + NOPASS)
+        restart_without(cluster[0], "--requirepass-file")
+        assert try_login(cluster[0], "default", "any") == b"OK"
+        restart(cluster[0])
+        expect_passwords(cluster[0], "first")
+
+
+@pytest.mark.parametrize("load", [restart, lambda node: node.ask("ACL", "LOAD")], ids=["restart", "acl_load"])
+def test_a_password_that_outlives_its_line_causes_a_warning(files, load):
+    with files.cluster(ADMIN + "user default on >own\n") as cluster:
+        files.users.write_text(ADMIN + NOPASS)
+        load(cluster[0])
+        expect_passwords(cluster[0], "own")
+        wait_until(lambda: "the default user keeps passwords" in cluster[0].log())
+
+
+@pytest.mark.parametrize("saves, password", [(False, "second"), (True, "first")], ids=["nopass", "saved"])
+def test_a_new_password_ends_a_lockout(files, saves, password):
+    with files.cluster(ADMIN + NOPASS) as cluster:
+        if saves:
+            assert cluster[0].ask("ACL", "SAVE") == b"OK"
+        set_user(cluster[0], "default", "reset")
+        files.password.write_text("second")
+        restart(cluster[0])
+        assert try_login(cluster[0], "default", password) == b"OK"
 
 
 def test_what_another_node_has_imported_is_not_new(files):
@@ -151,3 +199,16 @@ def test_the_password_may_change_with_the_upgrade(files, old):
         restart(cluster[0])
         expect_passwords(cluster[0], "second")
         assert users(cluster[0]) == "admin by-command default"
+
+
+@each_of(from_level(5))
+def test_the_acl_file_may_go_with_the_upgrade(files, old):
+    with files.cluster(ADMIN, programs=old) as cluster:
+        node = cluster[0]
+        rotate(node)
+        restart_without(node, "--aclfile")
+        wait_until(lambda: digest(b"first") + digest(b"") in (node.state_dir / "settings.state").read_bytes())
+        expect_passwords(node, "second")
+        files.password.write_text("third")
+        restart_without(node, "--aclfile")
+        expect_passwords(node, "third")
