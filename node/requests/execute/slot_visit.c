@@ -7,6 +7,7 @@
 #include "node/core/slots/slot_turns.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
+#include "node/requests/execute/step_time.h"
 #include "node/store/keys/databases.h"
 #include "replication/copy_transaction.h"
 
@@ -72,8 +73,8 @@ static void follow_clock(struct slot_visit *visit, struct slot *slot)
     }
     const uint64_t own_us = call->clock->now_us;
     slot_advance_clock(slot, own_us < call->now_us ? own_us : call->now_us);
-    visit->now_ms =
-        (copy_is_held_at(&slot->copy, call->transaction, own_us) ? own_us : slot->clock_us) / 1000;
+    const bool is_held = copy_is_held_at(&slot->copy, call->transaction, own_us);
+    visit->now_ms = (is_held ? step_time_us(call->worker, own_us) : slot->clock_us) / 1000;
 }
 
 static bool is_primary_in_view(const struct worker *thread, const struct slot *slot)

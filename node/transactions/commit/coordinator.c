@@ -15,6 +15,7 @@
 #include "node/requests/execute/fingerprint.h"
 #include "node/requests/execute/key_check.h"
 #include "node/requests/execute/outcome.h"
+#include "node/requests/execute/step_time.h"
 #include "node/requests/machine/abandon.h"
 #include "node/requests/machine/advance.h"
 #include "node/requests/machine/long_command.h"

@@ -21,6 +21,7 @@
 #include "node/requests/execute/key_check.h"
 #include "node/requests/execute/min_replicas.h"
 #include "node/requests/execute/replica_read.h"
+#include "node/requests/execute/step_time.h"
 #include "node/requests/execute/write_backlog.h"
 #include "node/resp/request_text.h"
 #include "node/store/keys/databases.h"
@@ -241,20 +242,6 @@ static enum call_outcome execute_within_memory(struct worker *worker, const stru
     return outcome;
 }
 
-/* The time at which a step executes: that of its transaction, unless that is far ahead of this
- * node's clock. Keys must not expire by such a time. */
-static uint64_t step_time_us(const struct worker *worker, const struct transaction_head *head)
-{
-    if (head->clock_us == 0) {
-        return worker->now_wall_us;
-    }
-    if (head->clock_us <= worker->now_wall_us + CLOCK_SKEW_US_MAX) {
-        return head->clock_us;
-    }
-    const uint64_t now_us = clock_wall_us(); /* the thread may have read its clock long ago */
-    return head->clock_us <= now_us + CLOCK_SKEW_US_MAX ? head->clock_us : now_us;
-}
-
 /* The slot's time, for the reply to its first step. A coordinator that seems far behind gets this
  * node's clock instead: only the coordinator can tell a wrong clock from a slow request. So does
  * one whose slot was last used before this node's clock was set back. */
@@ -288,7 +275,7 @@ static bool run(struct call *call, const struct slot_step *step, uint64_t slot_u
         long_hold_note(slot);
     }
     const bool has_clock = head->clock_us != 0;
-    struct transaction_clock clock = {.now_us = step_time_us(worker, head),
+    struct transaction_clock clock = {.now_us = step_time_us(worker, head->clock_us),
                                       .same_until_us = UINT64_MAX};
     reply_array(call->reply, has_clock ? 3 : 2);
     reply_integer(call->reply, (int64_t)head->hold);

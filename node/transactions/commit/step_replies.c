@@ -1,6 +1,7 @@
 /* How a coordinator handles the replies to its steps. */
 #include "base/error.h"
 #include "node/commands/handlers.h"
+#include "node/requests/execute/step_time.h"
 #include "node/requests/machine/long_command.h"
 #include "node/resp/element.h"
 #include "node/transactions/commit/coordinator_state.h"

@@ -5,6 +5,7 @@
  * cluster.
  */
 #include "node/commands/handlers.h"
+#include "node/requests/execute/step_time.h"
 #include "node/transactions/commit/coordinator_state.h"
 #include "node/transactions/commit/rpc.h"
 

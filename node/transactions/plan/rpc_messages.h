@@ -39,13 +39,6 @@ struct step_times {
 /* A value of `slot_us`: the slot's replicas serve reads, so the time of its last use is unknown. */
 #define SLOT_READ_ELSEWHERE UINT64_MAX
 
-/* By how much the clocks of a coordinator and of a slot's primary may differ in a transaction that
- * depends on the time. Beyond that, one of the two is over a second off, and logs a warning. */
-#define CLOCK_SKEW_US_MAX UINT64_C(2000000)
-#define CLOCK_SKEW_ERROR                                                                           \
-    "ERR the clocks of two nodes differ by more than 2 s, and this request depends on the time; "  \
-    "nothing was executed"
-
 /* Why torc.txn.run has executed nothing. */
 enum step_refusal {
     STEP_LOST = 0, /* the lock was lost */

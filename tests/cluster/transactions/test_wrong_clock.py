@@ -71,6 +71,17 @@ def test_a_lock_that_has_expired_only_by_the_other_clock_stays(client, key_at, n
     assert client.mget(far, lock) == [None, b"owner"]
 
 
+@pytest.mark.parametrize("listing", ["redis.call('keys', ARGV[1])",
+                                     "redis.call('scan', 0, 'match', ARGV[1], 'count', 100000)[2]"],
+                         ids=["keys", "scan"])
+def test_a_script_lists_live_keys_and_its_own_writes(client, key_at, listing):
+    far, tag = key_at(AHEAD, "far"), key_at(RIGHT, "tag")
+    lock, written = f"{{{tag}}}:lock".encode(), f"{{{tag}}}:written".encode()
+    client.set(lock, "owner", ex=30)
+    script = f"redis.call('get', KEYS[1]) redis.call('set', KEYS[2], 1) return {listing}"
+    assert {lock, written} <= set(client.eval(script, 2, far, written, "{*"))
+
+
 def test_a_hash_field_stays_too(client, key_at):
     far, key = key_at(AHEAD, "far"), key_at(RIGHT, "hash")
     client.execute_command("HSETEX", key, "EX", 30, "FIELDS", 1, "field", "value")

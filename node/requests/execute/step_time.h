@@ -1,0 +1,29 @@
+/* How far a node trusts the clock of a transaction that another node coordinates. Any thread. */
+#ifndef TORC_NODE_REQUESTS_EXECUTE_STEP_TIME_H
+#define TORC_NODE_REQUESTS_EXECUTE_STEP_TIME_H
+
+#include "node/core/worker.h"
+#include "node/os/clock.h"
+
+/* By how much the clocks of a coordinator and of a slot's primary may differ in a transaction that
+ * depends on the time. Beyond that, one of the two is over a second off, and logs a warning. */
+#define CLOCK_SKEW_US_MAX UINT64_C(2000000)
+#define CLOCK_SKEW_ERROR                                                                           \
+    "ERR the clocks of two nodes differ by more than 2 s, and this request depends on the time; "  \
+    "nothing was executed"
+
+/* The time at which a step executes: that of its transaction, unless that is far ahead of this
+ * node's clock. Keys must not expire by such a time. */
+static inline uint64_t step_time_us(const struct worker *worker, uint64_t clock_us)
+{
+    if (clock_us == 0) {
+        return worker->now_wall_us;
+    }
+    if (clock_us <= worker->now_wall_us + CLOCK_SKEW_US_MAX) {
+        return clock_us;
+    }
+    const uint64_t now_us = clock_wall_us(); /* the thread may have read its clock long ago */
+    return clock_us <= now_us + CLOCK_SKEW_US_MAX ? clock_us : now_us;
+}
+
+#endif
