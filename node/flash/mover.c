@@ -89,7 +89,7 @@ static struct filter filter_of(const struct worker *thread, struct flash_search 
 {
     const struct flash *flash = thread->node->flash;
     const bool is_full = node_kept_memory(thread->node) > LOAD(thread->node->ledger.full_max);
-    return (struct filter){.base = {spares, spares_all},
+    return (struct filter){.base = {.spares = spares, .spares_all = spares_all},
                            .thread = thread,
                            .has_found = &search->has_found,
                            .rules = worker_keep_rules(thread),

@@ -67,8 +67,10 @@ static bool spares_all(const struct evictor_filter *base, const struct keyspace 
 static struct filter filter_of(const struct worker *worker, const struct evict_scope *scope)
 {
     assert(scope->tenant == NULL || worker->tenancy != NULL);
-    return (struct filter){
-        {spares, spares_all}, worker_keep_rules(worker), scope->tenant, scope->only_on_flash};
+    return (struct filter){{.spares = spares, .spares_all = spares_all},
+                           worker_keep_rules(worker),
+                           scope->tenant,
+                           scope->only_on_flash};
 }
 
 /* Lets the evictor look at some keys. If the node does not serve the slot, it is skipped. */

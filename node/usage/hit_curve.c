@@ -293,6 +293,7 @@ static void look(struct hit_curve *curve, size_t point, const struct entry *spar
                 (struct evictor_candidate){.hash = id_of(entry),
                                            .expire_at_ms = held.expiry,
                                            .stamp = held.stamp,
+                                           .size = entry->size,
                                            .slot = (uint16_t)index_of(curve, entry)};
         }
     }

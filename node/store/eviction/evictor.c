@@ -15,6 +15,8 @@
  * then compares four new candidates. If nearly all are, it still ends after 64 keys. */
 #define SPARED_PER_LOOK 8u
 #define SMALL_WINDOW_MAX 1024 /* keys over which the small queue's share is counted */
+#define KEY_WEIGHT_MAX 16     /* one key counts for at most 1/16 of that window */
+#define TABLE_BYTES 16        /* about what a key takes beside its object */
 #define SHARE_ONE ((int64_t)1 << 32)
 
 void evictor_init(struct evictor *evictor, uint64_t seed)
@@ -85,6 +87,7 @@ void evictor_skip(struct evictor *evictor)
     evictor->slot = (evictor->slot + 1) % SLOT_COUNT;
     evictor->cursor = 0;
     evictor->spared = 0;
+    evictor->looks_at_all = false;
     evictor->fruitless++;
     evictor->passed++;
 }
@@ -127,16 +130,18 @@ static uint64_t urgency_of(const struct look *look, const struct evictor_candida
     return urgency(look->evictor->policy, candidate, look->eviction, look->now_ms);
 }
 
-/* All keys age alike, so the candidates stay in order. Most keys take only one comparison. */
-static void keep_if_better(const struct look *look, unsigned queue,
-                           const struct evictor_candidate *candidate)
+static unsigned queue_of(const struct evictor *evictor, const struct evictor_candidate *candidate)
 {
+    return evictor->policy == EVICTION_S3FIFO && (candidate->stamp & STAMP_MAIN) != 0;
+}
+
+/* All keys age alike, so the candidates stay in order. */
+static void keep(const struct look *look, const struct evictor_candidate *candidate)
+{
+    const unsigned queue = queue_of(look->evictor, candidate);
     struct evictor_candidate *best = look->evictor->best[queue];
     unsigned count = look->evictor->best_count[queue];
     const uint64_t its = urgency_of(look, candidate);
-    if (count == EVICTOR_BEST && its <= urgency_of(look, &best[0])) {
-        return;
-    }
     /* It replaces the same key, seen a round ago, or else the least urgent key of a full list. */
     unsigned replaced = count == EVICTOR_BEST ? 0 : count;
     for (unsigned i = 0; i < count; i++) {
@@ -171,17 +176,29 @@ static struct look begin_look(struct evictor *evictor, const struct eviction *ev
     };
 }
 
-static inline void consider(const struct look *look, const struct evictor_candidate *candidate)
+/* The small queue's share is a moving average in which each key counts by its size. By numbers,
+ * a few large values in the main queue would leave room for even fewer new keys. */
+static inline void weigh(const struct look *look, unsigned queue, int64_t size)
 {
     struct evictor *evictor = look->evictor;
-    unsigned queue = 0;
+    evictor->window_bytes += size - evictor->window_bytes / look->window;
+    const int64_t parts = evictor->window_bytes / size;
+    const int64_t share = queue == 0 ? SHARE_ONE : 0;
+    evictor->small_seen +=
+        (share - evictor->small_seen) / (parts > KEY_WEIGHT_MAX ? parts : KEY_WEIGHT_MAX);
+}
+
+/* Counts the key. True if it is among the best candidates, which few are. It needs no hash yet. */
+static inline bool consider(const struct look *look, const struct evictor_candidate *candidate)
+{
+    struct evictor *evictor = look->evictor;
+    const unsigned queue = queue_of(evictor, candidate);
     if (evictor->policy == EVICTION_S3FIFO) {
-        queue = (candidate->stamp & STAMP_MAIN) != 0;
-        int64_t share = queue == 0 ? SHARE_ONE : 0;
-        evictor->small_seen += (share - evictor->small_seen) / look->window;
+        weigh(look, queue, (int64_t)candidate->size + TABLE_BYTES);
     }
     evictor->seen += queue == look->wanted;
-    keep_if_better(look, queue, candidate);
+    return evictor->best_count[queue] < EVICTOR_BEST ||
+           urgency_of(look, candidate) > urgency_of(look, &evictor->best[queue][0]);
 }
 
 void evictor_offer(struct evictor *evictor, const struct eviction *eviction,
@@ -190,7 +207,9 @@ void evictor_offer(struct evictor *evictor, const struct eviction *eviction,
     const struct look look = begin_look(evictor, eviction, now_ms);
     evictor->looked += EVICTOR_LOOK;
     for (size_t i = 0; i < count; i++) {
-        consider(&look, &candidates[i]);
+        if (consider(&look, &candidates[i])) {
+            keep(&look, &candidates[i]);
+        }
     }
 }
 
@@ -198,6 +217,13 @@ static void pull_object(void *context, const struct object *object)
 {
     (void)context;
     __builtin_prefetch(object);
+}
+
+static uint32_t size_of(const struct object *object)
+{
+    const size_t size =
+        object_is_compressed(object) ? object_memory(object) : object_weight(object);
+    return size < UINT32_MAX ? (uint32_t)size : UINT32_MAX;
 }
 
 static void look_at_object(void *context, const struct object *object)
@@ -217,13 +243,16 @@ static void look_at_object(void *context, const struct object *object)
     evictor->fruitless = 0;
     evictor->is_dry = false;
     struct evictor_candidate candidate = {
-        .hash = key_hash(object_key(object)),
         .expire_at_ms = keyspace_expire_at_ms(look->keys, object),
         .stamp = object_stamp(object),
+        .size = size_of(object),
         .slot = look->keys->slot,
         .database = (uint16_t)look->database,
     };
-    consider(look, &candidate);
+    if (consider(look, &candidate)) {
+        candidate.hash = key_hash(object_key(object));
+        keep(look, &candidate);
+    }
 }
 
 static bool has_no_candidate(const struct evictor *evictor, const struct keyspace *keys)
@@ -249,15 +278,20 @@ void evictor_look(struct evictor *evictor, struct keyspace *all)
     struct look look = begin_look(evictor, eviction, eviction_now_ms(eviction));
     look.keys = keys;
     look.database = keyspace_number(keys);
+    if (evictor->fruitless >= SLOT_COUNT && evictor->filter != NULL &&
+        evictor->filter->is_thorough) {
+        evictor->looks_at_all = true;
+    }
     (void)keyspace_scan(keys, place, EVICTOR_LOOK, pull_object, NULL);
     uint64_t next = keyspace_scan(keys, place, EVICTOR_LOOK, look_at_object, &look);
     /* A keyspace may hold millions of keys that must not be evicted. So each round looks at only a
      * few keys of such a keyspace, starting at a random cursor. Over many rounds that finds the
      * evictable keys among them. */
-    if (next == 0 || evictor->spared >= SPARED_MAX) {
+    const bool samples = !evictor->looks_at_all;
+    if (next == 0 || (samples && evictor->spared >= SPARED_MAX)) {
         next = 0;
         evictor->spared = 0;
-    } else if (place == 0 && evictor->spared > 0 && keyspace_count(keys) > SPARED_MAX) {
+    } else if (samples && place == 0 && evictor->spared > 0 && keyspace_count(keys) > SPARED_MAX) {
         next = table_cursor(prng_next(&evictor->prng));
     }
     evictor->cursor = databases_cursor(keys, next);

@@ -28,6 +28,7 @@ struct evictor_candidate {
     uint64_t hash;
     uint64_t expire_at_ms;
     uint32_t stamp; /* as seen; a different stamp now: accessed since, no candidate */
+    uint32_t size;  /* about its bytes in memory */
     uint16_t slot;
     uint16_t database;
 };
@@ -38,7 +39,13 @@ struct evictor_filter {
                    const struct object *object);
     /* True only if it spares every key of the keyspace, which is then passed without a look. */
     bool (*spares_all)(const struct evictor_filter *filter, const struct keyspace *keys);
+    /* A round only samples a keyspace with many spared keys. With this flag, a round that has found
+     * nothing is followed by one that looks at every key. */
+    bool is_thorough;
 };
+
+/* What a search does with the keys that are evicted only if no other key may be. */
+enum last_resorts { LAST_RESORTS_UNSEEN, LAST_RESORTS_SPARED, LAST_RESORTS_TAKEN };
 
 struct evictor {
     enum eviction_policy policy;
@@ -48,7 +55,8 @@ struct evictor {
     unsigned fruitless;    /* slots passed since the last key that may be evicted */
     unsigned passed;       /* slots with keys, since the last choice */
     unsigned looked, seen; /* keys since the last choice: all; of the queue that must give */
-    int64_t small_seen;    /* recent share of the small queue among the keys seen, in 2^-32 */
+    int64_t small_seen;    /* recent share of the small queue among the bytes seen, in 2^-32 */
+    int64_t window_bytes;  /* of the keys over which that share is counted */
     uint32_t evicted;      /* keys evicted since the last evictor_due */
     unsigned best_count[2];
     /* Of the small queue, or of all keys; and of the main queue. The most urgent one is last. */
@@ -57,6 +65,7 @@ struct evictor {
     const struct evictor_filter *filter; /* set by the caller; NULL: the policy alone decides */
     unsigned passed_over;                /* keys that it has spared since the last choice */
     size_t spared;                       /* keys that it has spared in the current keyspace */
+    bool looks_at_all;                   /* in the current slot: see evictor_filter.is_thorough */
     /* Set by a caller that only moves the chosen value elsewhere, so the key is not remembered as
      * evicted. */
     bool keeps_keys;
@@ -64,6 +73,7 @@ struct evictor {
     bool is_dry;
     /* For the caller: so many more rounds may find nothing only because it has skipped a slot. */
     unsigned doubtful_rounds;
+    enum last_resorts last_resorts; /* for the caller */
 };
 
 /* True for policies that evict only keys with an expiry. */

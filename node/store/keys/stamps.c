@@ -6,7 +6,7 @@
 /* So many new keys of one batch may get the same time, but only a share of a full node's keys. */
 #define TIED_KEYS_MAX 64u
 #define TIED_SHARE 128u
-/* The small queue's share of the keys; where it starts is S3-FIFO's own. */
+/* The small queue's share of the bytes; where it starts is S3-FIFO's own. */
 #define SHARE_START ((uint32_t)(0.10 * UINT32_MAX))
 #define SHARE_MIN ((uint32_t)(0.05 * UINT32_MAX))
 #define SHARE_MAX ((uint32_t)(0.50 * UINT32_MAX))

@@ -13,7 +13,7 @@
  * S3-FIFO (Yang, Zhang, Qiu, Yue, Rashmi: FIFO queues are all you need for cache eviction, SOSP
  * 2023) is changed in two ways. First, there are no linked queues. An object's time says where it
  * is in its queue, and the oldest of a sample counts as the last in the queue. Second, the small
- * queue does not have a fixed tenth of the keys. Its share grows when a key comes back that was
+ * queue does not have a fixed tenth of the bytes. Its share grows when a key comes back that was
  * evicted from it, and shrinks when a key comes back that was evicted from the main queue, as in
  * ARC (Megiddo and Modha, FAST 2003).
  */

@@ -274,6 +274,31 @@ START_TEST(ghosts_remember_the_last_ones)
 }
 END_TEST
 
+/* If the small queue had a tenth of the keys, it would hold only five here. */
+START_TEST(large_values_in_the_main_queue_leave_room_for_new_keys)
+{
+    static char large[100000];
+    const uint64_t large_count = 50;
+    const uint64_t new_count = 200;
+    memset(large, 'x', sizeof(large) - 1);
+    store_set_eviction(store, EVICTION_S3FIFO, true);
+    for (uint64_t i = 0; i < large_count; i++) {
+        set_number(keys_of(i), i, large, 0);
+        object_set_stamp(find_number(keys_of(i), i), stamp_of(STAMP_MAIN, 0, 1));
+    }
+    for (uint64_t i = 0; i < new_count; i++) {
+        add(large_count + i, 0);
+    }
+    unsigned new_evicted = 0;
+    for (uint64_t large_evicted = 0; large_evicted < 10;) {
+        const bool is_large = evict(EVICTION_S3FIFO) < large_count;
+        large_evicted += is_large;
+        new_evicted += !is_large;
+    }
+    ck_assert_uint_lt(new_evicted, new_count / 4); /* it takes some keys to learn the sizes */
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("evictor");
@@ -286,6 +311,7 @@ int main(void)
     tcase_add_loop_test(tests, only_keys_with_an_expiry_go, 0, 4);
     tcase_add_test(tests, the_soonest_to_expire_goes_first);
     tcase_add_test(tests, what_is_used_survives_a_scan);
+    tcase_add_test(tests, large_values_in_the_main_queue_leave_room_for_new_keys);
     tcase_add_test(tests, who_comes_back_is_remembered);
     tcase_add_loop_test(tests, what_was_never_accessed_is_as_new, 0, 3);
     tcase_add_test(tests, filled_slots_are_known);
