@@ -432,7 +432,7 @@ bool tenancy_admits(const struct worker *thread, const struct tenant *tenant, in
     }
     /* If every key may go, the excess is only at a node that lags, or in a slot that is busy. */
     const bool evicts_any = keep_rules_of_tenant(&rules, tenant) == EVICT_ANY &&
-                            !key_groups_exist(node_groups(thread->node));
+                            !key_groups_keep_any(node_groups(thread->node));
     return added <= tenant->limit && (evicts_any || beyond <= tenant->limit / GAP_SHARE ||
                                       !LOAD(thread->node->tenancy->accounts[tenant->id].is_dry));
 }

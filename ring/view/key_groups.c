@@ -236,6 +236,16 @@ bool key_groups_protect_key(const struct key_groups *groups, struct bytes key)
            (key_groups_hold_keys(groups) && has_moving_prefix(groups, key));
 }
 
+bool key_groups_keep_any(const struct key_groups *groups)
+{
+    for (size_t i = 0; groups != NULL && i < groups->in_force; i++) {
+        if (groups->prefixes[i].keep) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool key_groups_use_slot(const struct key_groups *groups, uint16_t slot, bool kept)
 {
     for (size_t i = 0; groups != NULL && i < groups->in_force; i++) {

@@ -165,6 +165,8 @@ uint16_t key_groups_target_slot(const struct key_groups *groups);
 uint16_t key_groups_next_slot(const struct key_groups *groups, struct bytes key);
 /* True if the key must not be evicted: its group keeps it, or it is being copied. */
 bool key_groups_protect_key(const struct key_groups *groups, struct bytes key);
+/* True if some group keeps its keys from eviction. */
+bool key_groups_keep_any(const struct key_groups *groups);
 /* True if a group has this slot. With `kept`, only groups whose keys are never evicted count. */
 bool key_groups_use_slot(const struct key_groups *groups, uint16_t slot, bool kept);
 
