@@ -258,6 +258,12 @@ int64_t budget_refills_lack(const struct budget *budget)
            tolerance(budget);
 }
 
+/* If clients write faster than the disk, keys are evicted anyway, and the wait would never end. */
+bool budget_paces_refills(const struct budget *budget)
+{
+    return budget->copies_wait_for_flash && budget->kept <= room_below(budget, budget->limit);
+}
+
 int64_t budget_credit(const struct budget *budget)
 {
     if (budget->limit == 0 || budget->slots.awaited + budget->slots.missing == 0) {
@@ -265,6 +271,12 @@ int64_t budget_credit(const struct budget *budget)
     }
     const int64_t counted = -budget_refills_lack(budget) - tolerance(budget);
     const int64_t resident = ceiling(budget) + tolerance(budget) - budget_taken(budget);
+    if (budget_paces_refills(budget)) {
+        const int64_t reserve = budget_refill_reserve(budget->limit);
+        const int64_t free =
+            budget_target(budget) - reserve - budget->kept - sum(budget->balance, LOANS);
+        return larger(smaller(free, resident), 0);
+    }
     /* A syncing node that is full must still get all its slots. Most replace its old copies. */
     const int64_t replaced = budget->slots.missing > 0 && budget->full_bytes > 0
                                  ? budget->full_bytes + tolerance(budget) - budget->kept

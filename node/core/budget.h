@@ -84,8 +84,9 @@ struct budget {
     int64_t full_bytes;   /* the least `kept` since the node became full; 0 = it is not full */
     bool may_evict;       /* the policy allows it */
     bool has_flash;       /* the values of copied slots leave the memory first */
-    bool may_ask;         /* other nodes can be asked to evict */
-    bool has_busy_slots;  /* long commands hold keys that can be evicted later */
+    bool copies_wait_for_flash; /* the file has room for them, but takes them only slowly */
+    bool may_ask;               /* other nodes can be asked to evict */
+    bool has_busy_slots;        /* long commands hold keys that can be evicted later */
 };
 
 static inline int64_t budget_watermark(int64_t limit, enum watermark watermark)
@@ -101,6 +102,11 @@ static inline int64_t budget_tolerance(int64_t limit)
 static inline int64_t budget_allowance(int64_t limit)
 {
     return limit / 100 * 2;
+}
+/* What paced refills leave free below the target: each sender may exceed its credit by a slot. */
+static inline int64_t budget_refill_reserve(int64_t limit)
+{
+    return limit / 16;
 }
 
 /* ---- keys ---- */
@@ -129,6 +135,8 @@ bool budget_never_holds(const struct budget *budget, int64_t size, int64_t block
 int64_t budget_loan_max(const struct budget *budget, int64_t spared);
 /* True if ACCOUNT_WORK may grow by so many bytes. */
 bool budget_work_fits(const struct budget *budget, int64_t bytes);
+/* True if refills wait until values have moved to flash, instead of having keys evicted. */
+bool budget_paces_refills(const struct budget *budget);
 /* How many bytes of refills the node can take now. INT64_MAX: it awaits none. */
 int64_t budget_credit(const struct budget *budget);
 /* How many bytes are lacking for the refills in ACCOUNT_REFILLS, once freeing has ended. */

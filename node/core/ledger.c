@@ -52,6 +52,7 @@ static struct budget budget_locked(const struct node *node)
                             .full_bytes = LOAD(ledger->full_bytes),
                             .may_evict = node_may_evict(node),
                             .has_flash = node->flash != NULL,
+                            .copies_wait_for_flash = LOAD(ledger->copies_wait_for_flash),
                             .may_ask = node_may_use(node, FEATURE_ROOM),
                             .has_busy_slots = node_has_busy_slots(node)};
     int64_t explained = budget.kept + budget.freeing - LOAD(ledger->unfilled);
@@ -459,13 +460,17 @@ bool ledger_reserve_refill(struct node *node, uint64_t size, bool makes_room)
     ledger_enter(node, ACCOUNT_REFILLS, (int64_t)size); /* first, so that other workers see it */
     const struct budget budget = ledger_budget(node);
     const int64_t lack = budget_refills_lack(&budget);
-    if (budget.limit == 0 || lack + budget.freeing <= 0) {
+    /* A large slot is not charged to the sender's credit, so it waits for flash here. */
+    struct budget before = budget;
+    before.balance[ACCOUNT_REFILLS] -= (int64_t)size;
+    const bool waits = makes_room && budget_paces_refills(&before) && budget_credit(&before) == 0;
+    if (budget.limit == 0 || (lack + budget.freeing <= 0 && !waits)) {
         STORE(ledger->refusing, 0); /* or the refill would count twice */
         STORE(ledger->refused, 0);
         return true;
     }
     ledger_enter(node, ACCOUNT_REFILLS, -(int64_t)size);
-    if (makes_room && budget.balance[ACCOUNT_REFILLS] == (int64_t)size && lack > 0) {
+    if (makes_room && !waits && budget.balance[ACCOUNT_REFILLS] == (int64_t)size && lack > 0) {
         STORE(ledger->refusing, (int64_t)size);
     }
     return false;

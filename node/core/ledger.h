@@ -91,14 +91,20 @@ struct ledger {
     _Atomic int64_t led_base;                    /* set by memory_count_slots */
     _Atomic uint64_t newest_large, large_writes; /* the last large value's size; how many came */
 
+    /* The key of that value, which eviction spares for a while: see headroom_protect_value. */
+    _Atomic uint64_t spared_hash;
+    _Atomic uint64_t spared_until_ms; /* monotonic clock */
+    _Atomic uint16_t spared_slot;
+
     /* See budget.refused. `refusing` is for the present measuring period, `refused` for the
      * previous. The sender keeps asking. */
     _Atomic int64_t refusing, refused;
     _Atomic int64_t full_bytes; /* see struct budget */
     _Atomic int32_t full_count; /* this node if it is full, and each stream to a full replica */
 
-    _Atomic bool count_is_due; /* a new view has come since memory_count_slots */
-    _Atomic bool is_shrinking; /* eviction has not caught up with the limit */
+    _Atomic bool copies_wait_for_flash; /* see struct budget */
+    _Atomic bool count_is_due;          /* a new view has come since memory_count_slots */
+    _Atomic bool is_shrinking;          /* eviction has not caught up with the limit */
 };
 
 void ledger_init(struct ledger *ledger);

@@ -128,6 +128,7 @@ static const struct {
     {"flash_failed:", AT(flash_failed)},
     {"flash_failed_reads:", AT(flash_failed_reads)},
     {"flash_write_failed:", AT(flash_write_failed)},
+    {"flash_refill_rate:", AT(flash_refill_rate)},
 };
 
 void info_read(struct node_info *out, struct bytes text)

@@ -76,7 +76,7 @@ struct node_info {
 
     /* As in INFO flash; all unknown without flash. */
     uint64_t flash_size, flash_bytes, flash_free_bytes;
-    uint64_t flash_failed, flash_failed_reads, flash_write_failed;
+    uint64_t flash_failed, flash_failed_reads, flash_write_failed, flash_refill_rate;
 };
 
 static inline uint64_t info_or_zero(uint64_t number)

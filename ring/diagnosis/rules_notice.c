@@ -85,6 +85,18 @@ static void fails_to_read_flash(const struct summary *summary, size_t index, str
     }
 }
 
+static void is_refilled_at_flash_rate(const struct summary *summary, size_t index,
+                                      struct findings *out)
+{
+    const uint64_t rate = summary->nodes[index].info.flash_refill_rate;
+    if (info_is_above(rate, 0)) {
+        findings_add_node(
+            out, summary, index,
+            "gets its slots only as fast as --flash-write-rate allows: %llu bytes a second",
+            (unsigned long long)rate);
+    }
+}
+
 static void lacks_flash(const struct summary *summary, size_t index, struct findings *out)
 {
     const struct node_info *info = &summary->nodes[index].info;
@@ -193,6 +205,9 @@ const struct rule notice_rules[] = {
     {"flash-reads-fail", SEVERITY_CAUTION, .of_node = fails_to_read_flash,
      .step = "Check its disk. Each such read may cost a key, and after a few the node steps down",
      .of_the_rest = "have had failed reads from flash"},
+    {"refill-at-flash-rate", SEVERITY_CAUTION, .of_node = is_refilled_at_flash_rate,
+     .step = "Wait, or raise the rate there for a while: CONFIG SET flash-write-rate",
+     .of_the_rest = "get their slots only as fast as --flash-write-rate allows"},
     {"no-flash", SEVERITY_CAUTION, .of_node = lacks_flash,
      .step = "Restart it with --flash-dir and --flash-size, or lower its weight",
      .of_the_rest = "have no flash"},
