@@ -95,6 +95,8 @@ const struct plain_metric plain_metrics[] = {
     {"flash_failed_reads", "torc_flash_failed_reads_total", COUNTER,
      "Reads that failed, or found a corrupt record."},
     {"flash_failed", "torc_flash_failed", GAUGE, "1 if the node no longer trusts its flash."},
+    {"flash_refill_rate", "torc_flash_refill_rate_bytes", GAUGE,
+     "--flash-write-rate while a refill waits for the disk; otherwise 0."},
     {"flash_wait_ms", "torc_flash_wait_seconds", GAUGE,
      "How long the oldest read, or a write that hangs, has waited for the disk.", MILLI},
     {"flash_evicted_keys", "torc_flash_evicted_keys_total", COUNTER,

@@ -8,8 +8,12 @@
 #include "node/core/value_notes.h"
 #include "node/core/worker.h"
 #include "node/os/allocator.h"
+#include "node/os/clock.h"
 #include "node/resp/request_text.h"
+#include "node/store/keys/compress.h"
 #include "node/store/keys/databases.h"
+
+#define NEWEST_SPARED_MS 10000 /* time for a client to read the large value that it has written */
 
 #define SMALL_PERCENT 2 /* of --memory: smaller copies fit into the allowed overshoot */
 /* Working memory that needs no room, so that small work goes on beside large work: so much, or
@@ -672,10 +676,12 @@ void headroom_protect_value(const struct call *call)
     struct object *object =
         keyspace_find(call->keys, call->argv[call->command->first_key], call->hash);
     if (object != NULL && object_memory(object) >= BUDGET_LARGE) {
-        atomic_fetch_add(&call->worker->node->ledger.large_writes, 1);
-        atomic_store(&call->worker->node->ledger.newest_large, object_memory(object));
-        keyspace_touch(call->keys, object);
-        keyspace_touch(call->keys, object);
+        struct ledger *ledger = &call->worker->node->ledger;
+        atomic_fetch_add(&ledger->large_writes, 1);
+        atomic_store(&ledger->newest_large, object_memory(object));
+        atomic_store(&ledger->spared_hash, call->hash);
+        atomic_store(&ledger->spared_slot, keyspace_slot(call->keys));
+        atomic_store(&ledger->spared_until_ms, clock_monotonic_ms() + NEWEST_SPARED_MS);
     }
 }
 

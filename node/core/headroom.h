@@ -130,7 +130,8 @@ bool headroom_is_used_up(struct node *node, uint64_t size);
 void headroom_end(struct worker *helper);
 
 /* Call it after a write. A large value may exceed the eviction policy's whole share for new keys,
- * and would be evicted at once. So it is marked as read twice. Slot lock held. */
+ * and would be evicted at once. So eviction spares the newest one for some seconds, unless no other
+ * key may go. Slot lock held. */
 void headroom_protect_value(const struct call *call);
 
 #endif

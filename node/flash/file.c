@@ -204,7 +204,7 @@ static enum append_result begin_buffer(struct flash_file *file, enum flash_strea
 static bool is_within_rate(struct flash_file *file, enum flash_stream stream)
 {
     const int64_t rate = (int64_t)stat_read(&file->node->config.flash_write_rate);
-    if (rate == 0) {
+    if (rate == 0 || clock_coarse_ms() < atomic_load(&file->hurried_until_ms)) {
         file->allowance = 0;
         return true;
     }
@@ -228,8 +228,11 @@ static bool is_within_rate(struct flash_file *file, enum flash_stream stream)
 static enum append_result reserve(struct flash_file *file, enum flash_stream stream, size_t size)
 {
     const struct flash_buffer *buffer = file->heads[stream].buffer;
-    if (atomic_load(&file->write_error) != 0 || file->stopping || !is_within_rate(file, stream)) {
+    if (atomic_load(&file->write_error) != 0 || file->stopping) {
         return APPEND_REFUSED;
+    }
+    if (!is_within_rate(file, stream)) {
+        return APPEND_LATER;
     }
     return buffer != NULL && buffer->size + size <= buffer->capacity
                ? APPENDED

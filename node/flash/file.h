@@ -62,6 +62,7 @@ struct flash_file {
 
     /* any thread */
     _Atomic bool is_crowded, is_stalled; /* see flash_holds_writes; changed under the lock */
+    _Atomic uint64_t hurried_until_ms;   /* see flash_hurry; monotonic clock */
     _Atomic int write_error; /* the errno of the first write that has failed; it ends admission */
     _Atomic uint64_t admitted_bytes, rewritten_bytes, written_bytes, read_bytes;
     struct stub_counts counts;
@@ -83,7 +84,8 @@ static inline uint64_t flash_page_size(const struct flash_file *file)
 enum append_result {
     APPENDED,
     APPEND_BUSY,    /* all buffers are in use: the disk is behind */
-    APPEND_REFUSED, /* no page is free, the rate is used up, or a write has failed */
+    APPEND_LATER,   /* the rate is used up */
+    APPEND_REFUSED, /* no page is free, or a write has failed */
 };
 
 /* Copies the record into a buffer. After APPENDED, *stub counts as stored once: the caller ends

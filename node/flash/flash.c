@@ -15,6 +15,9 @@
 #define STUB_OVERHEAD 24 /* a key with a stub takes about so much more than its record's name */
 #define FAILED_READS_MAX 8  /* with more, the disk is bad, and not just one block of it */
 #define WRITE_HANGS_MS 1000 /* shorter waits are usual in a bulk load, and delay no client */
+#define DELAYED_MS 500 /* refills are paced for so long after a value had to wait for the disk */
+#define HURRIED_MS 500
+#define FORGOTTEN_SLOTS 16 /* at each survey: all of them in about a minute */
 #define LOAD(field) atomic_load_explicit(&(field), memory_order_relaxed)
 
 /* ---- start and stop ---- */
@@ -145,15 +148,90 @@ bool flash_is_kept(const struct worker *thread, const struct keyspace *keys,
 /* Slots that are to come need free memory, since their senders see only that. */
 static int64_t find_memory_max(const struct node *node, const struct budget *budget)
 {
-    const int64_t awaited = budget->slots.awaited + budget->slots.missing;
+    int64_t awaited = budget->slots.awaited + budget->slots.missing;
+    if (awaited > 0) {
+        awaited += budget_refill_reserve(budget->limit);
+    }
     const int64_t most = budget->limit / AWAITED_SHARE;
     return budget->limit == 0 ? INT64_MAX
                               : LOAD(node->ledger.all_max) - budget->limit / AHEAD_SHARE -
                                     (awaited < most ? awaited : most);
 }
 
-static void survey(struct node *node, uint64_t now_ms)
+static bool has_room_for_copies(const struct node *node)
 {
+    return LOAD(node->flash->takes_copies) && flash_free_bytes(node) > 0;
+}
+
+/* Decides whether keys on flash are worth evicting for the memory of their stubs. */
+static void weigh_stubs(struct node *node, const struct budget *budget, const struct space_use *use)
+{
+    const int64_t led_stubs = use->stubs * use->led_permille / 1000;
+    const int64_t led_room = LOAD(node->ledger.led_max) - budget->slots.protected_led;
+    const int64_t copied = budget->kept - budget->led - budget->slots.protected_copied;
+    atomic_store(&node->flash->stubs_take_half, led_stubs > led_room / 2);
+    atomic_store(&node->flash->relieves_copies,
+                 has_room_for_copies(node) && use->stubs - led_stubs <= copied / 2);
+}
+
+static bool awaits_slots(const struct budget *budget)
+{
+    return budget->slots.awaited + budget->slots.missing > 0;
+}
+
+static bool has_leaver(const struct view *view)
+{
+    for (size_t i = 0; view != NULL && i < view->node_count; i++) {
+        if (view->nodes[i].status == NODE_UP && view->nodes[i].leaving) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Refills wait for a slow disk, but not for one that hangs. A node that leaves may have last
+ * copies, and little time to hand them over. */
+static void pace_refills(struct worker *worker, const struct budget *budget, uint64_t now_ms)
+{
+    struct node *node = worker->node;
+    if (awaits_slots(budget) && has_leaver(worker_view(worker))) {
+        flash_hurry(node);
+    }
+    const bool may_wait = awaits_slots(budget) && has_room_for_copies(node) &&
+                          flash_file_write_wait_ms(&node->flash->file, now_ms) < WRITE_HANGS_MS;
+    atomic_store(&node->flash->refills_may_wait, may_wait);
+    if (LOAD(node->config.flash_write_rate) != 0 && budget->kept < LOAD(node->flash->memory_max)) {
+        /* A fast refill could fill the memory before the first value has had to wait. */
+        atomic_store(&node->flash->copy_delayed_ms, now_ms);
+        atomic_store(&node->ledger.copies_wait_for_flash, true);
+    } else if (!may_wait || now_ms >= LOAD(node->flash->copy_delayed_ms) + DELAYED_MS) {
+        atomic_store(&node->ledger.copies_wait_for_flash, false);
+    }
+}
+
+/* Keys that have become kept while they were on flash may not fit into the memory of a new copy.
+ * They then go to flash there too, until all slots have arrived. Writes alone never make so many
+ * kept keys, because a full node refuses them. */
+static void admit_kept_copies(struct flash *flash, const struct budget *budget)
+{
+    const int64_t room =
+        budget_room_for_keys(budget->limit + budget_allowance(budget->limit), budget->overhead);
+    if (!awaits_slots(budget)) {
+        atomic_store(&flash->moves_kept_copies, false);
+    } else if (budget->slots.unevictable - budget->slots.leaving > room &&
+               !atomic_exchange(&flash->moves_kept_copies, true)) {
+        mover_forget(flash, SLOT_COUNT);
+    }
+}
+
+void flash_hurry(struct node *node)
+{
+    atomic_store(&node->flash->file.hurried_until_ms, clock_coarse_ms() + HURRIED_MS);
+}
+
+static void survey(struct worker *worker, uint64_t now_ms)
+{
+    struct node *node = worker->node;
     struct flash *flash = node->flash;
     const struct stub_counts *counts = &flash->file.counts;
     const struct budget budget = ledger_budget(node);
@@ -176,6 +254,9 @@ static void survey(struct node *node, uint64_t now_ms)
     if (!LOAD(flash->is_full)) {
         atomic_store(&flash->debt, 0);
     }
+    weigh_stubs(node, &budget, &use);
+    pace_refills(worker, &budget, now_ms);
+    admit_kept_copies(flash, &budget);
     flash_file_flush(&flash->file, is_forced ? UINT64_MAX : now_ms - FLUSH_MS);
 }
 
@@ -185,8 +266,9 @@ void flash_tick(struct worker *worker, uint64_t now_ms)
     loads_retry_failures(flash_thread_of(worker), worker);
     if (worker->index == 0 && now_ms >= flash->survey_at_ms) {
         flash->survey_at_ms = now_ms + SURVEY_MS;
-        survey(worker->node, now_ms);
-        mover_forget(flash);
+        survey(worker, now_ms);
+        sample_values(worker, now_ms);
+        mover_forget(flash, FORGOTTEN_SLOTS);
     }
 }
 
@@ -220,12 +302,34 @@ uint64_t flash_bytes_lacked(const struct worker *thread)
     return thread->node->flash == NULL ? 0 : flash_thread_of(thread)->lacked_bytes;
 }
 
+bool flash_moves_first(const struct node *node)
+{
+    const struct flash *flash = node->flash;
+    return !LOAD(flash->has_few_movable) && !LOAD(flash->refuses_led) &&
+           !LOAD(flash->file.is_stalled) && flash_failure(node) == NULL;
+}
+
+bool flash_stubs_take_half(const struct node *node)
+{
+    return LOAD(node->flash->stubs_take_half);
+}
+
+bool flash_relieves_copies(const struct node *node)
+{
+    return node->flash != NULL && LOAD(node->flash->relieves_copies);
+}
+
 bool flash_will_make_room(const struct node *node, bool in_led)
 {
     const struct flash *flash = node->flash;
-    return flash != NULL && !LOAD(flash->is_at_a_loss[in_led ? SIDE_LED : SIDE_COPIED]) &&
-           (in_led || (LOAD(flash->takes_copies) && !LOAD(flash->file.is_stalled))) &&
-           !LOAD(flash->is_forced);
+    if (flash == NULL || LOAD(flash->is_forced)) {
+        return false;
+    }
+    if (in_led) {
+        return !LOAD(flash->is_at_a_loss[SIDE_LED]) && flash_moves_first(node);
+    }
+    return !LOAD(flash->is_at_a_loss[SIDE_COPIED]) && LOAD(flash->takes_copies) &&
+           !LOAD(flash->file.is_stalled);
 }
 
 bool flash_holds_writes(const struct node *node)
@@ -345,7 +449,7 @@ uint64_t flash_wait_ms(const struct node *node, uint64_t now_ms)
 static bool is_worth_waiting(const struct node *node)
 {
     const struct flash *flash = node->flash;
-    const bool led_move = !LOAD(flash->is_at_a_loss[SIDE_LED]);
+    const bool led_move = !LOAD(flash->is_at_a_loss[SIDE_LED]) && !LOAD(flash->has_few_movable);
     const bool copies_move = LOAD(flash->has_copies) && flash_will_make_room(node, false);
     return flash_free_bytes(node) > 0 && !LOAD(flash->is_full) && (led_move || copies_move);
 }
@@ -366,6 +470,12 @@ static uint64_t import_room(const struct node *node)
         return (uint64_t)free_bytes / 2;
     }
     return is_worth_waiting(node) ? 0 : (uint64_t)least;
+}
+
+static bool refill_waits(const struct node *node)
+{
+    return LOAD(node->flash->refills_may_wait) && LOAD(node->ledger.copies_wait_for_flash) &&
+           node_kept_memory(node) >= LOAD(node->flash->memory_max);
 }
 
 void flash_write_info(struct buf *out, struct node *node, const struct call *call)
@@ -393,6 +503,7 @@ void flash_write_info(struct buf *out, struct node *node, const struct call *cal
         {"rewritten_bytes", LOAD(file->rewritten_bytes)},
         {"written_bytes", LOAD(file->written_bytes)},
         {"write_failed", LOAD(file->write_error) != 0},
+        {"refill_rate", refill_waits(node) ? LOAD(node->config.flash_write_rate) : 0},
         {"reads", LOAD(flash->reads.count)},
         {"read_bytes", LOAD(file->read_bytes)},
         {"open_reads", LOAD(flash->reads.open_count)},

@@ -84,11 +84,35 @@ void flash_tick(struct worker *worker, uint64_t now_ms);
 
 /* ---- the memory limit ---- */
 
+/* True while room is made by moving values alone. False if few values can move, or the file takes
+ * none: the policy then chooses among all values in memory. Any thread. */
+bool flash_moves_first(const struct node *node);
 /* Moves values out, until the led slots have shrunk by `wanted` bytes. Returns by how many they
- * have. It evicts the keys whose values the file refuses; and if it `is_urgent`, also those for
- * which the disk is too slow. Call it before evicting. A worker or a helper, without a slot's lock.
- */
+ * have. If it `is_urgent`, it searches for longer. A worker or a helper, without a slot's lock. */
 int64_t flash_make_room(struct worker *thread, int64_t wanted, bool is_urgent);
+
+enum flash_move {
+    FLASH_MOVED,
+    FLASH_IN_USE,    /* a request or a transaction needs the value; it can move afterwards */
+    FLASH_BUSY,      /* the disk is a little behind */
+    FLASH_REFUSED,   /* the disk is far behind or has failed, or --flash-write-rate is used up */
+    FLASH_FULL,      /* no page is free */
+    FLASH_IMMOVABLE, /* such a value never moves */
+};
+
+/* Moves a value that the policy has chosen in a led slot, and adds the bytes that this frees to
+ * *freed. Slot lock held. */
+enum flash_move flash_move_chosen(struct worker *thread, struct slot *slot, struct keyspace *keys,
+                                  const struct object *object, uint64_t *freed);
+/* True if keys that are on flash take half of the memory for the led keys that may be evicted. Only
+ * then are they worth evicting for memory. Any thread. */
+bool flash_stubs_take_half(const struct node *node);
+/* True if this node would gain next to no memory if its primaries evicted keys that are on flash.
+ * Any thread; also without flash. */
+bool flash_relieves_copies(const struct node *node);
+/* Suspends --flash-write-rate for a moment, for a refill that must not wait. Any thread. */
+void flash_hurry(struct node *node);
+
 /* True while flash is about to shrink the led slots, or the copied ones. Eviction should wait for
  * that. Any thread; also without flash. */
 bool flash_will_make_room(const struct node *node, bool in_led);

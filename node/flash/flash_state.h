@@ -45,10 +45,16 @@ struct flash {
     /* worker 0 */
     uint64_t survey_at_ms;
     unsigned aged_slot; /* where mover_forget goes on */
+    uint64_t sample_at_ms;
+    double movable_bytes, immovable_bytes; /* in the led slots: see sample.c */
 
     /* any thread; worker 0 decides these at its ticks */
     _Atomic int64_t memory_max; /* with more keys and values, values move out */
     _Atomic bool is_full, has_copies, takes_copies;
+    _Atomic bool refills_may_wait;                 /* see pace_refills */
+    _Atomic bool moves_kept_copies;                /* see admit_kept_copies */
+    _Atomic bool has_few_movable;                  /* see sample.c */
+    _Atomic bool stubs_take_half, relieves_copies; /* see flash.h */
     _Atomic uint64_t live_bytes, free_bytes;
     _Atomic uint64_t capacity; /* see space_capacity */
 
@@ -56,6 +62,8 @@ struct flash {
     _Atomic int64_t led_bytes, kept_bytes;  /* see flash_count_slots */
     _Atomic int64_t debt;                   /* see flash_debt */
     _Atomic bool is_at_a_loss[FLASH_SIDES]; /* no value can move now */
+    _Atomic bool refuses_led;         /* the file has not taken the last value of a led slot */
+    _Atomic uint64_t copy_delayed_ms; /* when a replica's value last had to wait; coarse clock */
     _Atomic bool is_forced;
     _Atomic(const char *) failure; /* see flash_failure */
     _Atomic bool stays;            /* see flash_set_stays */
@@ -116,13 +124,18 @@ enum flash_fetched loads_fetch(struct node *node, struct worker *thread, struct 
 /* Goes on with the failed loads whose slots were busy. `worker` NULL: drops them. */
 void loads_retry_failures(struct flash_thread *own, struct worker *worker);
 
-/* ---- calls.c, mover.c and collector.c ---- */
+/* ---- calls.c, mover.c, sample.c and collector.c ---- */
 
 /* Installed as node->call_with_values. */
 void flash_call(struct call *call, void (*run)(struct call *call));
 /* Has searches look at some slots again, since a value can become movable without a change of its
  * slot's size. Worker 0, at each survey. */
-void mover_forget(struct flash *flash);
+void mover_forget(struct flash *flash, unsigned slot_count);
+/* True if a value without a stub has a type, a size and an expiry with which it may move. */
+bool mover_is_worth_writing(const struct worker *thread, struct keyspace *keys,
+                            const struct object *object);
+/* Decides has_few_movable. Worker 0, at each survey. */
+void sample_values(struct worker *worker, uint64_t now_ms);
 /* The collector's thread; `node` is a struct node. */
 void *collector_run(void *node);
 

@@ -24,7 +24,6 @@
 #define URGENT_SEARCHES (SLOT_COUNT / LED_STEPS_MAX)
 #define LOOK_STEPS 8              /* a look at some keys takes as long as passing so many slots */
 #define SIZE_UNIT 256             /* of barren_size; less than any value that moves */
-#define FORGOTTEN_SLOTS 16        /* at each survey: all of them in about a minute */
 #define ROUND_BYTES (256u * 1024) /* that a worker moves at least, before it looks at the clock */
 #define ROUND_US 1000
 #define DEBT_TIMES 2 /* a full file evicts so many bytes for each one that it takes */
@@ -35,42 +34,51 @@ struct filter {
     const struct worker *thread;
     struct keep_rules rules;
     bool *has_found; /* set for each value that may move, now or soon */
-    uint64_t record_size_max;
     uint32_t now_ms; /* as in object_needed_ms */
     uint32_t needed_ms;
     bool is_forced;
+    bool writes_kept;
 };
 
 /* ---- which values may move ---- */
 
-static bool is_worth_writing(const struct filter *filter, struct keyspace *keys,
-                             const struct object *object)
+bool mover_is_worth_writing(const struct worker *thread, struct keyspace *keys,
+                            const struct object *object)
 {
+    const struct flash *flash = thread->node->flash;
     const size_t size = object_flash_size(object);
     const size_t key_size = object_key(object).size;
     if (size == 0 || size > FLASH_VALUE_SIZE_MAX || key_size > FLASH_KEY_SIZE_MAX ||
-        record_size(key_size, size) > filter->record_size_max) {
+        record_size(key_size, size) > flash_page_size(&flash->file)) {
         return false;
     }
-    if (filter->is_forced) { /* a short string that was edited would change its encoding */
+    if (LOAD(flash->is_forced)) { /* a short string that was edited would change its encoding */
         return size > EMBEDDED_SIZE_MAX || !object_is_edited(object);
     }
     return size >= FLASH_VALUE_SIZE_MIN &&
            (!object_is_compressed(object) || object_stored(object).size >= MEMORY_SIZE_MIN) &&
            !(object_expires(object) &&
-             keyspace_expire_at_ms(keys, object) < filter->thread->now_wall_ms + EXPIRY_MARGIN_MS);
+             keyspace_expire_at_ms(keys, object) < thread->now_wall_ms + EXPIRY_MARGIN_MS);
 }
 
-/* A kept value is never written. But one that is in the file already may leave the memory again, or
+/* A kept value is not written. But one that is in the file already may leave the memory again, or
  * reading such values would fill the memory without bound. */
+static bool may_move(const struct filter *filter, struct keyspace *keys,
+                     const struct object *object)
+{
+    if (object_has_stub(object)) {
+        return !object_is_absent(object);
+    }
+    return mover_is_worth_writing(filter->thread, keys, object) &&
+           (filter->writes_kept || !keep_rules_keep(&filter->rules, keyspace_number(keys),
+                                                    object_key(object), object_expires(object)));
+}
+
 static bool spares(const struct evictor_filter *base, struct keyspace *keys,
                    const struct object *object)
 {
     const struct filter *filter = (const struct filter *)base;
-    if (object_has_stub(object) ? object_is_absent(object)
-                                : !is_worth_writing(filter, keys, object) ||
-                                      keep_rules_keep(&filter->rules, keyspace_number(keys),
-                                                      object_key(object), object_expires(object))) {
+    if (!may_move(filter, keys, object)) {
         return true;
     }
     *filter->has_found = true;
@@ -82,18 +90,17 @@ static bool spares_all(const struct evictor_filter *base, const struct keyspace 
 {
     const struct filter *filter = (const struct filter *)base;
     return keep_rules_of_database(&filter->rules, keyspace_number(keys)) == EVICT_NEVER &&
-           !LOAD(filter->thread->node->flash->has_loaded_kept);
+           !filter->writes_kept && !LOAD(filter->thread->node->flash->has_loaded_kept);
 }
 
-static struct filter filter_of(const struct worker *thread, struct flash_search *search)
+static struct filter filter_of(const struct worker *thread, bool *has_found)
 {
     const struct flash *flash = thread->node->flash;
     const bool is_full = node_kept_memory(thread->node) > LOAD(thread->node->ledger.full_max);
     return (struct filter){.base = {.spares = spares, .spares_all = spares_all},
                            .thread = thread,
-                           .has_found = &search->has_found,
+                           .has_found = has_found,
                            .rules = worker_keep_rules(thread),
-                           .record_size_max = flash_page_size(&flash->file),
                            .now_ms = flash_now_ms() | 1,
                            .needed_ms = is_full ? FULL_NEEDED_MS : NEEDED_MS,
                            .is_forced = LOAD(flash->is_forced)};
@@ -112,6 +119,23 @@ static bool is_at_rest(const struct slot *slot)
 }
 
 /* ---- one value ---- */
+
+static bool is_refusal(enum append_result result)
+{
+    return result == APPEND_LATER || result == APPEND_REFUSED;
+}
+
+static void note_result(struct flash *flash, enum flash_side side, enum append_result result)
+{
+    if (side == SIDE_LED && is_refusal(result) != LOAD(flash->refuses_led)) {
+        atomic_store(&flash->refuses_led, is_refusal(result));
+    }
+    if (side == SIDE_COPIED && (result == APPEND_BUSY || result == APPEND_LATER) &&
+        LOAD(flash->refills_may_wait)) {
+        atomic_store(&flash->copy_delayed_ms, clock_coarse_ms());
+        atomic_store(&flash->file.node->ledger.copies_wait_for_flash, true);
+    }
+}
 
 /* Adds the freed bytes to *freed. Slot lock held. */
 static enum append_result move(struct node *node, const struct slot *slot, struct keyspace *keys,
@@ -133,6 +157,7 @@ static enum append_result move(struct node *node, const struct slot *slot, struc
     const enum append_result result =
         flash_file_append(&flash->file, leads ? STREAM_LED : STREAM_COPIED, &record, &stub);
     object_end_read(savepoint);
+    note_result(flash, side_of(slot), result);
     if (result == APPENDED) {
         keyspace_unload(keys, object, stub);
         stub_count(&stub, -1);
@@ -145,6 +170,26 @@ static enum append_result move(struct node *node, const struct slot *slot, struc
         atomic_fetch_add(&flash->debt, DEBT_TIMES * (int64_t)record.value.size);
     }
     return result;
+}
+
+enum flash_move flash_move_chosen(struct worker *thread, struct slot *slot, struct keyspace *keys,
+                                  const struct object *object, uint64_t *freed)
+{
+    bool is_movable = false;
+    const struct filter filter = filter_of(thread, &is_movable);
+    if (spares(&filter.base, keys, object) || !is_at_rest(slot)) {
+        return is_movable ? FLASH_IN_USE : FLASH_IMMOVABLE;
+    }
+    int64_t bytes = 0;
+    switch (move(thread->node, slot, keys, object, &bytes)) {
+    case APPEND_BUSY:
+        return LOAD(thread->node->flash->file.is_stalled) ? FLASH_REFUSED : FLASH_BUSY;
+    case APPEND_LATER: return FLASH_REFUSED;
+    case APPEND_REFUSED: return LOAD(thread->node->flash->is_full) ? FLASH_FULL : FLASH_REFUSED;
+    case APPENDED: break;
+    }
+    *freed += bytes > 0 ? (uint64_t)bytes : 0;
+    return FLASH_MOVED;
 }
 
 /* ---- searching ---- */
@@ -165,7 +210,11 @@ static unsigned look_in_slot(struct worker *thread, struct flash_search *search,
         search->has_found = LOAD(thread->node->flash->is_forced);
     }
     const bool is_barren = !search->has_found && size <= LOAD(*barren_size);
-    is_barren ? evictor_skip(evictor) : evictor_look(evictor, keys_of(slot));
+    if (is_barren) {
+        evictor_skip(evictor);
+    } else {
+        evictor_look(evictor, keys_of(slot));
+    }
     if (evictor->cursor == 0) {
         atomic_store_explicit(barren_size, search->has_found ? 0 : size, memory_order_relaxed);
     }
@@ -186,7 +235,7 @@ static unsigned look(struct worker *thread, struct flash_search *search, enum fl
         steps = look_in_slot(thread, search, slot);
     } else {
         evictor_skip(evictor);
-        /* Its values can move when its transaction ends. Eviction would take all keys on flash. */
+        /* Its values can move when its transaction ends. No key must be evicted meanwhile. */
         if (is_locked && side_of(slot) == side &&
             LOAD(thread->node->flash->barren_size[slot->copy.index]) == 0) {
             evictor->fruitless = 0;
@@ -198,13 +247,9 @@ static unsigned look(struct worker *thread, struct flash_search *search, enum fl
     return steps;
 }
 
-/* What becomes of a value that the file does not take. */
-enum fallback { KEEP, EVICT_UNLESS_BUSY, EVICT };
-
-/* Moves the best candidate, if it still is one. If it cannot move, it is also the key to evict: the
- * policy alone would choose keys that are on flash, and free very little with each. */
+/* Moves the best candidate, if it still is one. */
 static enum append_result take(struct worker *thread, struct evictor *evictor, enum flash_side side,
-                               enum fallback fallback, int64_t *freed)
+                               int64_t *freed)
 {
     struct node *node = thread->node;
     struct slot *slot = &node->slots[evictor_choose(evictor, node->store)];
@@ -218,15 +263,6 @@ static enum append_result take(struct worker *thread, struct evictor *evictor, e
     if (object != NULL && !spares(evictor->filter, keys, object)) {
         result = move(node, slot, keys, object, freed);
     }
-    if (result == APPEND_REFUSED ? fallback != KEEP : result == APPEND_BUSY && fallback == EVICT) {
-        const size_t size = object_memory(object);
-        const bool is_full = result == APPEND_REFUSED && LOAD(node->flash->is_full);
-        if (node->flash->evict(thread, slot, keys, object,
-                               is_full ? EVICTED_FOR_FLASH_FILE : EVICTED_FOR_SLOW_DISK)) {
-            *freed += (int64_t)size;
-            result = APPENDED;
-        }
-    }
     slot_unlock(slot);
     return result;
 }
@@ -237,13 +273,13 @@ struct moved {
 };
 
 /* Moves values of one side, until `wanted` bytes are freed or the search gives up. */
-static struct moved search(struct worker *thread, enum flash_side side, int64_t wanted,
-                           enum fallback fallback)
+static struct moved search(struct worker *thread, enum flash_side side, int64_t wanted)
 {
     struct flash *flash = thread->node->flash;
     struct flash_search *own = &flash_thread_of(thread)->searches[side];
     struct evictor *evictor = &own->evictor;
-    const struct filter filter = filter_of(thread, own);
+    struct filter filter = filter_of(thread, &own->has_found);
+    filter.writes_kept = side == SIDE_COPIED && LOAD(flash->moves_kept_copies);
     const unsigned steps_max = evictor->fruitless >= SLOT_COUNT ? LAST_STEPS_MAX
                                : side == SIDE_COPIED            ? COPIED_STEPS_MAX
                                                                 : LED_STEPS_MAX;
@@ -258,35 +294,33 @@ static struct moved search(struct worker *thread, enum flash_side side, int64_t 
             !(evictor_has_candidates(evictor) && steps >= steps_max / 2)) {
             steps += look(thread, own, side);
         } else {
-            result = take(thread, evictor, side, fallback, &freed);
+            result = take(thread, evictor, side, &freed);
             steps = freed > before ? 0 : steps + 1;
         }
     }
     evictor->filter = NULL;
     evictor->fruitless = evictor->fruitless < SLOT_COUNT ? evictor->fruitless : SLOT_COUNT;
     const bool is_at_a_loss =
-        evictor->fruitless == SLOT_COUNT || (side == SIDE_COPIED && result == APPEND_REFUSED);
+        evictor->fruitless == SLOT_COUNT || (side == SIDE_COPIED && is_refusal(result));
     if (is_at_a_loss != LOAD(flash->is_at_a_loss[side]) && (is_at_a_loss || freed > 0)) {
         atomic_store(&flash->is_at_a_loss[side], is_at_a_loss);
     }
     return (struct moved){freed, is_at_a_loss || result != APPENDED};
 }
 
-void mover_forget(struct flash *flash)
+void mover_forget(struct flash *flash, unsigned slot_count)
 {
-    for (unsigned i = 0; i < FORGOTTEN_SLOTS; i++) {
+    for (unsigned i = 0; i < slot_count; i++) {
         atomic_store(&flash->barren_size[flash->aged_slot++ % SLOT_COUNT], 0);
     }
 }
 
 int64_t flash_make_room(struct worker *thread, int64_t wanted, bool is_urgent)
 {
-    const enum fallback fallback =
-        is_urgent || LOAD(thread->node->flash->file.is_stalled) ? EVICT : EVICT_UNLESS_BUSY;
     struct moved moved = {0, false};
     for (unsigned left = is_urgent ? URGENT_SEARCHES : 1;
          left > 0 && moved.bytes == 0 && !moved.has_ended; left--) {
-        moved = search(thread, SIDE_LED, wanted < ROUND_BYTES ? wanted : ROUND_BYTES, fallback);
+        moved = search(thread, SIDE_LED, wanted < ROUND_BYTES ? wanted : ROUND_BYTES);
     }
     return moved.bytes;
 }
@@ -295,7 +329,7 @@ int64_t flash_make_room(struct worker *thread, int64_t wanted, bool is_urgent)
 static void move_used_in(struct worker *worker, struct slot *slot, struct keyspace *keys,
                          uint64_t hash)
 {
-    struct flash_search unused;
+    bool unused;
     const struct filter filter = filter_of(worker, &unused);
     for (; keys != NULL; keys = keyspace_next(keys)) {
         const struct object *object = keyspace_find_by_hash(keys, hash);
@@ -336,11 +370,13 @@ void flash_step(struct worker *worker)
             return;
         }
         const struct moved copied = LOAD(node->flash->has_copies) || is_forced
-                                        ? search(worker, SIDE_COPIED, wanted, KEEP)
+                                        ? search(worker, SIDE_COPIED, wanted)
                                         : (struct moved){0, true};
-        const struct moved led = copied.bytes < wanted
-                                     ? search(worker, SIDE_LED, wanted - copied.bytes, KEEP)
-                                     : (struct moved){0, false};
+        /* The last movable values are the hot ones. */
+        struct moved led = {.has_ended = LOAD(node->flash->has_few_movable)};
+        if (!led.has_ended && copied.bytes < wanted) {
+            led = search(worker, SIDE_LED, wanted - copied.bytes);
+        }
         if ((copied.has_ended && led.has_ended) || copied.bytes + led.bytes >= excess ||
             is_forced) {
             return;

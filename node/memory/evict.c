@@ -1,5 +1,6 @@
 #include "node/memory/evict.h"
 
+#include "node/core/peers.h"
 #include "node/core/tenancy.h"
 #include "node/core/worker.h"
 #include "node/flash/flash.h"
@@ -30,24 +31,67 @@ static bool is_in_scope(struct slot *slot, const struct evict_scope *scope)
             databases_memory(slot_keys(slot)) <= scope->slot_bytes_max);
 }
 
-/* Spares kept keys, and the keys of other tenants than the scope's. */
+static bool is_for_own_memory(const struct evict_scope *scope)
+{
+    return !scope->only_on_flash && scope->replica == COPY_PEER_NONE && scope->tenant == NULL;
+}
+
+/* True if a value on flash takes some of what is short: the file, a tenant's limit, or the memory
+ * of a replica that cannot use flash. */
+static bool counts_flash(const struct node *node, const struct evict_scope *scope)
+{
+    if (scope->replica != COPY_PEER_NONE) {
+        return atomic_load(&peers_at(node->peers, scope->replica)->room.lacks_flash);
+    }
+    return !is_for_own_memory(scope);
+}
+
+/* Spares kept keys, and the keys of other tenants than the scope's. It also spares the *last
+ * resorts* until a whole round has found nothing else: the newest large value, and keys that would
+ * free almost nothing because their values are on flash. */
 struct filter {
     struct evictor_filter base;
     struct keep_rules rules;
     const struct tenant *tenant;
     bool only_on_flash;
+    bool spares_absent;
+    uint64_t newest_hash; /* of the newest large value's key, if it is in this slot; or 0 */
+    enum last_resorts *last_resorts;
 };
 
-static bool spares(const struct evictor_filter *base, struct keyspace *keys,
-                   const struct object *object)
+static bool is_last_resort(const struct filter *filter, const struct object *object)
 {
-    const struct filter *filter = (const struct filter *)base;
+    return (filter->spares_absent && object_is_absent(object)) ||
+           (filter->newest_hash != 0 && key_hash(object_key(object)) == filter->newest_hash);
+}
+
+static bool must_stay(const struct filter *filter, struct keyspace *keys,
+                      const struct object *object)
+{
     const unsigned database = keyspace_number(keys);
     const struct bytes key = object_key(object);
     return (filter->only_on_flash && !object_has_stub(object)) ||
            (filter->tenant != NULL &&
             tenants_find(filter->rules.tenants, database, key) != filter->tenant) ||
            keep_rules_keep(&filter->rules, database, key, object_expires(object));
+}
+
+static bool spares(const struct evictor_filter *base, struct keyspace *keys,
+                   const struct object *object)
+{
+    const struct filter *filter = (const struct filter *)base;
+    if (must_stay(filter, keys, object)) {
+        return true;
+    }
+    if (!is_last_resort(filter, object)) {
+        *filter->last_resorts = LAST_RESORTS_UNSEEN;
+        return false;
+    }
+    if (*filter->last_resorts == LAST_RESORTS_TAKEN) {
+        return false;
+    }
+    *filter->last_resorts = LAST_RESORTS_SPARED;
+    return true;
 }
 
 static bool spares_all(const struct evictor_filter *base, const struct keyspace *keys)
@@ -64,13 +108,51 @@ static bool spares_all(const struct evictor_filter *base, const struct keyspace 
     return rule == EVICT_NEVER || (rule == EVICT_EXPIRING && keyspace_expiry_count(keys) == 0);
 }
 
-static struct filter filter_of(const struct worker *worker, const struct evict_scope *scope)
+static inline struct filter filter_of(const struct worker *worker, struct evictor *evictor,
+                                      const struct evict_scope *scope, const struct slot *slot)
 {
     assert(scope->tenant == NULL || worker->tenancy != NULL);
-    return (struct filter){{.spares = spares, .spares_all = spares_all},
-                           worker_keep_rules(worker),
-                           scope->tenant,
-                           scope->only_on_flash};
+    const struct node *node = worker->node;
+    struct filter filter = {.base = {.spares = spares, .spares_all = spares_all},
+                            .rules = worker_keep_rules(worker),
+                            .tenant = scope->tenant,
+                            .only_on_flash = scope->only_on_flash,
+                            .last_resorts = &evictor->last_resorts};
+    if (TORC_UNLIKELY(node->flash != NULL)) {
+        filter.spares_absent = !counts_flash(node, scope) && !flash_stubs_take_half(node);
+    }
+    if (TORC_UNLIKELY(slot->copy.index == atomic_load(&node->ledger.spared_slot)) &&
+        worker->now_monotonic_ms < atomic_load(&node->ledger.spared_until_ms)) {
+        filter.newest_hash = atomic_load(&node->ledger.spared_hash);
+    }
+    /* A tenant's keys may be very few in a large slot, and so may the values in memory. */
+    filter.base.is_thorough = (scope->tenant != NULL || filter.spares_absent) && !evictor->is_dry;
+    return filter;
+}
+
+/* False if the evictor can do without the filter, which is faster. */
+static bool adds_to_policy(const struct filter *filter)
+{
+    return filter->rules.groups != NULL || filter->rules.tenants != NULL || filter->only_on_flash ||
+           filter->spares_absent || filter->newest_hash != 0 ||
+           *filter->last_resorts == LAST_RESORTS_TAKEN;
+}
+
+static enum evict_progress end_fruitless_round(const struct worker *worker, struct evictor *evictor,
+                                               const struct evict_scope *scope)
+{
+    /* The slots that the round had to skip may have better keys. */
+    const bool may_have_others = evictor->doubtful_rounds > 0 || node_has_busy_slots(worker->node);
+    evictor->fruitless = 0;
+    evictor->doubtful_rounds -= evictor->doubtful_rounds > 0;
+    if (evictor->last_resorts == LAST_RESORTS_SPARED && !scope->spares_last_resorts) {
+        evictor->last_resorts = may_have_others ? LAST_RESORTS_UNSEEN : LAST_RESORTS_TAKEN;
+        evictor->is_dry = false;
+        return EVICT_MORE;
+    }
+    evictor->last_resorts = LAST_RESORTS_UNSEEN;
+    evictor->is_dry = key_groups_exist(node_groups(worker->node)) || worker->tenancy != NULL;
+    return EVICT_NONE;
 }
 
 /* Lets the evictor look at some keys. If the node does not serve the slot, it is skipped. */
@@ -84,10 +166,7 @@ static enum evict_progress look(struct worker *worker, struct evictor *evictor,
     }
     /* A whole round found no key that may be evicted. Half of the slots may be copies. */
     if (index == SLOT_COUNT || evictor->fruitless >= 2 * SLOT_COUNT) {
-        evictor->fruitless = 0;
-        evictor->doubtful_rounds -= evictor->doubtful_rounds > 0;
-        evictor->is_dry = key_groups_exist(node_groups(node)) || worker->tenancy != NULL;
-        return EVICT_NONE;
+        return end_fruitless_round(worker, evictor, scope);
     }
     evictor_jump(evictor, index);
     struct slot *slot = &node->slots[index];
@@ -100,14 +179,12 @@ static enum evict_progress look(struct worker *worker, struct evictor *evictor,
         evictor->doubtful_rounds = DOUBTFUL_ROUNDS;
     }
     if (may_delete && is_in_scope(slot, scope)) {
-        struct filter filter = filter_of(worker, scope);
+        struct filter filter = filter_of(worker, evictor, scope, slot);
         if (!key_groups_hold_keys(filter.rules.groups) &&
             !key_groups_use_slot(filter.rules.groups, (uint16_t)index, true)) {
             filter.rules.groups = NULL;
         }
-        const bool is_plain =
-            filter.rules.groups == NULL && filter.rules.tenants == NULL && !scope->only_on_flash;
-        evictor->filter = is_plain ? NULL : &filter.base;
+        evictor->filter = adds_to_policy(&filter) ? &filter.base : NULL;
         evictor_look(evictor, slot_keys(slot));
         evictor->filter = NULL;
     } else {
@@ -153,12 +230,6 @@ bool evict_one(struct worker *worker, struct slot *slot, struct keyspace *keys,
     return may_evict;
 }
 
-/* Only this node's own memory gains nothing from the bytes of a value that is on flash. */
-static bool counts_flash(const struct evict_scope *scope)
-{
-    return scope->only_on_flash || scope->replica != COPY_PEER_NONE || scope->tenant != NULL;
-}
-
 /* Large values are evicted one at a time, so that each worker sees what the last one has freed.
  * True: call end_large after the deletion. */
 static bool begin_large(struct node *node, const struct evict_scope *scope)
@@ -179,7 +250,41 @@ static void end_large(struct node *node)
     assert(was_held);
 }
 
-/* Deletes the best candidate, if it still is one. */
+/* Moves the victim's value to flash, or else evicts its key. Slot lock held. */
+static enum evict_progress remove_victim(struct worker *worker, const struct evict_scope *scope,
+                                         struct slot *slot, struct keyspace *keys,
+                                         const struct object *victim, uint64_t *bytes)
+{
+    struct node *node = worker->node;
+    enum eviction_cause cause = scope->cause;
+    if (TORC_UNLIKELY(node->flash != NULL) && is_for_own_memory(scope)) {
+        switch (flash_move_chosen(worker, slot, keys, victim, bytes)) {
+        case FLASH_MOVED: return EVICT_DONE;
+        case FLASH_IN_USE: return EVICT_MORE;
+        case FLASH_BUSY:
+            if (scope->waits_for_disk) {
+                return EVICT_NEEDLESS;
+            }
+            cause = EVICTED_FOR_SLOW_DISK;
+            break;
+        case FLASH_REFUSED: cause = EVICTED_FOR_SLOW_DISK; break;
+        case FLASH_FULL: cause = EVICTED_FOR_FLASH_FILE; break;
+        case FLASH_IMMOVABLE: break;
+        }
+    }
+    const uint64_t size = object_memory(victim);
+    if (size >= BUDGET_LARGE && !begin_large(node, scope)) {
+        return EVICT_NEEDLESS;
+    }
+    *bytes += size + (counts_flash(node, scope) ? object_absent_size(victim) : 0);
+    evict_key(worker, slot, keys, victim, cause);
+    if (size >= BUDGET_LARGE) {
+        end_large(node);
+    }
+    return EVICT_DONE;
+}
+
+/* Removes the best candidate, if it still is one. */
 static enum evict_progress take(struct worker *worker, struct evictor *evictor,
                                 const struct evict_scope *scope, uint64_t *bytes)
 {
@@ -192,29 +297,19 @@ static enum evict_progress take(struct worker *worker, struct evictor *evictor,
     struct keyspace *keys = slot_keys(slot);
     const struct object *victim =
         maintenance_may_delete(worker, slot) ? evictor_claim(evictor, &keys) : NULL;
-    const struct filter filter = filter_of(worker, scope);
+    const struct filter filter = filter_of(worker, evictor, scope, slot);
     if (victim != NULL && (object_memory(victim) > scope->value_bytes_max ||
                            spares(&filter.base, keys, victim) || !tenancy_is_current(worker))) {
         victim = NULL;
     }
-    if (victim != NULL) {
-        const uint64_t size = object_memory(victim);
-        if (size >= BUDGET_LARGE && !begin_large(node, scope)) {
-            slot_unlock(slot);
-            return EVICT_NEEDLESS;
-        }
-        *bytes += size + (counts_flash(scope) ? object_absent_size(victim) : 0);
-        evict_key(worker, slot, keys, victim, scope->cause);
-        if (size >= BUDGET_LARGE) {
-            end_large(node);
-        }
-    }
+    const enum evict_progress progress =
+        victim == NULL ? EVICT_MORE : remove_victim(worker, scope, slot, keys, victim, bytes);
     slot_unlock(slot);
     if (evictor_due(evictor, node->store)) {
         const uint64_t led = (uint64_t)ledger_budget(node).slots.led_permille;
         store_fit_eviction(node->store, node_key_count(node) * led / 1000);
     }
-    return victim != NULL ? EVICT_DONE : EVICT_MORE;
+    return progress;
 }
 
 bool evict_should_wait(const struct node *node)

@@ -27,13 +27,15 @@ struct evict_scope {
     const _Atomic int64_t *led_max;
     const struct tenant *tenant; /* only its keys; NULL = all */
     bool only_on_flash;          /* only keys whose values are */
+    bool waits_for_disk;         /* a value that flash will take in a moment is not evicted */
+    bool spares_last_resorts;    /* even if no other key may go: see struct filter in evict.c */
 };
 
 struct eviction {
-    uint64_t bytes;   /* that were evicted */
+    uint64_t bytes;   /* that were evicted, or moved to flash */
     bool found_none;  /* a whole round has found no more keys that may be evicted; or no lease */
     bool is_dry;      /* neither this search nor the last whole round has found such a key */
-    bool is_needless; /* another worker is making the room */
+    bool is_needless; /* another worker is making the room, or the disk is */
 };
 
 /* True while a search index has yet to free the entries of many deleted keys. Entries are often
@@ -45,8 +47,9 @@ bool evict_holds_writes(const struct node *node);
 bool evict_one(struct worker *worker, struct slot *slot, struct keyspace *keys,
                const struct object *object, enum eviction_cause cause);
 
-/* Evicts until `wanted` bytes are gone, but for no longer than a client may wait unnoticed. No slot
- * lock may be held. */
+/* Evicts until `wanted` bytes are gone, but for no longer than a client may wait unnoticed. If this
+ * node's memory is short, a chosen value moves to flash instead where it can. No slot lock may be
+ * held. */
 struct eviction evict_some(struct worker *worker, struct evictor *evictor,
                            const struct evict_scope *scope, uint64_t wanted);
 

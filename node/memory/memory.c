@@ -83,6 +83,9 @@ uint64_t memory_shortage(struct node *node)
         return 0;
     }
     const struct budget budget = ledger_budget(node);
+    if (budget_paces_refills(&budget) && budget.refused == 0) {
+        return 0;
+    }
     if (budget_credit(&budget) == 0) {
         return (uint64_t)(budget.slots.awaited + budget.slots.missing);
     }
@@ -153,7 +156,8 @@ static struct eviction evict(struct worker *worker, struct room_wish wish)
     if (TORC_UNLIKELY(LOAD(worker->node->uses_compression))) {
         freed = compression_make_room(worker, wish.bytes);
     }
-    if (TORC_UNLIKELY(worker->node->flash != NULL) && freed < wish.bytes) {
+    if (TORC_UNLIKELY(worker->node->flash != NULL) && freed < wish.bytes &&
+        flash_moves_first(worker->node)) {
         const int64_t moved =
             flash_make_room(worker, wish.bytes - freed, freed < wish.urgent_bytes);
         wish.urgent_bytes = moved > 0 ? 0 : wish.urgent_bytes; /* the next write goes on */
@@ -166,7 +170,8 @@ static struct eviction evict(struct worker *worker, struct room_wish wish)
                                       .replica = COPY_PEER_NONE,
                                       .slot_bytes_max = UINT64_MAX,
                                       .value_bytes_max = (uint64_t)wish.victim_max,
-                                      .led_max = wish.led_max};
+                                      .led_max = wish.led_max,
+                                      .waits_for_disk = freed >= wish.urgent_bytes};
     struct eviction done = {0};
     if (freed < wish.bytes) {
         done = evict_some(worker, &worker->evictor, &scope, (uint64_t)(wish.bytes - freed));

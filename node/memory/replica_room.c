@@ -18,15 +18,19 @@
 /* Other primaries may have small keys to evict. So a value that is much larger than the excess is
  * evicted only after so many requests of the replica have failed. */
 #define LARGE_SPARED 5
-/* The newest large value is spared for longer: the replica may be making room for it. */
-#define NEWEST_SPARED 10
+/* A value of up to 1/16 of --memory is never spared for its size. A flood of such values would
+ * otherwise cost all small keys, however hot. */
+#define ORDINARY_SHARE 16
+/* The newest large value is spared for longer, since the replica may be making room for it. So are
+ * keys on flash. */
+#define LAST_RESORTS_SPARED_FOR 10
 
 /* The most that one write evicts, and the largest value that it evicts. Larger writes have reserved
  * their memory. */
 #define ADMIT_BYTES_MAX (UINT64_C(2) * BUDGET_LARGE)
 #define KEY_COST 64 /* bytes that a key takes beside its name and value, at most */
 
-/* TORC.ROOM ID NUMBER PERMILLE */
+/* TORC.ROOM ID NUMBER PERMILLE [FLASH] */
 static bool note_request(struct call *call, struct peer *peer)
 {
     struct node *node = call->worker->node;
@@ -37,6 +41,7 @@ static bool note_request(struct call *call, struct peer *peer)
         return false;
     }
     const uint64_t until_ms = clock_monotonic_ms() + REPLICA_ROOM_MS;
+    atomic_store(&peer->room.lacks_flash, call->argc == 4);
     atomic_store(&peer->room.request, (uint64_t)number * 1000 + (uint64_t)permille);
     atomic_store(&peer->room.until_ms, until_ms);
     atomic_store(&node->replica_room_until_ms, until_ms);
@@ -63,10 +68,11 @@ void torc_room_command(struct call *call)
     struct peer *peer = node_id_parse(&id, call->argv[1]) == TORC_OK
                             ? peers_find(call->worker->node->peers, &id)
                             : NULL;
-    if (call->argc > 4) {
+    if (call->argc > 5 ||
+        (call->argc == 5 && !bytes_equal(call->argv[4], BYTES_LITERAL("flash")))) {
         call_reply_syntax_error(call);
     } else if (peer != NULL &&
-               (call->argc == 4 ? note_request(call, peer) : note_credit(call, peer))) {
+               (call->argc >= 4 ? note_request(call, peer) : note_credit(call, peer))) {
         reply_ok(call->reply);
     } else {
         reply_error(call->reply, "ERR the node is unknown, or a number is out of range");
@@ -93,16 +99,19 @@ static uint64_t committed_bytes(struct slot *slot)
     return all > uncommitted ? all - uncommitted : 0;
 }
 
-/* The size of the slots that the peer copies. Busy ones are left out: eviction skips them too. */
-static uint64_t copied_bytes(struct node *node, uint16_t peer)
+/* About what the slots that the peer copies take of its memory. Busy ones are left out: eviction
+ * skips them too. */
+static uint64_t copied_bytes(struct node *node, const struct peer *peer)
 {
+    const bool lacks_flash = atomic_load(&peer->room.lacks_flash);
     uint64_t bytes = 0;
     for (unsigned i = 0; i < SLOT_COUNT; i++) {
         struct slot *slot = &node->slots[i];
         if (slot_try_lock(slot)) {
-            bytes += copy_has_member(&slot->copy, peer)
-                         ? committed_bytes(slot) + flash_absent_in(node, (uint16_t)i)
-                         : 0;
+            if (copy_has_member(&slot->copy, peer->index)) {
+                bytes +=
+                    committed_bytes(slot) + (lacks_flash ? flash_absent_in(node, (uint16_t)i) : 0);
+            }
             slot_unlock(slot);
         }
     }
@@ -123,12 +132,10 @@ static void begin_request(struct worker *worker, struct peer *peer, uint64_t now
     room->begun_ms = now_ms;
     room->large_writes = large_writes;
     room->epoch = atomic_load(&node->epoch);
-    room->excess = copied_bytes(node, peer->index) / 1000 * (1000 - room->served % 1000);
-    room->slot_bytes_max = room->failures < LARGE_SPARED ? 2 * room->excess : UINT64_MAX;
-    const uint64_t newest = atomic_load(&node->ledger.newest_large);
-    if (room->failures < NEWEST_SPARED && newest > 0 && newest <= room->slot_bytes_max) {
-        room->slot_bytes_max = newest - 1;
-    }
+    room->excess = copied_bytes(node, peer) / 1000 * (1000 - room->served % 1000);
+    const uint64_t ordinary = ledger_watermark(node, WATERMARK_LIMIT) / ORDINARY_SHARE;
+    const uint64_t most = 2 * room->excess > ordinary ? 2 * room->excess : ordinary;
+    room->slot_bytes_max = room->failures < LARGE_SPARED ? most : UINT64_MAX;
     evictor_init(&room->evictor, prng_next(&worker->prng));
 }
 
@@ -138,7 +145,9 @@ static void evict_excess(struct worker *worker, struct peer *peer)
     const struct evict_scope scope = {.cause = EVICTED_FOR_REPLICA,
                                       .replica = peer->index,
                                       .slot_bytes_max = room->slot_bytes_max,
-                                      .value_bytes_max = UINT64_MAX};
+                                      .value_bytes_max = UINT64_MAX,
+                                      .spares_last_resorts =
+                                          room->failures < LAST_RESORTS_SPARED_FOR};
     const uint64_t until_us = clock_monotonic_us() + MEMORY_SLICE_US;
     struct eviction done = {0};
     uint64_t bytes = 0;

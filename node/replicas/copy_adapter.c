@@ -32,6 +32,7 @@
  * Smaller slots fit into the overshoot, and credits bound their sum: see memory/replica_room.h. */
 #define LARGE_SLOT_SHARE 256
 #define LARGE_SLOT_BYTES (1024u * 1024)
+#define SLOWLY_PASSING_SHARE 16 /* of --memory; less than a full node has below its ceiling */
 
 static struct slot *slot_of(const struct copy_adapter *adapter, uint16_t slot)
 {
@@ -404,8 +405,10 @@ static bool incoming_reserve(void *context, uint16_t index, uint64_t size)
     const struct copy_adapter *adapter = context;
     struct slot *slot = slot_of(adapter, index);
     const bool needs_room = copy_needs_room(&slot->copy);
-    /* With flash, values move out as they arrive. */
-    const uint64_t passing = ledger_watermark(adapter->node, WATERMARK_LIMIT) / LARGE_SLOT_SHARE;
+    /* With flash, values move out as they arrive, unless a write rate holds them back. */
+    const bool has_rate = stat_read(&adapter->node->config.flash_write_rate) != 0;
+    const uint64_t passing = ledger_watermark(adapter->node, WATERMARK_LIMIT) /
+                             (has_rate ? SLOWLY_PASSING_SHARE : LARGE_SLOT_SHARE);
     size = size > passing && size <= flash_free_bytes(adapter->node) ? passing : size;
     const bool fits =
         size <= INT64_MAX / SLOT_COUNT && ledger_reserve_refill(adapter->node, size, needs_room);
@@ -445,6 +448,10 @@ static bool incoming_key(void *context, uint16_t slot, const struct copy_key *ke
     if (key->dump.data == NULL) {
         keyspace_delete(incoming, key->key, hash);
         return true;
+    }
+    const struct copy *copy = &slot_of(adapter, slot)->copy;
+    if (adapter->node->flash != NULL && copy->owner && copy->may_serve) {
+        flash_hurry(adapter->node); /* the slot is not served until this refill ends */
     }
     int result = keyspace_restore(incoming, key->key, hash, key->dump, key->expire_at_ms);
     if (result == TORC_ENOMEM) {

@@ -1,6 +1,7 @@
 #include "node/requests/fanout/room_request.h"
 
 #include "node/core/worker.h"
+#include "node/flash/flash.h"
 #include "node/requests/fanout/gather.h"
 #include "node/resp/number.h"
 
@@ -23,9 +24,11 @@ static void ask_for_room(struct worker *worker)
     const struct bytes argv[] = {BYTES_LITERAL("torc.room"),
                                  bytes_of(id),
                                  {number, format_uint64(number, request / 1000)},
-                                 {permille, format_uint64(permille, request % 1000)}};
+                                 {permille, format_uint64(permille, request % 1000)},
+                                 BYTES_LITERAL("flash")};
+    const bool has_flash = flash_relieves_copies(node) && node_may_use(node, FEATURE_ROOM_FLASH);
     worker->room_request = request;
-    notify_other_nodes(worker, argv, 4);
+    notify_other_nodes(worker, argv, has_flash ? 5 : 4);
 }
 
 /* While this node awaits slots, gives each other node an equal share of its free memory as credit.
