@@ -164,7 +164,7 @@ static struct contents walk_slot(const struct node *node, unsigned slot)
 static void measure_file(unsigned host)
 {
     const struct node *node = node_at(host);
-    if (node == NULL || node->flash == NULL || scenario.flash != FLASH_USUAL) {
+    if (node == NULL || node->flash == NULL || scenario.flash < FLASH_USUAL) {
         return;
     }
     const struct flash_file *file = &node->flash->file;

@@ -55,8 +55,11 @@ REPLACE(int, flash_start, struct node *node, flash_evictor *evict)
         node->config.flash_size =
             scenario.has_large_values ? 8u << 20 : (uint64_t)8 << draw(13, 15);
     }
+    if (scenario.flash == FLASH_ROOMY) {
+        node->config.flash_size = 32 * MEMORY_LIMIT;
+    }
     const int result = __real_flash_start(node, evict);
-    if (result == TORC_OK && node->flash != NULL && scenario.flash != FLASH_USUAL) {
+    if (result == TORC_OK && node->flash != NULL && scenario.flash < FLASH_USUAL) {
         flash_force(node, true);
     }
     return result;
@@ -82,6 +85,20 @@ REPLACE(void, stub_count, const struct stub *stub, int change)
     struct stub counted = *stub;
     counted.record_size = is_planted(LIVE_PAGE_REUSED) ? 0 : stub->record_size;
     __real_stub_count(&counted, change);
+}
+
+bool __real_flash_stubs_take_half(const struct node *node);
+REPLACE(bool, flash_stubs_take_half, const struct node *node)
+{
+    return is_planted(STUBS_EVICTED) || __real_flash_stubs_take_half(node);
+}
+
+int64_t __real_budget_credit(const struct budget *budget);
+REPLACE(int64_t, budget_credit, const struct budget *budget)
+{
+    struct budget seen = *budget;
+    seen.copies_wait_for_flash = budget->copies_wait_for_flash && !is_planted(REFILL_UNPACED);
+    return __real_budget_credit(&seen);
 }
 
 /* ---- the workload ---- */

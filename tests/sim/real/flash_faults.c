@@ -459,3 +459,88 @@ void flash_at_a_full_replica(struct client *client)
         }
     }
 }
+
+/* ---- files with room ---- */
+
+#define ROOMY_MEMORY (4 * MEMORY_LIMIT) /* with less, the write buffers alone make a node full */
+#define COLD_SIZE 32000
+#define COLD_KEYS (2 * ROOMY_MEMORY / COLD_SIZE) /* a half more than the memory holds */
+#define HOT_KEYS 20
+#define FLOOD_ROUNDS 50
+#define WRITE_RATE (ROOMY_MEMORY / 8)
+
+void flash_set_up_roomy(void)
+{
+    scenario = (struct scenario){.node_count = NODES, .copies = 2, .flash = FLASH_ROOMY};
+    APPEND(scenario.options, "--memory %ld --eviction %s ", ROOMY_MEMORY,
+           chance(0.7) ? "s3fifo" : "lru");
+}
+
+static long sum_of(struct client *client, const char *name)
+{
+    long sum = 0;
+    for (unsigned i = 0; i < NODES; i++) {
+        sum += metric(client, host_at(i), name);
+    }
+    return sum;
+}
+
+static size_t count_cold_keys(struct client *client)
+{
+    return must(client, client_call(client, "KEYS cold:*"))->count;
+}
+
+/* Returns how many there are afterwards. */
+static size_t write_cold_keys(struct client *client)
+{
+    for (unsigned key = 0; key < COLD_KEYS; key++) {
+        must(client, client_call(client, "SET cold:%u #%d", key, COLD_SIZE));
+    }
+    return count_cold_keys(client);
+}
+
+/* Values that cannot move take the memory. Cold keys stay on flash, and hot ones in memory. */
+void flash_beside_a_flood(struct client *client)
+{
+    const bool expire = world_seed() % 2 == 1;
+    (void)write_cold_keys(client);
+    long reads = 0;
+    long misses = 0;
+    for (unsigned round = 0; round < FLOOD_ROUNDS; round++) {
+        if (round == FLOOD_ROUNDS / 2) {
+            reads = sum_of(client, "flash_reads:");
+            misses = 0;
+        }
+        for (unsigned i = 0; i < COLD_KEYS / FLOOD_ROUNDS; i++) {
+            must(client,
+                 client_call(client,
+                             expire ? "SET new:%u:%u #%d EX 50" : "HSET new:%u:%u field #%d", round,
+                             i, COLD_SIZE));
+        }
+        for (unsigned key = 0; key < HOT_KEYS; key++) {
+            misses += must(client, client_call(client, "GET cold:%u", key))->type == REPLY_NIL;
+        }
+        fiber_sleep(20 * MS);
+    }
+    misses += sum_of(client, "flash_reads:") - reads;
+    const long evicted = sum_of(client, "flash_evicted_keys:");
+    if (evicted > COLD_KEYS / 50 || misses > HOT_KEYS * (FLOOD_ROUNDS / 2) / 10) {
+        fail("flash", "%ld keys on flash were evicted; %ld hot reads missed the memory", evicted,
+             misses);
+    }
+    scenario_end_load(client);
+}
+
+/* A node returns whose file takes values more slowly than its peers could send them. */
+void flash_refilled_at_its_rate(struct client *client)
+{
+    const size_t before = write_cold_keys(client);
+    client_close(client);
+    host_kill(scenario_any_host(), false);
+    APPEND(scenario.options, " --flash-write-rate %ld", WRITE_RATE);
+    scenario_end_load(client);
+    const size_t after = count_cold_keys(client);
+    if (after < before) {
+        fail("flash", "a refill has cost %zu of %zu keys", before - after, before);
+    }
+}

@@ -25,6 +25,10 @@ void flash_lost_in_a_failover(struct client *client);
 void flash_set_up_large(void);
 void flash_during_a_refill(struct client *client);
 
+void flash_set_up_roomy(void);
+void flash_beside_a_flood(struct client *client);
+void flash_refilled_at_its_rate(struct client *client);
+
 void flash_set_up_limit(void);
 void flash_at_a_full_replica(struct client *client);
 

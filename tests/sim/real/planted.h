@@ -129,6 +129,8 @@ enum {
     REPORTS_UNHEARD,    /* a tenant's limit holds for the sum of all nodes */
     CHECKSUM_IGNORED,   /* a record on flash counts only if its checksum is right */
     LIVE_PAGE_REUSED,   /* a page on flash is reused only when no stub points to it */
+    STUBS_EVICTED,      /* keys on flash are not evicted for memory while other keys may go */
+    REFILL_UNPACED,     /* a refill waits for --flash-write-rate */
     FAULTS
 };
 

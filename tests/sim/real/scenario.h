@@ -27,6 +27,7 @@ enum flash_use {
     FLASH_TINY,   /* most nodes have a tiny file, and move every string to it */
     FLASH_FORCED, /* all nodes move every string */
     FLASH_USUAL,  /* all nodes move values when they are full */
+    FLASH_ROOMY,  /* the same, with files that stay far from full */
 };
 
 struct scenario {

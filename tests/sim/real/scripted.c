@@ -143,6 +143,8 @@ const struct script scripts[] = {
     {"flash-with-a-hanging-disk", flash_set_up, flash_with_a_hanging_disk},
     {"flash-through-a-failover", flash_set_up_tiny, flash_through_a_failover},
     {"flash-lost-in-a-failover", flash_set_up_three_copies, flash_lost_in_a_failover},
+    {"flash-beside-a-flood", flash_set_up_roomy, flash_beside_a_flood},
+    {"flash-refilled-at-its-rate", flash_set_up_roomy, flash_refilled_at_its_rate},
     {"flash-during-a-refill", flash_set_up_large, flash_during_a_refill},
     {"flash-at-a-full-replica", flash_set_up_limit, flash_at_a_full_replica},
     {"memory-beside-a-hanging-disk", memory_set_up_one_hanging_disk, memory_beside_a_hanging_disk},

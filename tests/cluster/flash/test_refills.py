@@ -1,0 +1,45 @@
+"""A node that restarts gets back more values than its memory holds, and no key is lost for that."""
+
+import pytest
+
+from filling import numbered
+from forced_flash import fill_all, flash_options
+from memory_peak import LIMIT, send_well
+from recovery import wait_recovered
+from seeds import random_bytes
+from torc_cluster import USUAL_OVERHEAD
+
+pytestmark = [pytest.mark.long, pytest.mark.failover]
+
+KEYS = numbered("key:", 14_000)
+
+
+@pytest.fixture
+def filled(new_cluster):
+    options = ["--memory", LIMIT, "--threads", 2, "--copies", 2, "--lease-ms", 5000]
+    cluster = new_cluster(3, [*options, *flash_options("384mb")])
+    for node in cluster.nodes:
+        node.pin_overhead(USUAL_OVERHEAD)
+    fill_all(cluster[0], KEYS, random_bytes(10_000))
+    return cluster
+
+
+def restart(node, *options):
+    assert node.terminate() == 0
+    node.arguments += options
+    node.start().wait_answers()
+
+
+def test_a_refill_waits_for_the_write_rate(filled):
+    for node in filled.nodes:
+        assert node.ask("CONFIG", "SET", "flash-write-rate", "4mb") == b"OK"
+    restart(filled[1], "--flash-write-rate", "4mb")
+    wait_recovered(filled, limit=90)
+    assert filled[0].ask("DBSIZE") == len(KEYS)
+
+
+def test_values_that_have_become_kept_are_refilled(filled):
+    send_well(filled[0], [["TORC.TENANT", "SET", "keys", "PREFIX", "key:", "EVICT", "expiring"]])
+    restart(filled[1])
+    wait_recovered(filled, limit=30)
+    assert filled[0].ask("DBSIZE") == len(KEYS)
