@@ -2,12 +2,13 @@
 
 import pytest
 
+import ring_tool
 from filling import numbered
 from forced_flash import fill_all, flash_options
 from memory_peak import LIMIT, send_well
 from recovery import wait_recovered
 from seeds import random_bytes
-from torc_cluster import USUAL_OVERHEAD
+from torc_cluster import USUAL_OVERHEAD, wait_until
 
 pytestmark = [pytest.mark.long, pytest.mark.failover]
 
@@ -36,6 +37,13 @@ def test_a_refill_waits_for_the_write_rate(filled):
     restart(filled[1], "--flash-write-rate", "4mb")
     wait_recovered(filled, limit=90)
     assert filled[0].ask("DBSIZE") == len(KEYS)
+
+
+def test_a_node_that_leaves_with_last_copies_does_not_wait_for_the_rate(filled):
+    restart(filled[1], "--flash-write-rate", "64kb")
+    wait_until(lambda: "--flash-write-rate allows: 65536" in ring_tool.run(filled, "status")[1], 30)
+    assert filled[2].terminate(60) == 0
+    wait_until(lambda: filled[0].ask("DBSIZE") == len(KEYS), 30)
 
 
 def test_values_that_have_become_kept_are_refilled(filled):
