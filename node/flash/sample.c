@@ -14,9 +14,8 @@
 #define SAMPLE_MS 100
 #define POINTS 256 /* evenly spread over the bytes of all slots; those in led slots are sampled */
 #define KEYS_PER_POINT 8
-#define OUTLIER_POINTS                                                                             \
-    16 /* the most that a rare large value adds to the points of its keyspace                      \
-        */
+/* The most that a rare large value adds to the points of its keyspace. */
+#define OUTLIER_POINTS 16
 #define MOVABLE_SHARE 4
 #define LOAD(field) atomic_load_explicit(&(field), memory_order_relaxed)
 

@@ -9,12 +9,8 @@
 
 static bool keeps_keys(const struct node *node, const struct view *view)
 {
-    bool keeps = node_evictable(node) != EVICT_ANY || tenancy_keeps_keys(node);
-    const struct key_groups *groups = view == NULL ? NULL : view->groups;
-    for (size_t i = 0; groups != NULL && i < groups->in_force && !keeps; i++) {
-        keeps = groups->prefixes[i].keep;
-    }
-    return keeps;
+    return node_evictable(node) != EVICT_ANY || tenancy_keeps_keys(node) ||
+           (view != NULL && key_groups_keep_any(view->groups));
 }
 
 unsigned troubles_copies_min(const struct node *node, const struct view *view)

@@ -175,8 +175,8 @@ static struct request *first_to_withdraw(const struct connection *connection)
 
 void client_review_withdraw(struct connection *connection)
 {
-    struct request *forwarded =
-        NULL; /* linked by `previous`, which a client's queue does not use */
+    /* Linked by `previous`, which a client's queue does not use. */
+    struct request *forwarded = NULL;
     for (struct request *at = first_to_withdraw(connection); at != NULL; at = at->next) {
         at->is_withdrawn = true;
         if (at->blocked != NULL) {

@@ -95,8 +95,9 @@ def test_a_node_that_stops_waits_for_the_slow_one(persist):
 
 
 def ring(node, *words):
-    return subprocess.run([*map(str, node.runner), RING, "-s", f"{node.host}:{node.port}", *words], check=False,
-                          capture_output=True, text=True, timeout=LIMIT_SECONDS * PATIENCE).stdout
+    command = [*map(str, node.runner), RING, "-s", f"{node.host}:{node.port}", *words]
+    return subprocess.run(command, check=False, capture_output=True, text=True,
+                          timeout=LIMIT_SECONDS * PATIENCE).stdout
 
 
 def write_megabytes(node, count):
