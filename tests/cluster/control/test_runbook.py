@@ -139,8 +139,8 @@ def held_by(node, written):
     """The definitions, and the keys of which the node has a copy."""
     with node.raw(direct=True) as raw:
         return {(database, key): value for (database, key), value in written.items()
-                if database is None or raw.command("SELECT", database)
-                and raw.command("CLUSTER", "COUNTKEYSINSLOT", raw.command("CLUSTER", "KEYSLOT", key))}
+                if database is None
+                or raw.command("CLUSTER", "COUNTKEYSINSLOT", raw.command("CLUSTER", "KEYSLOT", key))}
 
 
 def stop_in_turn(nodes):
