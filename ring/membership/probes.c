@@ -168,6 +168,13 @@ static bool lags(const struct probes *probes, const struct probe_target *target,
            stands_out(probes, target, size);
 }
 
+/* The mean stays high for seconds after a delay has ended, so the newest probes must confirm it.
+ * One short wait ends a steady delay. On a lossy link it takes many more than are usual there. */
+static bool still_lags(const struct probe_series *series)
+{
+    return series->short_since <= MUCH * (uint64_t)series->short_count / series->long_count;
+}
+
 static uint32_t move_towards(uint32_t from, uint32_t to, unsigned steps)
 {
     return (uint32_t)(((uint64_t)from * (steps - 1) + to) / steps);
@@ -188,8 +195,13 @@ static void note_wait(const struct probes *probes, struct probe_target *target, 
         series->long_us = us;
     } else if (series->long_count > 0 && probes->now_us >= series->end_us + EPISODE_GAP_US) {
         series->long_count = series->count = 0;
-    } else {
+    } else if (series->long_count > 0) {
+        const bool has_lagged = still_lags(series);
         series->short_since++;
+        if (has_lagged && !still_lags(series)) {
+            /* Only a large probe tells a link that is well from a narrow one that is idle. */
+            target->due_us[PROBE_LARGE] = 0;
+        }
     }
     if (series->long_count == 0) {
         series->usual_us = series->usual_us == 0
@@ -335,25 +347,18 @@ static uint16_t to_ms(uint32_t us)
     return us / MS < UINT16_MAX ? (uint16_t)((us + MS - 1) / MS) : UINT16_MAX;
 }
 
-/* The mean stays high for seconds after a delay has ended, so the newest probes must confirm it.
- * One short wait ends a steady delay. On a lossy link it takes many more than are usual there. */
-static bool still_lags(const struct probe_series *series)
-{
-    return series->short_since <= MUCH * (uint64_t)series->short_count / series->long_count;
-}
-
 struct probe_finding probes_finding(const struct probes *probes, const struct probe_target *target)
 {
     struct probe_finding finding = {.id = target->id,
                                     .flags = target->fails || target->is_stuck ? FINDING_FAILS : 0};
     bool has_lasted = false;
-    bool goes_on = false; /* by the small probes if they lag, since they are more frequent */
+    bool goes_on = false;
     for (int size = PROBE_SIZES - 1; size >= 0 && target->is_neighbour; size--) {
         const struct probe_series *series = &target->series[size];
         if (series->long_count >= LONG_WAITS_MIN && lags(probes, target, size)) {
             finding.flags |= FINDING_LAGS;
             has_lasted = has_lasted || series->end_us >= series->since_us + SLOW_AFTER_MS * MS;
-            goes_on = still_lags(series);
+            goes_on = goes_on || still_lags(series);
             finding.flags |= target->disk_us > series->recent_us / 2 ? FINDING_DISK : 0;
             finding.wait_ms = to_ms(series->long_us);
             finding.usual_ms = to_ms(series->usual_us);

@@ -124,9 +124,25 @@ START_TEST(a_peer_that_becomes_late_is_slow_after_five_seconds_and_recovers)
     delay(&world, 1, 0);
     run(&world, 200);
     ck_assert_uint_eq(found(&world, 1).flags, FINDING_LAGS); /* which excludes nobody */
-    run(&world, 3800);
+    run(&world, 4000);
     ck_assert_uint_eq(found(&world, 1).flags, 0);
     ck_assert_uint_eq(world.ever[2], 0);
+    rig_deinit(&world.rig);
+}
+END_TEST
+
+START_TEST(a_narrow_link_stays_slow_while_its_queue_is_empty)
+{
+    struct world world;
+    world_init(&world, 3);
+    run(&world, 10000);
+    delay(&world, 1, 300);
+    run(&world, 10000);
+    world.delay_ms[1][PROBE_SMALL] = 0;
+    for (int i = 0; i < 50; i++) {
+        run(&world, 100);
+        ck_assert_uint_eq(found(&world, 1).flags, SLOW);
+    }
     rig_deinit(&world.rig);
 }
 END_TEST
@@ -238,6 +254,7 @@ int main(void)
     tcase_add_loop_test(tcase, neighbours_are_few_and_mutual, 1, NODES_USED + 1);
     tcase_add_test(tcase, a_calm_node_sends_few_probes_and_only_to_neighbours);
     tcase_add_test(tcase, a_peer_that_becomes_late_is_slow_after_five_seconds_and_recovers);
+    tcase_add_test(tcase, a_narrow_link_stays_slow_while_its_queue_is_empty);
     tcase_add_loop_test(tcase, other_kinds_of_slowness, 0, 4);
     tcase_add_loop_test(tcase, what_is_not_slowness, 0, NOT_SLOW_CASES);
     tcase_add_test(tcase, a_restarted_node_learns_what_was_usual);
