@@ -40,6 +40,6 @@ def test_only_the_queue_is_refused(new_cluster, rule):
         is_refused()
     length = ok(node, "LLEN", "jobs")
     assert length * len(VALUE) < 0.6 * ROOM
-    assert max(each.resident_bytes(peak=True) for each in cluster.nodes) <= 1.1 * MEMORY
+    assert max(each.counted_bytes(peak=True) for each in cluster.nodes) <= 1.1 * MEMORY
     ok(node, "LTRIM", "jobs", length // 2, -1)
     wait_until(lambda: not is_refused())
