@@ -52,9 +52,9 @@ def test_expiry_survives_moves_and_failover(new_cluster):
     def change_until_moved():
         for number in itertools.islice(numbers, 20):
             kept, timed = number * 7 % len(names), number * 11 % len(names)
-            assert raw.command("HSETEX", "big", "PX", 1, *pairs([f"brief {number}"])) == 1
-            raw.command("HPERSIST", "big", *fields([kept]))
-            raw.command("HPEXPIREAT", "big", FAR_MS + number, *fields([timed]))
+            assert raw.attempt("HSETEX", "big", "PX", 1, *pairs([f"brief {number}"])) == 1
+            assert raw.attempt("HPERSIST", "big", *fields([kept])) in ([1], [-1])
+            assert raw.attempt("HPEXPIREAT", "big", FAR_MS + number, *fields([timed])) == [1]
             times.update({kept: -1, timed: FAR_MS + number})
         return cluster.formed() and cluster.info(cluster[0])["cluster_ring_changing"] == "0"
 
