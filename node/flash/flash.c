@@ -189,8 +189,8 @@ static bool has_leaver(const struct view *view)
     return false;
 }
 
-/* Refills wait for a slow disk, but not for one that hangs. A node that leaves may have last
- * copies, and little time to hand them over. */
+/* Refills wait for a slow disk, but not for one that hangs, or whose rate the clients use up. A
+ * node that leaves may have last copies, and little time to hand them over. */
 static void pace_refills(struct worker *worker, const struct budget *budget, uint64_t now_ms)
 {
     struct node *node = worker->node;
@@ -198,6 +198,7 @@ static void pace_refills(struct worker *worker, const struct budget *budget, uin
         flash_hurry(node);
     }
     const bool may_wait = awaits_slots(budget) && has_room_for_copies(node) &&
+                          now_ms >= LOAD(node->flash->overrun_until_ms) &&
                           flash_file_write_wait_ms(&node->flash->file, now_ms) < WRITE_HANGS_MS;
     atomic_store(&node->flash->refills_may_wait, may_wait);
     if (LOAD(node->config.flash_write_rate) != 0 && budget->kept < LOAD(node->flash->memory_max)) {
@@ -391,9 +392,11 @@ uint64_t flash_free_bytes(const struct node *node)
 
 uint64_t flash_capacity(const struct node *node)
 {
-    return flash_will_make_room(node, true) && !LOAD(node->flash->is_full)
-               ? LOAD(node->flash->capacity)
-               : flash_absent(node);
+    const struct flash *flash = node->flash;
+    /* A disk that is behind for a moment does not change what the file will hold. */
+    const bool will_fill = flash != NULL && !LOAD(flash->is_forced) &&
+                           !LOAD(flash->is_at_a_loss[SIDE_LED]) && !LOAD(flash->is_full);
+    return will_fill ? LOAD(flash->capacity) : flash_absent(node);
 }
 
 /* ---- a bad disk ---- */

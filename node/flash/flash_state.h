@@ -62,8 +62,9 @@ struct flash {
     _Atomic int64_t led_bytes, kept_bytes;  /* see flash_count_slots */
     _Atomic int64_t debt;                   /* see flash_debt */
     _Atomic bool is_at_a_loss[FLASH_SIDES]; /* no value can move now */
-    _Atomic bool refuses_led;         /* the file has not taken the last value of a led slot */
-    _Atomic uint64_t copy_delayed_ms; /* when a replica's value last had to wait; coarse clock */
+    _Atomic bool refuses_led;          /* the file has not taken the last value of a led slot */
+    _Atomic uint64_t copy_delayed_ms;  /* when a replica's value last had to wait; coarse clock */
+    _Atomic uint64_t overrun_until_ms; /* clients write faster than the rate; coarse clock */
     _Atomic bool is_forced;
     _Atomic(const char *) failure; /* see flash_failure */
     _Atomic bool stays;            /* see flash_set_stays */

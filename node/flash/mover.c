@@ -26,6 +26,9 @@
 #define SIZE_UNIT 256             /* of barren_size; less than any value that moves */
 #define ROUND_BYTES (256u * 1024) /* that a worker moves at least, before it looks at the clock */
 #define ROUND_US 1000
+#define OVERRUN_MS                                                                                 \
+    1000             /* refills are not paced for so long after a key was evicted for the rate     \
+                      */
 #define DEBT_TIMES 2 /* a full file evicts so many bytes for each one that it takes */
 #define LOAD(field) atomic_load_explicit(&(field), memory_order_relaxed)
 
@@ -184,7 +187,9 @@ enum flash_move flash_move_chosen(struct worker *thread, struct slot *slot, stru
     switch (move(thread->node, slot, keys, object, &bytes)) {
     case APPEND_BUSY:
         return LOAD(thread->node->flash->file.is_stalled) ? FLASH_REFUSED : FLASH_BUSY;
-    case APPEND_LATER: return FLASH_REFUSED;
+    case APPEND_LATER:
+        atomic_store(&thread->node->flash->overrun_until_ms, clock_coarse_ms() + OVERRUN_MS);
+        return FLASH_REFUSED;
     case APPEND_REFUSED: return LOAD(thread->node->flash->is_full) ? FLASH_FULL : FLASH_REFUSED;
     case APPENDED: break;
     }
