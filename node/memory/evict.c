@@ -55,14 +55,16 @@ struct filter {
     const struct tenant *tenant;
     bool only_on_flash;
     bool spares_absent;
-    uint64_t newest_hash; /* of the newest large value's key, if it is in this slot; or 0 */
+    uint64_t newest_hash;    /* of the newest large value's key, if it is in this slot; or 0 */
+    int64_t newest_size_max; /* beyond this, it would not fit even without all other keys */
     enum last_resorts *last_resorts;
 };
 
 static bool is_last_resort(const struct filter *filter, const struct object *object)
 {
     return (filter->spares_absent && object_is_absent(object)) ||
-           (filter->newest_hash != 0 && key_hash(object_key(object)) == filter->newest_hash);
+           (filter->newest_hash != 0 && key_hash(object_key(object)) == filter->newest_hash &&
+            (int64_t)object_memory(object) <= filter->newest_size_max);
 }
 
 static bool must_stay(const struct filter *filter, struct keyspace *keys,
@@ -124,9 +126,14 @@ static inline struct filter filter_of(const struct worker *worker, struct evicto
     if (TORC_UNLIKELY(slot->copy.index == atomic_load(&node->ledger.spared_slot)) &&
         worker->now_monotonic_ms < atomic_load(&node->ledger.spared_until_ms)) {
         filter.newest_hash = atomic_load(&node->ledger.spared_hash);
+        filter.newest_size_max =
+            scope->tenant != NULL ? scope->tenant->limit : atomic_load(&node->ledger.share_max);
     }
-    /* A tenant's keys may be very few in a large slot, and so may the values in memory. */
-    filter.base.is_thorough = (scope->tenant != NULL || filter.spares_absent) && !evictor->is_dry;
+    /* A tenant's keys may be very few in a large slot, and so may the values in memory. A search
+     * for a replica begins anew with each of its requests, so it would never end a thorough round.
+     */
+    filter.base.is_thorough = (scope->tenant != NULL || filter.spares_absent) &&
+                              scope->replica == COPY_PEER_NONE && !evictor->is_dry;
     return filter;
 }
 

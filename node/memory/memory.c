@@ -222,6 +222,7 @@ static __attribute__((noinline)) bool make_room(struct worker *worker, int64_t s
     /* The gap is there for what eviction cannot do at once, or not at all. */
     const bool fits_gap = led < LOAD(ledger->share_max);
     if (!fits_gap && kept_keys_fill_share(node)) {
+        tenancy_want_census(node); /* an old count must not prolong the refusal */
         return false; /* or they would displace what memory_admit_beside_kept admits, without end */
     }
     const bool waits = evict_should_wait(node);
