@@ -544,7 +544,7 @@ START_TEST(test_command_docs)
     expect_part(fixture, "COMMAND DOCS get nothing", "*2\r\n$3\r\nget\r\n*10\r\n$7\r\nsummary\r\n");
     expect_part(fixture, "COMMAND DOCS debug", "$5\r\ngroup\r\n$6\r\nserver\r\n");
     expect_part(fixture, "COMMAND DOCS debug",
-                "$11\r\nsubcommands\r\n*30\r\n$18\r\ndebug|compress-all\r\n");
+                "$11\r\nsubcommands\r\n*32\r\n$18\r\ndebug|compress-all\r\n");
     EXPECT("SLOWLOG HELP", "*9\r\n+SLOWLOG <subcommand> [<argument> ...]. Subcommands are:\r\n"
                            "+GET\r\n+    Returns the latest slow commands.\r\n"
                            "+HELP\r\n+    Lists the subcommands.\r\n"
