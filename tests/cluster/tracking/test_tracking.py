@@ -142,7 +142,9 @@ def test_expiry_and_eviction(alone):
         for number in range(200):
             with filler.pipeline(transaction=False) as pipe:
                 for index in range(100):
-                    pipe.set(f"fill:{number}:{index}", "y" * 2000)
+                    # Keys that nobody reads would be evicted before the tracked keys, which were read.
+                    key = f"fill:{number}:{index}"
+                    pipe.set(key, "y" * 2000).get(key).get(key)
                 pipe.execute()
             told.update(client.changes())
             if len(told & set(kept)) > 100:
