@@ -34,6 +34,12 @@ SANITIZED_FEATURES='.*(transaction|watch|several_slots|script|function|pubsub|me
 SANITIZED_CLIENTS='any_key|bad_input|client|direct|lists|long_pipelines|round_trips|transport|trunks'
 SANITIZED_CLIENTS+='|paused_replica|unconfirmed_replies|unwritable_state'
 SANITIZED_FAULTS='node_faults|formation|once|replication'
+# Features with threads of their own, or with state that all workers share. Their steady tests of the gate run under
+# both sanitizers, and so does the long test of flash's collector.
+THREADED_FOLDERS=(tests/cluster/flash tests/cluster/tenants)
+THREADED_FILES='persistence|persistence_commands|tls|log_output|metrics|compression|export|freeing'
+THREADED_FILES+='|long_commands|search_over_nodes|hotkeys'
+COLLECTOR_TEST=tests/cluster/flash/test_flash_nodes.py::test_the_collector_keeps_every_value_right
 # Files that also run with 16 workers a node, as on a large machine.
 MANY_WORKERS='any_key|blocking|direct|pipeline_order|pubsub|replication|scripts|several_slots|tracking|wait|watch'
 # Files whose tests of failover also run under TSan, if they are in the gate.
@@ -188,7 +194,7 @@ threaded_units() {
 }
 
 build_tsan() {
-    build tsan torc-node torc-ring torc-bench
+    build tsan torc-node torc-ring torc-bench tests/programs/all
     build_units tsan "$(threaded_units | tr / _)"
 }
 
@@ -200,6 +206,14 @@ run_sanitized_units() {
     stage unit-tiny-limits run_ctest tiny -R "^((resp|commands|$NODE_ROOMS)/|store/test_zset)" \
         -E 'no_memory|test_outgoing'
     stage unit-tsan run_ctest tsan -R "^($(threaded_units))"
+}
+
+# run_threaded_features SANITIZER PRESET
+# shellcheck disable=SC2046 # a list of files
+run_threaded_features() {
+    run_steady "flash-and-tenants-$1" "$2" "$ANY" --gate "${THREADED_FOLDERS[@]}"
+    run_steady "collector-$1" "$2" "$ANY" "$COLLECTOR_TEST"
+    run_steady "threads-$1" "$2" 'not counted' --gate $(cluster_files "$THREADED_FILES")
 }
 
 # shellcheck disable=SC2207 # lists of files
@@ -214,6 +228,7 @@ run_nodes_under_asan() {
         -k "not ($sized)")
     run_steady nodes-asan debug "$ANY" "${tests[@]}"
     run_failover failover-asan debug "$ANY" "${tests[@]}"
+    run_threaded_features asan debug
     TORC_TEST_OPTIONS+=' --io poll'
     tests=($(cluster_files "$SANITIZED_FAULTS")
         tests/cluster/requests/test_large_values.py::test_large_values_arrive_whole_and_in_order_in_any_command)
@@ -234,6 +249,7 @@ run_nodes_under_tsan() {
     local -x TORC_TEST_OPTIONS='--threads 3 --proxy-timeout-ms 60000'
     JOBS=1 stage nodes-tsan run_pytest tsan -m quick $(cluster_files "$SANITIZED_FEATURES") \
         -k 'not every_pair_of_kinds' # one client, and minutes under TSan
+    JOBS=1 run_threaded_features tsan tsan
     TORC_TEST_OPTIONS='--threads 16 --proxy-timeout-ms 60000'
     JOBS=1 run_steady replication-tsan tsan "$ANY" --gate $(cluster_files 'replication|wait|workers_in_use')
     TORC_TEST_OPTIONS='--proxy-timeout-ms 60000 --stuck-after-ms 60000'
