@@ -133,6 +133,12 @@ enum feature {
     FEATURE_OVERDUE_LEAVE, /* a lease request says that a leaver has waited for --leave-timeout */
     FEATURE_OPTION_HASHES, /* the settings record a node's password and ACL file separately */
 
+    FEATURE_CURRENT_COPIES,   /* a confirmed refill counts as a copy when its source is lost */
+    FEATURE_LAST_COPY_CHANGE, /* a proposal changes last-copy-lost */
+    FEATURE_COMPARED_REFILLS, /* a refill sends fingerprints, and then the keys that differ */
+    FEATURE_KEPT_FLASH,       /* an orderly stop keeps the flash file, with a list of its keys */
+    FEATURE_SCRIPTS_ONCE,     /* a script in one slot can have a request ID */
+
     FEATURE_COUNT
 };
 
@@ -246,6 +252,11 @@ static const uint16_t feature_levels[FEATURE_COUNT] = {
     [FEATURE_ROOM_FLASH] = 6,
     [FEATURE_OVERDUE_LEAVE] = 6,
     [FEATURE_OPTION_HASHES] = 6,
+    [FEATURE_CURRENT_COPIES] = 6,
+    [FEATURE_LAST_COPY_CHANGE] = 6,
+    [FEATURE_COMPARED_REFILLS] = 6,
+    [FEATURE_KEPT_FLASH] = 6,
+    [FEATURE_SCRIPTS_ONCE] = 6,
 };
 
 /* True if software, or a cluster, of this level has the feature. For a constant feature this
