@@ -14,8 +14,7 @@
 
 #define SLICE_BYTES (64u * 1024) /* sent for one slot while holding its lock */
 #define SLICE_BYTES_MIN (4u * 1024)
-#define ROUND_BYTES (256u * 1024) /* about half a millisecond; then clients have their turn */
-#define ROUND_IDLE_MAX 512        /* slots in a row with nothing to send; also half a millisecond */
+#define ROUND_IDLE_MAX 512 /* slots in a row with nothing to send; about half a millisecond */
 
 #define LOOK_US 10000 /* between checks of slots that wait for something other than bytes */
 #define LOOK_WHILE_LOADING_US 200000
@@ -23,32 +22,11 @@
 #define RATE_BURST_US 100000 /* unused allowance of the rate is saved up for so long */
 #define UNBOUNDED 1e18       /* bytes; the allowance without a rate */
 
-/* While there are clients, a round is short, and is followed by a rest of REST_FACTOR times its
- * length. Clients may keep the cores busy, and refills add to that load, at the receiver too. */
-#define ROUND_BYTES_WITH_CLIENTS (32u * 1024)
-/* After clients have taken long, a round grows to about a fifth of their time. */
-#define BYTES_PER_CLIENTS_US 100
-#define REST_FACTOR 45
-/* In a node of gigabytes each slot takes several rounds, and their rests add up. They are shorter,
- * or such a node would have too few copies for many minutes. */
-#define REST_FACTOR_WITHIN_SLOT 11
-#define REST_US_MAX 80000 /* a cap, in case the process was suspended during a round */
 /* For so long after a command, the node counts as having clients. */
 #define CLIENTS_ACTIVE_US 50000
 /* So many commands count as one that uses a key. Monitors, health checks and the receiver's credits
- * send a few all the time, and must not slow a refill down to a fiftieth. */
+ * send a few all the time, and must not slow a refill down. */
 #define KEYLESS_COMMANDS 64
-#define BACKLOG_MAX_WITH_CLIENTS (48u * 1024)
-#define BACKLOG_MAX (1024u * 1024)
-#define STARVED_US 100000 /* after so long without progress, backlogs may grow longer */
-
-/* The refill of a large slot pauses too, but less, because its writes are sent in full meanwhile,
- * and its receiver holds two copies. Its backlog is kept short enough that a write waits about a
- * millisecond. */
-#define LARGE_SLOT_BYTES (1024u * 1024)
-#define LARGE_TIME_PART 4   /* large slots get at most 1/LARGE_TIME_PART of the worker's time */
-#define LARGE_BURST_US 2500 /* their share of the time between two ticks */
-#define BACKLOG_MAX_LARGE (192u * 1024)
 
 /* The window for one peer, which its streams share. Each may exceed its part by one slot. */
 #define WINDOW_SHARE 16 /* of the peer's credit, if it gives one */
@@ -136,18 +114,12 @@ static bool has_clients(struct worker *worker, uint64_t now_us)
 size_t refills_backlog_max(const struct worker *worker)
 {
     return worker != NULL && worker->refills->backlog_max > 0 ? worker->refills->backlog_max
-                                                              : BACKLOG_MAX;
+                                                              : REFILL_BACKLOG_MAX;
 }
 
 static uint64_t between(uint64_t least, uint64_t value, uint64_t most)
 {
     return value < least ? least : value < most ? value : most;
-}
-
-/* The bytes of a round beside clients, who have had `busy_us`. */
-static uint64_t share_beside_clients(uint64_t busy_us)
-{
-    return between(ROUND_BYTES_WITH_CLIENTS, busy_us * BYTES_PER_CLIENTS_US, BACKLOG_MAX);
 }
 
 /* Each worker may put a slice into an empty stream, and a full node must have memory for all. */
@@ -156,23 +128,37 @@ static size_t slice_bytes(const struct node *node)
     return between(SLICE_BYTES_MIN, ledger_allowance(node) / 2 / node->worker_count, SLICE_BYTES);
 }
 
-/* A write waits for a round anyway, so a backlog may be as long as one. */
-static size_t backlog_for_round(const struct refills *refills, size_t least)
+static bool lacks_a_copy(const struct node *node, const struct copy *copy)
 {
-    return refills->round_bytes > least ? refills->round_bytes : least;
+    unsigned owners = 1;
+    for (size_t i = 0; i < copy->member_count; i++) {
+        owners += copy->members[i].owner;
+    }
+    return owners < atomic_load_explicit(&node->config.copies, memory_order_relaxed);
 }
 
-/* Adds to the time that refills of large slots may take. Without clients they never run out. */
-static void count_large_time(struct refills *refills, uint64_t now_us, bool with_clients)
+/* The risk of a slot whose refill has not begun. Slot lock held. */
+static enum refill_risk risk_of_waiting(const struct node *node, const struct copy *copy)
 {
-    const bool has_rested = refills->large_time_us <= 0;
-    const int64_t time_us =
-        refills->large_time_us + (int64_t)((now_us - refills->large_counted_us) / LARGE_TIME_PART);
-    refills->large_time_us = with_clients && time_us < LARGE_BURST_US ? time_us : LARGE_BURST_US;
-    refills->large_counted_us = now_us - (now_us - refills->large_counted_us) % LARGE_TIME_PART;
-    if (has_rested && refills->large_time_us > 0) {
-        refills->urgent.idle = 0;
+    return lacks_a_copy(node, copy) || atomic_load(&node->leaving) ? RISK_HIGH : RISK_LOW;
+}
+
+/* Slot lock held. */
+static enum refill_risk risk_of(const struct node *node, const struct copy *copy)
+{
+    if (!copy_leads(copy) || copy_has_member_catching_up(copy)) {
+        return RISK_ACUTE;
     }
+    return copy_is_urgent(copy) ? RISK_HIGH : risk_of_waiting(node, copy);
+}
+
+/* True if the rate and the pace let the slot send now. A slot that has waited for a transaction
+ * does not rest, or it would lose its turn. */
+static bool is_in_time(const struct refills *refills, const struct slot *slot,
+                       enum refill_risk risk)
+{
+    return (risk == RISK_ACUTE || refills->allowance > 0) &&
+           (refills->awaited == slot || refill_pace_allows(&refills->pace, risk));
 }
 
 /* The size of the window of each stream to the peer. UINT64_MAX: there is none. */
@@ -287,25 +273,6 @@ static void await_hold(struct worker *worker, struct slot *slot, bool wants_turn
     }
 }
 
-/* Sends a slice of a large slot, and charges the time to large_time_us. Slot lock held. */
-static bool step_large(struct worker *worker, struct slot *slot)
-{
-    struct refills *refills = worker->refills;
-    const uint64_t began_us = clock_monotonic_us();
-    const size_t backlog_max = refills->backlog_max;
-    if (backlog_max == 0 && began_us < refills->asked_until_us &&
-        began_us < refills->sent_us + STARVED_US) {
-        refills->backlog_max = backlog_for_round(refills, BACKLOG_MAX_LARGE);
-    }
-    const bool pending =
-        copy_step(&slot->copy, &worker->adapter->copies, slice_bytes(worker->node));
-    refills->backlog_max = backlog_max;
-    const uint64_t took_us = clock_monotonic_us() - began_us;
-    const uint64_t most_us = REST_US_MAX / LARGE_TIME_PART;
-    refills->large_time_us -= (int64_t)(took_us < most_us ? took_us : most_us);
-    return pending;
-}
-
 /* Does the next step for one slot, and sends a slice of bytes if `may_send`. Returns how many bytes
  * were sent. */
 static uint64_t step_slot(struct worker *worker, uint32_t place, bool may_send)
@@ -321,19 +288,16 @@ static uint64_t step_slot(struct worker *worker, uint32_t place, bool may_send)
     bool served = slot_leads(slot);
     uint64_t bytes = adapter->appended_bytes;
     uint64_t keys = adapter->appended_keys;
-    /* A catch-up is not throttled: it must outrun the slot's writes, and the history bounds its
-     * size. */
-    const bool may_wait = served && !copy_has_member_catching_up(&slot->copy);
-    const bool is_large = may_send && may_wait && size_of(worker->node, slot) >= LARGE_SLOT_BYTES;
-    const bool is_due = may_send && (refills->allowance > 0 || !may_wait) &&
-                        (refills->large_time_us > 0 || !is_large);
+    const enum refill_risk risk = risk_of(worker->node, &slot->copy);
+    const bool is_due = may_send && is_in_time(refills, slot, risk);
     const unsigned receivers = is_due ? find_receivers(worker->node, &slot->copy) : 0;
     may_send = is_due && (receivers != 0 || copy_is_urgent(&slot->copy));
     adapter->awaits_flash = false;
     bool taken_over = slot->copy.role != COPY_PRIMARY || slot->copy.stage >= COPY_JOINING;
-    bool pending = may_send && is_large ? step_large(worker, slot)
-                                        : copy_step(&slot->copy, &adapter->copies,
-                                                    may_send ? slice_bytes(worker->node) : 0);
+    refills->backlog_max = refill_pace_backlog_max(&refills->pace, risk);
+    bool pending =
+        copy_step(&slot->copy, &adapter->copies, may_send ? slice_bytes(worker->node) : 0);
+    refills->backlog_max = 0;
     pending = pending || !taken_over;
     charge(worker->node, slot, receivers);
     bool urgent = pending && copy_is_urgent(&slot->copy);
@@ -348,9 +312,12 @@ static uint64_t step_slot(struct worker *worker, uint32_t place, bool may_send)
     }
     await_hold(worker, slot, may_send && pending);
     pending = pending || refills->awaited == slot;
+    const bool is_high = risk_of_waiting(worker->node, &slot->copy) == RISK_HIGH;
     slot_unlock(slot);
     set_put(&refills->pending, place, pending);
     set_put(&refills->urgent, place, urgent);
+    set_put(&refills->by_risk[RISK_HIGH], place, pending && is_high);
+    set_put(&refills->by_risk[RISK_LOW], place, pending && !is_high);
     set_put(&refills->waiting, place, waiting);
     refills->lacking[place] = lacking;
     bytes = adapter->appended_bytes - bytes;
@@ -443,15 +410,52 @@ static uint64_t send_some(struct worker *worker, struct refill_set *set, uint64_
     return sent;
 }
 
-/* After a round that has sent something. */
-static void add_rest(struct refills *refills, uint64_t began_us, bool is_within_slot)
+/* Each slot gets another try, because what it has waited for may have come. */
+static void renew_turns(struct refills *refills)
 {
-    refills->sent_us = clock_monotonic_us();
-    const uint64_t owed_us =
-        refills->rest_until_us > began_us ? refills->rest_until_us - began_us : 0;
-    const uint64_t rest_us =
-        (refills->sent_us - began_us) * (is_within_slot ? REST_FACTOR_WITHIN_SLOT : REST_FACTOR);
-    refills->rest_until_us = refills->sent_us + between(0, owed_us + rest_us, REST_US_MAX);
+    refills->loading.idle = refills->urgent.idle = 0;
+    refills->by_risk[RISK_HIGH].idle = refills->by_risk[RISK_LOW].idle = 0;
+}
+
+static void begin_round(struct worker *worker, uint64_t now_us, uint64_t busy_us)
+{
+    struct refills *refills = worker->refills;
+    const bool has_rested = !refill_pace_allows(&refills->pace, RISK_HIGH);
+    const struct refill_load load = {.now_us = now_us,
+                                     .busy_us = stat_read(&worker->stats.busy_us) + busy_us,
+                                     .turn_us = busy_us,
+                                     .has_clients = has_clients(worker, now_us)};
+    count_allowance(worker, now_us);
+    refill_pace_begin_round(&refills->pace, &load);
+    if (has_rested && refill_pace_allows(&refills->pace, RISK_HIGH)) {
+        renew_turns(refills);
+    }
+}
+
+/* True if the refill of another slot of that risk may begin. */
+static bool may_begin(const struct worker *worker, enum refill_risk risk)
+{
+    const struct refills *refills = worker->refills;
+    return has_turn(&refills->by_risk[risk]) && refills->allowance > 0 &&
+           refill_pace_allows(&refills->pace, risk) && !ledger_is_behind(&worker->node->ledger);
+}
+
+/* Returns how many bytes it has sent. */
+static uint64_t send_round(struct worker *worker)
+{
+    struct refills *refills = worker->refills;
+    const uint64_t limit = refill_pace_round_bytes(&refills->pace);
+    uint64_t sent = send_some(worker, &refills->loading, limit);
+    if (sent < limit) {
+        sent += send_some(worker, &refills->urgent, limit - sent);
+    }
+    if (sent < limit && may_begin(worker, RISK_HIGH)) {
+        sent += send_some(worker, &refills->by_risk[RISK_HIGH], limit - sent);
+    }
+    if (sent < limit && may_begin(worker, RISK_LOW)) {
+        sent += send_some(worker, &refills->by_risk[RISK_LOW], limit - sent);
+    }
+    return sent;
 }
 
 static void note_left(struct refills *refills, uint64_t now_us)
@@ -490,15 +494,12 @@ void refills_step(struct worker *worker, uint64_t busy_us)
     uint64_t now_us = clock_monotonic_us();
     bool looks = take_marked(worker);
     if (looks) {
-        refills->sent_us = now_us;
+        refill_pace_note_slots(&refills->pace, now_us);
     }
-    count_allowance(worker, now_us);
-    bool with_clients = has_clients(worker, now_us);
-    count_large_time(refills, now_us, with_clients);
-    bool may_begin = refills->allowance > 0 && !ledger_is_behind(&worker->node->ledger) &&
-                     !(with_clients && now_us < refills->rest_until_us);
+    begin_round(worker, now_us, busy_us);
+    uint64_t sent = 0;
     if (refills->awaited != NULL) {
-        (void)step_slot(worker, refills->awaited->copy.index / worker->node->worker_count, true);
+        sent = step_slot(worker, refills->awaited->copy.index / worker->node->worker_count, true);
     }
     if (now_us >= refills->look_at_us || atomic_load(&worker->view_came)) {
         look_at(worker, &refills->waiting);
@@ -508,28 +509,16 @@ void refills_step(struct worker *worker, uint64_t busy_us)
         looks = true;
     }
     if (looks || worker->acks_arrived) {
-        refills->loading.idle = refills->urgent.idle = refills->pending.idle = 0;
+        renew_turns(refills);
     }
-    const uint64_t limit = with_clients ? share_beside_clients(busy_us) : ROUND_BYTES;
-    refills->round_bytes = with_clients ? limit : 0;
-    uint64_t sent = send_some(worker, &refills->loading, limit);
-    sent += sent < limit ? send_some(worker, &refills->urgent, limit - sent) : 0;
-    const bool had_begun = sent > 0;
-    if (may_begin && sent < limit) {
-        refills->backlog_max = with_clients && now_us < refills->sent_us + STARVED_US
-                                   ? backlog_for_round(refills, BACKLOG_MAX_WITH_CLIENTS)
-                                   : 0;
-        sent += send_some(worker, &refills->pending, limit - sent);
-        refills->backlog_max = 0;
-    }
+    sent += send_round(worker);
     if (sent > 0) {
         worker->has_refilled = true;
-        add_rest(refills, now_us, had_begun || refills->urgent.count > 0);
+        refill_pace_end_round(&refills->pace, clock_monotonic_us());
     }
     note_left(refills, now_us);
     const bool others_go_on =
-        has_turn(&refills->urgent) ||
-        (has_turn(&refills->pending) && (!with_clients || sent == 0) && may_begin);
+        has_turn(&refills->urgent) || may_begin(worker, RISK_HIGH) || may_begin(worker, RISK_LOW);
     refills->again =
         has_turn(&refills->loading) || (others_go_on && refills->loading.count < LOADING_MAX);
 }

@@ -2,11 +2,8 @@
  * Schedules refills and catch-ups, which send a slot's members the data that they lack. Each worker
  * does this for the slots whose streams it sends: a little at a time, one slot after the other.
  *
- * Clients come first. --migration-rate limits the bytes that are sent for slots in service, and a
- * worker with clients spends only a part of its time on refills. Urgent slots (copy_is_urgent) do
- * not wait. These are slots that no node serves until their refill is done, and slots whose refill
- * has begun, since every write to them is sent in full meanwhile. Only a large slot that is being
- * served pauses between its slices.
+ * --migration-rate limits the bytes that are sent for slots in service, and refill_pace.h the time
+ * that they take beside clients. Urgent slots (copy_is_urgent) go first, then those of a high risk.
  *
  * Each worker has one instance. Only that worker may touch it, except for the fields marked
  * otherwise.
@@ -15,6 +12,7 @@
 #define TORC_NODE_REPLICAS_REFILLS_H
 
 #include "base/limits.h"
+#include "replication/refill_pace.h"
 
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -47,9 +45,10 @@ struct refills {
     uint32_t began_count; /* `left` when it last grew */
     uint64_t began_us;    /* when that was; monotonic clock */
 
-    bool again;                /* call refills_step again at once */
-    struct refill_set pending; /* slots that may have members to attach */
-    struct refill_set urgent;  /* the pending slots that are urgent */
+    bool again;                             /* call refills_step again at once */
+    struct refill_set pending;              /* slots that may have members to attach */
+    struct refill_set urgent;               /* the pending slots that are urgent */
+    struct refill_set by_risk[PACED_RISKS]; /* the pending slots, by their risk before they begin */
     /* The urgent slots whose next slice is being read from flash, or has been. They go first, and
      * are few, since those values stay in memory until they are sent. */
     struct refill_set loading;
@@ -61,16 +60,12 @@ struct refills {
     uint64_t allowed_us;     /* when `allowance` was last computed; this and the following times:
                                 monotonic clock */
     uint64_t look_at_us;     /* when to look at the waiting slots next */
-    uint64_t rest_until_us;  /* while there are clients, no refill begins before this time */
-    uint64_t sent_us;        /* when something was last sent */
     uint64_t asked_until_us; /* until then the node counts as having clients */
     uint64_t commands_seen;
     /* A slot whose refill waits for a transaction: see slot_turns.h; NULL = none. */
     struct slot *awaited;
-    size_t backlog_max;        /* temporary limit on a stream's backlog; 0 = the default */
-    size_t round_bytes;        /* the limit of the present round beside clients; else 0 */
-    int64_t large_time_us;     /* time budget for refills of large slots; negative = they pause */
-    uint64_t large_counted_us; /* when large_time_us was last computed */
+    size_t backlog_max; /* temporary limit on a stream's backlog; 0 = the default */
+    struct refill_pace pace;
 };
 
 /* True if some slot may have members to attach. */

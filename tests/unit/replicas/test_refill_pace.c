@@ -32,7 +32,7 @@ static unsigned count_round_trips(_Atomic uint64_t *counter, unsigned commands)
     unsigned trips = 0;
     for (; keys_sent() < SLOTS * KEYS; trips++) {
         stat_add(counter, commands);
-        refills->rest_until_us = 0;
+        set_resting(RISK_HIGH, false);
         (void)run();
         fake_acknowledge(fake_stream(fake, JOINER));
         worker->acks_arrived = true;

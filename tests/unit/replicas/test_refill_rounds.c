@@ -17,67 +17,66 @@ START_TEST(while_clients_ask_a_round_is_short_and_then_it_rests)
     uint64_t sent = step_asked();
     ck_assert_uint_ge(sent, ROUND_BYTES_WITH_CLIENTS);
     ck_assert_uint_le(sent, ROUND_BYTES_WITH_CLIENTS + FILLED_BYTES);
-    ck_assert(!refills->again);
     fake_acknowledge(fake_stream(fake, 2));
     look(false); /* or members would be told that they are waited for */
-    refills->rest_until_us = FAR_US;
+    set_resting(RISK_HIGH, true);
     ck_assert_uint_eq(step_asked(), 0);
     ck_assert(!refills->again);
     stat_add(&worker->stats.changes, 1);
     refills->asked_until_us = 0;
     ck_assert_uint_eq(step(), 0); /* they ask as well */
-    refills->rest_until_us = 0;
+    set_resting(RISK_HIGH, false);
     sent = step_asked();
     ck_assert_uint_ge(sent, ROUND_BYTES_WITH_CLIENTS);
     ck_assert_uint_le(sent, ROUND_BYTES_WITH_CLIENTS + FILLED_BYTES);
 }
 END_TEST
 
-START_TEST(a_refill_that_has_begun_does_not_rest)
+/* With one copy wanted, no slot lacks any. */
+static void begin_move(void)
 {
     begin(2, NODE_UP, NODE_SYNCING);
-    uint16_t slot = next_lacking(0, 2);
-    fill(slot, 120);
+    atomic_store(&fake->node.config.copies, 1);
+}
+
+START_TEST(a_missing_copy_does_not_rest_with_the_moves)
+{
+    begin(2, NODE_UP, NODE_SYNCING);
+    set_resting(RISK_LOW, true);
     ck_assert_uint_ge(step_asked(), ROUND_BYTES_WITH_CLIENTS);
-    ck_assert(is_in(&refills->urgent, slot));
-    ck_assert(refills->again);
-    unsigned steps = 0;
-    while (is_in(&refills->urgent, slot)) {
-        refills->rest_until_us = FAR_US;
-        ck_assert_uint_ge(step_asked(), 1);
-        ck_assert_uint_lt(++steps, 120 * KEY_BYTES / ROUND_BYTES_WITH_CLIENTS);
-    }
-    ck_assert_int_eq(find_member(slot, 2)->stage, MEMBER_FOLLOWING);
-    refills->rest_until_us = FAR_US;
-    ck_assert_uint_eq(step_asked(), 0); /* the others do */
-    ck_assert_uint_eq(told(2, ANY_SLOT).begins, 1);
 }
 END_TEST
 
-START_TEST(the_refill_of_a_large_slot_rests_while_clients_ask)
+START_TEST(a_move_rests_unless_its_node_is_about_to_stop)
 {
-    begin(2, NODE_UP, NODE_SYNCING);
+    begin_move();
+    atomic_store(&fake->node.leaving, _i == 1);
+    set_resting(RISK_LOW, true);
+    ck_assert_int_eq(step_asked() > 0, _i == 1);
+}
+END_TEST
+
+START_TEST(a_move_that_has_begun_goes_on_like_a_missing_copy)
+{
+    begin_move();
     const uint16_t slot = next_lacking(0, 2);
-    fill(slot, 1000);
+    fill(slot, _i == 0 ? 120 : 1000); /* the size does not matter */
     ck_assert_uint_ge(step_asked(), ROUND_BYTES_WITH_CLIENTS);
     ck_assert(is_in(&refills->urgent, slot));
-    refills->rest_until_us = FAR_US; /* no other slot begins */
-    refills->large_time_us = -(int64_t)FAKE_LONG_MS * 1000;
+    set_resting(RISK_LOW, true);
+    set_resting(RISK_HIGH, true);
     ck_assert_uint_eq(step_asked(), 0);
     ck_assert(!refills->again);
-    refills->large_time_us = 0; /* the rest is over */
-    refills->large_counted_us -= 1000;
-    ck_assert_uint_ge(step_asked(), ROUND_BYTES_WITH_CLIENTS);
-
-    set_backlog(2, BACKLOG_MAX / 2); /* too much to stand before a write */
-    refills->large_time_us = 1;
-    refills->sent_us = refills->asked_until_us = FAR_US;
     look(false);
-    ck_assert_uint_eq(step(), 0);
-
-    refills->large_time_us = -(int64_t)FAKE_LONG_MS * 1000;
-    refills->asked_until_us = 0;
-    ck_assert_uint_ge(step(), SLICE_BYTES); /* the clients have gone */
+    while (is_in(&refills->urgent, slot)) {
+        set_backlog(2, 0);
+        set_resting(RISK_LOW, true);
+        refills->pace.balance_us[RISK_HIGH] = -1; /* the rest ends with the next step */
+        refills->pace.load.now_us -= 1000;
+        ck_assert_uint_gt(step_asked(), 0);
+    }
+    ck_assert_int_eq(find_member(slot, 2)->stage, MEMBER_FOLLOWING);
+    ck_assert_uint_eq(told(2, ANY_SLOT).begins, 1);
 }
 END_TEST
 
@@ -88,9 +87,7 @@ START_TEST(a_large_slot_that_is_not_served_does_not_rest)
     fill(slot, 1000);
     copy_of(slot)->stage = COPY_JOINING;
     copy_of(slot)->members[0].owner = true;
-    refills->rest_until_us = FAR_US;
-    refills->large_time_us = -(int64_t)FAKE_LONG_MS * 1000;
-    refills->large_counted_us = clock_monotonic_us();
+    set_resting(RISK_HIGH, true);
     ck_assert_uint_ge(step_asked(), SLICE_BYTES);
 }
 END_TEST
@@ -102,15 +99,14 @@ START_TEST(while_clients_ask_little_is_put_into_a_stream)
     struct replica_stream *stream = fake_stream(fake, 2);
     uint64_t sent;
     do {
-        refills->rest_until_us = 0;
+        set_resting(RISK_HIGH, false);
         sent = step_asked();
-        refills->sent_us = FAR_US;
     } while (sent > 0);
     ck_assert_uint_ge(atomic_load(&stream->backlog_size), BACKLOG_ASKED);
     ck_assert_uint_le(atomic_load(&stream->backlog_size), BACKLOG_ASKED + FILLED_BYTES);
     ck_assert_uint_eq(refills_backlog_max(worker), BACKLOG_MAX); /* of clients' writes */
-    refills->rest_until_us = 0;
-    refills->sent_us = 0; /* for long: it is clients' own writes that fill the stream */
+    set_resting(RISK_HIGH, false);
+    refills->pace.progress_us = 0; /* for long: it is clients' own writes that fill the stream */
     worker->acks_arrived = true;
     ck_assert_uint_ge(step_asked(), ROUND_BYTES_WITH_CLIENTS);
 }
@@ -131,24 +127,16 @@ static uint64_t scan_slowly(void *context, uint16_t slot, uint64_t cursor, size_
     return scan(context, slot, cursor, budget, visit, visitor_context);
 }
 
-START_TEST(it_rests_for_as_long_as_the_round_took_and_not_for_ever)
+START_TEST(the_time_of_a_round_is_charged)
 {
     begin(2, NODE_UP, NODE_SYNCING);
     fill_first(30, 2);
     scan = worker->adapter->copies.data_scan;
     worker->adapter->copies.data_scan = scan_slowly;
-    scan_us = 1000;
-    uint64_t before_us = clock_monotonic_us();
+    scan_us = 10000; /* more than can be saved up */
     ck_assert_uint_gt(step_asked(), 0);
-    ck_assert_uint_ge(refills->sent_us, before_us + 1000);
-    uint64_t rest_us = refills->rest_until_us - refills->sent_us;
-    ck_assert_uint_ge(rest_us, REST_FACTOR * UINT64_C(1000));
-    ck_assert_uint_le(rest_us, REST_FACTOR * (refills->sent_us - before_us));
-    ck_assert_uint_le(rest_us, REST_US_MAX);
-    scan_us = REST_US_MAX / REST_FACTOR + 100;
-    refills->rest_until_us = 0;
-    ck_assert_uint_gt(step_asked(), 0);
-    ck_assert_uint_eq(refills->rest_until_us, refills->sent_us + REST_US_MAX);
+    ck_assert(!refill_pace_allows(&refills->pace, RISK_HIGH));
+    ck_assert(!refills->again);
 }
 END_TEST
 
@@ -159,7 +147,7 @@ START_TEST(without_clients_it_does_not_rest)
     fill(next_lacking(0, 2), 120); /* what is left of this one leaves less for others */
     uint64_t most = ROUND_BYTES + SLICE_BYTES;
     for (unsigned i = 0; i < 3; i++) {
-        refills->rest_until_us = FAR_US;
+        set_resting(RISK_HIGH, true);
         uint64_t sent = step();
         ck_assert_uint_ge(sent, ROUND_BYTES);
         ck_assert_uint_le(sent, most);
@@ -167,7 +155,7 @@ START_TEST(without_clients_it_does_not_rest)
         most = ROUND_BYTES + FILLED_BYTES;
     }
     struct replica_stream *stream = fake_stream(fake, 2);
-    refills->rest_until_us = FAR_US;
+    set_resting(RISK_HIGH, true);
     run(); /* until the stream is full */
     ck_assert_uint_ge(atomic_load(&stream->backlog_size), BACKLOG_MAX);
     ck_assert_uint_le(atomic_load(&stream->backlog_size), BACKLOG_MAX + FILLED_BYTES);
@@ -175,7 +163,7 @@ START_TEST(without_clients_it_does_not_rest)
     while (count_below(2, MEMBER_REFILLING) > 0) {
         fake_acknowledge(stream);
         worker->acks_arrived = true;
-        refills->rest_until_us = FAR_US;
+        set_resting(RISK_HIGH, true);
         ck_assert_uint_gt(step(), 0);
     }
     ck_assert_uint_eq(stat_read(&worker->stats.refill_keys), 199 * KEYS + 120);
@@ -292,7 +280,7 @@ END_TEST
 START_TEST(a_low_rate_is_kept_however_often_it_is_looked_at)
 {
     begin(2, NODE_UP, NODE_SYNCING);
-    refills->rest_until_us = FAR_US;
+    set_resting(RISK_HIGH, true);
     ck_assert_uint_eq(step_asked(), 0); /* there is something to send, and it is not time to */
     set_rate(1000);
     refills->allowance = -1000;
@@ -309,7 +297,7 @@ END_TEST
 START_TEST(each_worker_has_its_part_of_the_rate)
 {
     begin(2, NODE_UP, NODE_SYNCING);
-    refills->rest_until_us = FAR_US;
+    set_resting(RISK_HIGH, true);
     set_rate(1000000);
     refills->allowance = -1000000;
     ck_assert_uint_eq(step_asked(), 0);
@@ -328,40 +316,24 @@ START_TEST(each_worker_has_its_part_of_the_rate)
 }
 END_TEST
 
-START_TEST(a_short_last_round_of_a_slot_does_not_cancel_the_rests_of_the_others)
-{
-    begin(2, NODE_UP, NODE_SYNCING);
-    const uint16_t slot = next_lacking(0, 2);
-    fill(slot, 120);
-    ck_assert_uint_gt(step_asked(), 0);
-    scan = worker->adapter->copies.data_scan;
-    worker->adapter->copies.data_scan = scan_slowly;
-    const uint64_t before_us = clock_monotonic_us();
-    for (scan_us = 6000; is_in(&refills->urgent, slot);) {
-        ck_assert_uint_gt(step_asked(), 0);
-    }
-    ck_assert_uint_ge(refills->rest_until_us, before_us + 12 * UINT64_C(6000));
-}
-END_TEST
-
 int main(void)
 {
     Suite *suite = suite_create("refill_rounds");
     TCase *tests = tcase_create("all");
     tcase_add_checked_fixture(tests, refills_setup, refills_teardown);
     tcase_add_test(tests, while_clients_ask_a_round_is_short_and_then_it_rests);
-    tcase_add_test(tests, a_refill_that_has_begun_does_not_rest);
-    tcase_add_test(tests, the_refill_of_a_large_slot_rests_while_clients_ask);
+    tcase_add_test(tests, a_missing_copy_does_not_rest_with_the_moves);
+    tcase_add_loop_test(tests, a_move_rests_unless_its_node_is_about_to_stop, 0, 2);
+    tcase_add_loop_test(tests, a_move_that_has_begun_goes_on_like_a_missing_copy, 0, 2);
     tcase_add_test(tests, a_large_slot_that_is_not_served_does_not_rest);
     tcase_add_test(tests, while_clients_ask_little_is_put_into_a_stream);
-    tcase_add_test(tests, it_rests_for_as_long_as_the_round_took_and_not_for_ever);
+    tcase_add_test(tests, the_time_of_a_round_is_charged);
     tcase_add_test(tests, without_clients_it_does_not_rest);
     tcase_add_test(tests, slots_of_a_peer_without_room_do_not_hold_up_others);
     tcase_add_test(tests, a_round_in_which_nothing_can_be_sent_is_short);
     tcase_add_test(tests, the_rate_bounds_what_is_sent_of_slots_that_are_served);
     tcase_add_test(tests, a_low_rate_is_kept_however_often_it_is_looked_at);
     tcase_add_test(tests, each_worker_has_its_part_of_the_rate);
-    tcase_add_test(tests, a_short_last_round_of_a_slot_does_not_cancel_the_rests_of_the_others);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);

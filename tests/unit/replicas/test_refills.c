@@ -51,7 +51,7 @@ START_TEST(when_due_all_slots_are_looked_at)
     ck_assert_uint_eq(refills->pending.count, 0);
     atomic_store(&refills->due, true);
     ck_assert(refills_wanted(refills));
-    refills->rest_until_us = FAR_US;
+    set_resting(RISK_HIGH, true);
     ck_assert_uint_eq(step_asked(), 0);
     ck_assert(!atomic_load(&refills->due));
     ck_assert_uint_eq(refills->pending.count, lacking);

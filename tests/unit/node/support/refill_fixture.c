@@ -159,6 +159,12 @@ void look(bool at_once)
     refills->look_at_us = at_once ? 0 : UINT64_MAX;
 }
 
+void set_resting(enum refill_risk risk, bool rests)
+{
+    refills->pace.balance_us[risk] = rests ? -(double)FAR_US : 0;
+    refills->pace.progress_us = FAR_US; /* however slowly the test runs */
+}
+
 unsigned run(void)
 {
     unsigned steps = 0;

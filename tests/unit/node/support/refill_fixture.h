@@ -12,15 +12,13 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* As in node/replicas/refills.c. */
+/* As in node/replicas/refills.c and replication/refill_pace.c. */
 #define ROUND_BYTES (256u * 1024)
 #define ROUND_BYTES_WITH_CLIENTS (32u * 1024)
 #define ROUND_IDLE_MAX 512
 #define SLICE_BYTES (64u * 1024)
-#define BACKLOG_ASKED (48u * 1024)
+#define BACKLOG_ASKED (192u * 1024)
 #define BACKLOG_MAX (1024u * 1024)
-#define REST_US_MAX 80000
-#define REST_FACTOR 45
 
 #define FAR_US (UINT64_MAX / 2)
 #define KEYS 4 /* of a slot that is filled */
@@ -70,6 +68,8 @@ uint64_t step(void);
 uint64_t step_asked(void);
 /* All that is waiting for something else than bytes is looked at in the next step, or is not. */
 void look(bool at_once);
+/* While there are clients, slots of that risk rest in the next step, or do not. */
+void set_resting(enum refill_risk risk, bool rests);
 /* Steps until there is nothing to do at once; returns how many. */
 unsigned run(void);
 
