@@ -3,7 +3,6 @@
 #include "base/error.h"
 #include "client/engine/clock.h"
 #include "client/engine/handle.h"
-#include "client/rules/reply.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -52,10 +51,7 @@ void connection_close(struct connection *connection)
         connection->addresses = NULL;
         connection->address = NULL;
     }
-    if (connection->reader != NULL) {
-        redisReaderFree(connection->reader);
-        connection->reader = NULL;
-    }
+    reply_reader_deinit(&connection->reader);
     greeting_deinit(&connection->greeting);
     connection->state = CONNECTION_CLOSED;
     connection->failed = false;
@@ -159,9 +155,7 @@ void connection_open(struct torc *handle, struct connection *connection)
     connection->sent_bytes = 0;
     connection->state = CONNECTION_RESOLVING;
     connection->connect_deadline_ms = clock_now_ms() + handle->options.connect_timeout_ms;
-    connection->reader = reply_reader_create();
-    if (connection->reader == NULL ||
-        greeting_init(&connection->greeting, &handle->options, connection->node->use) != TORC_OK) {
+    if (greeting_init(&connection->greeting, &handle->options, connection->node->use) != TORC_OK) {
         connection_fail(connection, TORC_ENOMEM, NULL);
         return;
     }
@@ -420,15 +414,17 @@ void connection_flush(struct torc *handle, struct connection *connection)
 
 static int read_once(struct connection *connection, bool *more, char text[CONNECTION_ERROR_SIZE])
 {
-    char bytes[RECEIVE_SIZE];
-    const ssize_t size = client_tls_receive(connection->tls, connection->fd, bytes, sizeof(bytes));
+    struct buf *in = &connection->reader.in;
+    if (buf_reserve(in, RECEIVE_SIZE) != TORC_OK) {
+        (void)snprintf(text, CONNECTION_ERROR_SIZE, "%s", torc_strerror(TORC_ENOMEM));
+        return TORC_ENOMEM;
+    }
+    const ssize_t size =
+        client_tls_receive(connection->tls, connection->fd, buf_tail(in), RECEIVE_SIZE);
     if (size > 0) {
-        *more = (size_t)size == sizeof(bytes);
+        buf_commit(in, (size_t)size);
+        *more = (size_t)size == RECEIVE_SIZE;
         connection->unparsed = true;
-        if (redisReaderFeed(connection->reader, bytes, (size_t)size) != REDIS_OK) {
-            (void)snprintf(text, CONNECTION_ERROR_SIZE, "%s", torc_strerror(TORC_ENOMEM));
-            return TORC_ENOMEM;
-        }
         return TORC_OK;
     }
     if (size == 0) {
@@ -453,12 +449,12 @@ int connection_receive(struct connection *connection, redisReply **replies, size
         }
     }
     while (connection->unparsed && *count < REPLIES_AT_ONCE) {
-        void *reply = NULL;
-        if (redisReaderGetReply(connection->reader, &reply) != REDIS_OK) {
-            const bool memory = connection->reader->err == REDIS_ERR_OOM;
-            (void)snprintf(text, CONNECTION_ERROR_SIZE, "unreadable reply: %.100s",
-                           connection->reader->errstr);
-            return memory ? TORC_ENOMEM : TORC_EPROTOCOL;
+        redisReply *reply;
+        const int result = reply_reader_next(&connection->reader, &reply);
+        if (result != TORC_OK) {
+            (void)snprintf(text, CONNECTION_ERROR_SIZE, "unreadable reply: %s",
+                           torc_strerror(result));
+            return result;
         }
         if (reply == NULL) {
             connection->unparsed = false;

@@ -18,6 +18,7 @@
 #include "client/engine/node.h"
 #include "client/engine/resolver.h"
 #include "client/rules/limits.h"
+#include "client/rules/reply_reader.h"
 #include "client/secure/client_tls.h"
 
 #define CONNECTION_ERROR_SIZE 160
@@ -56,7 +57,7 @@ struct connection {
     char error_text[CONNECTION_ERROR_SIZE];
 
     /* used by the thread that receives */
-    redisReader *reader;
+    struct reply_reader reader;
     bool unparsed; /* the reader may hold whole replies */
 };
 

@@ -210,11 +210,7 @@ void tracking_start(struct torc *handle, struct tracking *tracking)
     const struct bytes argv[] = {BYTES_LITERAL("HELLO"), BYTES_LITERAL("3")};
     handle->callbacks.long_lived++;
     tracking->redirected = false;
-    if (HIREDIS_HAS_RESP3) {
-        continue_with(handle, tracking, TRACKING_HELLO, argv, 2, hello_answered);
-    } else {
-        subscribe(handle, tracking);
-    }
+    continue_with(handle, tracking, TRACKING_HELLO, argv, 2, hello_answered);
 }
 
 /* -------------------------------------------------------------------------------------- pings */

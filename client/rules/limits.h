@@ -61,12 +61,13 @@
 #define GATHER_CALLS_MIN 3   /* calls answered together; to gather two gains nothing */
 #define GATHER_SKIPS_MAX 255 /* batches not gathered, after gathering has failed repeatedly */
 #define REPLIES_AT_ONCE 256  /* parsed before they are handled under the lock */
-#define REPLY_DEPTH_MAX 64   /* arrays in arrays; hiredis has no limit since 1.0, a stack has */
+#define REPLY_DEPTH_MAX 512  /* arrays in arrays; whoever walks a reply needs stack for each */
 #define EVENTS_AT_ONCE 64    /* from one epoll_wait */
 #define TIMER_GRAIN_MS 4     /* timers that are closer together than this run together */
 #define ERROR_TEXT_SIZE 512
-#define RECEIVE_SIZE (64u * 1024) /* bytes of one recv; they lie on the stack */
-#define PIPELINE_WINDOW 8192      /* calls of a pipeline that are outstanding at one time ... */
+#define RECEIVE_SIZE (64u * 1024)              /* bytes of one recv */
+#define RECEIVE_KEPT_SIZE ((size_t)256 * 1024) /* a larger buffer is freed when it is empty */
+#define PIPELINE_WINDOW 8192 /* calls of a pipeline that are outstanding at one time ... */
 #define PIPELINE_WINDOW_SIZE (16u * 1024 * 1024) /* ... and their bytes: enough for any network */
 #define ARGUMENTS_KEPT 4096 /* calls for which a pipeline keeps its memory when it is reset */
 #ifdef TORC_TINY_LIMITS

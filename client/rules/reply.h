@@ -1,7 +1,5 @@
 /*
- * Builds a redisReply from what the reader of hiredis parses. The builder of hiredis is not used
- * for two reasons: hiredis 0.14 aborts in places when there is no memory, and it allocates an array
- * as long as the peer announces, before its members arrive. No state; any thread.
+ * Creates, frees and inspects a redisReply. No state; any thread.
  */
 #ifndef TORC_CLIENT_RULES_REPLY_H
 #define TORC_CLIENT_RULES_REPLY_H
@@ -10,9 +8,9 @@
 
 #include <hiredis/hiredis.h>
 
-/* A reader whose replies are freed with torc_reply_free. Free the reader with redisReaderFree. NULL
- * without memory. */
-redisReader *reply_reader_create(void);
+/* A reply without members, for torc_reply_free. It has a copy of the text, unless text.data is
+ * NULL. NULL without memory. */
+redisReply *reply_create(int type, struct bytes text);
 
 /* The text of a string, status or error reply; empty for other types and for NULL. Borrowed from
  * the reply. */

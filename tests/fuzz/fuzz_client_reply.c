@@ -7,6 +7,7 @@
 #include "client/rules/command_table.h"
 #include "client/rules/reply.h"
 #include "client/rules/reply_action.h"
+#include "client/rules/reply_reader.h"
 #include "torc/torc.h"
 
 #include <assert.h>
@@ -25,17 +26,12 @@ struct parsed {
 static struct parsed parse(const uint8_t *data, size_t size, size_t step)
 {
     struct parsed parsed = {.reply = NULL};
-    redisReader *reader = reply_reader_create();
-    assert(reader != NULL);
+    struct reply_reader reader = {0};
     for (size_t at = 0; at < size && parsed.reply == NULL && !parsed.refused; at += step) {
-        void *reply = NULL;
-        size_t piece = size - at < step ? size - at : step;
-        int fed = redisReaderFeed(reader, (const char *)data + at, piece);
-        assert(fed == REDIS_OK);
-        parsed.refused = redisReaderGetReply(reader, &reply) != REDIS_OK;
-        parsed.reply = reply;
+        buf_append(&reader.in, data + at, size - at < step ? size - at : step);
+        parsed.refused = reply_reader_next(&reader, &parsed.reply) != TORC_OK;
     }
-    redisReaderFree(reader);
+    reply_reader_deinit(&reader);
     return parsed;
 }
 

@@ -131,6 +131,12 @@ def test_a_pipeline_keeps_the_order_of_what_was_appended(cluster):
         assert shell.pipeline() == (0, "", [])
 
 
+def test_a_deeply_nested_reply_is_delivered(cluster):
+    with Shell(seeds_of(cluster)) as shell:
+        script = "return" + "{" * 20 + "7" + "}" * 20
+        assert shell.pipeline(f"EVAL {script} 0", "PING") == (0, "", ["[" * 20 + "(7)" + "]" * 20, "PONG"])
+
+
 def test_a_large_pipeline_of_large_values(cluster):
     value = "v" * 60000
     lines = [f"SET large:{i} {value}" for i in range(200)]

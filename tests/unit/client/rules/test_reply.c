@@ -1,6 +1,7 @@
 #include "client/rules/hiredis_compat.h"
 #include "client/rules/limits.h"
 #include "client/rules/reply.h"
+#include "client/rules/reply_reader.h"
 #include "tests/unit/client/support/made.h"
 #include "torc/torc.h"
 
@@ -8,15 +9,24 @@
 #include <stdio.h>
 #include <string.h>
 
+/* Feeds one reply byte by byte: it must be complete with the last byte, and no earlier. */
+static redisReply *read_slowly(struct reply_reader *reader, struct bytes text)
+{
+    redisReply *reply = NULL;
+    for (size_t i = 0; i < text.size; i++) {
+        ck_assert_ptr_null(reply);
+        buf_append(&reader->in, text.data + i, 1);
+        ck_assert_int_eq(reply_reader_next(reader, &reply), 0);
+    }
+    ck_assert_ptr_nonnull(reply);
+    return reply;
+}
+
 START_TEST(every_type)
 {
-    redisReader *reader = reply_reader_create();
+    struct reply_reader reader = {0};
     const char text[] = "*7\r\n+OK\r\n-ERR x\r\n:-7\r\n$3\r\na\0b\r\n$-1\r\n*0\r\n$0\r\n\r\n";
-    void *parsed = NULL;
-    ck_assert_int_eq(redisReaderFeed(reader, text, sizeof(text) - 1), REDIS_OK);
-    ck_assert_int_eq(redisReaderGetReply(reader, &parsed), REDIS_OK);
-    redisReply *reply = parsed;
-    ck_assert_ptr_nonnull(reply);
+    redisReply *reply = read_slowly(&reader, BYTES_LITERAL(text));
     ck_assert_int_eq(reply->type, REDIS_REPLY_ARRAY);
     ck_assert_uint_eq(reply->elements, 7);
     ck_assert_int_eq(reply->element[0]->type, REDIS_REPLY_STATUS);
@@ -32,7 +42,7 @@ START_TEST(every_type)
     ck_assert_uint_eq(reply->element[5]->elements, 0);
     ck_assert_str_eq(reply->element[6]->str, "");
     torc_reply_free(reply);
-    redisReaderFree(reader);
+    reply_reader_deinit(&reader);
 }
 END_TEST
 
@@ -62,32 +72,52 @@ START_TEST(an_announced_array_costs_nothing)
 {
     /* Two thousand million members announced: hiredis's own functions would ask for 16 GiB. */
     const char text[] = "*2000000000\r\n:1\r\n";
-    void *parsed = NULL;
-    redisReader *reader = reply_reader_create();
-    ck_assert_int_eq(redisReaderFeed(reader, text, sizeof(text) - 1), REDIS_OK);
-    ck_assert_int_eq(redisReaderGetReply(reader, &parsed), REDIS_OK);
-    ck_assert_ptr_null(parsed);
-    ck_assert_uint_eq(((redisReply *)reader->reply)->elements, 1);
-    redisReaderFree(reader);
+    redisReply *reply;
+    struct reply_reader reader = {0};
+    buf_append_text(&reader.in, text);
+    ck_assert_int_eq(reply_reader_next(&reader, &reply), 0);
+    ck_assert_ptr_null(reply);
+    ck_assert_uint_eq(reader.reply->elements, 1);
+    reply_reader_deinit(&reader);
 }
 END_TEST
 
-START_TEST(endless_nesting_is_an_error)
+static const int depths[] = {9, REPLY_DEPTH_MAX, REPLY_DEPTH_MAX + 1, REPLY_DEPTH_MAX + 9};
+
+START_TEST(a_deep_reply_does_not_harm_the_next)
 {
-    void *parsed = NULL;
-    redisReader *reader = reply_reader_create();
-    int result = REDIS_OK;
-    for (int depth = 1; result == REDIS_OK && depth <= REPLY_DEPTH_MAX + 1; depth++) {
-        ck_assert_int_eq(redisReaderFeed(reader, "*1\r\n", 4), REDIS_OK);
-        result = redisReaderGetReply(reader, &parsed);
-        ck_assert_ptr_null(parsed);
+    struct reply_reader reader = {0};
+    struct buf text = {0};
+    for (int i = 0; i < depths[_i]; i++) {
+        buf_append_text(&text, "*2\r\n:1\r\n");
     }
-    ck_assert_int_eq(result, REDIS_ERR);
-    redisReaderFree(reader);
+    buf_append_text(&text, "+core\r\n");
+    redisReply *reply = read_slowly(&reader, buf_bytes(&text));
+    const redisReply *inner = reply;
+    for (int i = 0; i < depths[_i] && i < REPLY_DEPTH_MAX; i++) {
+        ck_assert_uint_eq(inner->elements, 2);
+        inner = inner->element[1];
+    }
+    ck_assert_str_eq(inner->str,
+                     depths[_i] <= REPLY_DEPTH_MAX ? "core" : "ERR the reply is nested too deeply");
+    torc_reply_free(reply);
+    reply = read_slowly(&reader, BYTES_LITERAL("+next\r\n"));
+    ck_assert_str_eq(reply->str, "next");
+    torc_reply_free(reply);
+    buf_deinit(&text);
+    reply_reader_deinit(&reader);
 }
 END_TEST
 
-#if HIREDIS_HAS_RESP3
+START_TEST(integers_have_64_bits)
+{
+    redisReply *reply = made_reply("*2\r\n:-9223372036854775808\r\n:9223372036854775807\r\n");
+    ck_assert_int_eq(reply->element[0]->integer, INT64_MIN);
+    ck_assert_int_eq(reply->element[1]->integer, INT64_MAX);
+    torc_reply_free(reply);
+}
+END_TEST
+
 START_TEST(every_type_of_resp3)
 {
     redisReply *reply = made_reply("*9\r\n%1\r\n+k\r\n:1\r\n~2\r\n:1\r\n:2\r\n,-1.50\r\n#t\r\n_\r\n"
@@ -101,7 +131,6 @@ START_TEST(every_type_of_resp3)
     ck_assert_int_eq(element[1]->type, REDIS_REPLY_SET);
     ck_assert_int_eq(element[1]->element[1]->integer, 2);
     ck_assert_int_eq(element[2]->type, REDIS_REPLY_DOUBLE);
-    ck_assert(element[2]->dval == -1.5);
     ck_assert_str_eq(element[2]->str, "-1.50");
     ck_assert_int_eq(element[3]->type, REDIS_REPLY_BOOL);
     ck_assert_int_eq(element[3]->integer, 1);
@@ -110,7 +139,10 @@ START_TEST(every_type_of_resp3)
     ck_assert_str_eq(element[5]->str, "12345678901234567890");
     ck_assert_int_eq(element[6]->type, REDIS_REPLY_VERB);
     ck_assert_str_eq(element[6]->str, "ab");
+#if HIREDIS_HAS_RESP3
+    ck_assert(element[2]->dval == -1.5);
     ck_assert_str_eq(element[6]->vtype, "txt");
+#endif
     ck_assert_str_eq(element[7]->str, "inf");
     ck_assert_int_eq(element[8]->type, REDIS_REPLY_PUSH);
     ck_assert_str_eq(element[8]->element[0]->str, "invalidate");
@@ -118,17 +150,26 @@ START_TEST(every_type_of_resp3)
     torc_reply_free(reply);
 }
 END_TEST
-#endif
 
 START_TEST(garbage_is_an_error)
 {
-    const char *const texts[] = {"HTTP/1.1 200 OK\r\n", "*x\r\n", "$x\r\n", "*1\r\n?\r\n"};
+    const char *const texts[] = {"HTTP/1.1 200 OK\r\n",
+                                 "*x\r\n",
+                                 "$x\r\n",
+                                 "*1\r\n?\r\n",
+                                 "$-2\r\n",
+                                 ":\r\n",
+                                 ":-\r\n",
+                                 ":9223372036854775808\r\n",
+                                 "$1\r\nabc",
+                                 "=1\r\na\r\n",
+                                 "*4294967296\r\n"};
     for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
-        void *parsed = NULL;
-        redisReader *reader = reply_reader_create();
-        ck_assert_int_eq(redisReaderFeed(reader, texts[i], strlen(texts[i])), REDIS_OK);
-        ck_assert_msg(redisReaderGetReply(reader, &parsed) == REDIS_ERR, "took %s", texts[i]);
-        redisReaderFree(reader);
+        redisReply *reply;
+        struct reply_reader reader = {0};
+        buf_append_text(&reader.in, texts[i]);
+        ck_assert_msg(reply_reader_next(&reader, &reply) == TORC_EPROTOCOL, "took %s", texts[i]);
+        reply_reader_deinit(&reader);
     }
 }
 END_TEST
@@ -149,10 +190,10 @@ int main(void)
     tcase_add_test(tests, every_type);
     tcase_add_test(tests, nested_and_long);
     tcase_add_test(tests, an_announced_array_costs_nothing);
-    tcase_add_test(tests, endless_nesting_is_an_error);
-#if HIREDIS_HAS_RESP3
+    tcase_add_loop_test(tests, a_deep_reply_does_not_harm_the_next, 0,
+                        sizeof(depths) / sizeof(depths[0]));
+    tcase_add_test(tests, integers_have_64_bits);
     tcase_add_test(tests, every_type_of_resp3);
-#endif
     tcase_add_test(tests, garbage_is_an_error);
     tcase_add_test(tests, null_may_be_freed);
     Suite *suite = suite_create("client/reply");

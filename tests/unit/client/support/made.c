@@ -1,6 +1,6 @@
 #include "tests/unit/client/support/made.h"
 
-#include "client/rules/reply.h"
+#include "client/rules/reply_reader.h"
 
 #include <check.h>
 #include <stdio.h>
@@ -52,12 +52,11 @@ struct view *made_view_of_cluster(uint8_t cluster, uint64_t epoch)
 
 redisReply *made_reply(const char *text)
 {
-    void *reply = NULL;
-    redisReader *reader = reply_reader_create();
-    ck_assert_ptr_nonnull(reader);
-    ck_assert_int_eq(redisReaderFeed(reader, text, strlen(text)), REDIS_OK);
-    ck_assert_int_eq(redisReaderGetReply(reader, &reply), REDIS_OK);
+    redisReply *reply;
+    struct reply_reader reader = {0};
+    buf_append_text(&reader.in, text);
+    ck_assert_int_eq(reply_reader_next(&reader, &reply), 0);
     ck_assert_ptr_nonnull(reply);
-    redisReaderFree(reader);
+    reply_reader_deinit(&reader);
     return reply;
 }
