@@ -26,7 +26,7 @@ FAILOVER_JOBS=$((CORES < 4 ? 1 : CORES < 16 ? CORES / 2 : 8))
 
 # Folders of tests/unit whose code deals with threads, sockets and slots.
 NODE_ROOMS='os|config|core|bus|replicas|memory|requests|tracking|transactions|scripts|observe|control|node'
-CLIENT_THREADS='engine|get_or_load|near_cache|near_table|event_loop|subscribe|consume'
+CLIENT_THREADS='engine|futures|get_or_load|near_cache|near_table|event_loop|subscribe|consume'
 
 # Files of tests/cluster that also run against nodes with sanitizers, by their names. In the first group
 # threads share most, and requests outlive their clients. In the others clients, peers and replicas come and go.

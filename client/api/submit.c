@@ -215,10 +215,12 @@ static struct torc_future *submit_future(struct torc *handle, struct call *call)
     future->call = call;
     future->waiter.remaining = 1;
     call->waiter = &future->waiter;
+    call->of_future = true;
     handle_lock(handle);
     const int result = engine_submit(handle, call);
     if (result == TORC_OK) {
         engine_flush_corked(handle, call);
+        callbacks_stand_by(handle);
     }
     handle_unlock(handle);
     if (result != TORC_OK) {
@@ -294,10 +296,19 @@ void torc_future_free(struct torc_future *future)
     if (future == NULL) {
         return;
     }
-    handle_lock(future->handle);
-    future->call->waiter = NULL;
-    handle_unlock(future->handle);
-    call_release(future->call);
+    struct torc *handle = future->handle;
+    struct call *call = future->call;
+    handle_lock(handle);
+    call->waiter = NULL;
+    if (!call->completed) {
+        if (!call->route.readonly && !call->route.blocking) {
+            call->waiter = &handle->freed_futures;
+            handle->freed_futures.remaining++;
+        }
+        engine_flush_now(handle);
+    }
+    handle_unlock(handle);
+    call_release(call);
     free(future);
 }
 

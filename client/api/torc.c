@@ -148,6 +148,8 @@ void torc_close(struct torc *handle)
     }
     callbacks_stop_thread(handle);
     handle_lock(handle);
+    (void)waiter_wait(handle, &handle->freed_futures, UINT64_MAX); /* each has a deadline */
+    handle_lock(handle);
     engine_shutdown(handle);
     callbacks_run(handle);
     handle_unlock(handle);

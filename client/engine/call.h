@@ -107,6 +107,7 @@ struct call {
     bool repeatable;      /* the program says that it may be executed twice */
     bool awaits_topology; /* it has no request, and completes when the topology is known */
     bool long_lived;      /* it belongs to a subscription or a consumer */
+    bool of_future;       /* it must go on while no thread waits for it */
     bool routed;          /* `route` is set */
     struct request_route route;
 

@@ -40,6 +40,23 @@ void callbacks_offer_lead(struct torc *handle)
     }
 }
 
+void callbacks_stand_by(struct torc *handle)
+{
+    struct callbacks *callbacks = &handle->callbacks;
+    if (!callbacks->stands_by && !callbacks->external && callbacks->awaited == 0 &&
+        callbacks_start_thread(handle) == TORC_OK) {
+        callbacks->stands_by = true;
+        callbacks_wake(handle);
+    }
+}
+
+bool callbacks_thread_has_work(const struct torc *handle)
+{
+    const struct callbacks *callbacks = &handle->callbacks;
+    return (callbacks->queue_first != NULL || callbacks->stopping) && callbacks->started &&
+           pthread_equal(callbacks->thread, pthread_self());
+}
+
 void callbacks_enqueue(struct torc *handle, struct delivery *delivery)
 {
     struct callbacks *callbacks = &handle->callbacks;
@@ -87,6 +104,7 @@ static bool sleep_idle(struct torc *handle)
 {
     struct callbacks *callbacks = &handle->callbacks;
     callbacks->idle = true;
+    callbacks->stands_by = false;
     return waiter_sleep_idle(handle, &callbacks->waiter) == WAITER_LEADING;
 }
 
@@ -134,6 +152,8 @@ static void *run(void *context)
                 leading = false;
             }
             callbacks_run(handle);
+        } else if (callbacks->stands_by && callbacks->awaited == 0 && !leading) {
+            leading = stand_by(handle);
         } else if (is_needed(callbacks) && (leading || leader_become(handle))) {
             leading = lead(handle);
         } else if (leading) {
@@ -153,7 +173,7 @@ static void *run(void *context)
 int callbacks_start_thread(struct torc *handle)
 {
     struct callbacks *callbacks = &handle->callbacks;
-    if (callbacks->external || callbacks->started) {
+    if (callbacks->external || callbacks->started || callbacks->stopping) {
         return TORC_OK;
     }
     int result = thread_start(&callbacks->thread, run, handle, false);

@@ -5,9 +5,9 @@
  * included.
  *
  * The library's thread becomes the leader only if there is no leader, and a reply may arrive that
- * no thread waits for. If only long-lived calls are left (subscriptions and tracking), the thread
- * first waits until there has been no blocking call for LOOP_STAND_BY_US. Otherwise each blocking
- * call would cost two thread switches.
+ * no thread waits for. If only long-lived calls are left (futures, subscriptions and tracking), the
+ * thread first waits until there has been no blocking call for LOOP_STAND_BY_US. Otherwise each
+ * blocking call would cost two thread switches.
  */
 #ifndef TORC_CLIENT_ENGINE_CALLBACKS_H
 #define TORC_CLIENT_ENGINE_CALLBACKS_H
@@ -34,7 +34,7 @@ struct callbacks {
     pthread_t thread;
     struct waiter waiter;         /* of the thread */
     size_t awaited;               /* calls with a callback that are not completed */
-    size_t long_lived;            /* subscriptions, and nodes that report changes */
+    size_t long_lived;            /* futures, subscriptions, and nodes that report changes */
     struct delivery *queue_first; /* callbacks to be run */
     struct delivery *queue_last;
 };
@@ -50,6 +50,11 @@ int callbacks_promise_thread(struct torc *handle) TORC_MUST_USE;
  * is ended, and the lock is released meanwhile. False: callbacks_promise_thread has been called, or
  * the caller is a callback. */
 bool callbacks_use_loop(struct torc *handle) TORC_MUST_USE;
+/* A future was submitted: the thread takes over if the program does not wait for it soon. If the
+ * thread cannot be started, the future goes on only while some thread waits. */
+void callbacks_stand_by(struct torc *handle);
+/* True if the caller is the thread, and has to run callbacks or to end. */
+bool callbacks_thread_has_work(const struct torc *handle);
 /* Wakes whoever runs callbacks. */
 void callbacks_wake(struct torc *handle);
 /* There is no leader: makes the thread lead if it has to. */

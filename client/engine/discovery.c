@@ -305,7 +305,10 @@ static void finish_refresh(struct torc *handle, bool answered)
     topology_destroy(discovery->foreign);
     discovery->foreign = NULL;
     discovery->answered = answered;
-    discovery->refreshes++;
+    if (discovery->waiter != NULL) {
+        waiter_call_done(handle, discovery->waiter);
+        discovery->waiter = NULL;
+    }
     schedule_check(handle, clock_now_ms());
     discovery->state = DISCOVERY_IDLE;
     refresh_done(&handle->refresh, clock_now_ms(), &handle->prng);

@@ -17,6 +17,7 @@ struct torc;
 struct call;
 struct connection;
 struct topology;
+struct waiter;
 
 enum discovery_state {
     DISCOVERY_IDLE,
@@ -35,7 +36,7 @@ struct discovery {
     uint64_t check_ms;          /* see discovery_check */
     bool asks_again;            /* a seed has no view yet, or only an attempt has timed out */
     bool answered;              /* a node of this cluster answered the last refresh */
-    uint64_t refreshes;         /* that have ended */
+    struct waiter *waiter;      /* for the end of the next refresh; may be NULL */
     struct topology *found;     /* JOINING: kept until the table of commands is here too */
     struct topology *foreign;   /* REFRESHING: of another cluster, to which a seed belongs now */
     int error;                  /* of the last seed */

@@ -66,7 +66,7 @@ int engine_submit(struct torc *handle, struct call *call)
     handle->outstanding++;
     handle->outstanding_bytes += call->size;
     handle->callbacks.awaited += call->callback != NULL;
-    handle->callbacks.long_lived += call->long_lived;
+    handle->callbacks.long_lived += call->long_lived || call->of_future;
     engine_schedule(handle, call->deadline_ms);
     if (TORC_UNLIKELY(topology_groups(handle->routing.topology) != NULL) && of_program) {
         call->routed = false; /* routed outside the lock, without the key groups */
@@ -111,7 +111,7 @@ void engine_complete(struct torc *handle, struct call *call)
         engine_wake(handle);
     }
     handle->callbacks.awaited -= call->callback != NULL;
-    handle->callbacks.long_lived -= call->long_lived;
+    handle->callbacks.long_lived -= call->long_lived || call->of_future;
     if (call->on_complete != NULL) {
         call->on_complete(handle, call);
     } else if (call->callback != NULL) {
@@ -265,13 +265,8 @@ static void advance_connections(struct torc *handle)
     }
 }
 
-static void run_timers(struct torc *handle)
+static void run_timers(struct torc *handle, uint64_t now_ms)
 {
-    const uint64_t now_ms = clock_now_ms();
-    if (now_ms < handle->due_ms) {
-        arm(handle);
-        return;
-    }
     handle->due_ms = UINT64_MAX;
     expire_calls(handle, now_ms);
     resume_delayed(handle, now_ms);
@@ -420,16 +415,37 @@ static void end_gathering(struct torc *handle)
     gather->skip = gather->penalty;
 }
 
+/* Reads what has arrived, without waiting. If no thread has run the engine for a while, replies
+ * that came in time are still unread when their deadlines have passed. */
+static void catch_up(struct torc *handle)
+{
+    struct epoll_event events[EVENTS_AT_ONCE];
+    int count = EVENTS_AT_ONCE;
+    for (unsigned round = 0; count == EVENTS_AT_ONCE && round < CATCH_UP_ROUNDS_MAX; round++) {
+        count = poll_until(handle, events, 0);
+        for (int i = 0; i < count; i++) {
+            take_event(handle, &events[i]);
+        }
+    }
+}
+
 void engine_step(struct torc *handle, const struct waiter *waiter, uint64_t until_ms)
 {
     struct epoll_event events[EVENTS_AT_ONCE];
     assert(handle->has_leader);
-    run_timers(handle);
+    const uint64_t now_ms = clock_now_ms();
+    const bool timers_are_due = now_ms >= handle->due_ms;
+    if (timers_are_due) {
+        catch_up(handle);
+        run_timers(handle, now_ms);
+    }
     if (handle->trim_nodes) {
         trim_nodes(handle);
     }
     flush_unless_gathering(handle);
-    if (waiter != NULL && waiter->remaining == 0) {
+    const bool may_go_on =
+        waiter != NULL ? waiter->remaining == 0 : callbacks_thread_has_work(handle);
+    if (timers_are_due || may_go_on) {
         return;
     }
     const bool gathering = handle->gather.active;

@@ -7,8 +7,9 @@
 
 #include "client/engine/handle.h"
 
-/* One turn, by the leader: runs timers, writes, waits for an event, reads. Does not wait if all
- * calls of the waiter, which may be NULL, are answered, and not after until_ms. */
+/* One turn, by the leader: writes, waits for an event, reads. Does not wait if all calls of the
+ * waiter, which may be NULL, are answered, and not after until_ms. If timers are due, the turn
+ * reads and runs them instead of waiting. */
 void engine_step(struct torc *handle, const struct waiter *waiter, uint64_t until_ms);
 
 /* Takes a reference to the call and dispatches it, at its due_ms if that is set. 0, or

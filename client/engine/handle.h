@@ -117,6 +117,7 @@ struct torc {
     size_t outstanding;                 /* how many these are ... */
     size_t outstanding_bytes;           /* ... and their size */
     uint64_t sequence;                  /* of the newest call */
+    struct waiter freed_futures;        /* their writes, for which torc_close waits */
     bool closing;                       /* torc_close: nothing is retried */
     struct call_list unrouted;
     struct call_list delayed;
@@ -126,7 +127,7 @@ struct torc {
     /* threads */
     bool has_leader;            /* some thread runs the engine */
     uint64_t leader_changes;    /* how often a thread became the leader */
-    uint64_t blocking_answered; /* blocking calls so far that were answered */
+    uint64_t blocking_answered; /* waits of threads so far that have ended */
     struct waiter *sleepers;    /* threads that wait, without the leader */
     struct waiter *to_wake;     /* threads to be woken when the lock is released */
     uint32_t sleep_count;       /* how often a thread has gone to sleep */

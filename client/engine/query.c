@@ -57,19 +57,18 @@ int query_node(struct torc *handle, const struct endpoint *endpoint, const struc
 bool query_newer_view(struct torc *handle, unsigned timeout_ms)
 {
     const uint64_t until_ms = clock_now_ms() + timeout_ms;
-    handle_lock(handle);
     struct discovery *discovery = &handle->discovery;
-    const uint64_t before = discovery->refreshes;
-    while (discovery->refreshes == before && clock_now_ms() < until_ms) {
-        handle->refresh.wanted = true;
-        handle->refresh.due_ms = 0;
-        handle->due_ms = 0;
-        if (leader_become(handle)) {
-            engine_step(handle, NULL, until_ms);
-            leader_resign(handle);
-        }
-    }
-    const bool answered = discovery->refreshes != before && discovery->answered;
+    struct waiter waiter = {.remaining = 1};
+    handle_lock(handle);
+    assert(discovery->waiter == NULL);
+    discovery->waiter = &waiter;
+    handle->refresh.wanted = true;
+    handle->refresh.due_ms = 0;
+    engine_schedule(handle, 0);
+    const bool ended = waiter_wait(handle, &waiter, until_ms);
+    handle_lock(handle);
+    discovery->waiter = NULL;
+    const bool answered = ended && discovery->answered;
     handle->refresh.wanted = false;
     handle_unlock(handle);
     return answered;

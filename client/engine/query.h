@@ -18,7 +18,8 @@ int query_nodes(struct torc *handle, const struct endpoint *endpoints, size_t co
 /* The same for one node; returns what errors[0] would be. */
 int query_node(struct torc *handle, const struct endpoint *endpoint, const struct bytes *argv,
                size_t argc, unsigned timeout_ms, redisReply **reply) TORC_MUST_USE;
-/* Asks for a newer view now. True if a node of this cluster answered in time. */
+/* Asks for a newer view now. True if a node of this cluster answered in time. One thread at a time.
+ */
 bool query_newer_view(struct torc *handle, unsigned timeout_ms);
 /* The newest view that the handle knows, retained for the caller. NULL: it knows none, or this is
  * no Torc cluster. */

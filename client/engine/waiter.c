@@ -81,7 +81,7 @@ void waiter_call_done(struct torc *handle, struct waiter *waiter)
     if (waiter->remaining > 0) {
         return;
     }
-    handle->blocking_answered += waiter->asks_again;
+    handle->blocking_answered += waiter->asks_again || waiter->asleep;
     handle->gather.answered += waiter->asks_again;
     if (waiter->asleep) {
         wake(handle, waiter, WAITER_DONE);

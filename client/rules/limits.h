@@ -63,7 +63,10 @@
 #define REPLIES_AT_ONCE 256  /* parsed before they are handled under the lock */
 #define REPLY_DEPTH_MAX 512  /* arrays in arrays; whoever walks a reply needs stack for each */
 #define EVENTS_AT_ONCE 64    /* from one epoll_wait */
-#define TIMER_GRAIN_MS 4     /* timers that are closer together than this run together */
+#define CATCH_UP_ROUNDS_MAX                                                                        \
+    16                   /* of so many events before timers run; a flood must not stop them        \
+                          */
+#define TIMER_GRAIN_MS 4 /* timers that are closer together than this run together */
 #define ERROR_TEXT_SIZE 512
 #define RECEIVE_SIZE (64u * 1024)              /* bytes of one recv */
 #define RECEIVE_KEPT_SIZE ((size_t)256 * 1024) /* a larger buffer is freed when it is empty */

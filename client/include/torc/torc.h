@@ -239,7 +239,8 @@ TORC_API redisReply *torc_reply_string(struct torc_bytes value);
  * Futures: commands that are on their way while the thread does something else. What is submitted
  * while nothing else is on its way to its node is sent at once; what follows is sent when that is
  * answered, when enough has come together, or when the program waits or calls torc_flush. Answers
- * are taken up by whoever waits on the handle.
+ * are taken up by whoever waits on the handle. If nobody does, a thread of the library takes them,
+ * or the program's loop after torc_fd.
  */
 
 /* As torc_command; NULL on failure, also TORC_EOVERLOAD. Free it with torc_future_free. */
@@ -254,7 +255,8 @@ TORC_API struct torc_future *torc_submit_with(struct torc *handle,
 TORC_API int torc_wait(struct torc_future *future, int timeout_ms, redisReply **reply);
 /* 1 if it is answered, or has failed. Does not look for answers: torc_wait(future, 0, ...) does. */
 TORC_API int torc_future_done(const struct torc_future *future);
-/* Frees it. A command that is on its way is executed all the same. NULL is allowed. */
+/* Frees it. A command that is on its way is executed all the same. torc_close waits for such a
+ * write until its deadline, unless it may block at the server. NULL is allowed. */
 TORC_API void torc_future_free(struct torc_future *future);
 /* Sends what has been submitted, by any thread and in any form. */
 TORC_API void torc_flush(struct torc *handle);
