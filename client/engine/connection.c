@@ -33,14 +33,25 @@ void connection_destroy(struct connection *connection)
     free(connection);
 }
 
+/* Unanswered requests may lie unread at a frozen node. When it thaws, it drops them only if their
+ * connection was reset. Otherwise they could overwrite later writes. */
+static void close_socket(struct connection *connection)
+{
+    if (connection->in_flight.count > 0 && connection->error != TORC_OK) {
+        const struct linger reset = {.l_onoff = 1, .l_linger = 0};
+        (void)setsockopt(connection->fd, SOL_SOCKET, SO_LINGER, &reset, sizeof(reset));
+    }
+    close(connection->fd);
+    connection->fd = -1;
+}
+
 void connection_close(struct connection *connection)
 {
     assert(!connection->flushing && !connection->receiving);
     client_tls_destroy(connection->tls);
     connection->tls = NULL;
     if (connection->fd >= 0) {
-        close(connection->fd);
-        connection->fd = -1;
+        close_socket(connection);
     }
     if (connection->resolution != NULL) {
         resolver_abandon(connection->resolution);
@@ -109,11 +120,20 @@ static int watch(const struct torc *handle, struct connection *connection, int o
     return epoll_ctl(handle->epoll_fd, operation, connection->fd, &event);
 }
 
+static void configure_socket(int fd)
+{
+    const int on = 1;
+    const int idle_s = KEEPALIVE_IDLE_S;
+    (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
+    (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle_s, sizeof(idle_s));
+    (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &idle_s, sizeof(idle_s));
+    (void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
+}
+
 /* Starts to connect to connection->address, or to the first one after it that does not fail at
  * once. `number` is the errno of the address before. */
 static void try_addresses(struct torc *handle, struct connection *connection, int number)
 {
-    const int on = 1;
     connection->state = CONNECTION_CONNECTING;
     for (; connection->address != NULL; connection->address = connection->address->ai_next) {
         const struct addrinfo *address = connection->address;
@@ -122,7 +142,7 @@ static void try_addresses(struct torc *handle, struct connection *connection, in
             number = errno;
             continue;
         }
-        (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
+        configure_socket(fd);
         connection->fd = fd;
         if ((connect(fd, address->ai_addr, address->ai_addrlen) == 0 || errno == EINPROGRESS) &&
             watch(handle, connection, EPOLL_CTL_ADD, EPOLLOUT) == 0) {

@@ -17,11 +17,17 @@
 static void ask_seed(struct torc *handle);
 static void ask_candidate(struct torc *handle);
 
-/* Sends a command to one node; on_complete gets the answer. 0 or TORC_ENOMEM. */
-static int ask(struct torc *handle, const struct endpoint *endpoint, const struct bytes *argv,
-               size_t argc, uint64_t deadline_ms, call_on_complete *on_complete)
+/* The connections on which to ask an endpoint. NULL without memory. */
+static struct node *node_at(struct torc *handle, const struct endpoint *endpoint)
 {
-    struct node *node = nodes_get(&handle->nodes, endpoint, handle->options.connections_per_node);
+    return nodes_get(&handle->nodes, endpoint, handle->options.connections_per_node);
+}
+
+/* Sends a command to one node; on_complete gets the answer. 0, or TORC_ENOMEM, also if `node` is
+ * NULL. */
+static int ask(struct torc *handle, struct node *node, const struct bytes *argv, size_t argc,
+               uint64_t deadline_ms, call_on_complete *on_complete)
+{
     struct call *call = node == NULL ? NULL : call_create(argv, argc, 0);
     if (call == NULL) {
         return TORC_ENOMEM;
@@ -36,35 +42,50 @@ static int ask(struct torc *handle, const struct endpoint *endpoint, const struc
 }
 
 /* `whole`: as this release knows it. Only nodes of a cluster above level 0 understand that. */
-static int ask_for_view(struct torc *handle, const struct endpoint *endpoint, bool whole,
-                        uint64_t deadline_ms, call_on_complete *on_complete)
+static int ask_for_view(struct torc *handle, struct node *node, bool whole, uint64_t deadline_ms,
+                        call_on_complete *on_complete)
 {
     char level[8];
     (void)snprintf(level, sizeof(level), "%d", FEATURE_LEVEL);
     const struct bytes argv[] = {BYTES_LITERAL(VIEW_COMMAND), BYTES_LITERAL("LEVEL"),
                                  bytes_of(level)};
-    return ask(handle, endpoint, argv, whole ? 3 : 1, deadline_ms, on_complete);
+    return ask(handle, node, argv, whole ? 3 : 1, deadline_ms, on_complete);
 }
 
-/* True if the answer was an outline, which lacks something, and the node was asked for the rest. */
-static bool ask_for_rest(struct torc *handle, const struct call *call,
-                         const struct topology *topology)
+bool discovery_ask_for_rest(struct torc *handle, const struct call *call,
+                            const struct topology *topology)
 {
     return topology != NULL && topology->kind == TOPOLOGY_TORC && topology->view->outline &&
-           ask_for_view(handle, &call->target->endpoint, true, call->deadline_ms,
-                        call->on_complete) == TORC_OK;
+           ask_for_view(handle, call->target, true, call->deadline_ms, call->on_complete) ==
+               TORC_OK;
 }
 
-static int ask_for_slots(struct torc *handle, const struct endpoint *endpoint, uint64_t deadline_ms,
+static int ask_for_slots(struct torc *handle, struct node *node, uint64_t deadline_ms,
                          call_on_complete *on_complete)
 {
     const struct bytes argv[] = {BYTES_LITERAL("CLUSTER"), BYTES_LITERAL("SLOTS")};
-    return ask(handle, endpoint, argv, 2, deadline_ms, on_complete);
+    return ask(handle, node, argv, 2, deadline_ms, on_complete);
 }
 
-/* Reads a node's answer as a topology. On failure the call's error says why. 0; TORC_EAGAIN: the
- * node has no topology yet; TORC_EVERSION: it does not know the command. */
-static int read_topology(const struct torc *handle, struct call *call, struct topology **out)
+int discovery_ask_for_topology(struct torc *handle, struct node *node, uint64_t deadline_ms,
+                               call_on_complete *on_complete)
+{
+    const struct topology *known = handle->routing.topology;
+    if (known->kind != TOPOLOGY_TORC) {
+        return ask_for_slots(handle, node, deadline_ms, on_complete);
+    }
+    return ask_for_view(handle, node, level_has(known->view->level, FEATURE_FULL_VIEW), deadline_ms,
+                        on_complete);
+}
+
+int discovery_ask_for_epoch(struct torc *handle, struct node *node, uint64_t deadline_ms,
+                            call_on_complete *on_complete)
+{
+    const struct bytes argv[] = {BYTES_LITERAL(VIEW_COMMAND), BYTES_LITERAL("EPOCH")};
+    return ask(handle, node, argv, 2, deadline_ms, on_complete);
+}
+
+int discovery_read_topology(const struct torc *handle, struct call *call, struct topology **out)
 {
     const struct topology *known = handle->routing.topology;
     const struct endpoint *endpoint = &call->target->endpoint;
@@ -219,21 +240,22 @@ static void got_seed_topology(struct torc *handle, struct call *call)
     if (handle->closing) {
         return;
     }
-    int result = read_topology(handle, call, &discovery->found);
-    if (result == TORC_OK && ask_for_rest(handle, call, discovery->found)) {
+    int result = discovery_read_topology(handle, call, &discovery->found);
+    if (result == TORC_OK && discovery_ask_for_rest(handle, call, discovery->found)) {
         topology_destroy(discovery->found);
         discovery->found = NULL;
         return;
     }
     if (result == TORC_EVERSION) {
-        result = was_view ? ask_for_slots(handle, seed, call->deadline_ms, got_seed_topology)
-                          : topology_of_single(&discovery->found, seed);
+        result = was_view
+                     ? ask_for_slots(handle, call->target, call->deadline_ms, got_seed_topology)
+                     : topology_of_single(&discovery->found, seed);
         if (result == TORC_OK && was_view) {
             return;
         }
     }
     if (result == TORC_OK) {
-        result = ask(handle, seed, argv, 1, call->deadline_ms, got_commands);
+        result = ask(handle, call->target, argv, 1, call->deadline_ms, got_commands);
     }
     if (result != TORC_OK) {
         try_next_seed(handle, result, call->text);
@@ -251,7 +273,7 @@ static void ask_seed(struct torc *handle)
     /* Share the time that is left, so that a silent seed leaves time for the others. */
     const uint64_t now_ms = clock_now_ms();
     const uint64_t left_ms = discovery->deadline_ms > now_ms ? discovery->deadline_ms - now_ms : 0;
-    if (ask_for_view(handle, &handle->options.seeds[discovery->index], false,
+    if (ask_for_view(handle, node_at(handle, &handle->options.seeds[discovery->index]), false,
                      now_ms + left_ms / (count - discovery->index), got_seed_topology) != TORC_OK) {
         try_next_seed(handle, TORC_ENOMEM, NULL);
     }
@@ -324,8 +346,8 @@ static void got_topology(struct torc *handle, struct call *call)
         finish_refresh(handle, false);
         return;
     }
-    if (read_topology(handle, call, &topology) == TORC_OK) {
-        if (ask_for_rest(handle, call, topology)) {
+    if (discovery_read_topology(handle, call, &topology) == TORC_OK) {
+        if (discovery_ask_for_rest(handle, call, topology)) {
             topology_destroy(topology);
             return;
         }
@@ -377,12 +399,8 @@ static void ask_candidate(struct torc *handle)
             endpoint = &handle->options.seeds[i - topology->node_count];
         }
         const uint64_t deadline_ms = clock_now_ms() + handle->options.connect_timeout_ms;
-        const int result = topology->kind == TOPOLOGY_TORC
-                               ? ask_for_view(handle, endpoint,
-                                              level_has(topology->view->level, FEATURE_FULL_VIEW),
-                                              deadline_ms, got_topology)
-                               : ask_for_slots(handle, endpoint, deadline_ms, got_topology);
-        if (result == TORC_OK) {
+        if (discovery_ask_for_topology(handle, node_at(handle, endpoint), deadline_ms,
+                                       got_topology) == TORC_OK) {
             return;
         }
     }

@@ -7,17 +7,14 @@
 #ifndef TORC_CLIENT_ENGINE_DISCOVERY_H
 #define TORC_CLIENT_ENGINE_DISCOVERY_H
 
+#include "client/engine/call.h"
 #include "client/rules/limits.h"
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-struct torc;
-struct call;
-struct connection;
 struct topology;
-struct waiter;
 
 enum discovery_state {
     DISCOVERY_IDLE,
@@ -57,5 +54,19 @@ void discovery_check(struct torc *handle, struct connection *connection, const s
 /* Sets the error of an unrouted call that has timed out. */
 void discovery_explain(struct torc *handle, struct call *call);
 void discovery_deinit(struct discovery *discovery);
+
+/* Single questions, once a topology is known. on_complete gets the answer. 0 or TORC_ENOMEM. */
+int discovery_ask_for_epoch(struct torc *handle, struct node *node, uint64_t deadline_ms,
+                            call_on_complete *on_complete);
+int discovery_ask_for_topology(struct torc *handle, struct node *node, uint64_t deadline_ms,
+                               call_on_complete *on_complete);
+/* Reads a node's answer as a topology, which the caller destroys. On failure the call's error says
+ * why. 0; TORC_EAGAIN: the node has no topology yet; TORC_EVERSION: it does not know the command.
+ */
+int discovery_read_topology(const struct torc *handle, struct call *call,
+                            struct topology **out) TORC_MUST_USE;
+/* True if the answer was an outline, which lacks something, and the node was asked for the rest. */
+bool discovery_ask_for_rest(struct torc *handle, const struct call *call,
+                            const struct topology *topology);
 
 #endif

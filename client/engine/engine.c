@@ -68,6 +68,9 @@ int engine_submit(struct torc *handle, struct call *call)
     handle->callbacks.awaited += call->callback != NULL;
     handle->callbacks.long_lived += call->long_lived || call->of_future;
     engine_schedule(handle, call->deadline_ms);
+    if (TORC_UNLIKELY(handle->view_watch.due_ms == 0) && call->target == NULL) {
+        view_watch_start(handle);
+    }
     if (TORC_UNLIKELY(topology_groups(handle->routing.topology) != NULL) && of_program) {
         call->routed = false; /* routed outside the lock, without the key groups */
     }
@@ -273,6 +276,7 @@ static void run_timers(struct torc *handle, uint64_t now_ms)
     slot_order_run(handle, now_ms);
     advance_connections(handle);
     discovery_run(handle, now_ms);
+    view_watch_run(handle, now_ms);
     subscriptions_run(handle, now_ms);
     near_cache_run(handle, now_ms);
     if (handle->due_ms < now_ms + TIMER_GRAIN_MS) {
@@ -474,7 +478,7 @@ void engine_shutdown(struct torc *handle)
         for (size_t j = 0; j < node->connection_count; j++) {
             struct connection *connection = node->connections[j];
             if (connection->state != CONNECTION_CLOSED) {
-                connection_fail(connection, TORC_ECLOSED, "the handle was closed");
+                connection_fail(connection, TORC_OK, "the handle was closed");
                 outcome_connection_failed(handle, connection);
             }
         }

@@ -23,6 +23,7 @@
  *                      attaches request IDs, so that a retried write is executed once
  *      outage          keeps torc_get_or_load from waiting for a dead node
  *      discovery       finds the cluster's topology and its table of commands
+ *      view_watch      takes calls away from a node that the cluster has taken down
  *      subscription    SUBSCRIBE, and making it again after a failure
  *      near_cache      near_table: the values; tracking: nodes that report changes
  *      absent_keys     keys for which a loader found no value
@@ -48,6 +49,7 @@
 #include "client/engine/node.h"
 #include "client/engine/read_order.h"
 #include "client/engine/slot_order.h"
+#include "client/engine/view_watch.h"
 #include "client/engine/waiter.h"
 #include "client/rules/command_table.h"
 #include "client/rules/options.h"
@@ -119,6 +121,7 @@ struct torc {
     uint64_t sequence;                  /* of the newest call */
     struct waiter freed_futures;        /* their writes, for which torc_close waits */
     bool closing;                       /* torc_close: nothing is retried */
+    struct view_watch view_watch;
     struct call_list unrouted;
     struct call_list delayed;
     struct connection *flush_first; /* connections with something to send */

@@ -54,6 +54,9 @@ void log_breaker(struct torc *handle, const struct node *node, const struct brea
         [NODE_SUBSCRIBER] = "subscriptions",
         [NODE_TRACKED] = "reads of the near cache",
     };
+    if (node->use == NODE_TOPOLOGY) {
+        return; /* its questions ignore the circuit breaker */
+    }
     const bool was_avoided = before->state != BREAKER_CLOSED;
     const bool is_avoided = node->breaker.state != BREAKER_CLOSED;
     if (is_avoided && !was_avoided) {

@@ -20,6 +20,7 @@ enum node_use {
     NODE_REPLICA,    /* the same, to read from it as a replica: READONLY */
     NODE_DEDICATED,  /* each for one call at a time that may wait at the server */
     NODE_SUBSCRIBER, /* each for one subscription */
+    NODE_TOPOLOGY,   /* for questions about the cluster, which wait behind no call */
     NODE_TRACKED     /* shared; reads for the near cache, whose changes the node reports */
 };
 

@@ -29,6 +29,11 @@
 #define VIEW_CHECK_MS 2000      /* a busy handle asks for the epoch after one to two of these */
 #define VIEW_CHECK_REFUSED_MS 60000 /* ... and of an older release, which has no key groups */
 #define REFRESH_NODES_MAX 8         /* nodes asked in one refresh, besides the seeds */
+#define VIEW_WATCH_MS 400       /* between questions while a call waits; it adds to a failover */
+#define VIEW_WATCH_SLOW_MS 5000 /* ... without epochs; Valkey Cluster fails over after 15 s */
+#define VIEW_WATCH_NODE_COUNT 3 /* that take turns; each costs a connection */
+#define KEEPALIVE_IDLE_S 15 /* of TCP; finds a connection that a restarted machine has forgotten   \
+                             */
 #define CONNECTIONS_PER_NODE_MAX 16
 #define DEDICATED_CONNECTIONS_MAX 64 /* to one node, for commands that may wait at the server */
 #define NEAR_BYTES_MIN (64u * 1024)

@@ -67,6 +67,7 @@ int topology_of_view(struct topology **out, const struct view *view, bool tls)
         endpoint_set(&node->any, view_node_client_host(from), view_node_client_port(from, tls));
         memcpy(node->zone, from->zone, sizeof(node->zone));
         node->serves_any = from->status == NODE_UP && !from->trouble.set_aside;
+        node->is_down = from->status == NODE_DOWN;
     }
     for (uint16_t slot = 0; slot < SLOT_COUNT; slot++) {
         struct topology_set set = {.count = 0};
@@ -221,13 +222,29 @@ size_t topology_any(const struct topology *topology, size_t turn)
     return count;
 }
 
+static bool listens_at(const struct topology_node *node, const struct endpoint *endpoint)
+{
+    return endpoint_compare(&node->direct, endpoint) == 0 ||
+           endpoint_compare(&node->any, endpoint) == 0;
+}
+
 bool topology_has_endpoint(const struct topology *topology, const struct endpoint *endpoint)
 {
     for (size_t i = 0; i < topology->node_count; i++) {
-        if (endpoint_compare(&topology->nodes[i].direct, endpoint) == 0 ||
-            endpoint_compare(&topology->nodes[i].any, endpoint) == 0) {
+        if (listens_at(&topology->nodes[i], endpoint)) {
             return true;
         }
     }
     return false;
+}
+
+bool topology_is_down(const struct topology *topology, const struct endpoint *endpoint)
+{
+    /* A new member may have the address of one that is down. */
+    for (size_t i = 0; i < topology->node_count; i++) {
+        if (!topology->nodes[i].is_down && listens_at(&topology->nodes[i], endpoint)) {
+            return false;
+        }
+    }
+    return true;
 }

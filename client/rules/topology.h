@@ -31,6 +31,7 @@ struct topology_node {
     struct endpoint any;    /* for those without keys, or with keys in several slots */
     char zone[ZONE_SIZE_MAX + 1];
     bool serves_any; /* it is up, a primary, and not set aside */
+    bool is_down;    /* by the view of a Torc cluster */
 };
 
 struct topology_set {
@@ -70,5 +71,7 @@ const struct topology_set *topology_owners(const struct topology *topology, uint
 size_t topology_any(const struct topology *topology, size_t turn);
 /* True if one of its nodes listens there. */
 bool topology_has_endpoint(const struct topology *topology, const struct endpoint *endpoint);
+/* True if the node that listens there is down, or is no member. */
+bool topology_is_down(const struct topology *topology, const struct endpoint *endpoint);
 
 #endif
