@@ -303,7 +303,7 @@ static int prepare_servers(struct run *run)
     const struct login_options *login = &run->options->login;
     const struct torc_options given = {
         .seeds = run->options->servers, .user = login->user, .password = login->password};
-    if (credentials_init(&run->credentials, &given, &login->security, error) != TORC_OK) {
+    if (credentials_init(&run->credentials, &given, &login->security, NULL, error) != TORC_OK) {
         complain(error);
         return EXIT_USAGE;
     }

@@ -10,6 +10,7 @@
 #include "client/secure/credentials.h"
 
 #include <assert.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
@@ -64,28 +65,44 @@ static int wait_for_topology(struct torc *handle)
     return result;
 }
 
+/* Opens a connection for commands, which fails if the server refuses the database. */
+static int check_database(struct torc *handle)
+{
+    redisReply *reply = NULL;
+    const int result = submit_bytes(handle, &BYTES_LITERAL("PING"), 1, &reply);
+    torc_reply_free(reply);
+    return result;
+}
+
 static int read_options(struct torc *handle, const struct torc_options *options,
                         const struct torc_security *security, char error[ERROR_TEXT_SIZE])
 {
     static_assert(ERROR_TEXT_SIZE >= SECURITY_ERROR_SIZE, "both write to `error`");
     static const struct torc_security defaults;
     struct credentials credentials;
+    unsigned database;
     if (options == NULL || options->seeds == NULL) {
         return client_options_read(&handle->options, options, error); /* it names what is missing */
     }
-    int result =
-        credentials_init(&credentials, options, security != NULL ? security : &defaults, error);
+    security = security != NULL ? security : &defaults;
+    int result = credentials_init(&credentials, options, security, &database, error);
     if (result == TORC_OK) {
         struct torc_options resolved = *options;
         resolved.seeds = credentials.seeds;
         resolved.user = credentials.user;
         resolved.password = credentials.password;
         result = client_options_read(&handle->options, &resolved, error);
+        handle->options.database = database;
+        handle->options.seed_only = security->seed_only != 0;
         handle->password_doubt = credentials.password_doubt;
         handle->tls = credentials.tls;
         credentials.tls = NULL;
     }
     credentials_deinit(&credentials);
+    if (result == TORC_OK && handle->options.seed_only && handle->options.seed_count > 1) {
+        (void)snprintf(error, ERROR_TEXT_SIZE, "seeds: only one is accepted with seed_only");
+        return TORC_EINVAL;
+    }
     return result;
 }
 
@@ -138,7 +155,8 @@ int torc_connect_secure(const struct torc_options *options, const struct torc_se
         return last_error_set(handle, TORC_EIO, "there are no random bytes for the handle: %m");
     }
     handle->options_valid = true;
-    return wait_for_topology(handle);
+    result = wait_for_topology(handle);
+    return result == TORC_OK && handle->options.database > 0 ? check_database(handle) : result;
 }
 
 void torc_close(struct torc *handle)

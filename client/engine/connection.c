@@ -346,8 +346,8 @@ static void fill_batch(struct torc *handle, struct connection *connection, struc
     batch->size = 0;
     size_t greeted = (size_t)connection->sent_bytes;
     add_part(batch, connection->greeting.bytes, connection->greeting.size, &greeted);
-    if (connection->greeting.authenticates) {
-        return; /* if AUTH is refused, calls behind it would be executed as the default user */
+    if (greeting_holds_calls(&connection->greeting)) {
+        return;
     }
     struct call *call = connection->sending;
     while (batch->call_count < FLUSH_CALLS_MAX && batch->size < FLUSH_SIZE_MAX) {

@@ -20,6 +20,10 @@ static void ask_candidate(struct torc *handle);
 /* The connections on which to ask an endpoint. NULL without memory. */
 static struct node *node_at(struct torc *handle, const struct endpoint *endpoint)
 {
+    if (handle->options.database > 0) {
+        /* Shared connections select the database, which a seed's direct port would refuse. */
+        return nodes_get_for(&handle->nodes, endpoint, NODE_TOPOLOGY, 1);
+    }
     return nodes_get(&handle->nodes, endpoint, handle->options.connections_per_node);
 }
 
@@ -127,6 +131,10 @@ int discovery_read_topology(const struct torc *handle, struct call *call, struct
         (void)snprintf(text, sizeof(text), "the reply is no view: %s", torc_strerror(result));
         result = result == TORC_ENOMEM || result == TORC_EAGAIN ? result : TORC_EPROTOCOL;
         call_set_error(call, result, endpoint, text);
+    } else if (handle->options.seed_only) {
+        topology_use_only(*out, &handle->options.seeds[0]);
+    } else if (handle->options.database > 0) {
+        topology_use_client_ports(*out);
     }
     return result;
 }

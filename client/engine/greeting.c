@@ -4,47 +4,58 @@
 #include "client/rules/request.h"
 
 #include <assert.h>
+#include <stdio.h>
 #include <stdlib.h>
 
-int greeting_init(struct greeting *greeting, const struct client_options *options,
-                  enum node_use use)
+#define STEPS_MAX 3
+
+struct step {
+    size_t argc;
+    struct bytes argv[3];
+};
+
+static int encode(struct greeting *greeting, const struct step *steps, unsigned count)
 {
-    struct bytes auth[3] = {BYTES_LITERAL("AUTH")};
-    const struct bytes readonly[] = {BYTES_LITERAL("READONLY")};
-    const struct bytes client_id[] = {BYTES_LITERAL("CLIENT"), BYTES_LITERAL("ID")};
-    const struct bytes *second = use == NODE_REPLICA ? readonly : client_id;
-    const size_t second_count = use == NODE_REPLICA ? 1 : use == NODE_SUBSCRIBER ? 2 : 0;
-    size_t auth_count = 1;
-    *greeting = (struct greeting){0};
-    if (options->password != NULL) {
-        if (options->user != NULL) {
-            auth[auth_count++] = bytes_of(options->user);
-        }
-        auth[auth_count++] = bytes_of(options->password);
-        greeting->authenticates = true;
-        greeting->size += request_size(auth, auth_count);
-        greeting->replies_due++;
-    }
-    if (second_count > 0) {
-        greeting->size += request_size(second, second_count);
-        greeting->replies_due++;
-    }
-    if (greeting->size == 0) {
-        return TORC_OK;
+    for (unsigned i = 0; i < count; i++) {
+        greeting->size += request_size(steps[i].argv, steps[i].argc);
     }
     greeting->bytes = malloc(greeting->size);
     if (greeting->bytes == NULL) {
         return TORC_ENOMEM;
     }
     char *out = greeting->bytes;
-    if (greeting->authenticates) {
-        request_write(out, auth, auth_count);
-        out += request_size(auth, auth_count);
+    for (unsigned i = 0; i < count; i++) {
+        request_write(out, steps[i].argv, steps[i].argc);
+        out += request_size(steps[i].argv, steps[i].argc);
     }
-    if (second_count > 0) {
-        request_write(out, second, second_count);
-    }
+    greeting->replies_due = count;
     return TORC_OK;
+}
+
+int greeting_init(struct greeting *greeting, const struct client_options *options,
+                  enum node_use use)
+{
+    struct step steps[STEPS_MAX];
+    unsigned count = 0;
+    char database[16];
+    *greeting = (struct greeting){.authenticates = options->password != NULL,
+                                  .selects = options->database > 0 && use != NODE_TOPOLOGY};
+    if (options->password != NULL && options->user != NULL) {
+        steps[count++] = (struct step){
+            3, {BYTES_LITERAL("AUTH"), bytes_of(options->user), bytes_of(options->password)}};
+    } else if (options->password != NULL) {
+        steps[count++] = (struct step){2, {BYTES_LITERAL("AUTH"), bytes_of(options->password)}};
+    }
+    if (greeting->selects) {
+        (void)snprintf(database, sizeof(database), "%u", options->database);
+        steps[count++] = (struct step){2, {BYTES_LITERAL("SELECT"), bytes_of(database)}};
+    }
+    if (use == NODE_REPLICA) {
+        steps[count++] = (struct step){1, {BYTES_LITERAL("READONLY")}};
+    } else if (use == NODE_SUBSCRIBER) {
+        steps[count++] = (struct step){2, {BYTES_LITERAL("CLIENT"), BYTES_LITERAL("ID")}};
+    }
+    return count == 0 ? TORC_OK : encode(greeting, steps, count);
 }
 
 void greeting_deinit(struct greeting *greeting)
@@ -56,15 +67,22 @@ void greeting_deinit(struct greeting *greeting)
     *greeting = (struct greeting){0};
 }
 
-const char *greeting_reply(struct greeting *greeting, const redisReply *reply)
+enum greeting_verdict greeting_reply(struct greeting *greeting, const redisReply *reply)
 {
+    const bool refused = reply->type == REDIS_REPLY_ERROR;
     assert(greeting->replies_due > 0);
     greeting->replies_due--;
-    const bool of_auth = greeting->authenticates;
-    greeting->authenticates = false;
+    if (greeting->authenticates) {
+        greeting->authenticates = false;
+        return refused ? GREETING_AUTH_REFUSED : GREETING_GOES_ON;
+    }
+    if (greeting->selects) {
+        greeting->selects = false;
+        return refused ? GREETING_SELECT_REFUSED : GREETING_GOES_ON;
+    }
     if (reply->type == REDIS_REPLY_INTEGER) {
         greeting->client_id = reply->integer;
     }
     /* Other errors do no harm: a server that does not know READONLY has no replicas. */
-    return of_auth && reply->type == REDIS_REPLY_ERROR ? reply->str : NULL;
+    return GREETING_GOES_ON;
 }

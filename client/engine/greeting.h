@@ -1,7 +1,8 @@
 /*
- * The first commands on a new connection, before any call: AUTH with a password; READONLY to read
- * from a replica; CLIENT ID on a connection for subscriptions, because CLIENT TRACKING needs the
- * number. Their replies come before those of all calls. Pure; a value, one for each connection.
+ * The first commands on a new connection, before any call: AUTH with a password; SELECT with a
+ * database; READONLY to read from a replica; CLIENT ID on a connection for subscriptions, because
+ * CLIENT TRACKING needs the number. Their replies come before those of all calls. Pure; a value,
+ * one for each connection.
  */
 #ifndef TORC_CLIENT_ENGINE_GREETING_H
 #define TORC_CLIENT_ENGINE_GREETING_H
@@ -19,6 +20,7 @@ struct greeting {
     char *bytes; /* owned */
     size_t size;
     bool authenticates;   /* the first reply is that of AUTH */
+    bool selects;         /* the next one is that of SELECT */
     unsigned replies_due; /* replies that have not arrived */
     int64_t client_id;    /* 0 = unknown */
 };
@@ -27,7 +29,15 @@ struct greeting {
 int greeting_init(struct greeting *greeting, const struct client_options *options,
                   enum node_use use) TORC_MUST_USE;
 void greeting_deinit(struct greeting *greeting);
-/* Handles the next reply to the greeting. Returns NULL, or why the connection cannot be used. */
-const char *greeting_reply(struct greeting *greeting, const redisReply *reply);
+/* True until AUTH and SELECT are answered. If one is refused, calls behind it would be executed as
+ * the default user, or in database 0. */
+static inline bool greeting_holds_calls(const struct greeting *greeting)
+{
+    return greeting->authenticates || greeting->selects;
+}
+
+enum greeting_verdict { GREETING_GOES_ON, GREETING_AUTH_REFUSED, GREETING_SELECT_REFUSED };
+/* Handles the next reply to the greeting. */
+enum greeting_verdict greeting_reply(struct greeting *greeting, const redisReply *reply);
 
 #endif

@@ -163,7 +163,13 @@ static void handle_reply(struct torc *handle, const struct connection *connectio
         }
         break;
     case REPLY_ASK:
-    case REPLY_MOVED: redirect(handle, call, &answer, connection); break;
+    case REPLY_MOVED:
+        if (handle->options.seed_only) {
+            finish(handle, call, SLOT_ORDER_NOT_EXECUTED);
+            return;
+        }
+        redirect(handle, call, &answer, connection);
+        break;
     }
     retry_or_finish(handle, call);
 }
@@ -180,6 +186,30 @@ static void remove_from_connection(struct connection *connection, struct call_li
     connection->node->outstanding--;
 }
 
+static void handle_greeting_reply(struct torc *handle, struct connection *connection,
+                                  const redisReply *reply)
+{
+    char text[CONNECTION_ERROR_SIZE];
+    struct reply_action action;
+    const enum greeting_verdict verdict = greeting_reply(&connection->greeting, reply);
+    if (verdict == GREETING_GOES_ON) {
+        dispatch_schedule_flush(handle, connection); /* calls may have waited for this reply */
+        return;
+    }
+    if (verdict == GREETING_SELECT_REFUSED) {
+        (void)snprintf(text, sizeof(text), "SELECT %u: %.130s", handle->options.database,
+                       reply->str);
+    } else if (handle->password_doubt == NULL) {
+        (void)snprintf(text, sizeof(text), "AUTH: %.140s", reply->str);
+    } else {
+        (void)snprintf(text, sizeof(text), "AUTH: %.70s (the password in the file %.40s)",
+                       reply->str, handle->password_doubt);
+    }
+    /* A node that is still starting may accept the next connection. */
+    reply_action_read(&action, reply, "");
+    connection_fail(connection, action.kind == REPLY_RETRY ? TORC_ECONNECT : TORC_EREPLY, text);
+}
+
 void outcome_reply_received(struct torc *handle, struct connection *connection, redisReply *reply)
 {
     struct call *call = connection->in_flight.first;
@@ -193,19 +223,7 @@ void outcome_reply_received(struct torc *handle, struct connection *connection, 
         return;
     }
     if (connection->greeting.replies_due > 0) {
-        const char *reason = greeting_reply(&connection->greeting, reply);
-        if (reason != NULL) {
-            char text[CONNECTION_ERROR_SIZE];
-            if (handle->password_doubt == NULL) {
-                (void)snprintf(text, sizeof(text), "AUTH: %.140s", reason);
-            } else {
-                (void)snprintf(text, sizeof(text), "AUTH: %.70s (the password in the file %.40s)",
-                               reason, handle->password_doubt);
-            }
-            connection_fail(connection, TORC_EREPLY, text);
-        } else {
-            dispatch_schedule_flush(handle, connection); /* calls may have waited for AUTH */
-        }
+        handle_greeting_reply(handle, connection, reply);
         torc_reply_free(reply);
         return;
     }

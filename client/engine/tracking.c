@@ -200,6 +200,9 @@ static void hello_answered(struct torc *handle, struct call *call)
     }
     if (call->reply->type == REDIS_REPLY_MAP) {
         request_tracking(handle, tracking);
+    } else if (handle->options.seed_only) {
+        /* A load balancer may lead a second connection to another server. */
+        tracking_stop(handle, tracking, NEAR_REFUSED_MS);
     } else {
         subscribe(handle, tracking);
     }

@@ -172,7 +172,7 @@ int source_open(struct source *source, struct job *job, const struct source_opti
     node_id_format(options->target_id, source->target_id);
     int result =
         credentials_init(&source->credentials, &(struct torc_options){.seeds = options->url},
-                         options->security, error);
+                         options->security, NULL, error);
     if (result != TORC_OK) {
         const bool skip = strncmp(error, of_url, strlen(of_url)) == 0;
         return job_fail(job, result, "the source: %s", skip ? error + strlen(of_url) : error);

@@ -12,6 +12,8 @@
 struct client_options {
     struct endpoint *seeds; /* owned */
     size_t seed_count;
+    bool seed_only; /* the one seed gets all commands */
+    unsigned database;
     unsigned connect_timeout_ms;
     unsigned timeout_ms;
     unsigned attempt_timeout_ms; /* 0 = only timeout_ms */

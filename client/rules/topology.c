@@ -86,19 +86,33 @@ int topology_of_view(struct topology **out, const struct view *view, bool tls)
     return TORC_OK;
 }
 
+void topology_use_client_ports(struct topology *topology)
+{
+    for (size_t i = 0; i < topology->node_count; i++) {
+        topology->nodes[i].direct = topology->nodes[i].any;
+    }
+}
+
+void topology_use_only(struct topology *topology, const struct endpoint *server)
+{
+    if (topology->kind != TOPOLOGY_TORC) {
+        topology->kind = TOPOLOGY_SINGLE;
+    }
+    topology->node_count = 1;
+    topology->nodes[0] =
+        (struct topology_node){.direct = *server, .any = *server, .serves_any = true};
+    topology->set_count = 1;
+    topology->sets[0] = (struct topology_set){.count = 1};
+    memset(topology->set_of, 0, sizeof(topology->set_of));
+}
+
 int topology_of_single(struct topology **out, const struct endpoint *server)
 {
     struct topology *topology = create(TOPOLOGY_SINGLE, 1, 1);
     if (topology == NULL) {
         return TORC_ENOMEM;
     }
-    topology->node_count = 1;
-    topology->nodes[0].direct = *server;
-    topology->nodes[0].any = *server;
-    topology->nodes[0].serves_any = true;
-    topology->set_count = 1;
-    topology->sets[0].count = 1;
-    memset(topology->set_of, 0, sizeof(topology->set_of));
+    topology_use_only(topology, server);
     *out = topology;
     return TORC_OK;
 }

@@ -74,4 +74,12 @@ bool topology_has_endpoint(const struct topology *topology, const struct endpoin
 /* True if the node that listens there is down, or is no member. */
 bool topology_is_down(const struct topology *topology, const struct endpoint *endpoint);
 
+/* For a topology that is not in use yet. */
+
+/* Sends all commands to the client ports, because direct ports have only database 0. */
+void topology_use_client_ports(struct topology *topology);
+/* Replaces its nodes by one server that has all slots. A Torc cluster keeps its kind and its view.
+ */
+void topology_use_only(struct topology *topology, const struct endpoint *server);
+
 #endif

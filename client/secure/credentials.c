@@ -65,12 +65,19 @@ static bool wants_tls(const struct torc_security *security)
 }
 
 int credentials_init(struct credentials *out, const struct torc_options *options,
-                     const struct torc_security *security, char error[SECURITY_ERROR_SIZE])
+                     const struct torc_security *security, unsigned *database,
+                     char error[SECURITY_ERROR_SIZE])
 {
     const char *reason = NULL;
     memset(out, 0, sizeof(*out));
     int result = url_list_parse(&out->storage, options->seeds, &reason);
     out->seeds = buf_head(&out->storage.hosts);
+    if (database != NULL) {
+        *database = out->storage.database > 0 ? (unsigned)out->storage.database : 0;
+    } else if (result == TORC_OK && out->storage.database > 0) {
+        reason = URL_ONLY_DATABASE_0;
+        result = TORC_EINVAL;
+    }
     if (result == TORC_EINVAL) {
         (void)snprintf(error, SECURITY_ERROR_SIZE, "seeds: %s", reason);
     }

@@ -19,9 +19,10 @@ struct credentials {
 };
 
 /* Reads seeds, user and password of the options. 0, or TORC_EINVAL or TORC_ENOMEM with a sentence
- * in `error` that has no password. Call credentials_deinit in any case. */
+ * in `error` that has no password. Call credentials_deinit in any case. A caller that does not
+ * select databases passes NULL as `database`: then a URL may name only database 0. */
 int credentials_init(struct credentials *out, const struct torc_options *options,
-                     const struct torc_security *security,
+                     const struct torc_security *security, unsigned *database,
                      char error[SECURITY_ERROR_SIZE]) TORC_MUST_USE;
 void credentials_deinit(struct credentials *credentials);
 /* Appends the request AUTH. There must be a password. */

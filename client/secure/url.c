@@ -6,10 +6,12 @@
 #include <string.h>
 
 #define DEFAULT_PORT ":6379"
+#define DATABASE_DIGITS_MAX 9 /* fit an int */
 #define DIGITS "0123456789"
 #define NAME_CHARACTERS DIGITS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ.-_"
 #define IPV6_CHARACTERS DIGITS "abcdefABCDEF:."
-#define SYNTAX "a URL is redis[s]://[USER:PASSWORD@]HOST[:PORT], with %2C for a comma in the login"
+#define SYNTAX                                                                                     \
+    "a URL is redis[s]://[USER:PASSWORD@]HOST[:PORT][/DB], with %2C for a comma in the login"
 
 /* Removes `size` bytes from the front of the text, and returns them. */
 static struct bytes take(struct bytes *text, size_t size)
@@ -82,6 +84,23 @@ static const char *read_login(struct url_list *list, struct bytes login)
     return wrong == NULL && skip(&login, ":") ? read_login_text(list->password, login) : wrong;
 }
 
+static const char *read_database(struct url_list *list, struct bytes digits)
+{
+    struct bytes rest = digits;
+    if (!skip_run(&rest, DIGITS) || rest.size > 0 || digits.size > DATABASE_DIGITS_MAX) {
+        return SYNTAX;
+    }
+    int database = 0;
+    for (size_t i = 0; i < digits.size; i++) {
+        database = database * 10 + (digits.data[i] - '0');
+    }
+    if (list->database != URL_NO_DATABASE && list->database != database) {
+        return "the URLs have different databases";
+    }
+    list->database = database;
+    return NULL;
+}
+
 static const char *read_host(struct url_list *list, struct bytes text)
 {
     const char *start = text.data;
@@ -93,8 +112,8 @@ static const char *read_host(struct url_list *list, struct bytes text)
     }
     buf_append(&list->hosts, start, (size_t)(text.data - start));
     buf_append_text(&list->hosts, has_port ? "" : DEFAULT_PORT);
-    if ((skip(&text, "/0") || skip(&text, "/")) && skip_run(&text, DIGITS)) {
-        return "only database 0 can be used";
+    if (skip(&text, "/") && text.size > 0) {
+        return read_database(list, text);
     }
     return text.size == 0 ? NULL : SYNTAX;
 }
@@ -126,6 +145,7 @@ static const char *read_member(struct url_list *list, struct bytes member)
 int url_list_parse(struct url_list *out, const char *text, const char **reason)
 {
     memset(out, 0, sizeof(*out));
+    out->database = URL_NO_DATABASE;
     for (bool more = true; more;) {
         const size_t size = strcspn(text, ",");
         *reason = read_member(out, (struct bytes){text, size});
@@ -145,18 +165,15 @@ void url_list_deinit(struct url_list *list)
     explicit_bzero(list, sizeof(*list));
 }
 
-bool url_names_database(const char *text)
+int url_database(const char *text)
 {
-    for (struct bytes rest = bytes_of(text); rest.size > 0;) {
-        struct bytes member = text_trim(text_take_until(&rest, ','));
-        /* The two slashes of the scheme come before a host, which may be called 0. */
-        (void)text_take_until(&member, '/');
-        if (skip(&member, "/") && member.size > 2 &&
-            memcmp(member.data + member.size - 2, "/0", 2) == 0) {
-            return true;
-        }
-    }
-    return false;
+    struct url_list list;
+    const char *reason;
+    /* Without memory only the hosts are missing. */
+    const bool is_valid = url_list_parse(&list, text, &reason) != TORC_EINVAL;
+    const int database = is_valid ? list.database : URL_NO_DATABASE;
+    url_list_deinit(&list);
+    return database;
 }
 
 const char *url_without_login(const char *text)

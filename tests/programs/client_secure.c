@@ -1,7 +1,7 @@
 /*
  * Opens every kind of connection that libtorc has. Prints "ok", or the first error's code and text.
  *
- *      client-secure [LOGIN OPTION...] SEEDS
+ *      client-secure [LOGIN OPTION...] SEEDS [seed-only]
  */
 #include "client/secure/login_options.h"
 
@@ -106,6 +106,7 @@ int main(int argc, char **argv)
     for (int code; (code = getopt_long(argc, argv, "", rows, NULL)) != -1;) {
         require(login_options_set(&login, code, optarg), "usage");
     }
+    login.security.seed_only = optind + 1 < argc && strcmp(argv[optind + 1], "seed-only") == 0;
     const struct torc_options options = {.seeds = argv[optind],
                                          .user = login.user,
                                          .password = login.password,

@@ -98,9 +98,10 @@ enum torc_read_from {
 
 /* Zero in a field means its default. */
 struct torc_options {
-    const char *seeds; /* "host:port,host:port": any ports of any nodes; required. An IPv6 address
-                          stands in brackets. Each may be a URL, redis://[user:password@]host:port,
-                          or rediss://... for TLS. Copied. */
+    const char
+        *seeds; /* "host:port,host:port": any ports of any nodes; required. An IPv6 address
+                   stands in brackets. Each may be a URL, redis://[user:password@]host:port,
+                   or rediss://... for TLS. A URL that ends in /3 selects database 3. Copied. */
     int connect_timeout_ms; /* for a connection, the host's name included; default 1000 */
     int timeout_ms;         /* for one call as a whole, retries included; default 5000 */
     int attempt_timeout_ms; /* without an answer for so long a connection is given up, and what may
@@ -130,9 +131,9 @@ struct torc_options {
 };
 
 /*
- * TLS, and further sources of the login. Zero in a field means its default. The files are PEM, and
- * are read once, by torc_connect_secure. The password is the first there is of: that of struct
- * torc_options, password_file, that of a URL, the environment.
+ * TLS, further sources of the login, and the way to the nodes. Zero in a field means its default.
+ * The files are PEM, and are read once, by torc_connect_secure. The password is the first there is
+ * of: that of struct torc_options, password_file, that of a URL, the environment.
  */
 struct torc_security {
     int tls;               /* 1: use TLS. So do a rediss:// seed and each of the next four fields */
@@ -142,7 +143,9 @@ struct torc_security {
     const char *server_name;   /* that every node's certificate must have; default: its host */
     const char *password_file; /* its first line is the password */
     int use_environment;       /* 1: TORC_USER and TORC_PASSWORD are the default login */
-    const void *reserved[4];   /* for later releases; must be NULL */
+    intptr_t seed_only; /* 1: all commands go to the one seed, as a tunnel or a load balancer needs
+                           it. On Torc it must lead to client ports. MOVED is not followed */
+    const void *reserved[3]; /* for later releases; must be NULL */
 };
 
 /* Of one command. Zero in a field means its default. */

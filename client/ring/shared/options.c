@@ -642,8 +642,14 @@ static int parse_database(struct ring_options *out, const char *word, char error
 static int follow_url_database(struct ring_options *out, char error[RING_ERROR_SIZE])
 {
     const struct import_request *import = &out->import;
-    if (!url_names_database(out->seeds) &&
-        !(import->is_url && url_names_database(import->source))) {
+    const int of_seeds = url_database(out->seeds);
+    const int of_source = import->is_url ? url_database(import->source) : URL_NO_DATABASE;
+    if (of_seeds > 0 || of_source > 0) {
+        (void)snprintf(error, RING_ERROR_SIZE, "%s: " URL_ONLY_DATABASE_0,
+                       of_seeds > 0 ? "-s" : "the source");
+        return TORC_EINVAL;
+    }
+    if (of_seeds == URL_NO_DATABASE && of_source == URL_NO_DATABASE) {
         return TORC_OK;
     }
     if (out->verb == RING_DELETE && out->database > 0) {

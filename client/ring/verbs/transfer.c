@@ -430,7 +430,7 @@ enum exit_code transfer_init(struct transfer *transfer, struct session *session)
                                   .shown_ms = now_ms,
                                   .begun_ms = now_ms};
     job_hold_signals(true);
-    if (credentials_init(&transfer->credentials, &login, &options->login.security, error) !=
+    if (credentials_init(&transfer->credentials, &login, &options->login.security, NULL, error) !=
         TORC_OK) {
         return session_refuse(EXIT_USAGE, "%s", error);
     }

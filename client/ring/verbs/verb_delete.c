@@ -355,7 +355,7 @@ enum exit_code verb_delete(struct session *session)
     }
     deletion->session = session;
     cells_read_name(&deletion->pattern, options->pattern, true);
-    if (credentials_init(&deletion->credentials, &login, &options->login.security, error) !=
+    if (credentials_init(&deletion->credentials, &login, &options->login.security, NULL, error) !=
         TORC_OK) {
         code = session_refuse(EXIT_USAGE, "%s", error);
     } else {

@@ -69,7 +69,7 @@ def test_calls_blocked_calls_consumers_and_subscriptions_leave_a_frozen_node(new
 
 
 @pytest.mark.parametrize("fault", ["freeze", "kill"])
-@pytest.mark.parametrize("database", [0])
+@pytest.mark.parametrize("database", [0, 3])
 def test_no_call_fails_and_each_counts_once(new_cluster, fault, database):
     cluster = new_cluster(3)
     read = cluster[0].client(db=database).get
