@@ -85,6 +85,9 @@ static int read_options(struct torc *handle, const struct torc_options *options,
         return client_options_read(&handle->options, options, error); /* it names what is missing */
     }
     security = security != NULL ? security : &defaults;
+    if (login_files_init(&handle->login_files, options, security) != TORC_OK) {
+        return TORC_ENOMEM;
+    }
     int result = credentials_init(&credentials, options, security, &database, error);
     if (result == TORC_OK) {
         struct torc_options resolved = *options;
@@ -176,6 +179,7 @@ void torc_close(struct torc *handle)
     discovery_deinit(&handle->discovery);
     nodes_deinit(&handle->nodes);
     client_tls_context_destroy(handle->tls);
+    login_files_deinit(&handle->login_files);
     near_cache_destroy(handle->near_cache);
     routing_deinit(&handle->routing);
     free(handle->primary_nodes);

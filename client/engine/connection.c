@@ -168,9 +168,25 @@ static void on_resolved(struct torc *handle, struct connection *connection, int 
     try_addresses(handle, connection, 0);
 }
 
+/* Uses a password or certificates that have been replaced. */
+static void reload_login(struct torc *handle, const struct node *node)
+{
+    char error[SECURITY_ERROR_SIZE] = "out of memory";
+    struct login_files *files = &handle->login_files;
+    const int of_password = login_files_reload_password(files, &handle->options.password,
+                                                        &handle->password_doubt, error);
+    const int of_tls = login_files_reload_tls(files, handle->tls, error);
+    const bool is_stale = of_password != TORC_OK || of_tls != TORC_OK;
+    if (is_stale && !handle->login_is_stale) {
+        log_line(handle, node, "connecting with the last good login: %s", error);
+    }
+    handle->login_is_stale = is_stale;
+}
+
 void connection_open(struct torc *handle, struct connection *connection)
 {
     assert(connection->state == CONNECTION_CLOSED);
+    reload_login(handle, connection->node);
     connection->error = TORC_OK;
     connection->sent_bytes = 0;
     connection->state = CONNECTION_RESOLVING;

@@ -31,7 +31,7 @@
  *      query           questions to particular nodes, for tools
  *
  * The lock is never held during a read, a write or a wait, except for the steps of a TLS
- * handshake, which do not block.
+ * handshake, which do not block, and for the login files of a new connection.
  */
 #ifndef TORC_CLIENT_ENGINE_HANDLE_H
 #define TORC_CLIENT_ENGINE_HANDLE_H
@@ -55,6 +55,7 @@
 #include "client/rules/options.h"
 #include "client/rules/refresh.h"
 #include "client/rules/routing.h"
+#include "client/secure/login_files.h"
 
 #include <pthread.h>
 
@@ -75,7 +76,6 @@ struct torc {
     /* set by torc_connect, read-only after that */
     struct client_options options;
     struct client_tls_context *tls; /* NULL = plain TCP */
-    const char *password_doubt;     /* see struct credentials */
     bool options_valid;
     uint64_t instance_id; /* differs from that of an earlier handle at the same address */
     int epoll_fd;         /* all sockets and the two below; a program's event loop may poll it */
@@ -92,6 +92,11 @@ struct torc {
 
     pthread_mutex_t lock;
     /* under the lock: everything below */
+
+    /* the login; options.password and the contents of `tls` follow these files */
+    struct login_files login_files;
+    const char *password_doubt; /* see struct credentials */
+    bool login_is_stale;        /* a file could not be used, and the log has said so */
 
     /* the cluster; the three arrays have one element for each node, NULL until it is used */
     struct routing routing;

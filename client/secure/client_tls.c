@@ -154,6 +154,20 @@ int client_tls_context_create(struct client_tls_context **out, const struct torc
     return TORC_OK;
 }
 
+int client_tls_context_reload(struct client_tls_context *context,
+                              const struct torc_security *options, char error[SECURITY_ERROR_SIZE])
+{
+    struct client_tls_context *other;
+    const int result = client_tls_context_create(&other, options, error);
+    if (result == TORC_OK) {
+        SSL_CTX *old = context->ssl; /* its sessions have references of their own */
+        context->ssl = other->ssl;
+        other->ssl = old;
+        client_tls_context_destroy(other);
+    }
+    return result;
+}
+
 void client_tls_context_destroy(struct client_tls_context *context)
 {
     if (context != NULL) {

@@ -23,6 +23,11 @@ struct client_tls; /* a session */
 /* Reads the files. 0, TORC_ENOMEM, or TORC_EINVAL with the file and the reason in `error`. */
 int client_tls_context_create(struct client_tls_context **out, const struct torc_security *options,
                               char error[SECURITY_ERROR_SIZE]) TORC_MUST_USE;
+/* Reads the files again, for later sessions. No other thread may create a session meanwhile. Errors
+ * as above; the context then stays as it was. */
+int client_tls_context_reload(struct client_tls_context *context,
+                              const struct torc_security *options,
+                              char error[SECURITY_ERROR_SIZE]) TORC_MUST_USE;
 /* After its sessions. NULL is allowed. */
 void client_tls_context_destroy(struct client_tls_context *context);
 

@@ -12,8 +12,8 @@ static const char *unless_empty(const char *text)
     return text == NULL || text[0] == '\0' ? NULL : text;
 }
 
-/* Reads the first line. NULL, or what is wrong. */
-static const char *read_password(const char *path, char out[LOGIN_TEXT_SIZE])
+int credentials_read_password(const char *path, char out[LOGIN_TEXT_SIZE],
+                              char error[SECURITY_ERROR_SIZE])
 {
     struct buf text = {0};
     const char *wrong = text_read_file(path, PASSWORD_FILE_SIZE_MAX, &text);
@@ -26,17 +26,20 @@ static const char *read_password(const char *path, char out[LOGIN_TEXT_SIZE])
         wrong = line.size == 0 ? "its first line is empty" : "its first line is too long";
     }
     text_erase(&text);
-    return wrong;
+    if (wrong != NULL) {
+        (void)snprintf(error, SECURITY_ERROR_SIZE, "cannot read a password from '%.300s': %s", path,
+                       wrong);
+        return TORC_EINVAL;
+    }
+    return TORC_OK;
 }
 
 static int choose_login(struct credentials *out, const struct torc_options *options,
                         const struct torc_security *security, char error[SECURITY_ERROR_SIZE])
 {
     if (options->password == NULL && security->password_file != NULL) {
-        const char *wrong = read_password(security->password_file, out->storage.password);
-        if (wrong != NULL) {
-            (void)snprintf(error, SECURITY_ERROR_SIZE, "cannot read a password from '%.300s': %s",
-                           security->password_file, wrong);
+        if (credentials_read_password(security->password_file, out->storage.password, error) !=
+            TORC_OK) {
             return TORC_EINVAL;
         }
         out->password_doubt = text_password_doubt(bytes_of(out->storage.password));

@@ -27,5 +27,8 @@ int credentials_init(struct credentials *out, const struct torc_options *options
 void credentials_deinit(struct credentials *credentials);
 /* Appends the request AUTH. There must be a password. */
 void credentials_write_auth(const struct credentials *credentials, struct buf *out);
+/* Reads the first line of a file. 0, or TORC_EINVAL with a sentence in `error`. */
+int credentials_read_password(const char *path, char out[LOGIN_TEXT_SIZE],
+                              char error[SECURITY_ERROR_SIZE]) TORC_MUST_USE;
 
 #endif

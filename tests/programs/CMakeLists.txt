@@ -1,6 +1,8 @@
 # Programs that tests of real processes run.
 add_executable(client-load client_load.c)
 target_link_libraries(client-load PRIVATE torc_archive Threads::Threads)
+add_executable(client-login client_login.c)
+target_link_libraries(client-login PRIVATE torc_archive Threads::Threads)
 add_executable(client-secure client_secure.c)
 target_link_libraries(client-secure PRIVATE torc_archive Threads::Threads)
 add_library(count-copies MODULE count_copies.c)

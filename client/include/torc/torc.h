@@ -132,8 +132,9 @@ struct torc_options {
 
 /*
  * TLS, further sources of the login, and the way to the nodes. Zero in a field means its default.
- * The files are PEM, and are read once, by torc_connect_secure. The password is the first there is
- * of: that of struct torc_options, password_file, that of a URL, the environment.
+ * Certificates and keys are PEM. A changed file is used for the next connection; if it cannot be
+ * used, the last good one stays. The password is the first there is of: that of struct
+ * torc_options, password_file, that of a URL, the environment.
  */
 struct torc_security {
     int tls;               /* 1: use TLS. So do a rediss:// seed and each of the next four fields */
