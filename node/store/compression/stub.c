@@ -31,23 +31,25 @@ void stub_counts_unregister(struct stub_counts *counts)
 
 struct stub stub_decode(const char *stored)
 {
-    uint64_t words[2];
+    uint64_t words[3];
     memcpy(words, stored, sizeof(words));
     return (struct stub){.state = (uint8_t)words[0],
                          .file = (uint8_t)(words[0] >> 8),
                          .address = words[0] >> 16,
                          .slot = (uint16_t)words[1],
                          .record_size = (uint32_t)(words[1] >> 16) & SIZE_MASK,
-                         .value_size = (uint32_t)(words[1] >> (16 + SIZE_BITS))};
+                         .value_size = (uint32_t)(words[1] >> (16 + SIZE_BITS)),
+                         .hash = words[2]};
 }
 
 void stub_encode(const struct stub *stub, char *stored)
 {
     assert(stub->state >= STUB_LOADED);
     assert(stub->value_size < stub->record_size && stub->record_size <= SIZE_MASK);
-    const uint64_t words[2] = {stub->state | (uint64_t)stub->file << 8 | stub->address << 16,
+    const uint64_t words[3] = {stub->state | (uint64_t)stub->file << 8 | stub->address << 16,
                                stub->slot | (uint64_t)stub->record_size << 16 |
-                                   (uint64_t)stub->value_size << (16 + SIZE_BITS)};
+                                   (uint64_t)stub->value_size << (16 + SIZE_BITS),
+                               stub->hash};
     memcpy(stored, words, sizeof(words));
 }
 

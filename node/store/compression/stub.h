@@ -5,7 +5,7 @@
  *
  *      absent, lost    stub   an item's trailer
  *      loaded          stub   needed_ms   the value
- *                      16     4
+ *                      24     4
  *
  * This form exists only in memory, so it may change with any release.
  */
@@ -19,7 +19,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define STUB_SIZE 16
+#define STUB_SIZE 24
 #define STUB_LOADED_SIZE (STUB_SIZE + sizeof(uint32_t))
 
 /* The first byte. */
@@ -35,6 +35,7 @@ struct stub {
     uint16_t slot;
     uint8_t state; /* enum stub_state */
     uint8_t file;  /* see stub_counts.file */
+    uint64_t hash; /* of the value, so that a refill compares it without a read; 0 = none */
 };
 
 /* What the stubs of one file add up to. Any thread. */

@@ -3,6 +3,7 @@
 
 #include "node/store/compression/expansions.h"
 #include "node/store/item/item.h"
+#include "node/store/keys/fingerprint.h"
 #include "tests/unit/store/support.h"
 
 #include <string.h>
@@ -23,6 +24,7 @@ static struct stub_counts counts = {.page_shift = PAGE_SHIFT, .pages = pages};
 static char text[LARGE];
 static char file[LARGE + ITEM_TRAILER_SIZE_MAX];
 static struct bytes on_file;
+static const struct fingerprint_secret secret = {{1, 2}};
 
 static void setup(void)
 {
@@ -64,7 +66,8 @@ static void unload(void)
                     (struct stub){.record_size = (uint32_t)on_file.size + NAME_SIZE,
                                   .value_size = (uint32_t)on_file.size,
                                   .slot = SLOT,
-                                  .file = counts.file});
+                                  .file = counts.file,
+                                  .hash = fingerprint_hash_value(&secret, on_file)});
     expect_counts(1, 1);
 }
 
@@ -87,14 +90,15 @@ static int make(int round)
 START_TEST(a_stub_keeps_its_largest_fields)
 {
     const struct stub stub = {(UINT64_C(1) << 48) - 2, (1u << 24) - 1, (1u << 24) - 2,
-                              SLOT_COUNT - 1,          STUB_LOST,      254};
+                              SLOT_COUNT - 1,          STUB_LOST,      254,
+                              UINT64_MAX - 1};
     char stored[STUB_SIZE];
     stub_encode(&stub, stored);
     const struct stub got = stub_decode(stored);
     ck_assert(compressed_is_stub((struct bytes){stored, STUB_SIZE}));
     ck_assert(got.address == stub.address && got.record_size == stub.record_size &&
               got.value_size == stub.value_size && got.slot == stub.slot &&
-              got.state == stub.state && got.file == stub.file);
+              got.state == stub.state && got.file == stub.file && got.hash == stub.hash);
 }
 END_TEST
 
@@ -111,6 +115,21 @@ START_TEST(a_value_comes_back_with_its_expiry)
     expect_counts(1, 0);
     keyspace_unload(keys, object, object_stub(object));
     expect_counts(1, 1);
+}
+END_TEST
+
+START_TEST(a_value_has_its_fingerprint_until_it_is_lost)
+{
+    struct buf unused = {0};
+    const struct object *plain = set_text(keys, "a", (struct bytes){text, sizes[_i]}, 0);
+    const uint64_t fingerprint = object_fingerprint(&secret, plain, 0, &unused);
+    unload();
+    ck_assert_uint_eq(object_fingerprint(&secret, find_text(keys, "a"), 0, &unused), fingerprint);
+    struct stub stub = object_stub(find_text(keys, "a"));
+    stub.state = STUB_LOST;
+    object_set_stub(find_text(keys, "a"), stub);
+    ck_assert_uint_eq(object_fingerprint(&secret, find_text(keys, "a"), 0, &unused), 0);
+    ck_assert_uint_eq(object_fingerprint(&secret, load(), 0, &unused), fingerprint);
 }
 END_TEST
 
@@ -215,6 +234,7 @@ int main(void)
     tcase_add_checked_fixture(tests, setup, teardown);
     tcase_add_test(tests, a_stub_keeps_its_largest_fields);
     tcase_add_loop_test(tests, a_value_comes_back_with_its_expiry, 0, 2 * SIZES);
+    tcase_add_loop_test(tests, a_value_has_its_fingerprint_until_it_is_lost, 0, SIZES);
     tcase_add_loop_test(tests, an_undo_brings_the_stub_back, 0, 2 * SIZES);
     tcase_add_loop_test(tests, a_stub_that_is_freed_later_stops_counting, 0, 2 * SIZES);
     tcase_add_loop_test(tests, a_value_under_another_key_has_no_stub, 0, SIZES);
