@@ -30,6 +30,7 @@
 #include "node/persistence/persistence.h"
 #include "node/pubsub/pubsub.h"
 #include "node/replicas/copy_audit.h"
+#include "node/replicas/old_keys.h"
 #include "node/replicas/snapshot.h"
 #include "node/requests/client/accepted_socket.h"
 #include "node/requests/client/listening.h"
@@ -141,6 +142,7 @@ static void destroy_parts(struct node *node)
     cluster_text_destroy(node->cluster_text);
     for (unsigned i = 0; i < SLOT_COUNT && node->slots != NULL; i++) {
         copy_deinit(&node->slots[i].copy);
+        old_keys_forget(node, &node->slots[i]);
         tracking_drop(node, &node->slots[i]);
         held_events_drop(&node->slots[i]);
     }

@@ -45,7 +45,7 @@ static void forget_transactions(struct transactions **transactions)
 void copy_free_members(struct copy *copy)
 {
     for (size_t i = 0; i < copy->member_count; i++) {
-        pieces_destroy(copy->members[i].pieces);
+        copy_free_refill(&copy->members[i]);
     }
     free(copy->members);
     copy->members = NULL;
@@ -245,7 +245,7 @@ static void install_acting(struct copy *copy, const struct copy_host *host,
             copy->members[kept++] = member;
         } else {
             copy_end_reads(copy, host, &member);
-            pieces_destroy(member.pieces);
+            copy_free_refill(&member);
         }
     }
     copy->member_count = (uint8_t)kept;
@@ -314,8 +314,9 @@ static int install_primary(struct copy *copy, const struct copy_host *host,
     }
     for (size_t i = 0; i < count; i++) {
         struct copy_member *before = copy_find_member(copy, listed[i].peer);
-        if (before != NULL && listed[i].pieces != NULL) {
-            before->pieces = NULL; /* the new entry owns them now */
+        if (before != NULL && listed[i].stream != NULL) { /* the new entry owns these now */
+            before->pieces = NULL;
+            before->comparison = NULL;
         }
     }
     uint8_t stage = copy->stage;

@@ -42,6 +42,7 @@
 #define COPY_MEMBERS_MAX (COPIES_MAX + VIEW_LEARNERS_MAX)
 
 struct replica_stream; /* the ordered stream towards one node; defined by the caller */
+struct comparison;
 struct copy;
 struct effect_history;
 
@@ -80,6 +81,9 @@ enum member_stage {
     MEMBER_ATTACHED,    /* replies wait for its acknowledgements */
 };
 
+/* What a member has said of the keys that it has from earlier: see copy_compare.h. */
+enum old_copy { OLD_COPY_UNKNOWN, OLD_COPY_ASKED, OLD_COPY_NONE, OLD_COPY_HAS_KEYS };
+
 struct copy_member {
     struct replica_stream *stream; /* NULL = none yet */
     uint64_t position;             /* in the stream: end of the last operation sent */
@@ -102,12 +106,16 @@ struct copy_member {
     bool was_allowed; /* was told that it may serve reads, since the last effect and view */
 
     /* A write touches only the fields above, which share no cache line with another slot's. */
-    /* In the stream: end of the operation that attached it, or of the question in `asks`. */
+    /* In the stream: end of the operation that attached it, or of a question that it must answer
+     * before anything else is sent. */
     uint64_t attached_at;
-    /* Refill: where the scan continues. Catch-up: the next sequence to send, 0 = unknown. */
+    /* Refill: where the scan continues. Catch-up: the next sequence to send, 0 = unknown.
+     * OLD_COPY_ASKED: the sequence that the offer has named. */
     uint64_t cursor;
-    struct pieces *pieces; /* the large keys of its refill; owned; NULL = none */
-    char padding[48];
+    struct pieces *pieces;         /* the large keys of its refill; owned; NULL = none */
+    struct comparison *comparison; /* of a compared refill; owned; NULL = none */
+    uint8_t old_copy;              /* enum old_copy */
+    char padding[39];
 };
 _Static_assert(sizeof(struct copy_member) % 64 == 0, "the allocator aligns such sizes to lines");
 
@@ -157,6 +165,7 @@ struct copy {
     uint16_t index;     /* of the slot; constant */
     uint16_t level;     /* the view's feature level: see ring/feature_level.h */
     bool is_from_files; /* with `restored_epoch`: recovery could load this copy again */
+    bool is_compared;   /* with `receiving`: the refill keeps old keys: see copy_compare.h */
     uint32_t disk_stage; /* for the host: where the last effect may still wait for the log */
     struct copy_member *members; /* owned; a follower has one member during copy_send_whole */
     uint64_t sequence;           /* of the last effect */
@@ -282,7 +291,7 @@ struct copy_host {
      * to need a reservation. The function may be NULL: then incoming_reserve is never called. */
     uint64_t (*refill_size)(void *context, uint16_t slot);
     /* True if the member, having acknowledged the start of a refill or an offer to catch up, has
-     * answered COPY_NO_MEMORY or COPY_DECLINED. */
+     * answered COPY_NO_MEMORY or COPY_DECLINED. It may refuse a compared refill at any time. */
     bool (*refill_refused)(void *context, uint16_t slot, const struct copy_member *member);
     /* Reserves so many bytes until incoming_end or incoming_drop. False: they are not free. */
     bool (*incoming_reserve)(void *context, uint16_t slot, uint64_t size);
@@ -296,6 +305,32 @@ struct copy_host {
     enum apply_result (*incoming_apply)(void *context, uint16_t slot, struct bytes effects);
     void (*incoming_end)(void *context, uint16_t slot);
     void (*incoming_drop)(void *context, uint16_t slot);
+
+    /* For compared refills. If can_compare is NULL at all nodes, none of these is called. */
+    bool (*can_compare)(void *context);
+    /* The number of the slot's keys. */
+    uint64_t (*data_count)(void *context, uint16_t slot);
+    /* Appends a struct key_fingerprint for each key from range.from on, for about `budget` bytes of
+     * keys in one database. Returns the place at which to go on, at most range.to. A key has no
+     * fingerprint if the refill under way has brought its name; nor in a logged copy, if
+     * data_ranges would not have its dump at once. */
+    uint64_t (*data_fingerprints)(void *context, uint16_t slot, struct place_range range,
+                                  size_t budget, struct buf *out);
+    /* Visits the keys of the ranges, each of which lies in one database. False: their values are
+     * not at hand yet, and none was visited. */
+    bool (*data_ranges)(void *context, uint16_t slot, const struct place_range *ranges,
+                        size_t count, copy_key_visitor *visit, void *visitor_context);
+    /* Answers the operation that is being received. */
+    void (*answer)(void *context, const struct op_answer *answer);
+    /* The old keys of the range stay at incoming_end, except for those that the refill brings or
+     * deletes from now on. False: they do not. */
+    bool (*incoming_keep)(void *context, uint16_t slot, struct place_range range,
+                          uint64_t key_count);
+    /* False: what the refill has brought does not fit beside the old keys. */
+    bool (*incoming_fits)(void *context, uint16_t slot);
+    /* Before incoming_end. APPLY_FAILED: the slot would not have so many keys. APPLY_REFUSED: the
+     * host will submit the end again, on a thread that may take long. */
+    enum apply_result (*incoming_check)(void *context, uint16_t slot, uint64_t key_count);
 
     /* The next four fields may be NULL if no view has persistence. */
     const struct cuts *cuts;

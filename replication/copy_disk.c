@@ -78,7 +78,7 @@ void copy_log_gone(struct copy *copy, const struct copy_host *host)
 void copy_end_checkpoint(struct copy *copy)
 {
     if (copy->checkpoint != NULL) {
-        pieces_destroy(copy->checkpoint->pieces);
+        copy_free_refill(copy->checkpoint);
         free(copy->checkpoint);
         copy->checkpoint = NULL;
     }

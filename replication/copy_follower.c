@@ -20,8 +20,9 @@
  *
  * A refill or confirm from a newer view waits too. It is skipped if it predates the last demotion,
  * or comes from a node that is neither the primary nor was asked to send. A refill goes into a
- * second keyspace, which replaces the first at the end. An end with OP_FLAG_KEEP attaches the copy
- * as it is, if the copy is complete at that epoch and sequence.
+ * second keyspace, which replaces the first at the end, or is merged with it (copy_compare.h). An
+ * end with OP_FLAG_KEEP attaches the copy as it is, if the copy is complete at that epoch and
+ * sequence.
  */
 #include "replication/copy.h"
 
@@ -204,9 +205,32 @@ void copy_take_incoming(struct copy *copy, const struct copy_host *host, const s
     copy->effect_epoch = end->epoch;
 }
 
+/* The end of a compared refill has the number of keys. Nothing changes unless they add up. */
+static enum copy_verdict check_end(struct copy *copy, const struct copy_host *host,
+                                   struct bytes payload)
+{
+    struct reader reader;
+    reader_init(&reader, payload);
+    const uint64_t key_count = read_u64(&reader);
+    if (reader_finish(&reader) != TORC_OK) {
+        return COPY_BROKEN;
+    }
+    switch (host->incoming_check(host->context, copy->index, key_count)) {
+    case APPLY_DONE: break;
+    case APPLY_REFUSED: return COPY_BROKEN; /* nothing has changed, so the host may try again */
+    case APPLY_FAILED: copy_stop_receiving(copy, host); return COPY_SKIPPED;
+    }
+    return COPY_APPLIED;
+}
+
 static enum copy_verdict receive_end(struct copy *copy, const struct copy_host *host,
                                      const struct op *op, uint16_t sender, uint64_t generation)
 {
+    const enum copy_verdict checked =
+        copy->is_compared ? check_end(copy, host, op->payload) : COPY_APPLIED;
+    if (checked != COPY_APPLIED) {
+        return checked;
+    }
     copy_take_incoming(copy, host, op);
     copy_log_position(copy, host, 0);
     copy->receiving = false;
@@ -272,8 +296,16 @@ static void end_load_for_refill(struct copy *copy, const struct copy_host *host)
     copy->restored_epoch = restored_epoch;
 }
 
-/* Begins a refill. If a second copy does not fit, the old copy is dropped, unless a view relies on
- * it. */
+/* For a refill that does not fit: drops the old copy, unless a view relies on it. */
+static void make_room(struct copy *copy, const struct copy_host *host)
+{
+    if (copy->complete && (!is_relied_on(copy) || host->break_drop_counted)) {
+        const uint64_t restored_epoch = copy->counts ? copy->restored_epoch : 0;
+        copy_forget_data(copy, host);
+        copy->restored_epoch = restored_epoch; /* so that it is not loaded again in this view */
+    }
+}
+
 static enum copy_verdict receive_begin(struct copy *copy, const struct copy_host *host,
                                        const struct op *op, uint16_t sender, uint64_t generation)
 {
@@ -285,12 +317,11 @@ static enum copy_verdict receive_begin(struct copy *copy, const struct copy_host
     if (fits) {
         host->incoming_begin(host->context, copy->index);
         copy->receiving = true;
+        copy->is_compared = (op->flags & OP_FLAG_KEEP) != 0;
         copy_end_checkpoint(copy);
         copy_log(copy, host, (struct op){.kind = OP_REFILL_BEGIN}, false);
-    } else if (copy->complete && (!is_relied_on(copy) || host->break_drop_counted)) {
-        const uint64_t restored_epoch = copy->counts ? copy->restored_epoch : 0;
-        copy_forget_data(copy, host);
-        copy->restored_epoch = restored_epoch; /* so that it is not loaded again in this view */
+    } else {
+        make_room(copy, host);
     }
     copy->source = sender;
     copy->generation = generation;
@@ -337,6 +368,15 @@ static enum copy_verdict receive_refill(struct copy *copy, const struct copy_hos
     if (op->kind == OP_REFILL_END) {
         return receive_end(copy, host, op, sender, generation);
     }
+    if (copy->is_compared && !host->incoming_fits(host->context, copy->index)) {
+        copy_stop_receiving(copy, host);
+        make_room(copy, host);
+        copy->source = sender;
+        return COPY_NO_MEMORY;
+    }
+    if (op->kind == OP_REFILL_COMPARE) {
+        return copy->is_compared ? copy_receive_cells(copy, host, op) : COPY_BROKEN;
+    }
     copy_log(copy, host, *op, false); /* before its payload is consumed */
     const enum copy_verdict verdict = copy_receive_contents(copy, host, op);
     if (verdict == COPY_BROKEN && copy->is_logged) {
@@ -375,6 +415,9 @@ enum copy_verdict copy_receive(struct copy *copy, const struct copy_host *host, 
     if (op->kind != OP_EFFECT) {
         if (op->view_epoch > copy->epoch) {
             return COPY_LATER; /* installing that view could undo the operation */
+        }
+        if (op->kind == OP_REFILL_OFFER) {
+            return copy_receive_refill_offer(copy, host, op); /* it changes nothing */
         }
         bool wanted = may_refill(copy, sender, op->view_epoch) ||
                       (host->break_old_epoch && copy->role == COPY_FOLLOWER);

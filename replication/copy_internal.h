@@ -117,6 +117,20 @@ bool copy_send_missed(const struct copy_host *host, const struct copy *copy,
 enum copy_verdict copy_receive_offer(struct copy *copy, const struct copy_host *host,
                                      const struct op *op, uint16_t sender, uint64_t generation);
 
+/* Asks a member in MEMBER_WANTED what keys it has, if that is due. True until it has answered. */
+bool copy_ask_for_old_copy(const struct copy_host *host, const struct copy *copy,
+                           struct copy_member *member);
+/* True if an offer or a question of a compared refill has no answer yet. */
+bool copy_awaits_answer(const struct copy_member *member);
+/* In place of a refill's scan: sends, and asks about, some `budget` bytes of keys. */
+void copy_compare_more(const struct copy_host *host, const struct copy *copy,
+                       struct copy_member *member, size_t budget);
+/* These receive an OP_REFILL_OFFER, and an OP_REFILL_COMPARE of the refill under way. */
+enum copy_verdict copy_receive_refill_offer(const struct copy *copy, const struct copy_host *host,
+                                            const struct op *op);
+enum copy_verdict copy_receive_cells(const struct copy *copy, const struct copy_host *host,
+                                     const struct op *op);
+
 /* The node's cut counter (cut.h), but at least the epoch: older releases expect the epoch in an
  * effect's `view_epoch`. */
 static inline uint64_t copy_count(const struct copy *copy, const struct copy_host *host)
@@ -149,7 +163,8 @@ void copy_encode_outcome(struct buf *out, const struct request_id *request_id, s
 /* Sends the copy's prepared and decided transactions, at the end of a refill. */
 void copy_refill_steps(const struct copy *copy, const struct copy_host *host,
                        struct copy_member *member);
-/* Appends any operation to the member's stream, and updates the member's position. */
+/* Appends any operation to the member's stream, and updates the member's position. For `member`
+ * NULL, see copy_send_ranges. */
 void copy_append(const struct copy_host *host, const struct copy *copy, struct copy_member *member,
                  struct op op);
 /* A step of a transaction, as a member receives it. */
@@ -172,6 +187,12 @@ void copy_begin_refill(const struct copy_host *host, const struct copy *copy,
                        struct copy_member *member);
 void copy_refill(const struct copy_host *host, const struct copy *copy, struct copy_member *member,
                  size_t budget);
+/* Sends the keys of the ranges. `member` NULL: logs them as a part of the refill that this copy
+ * receives. False: their values are not at hand yet, and nothing was sent. */
+bool copy_send_ranges(const struct copy_host *host, const struct copy *copy,
+                      struct copy_member *member, const struct place_range *ranges, size_t count);
+/* Frees what the member has for its refill. */
+void copy_free_refill(struct copy_member *member);
 void copy_send_changed(const struct copy_host *host, const struct copy *copy,
                        struct copy_member *member, const struct effects *effects);
 /* Marks the effect's keys as unacknowledged, before the effect is appended for the member.

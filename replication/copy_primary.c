@@ -2,7 +2,7 @@
  * The primary's side of a copy: sends effects to its members, and attaches them.
  *
  * - A member with an equal copy gets only an OP_REFILL_END with OP_FLAG_KEEP. Any other member
- *   catches up, or is refilled.
+ *   catches up, or is refilled. A syncing member is first asked what it has: see copy_compare.h.
  * - An owner is confirmed with that end, a learner only after it has acknowledged the end. A reply
  *   waits for every member that was sent a confirm before the command ran.
  * - A member is attached again if its stream ends, or if it skips the end or its last operation. If
@@ -13,10 +13,13 @@
 #include "replication/copy.h"
 
 #include "base/codec.h"
+#include "replication/comparison.h"
+#include "replication/copy_compare.h"
 #include "replication/copy_internal.h"
 #include "replication/copy_reads.h"
 #include "ring/feature_level.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <xxhash.h>
 
@@ -50,8 +53,8 @@ void copy_append(const struct copy_host *host, const struct copy *copy, struct c
     op.slot = copy->index;
     if (op.kind != OP_EFFECT) {
         op.view_epoch = copy->epoch;
-        if (member == copy->checkpoint) {
-            copy_log(copy, host, op, true);
+        if (member == NULL || member == copy->checkpoint) {
+            copy_log(copy, host, op, member != NULL);
             return;
         }
     }
@@ -62,6 +65,7 @@ static void send_key(void *context, const struct copy_key *key)
 {
     struct feed *feed = context;
     if (key->big) {
+        assert(feed->member != NULL);
         pieces_add(&feed->member->pieces, key->database, key->key, PIECES_WAITING);
         return;
     }
@@ -141,6 +145,19 @@ static void send_scanned(struct feed *feed, size_t budget)
     buf_deinit(&pack.payload);
 }
 
+bool copy_send_ranges(const struct copy_host *host, const struct copy *copy,
+                      struct copy_member *member, const struct place_range *ranges, size_t count)
+{
+    struct feed feed = {.host = host, .copy = copy, .member = member};
+    struct pack pack = {.feed = &feed};
+    const bool is_sent =
+        host->data_ranges(host->context, copy->index, ranges, count, pack_key, &pack);
+    send_pack(&pack);
+    buf_deinit(&pack.payload);
+    buf_deinit(&feed.payload);
+    return is_sent;
+}
+
 /* For a key that was being sent in pieces, and is no longer big. */
 static void send_whole_key(void *context, const struct copy_key *key)
 {
@@ -149,19 +166,32 @@ static void send_whole_key(void *context, const struct copy_key *key)
     send_key(context, key);
 }
 
+void copy_free_refill(struct copy_member *member)
+{
+    pieces_destroy(member->pieces);
+    member->pieces = NULL;
+    comparison_destroy(member->comparison);
+    member->comparison = NULL;
+}
+
 void copy_begin_refill(const struct copy_host *host, const struct copy *copy,
                        struct copy_member *member)
 {
-    const uint64_t size =
-        host->refill_size == NULL ? 0 : host->refill_size(host->context, copy->index);
-    copy_append(host, copy, member, (struct op){.kind = OP_REFILL_BEGIN, .sequence = size});
+    copy_free_refill(member);
+    if (copy_compares_with(member)) {
+        member->comparison = calloc(1, sizeof(*member->comparison));
+    }
+    const bool reserves = member->comparison == NULL && host->refill_size != NULL;
+    const uint64_t size = reserves ? host->refill_size(host->context, copy->index) : 0;
+    copy_append(host, copy, member,
+                (struct op){.kind = OP_REFILL_BEGIN,
+                            .flags = member->comparison != NULL ? OP_FLAG_KEEP : 0,
+                            .sequence = size});
     member->asks = size > 0;
     member->attached_at = member->position;
     member->stage = MEMBER_REFILLING;
     member->cursor = 0;
     member->scanned = false;
-    pieces_destroy(member->pieces);
-    member->pieces = NULL;
 }
 
 static void attach(const struct copy_host *host, const struct copy *copy,
@@ -170,19 +200,25 @@ static void attach(const struct copy_host *host, const struct copy *copy,
     /* Replies wait for an owner at once, but for a learner only when it has caught up. */
     bool confirm =
         copy->role == COPY_PRIMARY && (member->owner || member->stage == MEMBER_ATTACHED);
+    uint64_t key_count = 0;
+    struct bytes payload = {NULL, 0};
+    if (!equal && member->comparison != NULL) {
+        key_count = htole64(host->data_count(host->context, copy->index));
+        payload = (struct bytes){(const char *)&key_count, sizeof(key_count)};
+    }
     copy_append(host, copy, member,
                 (struct op){.kind = OP_REFILL_END,
                             .flags = (uint8_t)((equal ? OP_FLAG_KEEP : 0) |
                                                (confirm ? OP_FLAG_CONFIRM : 0)),
                             .epoch = copy->effect_epoch,
-                            .sequence = copy->sequence});
+                            .sequence = copy->sequence,
+                            .payload = payload});
     member->declined = false;
     member->stage = confirm ? MEMBER_ATTACHED : MEMBER_FOLLOWING;
     member->attached_at = member->position;
     member->unfinished = unfinished_until(member->position);
     member->was_allowed = false;
-    pieces_destroy(member->pieces);
-    member->pieces = NULL;
+    copy_free_refill(member);
 }
 
 /* The member has caught up. Replies wait for it from now on, and it is told so. */
@@ -421,6 +457,8 @@ void copy_refill(const struct copy_host *host, const struct copy *copy, struct c
     }
     if (item != NULL) {
         refill_piece(host, copy, member, item, budget);
+    } else if (member->comparison != NULL) {
+        copy_compare_more(host, copy, member, budget);
     } else if (!member->scanned) {
         send_scanned(&feed, budget);
     }
@@ -456,18 +494,28 @@ static bool is_being_sent(const struct copy_member *member)
     return member->stage == MEMBER_REFILLING || member->stage == MEMBER_CATCHING_UP;
 }
 
-/* Handles the member's answer to a catch-up offer or a memory reservation, if it has arrived. */
+/* Handles the member's answer to a catch-up offer or a memory reservation, if it has arrived. A
+ * compared refill may be refused at any time. */
 static void take_answer(const struct copy_host *host, const struct copy *copy,
                         struct copy_member *member)
 {
-    if (is_being_sent(member) && member->asks &&
-        host->stream_acks(host->context, member->stream, member->attached_at,
-                          member->attached_at) != MEMBER_ACKS_PENDING) {
-        member->asks = false;
-        if (host->refill_refused(host->context, copy->index, member)) {
-            member->refused = member->stage == MEMBER_REFILLING;
-            member->declined = true;
-            member->stage = MEMBER_WANTED;
+    if (!is_being_sent(member)) {
+        return;
+    }
+    const bool has_answered =
+        member->asks && host->stream_acks(host->context, member->stream, member->attached_at,
+                                          member->attached_at) != MEMBER_ACKS_PENDING;
+    const bool is_compared = member->stage == MEMBER_REFILLING && member->comparison != NULL;
+    if (!has_answered && !is_compared) {
+        return;
+    }
+    member->asks = false;
+    if (host->refill_refused(host->context, copy->index, member)) {
+        member->refused = member->stage == MEMBER_REFILLING;
+        member->declined = true;
+        member->stage = MEMBER_WANTED;
+        if (member->refused) {
+            member->old_copy = OLD_COPY_NONE; /* it has dropped that copy, if it could */
         }
     }
 }
@@ -482,7 +530,7 @@ static bool may_send_more(const struct copy_host *host, const struct copy *copy,
     const struct piece_key *item =
         member->stage == MEMBER_REFILLING ? pieces_next(member->pieces) : NULL;
     return member->stage != MEMBER_REFILLING || host->data_fetch == NULL ||
-           (item == NULL && member->scanned) ||
+           (item == NULL && (member->scanned || member->comparison != NULL)) ||
            host->data_fetch(host->context, copy->index, item, member->cursor, budget);
 }
 
@@ -519,6 +567,7 @@ static bool step_member(const struct copy_host *host, struct copy *copy, struct 
         member->stage = MEMBER_WANTED;
         member->equal = member->asks = member->declined = false;
         member->offers = 0;
+        member->old_copy = OLD_COPY_UNKNOWN;
     }
     if (member->stage >= MEMBER_FOLLOWING) {
         enum member_acks acks = look(host, member);
@@ -542,6 +591,9 @@ static bool step_member(const struct copy_host *host, struct copy *copy, struct 
         if (member->equal) {
             attach(host, copy, member, true);
             return member->stage == MEMBER_FOLLOWING;
+        }
+        if (copy_ask_for_old_copy(host, copy, member)) {
+            return true;
         }
         if (budget == 0 || member->no_memory || member->refused ||
             !host->stream_has_room(host->context, member->stream)) {
@@ -574,7 +626,7 @@ bool copy_awaits(const struct copy *copy)
     for (size_t i = 0; i < copy->member_count; i++) {
         const struct copy_member *member = &copy->members[i];
         awaits = awaits || member->stage == MEMBER_FOLLOWING ||
-                 (is_being_sent(member) && member->asks) ||
+                 (is_being_sent(member) && member->asks) || copy_awaits_answer(member) ||
                  (member->stage == MEMBER_WANTED &&
                   (member->equal || member->refused || member->stream == NULL));
     }

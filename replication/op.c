@@ -65,7 +65,7 @@ static inline int decode(struct bytes input, struct op *out, size_t *consumed, b
     out->epoch = read_u64(&reader);
     out->sequence = read_u64(&reader);
     const bool is_known =
-        (out->kind >= OP_EFFECT && out->kind <= (is_stored ? OP_CATCH_UP : OP_READS)) ||
+        (out->kind >= OP_EFFECT && out->kind <= (is_stored ? OP_CATCH_UP : OP_REFILL_COMPARE)) ||
         out->kind == OP_REFILL_KEYS ||
         (is_stored && (out->kind == OP_STORED_GONE || out->kind == OP_STORED_RESUME));
     if (!is_known || out->slot >= SLOT_COUNT) {

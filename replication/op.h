@@ -13,6 +13,7 @@
 #include "base/attributes.h"
 #include "base/buf.h"
 #include "base/bytes.h"
+#include "base/limits.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -41,6 +42,9 @@ enum op_kind {
     OP_READS = 14, /* allows or forbids the receiver to serve reads: see copy_reads.h; level 2 */
     /* Payload: packed keys, see op_pack_key. epoch: how many; sequence: their database. Level 3. */
     OP_REFILL_KEYS = 15,
+    /* The questions of a compared refill: see copy_compare.h. Level 6. */
+    OP_REFILL_OFFER = 16,   /* epoch, sequence: the sender's position */
+    OP_REFILL_COMPARE = 17, /* see cells_encode */
     /* only in data files */
     OP_STORED_GONE = 64, /* the node has dropped its copy */
     /* The copy continues from an earlier state in the files, given by the place `epoch` and the
@@ -49,7 +53,9 @@ enum op_kind {
 };
 
 enum op_flag {
-    OP_FLAG_KEEP = 1,    /* OP_REFILL_END without a begin: the receiver's copy is equal already */
+    /* OP_REFILL_END without a begin: the receiver's copy is equal already. OP_REFILL_BEGIN: the
+     * refill is compared, and the payload of its end is the number of keys, as a u64; level 6. */
+    OP_FLAG_KEEP = 1,
     OP_FLAG_CONFIRM = 2, /* OP_REFILL_END: also acts as an OP_CONFIRM */
     /* OP_REFILL_PIECE: the receiver drops earlier pieces of the key. OP_PART: the first part;
      * `sequence` is the size of the whole operation. */
@@ -170,5 +176,36 @@ static inline bool op_place_is_end(struct op_place place)
 void op_encode_check(struct buf *out, uint64_t run, const struct op_range *range);
 /* Decodes it. 0 or TORC_ECORRUPT. */
 int op_decode_check(struct bytes payload, uint64_t *run, struct op_range *range) TORC_MUST_USE;
+
+/* ---- compared refills ---- */
+
+#define OP_PLACES_END (DATABASES_MAX * (OP_PLACE_MAX + 1)) /* behind the keys of all databases */
+
+/* Places of whole keys, as in op_place.key. */
+struct place_range {
+    uint64_t from, to; /* `to` is not included */
+};
+
+/* The first place of the next database. */
+static inline uint64_t op_database_end(uint64_t place)
+{
+    return (place | OP_PLACE_MAX) + 1;
+}
+
+struct key_fingerprint {
+    uint64_t place;
+    uint64_t fingerprint; /* 0 = none: the key equals no other */
+    uint64_t size;        /* about how many bytes a refill would send */
+};
+
+#define OP_QUESTION_OFFER 0
+enum op_offer_answer { OP_OFFER_NO_KEYS = 0, OP_OFFER_HAS_KEYS = 1, OP_OFFER_EQUAL = 2 };
+
+/* A receiver's answer, which travels with its acknowledgements. */
+struct op_answer {
+    uint16_t slot;
+    uint64_t question; /* OP_QUESTION_OFFER, or the number in an OP_REFILL_COMPARE */
+    uint64_t value;    /* an enum op_offer_answer, or a bit for each cell whose keys it keeps */
+};
 
 #endif

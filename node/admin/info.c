@@ -467,6 +467,8 @@ static void write_migration(struct buf *out, struct node *node, const struct cal
                       "migration_slots_waiting:%u\r\n"
                       "migration_bytes_sent:%llu\r\n"
                       "migration_keys_sent:%llu\r\n"
+                      "migration_slots_unchanged:%llu\r\n"
+                      "migration_keys_unchanged:%llu\r\n"
                       "migration_catch_ups:%llu\r\n"
                       "migration_history_bytes:%llu\r\n"
                       "migration_pauses:%llu\r\n"
@@ -475,7 +477,8 @@ static void write_migration(struct buf *out, struct node *node, const struct cal
 
                       (unsigned long long)stat_read(&node->config.migration_rate),
                       atomic_load(&node->handovers.slots_waiting), STAT(node, refill_bytes),
-                      STAT(node, refill_keys), STAT(node, catch_ups),
+                      STAT(node, refill_keys), STAT(node, slots_unchanged),
+                      STAT(node, keys_unchanged), STAT(node, catch_ups),
                       (unsigned long long)atomic_load(&node->ledger.histories),
                       (unsigned long long)moves.pauses, (unsigned long long)moves.pause_us_p99,
                       (unsigned long long)moves.pause_us_max);

@@ -5,6 +5,7 @@
 #include "node/bus/parts.h"
 #include "node/core/sessions/client_label.h"
 #include "node/os/transport.h"
+#include "replication/op.h"
 
 #include <assert.h>
 
@@ -371,9 +372,30 @@ int ack_decode(struct bytes input, enum ack_kind *kind, uint64_t *position)
     reader_init(&reader, (struct bytes){input.data, ACK_SIZE});
     uint8_t wire_kind = read_u8(&reader);
     *position = read_u64(&reader);
-    if (wire_kind < ACK_UP_TO || wire_kind > ACK_REFUSED) {
+    if (wire_kind < ACK_UP_TO || wire_kind > ACK_ANSWER) {
         return TORC_ECORRUPT;
     }
     *kind = (enum ack_kind)wire_kind;
     return TORC_OK;
+}
+
+void ack_encode_answer(struct buf *out, const struct op_answer *answer)
+{
+    ack_encode(out, ACK_ANSWER, answer->question);
+    write_u16(out, answer->slot);
+    write_u64(out, answer->value);
+}
+
+int ack_decode_answer(struct bytes input, struct op_answer *out)
+{
+    if (input.size < ACK_ANSWER_SIZE) {
+        return TORC_EAGAIN;
+    }
+    struct reader reader;
+    reader_init(&reader, input);
+    (void)read_u8(&reader); /* the kind */
+    out->question = read_u64(&reader);
+    out->slot = read_u16(&reader);
+    out->value = read_u64(&reader);
+    return out->slot < SLOT_COUNT ? TORC_OK : TORC_ECORRUPT;
 }

@@ -202,14 +202,21 @@ int welcome_decode(struct bytes payload, struct welcome *out) TORC_MUST_USE;
 
 /* Acknowledgements, which a replica sends to the primary on a stream connection. */
 #define ACK_SIZE 9
+#define ACK_ANSWER_SIZE 19
 enum ack_kind {
     ACK_UP_TO = 1,
     ACK_SKIPPED = 2,
     ACK_UP_TO_FULL = 3,
     ACK_REFUSED = 4, /* refuses a refill or catch-up; carries the slot instead of a position */
+    ACK_ANSWER = 5,  /* a struct op_answer, in ACK_ANSWER_SIZE bytes; level 6 */
 };
 void ack_encode(struct buf *out, enum ack_kind kind, uint64_t position);
 /* 0, TORC_EAGAIN, TORC_ECORRUPT. Reads ACK_SIZE bytes. */
 int ack_decode(struct bytes input, enum ack_kind *kind, uint64_t *position) TORC_MUST_USE;
+
+struct op_answer;
+void ack_encode_answer(struct buf *out, const struct op_answer *answer);
+/* For input that ack_decode has found to be an ACK_ANSWER. 0, TORC_EAGAIN, TORC_ECORRUPT. */
+int ack_decode_answer(struct bytes input, struct op_answer *out) TORC_MUST_USE;
 
 #endif

@@ -22,6 +22,7 @@
 #include "node/os/clock.h"
 #include "node/os/mailbox.h"
 #include "node/store/eviction/evictor.h"
+#include "node/store/keys/fingerprint.h"
 #include "node/store/store.h"
 #include "replication/cut.h"
 #include "ring/feature_level.h"
@@ -181,6 +182,7 @@ struct node {
     _Atomic uint16_t feature_level;  /* of the view; 0 without one */
     const struct settings *settings; /* of the cluster, in force here; NULL = none yet */
     _Atomic uint64_t settings_count; /* grows with each change of `settings` */
+    _Atomic uint64_t fingerprint_secret[2]; /* from `settings`; zeroed = none yet */
 
     _Atomic uint64_t resync_epochs[RESYNC_KIND_COUNT]; /* in which each kind was last counted */
 
@@ -403,6 +405,12 @@ bool node_has_lease(const struct node *node);
 /* The settings of the cluster that are in force at this node, retained: the caller releases them.
  * NULL while there are none. Any thread. */
 const struct settings *node_settings(struct node *node);
+/* Any thread. */
+static inline struct fingerprint_secret node_fingerprint_secret(const struct node *node)
+{
+    return (struct fingerprint_secret){
+        {atomic_load(&node->fingerprint_secret[0]), atomic_load(&node->fingerprint_secret[1])}};
+}
 /* Puts these settings in force; takes over the reference. Control thread. */
 void node_set_settings(struct node *node, const struct settings *settings);
 

@@ -23,6 +23,7 @@
 
 struct held_events;
 struct long_effect;
+struct merge;
 struct slot_snapshot;
 struct tracked;
 struct waiters;
@@ -71,12 +72,14 @@ struct slot {
     struct slot_snapshot *snapshot;  /* NULL = nothing is to be saved: see replicas/snapshot.h */
     uint64_t passed_cut;             /* the cut of the last snapshot that has seen this slot */
     bool wanted;                     /* a request waits until a transaction has left the slot */
+    bool merge_has_failed;           /* so the next refill keeps no old key */
     uint32_t uncommitted_kib;        /* its transaction's part of ledger.uncommitted */
     /* Epoch of the last view that took the slot from this node while it served it; the next primary
      * must ask this node before it serves. 0 = none. It is also read without the lock. */
     _Atomic uint64_t left_epoch;
     uint64_t unshared_until_ms; /* no replica reads before this time: see replica_read.h */
-    char padding[16];
+    struct merge *merge; /* the old keys that a refill keeps; owned; NULL = none: see old_keys.h */
+    char padding[8];
 };
 
 static_assert(sizeof(struct slot) % CACHE_LINE == 0, "each slot begins a cache line");

@@ -39,6 +39,7 @@ static enum append_result try_rewrite(struct node *node, const struct record *re
     if (object != NULL && result == APPENDED) {
         struct stub stub = moved;
         stub.state = object_is_absent(object) ? STUB_ABSENT : STUB_LOADED;
+        stub.hash = object_stub(object).hash;
         object_set_stub(object, stub);
         stub_count(&moved, -1);
     }

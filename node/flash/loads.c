@@ -218,7 +218,14 @@ static enum flash_fetched await_all(struct worker *helper, struct slot *slot, st
 int64_t flash_unload(struct node *node, struct keyspace *keys, const struct object *object)
 {
     const size_t before = keyspace_memory(keys);
-    keyspace_unload(keys, object, object_stub(object));
+    struct stub stub = object_stub(object);
+    if (stub.hash == 0) { /* the value was written before the cluster had its secret */
+        const struct fingerprint_secret secret = node_fingerprint_secret(node);
+        const size_t savepoint = object_begin_read(object);
+        stub.hash = fingerprint_hash_value(&secret, object_value(object));
+        object_end_read(savepoint);
+    }
+    keyspace_unload(keys, object, stub);
     return flash_account(node, &node->slots[keyspace_slot(keys)], keys, before);
 }
 

@@ -159,6 +159,10 @@ static enum append_result move(struct node *node, const struct slot *slot, struc
     const struct record record = {slot->copy.index, object_key(object), object_value(object)};
     const enum append_result result =
         flash_file_append(&flash->file, leads ? STREAM_LED : STREAM_COPIED, &record, &stub);
+    if (result == APPENDED) {
+        const struct fingerprint_secret secret = node_fingerprint_secret(node);
+        stub.hash = fingerprint_hash_value(&secret, record.value);
+    }
     object_end_read(savepoint);
     note_result(flash, side_of(slot), result);
     if (result == APPENDED) {

@@ -15,6 +15,7 @@
 #include "node/os/clock.h"
 #include "node/replicas/copy_source.h"
 #include "node/replicas/effect_commands.h"
+#include "node/replicas/old_keys.h"
 #include "node/replicas/refills.h"
 #include "node/replicas/snapshot.h"
 #include "node/resp/number.h"
@@ -22,6 +23,7 @@
 #include "node/store/keys/on_flash.h"
 #include "node/store/keys/piece.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -379,14 +381,19 @@ static void caught_up(void *context, uint16_t slot)
     stat_add(&adapter->worker->stats.catch_ups, 1);
 }
 
+static bool is_large(const struct node *node, uint64_t size)
+{
+    const uint64_t share = ledger_watermark(node, WATERMARK_LIMIT) / LARGE_SLOT_SHARE;
+    return size >= LARGE_SLOT_BYTES || (share > 0 && size >= share);
+}
+
 static uint64_t refill_size(void *context, uint16_t index)
 {
     const struct copy_adapter *adapter = context;
     const struct slot *slot = slot_of(adapter, index);
     const uint64_t size = databases_memory(slot_keys(slot)) + flash_absent_in(adapter->node, index);
-    const uint64_t share = ledger_watermark(adapter->node, WATERMARK_LIMIT) / LARGE_SLOT_SHARE;
-    const bool is_large = size >= LARGE_SLOT_BYTES || (share > 0 && size >= share);
-    return is_large && level_has(slot->copy.level, FEATURE_CAPACITY) ? size : 0;
+    return is_large(adapter->node, size) && level_has(slot->copy.level, FEATURE_CAPACITY) ? size
+                                                                                          : 0;
 }
 
 static bool refill_refused(void *context, uint16_t slot, const struct copy_member *member)
@@ -416,6 +423,17 @@ static bool incoming_reserve(void *context, uint16_t index, uint64_t size)
     return fits;
 }
 
+/* Beyond the limit, the primaries would be asked to evict. */
+static bool incoming_fits(void *context, uint16_t slot)
+{
+    const struct copy_adapter *adapter = context;
+    if (!is_large(adapter->node, databases_memory(slot_of(adapter, slot)->incoming))) {
+        return true;
+    }
+    const struct budget budget = ledger_budget(adapter->node);
+    return budget.limit == 0 || budget.kept <= budget_room_for_keys(budget.limit, budget.overhead);
+}
+
 /* Releases the reservation for data that has arrived, which now counts as keys and values. */
 static void release_arrived(const struct copy_adapter *adapter, uint16_t index, bool has_ended)
 {
@@ -431,6 +449,7 @@ static void release_arrived(const struct copy_adapter *adapter, uint16_t index, 
 
 static void incoming_begin(void *context, uint16_t slot)
 {
+    assert(slot_of(context, slot)->merge == NULL);
     databases_discard(slot_of(context, slot)->incoming);
 }
 
@@ -445,6 +464,7 @@ static bool incoming_key(void *context, uint16_t slot, const struct copy_key *ke
     const struct copy_adapter *adapter = context;
     struct keyspace *incoming = incoming_keys(adapter, slot, key);
     uint64_t hash = key_hash(key->key);
+    old_keys_outdate(adapter->node, slot_of(adapter, slot), key, hash);
     if (key->dump.data == NULL) {
         keyspace_delete(incoming, key->key, hash);
         return true;
@@ -470,6 +490,7 @@ static bool incoming_piece(void *context, uint16_t slot, const struct copy_key *
     struct copy_adapter *adapter = context;
     struct keyspace *keys = incoming_keys(adapter, slot, key);
     const uint64_t hash = key_hash(key->key);
+    old_keys_outdate(adapter->node, slot_of(adapter, slot), key, hash);
     /* The earlier pieces of a string may have moved to flash. */
     const struct object *begun = first ? NULL : keyspace_find(keys, key->key, hash);
     if (begun != NULL && TORC_UNLIKELY(object_has_stub(begun))) {
@@ -495,18 +516,27 @@ static enum apply_result incoming_apply(void *context, uint16_t slot, struct byt
     return apply(context, slot, slot_of(context, slot)->incoming, effects, false);
 }
 
-static void incoming_end(void *context, uint16_t index)
+static void exchange_keyspaces(struct slot *slot)
 {
-    struct slot *slot = slot_of(context, index);
     struct keyspace *before = slot_keys(slot);
     databases_discard(before); /* while they are the slot's keys, so that search indexes notice */
     atomic_store_explicit(&slot->keys, slot->incoming, memory_order_relaxed);
     slot->incoming = before;
+}
+
+static void incoming_end(void *context, uint16_t index)
+{
+    struct slot *slot = slot_of(context, index);
+    if (!old_keys_merge(context, slot)) {
+        exchange_keyspaces(slot);
+    }
     release_arrived(context, index, true);
 }
 
 static void incoming_drop(void *context, uint16_t slot)
 {
+    const struct copy_adapter *adapter = context;
+    old_keys_forget(adapter->node, slot_of(adapter, slot));
     databases_discard(slot_of(context, slot)->incoming);
     release_arrived(context, slot, true);
 }
@@ -562,12 +592,14 @@ void copy_adapter_init(struct copy_adapter *adapter, struct node *node, struct w
                                          .refill_size = refill_size,
                                          .refill_refused = refill_refused,
                                          .incoming_reserve = incoming_reserve,
+                                         .incoming_fits = incoming_fits,
                                          .incoming_begin = incoming_begin,
                                          .incoming_key = incoming_key,
                                          .incoming_end = incoming_end,
                                          .incoming_drop = incoming_drop,
                                          .replies_first = node->config.acks == ACKS_PRIMARY};
     copy_source_init(&adapter->copies);
+    old_keys_init(&adapter->copies);
     adapter->takeover = (struct takeover_host){.context = adapter,
                                                .lock = lock_copy,
                                                .unlock = unlock_copy,

@@ -25,6 +25,8 @@ struct copy_adapter {
     size_t skipped;          /* commands of the next effect that were applied already */
     uint64_t appended_bytes; /* by this thread, to any stream */
     uint64_t appended_keys;  /* by this thread, for refills */
+    uint64_t walked_bytes;   /* of keys whose fingerprints the last step has computed */
+    struct buf *answers;     /* the output of the stream that is being received; borrowed */
     struct copy_host copies;
     struct takeover_host takeover;
 };

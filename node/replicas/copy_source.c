@@ -11,8 +11,10 @@
 #include "node/store/keys/dump_value.h"
 #include "node/store/keys/on_flash.h"
 #include "node/store/keys/piece.h"
+#include "node/store/keys/places.h"
 #include "node/store/types/string/string_form.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #define LONG_AGO_MS 1                 /* the expiry time of a key whose value is lost */
@@ -134,6 +136,53 @@ static bool data_fetch(void *context, uint16_t index, const struct piece_key *it
     const bool may_send = may_send_values(adapter, slot);
     adapter->awaits_flash = adapter->awaits_flash || !may_send;
     return may_send;
+}
+
+/* ---- ranges of places ---- */
+
+static void want_placed(void *context, const struct placed_key *key)
+{
+    (void)context;
+    (void)object_want(key->object);
+}
+
+static void visit_placed(void *context, const struct placed_key *key)
+{
+    struct visit *visit = context;
+    visit->keys = key->keys;
+    visit_object(visit, key->object);
+}
+
+/* `walk` has the visitor. */
+static void walk_ranges(const struct slot *slot, const struct place_range *ranges, size_t count,
+                        struct places_walk walk)
+{
+    walk.budget = SIZE_MAX;
+    for (size_t i = 0; i < count; i++) {
+        walk.from = ranges[i].from;
+        walk.to = ranges[i].to;
+        const uint64_t end = places_visit(slot_keys(slot), &walk);
+        assert(end == walk.to);
+    }
+}
+
+static bool data_ranges(void *context, uint16_t index, const struct place_range *ranges,
+                        size_t count, copy_key_visitor *visit, void *visitor_context)
+{
+    struct copy_adapter *adapter = context;
+    struct slot *slot = slot_of(adapter, index);
+    if (adapter->node->flash != NULL) {
+        walk_ranges(slot, ranges, count, (struct places_walk){.visit = want_placed});
+        if (!may_send_values(adapter, slot)) {
+            adapter->awaits_flash = true;
+            return false;
+        }
+    }
+    struct visit wrapped = {.visit = visit, .context = visitor_context};
+    walk_ranges(slot, ranges, count,
+                (struct places_walk){.visit = visit_placed, .context = &wrapped});
+    buf_deinit(&wrapped.dump);
+    return true;
 }
 
 /* ---- big keys ---- */
@@ -267,6 +316,7 @@ void copy_source_init(struct copy_host *host)
     host->data_key = data_key;
     host->data_scan = data_scan;
     host->data_fetch = data_fetch;
+    host->data_ranges = data_ranges;
     host->data_piece = data_piece;
     host->effect_is_on = effect_is_on;
     host->piece_effect = judge_piece_effect;

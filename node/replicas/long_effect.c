@@ -21,17 +21,23 @@ struct long_effect {
     uint16_t sender; /* the stream, as in copy_receive */
     uint64_t generation;
     unsigned shard;
-    size_t applied;    /* commands of the first effect that the worker has applied */
-    struct buf ops;    /* being applied, by the helper */
-    struct buf queued; /* guarded by slot->effects_lock */
+    uint64_t confirm_epoch; /* an OP_CONFIRM of this view is certain to apply; 0 = none is */
+    size_t applied;         /* commands of the first effect that the worker has applied */
+    struct buf ops;         /* being applied, by the helper */
+    struct buf queued;      /* guarded by slot->effects_lock */
 };
 
 /* ---- on the helper ---- */
 
+static int64_t copied_size(const struct slot *slot)
+{
+    return (int64_t)(databases_memory(slot_keys(slot)) + databases_memory(slot->incoming));
+}
+
 static void apply_one(const struct long_effect *effect, struct worker *helper, const struct op *op)
 {
     struct slot *slot = effect->slot;
-    int64_t before = (int64_t)databases_memory(slot_keys(slot));
+    int64_t before = copied_size(slot);
     /* Count a large value as a replica's data in advance, so that other threads do not evict this
      * node's own keys for it. */
     int64_t expected =
@@ -41,7 +47,7 @@ static void apply_one(const struct long_effect *effect, struct worker *helper, c
         copy_receive(&slot->copy, &helper->adapter->copies, op, effect->sender, effect->generation,
                      atomic_load(&helper->node->epoch));
     node_note_transaction(helper->node, slot);
-    int64_t after = (int64_t)databases_memory(slot_keys(slot));
+    int64_t after = copied_size(slot);
     atomic_fetch_add_explicit(&helper->node->ledger.copied, after - before - expected,
                               memory_order_relaxed);
     if (verdict != COPY_APPLIED) {
@@ -125,6 +131,9 @@ void long_effect_begin(const struct bus_connection *bus, struct slot *slot, stru
     effect->sender = bus->peer->index;
     effect->generation = bus->generation;
     effect->shard = bus->shard;
+    /* The confirm that follows the end of a refill must not hold up the stream. */
+    const bool ends_refill = slot->copy.role == COPY_FOLLOWER && slot->copy.receiving;
+    effect->confirm_epoch = ends_refill ? slot->copy.epoch : 0;
     atomic_fetch_add(&bus->peer->long_effects, 1);
     effect->applied = worker->adapter->applied;
     slot_is_long(slot);
@@ -133,6 +142,14 @@ void long_effect_begin(const struct bus_connection *bus, struct slot *slot, stru
     slot->long_effect = effect;
     spin_unlock(&slot->effects_lock);
     helpers_post(worker, &effect->task);
+}
+
+static bool may_queue(const struct long_effect *effect, const struct op *op)
+{
+    if (op->kind == OP_CONFIRM) {
+        return effect->confirm_epoch != 0 && op->view_epoch == effect->confirm_epoch;
+    }
+    return op->kind == OP_EFFECT || op->kind == OP_READS;
 }
 
 enum copy_verdict long_effect_follow(const struct bus_connection *bus, struct slot *slot,
@@ -150,9 +167,8 @@ enum copy_verdict long_effect_follow(const struct bus_connection *bus, struct sl
     enum copy_verdict verdict = COPY_LATER;
     spin_lock(&slot->effects_lock);
     struct long_effect *effect = slot->long_effect;
-    if (effect != NULL && (op->kind == OP_EFFECT || op->kind == OP_READS) &&
-        effect->sender == bus->peer->index && effect->generation == bus->generation &&
-        buf_size(&effect->queued) < QUEUE_BYTES_MAX) {
+    if (effect != NULL && may_queue(effect, op) && effect->sender == bus->peer->index &&
+        effect->generation == bus->generation && buf_size(&effect->queued) < QUEUE_BYTES_MAX) {
         buf_append(&effect->queued, encoded.data, encoded.size);
         if (effect->queued.failed) {
             abort(); /* this copy would lack it */

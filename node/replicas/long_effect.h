@@ -2,7 +2,8 @@
  * Applies a slow effect at a replica on a helper thread (core/helpers.h), so that the stream goes
  * on for all other slots. The slot stays locked until the effect is applied, so no view, read or
  * takeover can see the slot without it. The effect can therefore be acknowledged at once. Later
- * effects on the slot queue behind it.
+ * effects on the slot queue behind it. The end of a compared refill that has many keys to merge is
+ * applied in the same way, once it is certain to succeed.
  */
 #ifndef TORC_NODE_REPLICAS_LONG_EFFECT_H
 #define TORC_NODE_REPLICAS_LONG_EFFECT_H

@@ -9,6 +9,7 @@
 #include "node/replicas/copy_adapter.h"
 #include "node/store/keys/databases.h"
 #include "replication/copy_catch_up.h"
+#include "replication/copy_compare.h"
 
 #include <string.h>
 
@@ -19,6 +20,7 @@
 #define LOOK_US 10000 /* between checks of slots that wait for something other than bytes */
 #define LOOK_WHILE_LOADING_US 200000
 #define LOADING_MAX 32       /* slots whose next slices are read from flash at once */
+#define COMPARING_MAX 64     /* slots that are compared at once, and so share their round trips */
 #define RATE_BURST_US 100000 /* unused allowance of the rate is saved up for so long */
 #define UNBOUNDED 1e18       /* bytes; the allowance without a rate */
 
@@ -212,18 +214,40 @@ static bool has_credit(const struct node *node, const struct copy_member *member
     return member->stream == NULL || !atomic_load(&member->stream->replica_is_full);
 }
 
+/* The most that a refill of the slot sends. Slot lock held. */
+static uint64_t size_of(const struct node *node, const struct slot *slot)
+{
+    return databases_memory(slot_keys(slot)) + flash_absent_in(node, slot->copy.index);
+}
+
+/* A compared refill is charged only what it has sent, but may yet send its whole slot. So all that
+ * are under way must fit into the window, if they are as large as this one. Slot lock held. */
+static bool compares_too_many(const struct worker *worker, const struct slot *slot,
+                              const struct copy_member *member)
+{
+    const uint64_t count = worker->refills->comparing.count;
+    if (count == 0 || !copy_compares_with(member)) {
+        return false;
+    }
+    return count >= COMPARING_MAX ||
+           (count + 1) * size_of(worker->node, slot) > window_size(worker->node, member->peer);
+}
+
 /* Slot lock held. Marks the members whose refill has to wait for memory: see memory/replica_room.h.
  * A moving slot waits until all its receivers have room, or it would use up one receiver's memory
  * without being able to move. An owner never waits, since the slot is not served without it.
  * Returns a bit for each member whose refill may begin. */
-static unsigned find_receivers(const struct node *node, struct copy *copy)
+static unsigned find_receivers(const struct worker *worker, struct slot *slot)
 {
+    const struct node *node = worker->node;
+    struct copy *copy = &slot->copy;
     unsigned receivers = 0;
     bool may_move = true;
     for (size_t i = 0; i < copy->member_count; i++) {
         struct copy_member *member = &copy->members[i];
         member->no_memory = member->stage == MEMBER_WANTED && !member->owner &&
-                            (window_is_full(node, member) || !has_credit(node, member));
+                            (window_is_full(node, member) || !has_credit(node, member) ||
+                             compares_too_many(worker, slot, member));
         may_move = may_move && (!member->no_memory || member->syncing);
     }
     for (size_t i = 0; i < copy->member_count; i++) {
@@ -234,21 +258,23 @@ static unsigned find_receivers(const struct node *node, struct copy *copy)
     return receivers;
 }
 
-/* What a refill of the slot sends. Slot lock held. */
-static uint64_t size_of(const struct node *node, const struct slot *slot)
-{
-    return databases_memory(slot_keys(slot)) + flash_absent_in(node, slot->copy.index);
-}
-
 /* Slot lock held. Subtracts the slot's size from the credit of each receiver whose refill has
- * begun, unless that receiver reserves the memory itself. */
-static void charge(const struct node *node, const struct slot *slot, unsigned receivers)
+ * begun, unless that receiver reserves the memory itself. A compared refill costs only the bytes
+ * that each step has `sent`. */
+static void charge(const struct node *node, const struct slot *slot, unsigned receivers,
+                   uint64_t sent)
 {
     for (size_t i = 0; i < slot->copy.member_count; i++) {
         const struct copy_member *member = &slot->copy.members[i];
-        if ((receivers >> i & 1) != 0 && member->stage != MEMBER_WANTED && !member->equal &&
-            !member->asks) {
-            const uint64_t bytes = size_of(node, slot);
+        uint64_t bytes = 0;
+        if (copy_compares_with(member)) {
+            bytes =
+                member->stage == MEMBER_REFILLING || member->stage == MEMBER_FOLLOWING ? sent : 0;
+        } else if ((receivers >> i & 1) != 0 && member->stage != MEMBER_WANTED && !member->equal &&
+                   !member->asks) {
+            bytes = size_of(node, slot);
+        }
+        if (bytes > 0) {
             atomic_fetch_sub(&peers_at(node->peers, member->peer)->room.credit, (int64_t)bytes);
             add_to_window(node, member, bytes);
         }
@@ -274,7 +300,7 @@ static void await_hold(struct worker *worker, struct slot *slot, bool wants_turn
 }
 
 /* Does the next step for one slot, and sends a slice of bytes if `may_send`. Returns how many bytes
- * were sent. */
+ * were sent or compared. */
 static uint64_t step_slot(struct worker *worker, uint32_t place, bool may_send)
 {
     struct refills *refills = worker->refills;
@@ -288,9 +314,10 @@ static uint64_t step_slot(struct worker *worker, uint32_t place, bool may_send)
     bool served = slot_leads(slot);
     uint64_t bytes = adapter->appended_bytes;
     uint64_t keys = adapter->appended_keys;
+    adapter->walked_bytes = 0;
     const enum refill_risk risk = risk_of(worker->node, &slot->copy);
     const bool is_due = may_send && is_in_time(refills, slot, risk);
-    const unsigned receivers = is_due ? find_receivers(worker->node, &slot->copy) : 0;
+    const unsigned receivers = is_due ? find_receivers(worker, slot) : 0;
     may_send = is_due && (receivers != 0 || copy_is_urgent(&slot->copy));
     adapter->awaits_flash = false;
     bool taken_over = slot->copy.role != COPY_PRIMARY || slot->copy.stage >= COPY_JOINING;
@@ -299,7 +326,9 @@ static uint64_t step_slot(struct worker *worker, uint32_t place, bool may_send)
         copy_step(&slot->copy, &adapter->copies, may_send ? slice_bytes(worker->node) : 0);
     refills->backlog_max = 0;
     pending = pending || !taken_over;
-    charge(worker->node, slot, receivers);
+    bytes = adapter->appended_bytes - bytes;
+    charge(worker->node, slot, receivers, bytes);
+    set_put(&refills->comparing, place, pending && copy_is_comparing(&slot->copy));
     bool urgent = pending && copy_is_urgent(&slot->copy);
     bool waiting = pending && (!taken_over || copy_awaits(&slot->copy));
     /* All slots of a syncing node are urgent. A full peer must not make us skip a slot that has
@@ -320,7 +349,6 @@ static uint64_t step_slot(struct worker *worker, uint32_t place, bool may_send)
     set_put(&refills->by_risk[RISK_LOW], place, pending && !is_high);
     set_put(&refills->waiting, place, waiting);
     refills->lacking[place] = lacking;
-    bytes = adapter->appended_bytes - bytes;
     set_put(&refills->loading, place,
             urgent && (adapter->awaits_flash || (bytes == 0 && set_has(&refills->loading, place))));
     if (bytes > 0) {
@@ -330,7 +358,7 @@ static uint64_t step_slot(struct worker *worker, uint32_t place, bool may_send)
     } else if (is_due && lacking != COPY_PEER_NONE && !adapter->awaits_flash) {
         refills->without_room[lacking / 64] |= UINT64_C(1) << lacking % 64;
     }
-    return bytes;
+    return bytes + adapter->walked_bytes;
 }
 
 /* Checks, without sending anything, which members have caught up and which slots are urgent. */

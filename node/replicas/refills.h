@@ -52,6 +52,7 @@ struct refills {
     /* The urgent slots whose next slice is being read from flash, or has been. They go first, and
      * are few, since those values stay in memory until they are sent. */
     struct refill_set loading;
+    struct refill_set comparing; /* the urgent slots for which copy_is_comparing */
     /* The pending slots that can progress without sending: see copy_awaits. */
     struct refill_set waiting;
     uint16_t lacking[REFILL_PLACES];       /* for pending slots: see copy_lacking */

@@ -175,6 +175,31 @@ static void count_resync(struct worker *worker, enum resync_kind kind)
     }
 }
 
+/* Tells the sender and the statistics what has become of an operation. */
+static void report(struct bus_connection *bus, const struct op *op, enum copy_verdict verdict,
+                   uint64_t *skipped)
+{
+    struct worker *worker = bus->worker;
+    if (op->kind == OP_CHECK) {
+        copy_audit_note(worker, bus->peer, op, verdict);
+    }
+    if (verdict == COPY_NO_MEMORY || verdict == COPY_DECLINED) {
+        ack_encode(&bus->out, ACK_REFUSED, op->slot);
+    }
+    if (verdict == COPY_DECLINED) {
+        count_resync(worker, RESYNC_DECLINED);
+    } else if (verdict == COPY_APPLIED && op->kind == OP_CATCH_UP) {
+        count_resync(worker, RESYNC_PARTIAL);
+    } else if (verdict == COPY_APPLIED && op->kind == OP_REFILL_BEGIN) {
+        count_resync(worker, (op->flags & OP_FLAG_KEEP) != 0 ? RESYNC_PARTIAL : RESYNC_FULL);
+    }
+    if (verdict == COPY_SKIPPED && copy_reports_skip(op)) {
+        *skipped = bus->position;
+        ack_encode(&bus->out, ACK_SKIPPED, *skipped);
+        stat_add(&worker->stats.effects_refused, 1);
+    }
+}
+
 /* With --persist always, a disk that hangs must look like a failure. */
 static void hold(struct bus_connection *bus)
 {
@@ -222,22 +247,8 @@ static size_t apply_all(struct bus_connection *bus, uint64_t *skipped, bool *bro
         }
         used += consumed;
         bus->position += consumed;
-        if (op.kind == OP_CHECK) {
-            copy_audit_note(worker, bus->peer, &op, verdict);
-        }
-        if (verdict == COPY_NO_MEMORY || verdict == COPY_DECLINED) {
-            ack_encode(&bus->out, ACK_REFUSED, op.slot);
-        }
-        if (verdict == COPY_DECLINED) {
-            count_resync(worker, RESYNC_DECLINED);
-        } else if (verdict == COPY_APPLIED &&
-                   (op.kind == OP_REFILL_BEGIN || op.kind == OP_CATCH_UP)) {
-            count_resync(worker, op.kind == OP_CATCH_UP ? RESYNC_PARTIAL : RESYNC_FULL);
-        }
-        if (verdict == COPY_SKIPPED && copy_reports_skip(&op)) {
-            *skipped = bus->position;
-            ack_encode(&bus->out, ACK_SKIPPED, *skipped);
-            stat_add(&worker->stats.effects_refused, 1);
+        if (TORC_UNLIKELY(op.kind != OP_EFFECT || verdict != COPY_APPLIED)) {
+            report(bus, &op, verdict, skipped);
         }
     }
     return 0;
@@ -334,6 +345,7 @@ void stream_receive(struct bus_connection *bus, bool *broken)
         return;
     }
     rest_interrupt(bus->worker->node);
+    bus->worker->adapter->answers = &bus->out;
     do {
         buf_consume(&bus->in, apply_all(bus, &skipped, broken));
     } while (bus->input_taken);

@@ -10,6 +10,7 @@
 #include "node/os/clock.h"
 #include "node/replicas/copy_adapter.h"
 #include "node/replicas/refills.h"
+#include "replication/copy_compare.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -371,6 +372,25 @@ static int accept_ack(struct stream_sender *sender, enum ack_kind kind, uint64_t
     return TORC_OK;
 }
 
+/* Hands an answer to its slot, unless a long command has that. Stream lock held; it is released
+ * meanwhile, because a slot's lock comes first. */
+static int accept_answer(struct stream_sender *sender, struct bytes input)
+{
+    struct op_answer answer;
+    const int result = ack_decode_answer(input, &answer);
+    if (result != TORC_OK) {
+        return result;
+    }
+    struct slot *slot = &sender->worker->node->slots[answer.slot];
+    spin_unlock(&sender->stream->lock);
+    if (slot_lock_for_report(slot, true)) {
+        copy_take_answer(&slot->copy, sender->stream, &answer);
+        slot_unlock(slot);
+    }
+    spin_lock(&sender->stream->lock);
+    return TORC_OK;
+}
+
 /* False: the replica has sent something invalid. */
 static bool accept_acks(struct stream_sender *sender)
 {
@@ -383,8 +403,12 @@ static bool accept_acks(struct stream_sender *sender)
     while (result == TORC_OK && !atomic_load(&stream->closed)) {
         enum ack_kind kind = ACK_UP_TO;
         uint64_t number = 0;
-        result = ack_decode((struct bytes){all.data + used, all.size - used}, &kind, &number);
-        if (result == TORC_OK) {
+        const struct bytes input = {all.data + used, all.size - used};
+        result = ack_decode(input, &kind, &number);
+        if (result == TORC_OK && TORC_UNLIKELY(kind == ACK_ANSWER)) {
+            result = accept_answer(sender, input);
+            used += result == TORC_OK ? ACK_ANSWER_SIZE : 0;
+        } else if (result == TORC_OK) {
             result = accept_ack(sender, kind, number);
             used += ACK_SIZE;
             stat_add(&stream->heard, 1);

@@ -6,6 +6,7 @@
 #include "base/error.h"
 #include "node/bus/bus_frame.h"
 #include "node/control/views/member_meta.h"
+#include "replication/op.h"
 
 #include <assert.h>
 #include <string.h>
@@ -100,11 +101,19 @@ static void check_acks(struct bytes input)
     uint64_t position;
     while (ack_decode(input, &kind, &position) == TORC_OK) {
         struct buf out = {0};
-        ack_encode(&out, kind, position);
-        assert(bytes_equal(buf_bytes(&out), (struct bytes){input.data, ACK_SIZE}));
+        struct op_answer answer;
+        if (kind != ACK_ANSWER) {
+            ack_encode(&out, kind, position);
+        } else if (ack_decode_answer(input, &answer) == TORC_OK) {
+            assert(answer.slot < SLOT_COUNT);
+            ack_encode_answer(&out, &answer);
+        } else {
+            return;
+        }
+        assert(bytes_begin_with(input, buf_bytes(&out)));
+        input.data += buf_size(&out);
+        input.size -= buf_size(&out);
         buf_deinit(&out);
-        input.data += ACK_SIZE;
-        input.size -= ACK_SIZE;
     }
 }
 

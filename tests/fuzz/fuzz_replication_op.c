@@ -6,6 +6,7 @@
  */
 #include "base/error.h"
 #include "base/limits.h"
+#include "replication/cells.h"
 #include "replication/op.h"
 #include "replication/replication_stream.h"
 #include "replication/transactions.h"
@@ -68,6 +69,32 @@ static void check_range(struct bytes payload)
     }
 }
 
+/* The cells must cover their range, and a key must count in the cell that has its place. */
+static void check_cells(const struct op *op)
+{
+    struct cells cells;
+    uint64_t question;
+    if (cells_decode(op, &cells, &question) != TORC_OK) {
+        return;
+    }
+    struct buf out = {0};
+    const struct op same = cells_encode(&cells, question, &out);
+    assert(same.epoch == op->epoch && same.sequence == op->sequence);
+    assert(bytes_equal(same.payload, op->payload));
+    buf_deinit(&out);
+    uint64_t place = cells.range.from;
+    for (unsigned i = 0; i < cells.count; i++) {
+        const struct place_range part = cells_part(cells.range, cells.count, i);
+        assert(part.from == place && part.to > place);
+        cells_add(&cells, &(struct key_fingerprint){.place = part.from});
+        cells_add(&cells, &(struct key_fingerprint){.place = part.to - 1});
+        assert(cells.key_counts[i] == 2);
+        place = part.to;
+    }
+    assert(place == cells.range.to && place <= op_database_end(cells.range.from));
+    assert(place <= OP_PLACES_END);
+}
+
 /* What a step of a transaction has behind its first byte. */
 static void check_step(struct bytes payload)
 {
@@ -112,6 +139,7 @@ static size_t read_ops(struct bytes input, size_t used, size_t limit, struct str
             check_refill_key(op.payload);
             check_packed_keys(op.payload);
             check_range(op.payload);
+            check_cells(&op);
             check_step(op.payload);
         }
     }

@@ -19,6 +19,7 @@
 #include "node/control/views/settings_file.h"
 #include "node/core/node.h"
 #include "node/persistence/persistence.h"
+#include "node/requests/commands/shared_change.h"
 #include "node/resp/info_text.h"
 #include "ring/quorum/quorum.h"
 #include "ring/view/key_groups.h"
@@ -67,11 +68,12 @@ void lone_node_record(struct lone_node *lone)
 
 /* ---- what a cluster has to lose ---- */
 
-/* True if a new cluster would get the setting from this node's options. */
+/* True if a new cluster would make the setting itself, or get it from this node's options. */
 static bool follows_from_options(const struct node *node, const struct setting *setting)
 {
     struct bytes value;
     return bytes_begin_with(setting->name, BYTES_LITERAL(SETTING_ACCESS)) ||
+           bytes_equal(setting->name, BYTES_LITERAL(SETTING_FINGERPRINT_SECRET)) ||
            (settings_find(node->access->options.users, setting->name, &value) &&
             bytes_equal(value, setting->value));
 }

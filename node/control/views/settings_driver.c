@@ -23,8 +23,11 @@
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
 
 #define WRITE_AGAIN_MS 500
+#define SECRET_AGAIN_MS 500
 #define INBOX_BYTES_MAX (4 * SETTINGS_BYTES_MAX) /* more are treated as lost messages */
 
 struct settings_driver {
@@ -44,6 +47,7 @@ struct settings_driver {
     struct settings_agreement *agreement; /* NULL until the cluster is known */
     struct shared_change *pending;        /* posted, and not answered yet */
     uint64_t write_at_ms;                 /* after a failed write: when to try again */
+    uint64_t secret_at_ms;                /* when to propose a secret for fingerprints again */
     uint16_t level;                       /* of the installed view */
     bool syncing;                         /* this node's status in that view */
     bool has_view, was_member;            /* was_member: in an earlier run, or at level 0 */
@@ -180,6 +184,43 @@ static void end_changes(struct settings_driver *driver)
     }
 }
 
+/* ---- the secret for fingerprints ---- */
+
+static struct fingerprint_secret secret_of(const struct settings *settings)
+{
+    struct fingerprint_secret secret = {{0, 0}};
+    struct bytes value;
+    if (settings_find(settings, BYTES_LITERAL(SETTING_FINGERPRINT_SECRET), &value) &&
+        value.size == sizeof(secret)) {
+        memcpy(&secret, value.data, sizeof(secret));
+    }
+    return secret;
+}
+
+/* A cluster gets its secret when it is founded or upgraded. Of several proposals the first wins,
+ * since each rests on settings without a secret. */
+static void propose_secret(struct settings_driver *driver)
+{
+    const struct settings *settings = settings_agreement_settings(driver->agreement);
+    struct fingerprint_secret secret = secret_of(settings);
+    if (fingerprint_secret_is_set(&secret) || !level_has(driver->level, FEATURE_COMPARED_REFILLS) ||
+        settings->number.reign == 0 || clock_monotonic_ms() < driver->secret_at_ms) {
+        return;
+    }
+    driver->secret_at_ms = clock_monotonic_ms() + SECRET_AGAIN_MS;
+    if (getrandom(&secret, sizeof(secret), 0) != (ssize_t)sizeof(secret)) {
+        return;
+    }
+    const struct setting_edit edit = {.name = BYTES_LITERAL(SETTING_FINGERPRINT_SECRET),
+                                      .value = {(const char *)&secret, sizeof(secret)}};
+    struct shared_change *change = calloc(1, sizeof(*change));
+    if (change != NULL) {
+        setting_edits_encode(&edit, 1, &change->edits);
+        change->after = settings->number;
+        shared_change_post(driver->node, change);
+    }
+}
+
 /* ---- new settings ---- */
 
 static void apply_options(struct settings_driver *driver, const struct settings *settings)
@@ -208,6 +249,9 @@ static void apply(struct settings_driver *driver)
     if (!level_has(driver->level, FEATURE_SHARED_SETTINGS) || settings == driver->node->settings) {
         return;
     }
+    const struct fingerprint_secret secret = secret_of(settings);
+    atomic_store(&driver->node->fingerprint_secret[0], secret.words[0]);
+    atomic_store(&driver->node->fingerprint_secret[1], secret.words[1]);
     tenancy_follow_settings(driver->node, settings);
     node_set_settings(driver->node, settings_retain(settings));
     apply_options(driver, settings);
@@ -315,6 +359,7 @@ static void settle(struct settings_driver *driver)
     send_messages(driver);
     tell_workers(driver);
     end_changes(driver);
+    propose_secret(driver);
 }
 
 /* ---- events ---- */

@@ -34,6 +34,7 @@ struct worker_stats {
     _Atomic uint64_t effects_sent, effects_applied, effects_refused;
     _Atomic uint64_t refill_bytes, refill_keys; /* sent to fill slots that move or lack data */
     _Atomic uint64_t catch_ups;                 /* copies that got what they had missed */
+    _Atomic uint64_t slots_unchanged, keys_unchanged; /* that refills did not have to send here */
     /* The node counts each kind at most once in a view. */
     _Atomic uint64_t resyncs[RESYNC_KIND_COUNT];
     _Atomic uint64_t check_ranges_sent, check_ranges_compared, check_ranges_differing;

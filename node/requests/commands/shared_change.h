@@ -24,6 +24,8 @@ struct node;
 #define SETTING_SEARCH_IN SETTING_SEARCH "%u:" /* those of one database; a format */
 #define SETTING_USER "user:"                   /* see access/policy.h */
 
+#define SETTING_FINGERPRINT_SECRET "refill:secret" /* see store/keys/fingerprint.h */
+
 /* A change that a client waits for. On the heap; belongs to the control thread once it is posted.
  */
 struct shared_change {

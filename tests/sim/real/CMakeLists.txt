@@ -55,7 +55,8 @@ endif()
 target_link_options(sim_real PRIVATE -no-pie) # so that addr2line knows the addresses of a stack
 
 # The linker sends calls of each function that is defined with REPLACE to that definition.
-set(replacing abandoned.c bad_nodes.c balancing.c busy_nodes.c command_time.c compression.c disk.c
+set(replacing abandoned.c bad_nodes.c balancing.c busy_nodes.c command_time.c compared_copies.c
+              compression.c disk.c
               evictions.c flash.c network.c planted.c planted_files.c planted_searches.c signals.c surges.c
               system.c tenant_sizes.c tenants.c threads.c waits.c zone_reads.c)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${replacing})
@@ -101,6 +102,7 @@ if(NOT TORC_SANITIZE)
     math(EXPR from "${first_seed} + 2 * ${shard}")
     add_test(NAME sim/real_scripted_${shard} COMMAND sim_real --scripted --seeds 2 --from ${from})
   endforeach()
+  add_test(NAME sim/real_returns COMMAND sim_real --script return-beside-changes --seeds 100 --from ${first_seed})
   add_test(NAME sim/real_mixed_cache COMMAND sim_real --script mixed-cache --seeds 60 --from ${first_seed})
   add_test(NAME sim/real_planted COMMAND sim_real --planted --seeds 1000)
 endif()

@@ -114,6 +114,13 @@ enum {
     PREEMPTION_COUNTS,  /* a script goes to a helper by its CPU time, not by the clock */
     READ_UNCANCELLED,   /* a long read that nobody waits for ends at other nodes too */
     WRITE_ENDED,        /* a write goes on although nobody waits for it */
+    UNLISTED_STAY,      /* a refill deletes the old keys that its sender has not listed */
+    EXPIRY_UNHASHED,    /* a fingerprint covers the key's expiry */
+    SILENCE_IS_EQUAL,   /* a refill sends the keys about which it gets no answer */
+    OLD_ANSWER_COUNTS,  /* an answer to an earlier refill does not count */
+    CHANGE_SPARES_OLD,  /* a change or deletion during a refill removes the old key */
+    DATABASE_IGNORED,   /* it does so in the key's own database */
+    OLD_KEYS_UNLOGGED,  /* the data files get the old keys that a refill keeps */
     NEED_UNHEARD,       /* a node uses as many workers as its peers need */
     MOVE_AMID_PARTS,    /* a stream does not move between the parts of an operation */
     STAGE_OVERTAKES,    /* an effect stays behind those of its slot in other workers' stages */

@@ -32,6 +32,7 @@
 #include "tests/sim/real/ports.h"
 #include "tests/sim/real/regressions.h"
 #include "tests/sim/real/replica_reads.h"
+#include "tests/sim/real/returns.h"
 #include "tests/sim/real/scripts.h"
 #include "tests/sim/real/searches.h"
 #include "tests/sim/real/stops.h"
@@ -285,6 +286,9 @@ const struct script scripts[] = {
     {"busy-with-many-helpers", busy_set_up_many_workers, busy_with_many_helpers},
     {"busy-during-a-refill", busy_set_up_one_worker, busy_during_a_refill},
     {"catch-up-after-a-pause", with_three_nodes, catch_up_after_a_pause},
+    {"return-beside-changes", returns_set_up, returns_beside_changes},
+    {"return-before-an-outage", returns_set_up_files, returns_beside_changes},
+    {"returns-under-faults", returns_set_up_faults, NULL},
     {"export-under-load", with_three_nodes_and_no_fault, export_under_load},
     {"export-by-the-load", with_three_nodes_and_no_fault, export_by_the_load},
     {"export-at-a-full-node", export_set_up_full_node, export_at_a_full_node},

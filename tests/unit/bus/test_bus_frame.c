@@ -1,6 +1,7 @@
 #include "base/error.h"
 #include "node/bus/bus_frame.h"
 #include "node/core/sessions/client_label.h"
+#include "replication/op.h"
 
 #include <check.h>
 #include <stdlib.h>
@@ -343,10 +344,27 @@ START_TEST(test_ack)
     *buf_head(&out) = 4;
     ck_assert_int_eq(ack_decode(buf_bytes(&out), &kind, &position), TORC_OK);
     ck_assert_int_eq(kind, ACK_REFUSED);
-    for (unsigned wrong = 0; wrong < 256; wrong += wrong == 0 ? 5 : 1) {
+    for (unsigned wrong = 0; wrong < 256; wrong += wrong == 0 ? 6 : 1) {
         *buf_head(&out) = (char)wrong;
         ck_assert_int_eq(ack_decode(buf_bytes(&out), &kind, &position), TORC_ECORRUPT);
     }
+    buf_deinit(&out);
+}
+END_TEST
+
+START_TEST(test_answer)
+{
+    static const char wire[] = {5, 1, 0, 0, 0, 0, 0, 0, 0, 2, 0, 3, 0, 0, 0, 0, 0, 0, 0};
+    struct buf out = {0};
+    struct op_answer got;
+    ack_encode_answer(&out, &(struct op_answer){.question = 1, .slot = 2, .value = 3});
+    ck_assert(bytes_equal(buf_bytes(&out), (struct bytes){wire, sizeof(wire)}));
+    ck_assert_int_eq(ack_decode_answer((struct bytes){wire, sizeof(wire) - 1}, &got), TORC_EAGAIN);
+    ck_assert_int_eq(ack_decode_answer(buf_bytes(&out), &got), TORC_OK);
+    ck_assert(got.question == 1 && got.slot == 2 && got.value == 3);
+    buf_reset(&out, 0);
+    ack_encode_answer(&out, &(struct op_answer){.slot = SLOT_COUNT});
+    ck_assert_int_eq(ack_decode_answer(buf_bytes(&out), &got), TORC_ECORRUPT);
     buf_deinit(&out);
 }
 END_TEST
@@ -368,6 +386,7 @@ int main(void)
     tcase_add_test(tests, test_hello_cut);
     tcase_add_test(tests, test_welcome);
     tcase_add_test(tests, test_ack);
+    tcase_add_test(tests, test_answer);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);

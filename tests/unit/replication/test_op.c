@@ -138,7 +138,7 @@ START_TEST(test_several)
 }
 END_TEST
 
-#define KIND_LAST OP_REFILL_KEYS
+#define KIND_LAST OP_REFILL_COMPARE
 
 static int decode_with(size_t at, uint8_t value)
 {

@@ -1,0 +1,14 @@
+/*
+ * In every run, a copy that has kept old keys must equal its source at the end of its refill. So
+ * must a copy that was found equal by its position. Here are also the planted faults of compared
+ * refills (replication/copy_compare.h).
+ */
+#ifndef TORC_TESTS_SIM_REAL_COMPARED_COPIES_H
+#define TORC_TESTS_SIM_REAL_COMPARED_COPIES_H
+
+/* For this run: no copy catches up from a history, and so many of the answers get lost. */
+void compared_copies_force(double lost_answers);
+/* How many compared refills have been checked. */
+unsigned compared_copies_count(void);
+
+#endif
