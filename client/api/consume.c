@@ -24,6 +24,7 @@ struct torc_consumer {
     torc_on_entry *on_entry;
     torc_on_outage *on_outage;
     void *context;
+    unsigned fork_count; /* of the handle, in the process that it belongs to */
 
     /* of whoever runs callbacks */
     struct consumer_plan plan; /* its streams and texts lie behind this struct */
@@ -53,12 +54,17 @@ static void release(struct torc_consumer *consumer)
     }
 }
 
+static bool is_inherited(const struct torc_consumer *consumer)
+{
+    return consumer->fork_count != consumer->handle->fork_count;
+}
+
 static bool is_closed(struct torc_consumer *consumer)
 {
     handle_lock(consumer->handle);
     const bool closed = consumer->closed || consumer->handle->closing;
     handle_unlock(consumer->handle);
-    return closed;
+    return closed || is_inherited(consumer);
 }
 
 /* ------------------------------------------------------------------------------------- commands */
@@ -191,7 +197,8 @@ static bool give(struct torc_consumer *consumer, const struct consumer_stream *s
 /* XACK stream group id ...; `argv` begins with the first three, and is as it was then. */
 static void acknowledge(struct torc_consumer *consumer, struct arguments *argv, uint16_t slot)
 {
-    struct call *call = argv->count > 3 ? build(consumer, argv, slot) : NULL;
+    struct call *call =
+        argv->count > 3 && !is_inherited(consumer) ? build(consumer, argv, slot) : NULL;
     if (call != NULL) {
         consumer_acks_send(&consumer->acks, call, argv->items[1], argv->items + 3, argv->count - 3);
     }
@@ -358,6 +365,7 @@ static struct torc_consumer *create(struct torc *handle, const struct torc_consu
     char *end = (char *)consumer + size;
     struct consumer_plan *plan = &consumer->plan;
     consumer->handle = handle;
+    consumer->fork_count = handle->fork_count;
     consumer->acks.handle = handle;
     consumer->on_entry = options->on_entry;
     consumer->on_outage = options->on_outage;
@@ -426,8 +434,9 @@ int torc_consume(struct torc *handle, const struct torc_consume_options *options
     }
     result = create_groups(consumer);
     handle_lock(handle);
-    if (result == TORC_OK && callbacks_promise_thread(handle) != TORC_OK) {
-        result = last_error_plain(handle, TORC_ENOMEM);
+    if (result == TORC_OK) {
+        result = callbacks_promise_thread(handle);
+        result = result == TORC_OK ? TORC_OK : last_error_of_callbacks(handle, result);
     }
     handle_unlock(handle);
     if (result == TORC_OK) {
@@ -445,7 +454,7 @@ int torc_consume(struct torc *handle, const struct torc_consume_options *options
 
 void torc_consumer_stop(struct torc_consumer *consumer)
 {
-    if (consumer == NULL) {
+    if (consumer == NULL || is_inherited(consumer)) {
         return;
     }
     struct torc *handle = consumer->handle;

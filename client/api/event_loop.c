@@ -15,8 +15,12 @@ int torc_fd(struct torc *handle)
         return last_error_of_options(handle);
     }
     handle_lock(handle);
-    const bool possible = callbacks_use_loop(handle);
+    const int result = engine_open(handle);
+    const bool possible = result == TORC_OK && callbacks_use_loop(handle);
     handle_unlock(handle);
+    if (result != TORC_OK) {
+        return last_error_set(handle, result, "there is no descriptor for the handle: %m");
+    }
     if (!possible) {
         return last_error_set(handle, TORC_EINVAL,
                               "the handle runs callbacks on a thread of its own already: call "
@@ -32,6 +36,10 @@ int torc_process(struct torc *handle)
     }
     last_error_begin(handle);
     handle_lock(handle);
+    if (handle->callbacks.loop_is_lost) {
+        handle_unlock(handle);
+        return last_error_of_callbacks(handle, TORC_EINVAL);
+    }
     handle->callbacks.processing = true;
     if (leader_become(handle)) {
         engine_step(handle, NULL, 0);
@@ -58,5 +66,5 @@ int torc_log(struct torc *handle, torc_log_line *callback, void *context)
         handle->log = (struct log){callback, context};
     }
     handle_unlock(handle);
-    return result == TORC_OK ? TORC_OK : last_error_plain(handle, result);
+    return result == TORC_OK ? TORC_OK : last_error_of_callbacks(handle, result);
 }

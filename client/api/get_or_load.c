@@ -63,6 +63,13 @@ struct loads *loads_create(void)
     return loads;
 }
 
+void loads_abandon(struct loads *loads)
+{
+    (void)pthread_mutex_init(&loads->lock, NULL);
+    (void)pthread_cond_init(&loads->ended, NULL);
+    loads->first = NULL;
+}
+
 void loads_destroy(struct loads *loads)
 {
     if (loads == NULL) {
@@ -345,10 +352,12 @@ static void end_load(struct loads *loads, struct load *load, _Atomic uint64_t *s
 {
     (void)pthread_mutex_lock(&loads->lock);
     struct load **link = &loads->first;
-    while (*link != load) {
+    while (*link != NULL && *link != load) {
         link = &(*link)->next;
     }
-    *link = load->next;
+    if (*link == load) { /* unless the loader has forked, and this is the child */
+        *link = load->next;
+    }
     atomic_fetch_add_explicit(stamp, 1, memory_order_release);
     release_load(load);
     (void)pthread_mutex_unlock(&loads->lock);

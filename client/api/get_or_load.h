@@ -11,5 +11,7 @@ struct loads;
 struct loads *loads_create(void);
 /* No load may be running. NULL is allowed. */
 void loads_destroy(struct loads *loads);
+/* In the child of a fork: forgets the loads, which threads of the parent run. */
+void loads_abandon(struct loads *loads);
 
 #endif

@@ -53,6 +53,16 @@ int last_error_of_options(const struct torc *handle)
     return last_error_set(handle, TORC_EINVAL, "the handle was given options that are not valid");
 }
 
+int last_error_of_callbacks(const struct torc *handle, int error)
+{
+    if (error != TORC_EINVAL) {
+        return last_error_plain(handle, error);
+    }
+    return last_error_set(
+        handle, error,
+        "the event loop polls a descriptor of the parent process: call torc_fd again after a fork");
+}
+
 const char *torc_error(const struct torc *handle)
 {
     if (handle == NULL) {

@@ -18,6 +18,7 @@ struct torc_future {
     struct call *call;
     struct waiter waiter;
     bool fallen_back;
+    unsigned fork_count; /* of the handle, when the command was submitted */
 };
 
 /* For a completed call with an error: asks the program's `fallback` for a reply instead. */
@@ -203,6 +204,12 @@ redisReply *torc_command_argv(struct torc *handle, int argc, const char **argv, 
 
 /* ------------------------------------------------------------------------------------- futures */
 
+/* True in the child of a fork, if the parent gets the reply. */
+static bool is_abandoned(const struct torc_future *future)
+{
+    return future->fork_count != future->handle->fork_count && !future->call->completed;
+}
+
 static struct torc_future *submit_future(struct torc *handle, struct call *call)
 {
     struct torc_future *future = calloc(1, sizeof(*future));
@@ -213,6 +220,7 @@ static struct torc_future *submit_future(struct torc *handle, struct call *call)
     }
     future->handle = handle;
     future->call = call;
+    future->fork_count = handle->fork_count;
     future->waiter.remaining = 1;
     call->waiter = &future->waiter;
     call->of_future = true;
@@ -259,6 +267,11 @@ int torc_wait(struct torc_future *future, int timeout_ms, redisReply **reply)
     struct torc *handle = future->handle;
     const uint64_t until_ms = timeout_ms < 0 ? UINT64_MAX : clock_now_ms() + (unsigned)timeout_ms;
     last_error_begin(handle);
+    if (is_abandoned(future)) {
+        return last_error_set(
+            handle, TORC_ECLOSED,
+            "the command was submitted before a fork: the parent process gets its reply");
+    }
     handle_lock(handle);
     engine_flush_now(handle);
     if (timeout_ms == 0 && future->waiter.remaining > 0 && leader_become(handle)) {
@@ -286,7 +299,7 @@ int torc_future_done(const struct torc_future *future)
         return 0;
     }
     handle_lock(future->handle);
-    const bool done = future->waiter.remaining == 0;
+    const bool done = future->waiter.remaining == 0 || is_abandoned(future);
     handle_unlock(future->handle);
     return done;
 }
@@ -300,7 +313,7 @@ void torc_future_free(struct torc_future *future)
     struct call *call = future->call;
     handle_lock(handle);
     call->waiter = NULL;
-    if (!call->completed) {
+    if (!call->completed && !is_abandoned(future)) {
         if (!call->route.readonly && !call->route.blocking) {
             call->waiter = &handle->freed_futures;
             handle->freed_futures.remaining++;
@@ -344,10 +357,11 @@ static int submit_async(struct torc *handle, struct call *call, torc_callback *c
     handle_lock(handle);
     int result = callbacks_promise_thread(handle);
     if (result != TORC_OK) {
-        call->error = result;
-    } else {
-        result = engine_submit(handle, call);
+        handle_unlock(handle);
+        call_release(call);
+        return last_error_of_callbacks(handle, result);
     }
+    result = engine_submit(handle, call);
     if (result == TORC_OK) {
         engine_flush_corked(handle, call);
         if (!handle->has_leader) {

@@ -19,6 +19,7 @@ struct torc_subscription {
     struct torc *handle; /* borrowed */
     torc_on_message *on_message;
     void *context;
+    unsigned fork_count; /* of the handle, in the process that it belongs to */
     /* the handle's lock */
     struct subscription subscription;
     size_t waiting_bytes;   /* of messages that wait for the callback */
@@ -220,6 +221,7 @@ static struct torc_subscription *create(struct torc *handle,
     struct torc_subscription *subscription = calloc(1, sizeof(*subscription));
     if (subscription != NULL) {
         subscription->handle = handle;
+        subscription->fork_count = handle->fork_count;
         subscription->on_message = options->on_message;
         subscription->context = options->context;
         subscription->subscription.handler = handle_event;
@@ -243,7 +245,7 @@ static int begin_and_wait(struct torc *handle, struct torc_subscription *subscri
     }
     if (result != TORC_OK) {
         handle_unlock(handle);
-        return last_error_plain(handle, result);
+        return last_error_of_callbacks(handle, result);
     }
     engine_flush_now(handle);
     if (waiter_wait(handle, &waiter, until_ms)) {
@@ -305,7 +307,7 @@ int torc_subscribe(struct torc *handle, const struct torc_subscribe_options *opt
 
 void torc_unsubscribe(struct torc_subscription *subscription)
 {
-    if (subscription == NULL) {
+    if (subscription == NULL || subscription->fork_count != subscription->handle->fork_count) {
         return;
     }
     struct torc *handle = subscription->handle;

@@ -2,6 +2,7 @@
 #include "torc/torc.h"
 
 #include "base/error.h"
+#include "client/api/fork.h"
 #include "client/api/get_or_load.h"
 #include "client/api/last_error.h"
 #include "client/api/submit.h"
@@ -12,10 +13,6 @@
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/epoll.h>
-#include <sys/eventfd.h>
-#include <sys/timerfd.h>
-#include <unistd.h>
 
 const char *torc_version(void)
 {
@@ -30,24 +27,6 @@ static uint64_t draw_instance_id(const struct torc *handle)
     return ((uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec +
             (uint64_t)(uintptr_t)handle) |
            1;
-}
-
-static bool watch(const struct torc *handle, int fd, void *tag)
-{
-    struct epoll_event event = {.events = EPOLLIN, .data = {.ptr = tag}};
-    return fd >= 0 && epoll_ctl(handle->epoll_fd, EPOLL_CTL_ADD, fd, &event) == 0;
-}
-
-static int open_descriptors(struct torc *handle)
-{
-    handle->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
-    handle->event_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
-    handle->timer_fd = timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC);
-    if (handle->epoll_fd < 0 || !watch(handle, handle->event_fd, &handle->event_fd) ||
-        !watch(handle, handle->timer_fd, &handle->timer_fd)) {
-        return last_error_set(handle, TORC_EIO, "there is no descriptor for the handle: %m");
-    }
-    return TORC_OK;
 }
 
 /* Waits until the topology is known, or all seeds have failed. */
@@ -142,6 +121,9 @@ int torc_connect_secure(const struct torc_options *options, const struct torc_se
         handle->near_cache = near_cache_create(&handle->options);
         result = handle->near_cache == NULL ? TORC_ENOMEM : TORC_OK;
     }
+    if (result == TORC_OK) {
+        result = fork_register(handle);
+    }
     if (result == TORC_ENOMEM) {
         torc_close(handle);
         *out = NULL;
@@ -150,12 +132,12 @@ int torc_connect_secure(const struct torc_options *options, const struct torc_se
     if (result != TORC_OK) {
         return last_error_set(handle, result, "%s", text);
     }
-    result = open_descriptors(handle);
+    handle_lock(handle);
+    result = engine_open(handle);
+    handle_unlock(handle);
     if (result != TORC_OK) {
-        return result;
-    }
-    if (idempotent_writes_init(&handle->idempotent_writes) != TORC_OK) {
-        return last_error_set(handle, TORC_EIO, "there are no random bytes for the handle: %m");
+        return last_error_set(handle, result,
+                              "there is no descriptor, or no random number, for the handle: %m");
     }
     handle->options_valid = true;
     result = wait_for_topology(handle);
@@ -174,6 +156,7 @@ void torc_close(struct torc *handle)
     engine_shutdown(handle);
     callbacks_run(handle);
     handle_unlock(handle);
+    fork_unregister(handle);
     absent_keys_deinit(&handle->absent_keys);
     slot_order_deinit(&handle->slot_order);
     discovery_deinit(&handle->discovery);
@@ -188,12 +171,7 @@ void torc_close(struct torc *handle)
     command_table_deinit(&handle->table);
     arguments_deinit(&handle->scratch);
     client_options_deinit(&handle->options);
-    const int descriptors[] = {handle->timer_fd, handle->event_fd, handle->epoll_fd};
-    for (size_t i = 0; i < sizeof(descriptors) / sizeof(descriptors[0]); i++) {
-        if (descriptors[i] >= 0) {
-            close(descriptors[i]);
-        }
-    }
+    engine_close(handle);
     loads_destroy(handle->loads);
     (void)pthread_mutex_destroy(&handle->lock);
     free(handle);

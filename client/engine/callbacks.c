@@ -81,14 +81,15 @@ void callbacks_run(struct torc *handle)
     if (callbacks->queue_first == NULL || callbacks->running) {
         return;
     }
+    const unsigned fork_count = handle->fork_count; /* a callback may fork */
     callbacks->running = true;
     callbacks->runner = pthread_self();
-    while (callbacks->queue_first != NULL) {
+    while (callbacks->queue_first != NULL && handle->fork_count == fork_count) {
         struct delivery *delivery = callbacks->queue_first;
         callbacks->queue_first = NULL;
         callbacks->queue_last = NULL;
         handle_unlock(handle);
-        while (delivery != NULL) {
+        while (delivery != NULL && handle->fork_count == fork_count) {
             struct delivery *next = delivery->next;
             delivery->run(handle, delivery);
             delivery = next;
@@ -145,7 +146,8 @@ static void *run(void *context)
     struct callbacks *callbacks = &handle->callbacks;
     bool leading = false;
     handle_lock(handle);
-    while (!callbacks->stopping) {
+    const unsigned fork_count = handle->fork_count; /* a child starts a thread of its own */
+    while (!callbacks->stopping && handle->fork_count == fork_count) {
         if (callbacks->queue_first != NULL) {
             if (leading) {
                 leader_resign(handle);
@@ -173,6 +175,9 @@ static void *run(void *context)
 int callbacks_start_thread(struct torc *handle)
 {
     struct callbacks *callbacks = &handle->callbacks;
+    if (callbacks->loop_is_lost) {
+        return TORC_EINVAL;
+    }
     if (callbacks->external || callbacks->started || callbacks->stopping) {
         return TORC_OK;
     }
@@ -208,6 +213,7 @@ bool callbacks_use_loop(struct torc *handle)
 {
     struct callbacks *callbacks = &handle->callbacks;
     if (callbacks->external) {
+        callbacks->loop_is_lost = false;
         return true;
     }
     if (callbacks->promised || callbacks_is_running_here(handle)) {

@@ -22,15 +22,16 @@ struct delivery;
 
 /* Under the handle's lock. */
 struct callbacks {
-    bool external;    /* the program's event loop polls, not the thread */
-    bool started;     /* the thread runs */
-    bool promised;    /* the program has been promised callbacks on it */
-    bool stopping;    /* it is to end */
-    bool idle;        /* it sleeps ... */
-    bool stands_by;   /* ... for LOOP_STAND_BY_US, and then looks whether it has to lead */
-    bool processing;  /* the program is in torc_process, and needs no wake-up */
-    bool running;     /* callbacks are running ... */
-    pthread_t runner; /* ... on this thread */
+    bool external;     /* the program's event loop polls, not the thread */
+    bool loop_is_lost; /* it polls the parent's descriptor: torc_fd must be called again */
+    bool started;      /* the thread runs */
+    bool promised;     /* the program has been promised callbacks on it */
+    bool stopping;     /* it is to end */
+    bool idle;         /* it sleeps ... */
+    bool stands_by;    /* ... for LOOP_STAND_BY_US, and then looks whether it has to lead */
+    bool processing;   /* the program is in torc_process, and needs no wake-up */
+    bool running;      /* callbacks are running ... */
+    pthread_t runner;  /* ... on this thread */
     pthread_t thread;
     struct waiter waiter;         /* of the thread */
     size_t awaited;               /* calls with a callback that are not completed */
@@ -41,7 +42,8 @@ struct callbacks {
 
 /* All but the last require the handle's lock. */
 
-/* Starts the thread, unless it runs or the program has an event loop. 0 or TORC_ENOMEM. */
+/* Starts the thread, unless it runs or the program has an event loop. 0, TORC_ENOMEM, or
+ * TORC_EINVAL: the loop is lost. */
 int callbacks_start_thread(struct torc *handle) TORC_MUST_USE;
 /* Like callbacks_start_thread, for a callback of the program. The thread then runs until the handle
  * is closed. */

@@ -41,6 +41,8 @@ static void close_socket(struct connection *connection)
         const struct linger reset = {.l_onoff = 1, .l_linger = 0};
         (void)setsockopt(connection->fd, SOL_SOCKET, SO_LINGER, &reset, sizeof(reset));
     }
+    /* close alone leaves it in the epoll set while a new child process still has a copy. */
+    (void)epoll_ctl(connection->epoll_fd, EPOLL_CTL_DEL, connection->fd, NULL);
     close(connection->fd);
     connection->fd = -1;
 }
@@ -70,6 +72,26 @@ void connection_close(struct connection *connection)
     connection->watches_writable = false;
     connection->unparsed = false;
     connection->sending = NULL;
+}
+
+void connection_abandon(struct connection *connection)
+{
+    if (connection->state == CONNECTION_CLOSED && !connection->flush_scheduled) {
+        return; /* most are, and to write to them would copy their pages */
+    }
+    if (connection->fd >= 0) {
+        close(connection->fd);
+    }
+    client_tls_abandon(connection->tls);
+    if (connection->receiving) {
+        connection->reader = (struct reply_reader){0}; /* another thread was changing it */
+    }
+    *connection = (struct connection){.node = connection->node,
+                                      .fd = -1,
+                                      .tls = connection->tls,
+                                      .addresses = connection->addresses,
+                                      .greeting = connection->greeting,
+                                      .reader = connection->reader};
 }
 
 void connection_fail(struct connection *connection, int error, const char *text)
@@ -186,7 +208,9 @@ static void reload_login(struct torc *handle, const struct node *node)
 void connection_open(struct torc *handle, struct connection *connection)
 {
     assert(connection->state == CONNECTION_CLOSED);
+    connection_close(connection); /* frees what connection_abandon has left */
     reload_login(handle, connection->node);
+    connection->epoll_fd = handle->epoll_fd;
     connection->error = TORC_OK;
     connection->sent_bytes = 0;
     connection->state = CONNECTION_RESOLVING;
@@ -211,8 +235,7 @@ void connection_open(struct torc *handle, struct connection *connection)
 /* Connecting to connection->address has failed with errno `number`. */
 static void try_next_address(struct torc *handle, struct connection *connection, int number)
 {
-    close(connection->fd);
-    connection->fd = -1;
+    close_socket(connection);
     connection->address = connection->address->ai_next;
     try_addresses(handle, connection, number);
 }

@@ -34,6 +34,7 @@ struct connection {
     struct node *node; /* to which it belongs */
     enum connection_state state;
     int fd;
+    int epoll_fd;                  /* of the handle, while there is a socket */
     struct client_tls *tls;        /* NULL until TCP has connected, and without TLS */
     struct resolution *resolution; /* RESOLVING */
     struct addrinfo *addresses;    /* CONNECTING */
@@ -71,6 +72,9 @@ void connection_destroy(struct connection *connection);
 void connection_fail(struct connection *connection, int error, const char *text);
 /* Closes the socket; the calls stay. Not allowed while flushing or receiving. */
 void connection_close(struct connection *connection);
+/* In the child of a fork: closes this copy of the socket, and forgets the calls. Its memory is
+ * freed when it is next opened or closed. */
+void connection_abandon(struct connection *connection);
 
 /* Starts to connect. It may have failed when this returns, with TORC_ENOMEM, TORC_ERESOLVE or
  * TORC_ECONNECT. */

@@ -10,9 +10,45 @@
 #include <assert.h>
 #include <limits.h>
 #include <sys/epoll.h>
+#include <sys/eventfd.h>
 #include <sys/syscall.h>
 #include <sys/timerfd.h>
 #include <unistd.h>
+
+static bool watch_counter(const struct torc *handle, int fd, void *tag)
+{
+    struct epoll_event event = {.events = EPOLLIN, .data = {.ptr = tag}};
+    return fd >= 0 && epoll_ctl(handle->epoll_fd, EPOLL_CTL_ADD, fd, &event) == 0;
+}
+
+int engine_open(struct torc *handle)
+{
+    if (handle->epoll_fd >= 0) {
+        return TORC_OK;
+    }
+    handle->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
+    handle->event_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
+    handle->timer_fd = timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC);
+    if (handle->epoll_fd < 0 || !watch_counter(handle, handle->event_fd, &handle->event_fd) ||
+        !watch_counter(handle, handle->timer_fd, &handle->timer_fd) ||
+        idempotent_writes_init(&handle->idempotent_writes) != TORC_OK) {
+        engine_close(handle);
+        return TORC_EIO;
+    }
+    return TORC_OK;
+}
+
+void engine_close(struct torc *handle)
+{
+    const int descriptors[] = {handle->timer_fd, handle->event_fd, handle->epoll_fd};
+    for (size_t i = 0; i < sizeof(descriptors) / sizeof(descriptors[0]); i++) {
+        if (descriptors[i] >= 0) {
+            close(descriptors[i]);
+        }
+    }
+    handle->epoll_fd = handle->event_fd = handle->timer_fd = -1;
+    handle->due_ms = handle->timer_fd_ms = UINT64_MAX;
+}
 
 void engine_wake(struct torc *handle)
 {
@@ -67,6 +103,11 @@ int engine_submit(struct torc *handle, struct call *call)
     handle->outstanding_bytes += call->size;
     handle->callbacks.awaited += call->callback != NULL;
     handle->callbacks.long_lived += call->long_lived || call->of_future;
+    if (TORC_UNLIKELY(handle->epoll_fd < 0) && engine_open(handle) != TORC_OK) {
+        engine_fail(handle, call, TORC_EIO, NULL,
+                    "there is no descriptor for the handle after the fork");
+        return TORC_OK;
+    }
     engine_schedule(handle, call->deadline_ms);
     if (TORC_UNLIKELY(handle->view_watch.due_ms == 0) && call->target == NULL) {
         view_watch_start(handle);

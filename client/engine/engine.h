@@ -7,6 +7,12 @@
 
 #include "client/engine/handle.h"
 
+/* Creates the descriptors and draws the origin of request IDs, unless this process has done so. 0,
+ * or TORC_EIO with errno. */
+int engine_open(struct torc *handle) TORC_MUST_USE;
+/* Closes those descriptors, and forgets the timers. */
+void engine_close(struct torc *handle);
+
 /* One turn, by the leader: writes, waits for an event, reads. Does not wait if all calls of the
  * waiter, which may be NULL, are answered, and not after until_ms. If timers are due, the turn
  * reads and runs them instead of waiting. */

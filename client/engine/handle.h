@@ -28,6 +28,7 @@
  *      near_cache      near_table: the values; tracking: nodes that report changes
  *      absent_keys     keys for which a loader found no value
  *      node, connection, greeting, resolver      sockets
+ *      inherit         what a child process keeps of the handle
  *      query           questions to particular nodes, for tools
  *
  * The lock is never held during a read, a write or a wait, except for the steps of a TLS
@@ -78,9 +79,14 @@ struct torc {
     struct client_tls_context *tls; /* NULL = plain TCP */
     bool options_valid;
     uint64_t instance_id; /* differs from that of an earlier handle at the same address */
-    int epoll_fd;         /* all sockets and the two below; a program's event loop may poll it */
-    int event_fd;         /* wakes the thread that polls */
-    int timer_fd;         /* the same, when a timer is due */
+
+    /* they change only after a fork; -1 until engine_open */
+    int epoll_fd; /* all sockets and the two below; a program's event loop may poll it */
+    int event_fd; /* wakes the thread that polls */
+    int timer_fd; /* the same, when a timer is due */
+
+    unsigned fork_count; /* what was made under a lower count belongs to a parent process */
+    struct torc *next, *previous; /* among the process's handles; api/fork.c has their lock */
 
     /* set once, by the first discovery; read by any thread after that */
     struct command_table table;
@@ -113,12 +119,15 @@ struct torc {
     struct discovery discovery;
     struct outage no_node; /* of calls for which no node is known */
 
-    /* calls */
+    struct absent_keys absent_keys;
+    struct arguments scratch;
+    struct log log;
+
+    /* calls; in the child of a fork, everything from group_order on is zeroed */
     struct group_order group_order;
     struct read_order read_order;
     struct slot_order slot_order;
     struct idempotent_writes idempotent_writes;
-    struct absent_keys absent_keys;
     struct subscription *subscriptions; /* those that have not ended */
     struct call *live;                  /* calls that are not completed, oldest first */
     size_t outstanding;                 /* how many these are ... */
@@ -130,7 +139,6 @@ struct torc {
     struct call_list unrouted;
     struct call_list delayed;
     struct connection *flush_first; /* connections with something to send */
-    struct arguments scratch;
 
     /* threads */
     bool has_leader;            /* some thread runs the engine */
@@ -144,7 +152,6 @@ struct torc {
     uint64_t timer_fd_ms;       /* what timer_fd is set to */
     struct gather gather;
     struct callbacks callbacks;
-    struct log log;
 };
 
 #endif

@@ -26,8 +26,12 @@ static void deliver(struct torc *handle, struct delivery *delivery)
 void log_line(struct torc *handle, const struct node *node, const char *format, ...)
 {
     char where[ENDPOINT_TEXT_SIZE] = "no node";
-    struct line *line =
-        handle->log.callback == NULL || handle->closing ? NULL : malloc(sizeof(*line));
+    /* The child of a fork inherits the callback, but not the thread. */
+    if (handle->log.callback == NULL || handle->closing ||
+        callbacks_start_thread(handle) != TORC_OK) {
+        return;
+    }
+    struct line *line = malloc(sizeof(*line));
     if (line == NULL) {
         return;
     }

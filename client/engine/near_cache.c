@@ -43,6 +43,17 @@ void near_cache_destroy(struct near_cache *near)
     free(near);
 }
 
+void near_cache_abandon(struct near_cache *near)
+{
+    if (near == NULL) {
+        return;
+    }
+    near_table_repair(near->table);
+    for (struct tracking *tracking = near->nodes; tracking != NULL; tracking = tracking->next) {
+        tracking_abandon(tracking);
+    }
+}
+
 static struct tracking *tracking_of(struct near_cache *near, const struct endpoint *endpoint)
 {
     struct tracking *tracking = near->nodes;

@@ -17,6 +17,9 @@ struct client_options;
 struct near_cache *near_cache_create(const struct client_options *options);
 /* To be called when all calls and connections of the handle have ended. NULL is allowed. */
 void near_cache_destroy(struct near_cache *near);
+/* In the child of a fork: forgets the values, whose changes only the parent hears of. NULL is
+ * allowed. */
+void near_cache_abandon(struct near_cache *near);
 
 /* Its values. Any thread. */
 struct near_table *near_cache_table(const struct near_cache *near);

@@ -86,6 +86,20 @@ void near_table_destroy(struct near_table *table)
     free(table);
 }
 
+void near_table_repair(struct near_table *table)
+{
+    for (size_t i = 0; i < PART_COUNT; i++) {
+        struct part *part = &table->parts[i];
+        if (pthread_mutex_trylock(&part->lock) == 0) {
+            (void)pthread_mutex_unlock(&part->lock);
+            continue;
+        }
+        *part = (struct part){.buckets = part->buckets};
+        memset(part->buckets, 0, table->bucket_count * sizeof(struct entry *));
+        (void)pthread_mutex_init(&part->lock, NULL);
+    }
+}
+
 static struct part *part_of(struct near_table *table, const struct near_key *key)
 {
     return &table->parts[key->hash >> 60];

@@ -42,6 +42,8 @@ struct near_key near_key_of(struct bytes key);
 /* bytes_max includes the table's own memory. NULL without memory. */
 struct near_table *near_table_create(size_t bytes_max);
 void near_table_destroy(struct near_table *table); /* NULL is allowed */
+/* In the child of a fork: empties the parts that other threads were using. */
+void near_table_repair(struct near_table *table);
 
 /* 0: *value, which the caller frees, is the key's value. TORC_ENOTFOUND: the key is known not to
  * exist. TORC_EAGAIN: nothing is known that was true at `since_ms` or later. TORC_ENOMEM. */

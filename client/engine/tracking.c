@@ -296,3 +296,13 @@ struct tracking *tracking_create(const struct endpoint *endpoint, struct near_ta
     }
     return tracking;
 }
+
+void tracking_abandon(struct tracking *tracking)
+{
+    tracking->state = TRACKING_OFF;
+    tracking->due_ms = 0;
+    tracking->data = NULL;
+    tracking->awaiting_pong = false;
+    tracking->push = (struct subscription){.handler = handle_event};
+    tracking_forget_all(tracking);
+}

@@ -64,5 +64,7 @@ void tracking_stop(struct torc *handle, struct tracking *tracking, uint64_t dela
 void tracking_push(struct tracking *tracking, const redisReply *push);
 /* Forgets all that was read from the node. */
 void tracking_forget_all(struct tracking *tracking);
+/* In the child of a fork: turns it OFF, without using its connections. */
+void tracking_abandon(struct tracking *tracking);
 
 #endif

@@ -237,6 +237,24 @@ void client_tls_destroy(struct client_tls *tls)
     free(tls);
 }
 
+void client_tls_lock(struct client_tls *tls)
+{
+    (void)pthread_mutex_lock(&tls->lock);
+}
+
+void client_tls_unlock(struct client_tls *tls)
+{
+    (void)pthread_mutex_unlock(&tls->lock);
+}
+
+void client_tls_abandon(struct client_tls *tls)
+{
+    static const char reason[] = "TLS: the session belongs to the parent process";
+    if (tls != NULL) {
+        memcpy(tls->failure, reason, sizeof(reason));
+    }
+}
+
 static void describe_failure(struct client_tls *tls, bool of_protocol)
 {
     const long verdict = SSL_get_verify_result(tls->ssl);
@@ -290,7 +308,7 @@ enum handshake client_tls_handshake(struct client_tls *tls)
 static ssize_t unlock_with(struct client_tls *tls, size_t moved)
 {
     const int number = has_failed(tls) ? EPROTO : EAGAIN;
-    (void)pthread_mutex_unlock(&tls->lock);
+    client_tls_unlock(tls);
     errno = number;
     return moved > 0 ? (ssize_t)moved : -1;
 }
@@ -318,8 +336,8 @@ static ssize_t send_records(struct client_tls *tls, const struct msghdr *message
 {
     char record[RECORD_SIZE];
     size_t sent = 0;
+    client_tls_lock(tls);
     ERR_clear_error();
-    (void)pthread_mutex_lock(&tls->lock);
     for (size_t size; !has_failed(tls) && (size = fill_record(record, message, sent)) > 0;) {
         if (SSL_write_ex(tls->ssl, record, size, &size) != 1) {
             note_stop(tls, 0);
@@ -346,8 +364,8 @@ ssize_t client_tls_receive(struct client_tls *tls, int fd, char *out, size_t siz
         return recv(fd, out, size, 0);
     }
     size_t received = 0;
+    client_tls_lock(tls);
     ERR_clear_error();
-    (void)pthread_mutex_lock(&tls->lock);
     while (!has_failed(tls) && received < size && (received == 0 || SSL_has_pending(tls->ssl))) {
         size_t part = 0;
         if (SSL_read_ex(tls->ssl, out + received, size - received, &part) != 1) {

@@ -37,6 +37,11 @@ struct client_tls *client_tls_create(const struct client_tls_context *context, i
                                      const char *host);
 /* Before the socket is closed. NULL is allowed. */
 void client_tls_destroy(struct client_tls *tls);
+/* Around a fork: no thread sends or receives on the session meanwhile. */
+void client_tls_lock(struct client_tls *tls);
+void client_tls_unlock(struct client_tls *tls);
+/* In the child of a fork: the session never uses its socket again. NULL is allowed. */
+void client_tls_abandon(struct client_tls *tls);
 
 enum handshake { HANDSHAKE_DONE, HANDSHAKE_READS, HANDSHAKE_WRITES, HANDSHAKE_FAILED };
 /* Call it again when the socket is ready for what it returns. */

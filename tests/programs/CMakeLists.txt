@@ -1,4 +1,6 @@
 # Programs that tests of real processes run.
+add_executable(client-fork client_fork.c)
+target_link_libraries(client-fork PRIVATE torc_archive Threads::Threads)
 add_executable(client-load client_load.c)
 target_link_libraries(client-load PRIVATE torc_archive Threads::Threads)
 add_executable(client-login client_login.c)

@@ -5,7 +5,11 @@
  * One handle (struct torc) serves any number of threads at the same time. They share one connection
  * to each node; what they ask at the same time travels together. A pipeline or a future is for one
  * thread at a time. No function aborts, prints, or raises a signal; nothing is global, but each
- * thread's last error.
+ * thread's last error and the list of handles.
+ *
+ * After fork(), the child may use the handle: it gets connections and request IDs of its own.
+ * Unanswered commands, subscriptions and consumers stay with the parent. A child with an event loop
+ * must call torc_fd again. See docs/client.md.
  *
  * Commands come in three forms: blocking (torc_command and the helpers), as futures (torc_submit,
  * torc_wait) and with callbacks (torc_async), which run on a thread of the library's own or in the
@@ -291,7 +295,8 @@ TORC_API int torc_async_with(struct torc *handle, const struct torc_call_options
 
 /* To be called before the program's first callback, of whatever kind, can be due: before the first
  * asynchronous command and subscription. TORC_EINVAL: it is too late. Blocking commands may come
- * before it, and do not change what it returns. */
+ * before it, and do not change what it returns. In the child of a fork it returns a new descriptor,
+ * or TORC_EIO. */
 TORC_API int torc_fd(struct torc *handle);
 /* Reads, writes, retries and calls callbacks, without waiting. 0 or TORC_EINVAL. */
 TORC_API int torc_process(struct torc *handle);
