@@ -27,7 +27,10 @@ static void setup(void)
 
 static void teardown(void)
 {
-    ck_assert(memory_adds_up(old));
+    databases_discard(old);
+    databases_discard(incoming);
+    assert_nothing_is_left(stores[0]);
+    assert_nothing_is_left(stores[1]);
     store_destroy(stores[1]);
     store_destroy(stores[0]);
 }
