@@ -20,6 +20,7 @@
 #include "node/requests/execute/rewrite.h"
 #include "node/requests/fanout/large_route.h"
 #include "node/requests/machine/advance.h"
+#include "node/requests/machine/moving_keys.h"
 #include "node/requests/machine/pause.h"
 #include "node/requests/machine/request.h"
 #include "node/requests/machine/requester.h"
@@ -140,6 +141,18 @@ static void begin_in_slot(struct call *call, const struct script_request *reques
 
 static const struct requester local_requester;
 
+/* Gives the request the slot of the script's first key. A script with a request ID first asks the
+ * former slots of that key. */
+static void route_by_key(struct request *request, struct bytes key)
+{
+    const unsigned former_slot = key_groups_former_slot(request->groups, key, 0);
+    if (request->request_id.id != 0 && former_slot < SLOT_COUNT) {
+        moving_keys_ask_first_slot(request, (uint16_t)former_slot);
+    } else {
+        request->slot = key_groups_slot(request->groups, key);
+    }
+}
+
 /* Replaces the request's command with `argv`, and restarts the request. `argv` is NULL without
  * memory. */
 static void become(struct request *request, size_t argc, const struct bytes *argv)
@@ -150,9 +163,10 @@ static void become(struct request *request, size_t argc, const struct bytes *arg
         request_append(&text, argc, argv);
         failed = text.failed;
         request->command = command_find(request->worker->node->commands, argv[0]);
-        request->slot = request->command->first_key == 0
-                            ? FRAME_NO_SLOT
-                            : key_groups_slot(request->groups, argv[KEYS_AT]);
+        request->slot = FRAME_NO_SLOT;
+        if (request->command->first_key > 0) {
+            route_by_key(request, argv[KEYS_AT]);
+        }
     }
     buf_deinit(&request->text);
     request->text = text;

@@ -48,7 +48,7 @@ void dispatch_prepare(struct worker *worker, struct prepared *prepared)
         return;
     }
     if (TORC_UNLIKELY((prepared->command->flags & COMMAND_WRAPS_WRITE) != 0)) {
-        idempotent_write_unwrap(node->commands, prepared);
+        idempotent_write_unwrap(node, prepared);
     }
     if (prepared->command->subcommands != NULL) {
         const struct command *resolved =
@@ -578,6 +578,34 @@ static void carry_out_together(struct connection *connection, const struct execu
     free(argv);
 }
 
+/* Another attempt of the write may have been applied before its key moved to or from a key group.
+ * That holds for a first attempt too, since a retry may have overtaken it. Only the key's former
+ * slots know, so the write goes there first: see moving_keys_ask_next_slot. False: the key has
+ * none, and the write takes the usual way. */
+static bool try_former_slot(struct connection *connection, struct execution *execution)
+{
+    if ((execution->command->flags & COMMAND_WRITE) == 0) {
+        return false; /* a script comes here again once it is rewritten for its slot */
+    }
+    const struct key_groups *groups = connection->worker->groups.now;
+    const unsigned slot =
+        key_groups_former_slot(groups, execution->argv[execution->command->first_key], 0);
+    if (slot == SLOT_COUNT) {
+        return false;
+    }
+    execution->slot = (uint16_t)slot;
+    struct request *request = make_request(connection, execution);
+    if (request == NULL) {
+        refuse_without_memory(connection, execution);
+        return true;
+    }
+    moving_keys_ask_first_slot(request, execution->slot);
+    replies_push(connection, request);
+    order_barrier(connection, FRAME_NO_SLOT);
+    request_start(request);
+    return true;
+}
+
 /* Carries out the command by which a handler has replaced the client's. */
 static void carry_out_rewrite(struct connection *connection, const struct execution *execution,
                               struct rewrite *rewrite)
@@ -590,14 +618,29 @@ static void carry_out_rewrite(struct connection *connection, const struct execut
                          ? requester_for(connection, execution, rewrite->requester)
                          : rewrite->requester;
     next.is_rewritten = true;
+    if ((next.command->flags & COMMAND_READONLY) != 0) {
+        next.request_id = NULL; /* a script with the flag `no-writes` may be executed twice */
+    }
     if (TORC_UNLIKELY(rewrite->complete != NULL)) {
-        carry_out_large(connection, &next, rewrite);
-        return;
+        if (next.request_id == NULL) {
+            carry_out_large(connection, &next, rewrite);
+            return;
+        }
+        /* A helper would not ask the former slots for the request ID. */
+        if (!rewrite->complete(rewrite)) {
+            rewrite->release(rewrite);
+            refuse_without_memory(connection, execution);
+            return;
+        }
     }
     if (next.command->first_key > 0) {
         next.slot =
             key_groups_slot(connection->worker->groups.now, next.argv[next.command->first_key]);
         next.hash = key_hash(next.argv[next.command->first_key]);
+    }
+    if (next.request_id != NULL && try_former_slot(connection, &next)) {
+        large_copy_finish(connection, rewrite);
+        return;
     }
     if (rewrite->any_slot) {
         carry_out_together(connection, &next);
@@ -613,34 +656,6 @@ static void carry_out_rewrite(struct connection *connection, const struct execut
         }
     }
     large_copy_finish(connection, rewrite);
-}
-
-/* Another attempt of the write may have been applied before its key moved to or from a key group.
- * That holds for a first attempt too, since a retry may have overtaken it. Only the key's former
- * slots know, so the write goes there first: see moving_keys_ask_next_slot. False: the key has
- * none, and the write takes the usual way. */
-static bool try_former_slot(struct connection *connection, struct execution *execution)
-{
-    const struct key_groups *groups = connection->worker->groups.now;
-    const unsigned slot =
-        key_groups_former_slot(groups, execution->argv[execution->command->first_key], 0);
-    if (slot == SLOT_COUNT) {
-        return false;
-    }
-    execution->slot = (uint16_t)slot;
-    struct request *request = make_request(connection, execution);
-    if (request == NULL) {
-        refuse_without_memory(connection, execution);
-        return true;
-    }
-    request->reroute = REROUTE_AT_ONCE;
-    request->switches_seen = key_check_switches_seen(groups, true);
-    request->is_routed = false;
-    request->is_direct = false; /* no client could route it */
-    replies_push(connection, request);
-    order_barrier(connection, FRAME_NO_SLOT);
-    request_start(request);
-    return true;
 }
 
 /* `plain`: the session has no modes. */

@@ -193,11 +193,11 @@ static void send_effects(struct worker *worker, struct slot *slot,
     } else if ((execution->command->flags & COMMAND_ANY_KEY) == 0) {
         effects.keys = changed = changed_keys(worker, call, &effects.key_count);
     }
-    /* Only nodes give request IDs to scripts and transactions, so this answer has no other
+    /* Messages are stored only for a node's request ID, and then this answer has no other
      * replies. */
     if (TORC_UNLIKELY((execution->command->flags & COMMAND_BATCH) != 0) && request_id != NULL) {
         struct buf storage = {0};
-        effects.reply = outcome_of_write(worker->node, reply,
+        effects.reply = outcome_of_write(worker->node, request_id, reply,
                                          buf_bytes(&execution->answer->messages), &storage);
         slot_publish(worker, slot, &effects);
         buf_deinit(&storage);

@@ -78,13 +78,17 @@ bool reply_says_unexecuted(struct bytes reply)
     return false;
 }
 
-struct bytes outcome_of_write(const struct node *node, struct bytes reply, struct bytes messages,
-                              struct buf *storage)
+struct bytes outcome_of_write(const struct node *node, const struct request_id *request_id,
+                              struct bytes reply, struct bytes messages, struct buf *storage)
 {
     if (TORC_LIKELY(messages.size == 0) || !node_may_use(node, FEATURE_MESSAGES_IN_REPLIES)) {
         return reply;
     }
-    if (reply.size == 0 || reply.size + messages.size > OUTCOME_REPLY_SIZE_MAX) {
+    /* A client may retry at another node, which cannot know whether the first node has published
+     * the messages. */
+    const bool is_of_client =
+        request_id != NULL && (request_id->origin & REQUEST_ID_OF_CLIENT) != 0;
+    if (is_of_client || reply.size == 0 || reply.size + messages.size > OUTCOME_REPLY_SIZE_MAX) {
         /* A reply without its messages would imply that they were published. */
         return (struct bytes){NULL, 0};
     }
@@ -115,8 +119,8 @@ void outcome_publish_unchanged(struct slot *slot, const struct execution *execut
     if (answer_is_incomplete(execution->answer)) {
         reply = (struct bytes){NULL, 0};
     } else if ((flags & COMMAND_BATCH) != 0) { /* as in send_effects */
-        reply = outcome_of_write(call->worker->node, reply, buf_bytes(&execution->answer->messages),
-                                 &storage);
+        reply = outcome_of_write(call->worker->node, execution->request_id, reply,
+                                 buf_bytes(&execution->answer->messages), &storage);
     }
     slot_publish_unchanged(call->worker, slot, execution->request_id, reply);
     buf_deinit(&storage);

@@ -29,9 +29,9 @@ void outcome_publish_unchanged(struct slot *slot, const struct execution *execut
 bool reply_says_unexecuted(struct bytes reply);
 /* The outcome to record for a write: its reply, and the messages that it published, which the
  * client's node may not have received. The result may point into `storage`, which the caller
- * frees. */
-struct bytes outcome_of_write(const struct node *node, struct bytes reply, struct bytes messages,
-                              struct buf *storage);
+ * frees. `request_id` may be NULL. */
+struct bytes outcome_of_write(const struct node *node, const struct request_id *request_id,
+                              struct bytes reply, struct bytes messages, struct buf *storage);
 
 static inline struct bytes call_reply_from(const struct call *call, size_t before)
 {

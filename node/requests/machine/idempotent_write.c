@@ -6,6 +6,7 @@
 #include "node/commands/command_errors.h"
 #include "node/commands/handlers.h"
 #include "node/core/node.h"
+#include "node/core/scripts/declared_keys.h"
 #include "node/requests/machine/forward.h"
 #include "node/resp/number.h"
 
@@ -37,13 +38,24 @@ static bool read_request_id(const struct bytes *argv, struct request_id *out, ui
     return out->id > 0 && out->settled <= out->id;
 }
 
-static bool may_have_id(const struct command *command)
+static bool may_have_id(const struct node *node, const struct command *command,
+                        const struct bytes *argv, size_t argc)
 {
-    return (command->flags & COMMAND_WRITE) != 0 && (command->flags & COMMAND_BLOCKING) == 0 &&
-           command->first_key > 0;
+    if ((command->flags & COMMAND_SCRIPT) == 0) {
+        return (command->flags & COMMAND_WRITE) != 0 && (command->flags & COMMAND_BLOCKING) == 0 &&
+               command->first_key > 0;
+    }
+    /* The slot of the first declared key keeps the ID. Without such a key, each attempt of the
+     * script might choose another slot. */
+    size_t key_count = 0;
+    if (argc > (size_t)command->first_key) {
+        (void)script_declared_keys(argv, argc, &key_count);
+    }
+    return key_count > 0 && (command->flags & COMMAND_READONLY) == 0 &&
+           node_may_use(node, FEATURE_SCRIPTS_ONCE);
 }
 
-void idempotent_write_unwrap(const struct command_table *commands, struct prepared *prepared)
+void idempotent_write_unwrap(const struct node *node, struct prepared *prepared)
 {
     struct request_id request_id;
     uint64_t age_ms;
@@ -52,13 +64,13 @@ void idempotent_write_unwrap(const struct command_table *commands, struct prepar
         age_ms > REQUEST_REPEAT_LIMIT_MS) {
         return;
     }
-    const struct command *command =
-        command_find(commands, prepared->argv[IDEMPOTENT_WRITE_ARGUMENTS]);
+    const struct bytes *argv = prepared->argv + IDEMPOTENT_WRITE_ARGUMENTS;
+    const struct command *command = command_find(node->commands, argv[0]);
     const size_t argc = prepared->request.count - IDEMPOTENT_WRITE_ARGUMENTS;
     if (command != NULL && command->handler == NULL) { /* a subcommand, such as XGROUP CREATE */
-        command = command_resolve(command, prepared->argv + IDEMPOTENT_WRITE_ARGUMENTS, argc);
+        command = command_resolve(command, argv, argc);
     }
-    if (command != NULL && may_have_id(command)) {
+    if (command != NULL && may_have_id(node, command, argv, argc)) {
         prepared->has_id = true;
         prepared->command = command;
         prepared->argv += IDEMPOTENT_WRITE_ARGUMENTS;

@@ -19,11 +19,13 @@
 #include "node/requests/machine/prepared.h"
 #include "replication/outcomes.h"
 
+struct node;
+
 #define IDEMPOTENT_WRITE_ARGUMENTS 5
 
 /* If the request is a valid TORC.ONCE, sets command, arguments and `has_id` to the write inside it.
  * Otherwise leaves TORC.ONCE as it is: its own handler then replies what is wrong. */
-void idempotent_write_unwrap(const struct command_table *commands, struct prepared *prepared);
+void idempotent_write_unwrap(const struct node *node, struct prepared *prepared);
 /* Reads the request ID and the age. prepared->has_id must be set. */
 void idempotent_write_read(const struct prepared *prepared, struct request_id *out,
                            uint64_t *age_ms);

@@ -72,11 +72,13 @@ static bool is_on_all_keys(const struct command *command)
 static bool waits_in_input(const struct key_groups *groups, const struct prepared *prepared)
 {
     const struct command *command = prepared->command;
+    if ((command->flags & COMMAND_BLOCKING) != 0 || idempotent_write_is_repeated(prepared)) {
+        return false;
+    }
     if ((command->flags & COMMAND_SCRIPT) != 0) {
         return declares_moving_key(groups, prepared);
     }
-    return (command->flags & COMMAND_BLOCKING) == 0 && !idempotent_write_is_repeated(prepared) &&
-           has_moving_key(groups, command, prepared->argv, prepared->request.count);
+    return has_moving_key(groups, command, prepared->argv, prepared->request.count);
 }
 
 enum client_hold moving_keys_hold(const struct connection *connection,
@@ -148,6 +150,16 @@ void moving_keys_make_transaction(struct request *request)
     buf_deinit(&plain);
 }
 
+void moving_keys_ask_first_slot(struct request *request, uint16_t former_slot)
+{
+    assert(request->request_id.id != 0);
+    request->slot = former_slot;
+    request->reroute = REROUTE_AT_ONCE;
+    request->switches_seen = key_check_switches_seen(request->groups, true);
+    request->is_routed = false;
+    request->is_direct = false; /* no client could route it */
+}
+
 void moving_keys_ask_next_slot(struct request *request)
 {
     assert(request->reroute == REROUTE_AT_ONCE);
@@ -168,7 +180,8 @@ void moving_keys_ask_next_slot(struct request *request)
         request->slot = (uint16_t)former;
         return;
     }
-    request->reroute = REROUTE_NEVER;
+    /* A script may yet meet a moving key that it has not declared. */
+    request->reroute = (command->flags & COMMAND_SCRIPT) != 0 ? REROUTE_AFTER_MOVE : REROUTE_NEVER;
     request->slot = key_groups_slot(groups, argv[command->first_key]);
     if (command_leaves_slot(command->flags, groups) ||
         !keys_in_one_slot(groups, command, argv, argc, request->slot)) {

@@ -39,6 +39,8 @@ bool moving_keys_hold_request(struct request *request);
 bool moving_keys_route_anew(struct request *request);
 /* For a request whose keys a move has put into several slots: see together.h. */
 void moving_keys_make_transaction(struct request *request);
+/* Sends a TORC.ONCE that has not started yet to the first former slot of its first key. */
+void moving_keys_ask_first_slot(struct request *request, uint16_t former_slot);
 /* Call it when a former slot of a TORC.ONCE's first key has refused the write, and so has no
  * outcome for it. Gives the request the next former slot, or after the last one the key's present
  * slot. Begins again if keys have moved meanwhile. */

@@ -163,10 +163,12 @@ void decision_make(struct coordinator *self, struct worker *thread)
     buf_reset(prepared, SIZE_MAX);
     ballot_prepared(&self->ballot, prepared);
     struct buf storage = {0};
-    const struct bytes outcome = outcome_of_write(thread->node, buf_bytes(plan_reply(self->plan)),
-                                                  buf_bytes(plan_messages(self->plan)), &storage);
+    const struct request_id *request_id = execution_of(self).request_id;
+    const struct bytes outcome =
+        outcome_of_write(thread->node, request_id, buf_bytes(plan_reply(self->plan)),
+                         buf_bytes(plan_messages(self->plan)), &storage);
     const struct decision decision = {.prepared = buf_bytes(prepared),
-                                      .request_id = execution_of(self).request_id,
+                                      .request_id = request_id,
                                       .reply = outcome,
                                       .writer = self->request->writer};
     const uint64_t sequence = slot->copy.sequence;

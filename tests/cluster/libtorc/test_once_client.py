@@ -48,6 +48,42 @@ def test_a_subcommand_may_have_a_name(cluster, writer):
     assert "is not a write" in text(cluster[0].ask(*writer.name("XGROUP", "HELP")))
 
 
+COUNT = "for _, key in ipairs(ARGV) do redis.call('incr', key) end return redis.call('incr', KEYS[1])"
+
+
+@pytest.mark.parametrize("undeclared", [[], ["once:b"], ["{once:a}" + "x" * 150] * 9000],
+                         ids=["one slot", "two slots", "large"])
+def test_a_script_counts_once_at_any_node(cluster, writer, undeclared):
+    cluster[0].ask("DEL", "once:a", *undeclared[:1])
+    sha = cluster[0].ask("SCRIPT", "LOAD", COUNT)
+    library = f"#!lua name=once\nredis.register_function('count', function(KEYS, ARGV) {COUNT} end)"
+    assert cluster[0].ask("FUNCTION", "LOAD", "REPLACE", library) == b"once"
+    for count, script in enumerate([("EVAL", COUNT), ("EVALSHA", sha), ("FCALL", "count")], 1):
+        words = writer.name(*script, 1, "once:a", *undeclared)
+        assert [node.ask(*words) for node in cluster.nodes] == [count] * 3
+    for key in undeclared[:1]:
+        assert int(cluster[0].ask("GET", key)) == 3 * len(undeclared)
+    assert cluster[0].ask("FUNCTION", "DELETE", "once") == b"OK"
+
+
+def test_a_script_needs_a_declared_key_for_its_id(cluster, writer):
+    for words in (("EVAL",), ("EVAL", COUNT, 0, "k"), ("EVAL", COUNT, 2, "k"), ("EVAL_RO", COUNT, 1, "k")):
+        assert "is not a write with keys" in text(cluster[0].ask(*writer.name(*words)))
+    reads = writer.name("EVAL", "#!lua flags=no-writes\nreturn 7", 1, "k")
+    assert [node.ask(*reads) for node in cluster.nodes] == [7] * 3
+
+
+def test_a_repeated_script_does_not_publish_again(cluster, writer):
+    words = writer.name("EVAL", "redis.call('publish', 'once', 'first') " + COUNT, 1, "once:publisher")
+    with cluster[0].raw() as subscriber:
+        subscriber.command("SUBSCRIBE", "once")
+        assert cluster[0].ask(*words) == 1
+        for node in cluster.nodes:
+            assert text(node.ask(*words)).startswith("UNCERTAIN the write was made")
+        cluster[0].ask("PUBLISH", "once", "last")
+        assert [subscriber.reply()[2] for _ in range(2)] == [b"first", b"last"]
+
+
 def test_what_is_no_lawful_name_is_refused(cluster, writer):
     node = cluster[0]
     origin = writer.origin

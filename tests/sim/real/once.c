@@ -6,11 +6,18 @@
 #include "tests/sim/real/groups.h"
 #include "tests/sim/real/ledgers.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #define ATTEMPTS_MAX 4
 
+#define PUSH_ONE "`return redis.call('rpush', KEYS[1], ARGV[1])`"
+/* The second key is not declared. */
+#define PUSH_TWO                                                                                   \
+    "`return {redis.call('rpush', KEYS[1], ARGV[1]), redis.call('rpush', ARGV[2], ARGV[1])}`"
+
 struct sender {
+    bool sends_scripts;
     unsigned origin;
     unsigned last_id;
 };
@@ -22,15 +29,29 @@ static bool is_hindered_by_groups(const struct reply *reply)
            strstr(reply->text, "key group") != NULL;
 }
 
+static void queue_write(struct client *client, const struct ledger_write *write, unsigned age_ms)
+{
+    const struct sender *sender = client->context;
+    char words[256] = "";
+    if (write->part_count == 2) {
+        APPEND(words, "EVAL " PUSH_TWO " 1 %s %u", ledger_key(write->parts[0].ledger),
+               write->number);
+        APPEND(words, " %s", ledger_key(write->parts[1].ledger));
+    } else {
+        APPEND(words, "%s %s %u", sender->sends_scripts ? "EVAL " PUSH_ONE " 1" : "RPUSH",
+               ledger_key(write->parts[0].ledger), write->number);
+    }
+    client_queue(client, "TORC.ONCE %032x %u %u %u %s", sender->origin, sender->last_id,
+                 sender->last_id, age_ms, words);
+}
+
 /* NULL if the client does not learn what has become of this attempt. */
 static const struct reply *attempt(struct client *client, const struct ledger_write *write,
                                    bool is_first)
 {
-    const struct sender *sender = client->context;
     const unsigned age_ms = is_first ? 0 : 1 + (unsigned)((world_now() - write->span.began) / MS);
     client_connect(client);
-    client_queue(client, "TORC.ONCE %032x %u %u %u RPUSH %s %u", sender->origin, sender->last_id,
-                 sender->last_id, age_ms, ledger_key(write->parts[0].ledger), write->number);
+    queue_write(client, write, age_ms);
     if (chance(0.25)) {
         client_send(client);
         fiber_sleep(draw(0, 2 * MS));
@@ -44,13 +65,14 @@ static const struct reply *attempt(struct client *client, const struct ledger_wr
 static void write_once(struct client *client)
 {
     struct sender *sender = client->context;
-    struct ledger_write *write = ledgers_begin_write(1);
+    struct ledger_write *write = ledgers_begin_write(sender->sends_scripts && chance(0.3) ? 2 : 1);
     sender->last_id++;
     for (unsigned i = 0; i < ATTEMPTS_MAX; i++) {
         const struct reply *reply = attempt(client, write, i == 0);
         const enum outcome outcome = outcome_of(client, reply);
         if (outcome == OUTCOME_DONE && write->span.outcome == OUTCOME_DONE) {
-            if (reply->number != write->parts[0].replied) {
+            const struct reply *first = write->part_count == 1 ? reply : &reply->items[0];
+            if (first->number != write->parts[0].replied) {
                 fail("once", "write %u gets another reply when it is sent again", write->number);
             }
         } else if (outcome == OUTCOME_DONE || (outcome == OUTCOME_REFUSED && i == 0)) {
@@ -73,6 +95,7 @@ static void start(struct client *client)
     struct sender *sender = world_allocate(sizeof(*sender));
     (void)client;
     sender->origin = ++origins;
+    sender->sends_scripts = chance(0.5);
     scenario_add_client("repeater", write_once)->context = sender;
 }
 
@@ -107,6 +130,7 @@ void once_overtaken_by_a_retry(struct client *client)
     struct client retry = {.name = "retry", .is_steady = true};
     static const unsigned sizes[] = {1, 600 * 1024, 3 * 1024 * 1024}; /* each takes another way */
     const unsigned size = sizes[draw(0, 2)];
+    const char *push = chance(0.5) ? "RPUSH" : "EVAL " PUSH_ONE " 1";
     scenario.has_groups = true;
     client_connect_to(&first, host_at(0));
     client_connect_to(&retry, host_at(1));
@@ -121,11 +145,11 @@ void once_overtaken_by_a_retry(struct client *client)
         fiber_sleep(MS / 4);
     }
     fiber_sleep(3 * MS); /* until the workers know */
-    client_queue(&first, "TORC.ONCE %032x 1 1 0 RPUSH late:0 #%u", 1u, size);
+    client_queue(&first, "TORC.ONCE %032x 1 1 0 %s late:0 #%u", 1u, push, size);
     client_listen(&first, MS);
     client_close(&first);
     const struct reply *reply =
-        client_call(&retry, "TORC.ONCE %032x 1 1 1 RPUSH late:0 #%u", 1u, size);
+        client_call(&retry, "TORC.ONCE %032x 1 1 1 %s late:0 #%u", 1u, push, size);
     (void)outcome_of(&retry, reply);
     client_close(&retry);
     must(client, client_read(client));
@@ -135,22 +159,30 @@ void once_overtaken_by_a_retry(struct client *client)
     }
 }
 
+/* The words before the key of a write that adds 1. */
+static const char *draw_increment(void)
+{
+    return chance(0.5) ? "INCR" : "EVAL `return redis.call('incr', KEYS[1])` 1";
+}
+
 /* A first attempt lies in a cut link while its key joins a group and leaves it again. A retry is
  * applied in between. The first attempt was once applied too, back in the key's own slot. */
 void once_delayed_past_two_moves(struct client *client)
 {
     struct client first = {.name = "first attempt", .is_steady = true};
     const unsigned key = draw_index(100);
+    const char *increment = draw_increment();
     scenario.has_groups = true;
     client_connect_to(&first, host_at(0));
     client_connect_to(client, host_at(1));
     must(&first, client_call(&first, "DEL late:%u", key)); /* so that the link is open */
     faults_set_apart(host_at(0), true);
-    client_queue(&first, "TORC.ONCE %032x 1 1 0 INCR late:%u", 1u, key);
+    client_queue(&first, "TORC.ONCE %032x 1 1 0 %s late:%u", 1u, increment, key);
     client_listen(&first, LEASE + 100 * MS);
     client_close(&first);
     (void)outcome_of(client, client_call(client, "TORC.GROUP ADD late PREFIXES late:"));
-    (void)outcome_of(client, client_call(client, "TORC.ONCE %032x 1 1 500 INCR late:%u", 1u, key));
+    (void)outcome_of(client,
+                     client_call(client, "TORC.ONCE %032x 1 1 500 %s late:%u", 1u, increment, key));
     (void)outcome_of(client, client_call(client, "TORC.GROUP REMOVE late"));
     faults_set_apart(host_at(0), false);
     scenario_end_load(client);
@@ -168,20 +200,22 @@ void once_delayed_on_its_way(struct client *client)
     const unsigned moves = (unsigned)draw(1, COUNT_OF(changes));
     const unsigned retried_at = draw_index(moves);
     const unsigned key = draw_index(100);
+    const char *increment = draw_increment();
     scenario.has_groups = true;
     for (unsigned i = 0; i < moves; i++) {
         if (i == retried_at) {
-            must(client, client_call(client, "TORC.ONCE %032x 1 1 9 INCR late:%u", 1u, key));
+            must(client,
+                 client_call(client, "TORC.ONCE %032x 1 1 9 %s late:%u", 1u, increment, key));
         }
         must(client, client_call(client, "TORC.GROUP %s", changes[i]));
     }
     client_connect_to(client, scenario_any_host());
-    if (must(client, client_call(client, "TORC.ONCE %032x 1 1 0 INCR late:%u", 1u, key))->number !=
-        1) {
+    if (must(client, client_call(client, "TORC.ONCE %032x 1 1 0 %s late:%u", 1u, increment, key))
+            ->number != 1) {
         fail("once", "a first attempt is applied after its retry, in the key's new slot");
     }
-    if (must(client, client_call(client, "TORC.ONCE %032x 2 2 0 INCR late:%u", 1u, key))->number !=
-        2) {
+    if (must(client, client_call(client, "TORC.ONCE %032x 2 2 0 %s late:%u", 1u, increment, key))
+            ->number != 2) {
         fail("once", "a new write does not reach the slot of its key");
     }
     scenario_end_load(client);

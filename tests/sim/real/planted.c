@@ -98,6 +98,7 @@ const struct planted_fault planted_faults[] = {
     [SWITCH_UNTOLD] = {"switch-untold", "master-is-cut-off"},
     [CLIENTS_KEPT] = {"clients-kept", "master-is-cut-off"},
     [MADE_AGAIN] = {"made-again", "once-beside-groups"},
+    [SCRIPT_AGAIN] = {"script-again", "once-beside-groups"},
     [MOVES_UNCOUNTED] = {"moves-uncounted", "once-delayed-past-two-moves"},
     [FORMER_UNASKED] = {"former-unasked", "once-beside-groups"},
     [REPLY_FIRST] = {"reply-first", "overlapping-faults"},
@@ -648,6 +649,13 @@ bool __real_outcome_answer_again(const struct slot *slot, const struct execution
 REPLACE(bool, outcome_answer_again, const struct slot *slot, const struct execution *execution,
         struct reply_writer *writer)
 {
+    /* A coordinator passes no command. */
+    const bool is_script =
+        execution->command != NULL && (execution->command->flags & COMMAND_SCRIPT) != 0;
+    if (is_planted(SCRIPT_AGAIN) && is_script &&
+        (execution->request_id->origin & REQUEST_ID_OF_CLIENT) != 0) {
+        return false;
+    }
     return !is_planted(MADE_AGAIN) && __real_outcome_answer_again(slot, execution, writer);
 }
 

@@ -76,6 +76,7 @@ enum {
     SWITCH_UNTOLD,      /* subscribers of a sentinel hear of each new master */
     CLIENTS_KEPT,       /* a node with a Sentinel port drops its clients when it is cut off */
     MADE_AGAIN,         /* a write that is sent again gets its first reply */
+    SCRIPT_AGAIN,       /* so does a script that its client sends again */
     MOVES_UNCOUNTED,    /* a delayed write is refused if its key has moved twice since */
     FORMER_UNASKED,     /* a write that is sent again asks the former slot of its key first */
     REPLY_FIRST,        /* a reply waits for the replicas that are in sync */
