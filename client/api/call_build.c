@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "client/api/last_error.h"
+#include "client/api/watch.h"
 #include "client/engine/replica_reads.h"
 #include "client/rules/blocking.h"
 
@@ -24,12 +25,9 @@ static int refuse_call(const struct torc *handle, int error, const struct bytes 
                               name, (unsigned)REQUEST_BULK_SIZE_MAX,
                               (unsigned)REQUEST_ARGUMENTS_LEVEL_0);
     case TORC_EINVAL:
-        return last_error_set(handle, error,
-                              argc == 0 || argv[0].size == 0
-                                  ? "%s: there is no command name"
-                                  : "%s: needs a connection of its own, which a handle does not "
-                                    "offer",
-                              name);
+        return last_error_set(handle, error, "%s: %s", name,
+                              argc == 0 || argv[0].size == 0 ? "there is no command name"
+                                                             : request_refusal(argv, argc));
     default: return last_error_set(handle, error, "%s: %s", name, torc_strerror(error));
     }
 }
@@ -42,7 +40,7 @@ static int build(struct torc *handle, struct call **out, const struct torc_call_
         return last_error_of_options(handle);
     }
     int result = request_check(argv, argc);
-    if (result == TORC_OK && request_is_connection_bound(argv, argc)) {
+    if (result == TORC_OK && request_refusal(argv, argc) != NULL) {
         result = TORC_EINVAL;
     }
     if (result != TORC_OK) {
@@ -75,6 +73,9 @@ static int build(struct torc *handle, struct call **out, const struct torc_call_
     call->routed = table != NULL;
     call->repeatable = options != NULL && options->repeatable != 0;
     call->read_from = options == NULL ? TORC_READ_DEFAULT : options->read_from;
+    if (watch_is_running()) {
+        call->read_from = TORC_READ_PRIMARY;
+    }
     call->origin = replica_reads_allowed(handle, call) || call->route.blocking
                        ? NULL
                        : (const void *)(uintptr_t)pthread_self();

@@ -77,7 +77,7 @@ static struct call *build(struct torc_consumer *consumer, const struct arguments
     if (call_build_bytes(consumer->handle, &call, argv->items, argv->count) != TORC_OK) {
         return NULL;
     }
-    /* The table of commands does not say where the names of streams are. */
+    /* Before Redis 7, the table of commands does not say where the names of streams are. */
     call->route.slot = slot;
     call->routed = true;
     call->origin = NULL;

@@ -2,34 +2,14 @@
 #include "torc/torc.h"
 
 #include "base/error.h"
-#include "client/api/call_build.h"
 #include "client/api/helper.h"
 #include "client/api/last_error.h"
 #include "client/api/submit.h"
 #include "client/engine/clock.h"
 #include "client/rules/reply.h"
-#include "ring/slot.h"
 
 #include <inttypes.h>
 #include <stdio.h>
-
-/* Runs the second command of a function, on `key`, until the deadline of the first. The servers'
- * tables do not say where EVAL has its keys. */
-static int run_until(struct torc *handle, uint64_t until_ms, struct bytes key,
-                     const struct bytes *argv, size_t argc, redisReply **reply)
-{
-    struct call *call;
-    int result = call_build_bytes(handle, &call, argv, argc);
-    if (result == TORC_OK) {
-        call->route.slot = slot_of_key(key);
-        call->deadline_ms = until_ms;
-        result = submit_and_wait(handle, call);
-        *reply = call->reply;
-        call->reply = NULL;
-        call_release(call);
-    }
-    return result;
-}
 
 int torc_ttl(struct torc *handle, struct torc_bytes key, uint64_t *ttl_ms)
 {
@@ -67,19 +47,13 @@ int torc_expire(struct torc *handle, struct torc_bytes key, uint64_t ttl_ms)
     /* PERSIST says 0 of a key without an expiry too. */
     if (result == TORC_OK && done == 0 && ttl_ms == 0) {
         redisReply *reply = NULL;
-        result = run_until(handle, until_ms, exists[1], exists, 2, &reply);
+        result = helper_run_until(handle, until_ms, exists, 2, &reply);
         done = result == TORC_OK ? reply->integer : 0;
         torc_reply_free(reply);
     }
     return result == TORC_OK && done == 0 ? helper_fail(handle, TORC_ENOTFOUND, expire[0].data)
                                           : result;
 }
-
-/* For servers that do not know SET IFEQ. */
-static const char script[] =
-    "if redis.call('GET', KEYS[1]) ~= ARGV[1] then return false end "
-    "if ARGV[3] == '0' then return redis.call('SET', KEYS[1], ARGV[2]) end "
-    "return redis.call('SET', KEYS[1], ARGV[2], 'PX', ARGV[3])";
 
 int torc_compare_and_set(struct torc *handle, struct torc_bytes key, struct torc_bytes expected,
                          struct torc_bytes value, uint64_t ttl_ms)
@@ -98,13 +72,17 @@ int torc_compare_and_set(struct torc *handle, struct torc_bytes key, struct torc
     const struct bytes set[] = {BYTES_LITERAL("SET"),  name, helper_bytes(value),
                                 BYTES_LITERAL("IFEQ"), old,  BYTES_LITERAL("PX"),
                                 bytes_of(ttl)};
-    const struct bytes eval[] = {
-        BYTES_LITERAL("EVAL"), bytes_of(script), BYTES_LITERAL("1"), name, old,
-        helper_bytes(value),   bytes_of(ttl)};
+    const struct bytes eval[] = {BYTES_LITERAL("EVAL"),
+                                 BYTES_LITERAL(SET_IF_EQUAL_SCRIPT),
+                                 BYTES_LITERAL("1"),
+                                 name,
+                                 old,
+                                 helper_bytes(value),
+                                 bytes_of(ttl)};
     result = submit_bytes(handle, set, ttl_ms > 0 ? 7 : 5, &reply);
     if (result == TORC_OK && reply_is_error(reply, "ERR syntax error")) {
         torc_reply_free(reply);
-        result = run_until(handle, until_ms, name, eval, 7, &reply);
+        result = helper_run_until(handle, until_ms, eval, 7, &reply);
     }
     if (result != TORC_OK) {
         return result;

@@ -4,16 +4,15 @@
 #include "client/api/call_build.h"
 #include "client/api/helper.h"
 #include "client/api/last_error.h"
+#include "client/api/load_lease.h"
+#include "client/api/load_request.h"
 #include "client/api/near_get.h"
-#include "client/api/submit.h"
 #include "client/engine/clock.h"
 
 #include <assert.h>
-#include <inttypes.h>
 #include <math.h>
 #include <pthread.h>
 #include <stdatomic.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <xxhash.h>
 
@@ -46,8 +45,9 @@ struct lookup {
 /* A key that is being loaded. */
 struct load {
     struct load *next;
-    struct bytes key; /* borrowed from the loading thread until the load has ended */
-    unsigned users;   /* the loading thread, and those that wait for it */
+    struct loading_key loading; /* borrows the key from the loading thread */
+    struct load_lease lease;    /* only the loading thread uses it */
+    unsigned users;             /* the loading thread, and those that wait for it */
     bool ended;
     int result;
     struct torc_value value; /* owned */
@@ -81,11 +81,16 @@ void loads_destroy(struct loads *loads)
     free(loads);
 }
 
+static bool is_outdated(const struct load *load)
+{
+    return atomic_load(&load->loading.was_written);
+}
+
+/* A load that began before the handle wrote the key is not found: its value may be out of date. */
 static struct load *find(const struct loads *loads, struct bytes key)
 {
     struct load *load = loads->first;
-    while (load != NULL &&
-           (load->key.size != key.size || memcmp(load->key.data, key.data, key.size) != 0)) {
+    while (load != NULL && (!bytes_equal(load->loading.key, key) || is_outdated(load))) {
         load = load->next;
     }
     return load;
@@ -116,84 +121,10 @@ static int wait_for_load(struct loads *loads, struct load *load, struct torc_val
     return result;
 }
 
-/* One call of torc_get_or_load. */
-struct request {
-    struct torc *handle;
-    struct bytes key;
-    const struct torc_load_options *options;
-    uint64_t cache_ms; /* for which the call may still wait for the cache */
-};
-
-static void spend(struct request *request, uint64_t since_ms)
-{
-    const uint64_t spent_ms = clock_now_ms() - since_ms;
-    request->cache_ms -= spent_ms < request->cache_ms ? spent_ms : request->cache_ms;
-}
-
-/* Runs calls within the time that is left for the cache. */
-static int run_optional(struct request *request, struct call **calls, size_t count)
-{
-    const uint64_t began_ms = clock_now_ms();
-    for (size_t i = 0; i < count; i++) {
-        call_make_optional(calls[i], began_ms + request->cache_ms);
-    }
-    const int result = submit_all_and_wait(request->handle, calls, count);
-    spend(request, began_ms);
-    return result;
-}
-
-/* Shortens the time by up to a tenth, at random, so that keys loaded together do not expire
- * together. */
-static uint64_t with_jitter(struct torc *handle, uint64_t ttl_ms)
-{
-    handle_lock(handle);
-    const uint64_t less_ms = prng_below(&handle->prng, ttl_ms / 10 + 1);
-    handle_unlock(handle);
-    return ttl_ms - less_ms;
-}
-
-/* Runs a command that changes the cache. Errors are ignored, because the loaded value is good in
- * any case. */
-static void write_cache(struct request *request, const struct bytes *argv, size_t argc)
-{
-    struct call *call;
-    if (request->cache_ms > 0 && call_build_bytes(request->handle, &call, argv, argc) == TORC_OK) {
-        (void)run_optional(request, &call, 1);
-        call_release(call);
-    }
-}
-
-/* `replaces`: the key holds a string, which was reloaded. Otherwise the key was absent, and what
- * another client has put there meanwhile stays. */
-static void store(struct request *request, struct torc_value value, bool replaces)
-{
-    char ttl[24];
-    struct bytes argv[6] = {BYTES_LITERAL("SET"), request->key, {value.data, value.size}};
-    size_t argc = 3;
-    if (request->options->ttl_ms > 0) {
-        (void)snprintf(ttl, sizeof(ttl), "%" PRIu64,
-                       with_jitter(request->handle, request->options->ttl_ms));
-        argv[argc++] = BYTES_LITERAL("PX");
-        argv[argc++] = bytes_of(ttl);
-    }
-    if (!replaces) {
-        argv[argc++] = BYTES_LITERAL("NX");
-    }
-    write_cache(request, argv, argc);
-}
-
-/* Remembers that the source has no value. `replaces`: the key holds one, which is out of date. */
-static void store_absence(struct request *request, bool replaces)
+static void remember_absence(const struct load_request *request)
 {
     struct torc *handle = request->handle;
-    if (request->options->absent_ttl_ms == 0) {
-        return;
-    }
-    if (replaces) {
-        const struct bytes argv[] = {BYTES_LITERAL("DEL"), request->key};
-        write_cache(request, argv, 2);
-    }
-    const uint64_t ttl_ms = with_jitter(handle, request->options->absent_ttl_ms);
+    const uint64_t ttl_ms = load_request_jitter(request, request->options->absent_ttl_ms);
     const uint64_t now_ms = clock_now_ms();
     handle_lock(handle);
     absent_keys_add(&handle->absent_keys, request->key, now_ms,
@@ -202,7 +133,7 @@ static void store_absence(struct request *request, bool replaces)
 }
 
 /* The server has a value: should it lose it, an absence from before would be out of date. */
-static void forget_absence(const struct request *request)
+static void forget_absence(const struct load_request *request)
 {
     struct torc *handle = request->handle;
     if (request->options->absent_ttl_ms > 0) {
@@ -212,7 +143,7 @@ static void forget_absence(const struct request *request)
     }
 }
 
-static bool is_remembered_absent(const struct request *request)
+static bool is_remembered_absent(const struct load_request *request)
 {
     struct torc *handle = request->handle;
     if (request->options->absent_ttl_ms == 0) {
@@ -226,7 +157,7 @@ static bool is_remembered_absent(const struct request *request)
 
 /* Reads the key from the near cache or the server. 0, with the value in *value or in *reply; or the
  * error. *left_ms is the time to live; negative if there is none, or without `early_ms`. */
-static int read_key(struct request *request, redisReply **reply, struct torc_value *value,
+static int read_key(struct load_request *request, redisReply **reply, struct torc_value *value,
                     long long *left_ms)
 {
     struct torc *handle = request->handle;
@@ -235,7 +166,7 @@ static int read_key(struct request *request, redisReply **reply, struct torc_val
         const uint64_t began_ms = clock_now_ms();
         const int result =
             near_get(handle, request->key, began_ms + request->cache_ms, value, reply);
-        spend(request, began_ms);
+        load_request_spend(request, began_ms);
         return result == TORC_ENOTFOUND ? TORC_OK : result;
     }
     const struct bytes get[] = {BYTES_LITERAL("GET"), request->key};
@@ -246,7 +177,7 @@ static int read_key(struct request *request, redisReply **reply, struct torc_val
         result = call_build_bytes(handle, &calls[1], ttl, 2);
     }
     if (result == TORC_OK) {
-        result = run_optional(request, calls, 2);
+        result = load_request_run(request, calls, 2);
     }
     if (result == TORC_OK) {
         *reply = calls[0]->reply;
@@ -294,7 +225,7 @@ static int read_cached(redisReply *reply, struct torc_value *value)
     return TORC_OK;
 }
 
-static struct lookup read_cache(struct request *request)
+static struct lookup read_cache(struct load_request *request)
 {
     struct lookup answer = {.result = TORC_EAGAIN};
     redisReply *reply = NULL;
@@ -324,7 +255,7 @@ static struct load *begin_load(struct loads *loads, struct bytes key)
 {
     struct load *load = calloc(1, sizeof(*load));
     if (load != NULL) {
-        load->key = key;
+        load->loading.key = key;
         load->users = 1;
         load->next = loads->first;
         loads->first = load;
@@ -348,8 +279,9 @@ static void publish(struct loads *loads, struct load *load, const struct lookup 
     (void)pthread_mutex_unlock(&loads->lock);
 }
 
-static void end_load(struct loads *loads, struct load *load, _Atomic uint64_t *stamp)
+static void end_load(struct torc *handle, struct load *load, _Atomic uint64_t *stamp)
 {
+    struct loads *loads = handle->loads;
     (void)pthread_mutex_lock(&loads->lock);
     struct load **link = &loads->first;
     while (*link != NULL && *link != load) {
@@ -359,40 +291,101 @@ static void end_load(struct loads *loads, struct load *load, _Atomic uint64_t *s
         *link = load->next;
     }
     atomic_fetch_add_explicit(stamp, 1, memory_order_release);
+    (void)pthread_mutex_unlock(&loads->lock);
+
+    /* Writes had to be noticed for as long as a thread could find the load. */
+    handle_lock(handle);
+    own_writes_unwatch(handle, &load->loading);
+    handle_unlock(handle);
+
+    (void)pthread_mutex_lock(&loads->lock);
     release_load(load);
     (void)pthread_mutex_unlock(&loads->lock);
 }
 
-/* Calls the loader, publishes what is known then, and stores it in the cache. If the loader fails
- * and there is an answer already, keeps that. */
-static void load_and_store(struct request *request, struct load *load, struct lookup *answer)
+/* What the key held when it was read; borrowed from the lookup. data NULL: nothing. */
+static struct bytes stored_bytes(const struct lookup *lookup)
+{
+    if (lookup->stored && lookup->result == TORC_ENOTFOUND) {
+        return (struct bytes){absent_marker, ABSENT_SIZE};
+    }
+    return (struct bytes){lookup->value.data, lookup->value.size};
+}
+
+static struct lookup call_loader(const struct load_request *request)
 {
     const struct torc_load_options *options = request->options;
-    struct torc_value value = {NULL, 0};
-    int result =
-        options->load(request->handle, (struct torc_bytes){request->key.data, request->key.size},
-                      &value, options->context);
-    if (result != TORC_OK || value.data == NULL) {
-        torc_value_free(&value);
-        result = result == TORC_OK ? TORC_ENOTFOUND : result;
+    const struct torc_bytes key = {request->key.data, request->key.size};
+    struct lookup loaded = {0};
+    loaded.result = options->load(request->handle, key, &loaded.value, options->context);
+    if (loaded.result != TORC_OK) {
+        torc_value_free(&loaded.value);
+    } else if (loaded.value.data == NULL) {
+        loaded.result = TORC_ENOTFOUND;
     }
-    if (result == TORC_OK || answer->result == TORC_EAGAIN) {
+    return loaded;
+}
+
+/* Puts the loader's result into the cache, unless the key was written meanwhile. */
+static void store(struct load_request *request, struct load *load, const struct lookup *cached,
+                  const struct lookup *loaded)
+{
+    const struct bytes old = stored_bytes(cached);
+    const int result = is_outdated(load) ? TORC_ESTALE : loaded->result;
+    if (load->lease.key != NULL) {
+        load_lease_finish(request, old, &load->lease, result, loaded->value);
+    } else if (result == TORC_OK && cached->writable && request->lease_ms == 0) {
+        load_request_store(request, old, loaded->value);
+    }
+    if (result == TORC_ENOTFOUND && request->options->absent_ttl_ms > 0) {
+        load_request_delete(request, old);
+        remember_absence(request);
+    }
+    /* Another thread may have written between the check above and the store. */
+    if (result != TORC_ESTALE && is_outdated(load)) {
+        load_request_delete(request, stored_bytes(loaded));
+        forget_absence(request);
+    }
+}
+
+/* Calls the loader, publishes what is known then, and stores it in the cache. If the loader fails
+ * and there is an answer already, keeps that. */
+static void load_and_store(struct load_request *request, struct load *load, struct lookup *answer)
+{
+    const struct lookup loaded = call_loader(request);
+    const bool replaces = loaded.result == TORC_OK || answer->result == TORC_EAGAIN;
+    publish(request->handle->loads, load, replaces ? &loaded : answer);
+    store(request, load, answer, &loaded);
+    if (replaces) {
         torc_value_free(&answer->value);
-        answer->value = value;
-        answer->result = result;
+        *answer = loaded;
     }
-    publish(request->handle->loads, load, answer);
-    if (result == TORC_OK && answer->writable) {
-        store(request, answer->value, answer->stored);
-    } else if (result == TORC_ENOTFOUND) {
-        store_absence(request, answer->stored);
+}
+
+/* Takes the key's lease, if the request uses one. False: this process need not load, and `answer`
+ * is final. */
+static bool await_turn(struct load_request *request, struct load *load, struct lookup *answer)
+{
+    struct torc_value value = {NULL, 0};
+    if (request->lease_ms == 0 || !answer->writable) {
+        return true;
     }
+    switch (load_lease_acquire(request, stored_bytes(answer), &load->lease, &value)) {
+    case LEASE_HELD: return true;
+    case LEASE_DENIED: return !answer->stored;
+    case LEASE_LOADED: answer->result = read_cached(NULL, &value); break;
+    case LEASE_ABSENT: answer->result = TORC_ENOTFOUND; break;
+    case LEASE_UNSUPPORTED: answer->result = TORC_EUNSUPPORTED; break;
+    }
+    torc_value_free(&answer->value);
+    answer->value = value;
+    return false;
 }
 
 /* Replaces the answer by the result of the loader, or of another thread's load of the key. If there
  * is an answer and another thread is reloading it, keeps the answer. `seen` is the stamp from
  * before the cache was read. */
-static void load_once(struct request *request, _Atomic uint64_t *stamp, uint64_t seen,
+static void load_once(struct load_request *request, _Atomic uint64_t *stamp, uint64_t seen,
                       struct lookup *answer)
 {
     struct loads *loads = request->handle->loads;
@@ -413,21 +406,25 @@ static void load_once(struct request *request, _Atomic uint64_t *stamp, uint64_t
         answer->result = wanted ? TORC_ENOMEM : answer->result;
         return;
     }
+    handle_lock(request->handle);
+    own_writes_watch(request->handle, &load->loading);
+    handle_unlock(request->handle);
     /* A load has ended since the cache was read: read it again. */
     if (changed && answer->writable && request->cache_ms > 0) {
         torc_value_free(&answer->value);
         *answer = read_cache(request);
     }
-    if (answer->result == TORC_EAGAIN || answer->early) {
+    if ((answer->result == TORC_EAGAIN || answer->early) && await_turn(request, load, answer)) {
         load_and_store(request, load, answer);
     } else {
         publish(loads, load, answer);
     }
-    end_load(loads, load, stamp);
+    end_load(request->handle, load, stamp);
 }
 
-int torc_get_or_load(struct torc *handle, struct torc_bytes key,
-                     const struct torc_load_options *options, struct torc_value *value)
+static int get_or_load(struct torc *handle, struct torc_bytes key,
+                       const struct torc_load_options *options, unsigned lease_ms,
+                       struct torc_value *value)
 {
     if (value != NULL) {
         *value = (struct torc_value){NULL, 0};
@@ -439,10 +436,11 @@ int torc_get_or_load(struct torc *handle, struct torc_bytes key,
     if (value == NULL || key.data == NULL || options == NULL || options->load == NULL) {
         return last_error_set(handle, TORC_EINVAL, "an argument is NULL");
     }
-    struct request request = {.handle = handle,
-                              .key = {key.data, key.size},
-                              .options = options,
-                              .cache_ms = handle->options.timeout_ms};
+    struct load_request request = {.handle = handle,
+                                   .key = {key.data, key.size},
+                                   .options = options,
+                                   .lease_ms = lease_ms,
+                                   .cache_ms = handle->options.timeout_ms};
     _Atomic uint64_t *stamp =
         &handle->loads->stamps[XXH3_64bits(key.data, key.size) % LOAD_STAMP_COUNT];
     const uint64_t seen = atomic_load_explicit(stamp, memory_order_acquire);
@@ -454,8 +452,27 @@ int torc_get_or_load(struct torc *handle, struct torc_bytes key,
         load_once(&request, stamp, seen, &answer);
     }
     *value = answer.value;
+    if (answer.result == TORC_EUNSUPPORTED && lease_ms > 0) {
+        return last_error_set(
+            handle, answer.result,
+            "loading: a lease needs EVAL, and access to the key's name with a suffix");
+    }
     last_error_begin(handle);
     return answer.result == TORC_OK
                ? TORC_OK
                : last_error_set(handle, answer.result, "loading: %s", torc_strerror(answer.result));
+}
+
+int torc_get_or_load(struct torc *handle, struct torc_bytes key,
+                     const struct torc_load_options *options, struct torc_value *value)
+{
+    return get_or_load(handle, key, options, 0, value);
+}
+
+int torc_get_or_load_leased(struct torc *handle, struct torc_bytes key,
+                            const struct torc_load_options *options, unsigned lease_ms,
+                            struct torc_value *value)
+{
+    return get_or_load(handle, key, options, lease_ms > 0 ? lease_ms : LOAD_LEASE_MS_DEFAULT,
+                       value);
 }

@@ -1,10 +1,22 @@
 #include "client/api/helper.h"
 
 #include "base/error.h"
+#include "client/api/call_build.h"
 #include "client/api/last_error.h"
 #include "client/api/submit.h"
 
 #include <string.h>
+
+bool helper_convert(struct bytes *out, const struct torc_bytes *items, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (items == NULL || !helper_is_valid(items[i])) {
+            return false;
+        }
+        out[i] = helper_bytes(items[i]);
+    }
+    return true;
+}
 
 int helper_begin(struct torc *handle, bool valid)
 {
@@ -56,5 +68,20 @@ int helper_run_integer(struct torc *handle, const struct bytes *argv, size_t arg
         *out = reply->integer;
     }
     torc_reply_free(reply);
+    return result;
+}
+
+int helper_run_until(struct torc *handle, uint64_t until_ms, const struct bytes *argv, size_t argc,
+                     redisReply **reply)
+{
+    struct call *call;
+    int result = call_build_bytes(handle, &call, argv, argc);
+    if (result == TORC_OK) {
+        call->deadline_ms = until_ms;
+        result = submit_and_wait(handle, call);
+        *reply = call->reply;
+        call->reply = NULL;
+        call_release(call);
+    }
     return result;
 }

@@ -12,6 +12,13 @@
 
 #include <stdbool.h>
 
+/* For servers that do not know SET IFEQ. Its arguments are the old value, the new one, and the time
+ * to live in milliseconds, 0 = for ever. */
+#define SET_IF_EQUAL_SCRIPT                                                                        \
+    "if redis.call('GET', KEYS[1]) ~= ARGV[1] then return false end "                              \
+    "if ARGV[3] == '0' then return redis.call('SET', KEYS[1], ARGV[2]) end "                       \
+    "return redis.call('SET', KEYS[1], ARGV[2], 'PX', ARGV[3])"
+
 static inline struct bytes helper_bytes(struct torc_bytes bytes)
 {
     return (struct bytes){bytes.data, bytes.size};
@@ -21,6 +28,9 @@ static inline bool helper_is_valid(struct torc_bytes bytes)
 {
     return bytes.data != NULL || bytes.size == 0;
 }
+
+/* Converts an array of the program. False if one of its elements is not valid. */
+bool helper_convert(struct bytes *out, const struct torc_bytes *items, size_t count);
 
 /* Clears the thread's last error. `valid`: the function's arguments are. 0 or TORC_EINVAL. */
 int helper_begin(struct torc *handle, bool valid) TORC_MUST_USE;
@@ -37,5 +47,9 @@ void helper_take_string(struct torc_value *value, redisReply *reply);
  * above, or TORC_ENOTFOUND: the reply is nil. */
 int helper_run_integer(struct torc *handle, const struct bytes *argv, size_t argc,
                        int64_t *out) TORC_MUST_USE;
+/* Runs the second command of a function, until the deadline of the first. 0: the caller frees
+ * *reply. */
+int helper_run_until(struct torc *handle, uint64_t until_ms, const struct bytes *argv, size_t argc,
+                     redisReply **reply) TORC_MUST_USE;
 
 #endif

@@ -2,18 +2,13 @@
 #include "torc/torc.h"
 
 #include "base/error.h"
-#include "base/prng.h"
+#include "client/api/backoff.h"
 #include "client/api/helper.h"
 #include "client/api/last_error.h"
-#include "client/engine/clock.h"
 #include "client/engine/handle.h"
 
 #include <inttypes.h>
 #include <stdio.h>
-
-#define WAIT_MS_MIN 4
-/* The delay doubles from MIN to MAX; half to all of it is used, at random. */
-#define WAIT_MS_MAX 128
 
 static_assert(sizeof(((struct torc_held_lock *)NULL)->owner) == ONCE_ORIGIN_SIZE + 1,
               "it has room for what is drawn");
@@ -39,24 +34,9 @@ static int ask_for_lock(struct torc *handle, struct torc_bytes key, uint64_t ttl
     return supported != TORC_OK ? supported : result;
 }
 
-/* Waits before a retry. False: there is no time left. */
-static bool wait_before_retry(unsigned *most_ms, struct prng *prng, uint64_t until_ms)
-{
-    const uint64_t pause_ms = *most_ms / 2 + prng_below(prng, *most_ms / 2 + 1);
-    if (clock_now_ms() + pause_ms >= until_ms) {
-        return false;
-    }
-    const struct timespec pause = {.tv_nsec = (long)pause_ms * 1000000};
-    (void)nanosleep(&pause, NULL);
-    *most_ms = *most_ms < WAIT_MS_MAX ? 2 * *most_ms : WAIT_MS_MAX;
-    return true;
-}
-
 int torc_lock(struct torc *handle, struct torc_bytes key, const struct torc_lock_options *options,
               struct torc_held_lock *lock)
 {
-    struct prng prng;
-    unsigned most_ms = WAIT_MS_MIN;
     int result = helper_begin(handle, helper_is_valid(key) && options != NULL && lock != NULL);
     if (result != TORC_OK) {
         return result;
@@ -72,11 +52,10 @@ int torc_lock(struct torc *handle, struct torc_bytes key, const struct torc_lock
     if (result != TORC_OK) {
         return result;
     }
-    prng_init(&prng, (uint64_t)(unsigned char)lock->owner[0] << 8 | (unsigned char)lock->owner[1]);
-    const uint64_t until_ms = clock_now_ms() + (unsigned)options->wait_ms;
+    struct backoff backoff = backoff_begin((unsigned)options->wait_ms);
     do {
         result = ask_for_lock(handle, key, options->ttl_ms, false, lock);
-    } while (result == TORC_ENOTFOUND && wait_before_retry(&most_ms, &prng, until_ms));
+    } while (result == TORC_ENOTFOUND && backoff_wait(handle, &backoff));
     return result == TORC_ENOTFOUND
                ? last_error_set(handle, TORC_EEXIST, "TORC.LOCK: another one holds the lock")
                : result;

@@ -4,6 +4,7 @@
 #include "client/api/call_build.h"
 #include "client/api/helper.h"
 #include "client/api/submit.h"
+#include "client/api/watch.h"
 #include "client/engine/clock.h"
 #include "client/engine/near_cache.h"
 #include "client/rules/reply.h"
@@ -40,7 +41,7 @@ int near_get(struct torc *handle, struct bytes key, uint64_t optional_until_ms,
              struct torc_value *value, redisReply **reply)
 {
     const struct bytes argv[] = {BYTES_LITERAL("GET"), key};
-    if (handle->near_cache == NULL || key.size > NEAR_KEY_SIZE_MAX) {
+    if (handle->near_cache == NULL || key.size > NEAR_KEY_SIZE_MAX || watch_is_running()) {
         return get(handle, argv, optional_until_ms, reply);
     }
     struct near_table *values = near_cache_table(handle->near_cache);

@@ -1,8 +1,11 @@
 /* Pipelines: commands that a program collects and sends together. */
+#include "client/api/pipeline.h"
+
 #include "base/error.h"
 #include "client/api/call_build.h"
 #include "client/api/last_error.h"
 #include "client/api/submit.h"
+#include "client/rules/reply.h"
 
 #include <stdlib.h>
 
@@ -122,9 +125,98 @@ int torc_pipeline_execute(struct torc_pipeline *pipeline)
             call_set_deadline(pipeline->handle, call, 0);
         }
         call->deadline_ms = pipeline->calls[0]->deadline_ms;
-        call->origin = (const void *)(uintptr_t)pthread_self();
+        call->origin = call->route.blocking ? NULL : (const void *)(uintptr_t)pthread_self();
     }
     return submit_all_and_wait(pipeline->handle, pipeline->calls, pipeline->count);
+}
+
+/* One call with MULTI, the pipeline's commands and EXEC. NULL without memory. */
+static struct call *build_transaction(const struct torc_pipeline *pipeline)
+{
+    const struct bytes multi = BYTES_LITERAL("*1\r\n$5\r\nMULTI\r\n");
+    const struct bytes exec = BYTES_LITERAL("*1\r\n$4\r\nEXEC\r\n");
+    struct call *call = call_create_blank(multi.size + pipeline->bytes + exec.size, 0);
+    if (call == NULL) {
+        return NULL;
+    }
+    char *out = mempcpy(call->request, multi.data, multi.size);
+    for (size_t i = 0; i < pipeline->count; i++) {
+        out = mempcpy(out, pipeline->calls[i]->request, pipeline->calls[i]->size);
+    }
+    memcpy(out, exec.data, exec.size);
+    call->command_count = (uint32_t)pipeline->count + 2;
+    call->no_fallback = true;
+    call_set_deadline(pipeline->handle, call, 0);
+    return call;
+}
+
+/* Moves the elements of the reply to EXEC to the pipeline's commands. */
+static int distribute_replies(struct torc_pipeline *pipeline, redisReply *reply)
+{
+    const struct torc *handle = pipeline->handle;
+    if (reply->type == REDIS_REPLY_NIL) {
+        return last_error_set(handle, TORC_ESTALE, "EXEC: not executed: a watched key has changed");
+    }
+    if (reply_is_error(reply, "UNCERTAIN") || reply_is_error(reply, "CRASHED")) {
+        return last_error_set(handle, TORC_ECLOSED,
+                              "EXEC: it may or may not have been executed: %.300s", reply->str);
+    }
+    if (reply->type == REDIS_REPLY_ERROR) {
+        return last_error_set(handle, TORC_EREPLY, "EXEC: not executed: %.300s", reply->str);
+    }
+    if (reply->type != REDIS_REPLY_ARRAY || reply->elements != pipeline->count) {
+        return last_error_set(handle, TORC_EPROTOCOL, "EXEC: the reply does not fit the commands");
+    }
+    for (size_t i = 0; i < pipeline->count; i++) {
+        pipeline->calls[i]->reply = reply->element[i];
+    }
+    reply->elements = 0;
+    return TORC_OK;
+}
+
+static int run_transaction(struct torc_pipeline *pipeline, const struct call *watch)
+{
+    struct torc *handle = pipeline->handle;
+    if (!handle->options_valid) {
+        return last_error_of_options(handle);
+    }
+    struct call *call = build_transaction(pipeline);
+    if (call == NULL) {
+        return last_error_plain(handle, TORC_ENOMEM);
+    }
+    call->watch = watch;
+    /* Only a shared connection keeps an order. */
+    call->origin = watch != NULL ? NULL : (const void *)(uintptr_t)pthread_self();
+    int result = submit_and_wait(handle, call);
+    if (result == TORC_OK) {
+        result = distribute_replies(pipeline, call->reply);
+    }
+    call_release(call);
+    return result;
+}
+
+int pipeline_execute_atomic(struct torc_pipeline *pipeline, const struct call *watch)
+{
+    int result = begin(pipeline);
+    if (result != TORC_OK) {
+        return result;
+    }
+    pipeline->executed = true;
+    result = run_transaction(pipeline, watch);
+    for (size_t i = 0; i < pipeline->count; i++) {
+        pipeline->calls[i]->error = result;
+    }
+    return result;
+}
+
+int torc_pipeline_execute_atomic(struct torc_pipeline *pipeline)
+{
+    return pipeline_execute_atomic(pipeline, NULL);
+}
+
+struct torc *pipeline_handle(const struct torc_pipeline *pipeline)
+{
+    return pipeline->handle;
 }
 
 size_t torc_pipeline_count(const struct torc_pipeline *pipeline)

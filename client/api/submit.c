@@ -4,6 +4,7 @@
 #include "base/error.h"
 #include "client/api/call_build.h"
 #include "client/api/last_error.h"
+#include "client/api/watch.h"
 #include "client/engine/clock.h"
 #include "client/engine/engine.h"
 
@@ -28,7 +29,9 @@ static void ask_fallback(struct torc *handle, struct call *call)
     const bool of_node = call->error == TORC_ECONNECT || call->error == TORC_ERESOLVE ||
                          call->error == TORC_ECLOSED || call->error == TORC_ETIMEOUT ||
                          call->error == TORC_EUNAVAILABLE || call->error == TORC_EOVERLOAD;
-    if (handle->options.fallback == NULL || !of_node ||
+    /* A made-up reply must not decide about a transaction, or about a lease. */
+    const bool needs_server = watch_is_running() || call->no_fallback;
+    if (handle->options.fallback == NULL || !of_node || needs_server ||
         request_split(&arguments, (struct bytes){call->request, call->size}) != TORC_OK) {
         arguments_deinit(&arguments);
         return;

@@ -1,11 +1,9 @@
 #include "client/engine/absent_keys.h"
 
-#include "base/error.h"
 #include "client/rules/limits.h"
-#include "client/rules/request.h"
 
+#include <assert.h>
 #include <stdlib.h>
-#include <strings.h>
 #include <xxhash.h>
 
 /* Any of so many places in a row may hold a key. */
@@ -73,23 +71,6 @@ void absent_keys_forget(struct absent_keys *keys, struct bytes key)
     if (found != NULL) {
         found->until_ms = 0;
     }
-}
-
-void absent_keys_forget_written(struct absent_keys *keys, struct bytes request)
-{
-    struct arguments arguments = {0};
-    if (keys->items == NULL) {
-        return;
-    }
-    if (request_split(&arguments, request) != TORC_OK ||
-        (arguments.items[0].size >= 5 && strncasecmp(arguments.items[0].data, "flush", 5) == 0)) {
-        absent_keys_deinit(keys);
-    }
-    /* Any argument may be a key; to forget more than the keys does no harm. */
-    for (size_t i = 1; i < arguments.count; i++) {
-        absent_keys_forget(keys, arguments.items[i]);
-    }
-    arguments_deinit(&arguments);
 }
 
 void absent_keys_deinit(struct absent_keys *keys)

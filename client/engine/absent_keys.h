@@ -25,8 +25,6 @@ void absent_keys_add(struct absent_keys *keys, struct bytes key, uint64_t now_ms
 bool absent_keys_has(const struct absent_keys *keys, struct bytes key, uint64_t now_ms);
 /* Call this when the key may have been written. */
 void absent_keys_forget(struct absent_keys *keys, struct bytes key);
-/* Forgets every argument of an encoded request as a key, or all keys for FLUSHALL and FLUSHDB. */
-void absent_keys_forget_written(struct absent_keys *keys, struct bytes request);
 void absent_keys_deinit(struct absent_keys *keys);
 
 #endif

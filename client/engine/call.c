@@ -4,6 +4,7 @@
 #include "base/linked_list.h"
 #include "client/engine/clock.h"
 #include "client/engine/handle.h"
+#include "client/rules/reply.h"
 #include "client/rules/reply_action.h"
 
 #include <assert.h>
@@ -13,7 +14,7 @@
 #define NAME_SHOWN_MAX 32
 #define TEXT_SIZE_MAX 400
 
-static struct call *create(size_t size, size_t room)
+struct call *call_create_blank(size_t size, size_t room)
 {
     struct call *call = malloc(sizeof(*call) + size + room);
     if (call != NULL) {
@@ -28,7 +29,7 @@ static struct call *create(size_t size, size_t room)
 
 struct call *call_create(const struct bytes *argv, size_t argc, size_t room)
 {
-    struct call *call = create(request_size(argv, argc), room);
+    struct call *call = call_create_blank(request_size(argv, argc), room);
     if (call != NULL) {
         request_write(call->request, argv, argc);
     }
@@ -37,7 +38,7 @@ struct call *call_create(const struct bytes *argv, size_t argc, size_t room)
 
 struct call *call_create_encoded(struct bytes request, size_t room)
 {
-    struct call *call = create(request.size, room);
+    struct call *call = call_create_blank(request.size, room);
     if (call != NULL && request.size > 0) {
         memcpy(call->request, request.data, request.size);
     }
@@ -122,6 +123,11 @@ void call_set_error(struct call *call, int error, const struct endpoint *endpoin
 static bool says_unexecuted(const struct call *call)
 {
     if (call->reply != NULL && call->reply->type == REDIS_REPLY_ERROR) {
+        /* A node looks for the script before it looks for the request ID. */
+        if (reply_is_error(call->reply, "NOSCRIPT ") ||
+            reply_is_error(call->reply, "ERR Function not found")) {
+            return true;
+        }
         struct reply_action action;
         reply_action_read(&action, call->reply, "");
         return action.kind != REPLY_RETURN && action.kind != REPLY_MAYBE_EXECUTED;

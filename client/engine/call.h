@@ -78,6 +78,8 @@ struct call {
     bool admitted;       /* read_order.h has let it through; a read has tickets now */
     bool keys_moved;     /* to another slot, after it was routed: see group_order.h */
     bool misrouted;      /* a node has said that the keys are not in route.slot */
+    bool at_client_port; /* slot_order.h counts it as on a connection to that port */
+    uint16_t parts_left; /* nodes that have yet to answer it: see fan_out.h */
     uint16_t true_slot;  /* if misrouted: their slot; REQUEST_NO_SLOT = several */
     struct read_ticket tickets[READ_TICKETS];
 
@@ -104,12 +106,20 @@ struct call {
     struct near_source *near_source; /* ... if this is set: the node that reports changes of it */
     uint32_t near_generation;
     bool optional;        /* the program has another source: see outage.h */
+    bool no_fallback;     /* the program's fallback may not answer it */
     bool repeatable;      /* the program says that it may be executed twice */
     bool awaits_topology; /* it has no request, and completes when the topology is known */
     bool long_lived;      /* it belongs to a subscription or a consumer */
     bool of_future;       /* it must go on while no thread waits for it */
     bool routed;          /* `route` is set */
     struct request_route route;
+
+    /* see transaction.h */
+    uint32_t command_count;   /* in `request`, with MULTI and EXEC; 0 = it is no transaction */
+    uint32_t reply_count;     /* that this attempt has got */
+    bool multi_refused;       /* in this attempt */
+    bool is_watch;            /* a WATCH: its success reserves its connection */
+    const struct call *watch; /* whose connection it must use; borrowed until it is completed */
 
     /* the result */
     int error;         /* of the last attempt */
@@ -132,6 +142,8 @@ struct call_list {
 struct call *call_create(const struct bytes *argv, size_t argc, size_t prefix_room);
 /* The same, of an encoded request. */
 struct call *call_create_encoded(struct bytes request, size_t prefix_room);
+/* The same, of a request of `size` bytes that the caller writes. */
+struct call *call_create_blank(size_t size, size_t prefix_room);
 /* Any thread. */
 void call_release(struct call *call);
 void call_retain(struct call *call);

@@ -72,6 +72,7 @@ void connection_close(struct connection *connection)
     connection->watches_writable = false;
     connection->unparsed = false;
     connection->sending = NULL;
+    connection->watch = NULL;
 }
 
 void connection_abandon(struct connection *connection)

@@ -44,6 +44,7 @@ struct connection {
     struct call_list queue;
     struct call_list in_flight;
     struct call *sending;
+    const struct call *watch; /* that has reserved it: see transaction.h; only compared */
     uint64_t queued_bytes; /* size of the stream so far: greeting, and all calls sent since then */
     uint64_t sent_bytes;   /* how much of it the kernel has taken */
     uint64_t received_ms;  /* when something arrived last, or it was opened */

@@ -3,8 +3,10 @@
 #include "base/error.h"
 #include "client/engine/clock.h"
 #include "client/engine/engine.h"
+#include "client/engine/fan_out.h"
 #include "client/engine/outcome.h"
 #include "client/engine/replica_reads.h"
+#include "client/engine/transaction.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -91,6 +93,9 @@ int dispatch_route(struct torc *handle, const struct call *call, struct request_
     const struct command_table *table =
         atomic_load_explicit(&handle->commands, memory_order_relaxed);
     assert(table != NULL);
+    if (call->command_count > 0) {
+        return transaction_route(handle, call, out);
+    }
     int result = request_split(&handle->scratch, (struct bytes){call->request, call->size});
     if (result != TORC_OK) {
         assert(result == TORC_ENOMEM); /* libtorc encoded it, so it is valid */
@@ -98,6 +103,8 @@ int dispatch_route(struct torc *handle, const struct call *call, struct request_
     }
     *out = request_route(table, topology_groups(handle->routing.topology), handle->scratch.items,
                          handle->scratch.count);
+    /* The transaction that follows a WATCH may use any keys. */
+    out->needs_client_port = out->needs_client_port || call->is_watch;
     return TORC_OK;
 }
 
@@ -125,7 +132,15 @@ static struct node *shared_node(struct torc *handle, struct call *call, int *err
         }
     }
     const uint16_t slot = call_slot(call);
-    return slot == REQUEST_NO_SLOT ? any_node(handle, error) : dispatch_owner(handle, slot, error);
+    if (slot == REQUEST_NO_SLOT) {
+        return any_node(handle, error);
+    }
+    if (slot_order_choose_client_port(handle, call)) {
+        const struct topology *topology = handle->routing.topology;
+        const size_t index = topology_owners(topology, slot)->nodes[0];
+        return cached_node(handle, &handle->any_nodes[index], &topology->nodes[index].any, error);
+    }
+    return dispatch_owner(handle, slot, error);
 }
 
 static struct node *find_node(struct torc *handle, struct call *call, int *error)
@@ -139,7 +154,8 @@ static struct node *find_node(struct torc *handle, struct call *call, int *error
         struct node *tracked = near_cache_route(handle, call, node);
         return tracked != NULL ? tracked : node;
     }
-    if (TORC_UNLIKELY(call->route.blocking || call->subscription != NULL) && node != NULL) {
+    if (TORC_UNLIKELY(call->route.blocking || call->is_watch || call->subscription != NULL) &&
+        node != NULL) {
         node = nodes_get_for(&handle->nodes, &node->endpoint,
                              call->subscription != NULL ? NODE_SUBSCRIBER : NODE_DEDICATED,
                              DEDICATED_CONNECTIONS_MAX);
@@ -183,7 +199,7 @@ static struct connection *free_connection(const struct node *node)
     struct connection *found = NULL;
     for (size_t i = 0; i < node->connection_count; i++) {
         struct connection *connection = node->connections[i];
-        if (!is_unused(connection) || connection->failed) {
+        if (!is_unused(connection) || connection->failed || connection->watch != NULL) {
             continue;
         }
         if (connection->state == CONNECTION_OPEN) {
@@ -210,21 +226,14 @@ static struct connection *choose_connection(const struct node *node, const struc
     return node->connections[index];
 }
 
-static void enqueue(struct torc *handle, struct node *node, struct call *call)
+static void enqueue_on(struct torc *handle, struct connection *connection, struct call *call,
+                       uint64_t now_ms)
 {
-    const uint64_t now_ms = clock_now_ms();
-    struct connection *connection = choose_connection(node, call);
-    if (connection == NULL) {
-        engine_fail(handle, call, TORC_EOVERLOAD, &node->endpoint,
-                    call->subscription != NULL ? "too many subscriptions at the node"
-                                               : "too many blocking commands at the node");
-        return;
-    }
-    prepare(handle, connection, now_ms);
     if (TORC_UNLIKELY(now_ms >= handle->discovery.check_ms)) {
         discovery_check(handle, connection, call, now_ms);
     }
     call->has_id = idempotent_write_wanted(handle, call);
+    call->reply_count = 0;
     call->prefix_size = 0;
     call->prefix_replaces = 0;
     call->connection = connection;
@@ -237,9 +246,59 @@ static void enqueue(struct torc *handle, struct node *node, struct call *call)
         engine_schedule(handle, call->attempt_deadline_ms);
     }
     call_list_append(&connection->queue, call);
-    node->outstanding++;
+    connection->node->outstanding++;
     dispatch_schedule_flush(handle, connection);
     outcome_connection_failed(handle, connection);
+}
+
+static void enqueue(struct torc *handle, struct node *node, struct call *call)
+{
+    const uint64_t now_ms = clock_now_ms();
+    struct connection *connection = choose_connection(node, call);
+    if (connection == NULL) {
+        engine_fail(handle, call, TORC_EOVERLOAD, &node->endpoint,
+                    call->subscription != NULL
+                        ? "too many subscriptions at the node"
+                        : "too many blocking commands and watches at the node");
+        return;
+    }
+    prepare(handle, connection, now_ms);
+    enqueue_on(handle, connection, call, now_ms);
+}
+
+/* Sends the call on the connection that its WATCH has reserved, which ends the reservation. So a
+ * retry fails here, since the keys are no longer watched. */
+static void dispatch_watched(struct torc *handle, struct call *call)
+{
+    const uint64_t now_ms = clock_now_ms();
+    struct connection *connection = transaction_find_reserved(handle, call->watch);
+    if (connection != NULL) {
+        prepare(handle, connection, now_ms); /* it may find the connection closed */
+    }
+    if (connection == NULL || connection->watch == NULL) {
+        engine_fail(handle, call, TORC_ESTALE, NULL,
+                    "not executed: its keys are no longer watched");
+        return;
+    }
+    connection->watch = NULL;
+    enqueue_on(handle, connection, call, now_ms);
+}
+
+/* Handles a call that does not simply go to the node of its slot. False: it is no such call. */
+static bool dispatch_special(struct torc *handle, struct call *call)
+{
+    const bool is_cluster = handle->routing.topology->kind == TOPOLOGY_CLUSTER;
+    if (is_cluster && call->command_count > 0 && call->route.crosses_slots) {
+        engine_fail(handle, call, TORC_EUNSUPPORTED, NULL,
+                    "not executed: only Torc has transactions with keys in several slots");
+    } else if (is_cluster && call->route.merge != MERGE_NONE) {
+        fan_out(handle, call);
+    } else if (call->watch != NULL) {
+        dispatch_watched(handle, call);
+    } else {
+        return false;
+    }
+    return true;
 }
 
 void dispatch(struct torc *handle, struct call *call)
@@ -264,6 +323,9 @@ void dispatch(struct torc *handle, struct call *call)
     }
     if (call->target == NULL && !call->routed && find_route(handle, call) != TORC_OK) {
         engine_fail(handle, call, TORC_ENOMEM, NULL, torc_strerror(TORC_ENOMEM));
+        return;
+    }
+    if (call->target == NULL && dispatch_special(handle, call)) {
         return;
     }
     struct node *node = find_node(handle, call, &error);

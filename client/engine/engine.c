@@ -115,6 +115,9 @@ int engine_submit(struct torc *handle, struct call *call)
     if (TORC_UNLIKELY(topology_groups(handle->routing.topology) != NULL) && of_program) {
         call->routed = false; /* routed outside the lock, without the key groups */
     }
+    if (!call->route.readonly) {
+        own_writes_submitted(handle, call);
+    }
     if (call->due_ms == 0) {
         dispatch_in_order(handle, call);
         return TORC_OK;
@@ -138,13 +141,8 @@ void engine_complete(struct torc *handle, struct call *call)
     if (TORC_UNLIKELY(call->maybe_executed)) {
         call_report_maybe_executed(call);
     }
-    if (TORC_UNLIKELY(handle->absent_keys.items != NULL) && !call->route.readonly &&
-        call->target == NULL && call->size > 0) {
-        absent_keys_forget_written(&handle->absent_keys, (struct bytes){call->request, call->size});
-    }
-    if (TORC_UNLIKELY(handle->near_cache != NULL) && !call->route.readonly &&
-        call->target == NULL && call->size > 0) {
-        near_cache_forget_written(handle, call);
+    if (!call->route.readonly) {
+        own_writes_completed(handle, call);
     }
     LIST_REMOVE(handle->live, call, live_next, live_previous);
     handle->outstanding--;

@@ -21,6 +21,9 @@
  *      group_order     keeps the order of calls on keys that change their slot
  *      idempotent_writes
  *                      attaches request IDs, so that a retried write is executed once
+ *      transaction     MULTI to EXEC as one call, and connections with watched keys
+ *      fan_out         sends a command to all primaries of a Valkey Cluster
+ *      own_writes      outdates what the handle knows of the keys that it writes
  *      outage          keeps torc_get_or_load from waiting for a dead node
  *      discovery       finds the cluster's topology and its table of commands
  *      view_watch      takes calls away from a node that the cluster has taken down
@@ -48,6 +51,7 @@
 #include "client/engine/log.h"
 #include "client/engine/near_cache.h"
 #include "client/engine/node.h"
+#include "client/engine/own_writes.h"
 #include "client/engine/read_order.h"
 #include "client/engine/slot_order.h"
 #include "client/engine/view_watch.h"
@@ -128,6 +132,7 @@ struct torc {
     struct read_order read_order;
     struct slot_order slot_order;
     struct idempotent_writes idempotent_writes;
+    struct loading_key *loading_keys;
     struct subscription *subscriptions; /* those that have not ended */
     struct call *live;                  /* calls that are not completed, oldest first */
     size_t outstanding;                 /* how many these are ... */

@@ -151,22 +151,13 @@ void near_cache_owners_changed(struct torc *handle)
     }
 }
 
-void near_cache_forget_written(struct torc *handle, const struct call *call)
+void near_cache_forget(struct near_cache *near, const struct bytes *key)
 {
-    struct arguments *arguments = &handle->scratch;
-    if (request_split(arguments, (struct bytes){call->request, call->size}) != TORC_OK) {
-        forget_all(handle->near_cache);
-        return;
-    }
-    if (arguments->items[0].size >= 5 && strncasecmp(arguments->items[0].data, "flush", 5) == 0) {
-        forget_all(handle->near_cache);
-    }
-    /* Forget every argument, since it may be a key; to forget more than the keys does no harm. */
-    for (size_t i = 1; i < arguments->count; i++) {
-        if (arguments->items[i].size <= NEAR_KEY_SIZE_MAX) {
-            const struct near_key key = near_key_of(arguments->items[i]);
-            near_table_forget(handle->near_cache->table, &key);
-        }
+    if (key == NULL) {
+        forget_all(near);
+    } else if (key->size <= NEAR_KEY_SIZE_MAX) {
+        const struct near_key near_key = near_key_of(*key);
+        near_table_forget(near->table, &near_key);
     }
 }
 

@@ -31,8 +31,8 @@ void near_cache_count_nodes(const struct near_cache *near, struct torc_near_stat
 /* Chooses the connections for a call whose reply may be cached, and sets call->near_source. NULL:
  * the node does not report changes (yet); the call goes where it would go without a near cache. */
 struct node *near_cache_route(struct torc *handle, struct call *call, struct node *owner);
-/* A call that may have written is completed: forgets its keys. */
-void near_cache_forget_written(struct torc *handle, const struct call *call);
+/* Forgets a key that the handle may have written; all keys if `key` is NULL. */
+void near_cache_forget(struct near_cache *near, const struct bytes *key);
 /* Slots may have new owners: forgets everything. */
 void near_cache_owners_changed(struct torc *handle);
 /* A connection for the near cache's reads is lost; `data` is its node. */

@@ -73,11 +73,12 @@ static struct call *create_probe(struct torc *handle, const struct call *call)
         return probe;
     }
     struct arguments *arguments = &handle->scratch;
+    const size_t key_at = call->route.is_script ? 3 : 1;
     if (request_split(arguments, (struct bytes){call->request, call->size}) != TORC_OK ||
-        arguments->count < 2) {
+        arguments->count <= key_at) {
         return NULL;
     }
-    const struct bytes exists[] = {BYTES_LITERAL("EXISTS"), arguments->items[1]};
+    const struct bytes exists[] = {BYTES_LITERAL("EXISTS"), arguments->items[key_at]};
     struct call *probe = call_create(exists, 2, 0);
     if (probe != NULL) {
         probe->route = (struct request_route){.slot = call_slot(call), .readonly = true};
@@ -120,6 +121,9 @@ static void start_probe(struct torc *handle, const struct call *call, const stru
 
 bool outage_refuses(struct torc *handle, struct call *call, const struct node *node)
 {
+    if (call->at_client_port) {
+        node = owner_of(handle, call_slot(call)); /* an outage is noted at the direct port */
+    }
     struct outage *outage = outage_of(handle, node);
     const bool no_owner = node == NULL && handle->routing.topology != NULL;
     if (outage == NULL || (!outage->known && !no_owner)) {

@@ -5,6 +5,7 @@
 #include "client/engine/dispatch.h"
 #include "client/engine/engine.h"
 #include "client/engine/subscription.h"
+#include "client/engine/transaction.h"
 #include "client/rules/hiredis_compat.h"
 #include "client/rules/reply_action.h"
 
@@ -65,8 +66,8 @@ static void redirect(struct torc *handle, struct call *call, const struct reply_
         return;
     }
     /* After the key groups change, every call on the affected keys is redirected until the handle
-     * has the new view. */
-    call->misrouted = call->route.slot != REQUEST_NO_SLOT && answer->slot != call->route.slot;
+     * has the new view. A call without a slot is redirected if the table lacks its keys. */
+    call->misrouted = answer->slot != call->route.slot;
     call->true_slot = answer->slot;
     want_view(handle, call->misrouted);
     /* Without memory the old owner is asked again, and answers MOVED again. */
@@ -128,10 +129,20 @@ static bool drop_slot(struct torc *handle, struct call *call, const struct conne
 }
 
 /* Acts on the reply to a call that is not completed. */
-static void handle_reply(struct torc *handle, const struct connection *connection,
-                         struct call *call, redisReply *reply)
+static void handle_reply(struct torc *handle, struct connection *connection, struct call *call,
+                         redisReply *reply)
 {
     struct reply_action answer;
+    if (call->command_count > 0) {
+        reply = transaction_final_reply(call, reply);
+        if (reply == NULL) {
+            finish(handle, call, SLOT_ORDER_MAYBE_EXECUTED);
+            return;
+        }
+    }
+    if (call->is_watch && reply->type != REDIS_REPLY_ERROR) {
+        connection->watch = call;
+    }
     call_clear_result(call);
     call->reply = reply;
     call->redirected = false;
@@ -210,6 +221,22 @@ static void handle_greeting_reply(struct torc *handle, struct connection *connec
     connection_fail(connection, action.kind == REPLY_RETRY ? TORC_ECONNECT : TORC_EREPLY, text);
 }
 
+/* Takes a reply over that is not the call's last one. It may come before all of the call is sent.
+ * False: it is the last one. */
+static bool take_early_reply(struct call *call, redisReply *reply)
+{
+    if (call->skip_asking_reply) {
+        call->skip_asking_reply = false;
+        torc_reply_free(reply);
+        return true;
+    }
+    if (call->reply_count + 1 < call->command_count) {
+        transaction_take_queued(call, reply);
+        return true;
+    }
+    return false;
+}
+
 void outcome_reply_received(struct torc *handle, struct connection *connection, redisReply *reply)
 {
     struct call *call = connection->in_flight.first;
@@ -227,15 +254,13 @@ void outcome_reply_received(struct torc *handle, struct connection *connection, 
         torc_reply_free(reply);
         return;
     }
+    if (call != NULL && take_early_reply(call, reply)) {
+        return;
+    }
     /* While a thread is writing, sent_bytes may be behind what the kernel has taken. */
     if (call == NULL || (call->stream_end > connection->sent_bytes && !connection->flushing)) {
         torc_reply_free(reply);
         connection_fail(connection, TORC_EPROTOCOL, "a reply without a request");
-        return;
-    }
-    if (call->skip_asking_reply) {
-        call->skip_asking_reply = false;
-        torc_reply_free(reply);
         return;
     }
     const struct breaker before = connection->node->breaker;
@@ -271,6 +296,8 @@ static void handle_lost_call(struct torc *handle, struct connection *connection,
                              bool unsent)
 {
     const int error = connection->error == TORC_OK ? TORC_ECLOSED : connection->error;
+    /* A transaction takes effect with its last byte, unless its MULTI was refused. */
+    unsent = unsent && !call->multi_refused;
     const bool harmless = unsent || may_repeat(call);
     const bool of_node = is_failure_of_node(connection->error);
     char text[CONNECTION_ERROR_SIZE + 64];

@@ -15,7 +15,7 @@ bool replica_reads_allowed(const struct torc *handle, const struct call *call)
     const enum torc_read_from from =
         call->read_from == TORC_READ_DEFAULT ? handle->options.read_from : call->read_from;
     return from > TORC_READ_PRIMARY && call->route.readonly && call_slot(call) != REQUEST_NO_SLOT &&
-           call->target == NULL;
+           call->target == NULL && !call->route.needs_client_port;
 }
 
 /* The node that holds one copy of the slot; NULL if memory runs out. For TORC_READ_IN_SYNC a

@@ -39,14 +39,45 @@ static size_t count_of_slot(const struct call_list *list, uint16_t slot)
     return count;
 }
 
+bool slot_order_choose_client_port(struct torc *handle, struct call *call)
+{
+    struct slot_order *order = &handle->slot_order;
+    assert(!call->at_client_port);
+    /* The near cache has connections of its own. */
+    const bool follows = order->client_port_total > 0 && call_is_ordered(call) &&
+                         !call->near_cacheable && order->client_port_calls[call->route.slot] > 0;
+    if (!(follows || call->route.needs_client_port) ||
+        !topology_has_two_ports(handle->routing.topology, call_slot(call))) {
+        return false;
+    }
+    if (call_is_ordered(call)) {
+        call->at_client_port = true;
+        order->client_port_calls[call->route.slot]++;
+        order->client_port_total++;
+    }
+    return true;
+}
+
+static void leave_port(struct slot_order *order, struct call *call)
+{
+    if (call->at_client_port) {
+        assert(order->client_port_calls[call->route.slot] > 0);
+        call->at_client_port = false;
+        order->client_port_calls[call->route.slot]--;
+        order->client_port_total--;
+    }
+}
+
 /* Moves unsent calls of the slot from the connection to the held ones. */
-static void take_back_queued(struct connection *connection, struct held_slot *held)
+static void take_back_queued(struct slot_order *order, struct connection *connection,
+                             struct held_slot *held)
 {
     for (struct call *call = connection->queue.first, *next; call != NULL; call = next) {
         next = call->next;
         if (call_is_ordered(call) && call->route.slot == held->slot) {
             call_list_remove(&connection->queue, call);
             connection->node->outstanding--;
+            leave_port(order, call);
             call->connection = NULL;
             call->place = CALL_HELD;
             call_list_insert(&held->calls, call);
@@ -113,8 +144,27 @@ static void send_next(struct torc *handle, struct held_slot *held)
     dispatch(handle, first);
 }
 
+/* Holds the slot while it has calls at its owner's direct port. False: no memory. */
+static bool fence_direct_port(struct torc *handle, uint16_t slot)
+{
+    if (handle->slot_order.client_port_calls[slot] > 0 ||
+        !topology_has_two_ports(handle->routing.topology, slot)) {
+        return true;
+    }
+    int error;
+    const struct node *owner = dispatch_owner(handle, slot, &error);
+    return owner != NULL &&
+           slot_order_fence(handle, owner->connections[slot % owner->connection_count], slot);
+}
+
 bool slot_order_defer(struct torc *handle, struct call *call)
 {
+    if (call->route.needs_client_port && call_is_ordered(call) &&
+        !fence_direct_port(handle, call->route.slot)) {
+        call_set_error(call, TORC_ENOMEM, NULL, torc_strerror(TORC_ENOMEM));
+        engine_complete(handle, call);
+        return true;
+    }
     if (handle->slot_order.count == 0 || !call_is_ordered(call)) {
         return false;
     }
@@ -153,6 +203,7 @@ static void fail_overtaken(struct torc *handle, struct held_slot *held, const st
 
 void slot_order_returned(struct torc *handle, struct call *call, enum slot_order_fate fate)
 {
+    leave_port(&handle->slot_order, call);
     if (handle->slot_order.count == 0 || !call_is_ordered(call)) {
         return;
     }
@@ -171,6 +222,7 @@ void slot_order_returned(struct torc *handle, struct call *call, enum slot_order
 
 bool slot_order_retry(struct torc *handle, struct call *call, uint64_t delay_ms)
 {
+    leave_port(&handle->slot_order, call);
     struct held_slot *held = find(handle, call->route.slot);
     if (held != NULL) {
         held->in_flight -= held->in_flight > 0 ? 1 : 0;
@@ -181,7 +233,7 @@ bool slot_order_retry(struct torc *handle, struct call *call, uint64_t delay_ms)
         }
         if (call->connection != NULL) {
             held->in_flight = count_of_slot(&call->connection->in_flight, held->slot);
-            take_back_queued(call->connection, held);
+            take_back_queued(&handle->slot_order, call->connection, held);
         }
     }
     call->connection = NULL;
@@ -216,17 +268,23 @@ bool slot_order_fence(struct torc *handle, const struct connection *connection, 
     return true;
 }
 
+static bool is_at_owner(const struct topology *topology, const struct call *call)
+{
+    const struct topology_set *set = topology_owners(topology, call->route.slot);
+    if (set == NULL) {
+        return false;
+    }
+    const struct topology_node *owner = &topology->nodes[set->nodes[0]];
+    return endpoint_compare(call->at_client_port ? &owner->any : &owner->direct,
+                            &call->connection->node->endpoint) == 0;
+}
+
 /* Fences the slots of the list's calls that have another owner in the new topology. */
 static bool fence_list(struct torc *handle, const struct topology *topology,
                        const struct connection *connection, const struct call_list *list)
 {
     for (const struct call *call = list->first; call != NULL; call = call->next) {
-        if (!call_is_ordered(call)) {
-            continue;
-        }
-        const struct topology_set *set = topology_owners(topology, call->route.slot);
-        if ((set == NULL || endpoint_compare(&topology->nodes[set->nodes[0]].direct,
-                                             &connection->node->endpoint) != 0) &&
+        if (call_is_ordered(call) && !is_at_owner(topology, call) &&
             !slot_order_fence(handle, connection, call->route.slot)) {
             return false;
         }

@@ -11,6 +11,10 @@
  *      held slot    in_flight    how many earlier calls are sent and not answered
  *                   calls        to be retried, or new; sorted by sequence
  *
+ * Otherwise the order comes from the connection: a slot's calls use one at a time. A script needs
+ * the owner's client port, so it holds its slot until the calls at the direct port are answered.
+ * Later calls of the slot follow it to the client port, for as long as any are unanswered there.
+ *
  * Requires the handle's lock.
  */
 #ifndef TORC_CLIENT_ENGINE_SLOT_ORDER_H
@@ -28,10 +32,15 @@ struct topology;
 struct slot_order {
     struct held_slot *held[HELD_SLOT_BUCKETS]; /* owned; a hash table by slot */
     size_t count;
+    size_t client_port_total; /* the sum of the array below, which most calls need not touch */
+    uint32_t client_port_calls[SLOT_COUNT]; /* calls that have `at_client_port` */
 };
 
-/* For a new call. True: earlier calls of its slot are being retried, and it waits behind them. */
+/* For a new call. True: it waits behind earlier calls of its slot, or has failed for lack of
+ * memory. */
 bool slot_order_defer(struct torc *handle, struct call *call);
+/* For a call with a slot that is about to be queued. True: it goes to its owner's client port. */
+bool slot_order_choose_client_port(struct torc *handle, struct call *call);
 /* Retries a call that has left its connection and is in no list. False: no memory. */
 bool slot_order_retry(struct torc *handle, struct call *call, uint64_t delay_ms) TORC_MUST_USE;
 /* What is known of a call that has left its connection and is not retried. */

@@ -52,6 +52,9 @@ static size_t find_argument(const struct row *row, const struct bytes *argv, siz
         if (bytes_equal_nocase(argv[i], "block")) {
             return i + 1;
         }
+        if (bytes_equal_nocase(argv[i], "group")) {
+            i += 2; /* a group or a consumer may be named like an option */
+        }
     }
     return argc;
 }

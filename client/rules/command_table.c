@@ -14,6 +14,7 @@ enum command_field {
     FIELD_LAST_KEY = 4,
     FIELD_KEY_STEP = 5,
     FIELD_COUNT = 6, /* without the fields of later versions */
+    FIELD_KEY_SPECS = 8,
     FIELD_SUBCOMMANDS = 9,
 };
 
@@ -50,6 +51,23 @@ static bool read_number(int32_t *out, const redisReply *reply)
     return true;
 }
 
+/* `specs` is NULL before Redis 7. */
+static void read_specs(struct command_keys *row, const redisReply *specs)
+{
+    const size_t count = row->movable && specs != NULL ? specs->elements : 0;
+    for (size_t i = 0; i < count && row->spec_count < KEY_SPECS_MAX; i++) {
+        row->spec_count += key_spec_read(&row->specs[row->spec_count], specs->element[i]);
+    }
+    const bool is_described = !row->movable || (count > 0 && row->spec_count == count);
+    row->has_hidden_keys = row->is_script || !is_described;
+    if (row->spec_count == 0 && row->first_key > 0) {
+        row->specs[row->spec_count++] = (struct key_spec){
+            .start = row->first_key,
+            .last = row->last_key < 0 ? row->last_key : row->last_key - row->first_key,
+            .step = row->key_step};
+    }
+}
+
 static bool read_row(struct command_keys *row, const redisReply *reply)
 {
     if (reply->type != REDIS_REPLY_ARRAY || reply->elements < FIELD_COUNT) {
@@ -66,6 +84,11 @@ static bool read_row(struct command_keys *row, const redisReply *reply)
     row->readonly = has_flag(field[FIELD_FLAGS], "readonly");
     row->movable = has_flag(field[FIELD_FLAGS], "movablekeys");
     row->blocking = has_flag(field[FIELD_FLAGS], "blocking");
+    row->writes = has_flag(field[FIELD_FLAGS], "write");
+    row->is_script = bytes_begin_with(bytes_of(row->name), BYTES_LITERAL("eval")) ||
+                     bytes_begin_with(bytes_of(row->name), BYTES_LITERAL("fcall"));
+    row->merge = merge_of_command(row->name);
+    read_specs(row, reply->elements > FIELD_KEY_SPECS ? field[FIELD_KEY_SPECS] : NULL);
     return row->first_key >= 0 && (row->first_key == 0 || row->key_step > 0);
 }
 
@@ -227,7 +250,7 @@ const struct command_keys *command_table_find(const struct command_table *table,
     const struct bytes none = {NULL, 0};
     const struct command_keys *found = find(table, argv[0], none);
     /* Only a command without keys can have subcommands. So most requests need one search. */
-    if (found == NULL || found->first_key != 0 || argc < 2) {
+    if (found == NULL || found->spec_count > 0 || argc < 2) {
         return found;
     }
     const struct command_keys *subcommand = find(table, argv[0], argv[1]);

@@ -7,11 +7,15 @@
 
 #include "base/attributes.h"
 #include "base/bytes.h"
+#include "client/rules/key_spec.h"
 #include "client/rules/limits.h"
+#include "client/rules/merge.h"
 
 #include <hiredis/hiredis.h>
 #include <stdbool.h>
 #include <stdint.h>
+
+#define KEY_SPECS_MAX 3 /* as GEORADIUS has */
 
 struct command_keys {
     char name[COMMAND_NAME_SIZE_MAX + 1]; /* lower case; "object|encoding" for a subcommand */
@@ -21,6 +25,12 @@ struct command_keys {
     bool readonly;
     bool movable;  /* the numbers above do not describe all keys */
     bool blocking; /* it may wait at the server */
+    bool writes;
+    bool is_script;       /* EVAL, EVALSHA, FCALL, or one of their _RO forms */
+    bool has_hidden_keys; /* it may use keys that `specs` do not find: a script, or SORT */
+    enum merge merge;
+    size_t spec_count;
+    struct key_spec specs[KEY_SPECS_MAX];
 };
 
 struct command_table {

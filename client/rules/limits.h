@@ -47,6 +47,7 @@
 #define SUBSCRIPTION_PING_MS 15000 /* finds a node that is gone without closing the connection */
 /* Bytes of messages that the program has not taken. */
 #define SUBSCRIPTION_WAITING_MAX ((size_t)32 * 1024 * 1024)
+#define LOAD_LEASE_MS_DEFAULT 10000 /* longer than a query that a user would wait for */
 #define CONSUMER_STREAMS_MAX 1024
 #define CONSUMER_BATCH_DEFAULT 16 /* entries of one XREADGROUP */
 #define CONSUMER_BATCH_MAX 65536  /* their replies are in memory at one time */

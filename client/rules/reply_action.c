@@ -52,6 +52,7 @@ void reply_action_read(struct reply_action *out, const redisReply *reply, const 
     } else if (bytes_begin_with(text, BYTES_LITERAL("UNCERTAIN"))) {
         out->kind = REPLY_MAYBE_EXECUTED;
     } else if (bytes_begin_with(text, BYTES_LITERAL("ONCEFULL ")) ||
+               bytes_begin_with(text, BYTES_LITERAL("ERR TORC.ONCE: '")) ||
                bytes_begin_with(text, BYTES_LITERAL("ERR unknown command 'TORC.ONCE'"))) {
         out->kind = REPLY_ID_REFUSED;
     }

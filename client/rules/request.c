@@ -47,23 +47,61 @@ int request_check(const struct bytes *argv, size_t argc)
     return TORC_OK;
 }
 
-bool request_is_connection_bound(const struct bytes *argv, size_t argc)
+#define SHARED "needs a connection of its own, which a handle does not offer"
+#define FOR_LOGIN SHARED "; give the login to torc_connect"
+#define FOR_MULTI SHARED "; use torc_pipeline_execute_atomic"
+#define FOR_WATCH SHARED "; use torc_watch"
+#define FOR_MESSAGES SHARED "; use torc_subscribe"
+#define FOR_REPLICAS SHARED "; use the option read_from"
+#define FOR_TRACKING SHARED "; use the option near_bytes"
+#define FOR_DATABASE SHARED "; name the database in the URL"
+
+/* Sorted by the size of the name, so that the search ends early for GET and SET. */
+static const struct refused_command {
+    struct bytes name;
+    const char *subcommand; /* NULL = all */
+    const char *reason;
+} refused_commands[] = {
+    {BYTES_LITERAL("auth"), NULL, FOR_LOGIN},
+    {BYTES_LITERAL("exec"), NULL, FOR_MULTI},
+    {BYTES_LITERAL("quit"), NULL, SHARED},
+    {BYTES_LITERAL("sync"), NULL, SHARED},
+    {BYTES_LITERAL("hello"), NULL, SHARED},
+    {BYTES_LITERAL("multi"), NULL, FOR_MULTI},
+    {BYTES_LITERAL("psync"), NULL, SHARED},
+    {BYTES_LITERAL("reset"), NULL, SHARED},
+    {BYTES_LITERAL("watch"), NULL, FOR_WATCH},
+    {BYTES_LITERAL("asking"), NULL, SHARED},
+    {BYTES_LITERAL("client"), "reply", SHARED},
+    {BYTES_LITERAL("client"), "tracking", FOR_TRACKING},
+    {BYTES_LITERAL("script"), "debug", SHARED},
+    {BYTES_LITERAL("select"), NULL, FOR_DATABASE},
+    {BYTES_LITERAL("discard"), NULL, FOR_MULTI},
+    {BYTES_LITERAL("monitor"), NULL, SHARED},
+    {BYTES_LITERAL("unwatch"), NULL, FOR_WATCH},
+    {BYTES_LITERAL("readonly"), NULL, FOR_REPLICAS},
+    {BYTES_LITERAL("replconf"), NULL, SHARED},
+    {BYTES_LITERAL("readwrite"), NULL, FOR_REPLICAS},
+    {BYTES_LITERAL("subscribe"), NULL, FOR_MESSAGES},
+    {BYTES_LITERAL("psubscribe"), NULL, FOR_MESSAGES},
+    {BYTES_LITERAL("ssubscribe"), NULL, FOR_MESSAGES},
+    {BYTES_LITERAL("unsubscribe"), NULL, FOR_MESSAGES},
+    {BYTES_LITERAL("punsubscribe"), NULL, FOR_MESSAGES},
+    {BYTES_LITERAL("sunsubscribe"), NULL, FOR_MESSAGES},
+};
+
+const char *request_refusal(const struct bytes *argv, size_t argc)
 {
-    static const char *const names[] = {
-        "asking",    "auth",        "discard",    "exec",         "hello",     "monitor",
-        "multi",     "psync",       "psubscribe", "punsubscribe", "quit",      "readonly",
-        "readwrite", "reset",       "select",     "ssubscribe",   "subscribe", "sunsubscribe",
-        "sync",      "unsubscribe", "unwatch",    "watch",
-    };
-    /* Compare the first letter first; that is enough for almost all commands. */
-    const char first = (char)(argv[0].data[0] | ('a' - 'A'));
-    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-        if (names[i][0] == first && bytes_equal_nocase(argv[0], names[i])) {
-            return true;
+    const size_t count = sizeof(refused_commands) / sizeof(refused_commands[0]);
+    for (size_t i = 0; i < count && refused_commands[i].name.size <= argv[0].size; i++) {
+        const struct refused_command *row = &refused_commands[i];
+        if (row->name.size == argv[0].size && bytes_equal_nocase(argv[0], row->name.data) &&
+            (row->subcommand == NULL ||
+             (argc > 1 && bytes_equal_nocase(argv[1], row->subcommand)))) {
+            return row->reason;
         }
     }
-    return argc > 1 && bytes_equal_nocase(argv[0], "client") &&
-           (bytes_equal_nocase(argv[1], "reply") || bytes_equal_nocase(argv[1], "tracking"));
+    return NULL;
 }
 
 static size_t digits(size_t number)
@@ -136,8 +174,9 @@ static bool take_number(struct bytes *rest, char kind, size_t *out)
     return true;
 }
 
-int request_split(struct arguments *out, struct bytes encoded)
+int request_take(struct arguments *out, struct bytes *rest)
 {
+    struct bytes encoded = *rest;
     size_t count;
     if (!take_number(&encoded, '*', &count)) {
         return TORC_ECORRUPT;
@@ -158,7 +197,22 @@ int request_split(struct arguments *out, struct bytes encoded)
         out->items[i] = (struct bytes){encoded.data, size};
         encoded = (struct bytes){encoded.data + size + 2, encoded.size - size - 2};
     }
-    return encoded.size == 0 ? TORC_OK : TORC_ECORRUPT;
+    *rest = encoded;
+    return TORC_OK;
+}
+
+int request_split(struct arguments *out, struct bytes encoded)
+{
+    const int result = request_take(out, &encoded);
+    return result == TORC_OK && encoded.size > 0 ? TORC_ECORRUPT : result;
+}
+
+static void add_slot(struct request_route *route, uint16_t slot)
+{
+    if (route->slot != REQUEST_NO_SLOT && route->slot != slot) {
+        route->crosses_slots = true;
+    }
+    route->slot = route->crosses_slots ? REQUEST_NO_SLOT : slot;
 }
 
 struct request_route request_route(const struct command_table *table,
@@ -166,35 +220,42 @@ struct request_route request_route(const struct command_table *table,
                                    size_t argc)
 {
     struct request_route route = {.slot = REQUEST_NO_SLOT};
-    const struct command_keys *keys = command_table_find(table, argv, argc);
-    if (keys == NULL) {
+    const struct command_keys *row = command_table_find(table, argv, argc);
+    if (row == NULL) {
         return route;
     }
-    route.readonly = keys->readonly;
-    route.blocking = keys->blocking && blocking_waits(argv, argc);
-    if (keys->movable || keys->first_key == 0 || (size_t)keys->first_key >= argc) {
-        return route;
-    }
-    size_t first = (size_t)keys->first_key;
-    size_t last = argc - 1;
-    if (keys->last_key >= 0) {
-        last = (size_t)keys->last_key < last ? (size_t)keys->last_key : last;
-    } else {
-        size_t from_end = (size_t)(-(int64_t)keys->last_key);
-        last = from_end <= argc ? argc - from_end : 0;
-    }
-    if (groups != NULL && strcmp(keys->name, "spublish") == 0) {
+    route.readonly = row->readonly;
+    route.blocking = row->blocking && blocking_waits(argv, argc);
+    route.is_script = row->is_script;
+    route.takes_id = (row->writes || row->is_script) && !row->readonly && !row->blocking;
+    route.merge = row->merge;
+    /* A blocked XREAD must not get MOVED: its `$` would mean a later entry when it is sent again.
+     */
+    route.needs_client_port = row->has_hidden_keys || (route.blocking && route.readonly);
+    if (groups != NULL && strcmp(row->name, "spublish") == 0) {
         groups = NULL; /* a channel has a slot, but is no key */
     }
-    uint16_t slot = key_groups_slot(groups, argv[first]);
-    for (size_t i = first + (size_t)keys->key_step; i <= last; i += (size_t)keys->key_step) {
-        if (key_groups_slot(groups, argv[i]) != slot) {
-            return route;
+    const struct bytes *key = NULL;
+    size_t key_count = 0;
+    for (size_t i = 0; i < row->spec_count; i++) {
+        const struct key_range range = key_spec_find(&row->specs[i], argv, argc);
+        for (size_t at = range.first; at < range.end && !route.crosses_slots; at += range.step) {
+            key = &argv[at];
+            key_count++;
+            add_slot(&route, key_groups_slot(groups, *key));
         }
     }
-    route.slot = slot;
-    if (first + (size_t)keys->key_step > last) {
-        route.key_hash = XXH3_64bits(argv[first].data, argv[first].size);
+    if (key_count == 1 && !row->has_hidden_keys) {
+        route.key_hash = XXH3_64bits(key->data, key->size);
     }
     return route;
+}
+
+void request_route_add(struct request_route *route, const struct request_route *command)
+{
+    route->readonly = route->readonly && command->readonly;
+    route->crosses_slots = route->crosses_slots || command->crosses_slots;
+    if (command->slot != REQUEST_NO_SLOT || command->crosses_slots) {
+        add_slot(route, command->slot);
+    }
 }

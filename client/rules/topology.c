@@ -224,6 +224,16 @@ const struct topology_set *topology_owners(const struct topology *topology, uint
     return set == TOPOLOGY_NO_SET ? NULL : &topology->sets[set];
 }
 
+bool topology_has_two_ports(const struct topology *topology, uint16_t slot)
+{
+    const struct topology_set *set = topology_owners(topology, slot);
+    if (set == NULL) {
+        return false;
+    }
+    const struct topology_node *owner = &topology->nodes[set->nodes[0]];
+    return owner->direct.port != owner->any.port;
+}
+
 size_t topology_any(const struct topology *topology, size_t turn)
 {
     const size_t count = topology->node_count;

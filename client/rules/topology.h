@@ -67,6 +67,8 @@ static inline const struct key_groups *topology_groups(const struct topology *to
 }
 /* The nodes that have the slot; NULL = none. */
 const struct topology_set *topology_owners(const struct topology *topology, uint16_t slot);
+/* True if the slot's owner is reached at two ports: a direct port, and a client port. */
+bool topology_has_two_ports(const struct topology *topology, uint16_t slot);
 /* The index of a node for commands without keys, round robin by `turn`. node_count = none. */
 size_t topology_any(const struct topology *topology, size_t turn);
 /* True if one of its nodes listens there. */

@@ -1,6 +1,10 @@
 # Programs that tests of real processes run.
 add_executable(client-fork client_fork.c)
 target_link_libraries(client-fork PRIVATE torc_archive Threads::Threads)
+add_executable(client-driver client_driver.c)
+target_link_libraries(client-driver PRIVATE torc_archive Threads::Threads)
+add_executable(client-mixed client_mixed.c)
+target_link_libraries(client-mixed PRIVATE torc_archive Threads::Threads)
 add_executable(client-load client_load.c)
 target_link_libraries(client-load PRIVATE torc_archive Threads::Threads)
 add_executable(client-login client_login.c)

@@ -207,13 +207,15 @@ TORC_API int torc_error_code(const struct torc *handle);
  *
  * A command goes to the owner of its keys. One without keys, or whose keys are in several slots,
  * goes to the client port of some node, which asks the others: DBSIZE counts the whole cluster.
+ * For a script, the keys that it declares count. On Valkey Cluster, DBSIZE, KEYS, FLUSHALL and
+ * their like go to every primary, but SCAN goes to one: use torc_scan.
  *
  * MOVED and ASK are followed. TRYAGAIN and CLUSTERDOWN are retried, each time a little later, until
  * timeout_ms has passed; then that error is the reply. If the connection breaks, a command that
  * only reads is sent again, and so is any that was not sent completely. Torc's nodes remember
- * writes by names that the library gives them, so there a write whose keys are in one slot is sent
- * again as well, and counts once. Any other fails with TORC_ECLOSED, and then it may or may not
- * have been executed. The same holds for TORC_ETIMEOUT.
+ * writes by names that the library gives them, so there a write or script whose keys are in one
+ * slot is sent again as well, and counts once. Any other fails with TORC_ECLOSED, and then it may
+ * or may not have been executed. The same holds for TORC_ETIMEOUT.
  *
  * One that may wait at the server (BLPOP and its kind: the server says which these are) has a
  * connection of its own meanwhile, of which there are 64 to a node: TORC_EOVERLOAD. Its deadline is
@@ -454,6 +456,54 @@ TORC_API int torc_pipeline_error(const struct torc_pipeline *pipeline, size_t in
 TORC_API void torc_pipeline_reset(struct torc_pipeline *pipeline);
 
 /*
+ * Transactions. On Torc they may use any keys, on Valkey Cluster those of one slot.
+ */
+
+/*
+ * Like torc_pipeline_execute, but as one transaction: MULTI, the commands, EXEC. A transaction in
+ * one slot keeps its order with the thread's other commands.
+ *
+ * 0: it was executed, and each command has a reply. An error among these has undone nothing.
+ * TORC_EREPLY: the server refused it or one of its commands, and executed nothing.
+ * TORC_EUNSUPPORTED: Valkey Cluster, and keys in several slots; nothing was executed.
+ * TORC_ECLOSED, TORC_ETIMEOUT: all or nothing was executed. It was not sent again.
+ * TORC_EPROTOCOL also: the server refused MULTI, and executed the commands one by one.
+ * Else the errors of torc_command.
+ */
+TORC_API int torc_pipeline_execute_atomic(struct torc_pipeline *pipeline);
+
+/* Reads with the handle, appends the writes to the empty pipeline, and returns 0. Any other result
+ * ends torc_watch with nothing executed. Runs on the calling thread, without any lock. That
+ * thread's reads go to the primaries meanwhile, and use neither the near cache nor the fallback. */
+typedef int torc_prepare(struct torc *handle, struct torc_pipeline *pipeline, void *context);
+/*
+ * Watches `count` keys (1 at least), resets the pipeline, calls `prepare`, and executes the
+ * pipeline as a transaction. If a watched key has changed meanwhile, nothing is executed, and all
+ * begins again after a pause. It has a connection of its own, as BLPOP has, and keeps no order with
+ * commands that are not answered yet.
+ *
+ * 0: the pipeline has the replies. TORC_EAGAIN: no attempt that began within timeout_ms was
+ * executed. Else what `prepare` returned, or the errors of torc_pipeline_execute_atomic.
+ */
+TORC_API int torc_watch(struct torc_pipeline *pipeline, const struct torc_bytes *keys, size_t count,
+                        torc_prepare *prepare, void *context);
+
+/*
+ * Lua scripts. A script object never changes, so threads and handles may share it.
+ */
+struct torc_script;
+
+/* Copies the text; sends nothing. 0, TORC_EINVAL, TORC_ETOOBIG, TORC_ENOMEM. */
+TORC_API int torc_script_create(struct torc_bytes text, struct torc_script **out);
+/* NULL is allowed. */
+TORC_API void torc_script_destroy(struct torc_script *script);
+/* Runs it by EVALSHA, and after NOSCRIPT by EVAL, which loads it. Either array may be NULL if its
+ * count is 0. Reply and errors are those of torc_command. */
+TORC_API redisReply *torc_script_run(struct torc *handle, const struct torc_script *script,
+                                     const struct torc_bytes *keys, size_t key_count,
+                                     const struct torc_bytes *arguments, size_t argument_count);
+
+/*
  * Helpers. Their errors are those of torc_command and, when the server answers with an error,
  * TORC_ETYPE (the key holds another kind of value) or TORC_EREPLY; the text says what it said.
  */
@@ -588,6 +638,10 @@ TORC_API int torc_unlock(struct torc *handle, struct torc_bytes key,
  * into the cache, and returns it. Of all threads that miss a key at one time one calls the loader,
  * the others wait for it.
  *
+ * The value is not stored if this handle has written the key during the load, or if the key has
+ * changed. Another client's DEL of an absent key changes nothing, and goes unseen: for that, use
+ * torc_get_or_load_leased and torc_invalidate.
+ *
  * A call waits for the cache for timeout_ms of the handle at most, all its commands together; the
  * time of the loader comes on top. Once a node has not answered in that time, no call waits for it
  * until it answers again, which a thread of the library finds out.
@@ -617,6 +671,18 @@ struct torc_load_options {
  * the value is loaded each time. */
 TORC_API int torc_get_or_load(struct torc *handle, struct torc_bytes key,
                               const struct torc_load_options *options, struct torc_value *value);
+/*
+ * The same, but of all processes that miss the key, one loads while the others wait. That one holds
+ * a lease for lease_ms, 0 = 10000. If it dies or takes longer, another one loads, and its own value
+ * is not stored. A call that has waited for twice lease_ms loads without storing.
+ * TORC_EUNSUPPORTED also: the user may not run EVAL, or not use the lease's key, KEY#lease:NNNNNN.
+ */
+TORC_API int torc_get_or_load_leased(struct torc *handle, struct torc_bytes key,
+                                     const struct torc_load_options *options, unsigned lease_ms,
+                                     struct torc_value *value);
+/* Deletes the key and its lease, so that no leased load that has begun can store its value. Call it
+ * after the source has changed. 0 also if there was no such key. */
+TORC_API int torc_invalidate(struct torc *handle, struct torc_bytes key);
 /* A copy of the bytes in a value; what was in it is not freed. 0, TORC_EINVAL, TORC_ENOMEM. */
 TORC_API int torc_value_set(struct torc_value *value, struct torc_bytes bytes);
 

@@ -1,5 +1,6 @@
 """Programs that use libtorc, driven from a test."""
 
+import os
 import pathlib
 import re
 import secrets
@@ -8,13 +9,16 @@ import threading
 
 from torc_cluster import BUILD, PATIENCE, wait_until
 
-EXAMPLES = BUILD / "client" / "examples"
+# The programs may come from another build than the nodes, such as one with a sanitizer.
+CLIENT_BUILD = pathlib.Path(os.environ.get("TORC_CLIENT_BUILD", BUILD))
+EXAMPLES = CLIENT_BUILD / "client" / "examples"
+PROGRAMS = CLIENT_BUILD / "tests" / "programs"
 LIBRARY = BUILD / "client" / "libtorc.so"
 EINVAL, ENOTFOUND, EEXIST, ETIMEOUT, ECLOSED = -2, -6, -7, -9, -10
 
 NEAR = (1_000_000, 2000)
 
-LOAD = BUILD / "tests" / "programs" / "client-load"
+LOAD = PROGRAMS / "client-load"
 
 
 class Shell:

@@ -87,7 +87,7 @@ def rewriting(server, *replacements):
 # ------------------------------------------------------------------------------------ Redis
 
 @contextlib.contextmanager
-def redis_servers(count, folder, *arguments):
+def redis_servers(count, folder, *arguments, program="redis-server"):
     """Ports of so many servers that answer."""
     ports = [free_port_base(1) for _ in range(count)]
     processes = []
@@ -95,7 +95,7 @@ def redis_servers(count, folder, *arguments):
         for port in ports:
             (folder / str(port)).mkdir()
             processes.append(subprocess.Popen(
-                ["redis-server", "--port", str(port), "--save", "", "--dir", folder / str(port), *arguments],
+                [program, "--port", str(port), "--save", "", "--dir", folder / str(port), *arguments],
                 stdout=subprocess.DEVNULL))
         for port in ports:
             wait_until(lambda port=port: answers(port), what="redis-server answers")
@@ -116,10 +116,10 @@ def answers(port):
 
 
 @contextlib.contextmanager
-def redis_cluster(folder):
+def redis_cluster(folder, program="redis-server"):
     """Ports of three primaries that serve all slots."""
     with redis_servers(3, folder, "--cluster-enabled", "yes", "--cluster-node-timeout", "2000",
-                       "--cluster-config-file", "nodes.conf") as (ports, _):
+                       "--cluster-config-file", "nodes.conf", program=program) as (ports, _):
         clients = [redis.Redis(port=port, decode_responses=True) for port in ports]
         for i, client in enumerate(clients):
             client.execute_command("CLUSTER", "ADDSLOTSRANGE", 16384 * i // 3, 16384 * (i + 1) // 3 - 1)

@@ -17,7 +17,7 @@ static void load_table(void)
     redisReply *reply = made_reply("*6\r\n" ROW("$3\r\nget\r\n", "readonly", "1", "1", "1") ROW(
         "$4\r\nmset\r\n", "write", "1", "-1", "2") ROW("$4\r\nmget\r\n", "readonly", "1", "-1", "1")
                                        ROW("$6\r\ndbsize\r\n", "readonly", "0", "0", "0")
-                                           ROW("$4\r\neval\r\n", "movablekeys", "2", "3", "1")
+                                           ROW("$4\r\neval\r\n", "movablekeys", "0", "0", "0")
                                                ROW("$4\r\nodd1\r\n", "write", "1", "-2", "1"));
     ck_assert_int_eq(command_table_read(&table, reply), TORC_OK);
     torc_reply_free(reply);
@@ -140,11 +140,11 @@ START_TEST(connection_bound)
     const struct bytes reply[] = {BYTES_LITERAL("client"), BYTES_LITERAL("REPLY")};
     const struct bytes list[] = {BYTES_LITERAL("client"), BYTES_LITERAL("LIST")};
     const struct bytes get[] = {BYTES_LITERAL("GET"), BYTES_LITERAL("subscribe")};
-    ck_assert(request_is_connection_bound(subscribe, 2));
-    ck_assert(request_is_connection_bound(reply, 2));
-    ck_assert(!request_is_connection_bound(reply, 1));
-    ck_assert(!request_is_connection_bound(list, 2));
-    ck_assert(!request_is_connection_bound(get, 2));
+    ck_assert_ptr_nonnull(request_refusal(subscribe, 2));
+    ck_assert_ptr_nonnull(request_refusal(reply, 2));
+    ck_assert_ptr_null(request_refusal(reply, 1));
+    ck_assert_ptr_null(request_refusal(list, 2));
+    ck_assert_ptr_null(request_refusal(get, 2));
 }
 END_TEST
 
