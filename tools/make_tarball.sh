@@ -59,10 +59,13 @@ add_libraries() {
     done
     add_license liblua5.1-0-dev # linked statically
     # An RPATH, unlike a RUNPATH, also holds for the libraries of the libraries.
-    for library in "$tree"/bin/* "$tree/lib/libtorc.so.$version"; do
+    for library in "$tree"/bin/*; do
         # shellcheck disable=SC2016 # for the loader
         patchelf --force-rpath --set-rpath '$ORIGIN/../lib/torc' "$library"
     done
+    # A process has one library of each name. So libtorc takes the system's where there is one: the program's other
+    # libraries, such as libcurl, may need a newer OpenSSL than ours.
+    patchelf --set-rpath "/usr/lib/$(uname -m)-linux-gnu:/usr/lib64:\$ORIGIN/../lib/torc" "$tree/lib/libtorc.so.$version"
 }
 
 # libtorc returns the replies of hiredis, whose layout differs between versions. So programs get this hiredis, from

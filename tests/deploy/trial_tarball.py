@@ -52,7 +52,7 @@ def shell(root, script, folder="/tmp"):
 
 
 def test_it_takes_only_glibc_from_the_system_and_has_a_license_for_the_rest(root):
-    found = shell(root, "ldd /usr/local/bin/* /usr/local/lib/libtorc.so")
+    found = shell(root, "ldd /usr/local/bin/*")
     libraries = dict(re.findall(r"(\S+) => (\S+)", found))
     carried = {name for name, path in libraries.items() if "/../lib/torc/" in path}
     assert carried == {name for name in libraries if not GLIBC.fullmatch(name)}
@@ -108,6 +108,14 @@ def test_tls_trusts_the_certificates_of_the_system(root):
         if $ask; then exit 1; fi
         cp ca.pem /etc/ssl/certs; openssl rehash /etc/ssl/certs
         $ask""")
+
+
+def test_libtorc_imposes_no_library_on_a_program(root):
+    """Debian 13's libcurl needs a newer OpenSSL than a tarball from Debian 12 has."""
+    run_in(root, "apt-get update && apt-get install -y --no-install-recommends curl")
+    assert "OpenSSL" in shell(root, "LD_PRELOAD=/usr/local/lib/libtorc.so curl --version")
+    found = shell(root, "ldd /usr/local/lib/libtorc.so")
+    assert re.findall(r"/lib/torc/(lib[a-z]+)", found) == ["libhiredis"], "the system has the others"
 
 
 def test_systemd_finds_the_service_and_its_user(root):
