@@ -24,6 +24,9 @@ LONG_KEY = b"k" * 251
 NUMBERS = [0, 1, 9, 10, 2**32, 2**63, 2**64 - 1]
 TTL_STEP = 100000  # expiries differ by at least this many seconds, so a slow run cannot blur them
 UNKNOWN_TOKEN = 2**63 + 5
+# No item fills such a chunk. So memcached's search for a minus sign (see Run.value) ends at a zero byte,
+# and never reaches the pointers of the next chunk.
+LARGE_CHUNKS = ("--slab-min-size", "65536")
 TOKEN_OR_TTL = re.compile(rb"^(VALUE \S+ \d+ \d+ )(\d+)(?=\r)|(?<= )(?:(c)(\d+)|t(\d+))(?=[ \r])", re.M)
 
 
@@ -233,7 +236,7 @@ def test_random_requests(nodes, makers):
     run = Run(makers[0].__name__)
     exchange = exchange_binary if makers[0] is binary else exchange_text
     assert nodes[0].ask("FLUSHALL") == b"OK"
-    with (real_memcached() as port, Memcached(port) as theirs, Memcached(port) as their_other,
+    with (real_memcached(*LARGE_CHUNKS) as port, Memcached(port) as theirs, Memcached(port) as their_other,
           Memcached(nodes[0].memcached_port) as first, Memcached(nodes[1].memcached_port) as second,
           Memcached(nodes[2].memcached_port) as our_other):
         history = []

@@ -88,11 +88,12 @@ class Memcached(Raw):
 
 
 @contextlib.contextmanager
-def real_memcached():
+def real_memcached(*options):
     """Runs Debian's memcached, and gives its port."""
     with listening_socket() as free:
         port = free.getsockname()[1]
-    process = subprocess.Popen(["memcached", "-l", "127.0.0.1", "-p", str(port), "-t", "1", "-u", "nobody"])
+    process = subprocess.Popen(["memcached", "-l", "127.0.0.1", "-p", str(port), "-t", "1", "-u", "nobody",
+                                *options])
     try:
         wait_until(lambda: socket.create_connection(("127.0.0.1", port)).close() is None,
                    what="memcached listens")
