@@ -22,6 +22,7 @@ jobs:
           - test --all
           - fuzz --seconds 300
           - soak --hours 2 --threads 4
+          - soak --hours 1 --threads 4 --week
     runs-on: ubuntu-24.04
     timeout-minutes: 330
     container:

@@ -27,11 +27,13 @@ import soak_features  # noqa: E402
 from netns import FastNetwork  # noqa: E402
 from recovery import wait_recovered  # noqa: E402
 from servers import cpu_ns  # noqa: E402
+from soak_application import Application  # noqa: E402
 from soak_cache import KEY_PREFIX, Cache  # noqa: E402
 from soak_cluster import LIMIT_SECONDS, PLACES, PREFIX, SoakCluster, SoakNode  # noqa: E402
 from soak_faults import Fault, Faults  # noqa: E402
 from soak_checkers import Checkers  # noqa: E402
 from soak_report import Report, Round, Sample  # noqa: E402
+from soak_week import Week  # noqa: E402
 from torc_cluster import ROOT, raise_file_limit  # noqa: E402
 
 OUTPUT = ROOT / "build-soak"
@@ -47,11 +49,11 @@ Result = TypeVar("Result")
 
 
 class Soak:
-    def __init__(self, cluster: SoakCluster, report: Report, seed: int, has_tenants: bool) -> None:
-        self.cluster = cluster
+    def __init__(self, cache: Cache, report: Report, seed: int, has_tenants: bool) -> None:
+        self.cluster = cluster = cache.cluster
         self.report = report
         self.seed = seed
-        self.cache = Cache(cluster, seed)
+        self.cache = cache
         self.faults = Faults(cluster, self.cache, seed)
         self.log_sizes: dict[pathlib.Path, int] = {}
         self.too_large: set[int] = set()  # processes that have been reported
@@ -207,10 +209,13 @@ class Soak:
     def hours(self) -> float:
         return (time.monotonic() - self.started) / 3600
 
+    def is_over(self, hours: float) -> bool:
+        return self.hours() >= hours or len(self.report.problems) >= PROBLEMS_MAX
+
     def run(self, hours: float) -> None:
         for name, fault in self.faults.deal():
             self.round(name, fault)
-            if self.hours() >= hours or len(self.report.problems) >= PROBLEMS_MAX:
+            if self.is_over(hours):
                 break
 
 
@@ -220,12 +225,16 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--seed", type=int, default=random.randrange(1 << 30))
     parser.add_argument("--megabytes", type=int, default=256)
     parser.add_argument("--threads", type=int, default=16)
-    parser.add_argument("--eviction", choices=["volatile-lru", "s3fifo"], default="volatile-lru")
+    parser.add_argument("--eviction", choices=["volatile-lru", "s3fifo"])
     parser.add_argument("--flash", type=int, default=0)
     parser.add_argument("--tenants", action="store_true")
+    parser.add_argument("--week", action="store_true")
     parser.add_argument("--sabotage", action="store_true")
     parser.add_argument("--only-parse", action="store_true", help=argparse.SUPPRESS)
     options = parser.parse_args()
+    if options.week and (options.eviction == "volatile-lru" or options.tenants or options.sabotage):
+        parser.error("--week has the default policy and its own tenants, and cannot be sabotaged")
+    options.eviction = options.eviction or ("s3fifo" if options.week else "volatile-lru")
     if not 0 < options.hours < math.inf:
         parser.error("--hours wants a number above 0")
     if options.seed < 0:
@@ -259,6 +268,7 @@ def main() -> int:
                     f"--threads {options.threads} --eviction {options.eviction} "
                     + (f"--flash {options.flash} " if options.flash else "")
                     + ("--tenants " if options.tenants else "")
+                    + ("--week " if options.week else "")
                     + ("--sabotage" if options.sabotage else f"--hours {options.hours:g}"))
     print(f"{report.repeat}\nstarting and filling the nodes", flush=True)
     soak = None
@@ -267,9 +277,12 @@ def main() -> int:
               SoakCluster(network, options.megabytes, options.threads, options.eviction,
                           options.flash) as cluster):
             try:
-                soak = Soak(cluster, report, options.seed, options.tenants)
+                cache = (Application if options.week else Cache)(cluster, options.seed)
+                soak = Soak(cache, report, options.seed, options.tenants)
                 if options.sabotage:
                     sabotage.run(soak)
+                elif options.week:
+                    Week(soak).run(options.hours)
                 else:
                     soak.run(options.hours)
                 soak.where = "the end"

@@ -18,7 +18,8 @@ VALUE_SIZES = (40, 200, 1000, 3000, 16000)
 POOL_BYTES = 4 << 20  # of which the values are cut; far more than a dictionary of compression can learn
 FILL_BATCH, FILL_PAUSE_SECONDS = 400, 0.2
 CHURN_BATCH, CHURN_PAUSE_SECONDS = 10, 0.1
-READS = ("--ratio", "0:1", "--dist", "zipf:0.7", "--key-prefix", KEY_PREFIX)
+ZIPF_EXPONENT = 0.7
+READS = ("--ratio", "0:1", "--dist", f"zipf:{ZIPF_EXPONENT}", "--key-prefix", KEY_PREFIX)
 # torc-bench sends one value for all keys with such a command, so it does not write the cache's keys.
 BRIEF_WRITES = ("--command", "SET __key__ __value__ PX 2000", "--key-prefix", f"{PREFIX}brief:")
 

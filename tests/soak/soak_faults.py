@@ -50,17 +50,23 @@ class Faults(Rounds):
         with bad_machines.FAULTS[fault](machine):
             self.within(5, 10)
 
-    def replace(self) -> None:
-        (node,) = self.victims()
+    def add(self) -> None:
         self.cluster.add()
         self.cluster.wait_formed()
         wait_recovered(self.cluster, limit=LIMIT_SECONDS)
+
+    def remove(self, node: SoakNode) -> None:
         node.expected_to_end = True
         self.change("remove", f"{node.host}:{node.port}", "--watch")
         code = node.process.wait(LIMIT_SECONDS * PATIENCE)
         assert code == 1, f"node {node.index} ended with {code}, and a removed node ends with 1"
         self.cluster.nodes.remove(node)
         node.forget()
+
+    def replace(self) -> None:
+        (node,) = self.victims()
+        self.add()
+        self.remove(node)
 
     def fill_disk(self) -> None:
         node = self.anyone()

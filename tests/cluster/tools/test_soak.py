@@ -8,9 +8,11 @@ import pytest
 
 from torc_cluster import ROOT
 
-sys.path.append(str(ROOT / "tests" / "soak"))
+sys.path += [str(ROOT / "tests" / "soak"), str(ROOT / "bench")]
 
-from soak_report import Report, Round  # noqa: E402 (found by the line above)
+import soak_week  # noqa: E402 (found by the line above)
+from soak_application import Holdings  # noqa: E402
+from soak_report import Report, Round  # noqa: E402
 from trends import MEASURES, SAMPLES_MIN, judge  # noqa: E402
 
 pytestmark = pytest.mark.quick
@@ -85,3 +87,17 @@ def test_the_page_marks_the_chart_of_a_finding():
 def test_a_short_run_says_that_it_has_judged_no_trend(count):
     report = report_of(count)
     assert report.findings() == [] and "NOT judged" in report.page()
+
+
+def test_the_manual_has_a_bound_for_each_event_of_the_week():
+    assert set(soak_week.allowed_falls()) == {
+        soak_week.RESTART, soak_week.JOIN, soak_week.REMOVAL, soak_week.GROUP, soak_week.RESTORE}
+
+
+def test_the_week_finds_a_fall_of_the_keys_or_of_the_hits():
+    before = Holdings(keys=1000, hit_ratio=0.5, hot_ratio=1)
+    soak_week.check_fall(before, Holdings(keys=901, hit_ratio=0.451, hot_ratio=1), allowed=0.1)
+    with pytest.raises(AssertionError, match="899 of 1000 keys"):
+        soak_week.check_fall(before, Holdings(keys=899, hit_ratio=0.5, hot_ratio=1), allowed=0.1)
+    with pytest.raises(AssertionError, match="from 0.500 to 0.449"):
+        soak_week.check_fall(before, Holdings(keys=1000, hit_ratio=0.449, hot_ratio=1), allowed=0.1)
