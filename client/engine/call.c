@@ -52,7 +52,9 @@ void call_retain(struct call *call)
 
 void call_release(struct call *call)
 {
-    if (atomic_fetch_sub_explicit(&call->references, 1, memory_order_acq_rel) == 1) {
+    /* The last holder needs no atomic write, which costs more than a read. */
+    if (atomic_load_explicit(&call->references, memory_order_acquire) == 1 ||
+        atomic_fetch_sub_explicit(&call->references, 1, memory_order_acq_rel) == 1) {
         torc_reply_free(call->reply);
         free(call->text);
         free(call);

@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "client/engine/clock.h"
 #include "client/engine/handle.h"
+#include "client/engine/plain_socket.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -284,6 +285,7 @@ static void advance_connecting(struct torc *handle, struct connection *connectio
     connection->addresses = NULL;
     connection->address = NULL;
     if (handle->tls == NULL) {
+        plain_socket_prepare(connection->fd);
         become_open(connection);
         return;
     }
@@ -441,7 +443,9 @@ void connection_flush(struct torc *handle, struct connection *connection)
         const int fd = connection->fd;
         const struct msghdr message = {.msg_iov = batch.parts, .msg_iovlen = batch.part_count};
         handle_unlock(handle);
-        const ssize_t size = client_tls_send(connection->tls, fd, &message);
+        const ssize_t size = connection->tls == NULL
+                                 ? plain_socket_send(fd, &message, batch.size)
+                                 : client_tls_send(connection->tls, fd, &message);
         const int number = errno;
         handle_lock(handle);
         for (size_t i = 0; i < batch.call_count; i++) {
@@ -472,7 +476,8 @@ void connection_flush(struct torc *handle, struct connection *connection)
     connection->flushing = false;
 }
 
-static int read_once(struct connection *connection, bool *more, char text[CONNECTION_ERROR_SIZE])
+static int read_once(struct connection *connection, bool waits, bool *more,
+                     char text[CONNECTION_ERROR_SIZE])
 {
     struct buf *in = &connection->reader.in;
     if (buf_reserve(in, RECEIVE_SIZE) != TORC_OK) {
@@ -480,7 +485,9 @@ static int read_once(struct connection *connection, bool *more, char text[CONNEC
         return TORC_ENOMEM;
     }
     const ssize_t size =
-        client_tls_receive(connection->tls, connection->fd, buf_tail(in), RECEIVE_SIZE);
+        connection->tls == NULL
+            ? plain_socket_receive(connection->fd, buf_tail(in), RECEIVE_SIZE, waits)
+            : client_tls_receive(connection->tls, connection->fd, buf_tail(in), RECEIVE_SIZE);
     if (size > 0) {
         buf_commit(in, (size_t)size);
         *more = (size_t)size == RECEIVE_SIZE;
@@ -497,13 +504,13 @@ static int read_once(struct connection *connection, bool *more, char text[CONNEC
     return TORC_OK;
 }
 
-int connection_receive(struct connection *connection, redisReply **replies, size_t *count,
-                       bool *more, char text[CONNECTION_ERROR_SIZE])
+int connection_receive(struct connection *connection, bool waits, redisReply **replies,
+                       size_t *count, bool *more, char text[CONNECTION_ERROR_SIZE])
 {
     *count = 0;
     *more = false;
     if (!connection->unparsed) {
-        int result = read_once(connection, more, text);
+        int result = read_once(connection, waits, more, text);
         if (result != TORC_OK) {
             return result;
         }

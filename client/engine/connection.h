@@ -1,5 +1,5 @@
 /*
- * One non-blocking TCP connection to a node. Calls are queued, sent and answered in the same order.
+ * One TCP connection to a node. Calls are queued, sent and answered in the same order.
  * It does not know what a reply means.
  *
  *      queue        calls that are not sent
@@ -93,8 +93,8 @@ void connection_flush(struct torc *handle, struct connection *connection);
 /* Called without the lock, while `receiving`. Reads once, unless the reader holds replies already,
  * and parses up to REPLIES_AT_ONCE replies, which the caller frees. *more: there may be more to
  * parse or read. 0, TORC_ECLOSED, TORC_ETLS, TORC_EPROTOCOL, TORC_ENOMEM, with the reason in text;
- * the replies that are returned are good in any case. */
-int connection_receive(struct connection *connection, redisReply **replies, size_t *count,
-                       bool *more, char text[CONNECTION_ERROR_SIZE]) TORC_MUST_USE;
+ * the replies that are returned are good in any case. `waits`: see plain_socket.h. */
+int connection_receive(struct connection *connection, bool waits, redisReply **replies,
+                       size_t *count, bool *more, char text[CONNECTION_ERROR_SIZE]) TORC_MUST_USE;
 
 #endif

@@ -337,7 +337,7 @@ void dispatch(struct torc *handle, struct call *call)
         engine_fail(handle, call, TORC_ENOMEM, NULL, torc_strerror(TORC_ENOMEM));
     } else if (node == NULL) {
         outcome_no_owner(handle, call);
-    } else if (call->target == NULL &&
+    } else if (node->breaker.state != BREAKER_CLOSED && call->target == NULL &&
                !breaker_allows(&node->breaker, clock_now_ms(), handle->options.breaker_open_ms)) {
         outcome_breaker_open(handle, call, node);
     } else {

@@ -94,6 +94,7 @@ int engine_submit(struct torc *handle, struct call *call)
         call_set_error(call, TORC_EOVERLOAD, NULL, "too many commands are waiting for an answer");
         return TORC_EOVERLOAD;
     }
+    handle->is_shared = handle->is_shared || (of_program && handle->has_leader);
     call->sequence = ++handle->sequence;
     call_retain(call);
     call->in_engine = true;
@@ -184,8 +185,12 @@ static void flush_one(struct torc *handle, struct connection *connection)
 /* Sends what has been submitted, unless a batch of blocking calls is being gathered. */
 static void flush_unless_gathering(struct torc *handle)
 {
-    group_order_release(handle);
-    read_order_release(handle);
+    if (handle->group_order.waiting.count > 0) {
+        group_order_release(handle);
+    }
+    if (handle->read_order.due != NULL) {
+        read_order_release(handle);
+    }
     while (handle->flush_first != NULL && !handle->gather.active) {
         struct connection *connection = handle->flush_first;
         handle->flush_first = connection->flush_next;
@@ -359,7 +364,7 @@ static void trim_nodes(struct torc *handle)
 
 /* -------------------------------------------------------------------------------------- reading */
 
-static void receive(struct torc *handle, struct connection *connection)
+static void receive(struct torc *handle, struct connection *connection, bool waits)
 {
     redisReply *replies[REPLIES_AT_ONCE];
     char text[CONNECTION_ERROR_SIZE];
@@ -368,7 +373,8 @@ static void receive(struct torc *handle, struct connection *connection)
     do {
         size_t count;
         handle_unlock(handle);
-        const int result = connection_receive(connection, replies, &count, &more, text);
+        const int result = connection_receive(connection, waits, replies, &count, &more, text);
+        waits = false;
         handle_lock(handle);
         if (count > 0) {
             connection->received_ms = clock_now_ms();
@@ -421,7 +427,7 @@ static void take_event(struct torc *handle, const struct epoll_event *event)
         dispatch_schedule_flush(handle, connection);
     }
     if ((event->events & (EPOLLIN | EPOLLHUP | EPOLLERR)) != 0) {
-        receive(handle, connection);
+        receive(handle, connection, false);
     }
 }
 
@@ -472,6 +478,23 @@ static void catch_up(struct torc *handle)
     }
 }
 
+/* The only connection from which anything is expected, or NULL. To wait in its recv saves a call of
+ * epoll_wait, but nothing else can end that wait. So it is short, happens once for each call, and
+ * never again after two threads have used the handle at the same time. */
+static struct connection *find_lone_connection(const struct torc *handle)
+{
+    const struct call *call = handle->live;
+    if (handle->is_shared || handle->tls != NULL || handle->awaited_sequence == handle->sequence ||
+        handle->callbacks.long_lived > 0 || handle->callbacks.awaited > 0 || call == NULL ||
+        call->place != CALL_IN_FLIGHT) {
+        return NULL;
+    }
+    struct connection *connection = call->connection;
+    const bool has_sent_all =
+        connection->in_flight.count == handle->outstanding && connection->sending == NULL;
+    return has_sent_all && !connection->failed ? connection : NULL;
+}
+
 void engine_step(struct torc *handle, const struct waiter *waiter, uint64_t until_ms)
 {
     struct epoll_event events[EVENTS_AT_ONCE];
@@ -489,6 +512,13 @@ void engine_step(struct torc *handle, const struct waiter *waiter, uint64_t unti
     const bool may_go_on =
         waiter != NULL ? waiter->remaining == 0 : callbacks_thread_has_work(handle);
     if (timers_are_due || may_go_on) {
+        return;
+    }
+    struct connection *lone = until_ms == UINT64_MAX ? find_lone_connection(handle) : NULL;
+    if (lone != NULL) {
+        handle->awaited_sequence = handle->sequence;
+        receive(handle, lone, true);
+        flush_unless_gathering(handle);
         return;
     }
     const bool gathering = handle->gather.active;

@@ -30,7 +30,7 @@
  *      subscription    SUBSCRIBE, and making it again after a failure
  *      near_cache      near_table: the values; tracking: nodes that report changes
  *      absent_keys     keys for which a loader found no value
- *      node, connection, greeting, resolver      sockets
+ *      node, connection, greeting, resolver, plain_socket      sockets
  *      inherit         what a child process keeps of the handle
  *      query           questions to particular nodes, for tools
  *
@@ -152,6 +152,8 @@ struct torc {
     struct waiter *sleepers;    /* threads that wait, without the leader */
     struct waiter *to_wake;     /* threads to be woken when the lock is released */
     uint32_t sleep_count;       /* how often a thread has gone to sleep */
+    bool is_shared;             /* a call was once submitted while another thread was the leader */
+    uint64_t awaited_sequence;  /* of the newest call when the leader last waited on one socket */
     bool polling;               /* the leader is in epoll_wait */
     uint64_t due_ms;            /* when the next timer is due, or earlier */
     uint64_t timer_fd_ms;       /* what timer_fd is set to */

@@ -143,7 +143,9 @@ static void handle_reply(struct torc *handle, struct connection *connection, str
     if (call->is_watch && reply->type != REDIS_REPLY_ERROR) {
         connection->watch = call;
     }
-    call_clear_result(call);
+    if (call->reply != NULL || call->error != TORC_OK) {
+        call_clear_result(call);
+    }
     call->reply = reply;
     call->redirected = false;
     if (call->target != NULL || reply->type != REDIS_REPLY_ERROR) {

@@ -124,7 +124,7 @@ size_t request_size(const struct bytes *argv, size_t argc)
 }
 
 /* Writes "<kind><number>\r\n", faster than snprintf. Returns the end. */
-static char *write_number(char *out, char kind, size_t number)
+static inline char *write_number(char *out, char kind, size_t number)
 {
     const size_t count = digits(number);
     *out++ = kind;
