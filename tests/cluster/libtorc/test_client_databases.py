@@ -5,13 +5,13 @@ import subprocess
 import pytest
 
 from forwarder import Forwarder
-from libtorc import EXAMPLES, LOAD, Near, Shell, Writer
+from libtorc import EXAMPLES, PROGRAMS, Near, Shell, Writer
 from other_servers import redis_servers
 from ring_tool import USAGE, run_at, well
 from seeds import generator
 from torc_cluster import BENCH, PATIENCE, wait_until
 
-EVERY_CONNECTION = LOAD.with_name("client-secure")
+EVERY_CONNECTION = PROGRAMS / "client-secure"
 
 
 def run(*words):
@@ -24,7 +24,7 @@ def url(port, database=3):
     return f"redis://127.0.0.1:{port}/{database}"
 
 
-@pytest.mark.parametrize("port", ["port", "direct_port"])
+@pytest.mark.parametrize("port", [pytest.param("port", marks=pytest.mark.long), "direct_port"])
 def test_every_kind_of_connection_uses_the_database(cluster, port):
     cluster[0].client().rpush("nothing", "for a BLPOP in the wrong database")
     cluster[0].client().rpush("b", "for a STRLEN in the wrong database")
@@ -66,6 +66,7 @@ def test_nothing_runs_in_database_0_if_the_database_is_refused(cluster):
     assert cluster[0].ask("GET", "k") is None
 
 
+@pytest.mark.long
 def test_a_user_who_has_only_that_database(new_cluster):
     node = new_cluster(1)[0]
     assert node.ask("ACL", "SETUSER", "ann", "on", ">pw", "~*", "&*", "+@all", "-@dangerous", "db=3") == b"OK"
@@ -98,7 +99,7 @@ def test_the_tools_refuse_a_database_that_they_would_not_obey(cluster, tmp_path)
     assert cluster[0].ask("KEYS", "*") == [b"k"]
 
 
-@pytest.mark.parametrize("database", [0, 3])
+@pytest.mark.parametrize("database", [0, pytest.param(3, marks=pytest.mark.long)])
 def test_with_seed_only_every_kind_of_connection_passes_the_load_balancer(cluster, database):
     seen = []
     with Forwarder(lambda _, data: seen.append(data)) as forwarder:

@@ -4,11 +4,11 @@ import subprocess
 
 import pytest
 
-from libtorc import EXAMPLES, LOAD, seeds_of
+from libtorc import EXAMPLES, PROGRAMS, seeds_of
 from secure_cluster import Keys, TlsCluster
 from torc_cluster import PATIENCE
 
-FORK = LOAD.with_name("client-fork")
+FORK = PROGRAMS / "client-fork"
 CASES = ["children", "threads", "daemon", "waiting", "loop", "loader"]
 
 
@@ -27,6 +27,7 @@ def test_a_fork(cluster, case):
     assert run(FORK, seeds_of(cluster), case) == (0, "ok\n")
 
 
+@pytest.mark.long
 def test_a_child_leaves_the_tls_sessions_of_its_parent_alone(tmp_path):
     keys = Keys(tmp_path)
     with TlsCluster(keys, 1, ["--copies", 1], plain=True) as cluster:

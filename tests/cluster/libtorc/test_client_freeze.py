@@ -33,8 +33,8 @@ def patient_shell(stack, seeds):
     return shell
 
 
-def blocked_at(node):
-    return node.client().info("clients")["blocked_clients"]
+def blocked_commands(node):
+    return {client["cmd"] for client in node.client().client_list() if "b" in client["flags"]}
 
 
 @pytest.mark.recovery
@@ -50,8 +50,7 @@ def test_calls_blocked_calls_consumers_and_subscriptions_leave_a_frozen_node(new
         assert writer.ask(f"INCR {tag}") == "(1)"
         popper.say(f"BLPOP {tag}list 0")
         reader.say(f"XREAD BLOCK 0 STREAMS {tag}stream 0")
-        wait_until(lambda: blocked_at(cluster[2]) >= 2)
-        wait_until(lambda: "cmd=blpop" in cluster[2].ask("CLIENT", "LIST").decode())
+        wait_until(lambda: blocked_commands(cluster[2]) == {"blpop", "xread", "xreadgroup"})
         pause(cluster[2])
         stack.callback(cluster[2].kill)
 

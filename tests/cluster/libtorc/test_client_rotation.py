@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 
-from libtorc import LOAD
+from libtorc import PROGRAMS
 from secure_cluster import Keys, TlsCluster, write_secrets
 from torc_cluster import PATIENCE
 
@@ -24,7 +24,7 @@ def node(keys):
 
 class Client(subprocess.Popen):
     def __init__(self, folder, words):
-        super().__init__(["timeout", str(60 * PATIENCE), LOAD.with_name("client-login"), *words.split()],
+        super().__init__(["timeout", str(60 * PATIENCE), PROGRAMS / "client-login", *words.split()],
                          cwd=folder, text=True, bufsize=1, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                          stderr=subprocess.PIPE)
 
