@@ -96,6 +96,7 @@ void copy_forget_data(struct copy *copy, const struct copy_host *host)
     copy_log_gone(copy, host);
     copy->is_loading = false;
     copy->restored_epoch = 0;
+    copy->is_current = false;
     host->data_clear(host->context, copy->index);
     forget_outcomes(&copy->outcomes);
     forget_transactions(&copy->transactions);
@@ -438,6 +439,14 @@ static void take_epoch(struct copy *copy, const struct copy_host *host, const st
     }
 }
 
+/* True if no write can be acknowledged under this view, or under one that the copy has not seen.
+ * See "Why a confirmed copy counts" in docs/internals/proof.md. */
+static bool stays_current(const struct copy *copy, const struct view *view, bool missed)
+{
+    return copy->is_current && !missed && !view_slot_is_served(view, copy->index) &&
+           !persistence_is_on(&view->persistence);
+}
+
 int copy_install(struct copy *copy, const struct copy_host *host, const struct copy_view *installed)
 {
     const struct view *view = installed->view;
@@ -491,7 +500,8 @@ int copy_install(struct copy *copy, const struct copy_host *host, const struct c
                    !view_list_has(others, view_owners_target(view, copy->index, others), self);
     copy->may_serve = self >= 0 && view->nodes[self].status == NODE_UP;
     copy->confirmed = copy->confirmed && copy->may_serve; /* see take_confirm */
-    copy->counts = holds || (copy->counts && copy->may_serve);
+    copy->is_current = placed && stays_current(copy, view, missed);
+    copy->counts = holds || copy->is_current || (copy->counts && copy->may_serve);
     copy_attach_again(copy, host, missed);
     return TORC_OK;
 }
@@ -533,7 +543,7 @@ bool copy_resolve(struct copy *copy, const struct copy_host *host,
     if (copy->role != COPY_PRIMARY || copy->stage != COPY_ASKING) {
         return true;
     }
-    if (!copy->holds && copy->restored_epoch == 0) {
+    if (!copy->holds && !copy->is_current && copy->restored_epoch == 0) {
         copy_forget_data(copy, host); /* our data is older than the data that was lost */
     }
     struct copy_position ours = copy_position(copy);

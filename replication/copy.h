@@ -18,6 +18,9 @@
  * wait for a learner until it has caught up, because it may be unreachable. A learner reports
  * itself ready only after the primary has confirmed, under the present view, that replies wait for
  * it. Only then can a view make the learner an owner.
+ *
+ * The confirm also makes a syncing node's copy *current*: it has every acknowledged write. It stays
+ * so while each following view has no owner of the slot up, and then counts in a takeover.
  */
 #ifndef TORC_REPLICATION_COPY_H
 #define TORC_REPLICATION_COPY_H
@@ -142,7 +145,7 @@ struct copy {
     bool needed;    /* follower: the node is not ready for the view until this copy is confirmed */
     bool owner;     /* follower: the node is an owner by the view */
     bool may_serve; /* the node is up by the view */
-    bool holds;     /* primary: this node is among view_holders; otherwise its data is obsolete */
+    bool holds;     /* this node is among view_holders */
     bool counts;    /* a view may rely on this copy, now or soon: see is_relied_on */
     bool movable;   /* primary: the slot is to move, and its new owners can be reached; changes only
                        in copy_install */
@@ -195,6 +198,7 @@ struct copy {
     /* When loading from files began; 0 = never, or the slot was served since. A loaded copy counts
      * in a takeover, whatever the view says of its node. */
     uint64_t restored_epoch;
+    bool is_current; /* of a node that is not up: it has every acknowledged write, see above */
 };
 
 /* What a replica has said about the operations in a range of positions. */

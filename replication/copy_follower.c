@@ -30,6 +30,7 @@
 #include "base/error.h"
 #include "replication/copy_disk.h"
 #include "replication/copy_internal.h"
+#include "ring/feature_level.h"
 
 #include <stdlib.h>
 
@@ -175,6 +176,11 @@ static void take_confirm(struct copy *copy, const struct op *op)
     copy->confirmed = (op->kind == OP_CONFIRM || (op->flags & OP_FLAG_CONFIRM) != 0) &&
                       (copy->may_serve || op->view_epoch == copy->epoch);
     copy->counts = copy->counts || copy->confirmed;
+    /* With persistence, a copy beyond the cut of a recovery would tear transactions. */
+    if (copy->confirmed && !copy->may_serve && !copy->is_logged &&
+        level_has(copy->level, FEATURE_CURRENT_COPIES)) {
+        copy->is_current = true;
+    }
 }
 
 /* The copy is complete, and the sender becomes its source. */

@@ -5,8 +5,8 @@
  *   An old primary acts only if it served the slot, has missed no view and is not demoted, the new
  *   primary is up, and all other owners are attached to the old primary.
  * - The new primary finds the best position among the owners or, if no owner is up, among the
- *   holders. Positions are ordered by completeness, epoch and sequence. If the new primary is not a
- *   holder, its own copy is obsolete.
+ *   holders and the current copies (copy.h). Positions are ordered by completeness, epoch and
+ *   sequence. If the new primary's own copy is none of those, it is obsolete.
  * - It waits up to a second for the old primary's effects in flight. If another copy is still
  *   ahead, it fetches that copy. If no copy is complete, the slot begins empty. If any answer shows
  *   a later effect of the present epoch, the new primary's sequence jumps past that effect.
@@ -17,7 +17,9 @@
 
 #include "base/codec.h"
 #include "base/error.h"
+#include "ring/feature_level.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -29,13 +31,16 @@
 #define CATCH_UP_MS 1000
 #define BACKOFF_MS_MAX 100 /* added to ASK_AGAIN_MS, for a node that has long lacked the view */
 #define POSITION_SIZE 17
+/* One REQUEST_SEND leaves so many slots unfinished at most. Each may hold values from flash. */
+#define SENDING_MAX 64
 
 enum request_kind { REQUEST_QUERY = 1, REQUEST_SEND = 2, REQUEST_STOP = 3 };
 enum send_status { SEND_DONE, SEND_LATER };
 enum position_flag {
     POSITION_COMPLETE = 1,
     POSITION_ACTING = 2,
-    POSITION_RESTORED = 4 /* level 2 */
+    POSITION_RESTORED = 4, /* level 2 */
+    POSITION_CURRENT = 8,  /* level 6 */
 };
 
 struct ask {
@@ -156,8 +161,17 @@ static bool may_await_files(const struct takeover *takeover)
            takeover->view->nodes[takeover->self].status != NODE_UP;
 }
 
+/* The nodes whose copies may count. Only a node itself knows whether its copy is current. */
+static size_t list_candidates(const struct view *view, uint16_t slot, uint16_t out[COPIES_MAX])
+{
+    if (level_has(view->level, FEATURE_CURRENT_COPIES) && !view_slot_is_served(view, slot)) {
+        return view_owners_placed(view, slot, out);
+    }
+    return view_holders(view, slot, out);
+}
+
 /* A node is queried if it is up, because it may have served one of our slots under an earlier view.
- * So is a holder, whose copy counts when no owner is up. */
+ * So is a syncing node whose copy may count, because no owner is up. */
 static bool is_asked(const struct takeover *takeover, size_t node)
 {
     const struct view *view = takeover->view;
@@ -168,12 +182,9 @@ static bool is_asked(const struct takeover *takeover, size_t node)
         return true;
     }
     for (size_t i = 0; i < takeover->slot_count; i++) {
-        uint16_t holders[COPIES_MAX];
-        size_t count = view_holders(view, takeover->slots[i], holders);
-        for (size_t j = 0; j < count; j++) {
-            if (holders[j] == node) {
-                return true;
-            }
+        uint16_t nodes[COPIES_MAX];
+        if (view_list_has(nodes, list_candidates(view, takeover->slots[i], nodes), (int)node)) {
+            return true;
         }
     }
     return false;
@@ -395,6 +406,32 @@ static bool answer_of(const struct takeover *takeover, uint16_t node, size_t ind
     return answer_of_peer(takeover, takeover->peers[node], index, out);
 }
 
+/* True if the peer has answered about the slot with that flag. */
+static bool has_flag(const struct takeover *takeover, uint16_t peer, size_t index,
+                     enum position_flag flag)
+{
+    const struct ask *ask = peer < takeover->ask_count ? takeover->asks[peer] : NULL;
+    return ask != NULL && buf_size(&ask->answer) > 0 &&
+           ((uint8_t)buf_head(&ask->answer)[index * POSITION_SIZE] & flag) != 0;
+}
+
+/* The slot's holders by the view, and the other nodes that have answered with a current copy. */
+static size_t list_holders(const struct takeover *takeover, size_t index, uint16_t out[COPIES_MAX])
+{
+    const uint16_t slot = takeover->slots[index];
+    uint16_t candidates[COPIES_MAX];
+    const size_t candidate_count = list_candidates(takeover->view, slot, candidates);
+    size_t count = view_holders(takeover->view, slot, out);
+    for (size_t i = 0; i < candidate_count; i++) {
+        if (!view_list_has(out, count, candidates[i]) &&
+            has_flag(takeover, takeover->peers[candidates[i]], index, POSITION_CURRENT)) {
+            assert(count < COPIES_MAX); /* each holder is a candidate */
+            out[count++] = candidates[i];
+        }
+    }
+    return count;
+}
+
 /* Collects the positions of the slot's holders, whose copies count. */
 static void collect_answers(const struct takeover *takeover, size_t index,
                             const uint16_t holders[COPIES_MAX], size_t count,
@@ -423,8 +460,7 @@ static void collect_restored(const struct takeover *takeover, size_t index,
     for (size_t peer = 0; peer < takeover->ask_count && may_await_files(takeover); peer++) {
         struct copy_position theirs;
         if (answer_of_peer(takeover, (uint16_t)peer, index, &theirs) &&
-            (buf_head(&takeover->asks[peer]->answer)[index * POSITION_SIZE] & POSITION_RESTORED) !=
-                0 &&
+            has_flag(takeover, (uint16_t)peer, index, POSITION_RESTORED) &&
             copy_position_compare(&theirs, &out->best) > 0) {
             out->best = theirs;
             out->best_peer = (uint16_t)peer;
@@ -464,7 +500,7 @@ static bool resolve(struct takeover *takeover, size_t index, bool may_wait)
     const struct takeover_host *host = takeover->host;
     uint16_t slot = takeover->slots[index];
     uint16_t holders[COPIES_MAX];
-    size_t count = view_holders(takeover->view, slot, holders);
+    size_t count = list_holders(takeover, index, holders);
     struct copy_answers answers = {
         .best_peer = COPY_PEER_NONE, .acted = find_acted(takeover, index), .may_wait = may_wait};
     collect_answers(takeover, index, holders, count, &answers);
@@ -594,7 +630,8 @@ static void write_position(struct buf *out, const struct copy *copy, bool acting
     const struct copy_position position = copy_position(copy);
     write_u8(out, (uint8_t)((position.complete ? POSITION_COMPLETE : 0) |
                             (acting ? POSITION_ACTING : 0) |
-                            (copy->restored_epoch != 0 ? POSITION_RESTORED : 0)));
+                            (copy->restored_epoch != 0 ? POSITION_RESTORED : 0) |
+                            (copy->is_current ? POSITION_CURRENT : 0)));
     write_u64(out, position.effect_epoch);
     write_u64(out, position.sequence);
 }
@@ -621,10 +658,15 @@ int takeover_serve(const struct takeover_host *host, uint16_t requester, uint64_
         return TORC_ESTALE;
     }
     bool same = true; /* false while a view is being installed in the copies */
+    size_t unfinished = 0;
     while (reader_left(&reader) > 0) {
         uint16_t slot = read_u16(&reader);
         if (slot >= SLOT_COUNT) {
             return TORC_ECORRUPT;
+        }
+        if (unfinished == SENDING_MAX) {
+            write_u8(answer, SEND_LATER);
+            continue;
         }
         struct copy *copy = host->lock(host->context, slot);
         if (copy == NULL) {
@@ -637,8 +679,9 @@ int takeover_serve(const struct takeover_host *host, uint16_t requester, uint64_
             break;
         }
         if (kind == REQUEST_SEND) {
-            write_u8(answer,
-                     copy_send_whole(copy, host->copies, requester) ? SEND_DONE : SEND_LATER);
+            const bool is_sent = copy_send_whole(copy, host->copies, requester);
+            unfinished += !is_sent && copy->member_count > 0;
+            write_u8(answer, is_sent ? SEND_DONE : SEND_LATER);
         } else {
             const bool stops = kind == REQUEST_STOP && copy->leader == requester;
             if (stops && !host->break_go_on) {

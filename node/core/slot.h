@@ -79,7 +79,6 @@ struct slot {
     _Atomic uint64_t left_epoch;
     uint64_t unshared_until_ms; /* no replica reads before this time: see replica_read.h */
     struct merge *merge; /* the old keys that a refill keeps; owned; NULL = none: see old_keys.h */
-    char padding[8];
 };
 
 static_assert(sizeof(struct slot) % CACHE_LINE == 0, "each slot begins a cache line");

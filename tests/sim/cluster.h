@@ -14,6 +14,7 @@
 
 #include "base/attributes.h"
 #include "base/limits.h"
+#include "replication/copy.h"
 #include "ring/node_id.h"
 #include "ring/view/view.h"
 #include "tests/sim/cluster_network.h"
@@ -146,9 +147,10 @@ struct cluster {
     /* checkers */
     const struct view *views[CLUSTER_VIEWS_MAX]; /* retained; by epoch */
     uint64_t newest_epoch;
-    uint64_t lost_us[SLOT_COUNT]; /* when it last came to that; 0 = never */
-    uint64_t crashed_us;          /* when a process last ended without a farewell */
-    bool lost[SLOT_COUNT];        /* no copy that counts is left: its loss is lawful */
+    uint64_t lost_us[SLOT_COUNT];              /* when it last came to that; 0 = never */
+    uint64_t crashed_us;                       /* when a process last ended without a farewell */
+    bool lost[SLOT_COUNT];                     /* no copy that counts is left: its loss is lawful */
+    struct copy_position answered[SLOT_COUNT]; /* on which the last reply has rested */
     struct {
         uint64_t moves, crashes, losses, takeovers, installs, unknown, refused, skips;
         uint64_t replica_reads;
@@ -238,6 +240,8 @@ bool cluster_replace_old(struct cluster *cluster, bool healthy);
 
 /* After every event of a node: nobody else serves what it serves. */
 void check_primary(struct cluster *cluster, const struct sim_node *node);
+/* Likewise: its current copies have all that was answered. */
+void check_current(struct cluster *cluster, const struct sim_node *node);
 /* A node has installed a view. */
 void check_view(struct cluster *cluster, const struct sim_node *node, const struct view *view);
 /* The same, and: a view was installed for the first time. */

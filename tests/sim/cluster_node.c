@@ -466,6 +466,7 @@ static void settle(struct sim_node *node)
         node->serving |= (uint64_t)copy_serves(&node->copies[slot]) << slot;
     }
     check_primary(node->cluster, node);
+    check_current(node->cluster, node);
     if (node->dying) {
         sim_crash(node);
     }

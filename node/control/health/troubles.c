@@ -83,6 +83,27 @@ static void log_last_copies(struct node *node, const struct view *before, const 
     }
 }
 
+/* Only the nodes that were being refilled know which of their copies are current. */
+static bool may_have_current_copies(const struct view *view)
+{
+    bool any_syncs = false;
+    for (size_t i = 0; i < view->node_count; i++) {
+        any_syncs = any_syncs || view->nodes[i].status == NODE_SYNCING;
+    }
+    return any_syncs && level_has(view->level, FEATURE_CURRENT_COPIES) &&
+           !persistence_is_on(&view->persistence);
+}
+
+static void log_emptied(struct node *node, const struct view *before, const struct view *view)
+{
+    const uint32_t emptied = waits_count_emptied(before, view);
+    if (emptied > 0) {
+        log_event(&node->log, view_log_event(before, view, LOG_EVENT_DATA, LOG_WARNING),
+                  "%u slots begin empty%s: all copies with their last writes are lost", emptied,
+                  may_have_current_copies(before) ? ", less those that a refill had finished" : "");
+    }
+}
+
 void troubles_log(struct node *node, const struct view *before, const struct view *view)
 {
     if (before == NULL) {
@@ -95,11 +116,7 @@ void troubles_log(struct node *node, const struct view *before, const struct vie
         }
         log_last_copies(node, before, view, i);
     }
-    const uint32_t emptied = waits_count_emptied(before, view);
-    if (emptied > 0) {
-        log_event(&node->log, view_log_event(before, view, LOG_EVENT_DATA, LOG_WARNING),
-                  "%u slots begin empty: all copies with their last writes are lost", emptied);
-    }
+    log_emptied(node, before, view);
 }
 
 enum trouble_stage troubles_describe_own(struct node *node, char out[TROUBLE_TEXT_SIZE])

@@ -561,6 +561,68 @@ START_TEST(the_syncing_leader_takes_what_another_holder_has)
 }
 END_TEST
 
+/* ---- current copies ---- */
+
+/* The next view has the node with that status, and without its data. */
+static void lose(uint16_t node, enum node_status status, uint16_t level)
+{
+    struct view *next = fake_next(view);
+    next->level = level;
+    if (next->nodes[node].status == NODE_UP) {
+        next->nodes[node].last_up = view->epoch;
+    }
+    next->nodes[node].status = status;
+    next->nodes[node].lost = true;
+    fake_seal(next);
+    view_release(view);
+    view = next;
+}
+
+static const struct {
+    uint16_t source; /* node 0 is the new primary in any case */
+    uint16_t level;
+    bool has_view_between, misses_it; /* in which the source is still up */
+    char value;                       /* in the end */
+} lost_sources[] = {
+    {.source = 0, .level = 6, .value = '1'},
+    {.source = 1, .level = 6, .value = '1'},
+    {.source = 1, .level = 5},
+    {.source = 1, .level = 6, .has_view_between = true},
+    {.source = 0, .level = 6, .has_view_between = true, .misses_it = true},
+};
+
+START_TEST(a_confirmed_copy_counts_if_nobody_can_have_served_since)
+{
+    const uint16_t source = lost_sources[_i].source;
+    const uint16_t receiver = (uint16_t)(1 - source);
+    const uint16_t level = lost_sources[_i].level;
+    run(7);
+    lose(receiver, NODE_SYNCING, level);
+    for (uint16_t i = 0; i < 3; i++) {
+        begin(i, view, i == receiver);
+    }
+    run(7);
+    fake_write(&cluster, source, slot, 'a', '1');
+    fake_deliver_all(&cluster);
+    ck_assert(fake_copy(&cluster, receiver, slot)->confirmed);
+    if (lost_sources[_i].has_view_between) {
+        lose(receiver, NODE_SYNCING, level);
+        if (!lost_sources[_i].misses_it) {
+            begin(receiver, view, false);
+        }
+    }
+    lose(source, NODE_SYNCING, level);
+    for (uint16_t i = 0; i < 3; i++) {
+        begin(i, view, i == source || (i == receiver && lost_sources[_i].misses_it));
+    }
+    ck_assert_int_eq(fake_copy(&cluster, receiver, slot)->counts, lost_sources[_i].value != 0);
+    run(7);
+    ck_assert(copy_is_ready(fake_copy(&cluster, 0, slot)));
+    fake_expect_equal(&cluster, 0, 1, slot);
+    ck_assert_int_eq(cluster.nodes[0]->data[slot][0], lost_sources[_i].value);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("takeover");
@@ -582,6 +644,8 @@ int main(void)
     tcase_add_test(tcase, who_lacks_the_view_is_asked_less_and_less_often);
     tcase_add_test(tcase, strange_requests_are_refused);
     tcase_add_test(tcase, the_syncing_leader_takes_what_another_holder_has);
+    tcase_add_loop_test(tcase, a_confirmed_copy_counts_if_nobody_can_have_served_since, 0,
+                        sizeof(lost_sources) / sizeof(lost_sources[0]));
     suite_add_tcase(suite, tcase);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);
