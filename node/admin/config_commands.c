@@ -144,6 +144,13 @@ static int check_level(const struct node *node, struct bytes name, struct buf *r
     return TORC_EINVAL;
 }
 
+static void refuse_pair(struct call *call, struct bytes name, const struct buf *reason)
+{
+    reply_error(call->reply, "ERR CONFIG SET failed (possibly related to argument '%.*s') - %.*s",
+                reply_shown_size(name), name.data, (int)buf_size(reason),
+                reason->data == NULL ? "" : buf_head(reason));
+}
+
 /* Checks the pair at `index`, with `value` as its value. Otherwise replies with an error. */
 static bool check_pair(struct call *call, size_t index, struct bytes value,
                        struct persist_words *persist)
@@ -174,14 +181,12 @@ static bool check_pair(struct call *call, size_t index, struct bytes value,
                     reply_shown_size(name), name.data);
     } else if (status != TORC_OK) {
         if (status == TORC_EEXIST) {
-            buf_append_text(&reason, call_argument_is(call, index, "requirepass")
+            buf_append_text(&reason, call_argument_is(call, index, "requirepass") ||
+                                             call_argument_is(call, index, "last-copy-lost")
                                          ? "set it by a command of its own"
                                          : "can't set immutable config");
         }
-        reply_error(call->reply,
-                    "ERR CONFIG SET failed (possibly related to argument '%.*s') - %.*s",
-                    reply_shown_size(name), name.data, (int)buf_size(&reason),
-                    reason.data == NULL ? "" : buf_head(&reason));
+        refuse_pair(call, name, &reason);
     }
     buf_deinit(&reason);
     return status == TORC_OK;
@@ -386,6 +391,26 @@ static void set_pairs(struct call *call, struct config_pairs *pairs)
     }
 }
 
+/* The voters may refuse this option, so it cannot be set together with others. */
+static void set_last_copy_lost(struct call *call)
+{
+    const struct bytes name = call->argv[2];
+    const char *too_early = node_feature_error(
+        worker_node(call->worker), FEATURE_LAST_COPY_CHANGE,
+        "ERR last-copy-lost can be set once all nodes of the cluster run this release");
+    struct config_value value;
+    struct buf reason = {0};
+    if (config_option_parse(config_option_find(name), NULL, call->argv[3], &value, &reason) !=
+        TORC_OK) {
+        refuse_pair(call, name, &reason);
+    } else if (too_early != NULL) {
+        reply_error(call->reply, "%s", too_early);
+    } else {
+        persistence_set_keeps_older(call, value.number != 0);
+    }
+    buf_deinit(&reason);
+}
+
 void config_set_command(struct call *call)
 {
     if (call->argc % 2 != 0) {
@@ -394,6 +419,10 @@ void config_set_command(struct call *call)
     }
     if (call->argc == 4 && call_argument_is(call, 2, "requirepass")) {
         user_change_password(call);
+        return;
+    }
+    if (call->argc == 4 && call_argument_is(call, 2, "last-copy-lost")) {
+        set_last_copy_lost(call);
         return;
     }
     const size_t count = call->argc / 2 - 1;

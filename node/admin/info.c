@@ -15,6 +15,7 @@
 #include "node/control/commands/cluster_text.h"
 #include "node/control/control.h"
 #include "node/control/health/troubles.h"
+#include "node/control/slots/view_install.h"
 #include "node/core/helpers.h"
 #include "node/core/node.h"
 #include "node/core/peers.h"
@@ -38,6 +39,7 @@
 #include "node/sentinel/sentinel_commands.h"
 #include "node/tenants/tenants.h"
 #include "node/tracking/tracking.h"
+#include "ring/slot_set.h"
 #include "ring/view/naming.h"
 
 #include <stddef.h>
@@ -394,6 +396,22 @@ static size_t count_held_slots(struct node *node)
     return held;
 }
 
+/* A count would not do, because several nodes may have the same slot. The x keeps clients from
+ * reading the digits as a number. */
+static void write_current_slots(struct buf *out, struct node *node, const struct view *view)
+{
+    struct slot_set slots = {0};
+    view_add_current_slots(node, view, &slots);
+    if (slot_set_count(&slots) == 0) {
+        return;
+    }
+    buf_append_text(out, "current_slots_bitmap:x");
+    for (size_t i = 0; i < sizeof(slots.bits); i++) {
+        buf_append_format(out, "%02x", slots.bits[i]);
+    }
+    buf_append_text(out, "\r\n");
+}
+
 static void write_torc_view(struct buf *out, struct node *node)
 {
     struct cluster_summary summary = {0};
@@ -429,6 +447,7 @@ static void write_torc_view(struct buf *out, struct node *node)
         view != NULL && view->changing ? 1 : 0, summary.slots_assigned, summary.slots_primary,
         summary.slots_replica, summary.slots_below_copies, count_held_slots(node));
     lone_node_write_info(node, view, out);
+    write_current_slots(out, node, view);
     buf_append_format(out, "slow_node_copies_min:%u\r\n", troubles_copies_min(node, view));
     buf_append_format(out, "worker_overrun_steps:%lld\r\n",
                       (long long)atomic_load(&node->overrun_max));

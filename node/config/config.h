@@ -108,9 +108,10 @@ struct config {
     bool auto_rebalance;    /* gets its share of the slots when it joins; default yes */
     bool threads_given;     /* the operator has set --threads */
     bool memory_given;      /* the operator has set --memory: see config_machine.h */
-    bool keeps_older;       /* --last-copy-lost older; the cluster has its founder's value */
     bool persist_given;     /* the operator has set --persist */
     unsigned persist_asked; /* its enum persist_mode, which the node proposes to the cluster */
+    /* --last-copy-lost older; once the node has a view, the cluster's value. Any thread. */
+    _Atomic int keeps_older;
 
     uint16_t tls_port;        /* 0 = no TLS, and the next five are unused */
     uint16_t tls_direct_port; /* default tls_port + 1000 */

@@ -106,8 +106,12 @@ void cuts_driver_receive(struct persistence_driver *driver, size_t sender, struc
     if (cut_message_decode(content, &message) != TORC_OK) {
         return;
     }
-    cuts_advance(&driver->node->cuts, message.counter);
-    cut_progress_merge(&driver->cuts.progress, &message.progress);
+    if (mode_of(driver) != PERSIST_OFF) {
+        cuts_advance(&driver->node->cuts, message.counter);
+        cut_progress_merge(&driver->cuts.progress, &message.progress);
+    } else if (message.kind != CUT_POLL && message.kind != CUT_POLLED) {
+        return; /* without persistence, a poll still shows that all nodes have one view */
+    }
     if (message.epoch != driver->view->epoch || message.kind == CUT_PROGRESS) {
         return;
     }

@@ -71,16 +71,15 @@ static void take_messages(struct persistence_driver *driver, bool drops)
 {
     for (struct mail *mail = mailbox_take(&driver->messages); mail != NULL;) {
         struct disk_message *message = (struct disk_message *)mail;
-        const int sender = drops || mode_of(driver) == PERSIST_OFF
-                               ? -1
-                               : view_find(driver->view, &message->sender);
+        const int sender = drops ? -1 : view_find(driver->view, &message->sender);
+        const bool is_on = sender >= 0 && mode_of(driver) != PERSIST_OFF;
         const struct bytes content = {message->bytes + 1, message->size - 1};
         const uint8_t kind = (uint8_t)message->bytes[0];
         if (sender >= 0 && kind == MESSAGE_CUT) {
             cuts_driver_receive(driver, (size_t)sender, content);
-        } else if (sender >= 0 && kind == MESSAGE_CONDITION) {
+        } else if (is_on && kind == MESSAGE_CONDITION) {
             disk_health_receive(driver, (size_t)sender, content);
-        } else if (sender >= 0) {
+        } else if (is_on) {
             recovery_driver_receive(driver, (size_t)sender, kind, content);
         }
         mail = mail->next;
@@ -255,7 +254,7 @@ void persistence_install(struct persistence_driver *driver, const struct view *v
                      (driver->serves && slot_set_count(&driver->left_out) == 0);
     cuts_driver_follow_view(driver);
     recovery_driver_follow_view(driver);
-    if (atomic_load(&node->disk.is_used) || driver->wants_option) {
+    if (atomic_load(&node->disk.is_used) || driver->wants_option || driver->requests != NULL) {
         disk_wake_control(&node->disk);
     }
 }

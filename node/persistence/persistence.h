@@ -15,6 +15,7 @@
 #include <stdint.h>
 
 struct async_reply;
+struct call;
 struct copy_adapter;
 struct ev_loop;
 struct node;
@@ -140,5 +141,8 @@ uint64_t persistence_progress(struct node *node);
 /* Any thread, with FEATURE_PERSISTENCE. Changes the cluster's mode, and gives the reply when the
  * new promise holds. */
 void persistence_set_mode(struct node *node, enum persist_mode mode, struct async_reply *reply);
+/* For a handler, with FEATURE_LAST_COPY_CHANGE. Changes view.keeps_older, and replies when all
+ * nodes that are not down have that view. It works without persistence too. */
+void persistence_set_keeps_older(struct call *call, bool keeps_older);
 
 #endif

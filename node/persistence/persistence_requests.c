@@ -1,5 +1,6 @@
-/* SAVE, BGSAVE, BGREWRITEAOF, WAITAOF, LASTSAVE, CONFIG SET persist and TORC.RECOVER. A worker
- * posts the request, and the control thread replies when the disks have done what it asks for. */
+/* SAVE, BGSAVE, BGREWRITEAOF, WAITAOF, LASTSAVE, TORC.RECOVER, and CONFIG SET of persist and
+ * last-copy-lost. A worker posts the request, and the control thread replies when the disks or the
+ * voters have done what it asks for. */
 #include "base/error.h"
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
@@ -33,7 +34,8 @@ enum request_kind {
     REQUEST_WAIT,
     REQUEST_MODE,
     REQUEST_ACCEPT_LOSS,
-    REQUEST_KEEP_OLDER
+    REQUEST_KEEP_OLDER,
+    REQUEST_LAST_COPY_LOST
 };
 
 /* Times are of the monotonic clock; 0 = not set yet. */
@@ -45,6 +47,7 @@ struct persist_request {
     bool is_direct;          /* REQUEST_REWRITE: a cluster client sends the command to every node */
     enum persist_mode mode;  /* REQUEST_MODE */
     struct node_id node;     /* REQUEST_KEEP_OLDER */
+    bool keeps_older;        /* REQUEST_LAST_COPY_LOST */
     int64_t local, replicas; /* REQUEST_WAIT */
     uint64_t until_ms;       /* REQUEST_WAIT: the timeout; else see CONTACT_LIMIT_MS */
 
@@ -211,6 +214,23 @@ void persistence_set_mode(struct node *node, enum persist_mode mode, struct asyn
     *request = (struct persist_request){.reply = reply, .kind = REQUEST_MODE, .mode = mode};
     mailbox_post(&node->persistence->posted, &request->mail);
     disk_wake_control(&node->disk);
+}
+
+void persistence_set_keeps_older(struct call *call, bool keeps_older)
+{
+    const struct persist_request request = {.kind = REQUEST_LAST_COPY_LOST,
+                                            .keeps_older = keeps_older,
+                                            .until_ms = clock_monotonic_ms() + CONTACT_LIMIT_MS};
+    char who[SESSION_WHO_SIZE];
+    if (!post(call, request)) {
+        reply_error(
+            call->reply,
+            "ERR this command waits for the voters, which it cannot in a transaction or a script");
+        return;
+    }
+    log_own_event(&worker_node(call->worker)->log, LOG_EVENT_SETTING, LOG_INFO,
+                  "%s asks for last-copy-lost %s", session_who(call->session, who),
+                  keeps_older ? "older" : "empty");
 }
 
 /* ---- the control thread; each step returns true once it has replied ---- */
@@ -465,6 +485,28 @@ static bool step_keep_older(struct persistence_driver *driver, struct persist_re
            refuse(writer, "UNCERTAIN the node is not given up yet: most voters cannot be reached");
 }
 
+/* The poll also shows that a view which has the value already is not an old one. */
+static bool step_last_copy_lost(struct persistence_driver *driver, struct persist_request *request,
+                                struct reply_writer *writer, uint64_t now_ms)
+{
+    if (!waits_until(driver, request->until_ms, now_ms)) {
+        return refuse(
+            writer, "UNCERTAIN last-copy-lost may not have changed: some nodes cannot be reached");
+    }
+    if (driver->view->keeps_older == request->keeps_older) {
+        return cuts_driver_has_polled(driver, &request->poll, now_ms) && say(writer, "OK");
+    }
+    if (view_depends_on_keeps_older(driver->view)) {
+        return refuse(writer, "TRYAGAIN some slots have lost their last copy: last-copy-lost stays "
+                              "until they are served again");
+    }
+    request->poll = 0;
+    persistence_propose(driver,
+                        (struct persistence_proposal){PROPOSE_LAST_COPY_LOST, request->keeps_older},
+                        now_ms);
+    return false;
+}
+
 /* True if the client has gone, and the cluster has begun all that the client asked for. */
 static bool is_needless(const struct persist_request *request)
 {
@@ -483,6 +525,9 @@ static bool step(struct persistence_driver *driver, struct persist_request *requ
     }
     if (request->kind == REQUEST_MODE) {
         return step_mode(driver, request, writer, now_ms);
+    }
+    if (request->kind == REQUEST_LAST_COPY_LOST) {
+        return step_last_copy_lost(driver, request, writer, now_ms);
     }
     if (request->kind == REQUEST_WAIT) {
         return step_wait(driver, request, writer, now_ms);

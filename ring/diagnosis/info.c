@@ -153,6 +153,32 @@ void info_read(struct node_info *out, struct bytes text)
     out->oom_replies = info_or_zero(out->oom_replies);
 }
 
+static bool read_bitmap(struct bytes digits, struct slot_set *out)
+{
+    if (digits.size != 2 * sizeof(out->bits)) {
+        return false;
+    }
+    for (size_t i = 0; i < sizeof(out->bits); i++) {
+        const int high = text_hex_value(digits.data[2 * i]);
+        const int low = text_hex_value(digits.data[2 * i + 1]);
+        if (high < 0 || low < 0) {
+            return false;
+        }
+        out->bits[i] = (uint8_t)(high << 4 | low);
+    }
+    return true;
+}
+
+void info_add_current_slots(struct bytes text, struct slot_set *slots)
+{
+    for (struct bytes line; next_line(&text, &line);) {
+        struct slot_set told;
+        if (text_take_prefix(&line, "current_slots_bitmap:x") && read_bitmap(line, &told)) {
+            slot_set_join(slots, &told);
+        }
+    }
+}
+
 bool info_next_replica(struct bytes *text, struct replica_lag *out)
 {
     for (struct bytes line; next_line(text, &line);) {

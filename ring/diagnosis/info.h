@@ -7,6 +7,7 @@
 #include "base/bytes.h"
 #include "ring/node_id.h"
 #include "ring/settings/tenants.h"
+#include "ring/slot_set.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -87,6 +88,9 @@ static inline uint64_t info_or_zero(uint64_t number)
 /* Reads a reply to INFO. If the text is not such a reply, `answers` is false and all fields are
  * unknown. */
 void info_read(struct node_info *out, struct bytes text);
+
+/* Adds the slots of the field `current_slots_bitmap`. A malformed field adds none. */
+void info_add_current_slots(struct bytes text, struct slot_set *slots);
 
 /* One replica of the node that answered, and how many bytes it is behind. */
 struct replica_lag {

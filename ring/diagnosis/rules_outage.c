@@ -14,6 +14,21 @@ static bool has_keys_in_memory(const struct summary *summary, size_t index)
     return node->status == NODE_UP && summary->nodes[index].info.incarnation == node->incarnation;
 }
 
+/* What it costs to restart all nodes that do not answer. */
+static struct waits_restart cost_of_all_restarts(const struct summary *summary)
+{
+    bool restarts[NODES_MAX] = {false};
+    for (size_t i = 0; i < summary->view->node_count; i++) {
+        restarts[i] = !summary_runs(summary, i);
+    }
+    return waits_count_restart(summary->view, restarts, &summary->current_slots);
+}
+
+static uint32_t count_emptied(const struct view *view, struct waits_restart cost)
+{
+    return view->keeps_older ? cost.lost - cost.older : cost.lost;
+}
+
 static void lacks_majority(const struct summary *summary, struct findings *out)
 {
     const struct view *view = summary->view;
@@ -42,6 +57,13 @@ static void lacks_majority(const struct summary *summary, struct findings *out)
                      "Start all %zu nodes, with their state directories. See \"Too few nodes have "
                      "returned\" in docs/runbook.md",
                      absent_count_to_run(view));
+        return;
+    }
+    const uint32_t emptied = count_emptied(view, cost_of_all_restarts(summary));
+    if (emptied > 0) {
+        finding_step(finding,
+                     "A restart of all nodes that do not answer would empty up to %u slots. %s",
+                     emptied, out->rule->step);
     }
 }
 
@@ -88,6 +110,29 @@ static void advise_on_files(struct finding *finding, const struct summary *summa
     }
 }
 
+/* Appends what a restart of the node would cost, in whole sentences. */
+static void write_cost_of_restart(const struct summary *summary, size_t index, struct buf *text)
+{
+    const struct view *view = summary->view;
+    bool restarts[NODES_MAX] = {false};
+    restarts[index] = true;
+    const struct waits_restart cost = waits_count_restart(view, restarts, &summary->current_slots);
+    const uint32_t emptied = count_emptied(view, cost);
+    const uint32_t emptied_by_all = count_emptied(view, cost_of_all_restarts(summary));
+    buf_append_format(text, "Its restart would empty %u slots. ", emptied);
+    if (cost.older > 0 && view->keeps_older) {
+        buf_append_format(text, "%u slots would go back to older keys. ", cost.older);
+    } else if (cost.older > 0 && level_has(view->level, FEATURE_LAST_COPY_CHANGE)) {
+        buf_append_format(
+            text, "To keep older keys in %u of them, first send CONFIG SET last-copy-lost older. ",
+            cost.older);
+    }
+    if (emptied_by_all > emptied) {
+        buf_append_format(text, "A restart of all nodes that do not answer would empty %u slots. ",
+                          emptied_by_all);
+    }
+}
+
 static void is_awaited(const struct summary *summary, size_t index, struct findings *out)
 {
     const struct view_node *node = &summary->view->nodes[index];
@@ -103,7 +148,12 @@ static void is_awaited(const struct summary *summary, size_t index, struct findi
         advise_on_files(findings_add_wait(out, summary, index, slots, "the files of ", "is down"),
                         summary, index);
     } else {
-        findings_add_wait(out, summary, index, slots, "", "is down");
+        struct buf cost = {0};
+        write_cost_of_restart(summary, index, &cost);
+        out->failed = out->failed || cost.failed;
+        finding_step(findings_add_wait(out, summary, index, slots, "", "is down"), "%.*s%s",
+                     (int)buf_size(&cost), cost.failed ? "" : buf_head(&cost), out->rule->step);
+        buf_deinit(&cost);
     }
 }
 
@@ -226,7 +276,7 @@ const struct rule outage_rules[] = {
              "docs/runbook.md. Or go on with what is left"},
     {"awaited", SEVERITY_BLOCKING, .of_node = is_awaited,
      .step =
-         "If it still runs, do not stop it, but fix its network: its memory has their newest "
+         "If the node still runs, do not stop it, but fix its network: its memory has their newest "
          "copy. Otherwise start it again, or see \"A machine never returns\" in docs/runbook.md"},
     {"cost-of-forgetting", SEVERITY_BLOCKING, .of_node = costs_slots,
      .step = "No other node has files of them. To go on without their keys, send",

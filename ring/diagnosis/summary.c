@@ -195,6 +195,7 @@ void summary_read_info(struct summary *summary, size_t index, struct bytes info)
     summary->nodes[index].info = read;
     summary_note_awaited(summary, bytes_of(read.awaited_node), read.waiting_slots);
     read_tenants(summary, info);
+    info_add_current_slots(info, &summary->current_slots);
     advice_read(&summary->advice, info);
     advice_count(&summary->advice, &read);
     while (info_next_replica(&info, &replica)) {

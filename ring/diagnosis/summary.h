@@ -66,6 +66,7 @@ struct summary {
     struct advice advice;
     struct info_tenant tenants[TENANTS_MAX]; /* each as the node that sees it largest has told it */
     size_t tenant_count;
+    struct slot_set current_slots; /* not served, but a refill had finished them at some node */
 
     /* By summary_judge: sums over the nodes that answer, and what is wrong. */
     uint64_t keys;

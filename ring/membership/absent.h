@@ -51,6 +51,9 @@ bool absent_has_last_files(const struct view *view, size_t index);
  * also forgets when the lost nodes were last up, so the newest copies that are left count: see
  * view_last_holders. True if `next` has changed. */
 bool absent_keep_older(struct view *next, const struct persistence_proposal *proposal);
+/* True if the proposal asks for the other value of view.keeps_older, and the sealed view allows
+ * that. */
+bool absent_changes_rule(const struct view *view, const struct persistence_proposal *proposal);
 
 /* True if the node has begun to remove itself, but no ring change takes its slots yet. With
  * persistence it waits while the other nodes would have to evict keys. So if such a node stops,

@@ -113,6 +113,10 @@ struct view *membership_next(const struct membership_input *input)
     const bool may_persist = settled || persistence_is_on(&next->persistence);
     changed = changed || (may_persist && persistence_grant(&next->persistence, &input->persistence,
                                                            next->epoch + 1));
+    if (!changed && absent_changes_rule(input->view, &input->persistence)) {
+        next->keeps_older = !next->keeps_older;
+        changed = true;
+    }
     /* Owners change for one reason at a time: who leads is then known to whoever takes over. */
     if (!changed && input->view->changing) {
         changed = membership_continue_change(input, next);

@@ -1,5 +1,6 @@
 /* What is known of each node of the view, and whether another view is called for. */
 #include "base/error.h"
+#include "ring/membership/absent.h"
 #include "ring/quorum/quorum_internal.h"
 
 #include <stdlib.h>
@@ -367,7 +368,8 @@ static bool is_well(const struct quorum *quorum, const struct view_node *node)
 static bool changes_persistence(const struct quorum *quorum)
 {
     struct persistence next = quorum->view->persistence;
-    return persistence_grant(&next, &quorum->asked_persistence, quorum->view->epoch + 1);
+    return persistence_grant(&next, &quorum->asked_persistence, quorum->view->epoch + 1) ||
+           absent_changes_rule(quorum->view, &quorum->asked_persistence);
 }
 
 uint64_t quorum_calm_until_ms(const struct quorum *quorum)

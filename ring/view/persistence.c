@@ -41,7 +41,8 @@ bool persistence_grant(struct persistence *persistence, const struct persistence
     const bool is_on = persistence_is_on(persistence);
     switch ((enum persistence_proposal_kind)proposal->kind) {
     case PROPOSE_NOTHING:
-    case PROPOSE_KEEP_OLDER: return false;
+    case PROPOSE_KEEP_OLDER:
+    case PROPOSE_LAST_COPY_LOST: return false;
     case PROPOSE_MODE:
     case PROPOSE_PINNED_MODE:
         return set_mode(persistence, (uint8_t)proposal->value,
@@ -117,6 +118,7 @@ void persistence_proposal_read(struct reader *reader, struct persistence_proposa
     out->kind = read_u8(reader);
     out->value = read_u64(reader);
     const bool is_mode = out->kind == PROPOSE_MODE || out->kind == PROPOSE_PINNED_MODE;
-    reader->failed = reader->failed || out->kind > PROPOSE_KEEP_OLDER ||
+    reader->failed = reader->failed || out->kind > PROPOSE_LAST_COPY_LOST ||
+                     (out->kind == PROPOSE_LAST_COPY_LOST && out->value > 1) ||
                      (is_mode && out->value > PERSIST_ALWAYS);
 }

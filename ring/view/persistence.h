@@ -51,12 +51,13 @@ enum persistence_proposal_kind {
     PROPOSE_RECOVERY_AGAIN, /* all nodes lost their memory again during a recovery */
     PROPOSE_RECOVERY_ON,    /* likewise, but each slot served since then has a whole copy */
     PROPOSE_KEEP_OLDER,     /* give up view.nodes[value]: see absent_keep_older. Level 4 */
+    PROPOSE_LAST_COPY_LOST, /* set view.keeps_older to `value`: see absent_changes_rule. Level 6 */
 };
 
 /* A proposed change of struct persistence. It is valid only under the view in which it was made. */
 struct persistence_proposal {
     uint8_t kind;   /* enum persistence_proposal_kind */
-    uint64_t value; /* a mode, a cut, or the index of a node */
+    uint64_t value; /* a mode, a cut, the index of a node, or a flag */
 };
 
 /* The lowest value of a node's cut counter under the view of this epoch. So cuts of different views

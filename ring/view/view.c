@@ -490,7 +490,8 @@ static int leading_rank(const struct view_node *node)
 }
 
 /* Also those who are being removed tell by their last_up that others hold less. */
-size_t view_last_holders(const struct view *view, uint16_t slot, uint16_t out[COPIES_MAX])
+static size_t list_last_holders(const struct view *view, uint16_t slot, bool keeps_older,
+                                uint16_t out[COPIES_MAX])
 {
     struct places_ring ring = places_ring_of(view, slot);
     uint16_t nodes[2 * COPIES_MAX];
@@ -500,7 +501,7 @@ size_t view_last_holders(const struct view *view, uint16_t slot, uint16_t out[CO
     size_t count = 0;
     for (size_t i = 0; i < node_count; i++) {
         const struct view_node *node = &view->nodes[nodes[i]];
-        bool counts = node->last_up > last_up && !(view->keeps_older && node->lost);
+        bool counts = node->last_up > last_up && !(keeps_older && node->lost);
         last_up = counts ? node->last_up : last_up;
     }
     for (size_t i = 0; i < placed_count; i++) {
@@ -510,6 +511,25 @@ size_t view_last_holders(const struct view *view, uint16_t slot, uint16_t out[CO
         }
     }
     return count;
+}
+
+size_t view_last_holders(const struct view *view, uint16_t slot, uint16_t out[COPIES_MAX])
+{
+    return list_last_holders(view, slot, view->keeps_older, out);
+}
+
+bool view_depends_on_keeps_older(const struct view *view)
+{
+    for (uint32_t i = 0; i < SLOT_COUNT; i++) {
+        const uint16_t slot = (uint16_t)i;
+        uint16_t holders[COPIES_MAX];
+        if (!view_slot_is_served(view, slot) &&
+            list_last_holders(view, slot, false, holders) == 0 &&
+            list_last_holders(view, slot, true, holders) > 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 uint64_t view_slot_last_up(const struct view *view, uint16_t slot)

@@ -253,8 +253,9 @@ void view_set_slot_moved(struct view *view, uint16_t slot); /* before sealing */
  * was acknowledged, unless they are lost. No other node may lead. The first of them that is syncing
  * does, so that it can become up again; it does not serve, because only nodes that are up do. While
  * all of them are down, no node leads. If all of them are lost, the first node that is syncing
- * leads, and its copy begins empty. With view.keeps_older, nodes that are lost do not count: those
- * that went down last among the others hold the slot. It begins empty only if all are lost.
+ * leads. The slot then begins empty, unless a node has a current copy: see replication/copy.h. With
+ * view.keeps_older, nodes that are lost do not count: those that went down last among the others
+ * hold the slot.
  */
 size_t view_owners(const struct view *view, uint16_t slot, uint16_t out[COPIES_MAX]);
 /* The owners that should get reads: all but a replica that is set aside. */
@@ -283,6 +284,9 @@ static inline bool view_list_has(const uint16_t *nodes, size_t count, int node)
 /* Of a slot that no node that is up owns: the nodes, down or syncing, whose copies count. 0 = all
  * are lost, or there never were any. */
 size_t view_last_holders(const struct view *view, uint16_t slot, uint16_t out[COPIES_MAX]);
+/* True if some slot would have other last holders with the other value of keeps_older. That value
+ * must not change then, because a takeover may have acted on it. */
+bool view_depends_on_keeps_older(const struct view *view);
 /* The last epoch in which the slot had an owner that was up; UINT64_MAX if it has one now. */
 uint64_t view_slot_last_up(const struct view *view, uint16_t slot);
 static inline bool view_slot_is_served(const struct view *view, uint16_t slot)

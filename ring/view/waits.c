@@ -109,6 +109,41 @@ static size_t list_keepers(const struct view *view, uint16_t slot, uint16_t out[
                                                               : view_last_holders(view, slot, out);
 }
 
+static bool loses_all_keepers(const struct view *view, uint16_t slot, const bool *restarts)
+{
+    uint16_t keepers[COPIES_MAX];
+    const size_t count = list_keepers(view, slot, keepers);
+    bool all = count > 0;
+    for (size_t i = 0; i < count; i++) {
+        all = all && restarts[keepers[i]];
+    }
+    return all;
+}
+
+static bool keeps_older_copy(const struct view *view, uint16_t slot, const bool *restarts)
+{
+    uint16_t nodes[COPIES_MAX];
+    bool found = false;
+    for (size_t i = view_owners_placed(view, slot, nodes); i > 0; i--) {
+        const struct view_node *node = &view->nodes[nodes[i - 1]];
+        found = found || (!restarts[nodes[i - 1]] && !node->lost && node->last_up > 0);
+    }
+    return found;
+}
+
+struct waits_restart waits_count_restart(const struct view *view, const bool *restarts,
+                                         const struct slot_set *current)
+{
+    struct waits_restart cost = {0};
+    for (uint32_t slot = 0; slot < SLOT_COUNT && !persistence_is_on(&view->persistence); slot++) {
+        if (!slot_set_has(current, slot) && loses_all_keepers(view, (uint16_t)slot, restarts)) {
+            cost.lost++;
+            cost.older += keeps_older_copy(view, (uint16_t)slot, restarts);
+        }
+    }
+    return cost;
+}
+
 static bool is_emptied(const struct view *before, const struct view *view, uint16_t slot)
 {
     uint16_t had[COPIES_MAX];

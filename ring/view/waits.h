@@ -5,6 +5,7 @@
 #ifndef TORC_RING_WAITS_H
 #define TORC_RING_WAITS_H
 
+#include "ring/slot_set.h"
 #include "ring/view/view.h"
 
 #include <stdbool.h>
@@ -37,8 +38,19 @@ struct waits_loss {
 };
 struct waits_loss waits_count_loss(const struct view *view);
 
+/* Without persistence: what it costs if some nodes restart, and so lose their memory. */
+struct waits_restart {
+    uint32_t lost;  /* slots that lose all copies with their last writes */
+    uint32_t older; /* those of them of which another node has an older copy */
+};
+/* `restarts` has an element for each node. Other nodes have current copies of the slots in
+ * `current`: see replication/copy.h. */
+struct waits_restart waits_count_restart(const struct view *view, const bool *restarts,
+                                         const struct slot_set *current);
+
 /* The slots that had a copy with their last writes in the earlier view, and have none in `view`.
- * They begin empty. Each loss is counted by one pair of views only. */
+ * They begin empty, unless a node has a current copy. Each loss is counted by one pair of views
+ * only. */
 uint32_t waits_count_emptied(const struct view *before, const struct view *view);
 
 /* The node for which the most slots wait to be served; if there is none, the one for which the most

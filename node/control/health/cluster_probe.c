@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "node/control/health/peer_figures.h"
 #include "node/control/health/troubles.h"
+#include "node/control/slots/view_install.h"
 #include "node/control/thread/control_thread.h"
 #include "node/core/node.h"
 #include "node/flash/flash.h"
@@ -47,6 +48,7 @@ static void tell_own(const struct cluster_probe *probe, struct summary *summary,
     info->flash_failed = node->flash == NULL ? INFO_UNKNOWN : flash_failure(node) != NULL;
     info->tells_zone = true;
     memcpy(info->zone, node->config.zone, sizeof(info->zone));
+    view_add_current_slots(node, summary->view, &summary->current_slots);
     if (status.stage == RECOVERY_WAITING) {
         char id[NODE_ID_TEXT_SIZE];
         node_id_format(&status.awaited, id);

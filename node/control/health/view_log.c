@@ -76,6 +76,10 @@ void view_log(const struct log *log, const struct view *before, const struct vie
                   "longer join",
                   before->level, view->level);
     }
+    if (view->keeps_older != before->keeps_older) {
+        log_event(log, view_log_event(before, view, LOG_EVENT_SETTING, LOG_INFO),
+                  "last-copy-lost is now %s", view->keeps_older ? "older" : "empty");
+    }
     if (view->changing && view_ring_tag(view) != view_ring_tag(before)) {
         struct buf text = {0};
         describe_change(view, &text);

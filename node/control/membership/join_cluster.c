@@ -77,7 +77,7 @@ static struct view *found_cluster(struct joining *joining)
     view->copies = (uint8_t)atomic_load(&config->copies);
     view->lease_ms = config->lease_ms;
     view->databases = (uint16_t)atomic_load(&config->databases);
-    view->keeps_older = config->keeps_older;
+    view->keeps_older = atomic_load(&config->keeps_older);
     (void)persistence_grant(&view->persistence,
                             &(struct persistence_proposal){PROPOSE_MODE, config->persist_asked}, 1);
     view->voters[0] = node->id;
@@ -171,10 +171,10 @@ static bool fits(const struct joining *joining, const struct view *view,
                  "effect",
                  view->databases, databases);
     }
-    if (view->keeps_older != node->config.keeps_older) {
+    if (view->keeps_older != atomic_load(&node->config.keeps_older)) {
         log_info(&node->log,
-                 "the cluster goes by --last-copy-lost %s, as its founder has set; this node's own "
-                 "value has no effect",
+                 "the cluster goes by --last-copy-lost %s; this node's own value has no effect. To "
+                 "change it, use CONFIG SET",
                  view->keeps_older ? "older" : "empty");
     }
     if (view_was_removed(view, &node->id)) {

@@ -174,7 +174,7 @@ bool lone_node_is_outdated(const struct lone_node *lone, const struct view *reme
             remembered->copies != atomic_load(&config->copies) ||
             remembered->lease_ms != config->lease_ms ||
             remembered->databases != atomic_load(&config->databases) ||
-            remembered->keeps_older != config->keeps_older);
+            remembered->keeps_older != atomic_load(&config->keeps_older));
 }
 
 bool lone_node_note_answer(struct lone_node *lone, struct seed *seed, const redisReply *reply)

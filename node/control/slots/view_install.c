@@ -8,6 +8,7 @@
 #include "node/memory/slot_counts.h"
 #include "node/os/clock.h"
 #include "node/replicas/refills.h"
+#include "ring/slot_set.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -270,6 +271,7 @@ bool view_install(struct node *node, const struct copy_adapter *adapter, const s
     node->view = view_retain(view);
     atomic_store_explicit(&node->config.copies, view_least_copies(view), memory_order_relaxed);
     atomic_store_explicit(&node->config.databases, view->databases, memory_order_relaxed);
+    atomic_store_explicit(&node->config.keeps_older, view->keeps_older, memory_order_relaxed);
     atomic_store_explicit(&node->feature_level, view->level, memory_order_relaxed);
     atomic_store_explicit(&node->epoch, view->epoch, memory_order_release);
     pthread_mutex_unlock(&node->view_lock);
@@ -335,4 +337,20 @@ struct view_progress view_progress_look(struct node *node)
     uint64_t all[SLOT_COUNT / 64];
     memset(all, 0xff, sizeof(all));
     return view_progress_look_at(node, all);
+}
+
+void view_add_current_slots(struct node *node, const struct view *view, struct slot_set *slots)
+{
+    if (status_of(view, &node->id) != NODE_SYNCING || view->outage_epoch != view->epoch) {
+        return;
+    }
+    for (uint32_t i = 0; i < SLOT_COUNT; i++) {
+        struct slot *slot = &node->slots[i];
+        if (!view_slot_is_served(view, (uint16_t)i) && slot_try_lock(slot)) {
+            if (slot->copy.is_current) {
+                slot_set_put(slots, i, true);
+            }
+            slot_unlock(slot);
+        }
+    }
 }

@@ -44,4 +44,9 @@ struct view_progress view_progress_look(struct node *node);
  * node has no role in the present view, so that later calls are cheap in a large cluster. */
 struct view_progress view_progress_look_at(struct node *node, uint64_t slots[SLOT_COUNT / 64]);
 
+struct slot_set;
+/* Adds the slots that nobody serves by the view, and of which this node has a current copy (see
+ * replication/copy.h). `view` may be NULL. Any thread. */
+void view_add_current_slots(struct node *node, const struct view *view, struct slot_set *slots);
+
 #endif

@@ -1,5 +1,6 @@
 /* Which nodes a cluster waits for. */
 #include "ring/feature_level.h"
+#include "ring/membership/absent.h"
 #include "ring/view/waits.h"
 #include "tests/unit/ring/support/membership_rig.h"
 
@@ -160,6 +161,52 @@ START_TEST(no_slot_begins_empty_if_an_older_copy_is_kept)
 }
 END_TEST
 
+START_TEST(a_restart_costs_the_slots_of_which_no_other_copy_is_current)
+{
+    struct rig rig;
+    struct slot_set current = {0};
+    const bool last[] = {false, false, true};
+    const bool both[] = {false, true, true};
+    rig_init(&rig, 3);
+    const uint32_t shared = count_shared(rig.view);
+    ck_assert_uint_eq(waits_count_restart(rig.view, last, &current).lost, 0);
+    ck_assert_uint_eq(waits_count_restart(rig.view, both, &current).lost, shared);
+    (void)emptied_by(&rig, 1, NODE_SYNCING, false, false);
+    (void)emptied_by(&rig, 2, NODE_DOWN, false, false);
+    ck_assert_uint_eq(waits_count_restart(rig.view, last, &current).lost, shared);
+    ck_assert_uint_eq(waits_count_restart(rig.view, last, &current).older, shared);
+    ck_assert_uint_eq(waits_count_restart(rig.view, both, &current).older, 0);
+    uint16_t slot = 0;
+    while (view_slot_is_served(rig.view, slot)) {
+        slot++;
+    }
+    slot_set_put(&current, slot, true);
+    ck_assert_uint_eq(waits_count_restart(rig.view, last, &current).lost, shared - 1);
+    rig_deinit(&rig);
+}
+END_TEST
+
+START_TEST(last_copy_lost_may_change_until_a_last_copy_is_lost)
+{
+    const struct persistence_proposal older = {PROPOSE_LAST_COPY_LOST, true};
+    const struct persistence_proposal empty = {PROPOSE_LAST_COPY_LOST, false};
+    struct rig rig;
+    rig_init(&rig, 3);
+    CHANGE_VIEW(&rig, view->level = 5);
+    ck_assert(!absent_changes_rule(rig.view, &older));
+    CHANGE_VIEW(&rig, view->level = FEATURE_LEVEL);
+    ck_assert(!absent_changes_rule(rig.view, &empty));
+    (void)emptied_by(&rig, 1, NODE_SYNCING, false, false);
+    (void)emptied_by(&rig, 2, NODE_DOWN, false, false);
+    ck_assert(absent_changes_rule(rig.view, &older));
+    (void)emptied_by(&rig, 2, NODE_SYNCING, true, false);
+    ck_assert(!absent_changes_rule(rig.view, &older));
+    CHANGE_VIEW(&rig, view->keeps_older = true);
+    ck_assert(!absent_changes_rule(rig.view, &empty));
+    rig_deinit(&rig);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("waits");
@@ -168,6 +215,8 @@ int main(void)
     tcase_add_test(tcase, slots_begin_empty_at_a_node_that_stands_in);
     tcase_add_test(tcase, no_slot_begins_empty_if_its_nodes_restart_in_turn);
     tcase_add_test(tcase, no_slot_begins_empty_if_an_older_copy_is_kept);
+    tcase_add_test(tcase, a_restart_costs_the_slots_of_which_no_other_copy_is_current);
+    tcase_add_test(tcase, last_copy_lost_may_change_until_a_last_copy_is_lost);
     tcase_add_test(tcase, a_whole_cluster_waits_for_nobody);
     tcase_add_test(tcase, a_copy_lacks_while_a_node_is_down);
     tcase_add_test(tcase, slots_wait_for_the_node_that_went_down_last);

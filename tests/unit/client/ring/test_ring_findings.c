@@ -97,6 +97,7 @@ START_TEST(without_a_majority_that_comes_first_and_there_is_no_advice)
     ck_assert_ptr_eq(strstr(shown, "warning: no majority of the voters answers, only 1 of 3"),
                      shown);
     shown_expect(shown, "Do not stop or restart a node that still runs");
+    shown_expect(shown, "would empty up to");
     shown_expect(shown, "nodes 3 (1 up), voters 3 (1 up)");
     ck_assert_ptr_null(strstr(shown, "advice"));
     ck_assert_uint_eq(summary.slots_served, 0);

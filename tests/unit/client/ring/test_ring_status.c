@@ -144,6 +144,23 @@ START_TEST(says_how_many_slots_wait_for_a_node)
 }
 END_TEST
 
+START_TEST(takes_only_a_whole_bitmap_of_current_slots)
+{
+    static const char *const ends[] = {"80", "8", "800", "8g"};
+    struct buf field = {0};
+    struct slot_set slots = {0};
+    buf_append_text(&field, "current_slots_bitmap:x01");
+    for (size_t i = 2; i < sizeof(slots.bits); i++) {
+        buf_append_text(&field, "00");
+    }
+    buf_append_format(&field, "%s\r\n", ends[_i]);
+    info_add_current_slots(buf_bytes(&field), &slots);
+    ck_assert_uint_eq(slot_set_count(&slots), _i == 0 ? 2 : 0);
+    ck_assert_int_eq(slot_set_has(&slots, SLOT_COUNT - 1), _i == 0);
+    buf_deinit(&field);
+}
+END_TEST
+
 START_TEST(joins_the_advice_of_the_nodes)
 {
     begin(made_view(3, 3, 2, 0));
@@ -704,6 +721,7 @@ int main(void)
     tcase_add_test(tests, counts_a_healthy_cluster);
     tcase_add_test(tests, warns_of_a_node_that_is_down);
     tcase_add_test(tests, says_how_many_slots_wait_for_a_node);
+    tcase_add_loop_test(tests, takes_only_a_whole_bitmap_of_current_slots, 0, 4);
     tcase_add_test(tests, joins_the_advice_of_the_nodes);
     tcase_add_test(tests, warns_of_slots_without_owner);
     tcase_add_test(tests, warns_of_too_few_nodes_for_the_copies);
