@@ -103,6 +103,8 @@ const struct planted_fault planted_faults[] = {
     [FORMER_UNASKED] = {"former-unasked", "once-beside-groups"},
     [REPLY_FIRST] = {"reply-first", "overlapping-faults"},
     [OLDER_UNASKED] = {"older-unasked", "overlapping-faults"},
+    [CONFIRM_IGNORED] = {"confirm-ignored", "source-lost-in-a-refill"},
+    [CONFIRM_OUTLIVES] = {"confirm-outlives-a-missed-view", "source-lost-after-a-missed-view"},
     [FORGET_IGNORED] = {"forget-ignored", "forget-the-last-copy"},
     [VOTERS_SHRINK] = {"voters-shrink", "stop-orders-of-three"},
     [LAST_STOPS_APART] = {"last-stops-apart", "stop-orders-of-three"},
@@ -396,7 +398,11 @@ REPLACE(int, copy_install, struct copy *copy, const struct copy_host *host,
 {
     struct copy_host broken = *host;
     broken.break_forget_former = is_planted(FORMER_FORGOTTEN);
-    return __real_copy_install(copy, &broken, installed);
+    const bool outlives = is_planted(CONFIRM_OUTLIVES) && copy->is_current &&
+                          !view_slot_is_served(installed->view, copy->index);
+    const int result = __real_copy_install(copy, &broken, installed);
+    copy->is_current = (copy->is_current || outlives) && !is_planted(CONFIRM_IGNORED);
+    return result;
 }
 
 void __real_cuts_hear(struct cuts *cuts, uint64_t count);

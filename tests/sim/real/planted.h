@@ -81,6 +81,8 @@ enum {
     FORMER_UNASKED,     /* a write that is sent again asks the former slot of its key first */
     REPLY_FIRST,        /* a reply waits for the replicas that are in sync */
     OLDER_UNASKED,      /* a slot goes on from an older copy only with --last-copy-lost older */
+    CONFIRM_IGNORED,    /* a slot that a refill has finished survives the loss of its source */
+    CONFIRM_OUTLIVES,   /* a copy is no longer current once its node has missed a view */
     FORGET_IGNORED,     /* CLUSTER FORGET takes a node that is down out of the cluster */
     VOTERS_SHRINK,      /* with persistence, a node that lacks slots never becomes the only voter */
     LAST_STOPS_APART,   /* a node whose stop ends the majority says no goodbye */

@@ -23,6 +23,7 @@
 #include "tests/sim/real/items.h"
 #include "tests/sim/real/locks.h"
 #include "tests/sim/real/losses.h"
+#include "tests/sim/real/lost_sources.h"
 #include "tests/sim/real/lower_limits.h"
 #include "tests/sim/real/memory.h"
 #include "tests/sim/real/mixed_cache.h"
@@ -240,6 +241,9 @@ const struct script scripts[] = {
     {"once-delayed-on-its-way", with_three_nodes_and_no_fault, once_delayed_on_its_way},
     {"overlapping-faults", losses_set_up_overlapping_faults, losses_under_overlapping_faults},
     {"forget-the-last-copy", with_one_copy, losses_after_forget},
+    {"source-lost-in-a-refill", lost_sources_set_up, lost_sources_in_a_refill},
+    {"source-lost-after-a-missed-view", lost_sources_set_up_five_nodes,
+     lost_sources_after_a_missed_view},
     {"stop-orders-of-three", full_stops_set_up_three, full_stops_in_one_order},
     {"stop-orders-of-four", full_stops_set_up_four, full_stops_in_one_order},
     {"stop-orders-of-five", full_stops_set_up_five, full_stops_in_one_order},
