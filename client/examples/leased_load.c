@@ -31,31 +31,27 @@ static int read_price(struct torc *torc)
     return error;
 }
 
-/* After the database has changed. A load that has read the old price can no longer store it. */
-static int forget_price(struct torc *torc)
-{
-    return torc_invalidate(torc, torc_text("price:7"));
-}
-
 /* Returns an exit code. */
-static int connect_and(int (*work)(struct torc *), const char *seeds)
+static int finish(struct torc *torc, int error)
 {
-    const struct torc_options options = {.seeds = seeds};
-    struct torc *torc;
-    const int failed = torc_connect(&options, &torc) != 0 || work(torc) != 0;
-    if (failed) {
+    if (error != 0) {
         fprintf(stderr, "leased_load: %s\n", torc_error(torc));
     }
     torc_close(torc);
-    return failed;
+    return error != 0;
 }
 
 int main(int argc, char **argv)
 {
-    const char *seeds = argc > 1 ? argv[1] : "127.0.0.1:7001";
+    struct torc_options options = {.seeds = argc > 1 ? argv[1] : "127.0.0.1:7001"};
+    struct torc *torc;
+    const int error = torc_connect(&options, &torc);
+    if (error != 0) {
+        return finish(torc, error);
+    }
     for (int i = 0; i < PROCESSES; i++) {
         if (fork() == 0) {
-            return connect_and(read_price, seeds);
+            return finish(torc, read_price(torc));
         }
     }
     int served = 0;
@@ -63,5 +59,7 @@ int main(int argc, char **argv)
         served += status == 0;
     }
     printf("%d processes have the price\n", served);
-    return connect_and(forget_price, seeds);
+
+    /* Do this after the database has changed. A load of the old price can then not store it. */
+    return finish(torc, torc_invalidate(torc, torc_text("price:7")));
 }

@@ -87,6 +87,7 @@ static bool read_row(struct command_keys *row, const redisReply *reply)
     row->writes = has_flag(field[FIELD_FLAGS], "write");
     row->is_script = bytes_begin_with(bytes_of(row->name), BYTES_LITERAL("eval")) ||
                      bytes_begin_with(bytes_of(row->name), BYTES_LITERAL("fcall"));
+    row->names_database = strcmp(row->name, "move") == 0 || strcmp(row->name, "copy") == 0;
     row->merge = merge_of_command(row->name);
     read_specs(row, reply->elements > FIELD_KEY_SPECS ? field[FIELD_KEY_SPECS] : NULL);
     return row->first_key >= 0 && (row->first_key == 0 || row->key_step > 0);

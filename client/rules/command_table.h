@@ -28,6 +28,7 @@ struct command_keys {
     bool writes;
     bool is_script;       /* EVAL, EVALSHA, FCALL, or one of their _RO forms */
     bool has_hidden_keys; /* it may use keys that `specs` do not find: a script, or SORT */
+    bool names_database;  /* MOVE and COPY: they may write to another database */
     enum merge merge;
     size_t spec_count;
     struct key_spec specs[KEY_SPECS_MAX];

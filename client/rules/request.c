@@ -229,9 +229,10 @@ struct request_route request_route(const struct command_table *table,
     route.is_script = row->is_script;
     route.takes_id = (row->writes || row->is_script) && !row->readonly && !row->blocking;
     route.merge = row->merge;
-    /* A blocked XREAD must not get MOVED: its `$` would mean a later entry when it is sent again.
-     */
-    route.needs_client_port = row->has_hidden_keys || (route.blocking && route.readonly);
+    /* The direct port keeps a command in one slot of database 0. It also redirects a blocked XREAD,
+     * whose `$` would then mean a later entry. */
+    route.needs_client_port =
+        row->has_hidden_keys || row->names_database || (route.blocking && route.readonly);
     if (groups != NULL && strcmp(row->name, "spublish") == 0) {
         groups = NULL; /* a channel has a slot, but is no key */
     }

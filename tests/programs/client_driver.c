@@ -3,7 +3,7 @@
  * requests from standard input, and writes RESP replies. An error of the library is written as the
  * error reply "!CODE text".
  *
- *      client-driver SEEDS TIMEOUT_MS [near | replica | fallback] ...
+ *      client-driver SEEDS TIMEOUT_MS [near | replica | fallback | seed_only] ...
  *
  *      .batch FORM COUNT       sends the next COUNT requests in that form; a reply for each
  *      .script TEXT COUNT ...  a script object, with COUNT keys and then arguments
@@ -13,6 +13,7 @@
  *                              replies "called" when its loader runs. A lease of -1 is none
  *      .append COMMAND ...     in the function of .watch: adds to the transaction
  *      .return CODE [VALUE]    ends that function, or the loader, which serve requests until then
+ *      .fork                   a child replies "called", and serves requests until .return
  *      .get KEY, .invalidate KEY
  *
  * Any other request is a blocking command.
@@ -24,6 +25,8 @@
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 #define LOADED_TTL_MS 600000
 
@@ -282,6 +285,17 @@ static int run_load(struct torc *torc, const struct request *request, struct tor
     return torc_get_or_load_leased(torc, request->words[1], &options, (unsigned)lease_ms, value);
 }
 
+static void run_child(struct torc *torc)
+{
+    int status = -1;
+    if (fork() == 0) {
+        fputs("+called\r\n", stdout);
+        _exit(serve(torc, NULL, NULL));
+    }
+    (void)wait(&status);
+    printf(":%d\r\n", status);
+}
+
 static bool is(const struct request *request, const char *name, int argc_min)
 {
     return request->argc >= argc_min && strcmp(request->argv[0], name) == 0;
@@ -296,6 +310,8 @@ static void run(struct torc *torc, struct request *request, struct torc_pipeline
         run_script(torc, request);
     } else if (is(request, ".watch", 1)) {
         run_watch(torc, request);
+    } else if (is(request, ".fork", 1)) {
+        run_child(torc);
     } else if (is(request, ".load", 5)) {
         answer_value(torc, run_load(torc, request, &value), &value);
     } else if (is(request, ".get", 2)) {
@@ -343,18 +359,22 @@ int main(int argc, char **argv)
 {
     assert(argc >= 3);
     struct torc_options options = {.seeds = argv[1], .timeout_ms = atoi(argv[2])};
+    struct torc_security security = {0};
     for (int i = 3; i < argc; i++) {
         if (strcmp(argv[i], "near") == 0) {
             options.near_bytes = 1 << 20;
         } else if (strcmp(argv[i], "replica") == 0) {
             options.read_from = TORC_READ_REPLICA;
+        } else if (strcmp(argv[i], "seed_only") == 0) {
+            security.seed_only = 1;
         } else {
             assert(strcmp(argv[i], "fallback") == 0);
             options.fallback = fall_back;
         }
     }
     struct torc *torc;
-    (void)torc_connect(&options, &torc); /* after a failure, the first command tries again */
+    /* After a failure, the first command tries again. */
+    (void)torc_connect_secure(&options, &security, &torc);
     (void)serve(torc, NULL, NULL);
     torc_close(torc);
     return 0;

@@ -19,7 +19,7 @@ def load(lease_ms=LEASE, early_ms=0, absent_ttl_ms=0):
     return ".load", "k", lease_ms, early_ms, absent_ttl_ms
 
 
-@pytest.fixture(params=["torc", "redis"])
+@pytest.fixture(params=["torc", pytest.param("redis", marks=pytest.mark.long)])
 def port(request):
     """Of the key's owner. Debian's Redis has no SET IFEQ."""
     if request.param == "redis":

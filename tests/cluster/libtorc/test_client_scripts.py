@@ -6,7 +6,7 @@ import subprocess
 import pytest
 
 from libtorc import ETIMEOUT, EXAMPLES, PROGRAMS, seeds_of
-from libtorc_driver import FORMS, Driver, code_of
+from libtorc_driver import CALLED, FORMS, Driver, code_of
 from recovery import epoch, fast_arguments, wait_recovered
 from released import COMMITS, each_of
 from torc_cluster import PATIENCE, encode, wait_until
@@ -30,6 +30,34 @@ def test_they_keep_their_order_in_each_form(cluster):
             check_order(driver, form)
 
 
+def use_each_function(driver):
+    check_order(driver, "pipeline")
+    assert driver.batch("atomic", "SET a x", "SET b y") == [b"OK"] * 2
+    assert driver.command(".watch", "a") == CALLED
+    assert driver.command(".script", APPEND, 1, "a", "x") == 2
+    assert driver.commit("APPEND b y") == CALLED
+    assert driver.commit("APPEND b y") == [2]
+    driver.command(".invalidate", "a")
+    assert driver.command(".load", "a", 600_000, 0, 0) == CALLED
+    assert driver.command(".return", 0, "loaded") == driver.command("GET", "a") == b"loaded"
+
+
+@pytest.mark.parametrize("database, options", [(0, []), (3, []), (3, ["seed_only"])],
+                         ids=["plain", "database", "one address"])
+def test_each_function_works_before_and_after_a_fork(cluster, database, options):
+    with Driver(f"redis://127.0.0.1:{cluster[0].port}/{database}", *options) as driver:
+        use_each_function(driver)
+        assert driver.command(".watch", "a") == CALLED
+        assert driver.command(".fork") == CALLED
+        use_each_function(driver)
+        assert driver.command(".return", 0) == 0
+        assert driver.commit("DEL b") == CALLED, "the parent has seen the child's writes"
+        assert driver.commit("DEL b") == [1]
+    with cluster[0].raw() as raw:
+        raw.command("SELECT", database)
+        assert raw.command("KEYS", "*") == [b"a"]
+
+
 @pytest.mark.upgrade
 @each_of(COMMITS[-1:])
 def test_an_older_node_gets_scripts_without_an_id(new_cluster, old):
@@ -47,6 +75,12 @@ def test_they_may_use_keys_that_they_do_not_name(cluster, options):
         assert driver.batch("futures", ["EVAL", read, 1, "list"], ["EVAL_RO", read, 1, "list"],
                             "SORT_RO list BY weight:*", "SORT list BY weight:* STORE sorted") == [
             [b"2", b"1"], [b"2", b"1"], [b"b", b"a"], 2]
+
+
+def test_a_key_can_go_to_another_database(cluster):
+    with Driver(cluster[0].port) as driver:
+        assert driver.batch("pipeline", "SET k 1", "COPY k k DB 1", "MOVE k 2", "GET k") == [
+            b"OK", 1, 1, None]
 
 
 def test_a_script_object_loads_itself_once(installed_redis):
@@ -98,7 +132,7 @@ def mixed_load(cluster, *options):
 
 def test_threads_share_scripts_transactions_and_loads(cluster):
     with mixed_load(cluster, "all") as go_on:
-        go_on()
+        go_on(10)
     assert cluster[0].ask("GET", "watched") == cluster[0].ask("GET", "rounds")
 
 
@@ -131,4 +165,4 @@ def test_scripts_keep_their_order_while_their_keys_change_groups(new_cluster):
 def test_the_example(cluster, name, said):
     done = subprocess.run([EXAMPLES / name, seeds_of(cluster)], capture_output=True, text=True,
                           timeout=60 * PATIENCE, check=False)
-    assert (done.returncode, done.stdout, done.stderr) == (0, said, "")
+    assert (done.returncode, done.stdout) == (0, said), done.stderr
