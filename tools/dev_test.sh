@@ -34,6 +34,8 @@ SANITIZED_FEATURES='.*(transaction|watch|several_slots|script|function|pubsub|me
 SANITIZED_CLIENTS='any_key|bad_input|client|direct|lists|long_pipelines|round_trips|transport|trunks'
 SANITIZED_CLIENTS+='|paused_replica|unconfirmed_replies|unwritable_state'
 SANITIZED_FAULTS='node_faults|formation|once|replication'
+SANITIZED_LIBTORC=(tests/cluster/libtorc/test_client_{differential,every_command,loads,scripts,transactions}.py
+    tests/cluster/libtorc/test_client_{databases,fork,freeze,rotation}.py)
 # Features with threads of their own, or with state that all workers share. Their steady tests of the gate run under
 # both sanitizers, and so does the long test of flash's collector.
 THREADED_FOLDERS=(tests/cluster/flash tests/cluster/tenants)
@@ -194,7 +196,7 @@ threaded_units() {
 }
 
 build_tsan() {
-    build tsan torc-node torc-ring torc-bench tests/programs/all
+    build tsan torc-node torc-ring torc-bench tests/programs/all client/examples/all
     build_units tsan "$(threaded_units | tr / _)"
 }
 
@@ -240,6 +242,12 @@ run_nodes_under_asan() {
 # shellcheck disable=SC2046 # a list of files
 run_with_many_workers() {
     TORC_TEST_OPTIONS='--threads 16' run_steady nodes-16 release "$1" --gate $(cluster_files "$MANY_WORKERS")
+}
+
+# run_sanitized_libtorc PRESET: only the programs that use libtorc have the sanitizer, not the nodes.
+run_sanitized_libtorc() {
+    TORC_CLIENT_BUILD=$ROOT/$(build_dir "$1") JOBS=$FAILOVER_JOBS \
+        stage "libtorc-$1" run_pytest release "${SANITIZED_LIBTORC[@]}"
 }
 
 # Under TSan a view of 16384 slots takes each node a second. So few tests with nodes of their own run.
@@ -325,8 +333,10 @@ run_both_tiers() {
     FAILOVER_JOBS=$((CORES < 8 ? CORES : 8)) run_failover failover release "$ANY" "${PYTEST_FOLDERS[@]}"
     await_build debug
     run_nodes_under_asan
+    run_sanitized_libtorc debug
     await_build tsan
     run_nodes_under_tsan
+    run_sanitized_libtorc tsan
     await_build tiny
     run_with_newer_hiredis
     run_sanitized_units
