@@ -57,6 +57,15 @@ START_TEST(a_stream_is_waited_for_only_with_block)
 }
 END_TEST
 
+START_TEST(a_consumer_may_be_named_like_an_option)
+{
+    const struct bytes argv[] = {bytes_of("XREADGROUP"), bytes_of("GROUP"), bytes_of("block"),
+                                 bytes_of("streams"),    bytes_of("BLOCK"), bytes_of("7"),
+                                 bytes_of("STREAMS"),    bytes_of("k"),     bytes_of(">")};
+    ck_assert_uint_eq(blocking_deadline(argv, 9, 100), 107);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("client/blocking");
@@ -65,6 +74,7 @@ int main(void)
     tcase_add_test(tests, zero_is_for_ever);
     tcase_add_test(tests, what_is_no_number_the_server_refuses);
     tcase_add_test(tests, a_stream_is_waited_for_only_with_block);
+    tcase_add_test(tests, a_consumer_may_be_named_like_an_option);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);
