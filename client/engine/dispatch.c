@@ -317,6 +317,11 @@ void dispatch(struct torc *handle, struct call *call)
         discovery_start(handle);
         return;
     }
+    /* A reply may come before the send has returned. A retry would rewrite that send's prefix. */
+    if (TORC_UNLIKELY(call->pins > 0) && call->request_id != 0) {
+        outcome_postpone(handle, call);
+        return;
+    }
     if (call->awaits_topology) {
         engine_complete(handle, call);
         return;

@@ -378,6 +378,13 @@ void outcome_no_owner(struct torc *handle, struct call *call)
     retry_or_finish(handle, call);
 }
 
+void outcome_postpone(struct torc *handle, struct call *call)
+{
+    assert(call->retried);
+    call->redirected = false;
+    retry_or_finish(handle, call);
+}
+
 void outcome_breaker_open(struct torc *handle, struct call *call, const struct node *node)
 {
     want_view(handle, true);

@@ -14,6 +14,8 @@ void outcome_reply_received(struct torc *handle, struct connection *connection, 
 void outcome_connection_failed(struct torc *handle, struct connection *connection);
 /* The call's slot has no owner that is up. */
 void outcome_no_owner(struct torc *handle, struct call *call);
+/* A retry cannot be sent yet. */
+void outcome_postpone(struct torc *handle, struct call *call);
 /* The circuit breaker of the call's node is open. */
 void outcome_breaker_open(struct torc *handle, struct call *call, const struct node *node);
 /* The deadline of the call, or of its current attempt, has passed. */
