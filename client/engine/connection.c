@@ -451,6 +451,8 @@ void connection_flush(struct torc *handle, struct connection *connection)
         for (size_t i = 0; i < batch.call_count; i++) {
             call_unpin(batch.calls[i]);
         }
+        /* Also after a failure, or a write that was sent would be repeated as one that was not. */
+        note_sent(connection, size > 0 ? (size_t)size : 0);
         if (connection->failed) {
             break;
         }
@@ -459,7 +461,6 @@ void connection_flush(struct torc *handle, struct connection *connection)
             connection_fail(connection, explain_break(connection, number, text), text);
             break;
         }
-        note_sent(connection, size > 0 ? (size_t)size : 0);
         if ((size < 0 && number != EINTR) || (size >= 0 && (size_t)size < batch.size)) {
             connection->socket_full = true;
             connection->watches_writable = true;
