@@ -264,7 +264,7 @@ run_nodes_under_tsan() {
     run_failover failover-tsan tsan "$ANY" --gate $(cluster_files "$FAILOVERS")
 }
 
-# Where hiredis is that old no test so far had the newer redisReply. Another one is Debian's, by Debian's keys.
+# Where hiredis is that old no test so far had RESP3. Another one is Debian's, by Debian's keys.
 run_with_newer_hiredis() {
     [[ $(pkg-config --modversion hiredis) == 0.* && -e /usr/share/keyrings/debian-archive-keyring.gpg ]] ||
         return 0

@@ -3,7 +3,7 @@
 #
 # usage: newer_hiredis.sh FOLDER
 #
-# Debian 12 has hiredis 0.14, whose redisReply has no fields for RESP3: how libtorc fills them would be
+# Debian 12 has hiredis 0.14, whose reader knows no RESP3: what libtorc does where hiredis knows it would be
 # tested nowhere there. Only the static library is kept, so that programs find no other at run time;
 # FOLDER/pkgconfig is for PKG_CONFIG_PATH.
 set -euo pipefail

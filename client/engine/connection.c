@@ -65,7 +65,8 @@ void connection_close(struct connection *connection)
         connection->addresses = NULL;
         connection->address = NULL;
     }
-    reply_reader_deinit(&connection->reader);
+    reply_builder_destroy(connection->replies);
+    connection->replies = NULL;
     greeting_deinit(&connection->greeting);
     connection->state = CONNECTION_CLOSED;
     connection->failed = false;
@@ -86,14 +87,14 @@ void connection_abandon(struct connection *connection)
     }
     client_tls_abandon(connection->tls);
     if (connection->receiving) {
-        connection->reader = (struct reply_reader){0}; /* another thread was changing it */
+        connection->replies = NULL; /* another thread was changing it */
     }
     *connection = (struct connection){.node = connection->node,
                                       .fd = -1,
                                       .tls = connection->tls,
                                       .addresses = connection->addresses,
                                       .greeting = connection->greeting,
-                                      .reader = connection->reader};
+                                      .replies = connection->replies};
 }
 
 void connection_fail(struct connection *connection, int error, const char *text)
@@ -217,7 +218,9 @@ void connection_open(struct torc *handle, struct connection *connection)
     connection->sent_bytes = 0;
     connection->state = CONNECTION_RESOLVING;
     connection->connect_deadline_ms = clock_now_ms() + handle->options.connect_timeout_ms;
-    if (greeting_init(&connection->greeting, &handle->options, connection->node->use) != TORC_OK) {
+    connection->replies = reply_builder_create();
+    if (connection->replies == NULL ||
+        greeting_init(&connection->greeting, &handle->options, connection->node->use) != TORC_OK) {
         connection_fail(connection, TORC_ENOMEM, NULL);
         return;
     }
@@ -477,22 +480,21 @@ void connection_flush(struct torc *handle, struct connection *connection)
     connection->flushing = false;
 }
 
-static int read_once(struct connection *connection, bool waits, bool *more,
+static int read_once(struct torc *handle, struct connection *connection, bool waits, bool *more,
                      char text[CONNECTION_ERROR_SIZE])
 {
-    struct buf *in = &connection->reader.in;
-    if (buf_reserve(in, RECEIVE_SIZE) != TORC_OK) {
-        (void)snprintf(text, CONNECTION_ERROR_SIZE, "%s", torc_strerror(TORC_ENOMEM));
-        return TORC_ENOMEM;
-    }
+    char *bytes = handle->received;
     const ssize_t size =
         connection->tls == NULL
-            ? plain_socket_receive(connection->fd, buf_tail(in), RECEIVE_SIZE, waits)
-            : client_tls_receive(connection->tls, connection->fd, buf_tail(in), RECEIVE_SIZE);
+            ? plain_socket_receive(connection->fd, bytes, RECEIVE_SIZE, waits)
+            : client_tls_receive(connection->tls, connection->fd, bytes, RECEIVE_SIZE);
     if (size > 0) {
-        buf_commit(in, (size_t)size);
         *more = (size_t)size == RECEIVE_SIZE;
         connection->unparsed = true;
+        if (redisReaderFeed(connection->replies->reader, bytes, (size_t)size) != REDIS_OK) {
+            (void)snprintf(text, CONNECTION_ERROR_SIZE, "%s", torc_strerror(TORC_ENOMEM));
+            return TORC_ENOMEM;
+        }
         return TORC_OK;
     }
     if (size == 0) {
@@ -505,23 +507,24 @@ static int read_once(struct connection *connection, bool waits, bool *more,
     return TORC_OK;
 }
 
-int connection_receive(struct connection *connection, bool waits, redisReply **replies,
-                       size_t *count, bool *more, char text[CONNECTION_ERROR_SIZE])
+int connection_receive(struct torc *handle, struct connection *connection, bool waits,
+                       redisReply **replies, size_t *count, bool *more,
+                       char text[CONNECTION_ERROR_SIZE])
 {
     *count = 0;
     *more = false;
     if (!connection->unparsed) {
-        int result = read_once(connection, waits, more, text);
+        int result = read_once(handle, connection, waits, more, text);
         if (result != TORC_OK) {
             return result;
         }
     }
     while (connection->unparsed && *count < REPLIES_AT_ONCE) {
         redisReply *reply;
-        const int result = reply_reader_next(&connection->reader, &reply);
+        const int result = reply_builder_next(connection->replies, &reply);
         if (result != TORC_OK) {
-            (void)snprintf(text, CONNECTION_ERROR_SIZE, "unreadable reply: %s",
-                           torc_strerror(result));
+            (void)snprintf(text, CONNECTION_ERROR_SIZE, "unreadable reply: %.100s",
+                           connection->replies->reader->errstr);
             return result;
         }
         if (reply == NULL) {

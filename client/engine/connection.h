@@ -18,7 +18,7 @@
 #include "client/engine/node.h"
 #include "client/engine/resolver.h"
 #include "client/rules/limits.h"
-#include "client/rules/reply_reader.h"
+#include "client/rules/reply_builder.h"
 #include "client/secure/client_tls.h"
 
 #define CONNECTION_ERROR_SIZE 160
@@ -59,7 +59,7 @@ struct connection {
     char error_text[CONNECTION_ERROR_SIZE];
 
     /* used by the thread that receives */
-    struct reply_reader reader;
+    struct reply_builder *replies;
     bool unparsed; /* the reader may hold whole replies */
 };
 
@@ -94,7 +94,8 @@ void connection_flush(struct torc *handle, struct connection *connection);
  * and parses up to REPLIES_AT_ONCE replies, which the caller frees. *more: there may be more to
  * parse or read. 0, TORC_ECLOSED, TORC_ETLS, TORC_EPROTOCOL, TORC_ENOMEM, with the reason in text;
  * the replies that are returned are good in any case. `waits`: see plain_socket.h. */
-int connection_receive(struct connection *connection, bool waits, redisReply **replies,
-                       size_t *count, bool *more, char text[CONNECTION_ERROR_SIZE]) TORC_MUST_USE;
+int connection_receive(struct torc *handle, struct connection *connection, bool waits,
+                       redisReply **replies, size_t *count, bool *more,
+                       char text[CONNECTION_ERROR_SIZE]) TORC_MUST_USE;
 
 #endif

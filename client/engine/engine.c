@@ -373,7 +373,8 @@ static void receive(struct torc *handle, struct connection *connection, bool wai
     do {
         size_t count;
         handle_unlock(handle);
-        const int result = connection_receive(connection, waits, replies, &count, &more, text);
+        const int result =
+            connection_receive(handle, connection, waits, replies, &count, &more, text);
         waits = false;
         handle_lock(handle);
         if (count > 0) {

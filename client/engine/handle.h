@@ -100,6 +100,9 @@ struct torc {
     struct loads *loads;           /* of torc_get_or_load; has a lock of its own */
     struct near_cache *near_cache; /* NULL = none */
 
+    /* The leader receives into it. On the stack, each of its pages would be probed each time. */
+    char received[RECEIVE_SIZE];
+
     pthread_mutex_t lock;
     /* under the lock: everything below */
 

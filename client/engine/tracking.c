@@ -185,8 +185,11 @@ static void subscribe(struct torc *handle, struct tracking *tracking)
                                         DEDICATED_CONNECTIONS_MAX);
     tracking->state = TRACKING_SUBSCRIBING;
     tracking->redirected = true;
-    if (target == NULL ||
-        subscription_begin(handle, &tracking->push, argv, 2, REQUEST_NO_SLOT, target) != TORC_OK) {
+    if (handle->options.seed_only) {
+        /* A load balancer may lead the second connection to another server. */
+        tracking_stop(handle, tracking, NEAR_REFUSED_MS);
+    } else if (target == NULL || subscription_begin(handle, &tracking->push, argv, 2,
+                                                    REQUEST_NO_SLOT, target) != TORC_OK) {
         tracking_stop(handle, tracking, NEAR_RETRY_MS);
     }
 }
@@ -200,9 +203,6 @@ static void hello_answered(struct torc *handle, struct call *call)
     }
     if (call->reply->type == REDIS_REPLY_MAP) {
         request_tracking(handle, tracking);
-    } else if (handle->options.seed_only) {
-        /* A load balancer may lead a second connection to another server. */
-        tracking_stop(handle, tracking, NEAR_REFUSED_MS);
     } else {
         subscribe(handle, tracking);
     }
@@ -213,7 +213,11 @@ void tracking_start(struct torc *handle, struct tracking *tracking)
     const struct bytes argv[] = {BYTES_LITERAL("HELLO"), BYTES_LITERAL("3")};
     handle->callbacks.long_lived++;
     tracking->redirected = false;
-    continue_with(handle, tracking, TRACKING_HELLO, argv, 2, hello_answered);
+    if (HIREDIS_HAS_RESP3) {
+        continue_with(handle, tracking, TRACKING_HELLO, argv, 2, hello_answered);
+    } else {
+        subscribe(handle, tracking);
+    }
 }
 
 /* -------------------------------------------------------------------------------------- pings */

@@ -7,7 +7,8 @@
  *              there is none if the data connection speaks RESP3, which carries the reports too
  *
  *      OFF ──► HELLO ──the node speaks RESP3──► REQUESTED ──► ON
- *                └──it does not──► SUBSCRIBING ──►┘
+ *        │       └──it does not──► SUBSCRIBING ──►┘
+ *        └──hiredis has no RESP3──►┘
  *
  * The data connection is pinged first, then the push connection if there is one. When the last of
  * them has answered, every change made before the ping is known here. If either connection breaks,

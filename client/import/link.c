@@ -109,9 +109,9 @@ static int log_in(struct link *link, const struct credentials *credentials)
 int link_open(struct link *link, struct job *job, const struct endpoint *endpoint,
               const struct credentials *credentials)
 {
-    *link = (struct link){.job = job, .fd = -1};
+    *link = (struct link){.job = job, .fd = -1, .replies = reply_builder_create()};
     endpoint_format(endpoint, link->name);
-    int result = connect_socket(link, endpoint);
+    int result = link->replies == NULL ? job_fail_memory(job) : connect_socket(link, endpoint);
     if (result == TORC_OK && credentials->tls != NULL) {
         link->tls = client_tls_create(credentials->tls, link->fd, endpoint->host);
         result = link->tls == NULL ? job_fail_memory(job) : shake_hands(link);
@@ -126,7 +126,7 @@ void link_close(struct link *link)
     if (link->job != NULL && link->fd >= 0) {
         (void)close(link->fd);
     }
-    reply_reader_deinit(&link->reader);
+    reply_builder_destroy(link->replies);
     buf_deinit(&link->out);
     *link = (struct link){0};
 }
@@ -246,25 +246,33 @@ int link_receive(struct link *link, struct buf *out)
 /* *reply is NULL unless a whole reply has been received. */
 static int parse(struct link *link, redisReply **reply)
 {
-    const int result = reply_reader_next(&link->reader, reply);
+    const int result = reply_builder_next(link->replies, reply);
     return result == TORC_OK ? TORC_OK
-                             : job_fail(link->job, result, "cannot read a reply of %s: %s",
-                                        link->name, torc_strerror(result));
+                             : job_fail(link->job, TORC_EPROTOCOL, "cannot read a reply of %s: %s",
+                                        link->name, link->replies->reader->errstr);
+}
+
+/* Not inlined: link_take usually finds a buffered reply, and should not pay for probing this large
+ * stack frame. */
+__attribute__((noinline)) static int receive_reply(struct link *link, redisReply **reply)
+{
+    char received[RECEIVE_SIZE];
+    int result = TORC_OK;
+    for (size_t size = 1; result == TORC_OK && *reply == NULL && size > 0;) {
+        result = receive(link, received, &size);
+        if (size > 0) {
+            (void)redisReaderFeed(link->replies->reader, received,
+                                  size); /* parse reports a failure */
+            result = parse(link, reply);
+        }
+    }
+    return result;
 }
 
 int link_take(struct link *link, redisReply **reply)
 {
-    struct buf *in = &link->reader.in;
-    int result = parse(link, reply);
-    while (result == TORC_OK && *reply == NULL) {
-        const size_t size_before = buf_size(in);
-        result = link_receive(link, in);
-        if (result != TORC_OK || buf_size(in) == size_before) {
-            break;
-        }
-        result = parse(link, reply);
-    }
-    return result;
+    const int result = parse(link, reply);
+    return result == TORC_OK && *reply == NULL ? receive_reply(link, reply) : result;
 }
 
 struct pollfd link_events(const struct link *link)

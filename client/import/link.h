@@ -9,7 +9,7 @@
 #include "base/buf.h"
 #include "client/import/job.h"
 #include "client/rules/endpoint.h"
-#include "client/rules/reply_reader.h"
+#include "client/rules/reply_builder.h"
 #include "client/secure/credentials.h"
 
 #include <poll.h>
@@ -25,7 +25,7 @@ struct link {
     char name[ENDPOINT_TEXT_SIZE];
     int fd;
     struct client_tls *tls;
-    struct reply_reader reader;
+    struct reply_builder *replies;
     struct buf out;
     struct bytes borrowed; /* is sent after `out` */
     uint64_t heard_ms;     /* when a byte was last sent or received */

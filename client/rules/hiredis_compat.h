@@ -1,24 +1,23 @@
 /*
- * Differences between versions of hiredis. Before 1.0 (Debian 12) it has no names for the types of
- * RESP3, and redisReply lacks their fields. With the names defined here the rest of the library
- * compiles with either.
+ * Differences between versions of hiredis. From 1.0 on its reader understands RESP3; older ones
+ * (Debian 12) report RESP3 types as protocol errors. With the names defined here the rest of the
+ * library compiles with either.
  */
 #ifndef TORC_CLIENT_RULES_HIREDIS_COMPAT_H
 #define TORC_CLIENT_RULES_HIREDIS_COMPAT_H
 
 #include <hiredis/hiredis.h>
+#include <stddef.h>
 
 #if HIREDIS_MAJOR >= 1
 #define HIREDIS_HAS_RESP3 1
+typedef size_t hiredis_count; /* the number of elements that createArray gets */
 #else
 #define HIREDIS_HAS_RESP3 0
-#define REDIS_REPLY_DOUBLE 7
-#define REDIS_REPLY_BOOL 8
+typedef int hiredis_count;
+/* No reply has these types. */
 #define REDIS_REPLY_MAP 9
-#define REDIS_REPLY_SET 10
 #define REDIS_REPLY_PUSH 12
-#define REDIS_REPLY_BIGNUM 13
-#define REDIS_REPLY_VERB 14
 #endif
 
 #endif

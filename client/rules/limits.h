@@ -32,8 +32,9 @@
 #define VIEW_WATCH_MS 400       /* between questions while a call waits; it adds to a failover */
 #define VIEW_WATCH_SLOW_MS 5000 /* ... without epochs; Valkey Cluster fails over after 15 s */
 #define VIEW_WATCH_NODE_COUNT 3 /* that take turns; each costs a connection */
-#define KEEPALIVE_IDLE_S 15 /* of TCP; finds a connection that a restarted machine has forgotten   \
-                             */
+#define KEEPALIVE_IDLE_S                                                                           \
+    15 /* of TCP; finds a connection that a restarted machine has forgotten                        \
+        */
 #define CONNECTIONS_PER_NODE_MAX 16
 #define DEDICATED_CONNECTIONS_MAX 64 /* to one node, for commands that may wait at the server */
 #define NEAR_BYTES_MIN (64u * 1024)
@@ -74,9 +75,8 @@
                           */
 #define TIMER_GRAIN_MS 4 /* timers that are closer together than this run together */
 #define ERROR_TEXT_SIZE 512
-#define RECEIVE_SIZE (64u * 1024)              /* bytes of one recv */
-#define RECEIVE_KEPT_SIZE ((size_t)256 * 1024) /* a larger buffer is freed when it is empty */
-#define PIPELINE_WINDOW 8192 /* calls of a pipeline that are outstanding at one time ... */
+#define RECEIVE_SIZE (64u * 1024) /* bytes of one recv */
+#define PIPELINE_WINDOW 8192      /* calls of a pipeline that are outstanding at one time ... */
 #define PIPELINE_WINDOW_SIZE (16u * 1024 * 1024) /* ... and their bytes: enough for any network */
 #define ARGUMENTS_KEPT 4096 /* calls for which a pipeline keeps its memory when it is reset */
 #ifdef TORC_TINY_LIMITS

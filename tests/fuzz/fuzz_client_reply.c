@@ -7,7 +7,7 @@
 #include "client/rules/command_table.h"
 #include "client/rules/reply.h"
 #include "client/rules/reply_action.h"
-#include "client/rules/reply_reader.h"
+#include "client/rules/reply_builder.h"
 #include "torc/torc.h"
 
 #include <assert.h>
@@ -26,12 +26,17 @@ struct parsed {
 static struct parsed parse(const uint8_t *data, size_t size, size_t step)
 {
     struct parsed parsed = {.reply = NULL};
-    struct reply_reader reader = {0};
+    struct reply_builder *builder = reply_builder_create();
+    assert(builder != NULL);
     for (size_t at = 0; at < size && parsed.reply == NULL && !parsed.refused; at += step) {
-        buf_append(&reader.in, data + at, size - at < step ? size - at : step);
-        parsed.refused = reply_reader_next(&reader, &parsed.reply) != TORC_OK;
+        redisReply *reply = NULL;
+        size_t piece = size - at < step ? size - at : step;
+        int fed = redisReaderFeed(builder->reader, (const char *)data + at, piece);
+        assert(fed == REDIS_OK);
+        parsed.refused = reply_builder_next(builder, &reply) != TORC_OK;
+        parsed.reply = reply;
     }
-    reply_reader_deinit(&reader);
+    reply_builder_destroy(builder);
     return parsed;
 }
 

@@ -99,6 +99,16 @@ static void read_from_near_cache(void)
     }
 }
 
+static void read_without_near_cache(void)
+{
+    struct torc_near_stats stats;
+    struct torc_value value;
+    for (int i = 0; i < 20; i++) {
+        require(torc_get(torc, torc_text("near"), &value) == TORC_ENOTFOUND, "GET");
+    }
+    require(torc_near_stats(torc, &stats) == 0 && stats.hits == 0, "no near cache");
+}
+
 int main(int argc, char **argv)
 {
     static const struct option rows[] = {LOGIN_OPTION_ROWS, {0}};
@@ -120,7 +130,11 @@ int main(int argc, char **argv)
     require_reply(torc_command_with(torc, &of_replica, 2, (const char *[]){"STRLEN", "b"}, NULL),
                   REDIS_REPLY_INTEGER, "replica");
     subscribe();
-    read_from_near_cache();
+    if (!login.security.seed_only || HIREDIS_MAJOR >= 1) {
+        read_from_near_cache();
+    } else {
+        read_without_near_cache();
+    }
     torc_close(torc);
     printf("ok\n");
     return 0;

@@ -107,7 +107,7 @@ def test_with_seed_only_every_kind_of_connection_passes_the_load_balancer(cluste
         assert run(EVERY_CONNECTION, url(port, database), "seed-only") == (0, "ok\n")
         assert run(EXAMPLES / "one_address", url(port, database)) == (0, "visits is 1\n")
     traffic = b"".join(seen)
-    for command in (b"TORC.ONCE", b"DBSIZE", b"BLPOP", b"STRLEN", b"SUBSCRIBE", b"TRACKING", b"visits"):
+    for command in (b"TORC.ONCE", b"DBSIZE", b"BLPOP", b"STRLEN", b"SUBSCRIBE", b"near", b"visits"):
         assert b"\n%s\r" % command in traffic
 
 

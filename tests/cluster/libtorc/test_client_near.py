@@ -15,6 +15,9 @@ from other_servers import redis_cluster, redis_servers
 from seeds import generator
 from torc_cluster import PATIENCE, key_for, suspend, wait_until
 
+HIREDIS_HAS_RESP3 = not subprocess.run(["pkg-config", "--modversion", "hiredis"], stdout=subprocess.PIPE, text=True,
+                                       check=True).stdout.startswith("0.")
+
 
 def missing(reply):
     return error_code(reply) == ENOTFOUND
@@ -147,14 +150,15 @@ def test_a_silent_server_is_believed_for_a_while_only(tmp_path):
 def test_changes_have_a_connection_of_their_own_only_without_resp3(tmp_path, speaks_resp3):
     """The example notices a change, and a value that comes back is what it was, in either form."""
     arguments = () if speaks_resp3 else ("--rename-command", "HELLO", "")
+    in_band = HIREDIS_HAS_RESP3 and speaks_resp3
     with redis_servers(1, tmp_path, *arguments) as (ports, _), Near(f"127.0.0.1:{ports[0]}") as near:
         other = redis.Redis(port=ports[0], decode_responses=True)
         other.set("k", "1")
         near.wait_for_hits("k", "absent")
         clients = other.client_list()
         assert sum("t" in client["flags"] for client in clients) == 1  # tracks
-        assert sum(client["sub"] != "0" for client in clients) == (0 if speaks_resp3 else 1)
-        assert [client["resp"] for client in clients if "t" in client["flags"]] == ["3" if speaks_resp3 else "2"]
+        assert sum(client["sub"] != "0" for client in clients) == (0 if in_band else 1)
+        assert [client["resp"] for client in clients if "t" in client["flags"]] == ["3" if in_band else "2"]
         assert near.ask("HSET h f 1") == "(1)" and near.ask("HGETALL h") == "[f 1]"
         other.set("k", "2")
         wait_until(lambda: near.get("k") == "2", what="a change arrives")

@@ -6,6 +6,7 @@
 #include "base/error.h"
 #include "client/engine/clock.h"
 #include "client/engine/handle.h"
+#include "client/rules/hiredis_compat.h"
 #include "tests/unit/client/support/fake.h"
 #include "torc/torc.h"
 
@@ -19,6 +20,7 @@
 
 /* Changes are told over a connection of their own, or (RESP3) where the values come from. */
 enum form { REDIRECTED, IN_BAND, FORM_COUNT };
+#define FORMS (HIREDIS_HAS_RESP3 ? FORM_COUNT : IN_BAND)
 
 static struct fake server;
 static enum form form;
@@ -261,17 +263,17 @@ int main(void)
 {
     TCase *tests = tcase_create("near");
     tcase_set_timeout(tests, 60);
-    tcase_add_loop_test(tests, it_is_verified_while_its_node_answers, 0, FORM_COUNT);
-    tcase_add_loop_test(tests, it_is_not_believed_when_the_data_connection_is_silent, 0,
-                        FORM_COUNT);
+    tcase_add_loop_test(tests, it_is_verified_while_its_node_answers, 0, FORMS);
+    tcase_add_loop_test(tests, it_is_not_believed_when_the_data_connection_is_silent, 0, FORMS);
     tcase_add_loop_test(tests, it_is_not_believed_when_the_push_connection_is_silent, REDIRECTED,
                         REDIRECTED + 1);
-    tcase_add_loop_test(tests, it_has_the_connections_of_its_form, 0, FORM_COUNT);
-    tcase_add_loop_test(tests, who_calls_reads_beside_it_and_the_thread_when_nobody_does, 0,
-                        FORM_COUNT);
-    tcase_add_loop_test(tests, nothing_is_asked_while_nothing_is_read, 0, FORM_COUNT);
-    tcase_add_loop_test(tests, news_may_stand_between_replies, 0,
-                        2 * sizeof(all_news) / sizeof(all_news[0]));
+    tcase_add_loop_test(tests, it_has_the_connections_of_its_form, 0, FORMS);
+    tcase_add_loop_test(tests, who_calls_reads_beside_it_and_the_thread_when_nobody_does, 0, FORMS);
+    tcase_add_loop_test(tests, nothing_is_asked_while_nothing_is_read, 0, FORMS);
+    if (HIREDIS_HAS_RESP3) {
+        tcase_add_loop_test(tests, news_may_stand_between_replies, 0,
+                            2 * sizeof(all_news) / sizeof(all_news[0]));
+    }
     Suite *suite = suite_create("client/near_cache");
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);

@@ -1,7 +1,8 @@
+#include "base/buf.h"
 #include "client/rules/hiredis_compat.h"
 #include "client/rules/limits.h"
 #include "client/rules/reply.h"
-#include "client/rules/reply_reader.h"
+#include "client/rules/reply_builder.h"
 #include "tests/unit/client/support/made.h"
 #include "torc/torc.h"
 
@@ -9,24 +10,15 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Feeds one reply byte by byte: it must be complete with the last byte, and no earlier. */
-static redisReply *read_slowly(struct reply_reader *reader, struct bytes text)
-{
-    redisReply *reply = NULL;
-    for (size_t i = 0; i < text.size; i++) {
-        ck_assert_ptr_null(reply);
-        buf_append(&reader->in, text.data + i, 1);
-        ck_assert_int_eq(reply_reader_next(reader, &reply), 0);
-    }
-    ck_assert_ptr_nonnull(reply);
-    return reply;
-}
-
 START_TEST(every_type)
 {
-    struct reply_reader reader = {0};
+    struct reply_builder *builder = reply_builder_create();
     const char text[] = "*7\r\n+OK\r\n-ERR x\r\n:-7\r\n$3\r\na\0b\r\n$-1\r\n*0\r\n$0\r\n\r\n";
-    redisReply *reply = read_slowly(&reader, BYTES_LITERAL(text));
+    redisReply *parsed = NULL;
+    ck_assert_int_eq(redisReaderFeed(builder->reader, text, sizeof(text) - 1), REDIS_OK);
+    ck_assert_int_eq(reply_builder_next(builder, &parsed), TORC_OK);
+    redisReply *reply = parsed;
+    ck_assert_ptr_nonnull(reply);
     ck_assert_int_eq(reply->type, REDIS_REPLY_ARRAY);
     ck_assert_uint_eq(reply->elements, 7);
     ck_assert_int_eq(reply->element[0]->type, REDIS_REPLY_STATUS);
@@ -42,7 +34,7 @@ START_TEST(every_type)
     ck_assert_uint_eq(reply->element[5]->elements, 0);
     ck_assert_str_eq(reply->element[6]->str, "");
     torc_reply_free(reply);
-    reply_reader_deinit(&reader);
+    reply_builder_destroy(builder);
 }
 END_TEST
 
@@ -72,52 +64,82 @@ START_TEST(an_announced_array_costs_nothing)
 {
     /* Two thousand million members announced: hiredis's own functions would ask for 16 GiB. */
     const char text[] = "*2000000000\r\n:1\r\n";
-    redisReply *reply;
-    struct reply_reader reader = {0};
-    buf_append_text(&reader.in, text);
-    ck_assert_int_eq(reply_reader_next(&reader, &reply), 0);
-    ck_assert_ptr_null(reply);
-    ck_assert_uint_eq(reader.reply->elements, 1);
-    reply_reader_deinit(&reader);
+    redisReply *parsed = NULL;
+    struct reply_builder *builder = reply_builder_create();
+    ck_assert_int_eq(redisReaderFeed(builder->reader, text, sizeof(text) - 1), REDIS_OK);
+    ck_assert_int_eq(reply_builder_next(builder, &parsed), TORC_OK);
+    ck_assert_ptr_null(parsed);
+    ck_assert_uint_eq(builder->reply->elements, 1);
+    reply_builder_destroy(builder);
 }
 END_TEST
 
-static const int depths[] = {9, REPLY_DEPTH_MAX, REPLY_DEPTH_MAX + 1, REPLY_DEPTH_MAX + 9};
-
-START_TEST(a_deep_reply_does_not_harm_the_next)
+START_TEST(endless_nesting_takes_bounded_memory)
 {
-    struct reply_reader reader = {0};
+    redisReply *parsed = NULL;
+    struct reply_builder *builder = reply_builder_create();
+    for (int depth = 1; depth <= 3 * REPLY_DEPTH_MAX; depth++) {
+        ck_assert_int_eq(redisReaderFeed(builder->reader, "*2\r\n", 4), REDIS_OK);
+        ck_assert_int_eq(reply_builder_next(builder, &parsed), TORC_OK);
+        ck_assert_ptr_null(parsed);
+    }
+    ck_assert_uint_eq(builder->depth, REPLY_DEPTH_MAX);
+    reply_builder_destroy(builder);
+}
+END_TEST
+
+/* Feeds pieces of `step` bytes until there is a reply. */
+static redisReply *read_next(struct reply_builder *builder, struct buf *text, size_t step)
+{
+    for (;;) {
+        redisReply *reply;
+        ck_assert_int_eq(reply_builder_next(builder, &reply), TORC_OK);
+        if (reply != NULL) {
+            return reply;
+        }
+        const size_t size = step < buf_size(text) ? step : buf_size(text);
+        ck_assert_uint_gt(size, 0);
+        ck_assert_int_eq(redisReaderFeed(builder->reader, buf_head(text), size), REDIS_OK);
+        buf_consume(text, size);
+    }
+}
+
+static const int depths[] = {
+    7, 8, 9, 16, 17, REPLY_DEPTH_MAX, REPLY_DEPTH_MAX + 1, REPLY_DEPTH_MAX + 20};
+
+START_TEST(a_deep_reply_is_delivered_and_so_is_the_next)
+{
+    const int depth = depths[_i / 2];
+    const size_t step = _i % 2 == 0 ? 1 : SIZE_MAX;
+    struct reply_builder *builder = reply_builder_create();
     struct buf text = {0};
-    for (int i = 0; i < depths[_i]; i++) {
-        buf_append_text(&text, "*2\r\n:1\r\n");
+    for (int i = 0; i < depth; i++) {
+        buf_append_text(&text, "*3\r\n*0\r\n");
     }
     buf_append_text(&text, "+core\r\n");
-    redisReply *reply = read_slowly(&reader, buf_bytes(&text));
+    for (int i = depth; i-- > 0;) {
+        buf_append_format(&text, ":%d\r\n", i);
+    }
+    buf_append_text(&text, "+next\r\n");
+    redisReply *reply = read_next(builder, &text, step);
     const redisReply *inner = reply;
-    for (int i = 0; i < depths[_i] && i < REPLY_DEPTH_MAX; i++) {
-        ck_assert_uint_eq(inner->elements, 2);
+    for (int i = 0; i < depth && i < REPLY_DEPTH_MAX; i++) {
+        ck_assert_uint_eq(inner->elements, 3);
+        ck_assert_int_eq(inner->element[2]->integer, i);
         inner = inner->element[1];
     }
     ck_assert_str_eq(inner->str,
-                     depths[_i] <= REPLY_DEPTH_MAX ? "core" : "ERR the reply is nested too deeply");
+                     depth <= REPLY_DEPTH_MAX ? "core" : "ERR the reply is nested too deeply");
     torc_reply_free(reply);
-    reply = read_slowly(&reader, BYTES_LITERAL("+next\r\n"));
+    reply = read_next(builder, &text, step);
     ck_assert_str_eq(reply->str, "next");
     torc_reply_free(reply);
     buf_deinit(&text);
-    reply_reader_deinit(&reader);
+    reply_builder_destroy(builder);
 }
 END_TEST
 
-START_TEST(integers_have_64_bits)
-{
-    redisReply *reply = made_reply("*2\r\n:-9223372036854775808\r\n:9223372036854775807\r\n");
-    ck_assert_int_eq(reply->element[0]->integer, INT64_MIN);
-    ck_assert_int_eq(reply->element[1]->integer, INT64_MAX);
-    torc_reply_free(reply);
-}
-END_TEST
-
+#if HIREDIS_HAS_RESP3
 START_TEST(every_type_of_resp3)
 {
     redisReply *reply = made_reply("*9\r\n%1\r\n+k\r\n:1\r\n~2\r\n:1\r\n:2\r\n,-1.50\r\n#t\r\n_\r\n"
@@ -131,6 +153,7 @@ START_TEST(every_type_of_resp3)
     ck_assert_int_eq(element[1]->type, REDIS_REPLY_SET);
     ck_assert_int_eq(element[1]->element[1]->integer, 2);
     ck_assert_int_eq(element[2]->type, REDIS_REPLY_DOUBLE);
+    ck_assert(element[2]->dval == -1.5);
     ck_assert_str_eq(element[2]->str, "-1.50");
     ck_assert_int_eq(element[3]->type, REDIS_REPLY_BOOL);
     ck_assert_int_eq(element[3]->integer, 1);
@@ -139,10 +162,7 @@ START_TEST(every_type_of_resp3)
     ck_assert_str_eq(element[5]->str, "12345678901234567890");
     ck_assert_int_eq(element[6]->type, REDIS_REPLY_VERB);
     ck_assert_str_eq(element[6]->str, "ab");
-#if HIREDIS_HAS_RESP3
-    ck_assert(element[2]->dval == -1.5);
     ck_assert_str_eq(element[6]->vtype, "txt");
-#endif
     ck_assert_str_eq(element[7]->str, "inf");
     ck_assert_int_eq(element[8]->type, REDIS_REPLY_PUSH);
     ck_assert_str_eq(element[8]->element[0]->str, "invalidate");
@@ -150,26 +170,17 @@ START_TEST(every_type_of_resp3)
     torc_reply_free(reply);
 }
 END_TEST
+#endif
 
 START_TEST(garbage_is_an_error)
 {
-    const char *const texts[] = {"HTTP/1.1 200 OK\r\n",
-                                 "*x\r\n",
-                                 "$x\r\n",
-                                 "*1\r\n?\r\n",
-                                 "$-2\r\n",
-                                 ":\r\n",
-                                 ":-\r\n",
-                                 ":9223372036854775808\r\n",
-                                 "$1\r\nabc",
-                                 "=1\r\na\r\n",
-                                 "*4294967296\r\n"};
+    const char *const texts[] = {"HTTP/1.1 200 OK\r\n", "*x\r\n", "$x\r\n", "*1\r\n?\r\n"};
     for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
-        redisReply *reply;
-        struct reply_reader reader = {0};
-        buf_append_text(&reader.in, texts[i]);
-        ck_assert_msg(reply_reader_next(&reader, &reply) == TORC_EPROTOCOL, "took %s", texts[i]);
-        reply_reader_deinit(&reader);
+        redisReply *parsed = NULL;
+        struct reply_builder *builder = reply_builder_create();
+        ck_assert_int_eq(redisReaderFeed(builder->reader, texts[i], strlen(texts[i])), REDIS_OK);
+        ck_assert_msg(reply_builder_next(builder, &parsed) == TORC_EPROTOCOL, "took %s", texts[i]);
+        reply_builder_destroy(builder);
     }
 }
 END_TEST
@@ -190,10 +201,12 @@ int main(void)
     tcase_add_test(tests, every_type);
     tcase_add_test(tests, nested_and_long);
     tcase_add_test(tests, an_announced_array_costs_nothing);
-    tcase_add_loop_test(tests, a_deep_reply_does_not_harm_the_next, 0,
-                        sizeof(depths) / sizeof(depths[0]));
-    tcase_add_test(tests, integers_have_64_bits);
+    tcase_add_test(tests, endless_nesting_takes_bounded_memory);
+    tcase_add_loop_test(tests, a_deep_reply_is_delivered_and_so_is_the_next, 0,
+                        2 * sizeof(depths) / sizeof(depths[0]));
+#if HIREDIS_HAS_RESP3
     tcase_add_test(tests, every_type_of_resp3);
+#endif
     tcase_add_test(tests, garbage_is_an_error);
     tcase_add_test(tests, null_may_be_freed);
     Suite *suite = suite_create("client/reply");

@@ -1,6 +1,7 @@
 #include "tests/unit/client/support/made.h"
 
-#include "client/rules/reply_reader.h"
+#include "base/error.h"
+#include "client/rules/reply_builder.h"
 
 #include <check.h>
 #include <stdio.h>
@@ -52,11 +53,12 @@ struct view *made_view_of_cluster(uint8_t cluster, uint64_t epoch)
 
 redisReply *made_reply(const char *text)
 {
-    redisReply *reply;
-    struct reply_reader reader = {0};
-    buf_append_text(&reader.in, text);
-    ck_assert_int_eq(reply_reader_next(&reader, &reply), 0);
+    redisReply *reply = NULL;
+    struct reply_builder *builder = reply_builder_create();
+    ck_assert_ptr_nonnull(builder);
+    ck_assert_int_eq(redisReaderFeed(builder->reader, text, strlen(text)), REDIS_OK);
+    ck_assert_int_eq(reply_builder_next(builder, &reply), TORC_OK);
     ck_assert_ptr_nonnull(reply);
-    reply_reader_deinit(&reader);
+    reply_builder_destroy(builder);
     return reply;
 }
