@@ -19,7 +19,6 @@ HOT_KEYS = 200
 HOT_SHARE = 0.2  # of the reads
 UNREAD_PREFIX = f"{PREFIX}unread:"
 LARGE_BYTES = 1_500_000
-LARGE_SHARE = 0.003  # of the unread writes
 READS_PER_UNREAD_WRITE = CHURN_BATCH
 FULL_EVICTIONS = 2000  # after so many, the cluster is full and has its usual mix of keys
 
@@ -54,8 +53,6 @@ class Application(Cache):
     def unread_write(self) -> tuple[object, ...]:
         number = next(self.unread_numbers)
         key = f"{UNREAD_PREFIX}{number}"
-        if self.rng.random() < LARGE_SHARE:
-            return "SET", key, self.noise(LARGE_BYTES)
         members = [self.noise(100) for _ in range(self.rng.randrange(1, 40))]
         pairs = [word for pair in enumerate(members) for word in pair]
         return self.rng.choice([("HSET", key, *pairs), ("ZADD", key, *pairs), ("SADD", key, *members),
@@ -80,9 +77,16 @@ class Application(Cache):
                         self.errors["a wrong value"] += 1
                 self.pipeline(raw, writes)
 
+    def write_large_value(self) -> None:
+        key = f"{UNREAD_PREFIX}{next(self.unread_numbers)}"
+        with self.rng.choice(self.cluster.nodes).raw(limit=30) as raw:
+            self.pipeline(raw, [("SET", key, self.noise(LARGE_BYTES))])
+
     def fill(self) -> None:
+        """Large values come only here. During an event, their own evictions would blur the count."""
         before = self.evicted()
         for _ in range(self.keys // FILL_BATCH):
+            self.write_large_value()
             self.write(self.cluster.nodes, FILL_BATCH)
             if self.evicted() - before >= FULL_EVICTIONS:
                 return
