@@ -27,11 +27,11 @@ def count_down(cluster, node):
 
 
 def crash_in_a_refill(cluster):
-    """Node 2 restarts, and gets some slots from node 1. All keys change from "old" to "new". Node 1 crashes.
+    """Node 2 restarts, and gets some slots from node 1. All keys change to "new". Node 1 crashes.
 
     Returns the keys of the slots that node 1 had finished, and those of its other slots for node 2."""
     third, source, receiver = cluster.nodes
-    third.client().mset(dict.fromkeys(KEYS, "old"))
+    third.client().mset(dict.fromkeys(KEYS, 300 * "old"))
     shared = {slot for slot, keys in enumerate(keys_by_slot(third)) if keys == 0}
 
     def counter(name):
@@ -40,7 +40,7 @@ def crash_in_a_refill(cluster):
     def arrived():
         return {slot for slot, keys in enumerate(keys_by_slot(receiver)) if keys} & shared
 
-    source.ask("CONFIG", "SET", "migration-rate", 30_000)
+    source.ask("CONFIG", "SET", "migration-rate", 300_000)  # a whole refill would take 20 s
     sent = counter("migration_keys_sent")
     receiver.kill_process()
     receiver.start().wait_answers()
