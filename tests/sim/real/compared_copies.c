@@ -1,6 +1,7 @@
 #include "tests/sim/real/compared_copies.h"
 
 #include "node/core/node.h"
+#include "node/replicas/copy_adapter.h"
 #include "node/store/keys/merge.h"
 #include "node/store/keys/on_flash.h"
 #include "node/store/keys/places.h"
@@ -22,6 +23,7 @@ struct state {
 };
 
 static struct state *sent[SLOT_COUNT]; /* the newest first */
+static bool was_miscounted[SLOT_COUNT];
 static bool is_forced;
 static double lost_share;
 static unsigned checked;
@@ -128,21 +130,54 @@ static void check_end(const struct slot *slot, const struct op *end)
 enum copy_verdict __real_copy_receive(struct copy *copy, const struct copy_host *host,
                                       const struct op *op, uint16_t sender, uint64_t generation,
                                       uint64_t own_epoch);
+
+/* An end with a wrong number of keys must leave the old copy as it was. */
+static enum copy_verdict receive_miscounted(struct copy *copy, const struct copy_host *host,
+                                            struct op end, uint16_t sender, uint64_t generation)
+{
+    const struct slot *slot = &host_self()->node->slots[end.slot];
+    const struct state before = state_of(slot);
+    const uint64_t key_count = UINT32_MAX;
+    end.payload = (struct bytes){(const char *)&key_count, sizeof(key_count)};
+    was_miscounted[end.slot] = true;
+    const enum copy_verdict verdict =
+        __real_copy_receive(copy, host, &end, sender, generation, copy->epoch);
+    if (verdict == COPY_APPLIED || (!before.is_unknown && state_of(slot).digest != before.digest)) {
+        fail("copies", "an end with a wrong number of keys has changed slot %u", end.slot);
+    }
+    return verdict;
+}
+
 REPLACE(enum copy_verdict, copy_receive, struct copy *copy, const struct copy_host *host,
         const struct op *op, uint16_t sender, uint64_t generation, uint64_t own_epoch)
 {
     const struct slot *slot = &host_self()->node->slots[op->slot];
+    const struct copy_adapter *adapter = host->context;
+    if (op->kind == OP_REFILL_END && op->payload.size > 0 && adapter->may_defer && lost_share > 0 &&
+        chance(lost_share)) {
+        return receive_miscounted(copy, host, *op, sender, generation);
+    }
     const bool keeps_keys = op->kind == OP_REFILL_END && !copy->attached &&
                             (op->payload.size > 0 || (op->flags & OP_FLAG_KEEP) != 0);
     const enum copy_verdict verdict =
         __real_copy_receive(copy, host, op, sender, generation, own_epoch);
-    if (slot->merge_has_failed && !scenario.allocations_fail) {
+    if (slot->merge_has_failed && !was_miscounted[op->slot] && !scenario.allocations_fail) {
         fail("copies", "the keys of slot %u do not add up at %s", op->slot, host_self()->name);
     }
     if (keeps_keys && verdict == COPY_APPLIED) {
         check_end(slot, op);
     }
     return verdict;
+}
+
+/* Without its hash, a value that the collector has moved would be sent again. */
+void __real_object_set_stub(struct object *object, struct stub stub);
+REPLACE(void, object_set_stub, struct object *object, struct stub stub)
+{
+    if (stub.hash != object_stub(object).hash) {
+        fail("copies", "a stub has lost its hash");
+    }
+    __real_object_set_stub(object, stub);
 }
 
 /* ---- faults ---- */

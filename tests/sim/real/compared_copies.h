@@ -6,7 +6,8 @@
 #ifndef TORC_TESTS_SIM_REAL_COMPARED_COPIES_H
 #define TORC_TESTS_SIM_REAL_COMPARED_COPIES_H
 
-/* For this run: no copy catches up from a history, and so many of the answers get lost. */
+/* For this run: no copy catches up from a history, and this share of the answers gets lost. The
+ * same share of the ends has a wrong number of keys. */
 void compared_copies_force(double lost_answers);
 /* How many compared refills have been checked. */
 unsigned compared_copies_count(void);
