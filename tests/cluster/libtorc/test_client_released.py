@@ -46,7 +46,8 @@ def facts_of(header):
 def test_released_structs_constants_and_functions_are_unchanged(source, tmp_path):
     header = run("cc", "-E", "-P", *includes(source), source / "client/include/torc/torc.h")
     facts = list(facts_of(header))
-    functions = re.findall(r'^(?:__attribute__\(\(visibility|typedef \w+ \*?torc_)[^;]*;', header, re.MULTILINE)
+    functions = re.findall(r'^(?:__attribute__\(\(visibility|typedef \w+ \*?torc_)[^;]*;', header,
+                           re.MULTILINE)
     assert len(facts) > 150 and len(functions) > 60
     # The compiler refuses a second declaration of another type.
     program = "\n".join(["#include <stdio.h>", "#include <torc/torc.h>", *functions, "int main(void) {",
@@ -63,14 +64,14 @@ def test_released_structs_constants_and_functions_are_unchanged(source, tmp_path
 @pytest.mark.slow
 @pytest.mark.long
 def test_programs_linked_with_the_released_library_print_the_same_with_this_one(cluster, source, tmp_path):
-    run("cmake", "-G", "Ninja", "-S", source, "-B", tmp_path, "-DTORC_PROGRAMS=OFF", "-DCMAKE_BUILD_TYPE=None",
-        "-DCMAKE_C_FLAGS=-w")
+    run("cmake", "-G", "Ninja", "-S", source, "-B", tmp_path, "-DTORC_PROGRAMS=OFF",
+        "-DCMAKE_BUILD_TYPE=None", "-DCMAKE_C_FLAGS=-w")
     run("ninja", "-C", tmp_path, "-j2", "torc")
     old, program = tmp_path / "client", tmp_path / "program"
     examples = ("quickstart", "futures", "async_libev", "blocking", "from_hiredis", "get_or_load", "hashes")
     for name in (*(f"client/examples/{example}.c" for example in examples), "tests/programs/client_secure.c"):
-        run("cc", "-D_GNU_SOURCE", *includes(source), source / name, f"-L{old}", "-ltorc", "-lhiredis", "-lev",
-            "-o", program)
+        run("cc", "-D_GNU_SOURCE", *includes(source), source / name, f"-L{old}", "-ltorc", "-lhiredis",
+            "-lev", "-o", program)
         printed = []
         for folder in (old, LIBRARY.parent):
             environment = os.environ | {"LD_LIBRARY_PATH": str(folder), "LD_BIND_NOW": "1"}
