@@ -472,11 +472,14 @@ static void expire_queued(struct torc *handle, struct call *call)
 static void expire_attempt(struct torc *handle, struct call *call, uint64_t now_ms)
 {
     struct connection *connection = call->connection;
-    call->attempt_deadline_ms = UINT64_MAX;
-    if (now_ms >= connection->received_ms + handle->options.attempt_timeout_ms) {
-        connection_fail(connection, TORC_ETIMEOUT, "no answer in time");
-        outcome_connection_failed(handle, connection);
+    const uint64_t silent_at_ms = connection->received_ms + handle->options.attempt_timeout_ms;
+    if (now_ms < silent_at_ms) {
+        call->attempt_deadline_ms = silent_at_ms;
+        return;
     }
+    call->attempt_deadline_ms = UINT64_MAX;
+    connection_fail(connection, TORC_ETIMEOUT, "no answer in time");
+    outcome_connection_failed(handle, connection);
 }
 
 void outcome_timed_out(struct torc *handle, struct call *call, uint64_t now_ms)

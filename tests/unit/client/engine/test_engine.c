@@ -435,6 +435,27 @@ START_TEST(a_node_that_may_be_back_is_tried_by_one_command)
 }
 END_TEST
 
+START_TEST(an_attempt_ends_also_if_its_connection_falls_silent_later)
+{
+    struct fake node;
+    const struct torc_options options = {.timeout_ms = NEVER_MS, .attempt_timeout_ms = 100};
+    begin_script(false);
+    script.holds_back = true;
+    fake_start(&node, answer, NULL);
+    struct torc *torc = connect_to(&node, &options);
+    ck_assert_int_ge(torc_fd(torc), 0); /* so that the reply to PING is read late */
+    torc_future_free(torc_submit(torc, "PING"));
+    struct torc_future *future = torc_submit(torc, "GET " KEY);
+    (void)poll(NULL, 0, options.attempt_timeout_ms / 2);
+    while (count_of(&script.held_back) < 2) {
+        ck_assert_int_eq(torc_wait(future, 1, NULL), TORC_EAGAIN);
+    }
+    torc_future_free(future);
+    torc_close(torc);
+    fake_stop(&node);
+}
+END_TEST
+
 /* --------------------------------------------------------------------------------------- threads
  */
 
@@ -731,6 +752,7 @@ int main(void)
     tcase_add_test(tests, a_connection_that_is_silent_is_given_up);
     tcase_add_test(tests, a_node_that_is_gone_is_left_alone_and_there_is_a_fallback);
     tcase_add_test(tests, a_node_that_may_be_back_is_tried_by_one_command);
+    tcase_add_test(tests, an_attempt_ends_also_if_its_connection_falls_silent_later);
     tcase_add_test(tests, threads_share_a_handle);
     tcase_add_test(tests, threads_share_connections_that_break);
     tcase_add_test(tests, threads_that_come_before_the_cluster_is_known_all_wait_for_it);
