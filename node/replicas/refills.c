@@ -21,6 +21,7 @@
 #define LOOK_WHILE_LOADING_US 200000
 #define LOADING_MAX 32       /* slots whose next slices are read from flash at once */
 #define COMPARING_MAX 64     /* slots that are compared at once, and so share their round trips */
+#define COMPARING_TRIPS 3    /* round trips of a compared slot; only the first walks all its keys */
 #define RATE_BURST_US 100000 /* unused allowance of the rate is saved up for so long */
 #define UNBOUNDED 1e18       /* bytes; the allowance without a rate */
 
@@ -221,7 +222,9 @@ static uint64_t size_of(const struct node *node, const struct slot *slot)
 }
 
 /* A compared refill is charged only what it has sent, but may yet send its whole slot. So all that
- * are under way must fit into the window, if they are as large as this one. Slot lock held. */
+ * are under way must fit into the window, if they are as large as this one. Its questions are
+ * short, but a write waits until the receiver has walked their keys. So the limit of a backlog
+ * counts for those keys too. Slot lock held. */
 static bool compares_too_many(const struct worker *worker, const struct slot *slot,
                               const struct copy_member *member)
 {
@@ -229,8 +232,10 @@ static bool compares_too_many(const struct worker *worker, const struct slot *sl
     if (count == 0 || !copy_compares_with(member)) {
         return false;
     }
-    return count >= COMPARING_MAX ||
-           (count + 1) * size_of(worker->node, slot) > window_size(worker->node, member->peer);
+    const uint64_t bytes = (count + 1) * size_of(worker->node, slot);
+    const uint64_t backlog_max = refill_pace_backlog_max(&worker->refills->pace, RISK_HIGH);
+    return count >= COMPARING_MAX || bytes > window_size(worker->node, member->peer) ||
+           bytes > COMPARING_TRIPS * backlog_max;
 }
 
 /* Slot lock held. Marks the members whose refill has to wait for memory: see memory/replica_room.h.
