@@ -1,7 +1,9 @@
-"""A node that returns with its old keys gets only the keys that differ. The simulator has the writes and
-the faults during such a refill: tests/sim/real/returns.h."""
+"""A node that returns with its old keys gets only the keys that differ. The simulator has the faults
+during such a refill: tests/sim/real/returns.h."""
 
 import contextlib
+import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -10,9 +12,10 @@ import persisted
 import ring_tool
 from filling import SMALL, fill, numbered
 from forced_flash import flash_metric, flash_options, force, wait_absent
-from memory_peak import LIMIT, send_well
+from memory_peak import LIMIT, send, send_well
 from recovery import epoch, wait_recovered
 from released import each_of, of_levels
+from seeds import generator
 from torc_cluster import USUAL_OVERHEAD, parse_info, wait_until
 from upgrade_steps import upgrade
 
@@ -170,6 +173,31 @@ def test_a_large_slot_is_compared_when_its_history_is_too_short(new_cluster):
         fill(cluster[0], [keys[0]] * 100, NEW * 100)
     assert 5000 <= cost["keys_sent"] <= 1.2 * 5000
     assert cost["keys_sent"] + cost["keys_unchanged"] == len(keys)
+    ring_tool.well(cluster, "check")
+
+
+def test_copies_are_equal_after_a_return_beside_writes(new_cluster):
+    cluster = new_cluster(3, [*OPTIONS, "--threads", 4])
+    keys = KEYS + numbered("{large}", 50_000)
+    fill(cluster[0], keys, SMALL[:300])
+    stopped = threading.Event()
+
+    def write(node):
+        numbers = generator(node.index)
+        while not stopped.is_set():
+            send(node, [numbers.choice([("DEL", key), ("APPEND", key, "x"), ("SET", key, SMALL[:300])])
+                        for key in numbers.sample(keys, 100)])
+
+    with ThreadPoolExecutor() as pool:
+        try:
+            with away(cluster) as cost:
+                fill(cluster[0], keys[::10], NEW)  # more than a history holds
+                writers = [pool.submit(write, node) for node in cluster.nodes[:2]]
+        finally:
+            stopped.set()
+    for writer in writers:
+        writer.result()
+    assert cost["keys_unchanged"] > 0 and "do not add up" not in cluster[2].log()
     ring_tool.well(cluster, "check")
 
 
