@@ -467,6 +467,16 @@ static void expire_queued(struct torc *handle, struct call *call)
     finish(handle, call, SLOT_ORDER_NOT_EXECUTED);
 }
 
+/* Calls stay queued until the greeting is answered, so no call in flight notices such a silence. */
+static void expire_greeting(struct torc *handle, struct connection *connection, uint64_t now_ms)
+{
+    if (connection->state == CONNECTION_OPEN && greeting_holds_calls(&connection->greeting) &&
+        is_silent(handle, connection, now_ms)) {
+        connection_fail(connection, TORC_ETIMEOUT, "no answer in time");
+        outcome_connection_failed(handle, connection);
+    }
+}
+
 /* Only this attempt has timed out, not the call. If its connection is silent, closes it; then calls
  * that may be repeated are retried. */
 static void expire_attempt(struct torc *handle, struct call *call, uint64_t now_ms)
@@ -486,6 +496,7 @@ void outcome_timed_out(struct torc *handle, struct call *call, uint64_t now_ms)
 {
     const bool over = now_ms >= call->deadline_ms;
     const uint16_t slot = call->route.slot; /* a completed call may be freed */
+    struct connection *connection = call->connection;
     if (!over && call->place != CALL_QUEUED && call->place != CALL_IN_FLIGHT) {
         call->attempt_deadline_ms = UINT64_MAX; /* that attempt has ended already */
         return;
@@ -502,6 +513,7 @@ void outcome_timed_out(struct torc *handle, struct call *call, uint64_t now_ms)
         if (over) {
             expire_queued(handle, call);
         }
+        expire_greeting(handle, connection, now_ms);
         break;
     case CALL_IN_FLIGHT:
         if (over) {

@@ -333,6 +333,31 @@ START_TEST(a_connection_that_is_silent_is_given_up)
 }
 END_TEST
 
+START_TEST(a_connection_whose_login_is_not_answered_is_given_up)
+{
+    const struct torc_options options[] = {
+        {.password = "secret", .attempt_timeout_ms = 100, .timeout_ms = NEVER_MS},
+        {.password = "secret", .timeout_ms = 100},
+    };
+    struct fake node;
+    struct torc *torc;
+    begin_script(false);
+    script.silent_below = 1;
+    fake_start(&node, answer, NULL);
+    struct torc_options chosen = options[_i];
+    chosen.seeds = node.address;
+    (void)torc_connect(&chosen, &torc);
+    redisReply *reply = NULL;
+    for (int i = 0; i < 100 && reply == NULL; i++) {
+        reply = torc_command(torc, "GET " KEY);
+    }
+    ck_assert_msg(reply != NULL, "%s", torc_error(torc));
+    torc_reply_free(reply);
+    torc_close(torc);
+    fake_stop(&node);
+}
+END_TEST
+
 static redisReply *fall_back(struct torc *torc, int error, const struct torc_bytes *arguments,
                              size_t count, void *context)
 {
@@ -750,6 +775,7 @@ int main(void)
     tcase_add_test(tests, a_silent_seed_is_asked_again_after_the_timeout_of_an_attempt);
     tcase_add_test(tests, a_command_has_its_own_deadline);
     tcase_add_test(tests, a_connection_that_is_silent_is_given_up);
+    tcase_add_loop_test(tests, a_connection_whose_login_is_not_answered_is_given_up, 0, 2);
     tcase_add_test(tests, a_node_that_is_gone_is_left_alone_and_there_is_a_fallback);
     tcase_add_test(tests, a_node_that_may_be_back_is_tried_by_one_command);
     tcase_add_test(tests, an_attempt_ends_also_if_its_connection_falls_silent_later);
