@@ -121,15 +121,24 @@ void call_set_error(struct call *call, int error, const struct endpoint *endpoin
                    name.size < NAME_SHOWN_MAX ? (int)name.size : NAME_SHOWN_MAX, name.data, reason);
 }
 
+/* A node checks the login, the user's rights and the script before it looks for the request ID. */
+static bool was_refused_before_its_id(const struct call *call)
+{
+    const redisReply *reply = call->reply;
+    if (reply == NULL) {
+        return call->error == TORC_EREPLY; /* of the greeting */
+    }
+    return reply_is_error(reply, "NOAUTH ") || reply_is_error(reply, "NOPERM ") ||
+           reply_is_error(reply, "NOSCRIPT ") || reply_is_error(reply, "ERR Function not found");
+}
+
 /* True if the call's result tells the application that the command was not executed. */
 static bool says_unexecuted(const struct call *call)
 {
+    if (call->has_id && was_refused_before_its_id(call)) {
+        return true;
+    }
     if (call->reply != NULL && call->reply->type == REDIS_REPLY_ERROR) {
-        /* A node looks for the script before it looks for the request ID. */
-        if (reply_is_error(call->reply, "NOSCRIPT ") ||
-            reply_is_error(call->reply, "ERR Function not found")) {
-            return true;
-        }
         struct reply_action action;
         reply_action_read(&action, call->reply, "");
         return action.kind != REPLY_RETURN && action.kind != REPLY_MAYBE_EXECUTED;

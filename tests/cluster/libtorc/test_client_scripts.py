@@ -94,14 +94,16 @@ def test_a_script_object_loads_itself_once(installed_redis):
 
 
 @pytest.mark.long
-def test_noscript_after_a_lost_reply_repeats_nothing(new_cluster):
+@pytest.mark.parametrize("change", ["SCRIPT FLUSH", "ACL SETUSER ann resetpass", "ACL SETUSER ann resetkeys"])
+def test_a_refusal_after_a_lost_reply_leaves_the_outcome_unknown(new_cluster, change):
     node = new_cluster(1)[0]
-    with Driver(node.port) as driver, node.raw() as other:
+    assert node.ask("ACL", "SETUSER", "ann", "on", ">pw", "~*", "+@all") == b"OK"
+    with Driver(f"redis://ann:pw@127.0.0.1:{node.port}") as driver, node.raw() as other:
         assert driver.command(".script", APPEND, 1, "k", "x") == 1
         other.command("CLIENT", "PAUSE", 60_000, "WRITE")
         driver.send(encode(".script", APPEND, 1, "k", "y"))
         wait_until(lambda: b" flags=b " in other.command("CLIENT", "LIST"), what="the script waits")
-        other.command("SCRIPT", "FLUSH")
+        other.command(*change.split())
         other.command("CLIENT", "KILL", "TYPE", "normal")
         other.command("CLIENT", "UNPAUSE")
         reply = driver.reply()
