@@ -18,6 +18,7 @@ struct torc_pipeline {
     size_t capacity;
     size_t bytes; /* of all requests */
     bool executed;
+    bool lacks_command; /* an append has failed */
 };
 
 int torc_pipeline_create(struct torc *handle, struct torc_pipeline **out)
@@ -88,6 +89,14 @@ static int append(struct torc_pipeline *pipeline, struct call *call)
     return TORC_OK;
 }
 
+static int end_append(struct torc_pipeline *pipeline, int result)
+{
+    if (result != TORC_OK && pipeline != NULL) {
+        pipeline->lacks_command = true;
+    }
+    return result;
+}
+
 int torc_pipeline_append(struct torc_pipeline *pipeline, const char *format, ...)
 {
     struct call *call;
@@ -98,7 +107,7 @@ int torc_pipeline_append(struct torc_pipeline *pipeline, const char *format, ...
         result = call_build_format(pipeline->handle, &call, format, arguments);
         va_end(arguments);
     }
-    return result == TORC_OK ? append(pipeline, call) : result;
+    return end_append(pipeline, result == TORC_OK ? append(pipeline, call) : result);
 }
 
 int torc_pipeline_append_argv(struct torc_pipeline *pipeline, int argc, const char **argv,
@@ -109,7 +118,7 @@ int torc_pipeline_append_argv(struct torc_pipeline *pipeline, int argc, const ch
     if (result == TORC_OK) {
         result = call_build_argv(pipeline->handle, &call, NULL, argc, argv, sizes);
     }
-    return result == TORC_OK ? append(pipeline, call) : result;
+    return end_append(pipeline, result == TORC_OK ? append(pipeline, call) : result);
 }
 
 int torc_pipeline_execute(struct torc_pipeline *pipeline)
@@ -195,6 +204,29 @@ static int run_transaction(struct torc_pipeline *pipeline, const struct call *wa
     return result;
 }
 
+/* If the user may not run MULTI, the server executes the commands behind it one by one. So the
+ * handle's first transaction is an empty one. */
+static int run_whole_or_nothing(struct torc_pipeline *pipeline, const struct call *watch)
+{
+    struct torc *handle = pipeline->handle;
+    if (pipeline->lacks_command) {
+        return last_error_set(handle, TORC_EINVAL,
+                              "EXEC: not executed: a command could not be appended");
+    }
+    if (!atomic_load(&handle->may_use_multi)) {
+        const int error = run_transaction(&(struct torc_pipeline){.handle = handle}, NULL);
+        if (error != TORC_OK) {
+            return error;
+        }
+        atomic_store(&handle->may_use_multi, true);
+    }
+    const int result = run_transaction(pipeline, watch);
+    if (result == TORC_EPROTOCOL) {
+        atomic_store(&handle->may_use_multi, false);
+    }
+    return result;
+}
+
 int pipeline_execute_atomic(struct torc_pipeline *pipeline, const struct call *watch)
 {
     int result = begin(pipeline);
@@ -202,7 +234,7 @@ int pipeline_execute_atomic(struct torc_pipeline *pipeline, const struct call *w
         return result;
     }
     pipeline->executed = true;
-    result = run_transaction(pipeline, watch);
+    result = run_whole_or_nothing(pipeline, watch);
     for (size_t i = 0; i < pipeline->count; i++) {
         pipeline->calls[i]->error = result;
     }
@@ -252,6 +284,7 @@ void torc_pipeline_reset(struct torc_pipeline *pipeline)
         pipeline->count = 0;
         pipeline->bytes = 0;
         pipeline->executed = false;
+        pipeline->lacks_command = false;
         if (pipeline->capacity > ARGUMENTS_KEPT) {
             free(pipeline->calls);
             pipeline->calls = NULL;

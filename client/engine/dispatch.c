@@ -271,7 +271,13 @@ static void enqueue(struct torc *handle, struct node *node, struct call *call)
 static void dispatch_watched(struct torc *handle, struct call *call)
 {
     const uint64_t now_ms = clock_now_ms();
+    const struct topology *topology = handle->routing.topology;
     struct connection *connection = transaction_find_reserved(handle, call->watch);
+    /* A frozen node would leave the outcome unknown. Only Torc's view lists all nodes. */
+    if (connection != NULL && topology->kind == TOPOLOGY_TORC &&
+        topology_is_down(topology, &connection->node->endpoint)) {
+        connection = NULL;
+    }
     if (connection != NULL) {
         prepare(handle, connection, now_ms); /* it may find the connection closed */
     }

@@ -97,6 +97,7 @@ struct torc {
     _Atomic(const struct command_table *) commands; /* &table, once it is filled */
 
     _Atomic(uint32_t) wake_count;  /* the futex on which threads sleep */
+    _Atomic(bool) may_use_multi;   /* the server has accepted a transaction */
     struct loads *loads;           /* of torc_get_or_load; has a lock of its own */
     struct near_cache *near_cache; /* NULL = none */
 

@@ -467,7 +467,8 @@ TORC_API void torc_pipeline_reset(struct torc_pipeline *pipeline);
  * TORC_EREPLY: the server refused it or one of its commands, and executed nothing.
  * TORC_EUNSUPPORTED: Valkey Cluster, and keys in several slots; nothing was executed.
  * TORC_ECLOSED, TORC_ETIMEOUT: all or nothing was executed. It was not sent again.
- * TORC_EPROTOCOL also: the server refused MULTI, and executed the commands one by one.
+ * TORC_EINVAL also: a command could not be appended; nothing was executed.
+ * TORC_EPROTOCOL also: the user has just lost the right to MULTI, so the commands ran one by one.
  * Else the errors of torc_command.
  */
 TORC_API int torc_pipeline_execute_atomic(struct torc_pipeline *pipeline);

@@ -1,8 +1,10 @@
 """torc_pipeline_execute_atomic and torc_watch."""
 
+import contextlib
+
 import pytest
 
-from libtorc import ECLOSED, EINVAL, seeds_of
+from libtorc import ECLOSED, EINVAL, pause, seeds_of
 from libtorc_driver import CALLED, EAGAIN, EPROTOCOL, EREPLY, EUNSUPPORTED, Driver, code_of
 from other_servers import redis_cluster, rewriting, serving
 from recovery import fast_arguments
@@ -28,16 +30,30 @@ def test_a_refused_command_stops_all_and_is_named(driver):
     assert driver.command("EXISTS", "a", "b") == 0
 
 
+def test_a_command_that_could_not_be_appended_stops_all(driver):
+    assert driver.command(".watch", "a") == CALLED
+    assert code_of(driver.attempt(".append", "SELECT", 1)) == EINVAL
+    assert code_of(driver.commit("INCR a")) == EINVAL
+    assert driver.command("GET", "a") is None
+
+
 def test_replies_may_come_while_a_large_transaction_is_sent(driver):
     assert driver.batch("atomic", *[["SET", "a", b"x" * 100_000]] * 100) == [b"OK"] * 100
 
 
 def test_a_refused_multi_is_no_success(installed_redis):
     with Raw(installed_redis) as admin, Driver(installed_redis) as driver:
+        admin.command("ACL", "SETUSER", "default", "-multi")
+        reply = driver.batch("atomic", "INCR b")[0]
+        assert code_of(reply) == EREPLY and "NOPERM" in str(reply)
+        admin.command("ACL", "SETUSER", "default", "+multi")
+        assert driver.batch("atomic", "GET b") == [None]
+
         admin.command("ACL", "SETUSER", "default", "-multi", "-set")
         assert code_of(driver.batch("atomic", "SET a 1")[0]) == EREPLY
         reply = driver.batch("atomic", "SET a 1", "INCR b")[0]
         assert code_of(reply) == EPROTOCOL and "one by one" in str(reply)
+        assert code_of(driver.batch("atomic", "INCR b")[0]) == EREPLY
         assert driver.command("GET", "b") == b"1"
 
 
@@ -131,11 +147,17 @@ def test_conflicts_end_and_no_fallback_answers(installed_redis):
 
 
 @pytest.mark.failover
-def test_a_watch_begins_again_at_the_next_primary(new_cluster):
+@pytest.mark.parametrize("fault", ["kill", "freeze"])
+def test_a_watch_begins_again_at_the_next_primary(new_cluster, fault):
     cluster = new_cluster(3, fast_arguments(lease_ms=1000))
-    with Driver(seeds_of(cluster)) as driver:
+    with Driver(seeds_of(cluster)) as driver, contextlib.ExitStack() as stack:
         assert driver.command(".watch", "a") == CALLED
-        cluster.primary("a").kill()
+        owner = cluster.primary("a")
+        if fault == "kill":
+            owner.kill()
+        else:
+            pause(owner)
+            stack.callback(owner.kill)
         assert driver.command("INCR", "a") == 1
         assert driver.commit("INCR a") == CALLED
         assert driver.commit("INCR a") == [2]
