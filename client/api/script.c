@@ -60,8 +60,7 @@ static redisReply *run(struct torc *handle, const struct torc_script *script, st
     redisReply *reply = NULL;
     argv[0] = BYTES_LITERAL("EVALSHA");
     argv[1] = bytes_of(script->sha);
-    /* After an attempt without an answer, NOSCRIPT comes as an error: call_report_maybe_executed.
-     */
+    /* After an unanswered attempt, NOSCRIPT comes as an error: call_report_maybe_executed. */
     if (submit_bytes(handle, argv, argc, &reply) != TORC_OK ||
         !reply_is_error(reply, "NOSCRIPT No matching script")) {
         return reply;

@@ -91,8 +91,7 @@ static void forget(struct torc *handle, const struct bytes *key)
 
 void own_writes_completed(struct torc *handle, const struct call *call)
 {
-    /* A load that has begun since the call was submitted may have found the old value in the cache.
-     */
+    /* A load that began after the call was submitted may have read the old value. */
     own_writes_submitted(handle, call);
     if (handle->near_cache != NULL || handle->absent_keys.items != NULL) {
         visit_call(handle, call, forget);

@@ -261,8 +261,8 @@ __attribute__((noinline)) static int receive_reply(struct link *link, redisReply
     for (size_t size = 1; result == TORC_OK && *reply == NULL && size > 0;) {
         result = receive(link, received, &size);
         if (size > 0) {
-            (void)redisReaderFeed(link->replies->reader, received,
-                                  size); /* parse reports a failure */
+            /* parse reports a failure. */
+            (void)redisReaderFeed(link->replies->reader, received, size);
             result = parse(link, reply);
         }
     }

@@ -32,9 +32,8 @@
 #define VIEW_WATCH_MS 400       /* between questions while a call waits; it adds to a failover */
 #define VIEW_WATCH_SLOW_MS 5000 /* ... without epochs; Valkey Cluster fails over after 15 s */
 #define VIEW_WATCH_NODE_COUNT 3 /* that take turns; each costs a connection */
-#define KEEPALIVE_IDLE_S                                                                           \
-    15 /* of TCP; finds a connection that a restarted machine has forgotten                        \
-        */
+/* Of TCP; finds a connection that a restarted machine has forgotten. */
+#define KEEPALIVE_IDLE_S 15
 #define CONNECTIONS_PER_NODE_MAX 16
 #define DEDICATED_CONNECTIONS_MAX 64 /* to one node, for commands that may wait at the server */
 #define NEAR_BYTES_MIN (64u * 1024)
@@ -70,9 +69,8 @@
 #define REPLIES_AT_ONCE 256  /* parsed before they are handled under the lock */
 #define REPLY_DEPTH_MAX 512  /* arrays in arrays; whoever walks a reply needs stack for each */
 #define EVENTS_AT_ONCE 64    /* from one epoll_wait */
-#define CATCH_UP_ROUNDS_MAX                                                                        \
-    16                   /* of so many events before timers run; a flood must not stop them        \
-                          */
+/* Calls of epoll_wait before timers run; a flood must not stop them. */
+#define CATCH_UP_ROUNDS_MAX 16
 #define TIMER_GRAIN_MS 4 /* timers that are closer together than this run together */
 #define ERROR_TEXT_SIZE 512
 #define RECEIVE_SIZE (64u * 1024) /* bytes of one recv */

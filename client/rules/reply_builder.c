@@ -8,9 +8,9 @@
 
 #include <stdlib.h>
 
-#define CAPACITY_MIN 4     /* of an array's members and of the open arrays; a power of two */
-#define READER_DEPTH_MAX 8 /* of hiredis 0.14; later ones have no limit, but grow with the depth   \
-                            */
+#define CAPACITY_MIN 4 /* of an array's members and of the open arrays; a power of two */
+/* Of hiredis 0.14; later ones have no limit, but grow with the depth. */
+#define READER_DEPTH_MAX 8
 #define NO_TEXT ((struct bytes){NULL, 0})
 
 struct open_array {

@@ -102,10 +102,10 @@ enum torc_read_from {
 
 /* Zero in a field means its default. */
 struct torc_options {
-    const char
-        *seeds; /* "host:port,host:port": any ports of any nodes; required. An IPv6 address
-                   stands in brackets. Each may be a URL, redis://[user:password@]host:port,
-                   or rediss://... for TLS. A URL that ends in /3 selects database 3. Copied. */
+    /* "host:port,host:port": any ports of any nodes; required. An IPv6 address stands in brackets.
+     * Each may be a URL, redis://[user:password@]host:port, or rediss://... for TLS. A URL that
+     * ends in /3 selects database 3. Copied. */
+    const char *seeds;
     int connect_timeout_ms; /* for a connection, the host's name included; default 1000 */
     int timeout_ms;         /* for one call as a whole, retries included; default 5000 */
     int attempt_timeout_ms; /* without an answer for so long a connection is given up, and what may
