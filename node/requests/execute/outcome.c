@@ -85,10 +85,11 @@ struct bytes outcome_of_write(const struct node *node, const struct request_id *
         return reply;
     }
     /* A client may retry at another node, which cannot know whether the first node has published
-     * the messages. */
-    const bool is_of_client =
-        request_id != NULL && (request_id->origin & REQUEST_ID_OF_CLIENT) != 0;
-    if (is_of_client || reply.size == 0 || reply.size + messages.size > OUTCOME_REPLY_SIZE_MAX) {
+     * the messages. With an empty outcome, a script that has changed no key would run again. */
+    if (request_id != NULL && (request_id->origin & REQUEST_ID_OF_CLIENT) != 0) {
+        return BYTES_LITERAL("-UNCERTAIN the write was made, but its messages may be lost\r\n");
+    }
+    if (reply.size == 0 || reply.size + messages.size > OUTCOME_REPLY_SIZE_MAX) {
         /* A reply without its messages would imply that they were published. */
         return (struct bytes){NULL, 0};
     }

@@ -73,8 +73,10 @@ def test_a_script_needs_a_declared_key_for_its_id(cluster, writer):
     assert [node.ask(*reads) for node in cluster.nodes] == [7] * 3
 
 
-def test_a_repeated_script_does_not_publish_again(cluster, writer):
-    words = writer.name("EVAL", "redis.call('publish', 'once', 'first') " + COUNT, 1, "once:publisher")
+@pytest.mark.parametrize("rest", [COUNT, "return 1", "redis.call('exists', 'once:b') return 1"],
+                         ids=["writes", "writes nothing", "reads another slot"])
+def test_a_repeated_script_does_not_publish_again(cluster, writer, rest):
+    words = writer.name("EVAL", "redis.call('publish', 'once', 'first') " + rest, 1, "once:publisher")
     with cluster[0].raw() as subscriber:
         subscriber.command("SUBSCRIBE", "once")
         assert cluster[0].ask(*words) == 1
