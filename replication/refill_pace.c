@@ -26,7 +26,7 @@ static const struct share shares[PACED_RISKS] = {
     [RISK_HIGH] = {.of_all_time = 0.25,
                    .of_spare_time = 2.0 / 3,
                    .saved_us_max = 7500,
-                   .backlog_max = 192u * 1024},
+                   .backlog_max = 96u * 1024},
 };
 
 static double larger(double a, double b)

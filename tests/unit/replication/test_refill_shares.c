@@ -117,7 +117,7 @@ START_TEST(rounds_and_backlogs_are_short_until_refills_starve)
     begin_at(&pace, SECOND_US, true);
     ck_assert_uint_eq(refill_pace_round_bytes(&pace), 32 * KIB);
     ck_assert_uint_eq(refill_pace_backlog_max(&pace, RISK_LOW), 48 * KIB);
-    ck_assert_uint_eq(refill_pace_backlog_max(&pace, RISK_HIGH), 192 * KIB);
+    ck_assert_uint_eq(refill_pace_backlog_max(&pace, RISK_HIGH), 96 * KIB);
     ck_assert_uint_eq(refill_pace_backlog_max(&pace, RISK_ACUTE), REFILL_BACKLOG_MAX);
     begin_at(&pace, SECOND_US + 10 * TICK_US, true);
     ck_assert_uint_eq(refill_pace_backlog_max(&pace, RISK_LOW), REFILL_BACKLOG_MAX);

@@ -17,7 +17,7 @@
 #define ROUND_BYTES_WITH_CLIENTS (32u * 1024)
 #define ROUND_IDLE_MAX 512
 #define SLICE_BYTES (64u * 1024)
-#define BACKLOG_ASKED (192u * 1024)
+#define BACKLOG_ASKED (96u * 1024)
 #define BACKLOG_MAX (1024u * 1024)
 
 #define FAR_US (UINT64_MAX / 2)
