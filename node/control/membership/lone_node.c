@@ -97,13 +97,20 @@ static bool has_chosen_copies(const struct node *node, const struct view *view)
     return copies != COPIES_DEFAULT && copies != atomic_load(&node->config.copies);
 }
 
+/* Likewise, `older` without that option may be from CONFIG SET. */
+static bool has_chosen_older(const struct node *node, const struct view *view)
+{
+    return view->keeps_older && !atomic_load(&node->config.keeps_older);
+}
+
 static bool files_are_fresh(const struct node *node, const struct view *view)
 {
     struct node_id cluster_id;
     struct settings *settings = NULL;
     const int result = settings_file_read(node->config.state_dir, &cluster_id, &settings);
     const bool fresh = (result == TORC_OK || result == TORC_ENOTFOUND) &&
-                       is_fresh(node, view, settings) && !has_chosen_copies(node, view);
+                       is_fresh(node, view, settings) && !has_chosen_copies(node, view) &&
+                       !has_chosen_older(node, view);
     settings_release(settings);
     return fresh;
 }

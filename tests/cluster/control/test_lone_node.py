@@ -130,7 +130,8 @@ def test_a_changed_number_of_copies_is_no_reason_to_begin_again(empty):
     ("FUNCTION", "LOAD", LIBRARY),
     ("TORC.GROUP", "ADD", "g", "PREFIXES", "p:"),
     ("CONFIG", "SET", "persist", "snapshot"),
-], ids=["library", "group", "persist"])
+    ("CONFIG", "SET", "last-copy-lost", "older"),
+], ids=["library", "group", "persist", "last_copy_lost"])
 def test_other_options_do_not_cost_what_commands_have_made(empty, words):
     node = running(empty)
     assert node.ask(*words) in (b"OK", b"kept")
