@@ -9,6 +9,7 @@
 #include "node/store/keys/databases.h"
 #include "node/store/keys/journal.h"
 #include "node/store/keys/on_flash.h"
+#include "node/store/table/table.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -24,7 +25,7 @@
 struct journal_charge {
     struct journal_charge *next;
     unsigned id;
-    int64_t bytes;
+    struct tenant_charge sum;
 };
 
 /* ---- the rules ---- */
@@ -191,15 +192,34 @@ static void post(struct worker *thread, const struct tenant *tenant)
     tenancy_review(tenancy, tenant);
 }
 
-void tenancy_charge(struct worker *thread, const struct tenant *tenant, uint16_t slot,
-                    int64_t bytes)
+/* The charge for a change of the key with that hash. The census needs many ticks for a large slot,
+ * and goes through it in the order of the hashes. */
+static inline struct tenant_charge
+charge_for(const struct tenancy *tenancy, const struct keyspace *keys, uint64_t hash, int64_t bytes)
 {
-    if (tenant == NULL) {
-        return;
+    const unsigned slot = keyspace_slot(keys);
+    const unsigned census_slot = LOAD(tenancy->census_slot);
+    bool is_behind = slot < census_slot;
+    if (slot == census_slot) {
+        const uint64_t place =
+            (uint64_t)keyspace_number(keys) << DATABASE_SHIFT | table_cursor(hash);
+        is_behind = place < LOAD(tenancy->census_cursor);
     }
+    return (struct tenant_charge){.bytes = bytes, .behind = is_behind ? bytes : 0};
+}
+
+static void add_charge(struct tenant_charge *sum, struct tenant_charge charge)
+{
+    sum->bytes += charge.bytes;
+    sum->behind += charge.behind;
+}
+
+static void apply_charge(struct worker *thread, const struct tenant *tenant,
+                         struct tenant_charge charge)
+{
     struct tenant_tally *tally = &thread->tenancy->tallies[tenant->id];
-    tally->unposted += bytes;
-    tally->unposted_behind += slot < LOAD(thread->node->tenancy->census_slot) ? bytes : 0;
+    tally->unposted += charge.bytes;
+    tally->unposted_behind += charge.behind;
     const int64_t held = llabs(tally->unposted) > llabs(tally->unposted_behind)
                              ? llabs(tally->unposted)
                              : llabs(tally->unposted_behind);
@@ -210,13 +230,21 @@ void tenancy_charge(struct worker *thread, const struct tenant *tenant, uint16_t
     }
 }
 
+void tenancy_charge(struct worker *thread, const struct tenant *tenant, const struct keyspace *keys,
+                    uint64_t hash, int64_t bytes)
+{
+    if (tenant != NULL) {
+        apply_charge(thread, tenant, charge_for(thread->node->tenancy, keys, hash, bytes));
+    }
+}
+
 static void note_for_undo(struct node *node, const struct tenant *tenant, uint16_t slot,
-                          int64_t bytes)
+                          struct tenant_charge added)
 {
     struct journal_charge **first = &node->tenancy->journal_charges[slot];
     for (struct journal_charge *at = *first; at != NULL; at = at->next) {
         if (at->id == tenant->id) {
-            at->bytes += bytes;
+            add_charge(&at->sum, added);
             return;
         }
     }
@@ -225,20 +253,27 @@ static void note_for_undo(struct node *node, const struct tenant *tenant, uint16
         tenancy_want_census(node);
         return;
     }
-    *charge = (struct journal_charge){.next = *first, .id = tenant->id, .bytes = bytes};
+    *charge = (struct journal_charge){.next = *first, .id = tenant->id, .sum = added};
     *first = charge;
 }
 
-void tenancy_charge_call(const struct call *call, const struct tenant *tenant,
-                         const struct keyspace *keys, int64_t bytes)
+static void apply_for_call(const struct call *call, const struct tenant *tenant,
+                           const struct keyspace *keys, struct tenant_charge charge)
 {
     if (call->is_uncharged) {
         return;
     }
     if (keyspace_is_journaled(keys)) {
-        note_for_undo(call->worker->node, tenant, keyspace_slot(keys), bytes);
+        note_for_undo(call->worker->node, tenant, keyspace_slot(keys), charge);
     }
-    tenancy_charge(call->worker, tenant, keyspace_slot(keys), bytes);
+    apply_charge(call->worker, tenant, charge);
+}
+
+void tenancy_charge_call(const struct call *call, const struct tenant *tenant,
+                         const struct keyspace *keys, int64_t bytes)
+{
+    apply_for_call(call, tenant, keys,
+                   charge_for(call->worker->node->tenancy, keys, call->hash, bytes));
 }
 
 void tenancy_end_journal(struct node *node, uint16_t slot, bool is_undone)
@@ -252,9 +287,13 @@ void tenancy_end_journal(struct node *node, uint16_t slot, bool is_undone)
         tenancy->journal_charges[slot] = charge->next;
         if (is_undone) {
             struct tenant_account *account = &tenancy->accounts[charge->id];
-            const bool is_behind = slot < LOAD(tenancy->census_slot);
-            atomic_fetch_sub(&account->grown_behind, is_behind ? charge->bytes : 0);
-            grow(node, account, -charge->bytes);
+            /* The census may have gone on since the charge, or begun again. */
+            const unsigned census_slot = LOAD(tenancy->census_slot);
+            if (slot <= census_slot) {
+                atomic_fetch_sub(&account->grown_behind,
+                                 slot < census_slot ? charge->sum.bytes : charge->sum.behind);
+            }
+            grow(node, account, -charge->sum.bytes);
         }
         free(charge);
     }
@@ -299,9 +338,15 @@ void tenancy_want_census(struct node *node)
 
 /* ---- calls ---- */
 
-bool tenancy_has_one_tenant(const struct call *call, const struct tenant *tenant)
+bool tenancy_has_one_charge(const struct call *call, const struct tenant *tenant)
 {
+    const struct tenancy *tenancy = call->worker->node->tenancy;
     const struct command *command = call->command;
+    if (LOAD(tenancy->census_cursor) != 0 && tenant != NULL &&
+        (command->flags & COMMAND_READONLY) == 0 &&
+        LOAD(tenancy->census_slot) == keyspace_slot(call->keys)) {
+        return false;
+    }
     const size_t end = command_keys_end(command, call->argv, call->argc);
     for (size_t i = (size_t)command->first_key; i < end; i = command_key_next(command, i)) {
         if (tenancy_find(call->worker, call->keys, call->argv[i]) != tenant) {
@@ -334,11 +379,13 @@ static void weigh_keys(const struct call *call, struct keyspace *keys, int sign,
         if (tenant == NULL) {
             continue;
         }
-        const struct object *object = keyspace_find(keys, key, key_hash(key));
+        const uint64_t hash = key_hash(key);
+        const struct object *object = keyspace_find(keys, key, hash);
         if (object != NULL) {
-            call->worker->tenancy->tallies[tenant->id].mixed +=
-                sign *
-                (int64_t)(object_memory(object) + object_absent_size(object) + TENANCY_KEY_BYTES);
+            const size_t size =
+                object_memory(object) + object_absent_size(object) + TENANCY_KEY_BYTES;
+            add_charge(&call->worker->tenancy->tallies[tenant->id].mixed,
+                       charge_for(call->worker->node->tenancy, keys, hash, sign * (int64_t)size));
         }
         if (counts_reads) {
             tenancy_count(call->worker, tenant, object != NULL ? TENANT_HITS : TENANT_MISSES, 1);
@@ -356,9 +403,10 @@ void tenancy_call_mixed(struct call *call, void (*run)(struct call *call))
     weigh_keys(call, keys, 1, call->hits + call->misses > reads && call->outcome == CALL_REPLIED);
     for (size_t i = 0; i < own->tenants->count; i++) {
         const struct tenant *tenant = &own->tenants->items[i];
-        if (own->tallies[tenant->id].mixed != 0) {
-            tenancy_charge_call(call, tenant, keys, own->tallies[tenant->id].mixed);
-            own->tallies[tenant->id].mixed = 0;
+        struct tenant_charge *charge = &own->tallies[tenant->id].mixed;
+        if (charge->bytes != 0 || charge->behind != 0) {
+            apply_for_call(call, tenant, keys, *charge);
+            *charge = (struct tenant_charge){0};
         }
     }
 }

@@ -19,12 +19,18 @@
 /* Of the tenant with one id. Any thread. */
 struct tenant_account {
     _Atomic int64_t grown;        /* bytes that led slots have gained since the node started */
-    _Atomic int64_t grown_behind; /* the part in slots that the census had passed */
+    _Atomic int64_t grown_behind; /* the part in keys that the census had passed */
     _Atomic int64_t own_base, total_base;
     _Atomic int64_t reported;    /* `grown`, as the other nodes last heard it */
     _Atomic int64_t report_step; /* they must hear of so much growth at once; 0 = never */
     _Atomic bool is_dry;         /* the last search found none of its keys to evict */
     _Atomic uint64_t counted_before[TENANT_COUNTERS]; /* for former tenants with this id */
+};
+
+/* A change of a tenant's size. */
+struct tenant_charge {
+    int64_t bytes;
+    int64_t behind; /* the part in keys that the census has passed */
 };
 
 /* Each thread writes only its own. */
@@ -34,8 +40,8 @@ struct tenancy_thread {
     struct tenant_tally {
         _Atomic uint64_t counters[TENANT_COUNTERS]; /* any thread may read them */
         int64_t unposted, unposted_behind;
-        int64_t mixed;           /* during a call on keys of several tenants; else zero */
-        struct evictor *evictor; /* NULL until needed */
+        struct tenant_charge mixed; /* during tenancy_call_mixed; else zero */
+        struct evictor *evictor;    /* NULL until needed */
     } tallies[TENANTS_MAX];
     char refusal[128];
 };
@@ -56,6 +62,7 @@ struct tenancy {
     _Atomic uint64_t near_limit;    /* a bit for each id; other tenants need no look at a write */
     _Atomic uint64_t summed_digest; /* of the tenants for which the total sizes were added up */
     _Atomic unsigned census_slot;   /* the census has passed the slots before it */
+    _Atomic uint64_t census_cursor; /* and the keys before it in that slot: see databases.h */
     _Atomic bool wants_census;      /* keys have changed, and no tenant was charged */
     _Atomic bool was_flushed;       /* the census must begin again */
     _Atomic bool is_urgent;         /* worker 0 should tick at once */
@@ -111,9 +118,17 @@ const struct tenant *tenancy_find(const struct worker *thread, const struct keys
 
 /* ---- sizes and counters. `tenant` is of thread->tenancy ---- */
 
-/* Adds to the size of a tenant, which may be NULL. This node leads the slot. */
-void tenancy_charge(struct worker *thread, const struct tenant *tenant, uint16_t slot,
-                    int64_t bytes);
+/* What the keys count for their tenants, without values on flash. Charges and the census must weigh
+ * a key alike, or a tenant would evict more than its excess. */
+static inline size_t tenancy_memory(const struct keyspace *keys)
+{
+    return keyspace_even_memory(keys, TENANCY_KEY_BYTES);
+}
+
+/* Adds to the size of a tenant, which may be NULL, for a change of the key with that hash. This
+ * node leads the slot, and holds its lock. */
+void tenancy_charge(struct worker *thread, const struct tenant *tenant, const struct keyspace *keys,
+                    uint64_t hash, int64_t bytes);
 /* The same for what a call has changed in `keys`. If they have an undo journal, the charge is noted
  * until tenancy_end_journal. */
 void tenancy_charge_call(const struct call *call, const struct tenant *tenant,
@@ -141,8 +156,8 @@ static inline void tenancy_count(struct worker *thread, const struct tenant *ten
 }
 
 /* For tenancy_call. Keys of several tenants are weighed one by one, since RENAME may move a value
- * between two of them. */
-bool tenancy_has_one_tenant(const struct call *call, const struct tenant *tenant);
+ * between two of them. So are the keys of a slot that the census has passed in part. */
+bool tenancy_has_one_charge(const struct call *call, const struct tenant *tenant);
 void tenancy_call_mixed(struct call *call, void (*run)(struct call *call));
 
 /* The bytes of the call's keys that are only on flash. The slot's own count would not do: it
@@ -154,7 +169,7 @@ size_t tenancy_absent(const struct call *call, struct keyspace *keys);
 static inline size_t tenancy_weigh(const struct call *call, struct keyspace *keys)
 {
     const bool has_flash = call->worker->node->flash != NULL;
-    return (TORC_UNLIKELY(has_flash) ? tenancy_absent(call, keys) : 0) + keyspace_memory(keys);
+    return (TORC_UNLIKELY(has_flash) ? tenancy_absent(call, keys) : 0) + tenancy_memory(keys);
 }
 
 /* Calls `run`, which calls the handler. Charges what it changes to the tenants of the call's keys,
@@ -172,7 +187,7 @@ tenancy_call(struct call *call, unsigned database, bool is_inner, void (*run)(st
         (command->flags & (COMMAND_BATCH | COMMAND_ANY_KEY | COMMAND_TOGETHER)) == 0) {
         tenant = tenants_find(thread->tenancy->tenants, database, call->argv[command->first_key]);
         if (TORC_UNLIKELY(command->last_key != command->first_key) &&
-            !tenancy_has_one_tenant(call, tenant)) {
+            !tenancy_has_one_charge(call, tenant)) {
             tenancy_call_mixed(call, run);
             return;
         }

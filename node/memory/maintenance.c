@@ -53,10 +53,10 @@ void maintenance_delete(struct worker *worker, struct slot *slot, struct keyspac
         listeners_gone(worker, slot, keys, key, hash);
     }
     const struct tenant *tenant = tenancy_find(worker, keys, key);
-    const size_t before = tenant == NULL ? 0 : keyspace_memory(keys) + object_absent_size(object);
+    const size_t before = tenant == NULL ? 0 : tenancy_memory(keys) + object_absent_size(object);
     keyspace_delete(keys, key, hash);
     if (tenant != NULL) {
-        tenancy_charge(worker, tenant, slot->copy.index, (int64_t)(keyspace_memory(keys) - before));
+        tenancy_charge(worker, tenant, keys, hash, (int64_t)(tenancy_memory(keys) - before));
         tenancy_count(worker, tenant, TENANT_EVICTIONS, why == EVENT_EVICTED);
     }
     /* The deletion has freed the key, but the effect still contains it, at its end. */
@@ -84,13 +84,13 @@ static void sweep_fields(const struct sweep *sweep, struct keyspace *keys, struc
                         .keys = keys,
                         .effects = slot_effects_buffer(worker, slot),
                         .events = worker->events};
-    const size_t before = keyspace_memory(keys);
+    const size_t before = tenancy_memory(keys);
     expired_fields_remove(&call, key, hash);
     if (call.changes == 0) {
         return; /* the hash's hint was too early */
     }
-    tenancy_charge(worker, tenancy_find(worker, keys, key), slot->copy.index,
-                   (int64_t)(keyspace_memory(keys) - before));
+    tenancy_charge(worker, tenancy_find(worker, keys, key), keys, hash,
+                   (int64_t)(tenancy_memory(keys) - before));
     if (call.expired_fields > 0 && TORC_UNLIKELY(slot_is_listened(worker->node, slot))) {
         listeners_gone(worker, slot, keys, key, hash);
     }

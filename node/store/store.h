@@ -278,6 +278,9 @@ uint64_t store_objects_freed(const struct store *store);
 size_t keyspace_count(const struct keyspace *keys);
 size_t keyspace_expiry_count(const struct keyspace *keys);
 size_t keyspace_memory(const struct keyspace *keys);
+/* The same, but with `key_bytes` for each key in place of the table, which grows and shrinks in
+ * steps. */
+size_t keyspace_even_memory(const struct keyspace *keys, size_t key_bytes);
 /* The soonest expiry of a key or field; 0 = none. A hint for the sweep: it may be too early, never
  * too late. */
 uint64_t keyspace_next_expiry_ms(const struct keyspace *keys);

@@ -16,14 +16,14 @@ struct step {
     size_t looked;
 };
 
-/* `bytes` are in memory, and the tenant has `more` beside them. */
+/* `bytes` are in memory, and `charged` count for the tenant. */
 static void add(const struct step *step, const struct tenant *tenant, bool is_kept, size_t bytes,
-                size_t more)
+                size_t charged)
 {
     struct census *census = step->census;
     /* In a hand-over, the new primary counts the slot. */
     if (tenant != NULL && step->leads && !step->copy->acting) {
-        census->led[tenant->id] += (int64_t)(bytes + more);
+        census->led[tenant->id] += (int64_t)charged;
     }
     *(step->leads ? &census->kept_led : &census->kept_copied) += is_kept ? (int64_t)bytes : 0;
 }
@@ -57,7 +57,8 @@ static void count_object(void *context, const struct object *object)
                             ? object_plain_memory(object) - memory
                             : object_absent_size(object);
     step->looked++;
-    add(step, find_tenant(step, key), is_kept, memory + TENANCY_KEY_BYTES, more);
+    add(step, find_tenant(step, key), is_kept, memory + TENANCY_KEY_BYTES,
+        memory + TENANCY_KEY_BYTES + more);
 }
 
 size_t census_step(struct census *census, const struct keep_rules *rules, struct slot *slot,
@@ -90,7 +91,7 @@ size_t census_step(struct census *census, const struct keep_rules *rules, struct
         !(rule == EVICT_NEVER && census->may_be_compressed) &&
         !key_groups_use_slot(rules->groups, slot->copy.index, true)) {
         add(&step, database.owner, rule == EVICT_NEVER, keyspace_memory(keys),
-            keyspace_count(keys) == 0 ? 0 : absent);
+            keyspace_count(keys) == 0 ? 0 : tenancy_memory(keys) + absent);
     } else {
         (void)keyspace_scan(keys, place, STEP_KEYS, prefetch_object, NULL);
         next = keyspace_scan(keys, place, STEP_KEYS, count_object, &step);

@@ -112,6 +112,7 @@ static void begin_census(struct worker *worker, uint64_t now_ms)
     atomic_store(&tenancy->wants_census, false);
     atomic_store(&tenancy->was_flushed, false);
     atomic_store(&tenancy->census_slot, 0);
+    atomic_store(&tenancy->census_cursor, 0);
     for (size_t id = 0; id < TENANTS_MAX; id++) {
         watch->behind_before[id] = atomic_load(&tenancy->accounts[id].grown_behind);
     }
@@ -132,6 +133,7 @@ static bool go_on_with_census(struct worker *worker)
         struct slot *slot = &node->slots[index];
         steps += census_step(census, &rules, slot, flash_absent_in(node, (uint16_t)index));
         index += census->cursor == 0;
+        atomic_store_explicit(&node->tenancy->census_cursor, census->cursor, memory_order_relaxed);
         atomic_store_explicit(&node->tenancy->census_slot, index, memory_order_relaxed);
         slot_unlock(slot);
     }

@@ -39,7 +39,8 @@ void evictor_begin(struct evictor *evictor, enum eviction_policy policy)
         evictor->best_count[1] = 0;
         evictor->fruitless = 0;
     }
-    if (is_random(policy)) {
+    /* A thorough round must go on from where it is, or it would never reach the last keys. */
+    if (is_random(policy) && !evictor->looks_at_all) {
         evictor->best_count[0] = 0;
         evictor->slot = (unsigned)prng_below(&evictor->prng, SLOT_COUNT);
         evictor->cursor = table_cursor(prng_next(&evictor->prng));

@@ -595,3 +595,8 @@ size_t keyspace_memory(const struct keyspace *keys)
 {
     return keys->table.memory;
 }
+
+size_t keyspace_even_memory(const struct keyspace *keys, size_t key_bytes)
+{
+    return table_object_memory(&keys->table) + key_bytes * table_count(&keys->table);
+}

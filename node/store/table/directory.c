@@ -53,6 +53,7 @@ struct directory *directory_create(unsigned depth, const struct directory *from)
         directory->soonest[i] = EXPIRY_NONE;
     }
     if (from != NULL) {
+        directory->memory = from->memory;
         copy_segments(directory, from);
     }
     return directory;

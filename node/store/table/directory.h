@@ -27,6 +27,7 @@ struct directory {
     uint32_t capacity_max;                         /* entries that a segment has at most */
     uint32_t segments_at[DIRECTORY_DEPTH_MAX + 1]; /* segments, by depth */
     uint64_t *soonest; /* a tree of minima, laid out as a heap: root at 1, leaves from 2^depth on */
+    uint64_t memory;   /* of the directory and its segments, without the objects */
     size_t freed;      /* while it is being freed: slots before this one are done */
     struct segment *slots[]; /* a segment of lesser depth fills several neighbouring slots */
 };

@@ -27,6 +27,10 @@ static void account(struct table *table, int64_t delta)
 {
     assert(delta >= 0 || (uint64_t)-delta <= table->memory);
     table->memory += (uint64_t)delta;
+    struct directory *directory = table_directory(table);
+    if (directory != NULL) {
+        directory->memory += (uint64_t)delta;
+    }
 }
 
 static void set_directory(struct table *table, struct directory *directory)
@@ -161,6 +165,9 @@ static int split(struct table *table, struct segment *old, uint64_t hash)
         struct directory *larger = directory_create(depth, directory);
         if (larger == NULL) {
             goto err;
+        }
+        if (directory == NULL) {
+            larger->memory = segment_memory(old);
         }
         set_directory(table, larger);
         account(table, allocated(larger) - allocated(directory));

@@ -243,6 +243,7 @@ static int clone_segments(struct directory *directory, const struct directory *f
         }
         int result = clone_segment(segment, source, memory);
         *memory += store_allocated_size(segment);
+        directory->memory += store_allocated_size(segment) + segment_memory(segment);
         directory->segments_at[segment->depth]++;
         directory_place(directory, segment, (uint64_t)slot << (64 - from->depth));
         if (result != 0) {
@@ -267,7 +268,8 @@ static int clone_all(struct table *table, const struct table *from)
         directory->slots[slot] = NULL;
     }
     atomic_store_explicit(&table->directory, directory, memory_order_relaxed);
-    table->memory += store_allocated_size(directory);
+    directory->memory = store_allocated_size(directory);
+    table->memory += directory->memory;
     return clone_segments(directory, source, &table->memory);
 }
 

@@ -48,6 +48,16 @@ static inline size_t table_count(const struct table *table)
     return atomic_load_explicit(&table->count, memory_order_relaxed);
 }
 
+/* The memory of the objects alone. It may include a few spare bytes of the root segment. */
+static inline size_t table_object_memory(const struct table *table)
+{
+    const struct directory *directory = table_directory(table);
+    if (directory != NULL) {
+        return table->memory - directory->memory;
+    }
+    return table->memory - table->root.capacity * (sizeof(uint64_t) + table->root.expiry_size);
+}
+
 static inline size_t table_expiry_count(const struct table *table)
 {
     return atomic_load_explicit(&table->expiry_count, memory_order_relaxed);

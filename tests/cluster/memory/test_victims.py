@@ -102,13 +102,17 @@ def test_keys_on_flash_go_if_no_other_key_may(new_cluster):
 
 
 @pytest.mark.long
-def test_a_small_tenant_evicts_among_the_many_keys_of_one_slot(new_cluster):
-    cluster = new_cluster(1, ["--threads", 2])
+@pytest.mark.parametrize("rule, policy", [("any", "s3fifo"), ("expiring", "s3fifo"), ("expiring", "random")])
+def test_a_small_tenant_evicts_among_the_many_keys_of_one_slot(new_cluster, rule, policy):
+    cluster = new_cluster(1, ["--threads", 2, "--memory", "1gb", "--eviction", policy])
     node = cluster[0]
     assert not isinstance(key_groups.change(node, "ADD", "main", "REST"), Exception)
     key_groups.wait_steady(cluster)
-    send_well(node, [["TORC.TENANT", "SET", "small", "PREFIX", "page:", "EVICT", "any", "LIMIT", MIB]])
+    send_well(node, [["TORC.TENANT", "SET", "small", "PREFIX", "page:", "EVICT", rule, "LIMIT", MIB]])
     send_well(node, (["MSET", *numbered(f"other:{batch}:", 1000)] for batch in range(600)))
-    pages = numbered("page:", 1500)
-    send_well(node, (["SET", key, PAGE, "EX", 1000] for key in pages))
-    assert node.ask("EXISTS", *pages) < len(pages) / 3
+    pages, shares = numbered("page:", 6000), []
+    for end in range(300, len(pages), 300):
+        send_well(node, (["SET", key, PAGE, "EX", 1000] for key in pages[end - 300:end]))
+        shares.append(node.ask("EXISTS", *pages[:end]) * len(PAGE) / MIB)
+    print(f"{min(shares):.2f} to {max(shares):.2f} of the limit")
+    assert 0.9 <= min(shares) and max(shares) <= 1.2

@@ -21,7 +21,7 @@ def sizes(cluster):
 
 
 def write(node, prefix, count, size=900):
-    fill(node, (f"{prefix}{number}" for number in range(count)), "x" * size)
+    fill(node, (f"{prefix}{number:05}" for number in range(count)), "x" * size)
 
 
 def test_evictions_are_counted_by_cause(new_cluster):
@@ -54,15 +54,18 @@ def test_a_script_that_is_undone_evicts_nothing(new_cluster):
 
 
 @pytest.mark.long
-def test_a_halved_limit_stays_used(new_cluster):
+@pytest.mark.parametrize("count, size", [(8000, 900), (60_000, 1)])
+def test_a_halved_limit_stays_used(new_cluster, count, size):
     cluster = new_cluster(5)
-    write(cluster[0], "page:", 8000)
+    write(cluster[0], "page:", count, size)
     set_limit(cluster, 64 * MEGABYTE)
-    wait_until(lambda: len(set(sizes(cluster))) == 1 and min(sizes(cluster)) > 7 * MEGABYTE)
+    wait_until(lambda: len(set(sizes(cluster))) == 1 and min(sizes(cluster)) > count * (size + 20))
     limit = sizes(cluster)[0] // 2
     set_limit(cluster, limit)
     wait_until(lambda: max(sizes(cluster)) < 1.02 * limit)
-    assert 3600 < ok(cluster[0], "DBSIZE") < 4400
+    share = ok(cluster[0], "DBSIZE") / (count / 2)
+    print(f"{share:.3f} of the limit")
+    assert 0.9 < share < 1.1
 
 
 @pytest.mark.long
