@@ -37,6 +37,9 @@ struct worker;
  * but the last may end with CALL_WAITS. */
 enum call_attempt { ATTEMPT_FIRST, ATTEMPT_AGAIN, ATTEMPT_LAST };
 
+/* For which keys a node has the memory to add data: see memory_admit. */
+enum admission { ADMITS_ALL, ADMITS_EVICTABLE, ADMITS_NONE };
+
 /* How a handler has ended. With any outcome but CALL_REPLIED, what it has replied is dropped. */
 enum call_outcome {
     CALL_REPLIED,
@@ -124,11 +127,11 @@ struct call {
     bool inner;             /* part of another command: see requests/execute/inner_command.h */
     bool may_cross;         /* the outer command is undone after CALL_NEEDS_SLOTS */
     bool changes_databases; /* keys of other databases may have changed too */
-    bool no_memory;      /* for COMMAND_BATCH and TRAIT_SELDOM_GROWS: the node is over --memory */
-    bool lacks_replicas; /* for COMMAND_SCRIPT: the slot is under --min-replicas-to-write */
-    bool may_consume;    /* the arguments are not needed again: see base/consume.h */
-    uint8_t attempt;     /* enum call_attempt */
-    bool is_uncharged;   /* it changes only second copies of keys, which count for no tenant */
+    uint8_t admission;      /* enum admission; for COMMAND_BATCH and TRAIT_SELDOM_GROWS */
+    bool lacks_replicas;    /* for COMMAND_SCRIPT: the slot is under --min-replicas-to-write */
+    bool may_consume;       /* the arguments are not needed again: see base/consume.h */
+    uint8_t attempt;        /* enum call_attempt */
+    bool is_uncharged;      /* it changes only second copies of keys, which count for no tenant */
     /* Set *must_wait if the read cannot be answered here and now. NULL except in the reads of
      * locked_read.h and replica_read.h. */
     bool *must_wait;

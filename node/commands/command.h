@@ -37,7 +37,7 @@ enum command_flag {
     COMMAND_SUBSCRIBED = 1 << 13,  /* a subscribed RESP2 client may send it */
     COMMAND_IN_MULTI = 1 << 14,    /* also executed at once between MULTI and EXEC */
     COMMAND_BATCH = 1 << 15,       /* executes other commands, as EXEC and every script do */
-    COMMAND_SCRIPT = 1 << 16,      /* with DENYOOM: it decides itself; see call.no_memory */
+    COMMAND_SCRIPT = 1 << 16,      /* with DENYOOM: it decides itself; see call.admission */
     COMMAND_LONG = 1 << 17,        /* without a slot: a helper executes it */
     COMMAND_TOGETHER = 1 << 18,    /* executes a command whose keys are in several slots */
     COMMAND_ANY_KEY = 1 << 19,     /* may change any key of its slot, not only those it names */

@@ -113,10 +113,21 @@ enum eviction_policy node_eviction_order(const struct node *node)
                                                                                 : EVICTION_LRU;
 }
 
+/* A bit for each enum evictable that the policy or a tenant has. */
+static unsigned rules_in_force(const struct node *node)
+{
+    return 1u << node_evictable(node) |
+           (node->tenancy == NULL ? 0 : LOAD(node->tenancy->rules_in_use));
+}
+
+bool node_may_evict_lasting_keys(const struct node *node)
+{
+    return (rules_in_force(node) & 1u << EVICT_ANY) != 0;
+}
+
 bool node_may_evict(const struct node *node)
 {
-    const unsigned rules = 1u << node_evictable(node) |
-                           (node->tenancy == NULL ? 0 : LOAD(node->tenancy->rules_in_use));
+    const unsigned rules = rules_in_force(node);
     return (rules & 1u << EVICT_ANY) != 0 ||
            ((rules & 1u << EVICT_EXPIRING) != 0 && (store_has_volatile_keys(node->store) ||
                                                     store_has_volatile_keys(node->incoming_store)));
@@ -426,6 +437,27 @@ static unsigned written_database(unsigned database, const struct command *comman
     return database;
 }
 
+/* `index` is that of a key among the arguments. */
+static bool may_write_key(const struct command *command, size_t index)
+{
+    const bool is_first = index == (size_t)command->first_key || command->access_rest == 0;
+    return ((is_first ? command->access : command->access_rest) & KEY_READ_ONLY) == 0;
+}
+
+bool tenancy_writes_kept_key(const struct worker *thread, unsigned database,
+                             const struct command *command, const struct bytes *argv, size_t argc)
+{
+    const struct keep_rules rules = worker_keep_rules(thread);
+    const size_t end = command_keys_end(command, argv, argc);
+    database = written_database(database, command, argv, argc);
+    for (size_t i = (size_t)command->first_key; i < end; i = command_key_next(command, i)) {
+        if (may_write_key(command, i) && keep_rules_keep(&rules, database, argv[i], false)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 uint64_t tenancy_written(const struct worker *thread, unsigned database,
                          const struct command *command, const struct bytes *argv, size_t argc)
 {
@@ -441,9 +473,7 @@ uint64_t tenancy_written(const struct worker *thread, unsigned database,
     database = written_database(database, command, argv, argc);
     for (size_t i = first; i < end; i = command_key_next(command, i)) {
         const struct tenant *tenant = tenants_find(tenants, database, argv[i]);
-        if (tenant != NULL && tenant->limit != 0 &&
-            ((i == first || command->access_rest == 0 ? command->access : command->access_rest) &
-             KEY_READ_ONLY) == 0) {
+        if (tenant != NULL && tenant->limit != 0 && may_write_key(command, i)) {
             written |= UINT64_C(1) << (tenant - tenants->items);
         }
     }
@@ -527,7 +557,7 @@ const char *tenancy_judge(struct call *call)
                                     : tenancy_find_full(call->worker, keyspace_number(call->keys),
                                                         command, call->argv, call->argc);
     if (full != NULL && command_has(command, TRAIT_SELDOM_GROWS)) {
-        call->no_memory = true;
+        call->admission = ADMITS_NONE;
         return NULL;
     }
     return full == NULL ? NULL : tenancy_refuse(call->worker, full);

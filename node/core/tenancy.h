@@ -95,6 +95,8 @@ static inline bool tenancy_is_current(const struct worker *thread)
 
 /* What --eviction allows. Any thread. */
 enum evictable node_evictable(const struct node *node);
+/* True if --eviction or a tenant allows evicting keys without an expiry. Any thread. */
+bool node_may_evict_lasting_keys(const struct node *node);
 /* The policy that orders the keys that may be evicted. Tenants evict even if --eviction is not in
  * effect. Keys then record the time of their last use, so the order is LRU. */
 enum eviction_policy node_eviction_order(const struct node *node);
@@ -240,6 +242,9 @@ static inline void tenancy_make_room(struct worker *thread, unsigned database,
  * tenants.items. */
 uint64_t tenancy_written(const struct worker *thread, unsigned database,
                          const struct command *command, const struct bytes *argv, size_t argc);
+/* True if the command may write to a key that is kept, or would be without an expiry. */
+bool tenancy_writes_kept_key(const struct worker *thread, unsigned database,
+                             const struct command *command, const struct bytes *argv, size_t argc);
 /* The tenant's size, with what this thread has not posted yet. */
 struct tenant_size tenancy_own_size(const struct worker *thread, const struct tenant *tenant);
 /* The bytes that the command would add to the tenant, as far as its arguments tell. */

@@ -200,7 +200,18 @@ static bool kept_keys_fill_share(struct node *node)
            2 * slots.led_permille > slots.even_permille;
 }
 
-/* For a write of `size` bytes, while the led slots are at their limit. False: refuse the write. */
+/* False if nothing can be evicted. One pass over kept keys takes several writes. After a failover
+ * or a lapse of the lease, the keys to evict may be in slots that are not served yet. Such a slot
+ * may wait for long, so that is no excuse beyond the overshoot. */
+static bool may_have_victims(const struct worker *worker, struct eviction last)
+{
+    return last.bytes > 0 || last.is_needless || !(last.found_none || last.is_dry) ||
+           node_has_busy_slots(worker->node) ||
+           (worker->evictor.doubtful_rounds > 0 && !ledger_is_full(worker->node));
+}
+
+/* Evicts for a write of `size` bytes, while the led slots are at their limit. False: they have no
+ * room for more kept keys. */
 static __attribute__((noinline)) bool make_room(struct worker *worker, int64_t size)
 {
     struct node *node = worker->node;
@@ -221,102 +232,77 @@ static __attribute__((noinline)) bool make_room(struct worker *worker, int64_t s
     }
     /* The gap is there for what eviction cannot do at once, or not at all. */
     const bool fits_gap = led < LOAD(ledger->share_max);
-    if (!fits_gap && kept_keys_fill_share(node)) {
-        tenancy_want_census(node); /* an old count must not prolong the refusal */
-        return false; /* or they would displace what memory_admit_beside_kept admits, without end */
-    }
     const bool waits = evict_should_wait(node);
     if (waits && fits_gap) {
         return true; /* only writes that cannot be held get further: see evict_holds_writes */
     }
+    /* Beside kept keys that fill the share, the other keys get what the copied slots leave free. */
+    const bool is_filled = !fits_gap && kept_keys_fill_share(node);
+    const _Atomic int64_t *most = is_filled ? &ledger->idle_max : &ledger->led_max;
+    const int64_t excess = led - LOAD(*most);
     const struct room_wish wish = {.cause = EVICTED_FOR_MEMORY,
-                                   .led_max = &ledger->led_max,
-                                   .bytes = waits && size <= above ? size + 1 : above + 1,
+                                   .led_max = most,
+                                   .bytes = waits && size <= excess ? size + 1 : excess + 1,
                                    .urgent_bytes = fits_gap ? 0 : size,
                                    .victim_max = INT64_MAX,
                                    .was_shrinking = was_shrinking};
-    const struct eviction done = evict(worker, wish);
-    /* Refuse only if nothing can be evicted. One pass over protected keys takes several writes. */
-    /* After a failover or a lapse of the lease, the keys to evict may be in slots that are not
-     * served yet. Such a slot may wait for long, so that is no excuse beyond the overshoot. */
-    return fits_gap || done.bytes > 0 || done.is_needless || !(done.found_none || done.is_dry) ||
-           node_has_busy_slots(node) ||
-           (worker->evictor.doubtful_rounds > 0 && !ledger_is_full(node));
+    const struct eviction done = excess >= 0 ? evict(worker, wish) : (struct eviction){0};
+    return fits_gap || (!is_filled && may_have_victims(worker, done));
 }
 
-static __attribute__((noinline)) bool admit_within_limits(struct worker *worker, uint16_t slot,
-                                                          const struct bytes *argv, size_t argc,
-                                                          uint64_t reserved)
+/* For a small write that has found no victim. A key that may be evicted needs none, because it is
+ * the victim of the next write. */
+static __attribute__((noinline)) enum admission admit_without_victim(struct node *node)
 {
-    struct node *node = worker->node;
-    const bool has_room =
-        TORC_UNLIKELY(reserved > 0)
-            ? holds_large(node, reserved)
-            : node_led_memory(node) + (int64_t)node_freeing(node) < LOAD(node->ledger.led_max) ||
-                  make_room(worker, (int64_t)arguments_size(argv, argc));
-    (void)ledger_is_full(node);
-    return has_room && (TORC_LIKELY(!ledger_any_is_full(&node->ledger)) ||
-                        replica_room_admit(worker, slot, arguments_size(argv, argc)));
-}
-
-bool memory_admit(struct worker *worker, uint16_t slot, const struct bytes *argv, size_t argc,
-                  uint64_t reserved)
-{
-    const struct node *node = worker->node;
-    return (limit_of(node) == 0 && !ledger_any_is_full(&node->ledger)) ||
-           admit_within_limits(worker, slot, argv, argc, reserved);
-}
-
-/* A script or a transaction may write keys that it does not name, and COPY to another database. */
-static bool writes_no_kept_key(const struct worker *worker, unsigned database,
-                               const struct command *command, const struct bytes *argv, size_t argc)
-{
-    if ((command->flags & (COMMAND_BATCH | COMMAND_SCRIPT)) != 0 ||
-        command->databases == USES_SELECTED_AND_DB || command->first_key <= 0) {
-        return false;
-    }
-    const struct keep_rules rules = worker_keep_rules(worker);
-    const size_t end = command_keys_end(command, argv, argc);
-    for (size_t i = (size_t)command->first_key; i < end; i = command_key_next(command, i)) {
-        if (keep_rules_keep(&rules, database, argv[i], false)) {
-            return false;
-        }
-    }
-    return true;
-}
-
-/* Beyond the share, keys get what the copied slots leave free: they are evicted when those grow. */
-static void make_room_beyond_share(struct worker *worker, uint16_t slot, uint64_t size)
-{
-    struct node *node = worker->node;
-    if (!kept_keys_fill_share(node)) {
-        tenancy_want_census(node); /* until it shows them, the next write evicts this one */
-    }
-    const struct room_wish wish = {.cause = EVICTED_FOR_MEMORY,
-                                   .led_max = &node->ledger.idle_max,
-                                   .bytes = node_led_memory(node) - LOAD(node->ledger.idle_max),
-                                   .urgent_bytes = (int64_t)size,
-                                   .victim_max = INT64_MAX};
-    if (wish.bytes > 0) {
-        (void)evict(worker, wish);
-    }
-    (void)!replica_room_admit(worker, slot, size);
-}
-
-/* The write needs no victim now, because it is one for the next write. */
-bool memory_admit_beside_kept(struct worker *worker, uint16_t slot, unsigned database,
-                              const struct command *command, const struct bytes *argv, size_t argc)
-{
-    struct node *node = worker->node;
-    if (limit_of(node) == 0 || !writes_no_kept_key(worker, database, command, argv, argc)) {
-        return false;
-    }
-    if (node_led_memory(node) >= LOAD(node->ledger.share_max)) {
-        make_room_beyond_share(worker, slot, arguments_size(argv, argc));
+    tenancy_want_census(node); /* kept_keys_fill_share needs a recent count */
+    if (limit_of(node) == 0 || !node_may_evict_lasting_keys(node)) {
+        return ADMITS_NONE;
     }
     const struct budget budget = ledger_budget(node);
-    return budget.kept <
-           budget_room_for_keys(budget_watermark(budget.limit, WATERMARK_CEILING), budget.overhead);
+    const int64_t ceiling = budget_watermark(budget.limit, WATERMARK_CEILING);
+    return budget.kept < budget_room_for_keys(ceiling, budget.overhead) ? ADMITS_EVICTABLE
+                                                                        : ADMITS_NONE;
+}
+
+static __attribute__((noinline)) enum admission admit_within_limits(struct worker *worker,
+                                                                    uint16_t slot,
+                                                                    const struct bytes *argv,
+                                                                    size_t argc, uint64_t reserved)
+{
+    struct node *node = worker->node;
+    enum admission admission = ADMITS_ALL;
+    if (TORC_UNLIKELY(reserved > 0)) {
+        admission = holds_large(node, reserved) ? ADMITS_ALL : ADMITS_NONE;
+    } else if (node_led_memory(node) + (int64_t)node_freeing(node) >= LOAD(node->ledger.led_max) &&
+               !make_room(worker, (int64_t)arguments_size(argv, argc))) {
+        admission = admit_without_victim(node);
+    }
+    (void)ledger_is_full(node);
+    if (TORC_UNLIKELY(ledger_any_is_full(&node->ledger)) && admission != ADMITS_NONE &&
+        !replica_room_admit(worker, slot, arguments_size(argv, argc))) {
+        return reserved > 0 ? ADMITS_NONE : admit_without_victim(node);
+    }
+    return admission;
+}
+
+enum admission memory_admit(struct worker *worker, uint16_t slot, const struct bytes *argv,
+                            size_t argc, uint64_t reserved)
+{
+    const struct node *node = worker->node;
+    if (limit_of(node) == 0 && !ledger_any_is_full(&node->ledger)) {
+        return ADMITS_ALL;
+    }
+    return admit_within_limits(worker, slot, argv, argc, reserved);
+}
+
+bool memory_refuses(const struct worker *thread, enum admission admission, unsigned database,
+                    const struct command *command, const struct bytes *argv, size_t argc)
+{
+    if (admission != ADMITS_EVICTABLE) {
+        return admission == ADMITS_NONE;
+    }
+    return command->first_key <= 0 ||
+           tenancy_writes_kept_key(thread, database, command, argv, argc);
 }
 
 /* Evicts down to the limit, and what the ledger's plan asks for. True if more is to be evicted. */

@@ -7,6 +7,7 @@
 
 #include "base/attributes.h"
 #include "base/bytes.h"
+#include "node/commands/call.h"
 #include "ring/membership/capacity.h"
 
 #include <stdbool.h>
@@ -16,20 +17,18 @@
 /* How long a tick evicts, compacts or frees at a time. A command may have to wait so long. */
 #define MEMORY_SLICE_US 450
 
-struct command;
 struct node;
 struct worker;
 
 /* Call this before a write that may need memory. It makes room at this node and at the replicas of
- * the slot. `reserved`: the bytes reserved for a large request, or 0. False: refuse the write. No
- * slot lock may be held. */
-bool memory_admit(struct worker *worker, uint16_t slot, const struct bytes *argv, size_t argc,
-                  uint64_t reserved) TORC_MUST_USE;
-/* Call this for a small write that memory_admit has refused. True: only kept keys lack the room,
- * and the command writes none, so it may go on. No slot lock may be held. */
-bool memory_admit_beside_kept(struct worker *worker, uint16_t slot, unsigned database,
-                              const struct command *command, const struct bytes *argv,
-                              size_t argc) TORC_MUST_USE;
+ * the slot, and returns for which keys there is room. `reserved`: the bytes reserved for a large
+ * request, or 0. No slot lock may be held. */
+enum admission memory_admit(struct worker *worker, uint16_t slot, const struct bytes *argv,
+                            size_t argc, uint64_t reserved) TORC_MUST_USE;
+/* True if that admission does not cover the keys that a command names. Ask it for each command that
+ * adds data, also in a script or a transaction. Any thread. */
+bool memory_refuses(const struct worker *thread, enum admission admission, unsigned database,
+                    const struct command *command, const struct bytes *argv, size_t argc);
 /* True while keys and values (led, copied, and waiting to be freed) exceed what --memory leaves for
  * them. Any thread. */
 bool memory_is_short(const struct node *node);

@@ -5,6 +5,7 @@
 #include "node/core/scripts/script_state.h"
 #include "node/core/tenancy.h"
 #include "node/core/worker.h"
+#include "node/memory/memory.h"
 #include "node/requests/execute/inner_command.h"
 #include "node/requests/execute/min_replicas.h"
 #include "node/resp/number.h"
@@ -73,12 +74,20 @@ static const char *find_fault(const struct called_script *called, const struct c
         (called->script->flags & SCRIPT_ALLOW_OOM) != 0) {
         return NULL;
     }
-    if (called->call->no_memory) {
+    if (called_script_lacks_memory(called, command, argv, argc)) {
         return NO_MEMORY_ERROR;
     }
     return tenancy_is_tight(called->call->worker)
                ? tenancy_refusal(called->call->worker, called->database, command, argv, argc)
                : NULL;
+}
+
+bool called_script_lacks_memory(const struct called_script *called, const struct command *command,
+                                const struct bytes *argv, size_t argc)
+{
+    const struct call *call = called->call;
+    return call->admission != ADMITS_ALL && (called->script->flags & SCRIPT_ALLOW_OOM) == 0 &&
+           memory_refuses(call->worker, call->admission, called->database, command, argv, argc);
 }
 
 const struct command *called_script_command(const struct called_script *called,
@@ -171,7 +180,8 @@ static bool refuse(const struct called_script *called)
         reply_error(call->reply, "%s", no_replicas_error(worker_node(call->worker)));
         return true;
     }
-    if (call->no_memory && script_flags_need_memory(flags)) {
+    if (script_flags_need_memory(flags) &&
+        called_script_lacks_memory(called, call->command, call->argv, call->argc)) {
         call_reply_no_memory(call);
         return true;
     }

@@ -68,6 +68,9 @@ struct script_command called_script_describe(const struct called_script *called,
  * of the slot can get BUSY. Returns NULL on a worker. */
 struct script_run *called_script_show(const struct called_script *called, uint16_t slot);
 
+/* For a command that adds data. True if the node has no memory for its keys. */
+bool called_script_lacks_memory(const struct called_script *called, const struct command *command,
+                                const struct bytes *argv, size_t argc);
 /* Looks up a command that the script calls. NULL: scripts may not call it here, whoever the user
  * is, and an error was replied. */
 const struct command *called_script_command(const struct called_script *called,

@@ -41,6 +41,7 @@ struct execution_of_script {
     bool was_quick;          /* the command that was just executed */
     bool wants_key;          /* has no slot, and has asked for the key in own->wanted */
     bool crosses;            /* needs another slot, and will restart as a transaction */
+    bool began_by_adding;    /* its first write has added data, though kept keys fill the node */
     bool killed, stopping, too_long;
     uint64_t first_footprint; /* on a helper: at the start */
 };
@@ -115,6 +116,27 @@ static bool check_keys(struct execution_of_script *execution, const struct comma
     return true;
 }
 
+/* On a node that admits only evictable keys, a script may write one of them, and then add to a kept
+ * key. It must not fail halfway, so it restarts as a transaction, which is refused as a whole.
+ * False: it has replied. */
+static bool check_memory(struct execution_of_script *execution, const struct invocation *request,
+                         struct reply_writer *reply)
+{
+    const struct called_script *called = &execution->called;
+    if (execution->call->admission != ADMITS_EVICTABLE ||
+        (request->command->flags & COMMAND_DENYOOM) == 0) {
+        return true;
+    }
+    execution->began_by_adding |= !called->has_written;
+    if (execution->began_by_adding && may_begin_again(execution->call) &&
+        called_script_lacks_memory(called, request->command, request->argv, request->argc)) {
+        execution->crosses = true;
+        reply_error(reply, NO_MEMORY_ERROR);
+        return false;
+    }
+    return true;
+}
+
 /* Starts the undo journal before the first write. False: there is no memory. */
 static bool begin_journal(struct execution_of_script *execution)
 {
@@ -168,7 +190,8 @@ static void call_command(void *context, const struct bytes *argv, size_t argc,
         called_script_deny(&execution->called, &request, true, reply);
         return;
     }
-    if (!check_keys(execution, command, argv, argc, reply)) {
+    if (!check_keys(execution, command, argv, argc, reply) ||
+        !check_memory(execution, &request, reply)) {
         return;
     }
     if (command->first_key > 0 && (command->flags & COMMAND_WRITE) != 0 &&

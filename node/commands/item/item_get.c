@@ -57,8 +57,8 @@ static void reply_created(const struct fetch *fetch)
     struct item_change change = {.item.has_winner = true,
                                  .expire_at_ms = item_expire_at_ms(call, fetch->options->vivify)};
     item_renew_token(call, fetch->options, &change.item);
-    const bool is_full =
-        call->no_memory && !call->inner; /* a script or an EXEC has judged itself */
+    /* A script or an EXEC has judged itself. */
+    const bool is_full = call->admission != ADMITS_ALL && !call->inner;
     if (is_full || !item_write(call, fetch->key, fetch->hash, &change, "set")) {
         call_reply_no_memory(call);
         return;

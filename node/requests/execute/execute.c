@@ -122,16 +122,30 @@ static __attribute__((noinline)) bool stop_for_backlog(const struct slot *slot, 
     return verdict == BACKLOG_REFUSES || call->outcome == CALL_BACKLOGGED;
 }
 
+/* True if it has replied. A script, an EXEC or a touch decides itself. */
+static __attribute__((noinline)) bool refuse_without_memory(struct call *call,
+                                                            enum admission admission)
+{
+    const struct command *command = call->command;
+    const bool is_batch = (command->flags & COMMAND_BATCH) != 0;
+    if (!is_batch && !memory_refuses(call->worker, admission, keyspace_number(call->keys), command,
+                                     call->argv, call->argc)) {
+        return false;
+    }
+    if (is_batch || command_has(command, TRAIT_SELDOM_GROWS)) {
+        call->admission = (uint8_t)admission;
+        return false;
+    }
+    refuse_with_error(call, NO_MEMORY_ERROR);
+    return true;
+}
+
 /* True if the write cannot be applied now. It has then replied with an error, or set the outcome
  * CALL_BACKLOGGED. Slot lock held. */
-static inline __attribute__((always_inline)) bool refuse_write(const struct slot *slot,
-                                                               struct call *call, bool no_memory)
+static inline __attribute__((always_inline)) bool
+refuse_write(const struct slot *slot, struct call *call, enum admission admission)
 {
-    if (TORC_UNLIKELY(no_memory) && ((call->command->flags & COMMAND_BATCH) != 0 ||
-                                     command_has(call->command, TRAIT_SELDOM_GROWS))) {
-        call->no_memory = true; /* a script, an EXEC or a touch decides itself */
-    } else if (TORC_UNLIKELY(no_memory)) {
-        refuse_with_error(call, NO_MEMORY_ERROR);
+    if (TORC_UNLIKELY(admission != ADMITS_ALL) && refuse_without_memory(call, admission)) {
         return true;
     }
     if ((call->command->flags & COMMAND_WRITE) == 0) {
@@ -322,22 +336,16 @@ static bool enter_database(struct call *call, uint16_t database)
     return call->keys != NULL;
 }
 
-/* Evicts for a command that adds data. True if it must be refused. */
-static inline bool lacks_memory(struct worker *worker, const struct execution *execution)
+/* Evicts for a command that adds data. */
+static inline enum admission make_room(struct worker *worker, const struct execution *execution)
 {
     if ((execution->command->flags & COMMAND_DENYOOM) == 0) {
-        return false;
+        return ADMITS_ALL;
     }
     tenancy_make_room(worker, execution->database, execution->command, execution->argv,
                       execution->argc);
     const uint64_t reserved = execution->intake != NULL ? execution->intake->bytes : 0;
-    if (TORC_LIKELY(
-            memory_admit(worker, execution->slot, execution->argv, execution->argc, reserved))) {
-        return false;
-    }
-    return reserved > 0 ||
-           !memory_admit_beside_kept(worker, execution->slot, execution->database,
-                                     execution->command, execution->argv, execution->argc);
+    return memory_admit(worker, execution->slot, execution->argv, execution->argc, reserved);
 }
 
 /* Notes in the slot what the call has changed. */
@@ -372,7 +380,7 @@ enum run_mode {
 
 struct run {
     enum run_mode mode;
-    bool no_memory;                  /* the command adds data, and nothing can be evicted */
+    enum admission admission;        /* of a command that adds data */
     struct value_waiter *waiter;     /* RUN_REQUEST of a blocking command; else NULL */
     struct transaction_clock *clock; /* RUN_STEP */
     const struct key_events *events; /* RUN_STEP: held until the commit */
@@ -446,7 +454,7 @@ static inline __attribute__((always_inline)) bool may_call(struct slot *slot,
             return false;
         }
     }
-    const bool refused = is_new && refuse_write(slot, call, run.no_memory);
+    const bool refused = is_new && refuse_write(slot, call, run.admission);
     if (TORC_UNLIKELY(refused) && execution->request_id != NULL && call->outcome == CALL_REPLIED) {
         outcome_publish_unchanged(slot, execution, call, before);
     }
@@ -529,7 +537,7 @@ run_in_slot(struct worker *worker, struct slot *slot, const struct execution *ex
         call.log.lacks_reads = writer.errors == 0; /* the reply is that of an earlier execution */
         end_call(slot, execution, &call, run.mode, before);
         count_refusal(worker, &call, before);
-        if (run.no_memory) {
+        if (run.admission != ADMITS_ALL) {
             usage_note_refusal(&call);
         }
         return CALL_REPLIED;
@@ -712,7 +720,7 @@ lock_and_run(struct worker *worker, const struct execution *execution, struct ru
     struct slot *slot = &worker->node->slots[execution->slot];
     const struct command *outer = activity_enter(&worker->activity, execution->command, execution);
     enum executed executed = EXECUTE_LATER;
-    run.no_memory = lacks_memory(worker, execution);
+    run.admission = make_room(worker, execution);
     if (TORC_LIKELY(slot_try_lock(slot))) {
         if (is_long) {
             slot_is_long(slot);

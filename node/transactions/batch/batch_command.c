@@ -149,7 +149,9 @@ static void run_with_journal(struct call *call, struct batch_reader *reader, siz
 /* The OOM error for the whole batch; or NULL. */
 static const char *find_refusal(const struct call *call)
 {
-    if (call->no_memory && full_node_refuses(call->worker, call->argv, call->argc)) {
+    if (call->admission != ADMITS_ALL &&
+        full_node_refuses(call->worker, call->admission, keyspace_number(call->keys), call->argv,
+                          call->argc)) {
         return NO_MEMORY_ERROR;
     }
     return call->keys == NULL || call->clock != NULL || call->applying

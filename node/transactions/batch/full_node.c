@@ -4,6 +4,7 @@
 #include "node/commands/handlers.h"
 #include "node/core/scripts/script_state.h"
 #include "node/core/tenancy.h"
+#include "node/memory/memory.h"
 #include "node/resp/number.h"
 #include "node/transactions/batch/batch.h"
 
@@ -24,62 +25,85 @@ static bool needs_memory(struct worker *thread, const struct command *command,
                : (command->flags & COMMAND_DENYOOM) != 0;
 }
 
-static bool refuses_batch(struct worker *thread, struct batch_reader *reader)
-{
-    struct bytes key;
-    struct key_state state;
+/* Goes through those commands of a request that need memory. */
+struct walk {
+    struct worker *thread;
+    const struct command *single; /* the request, if it is no batch and is still to come */
+    bool is_batch;
+    struct batch_reader reader;
+    /* The present command. */
+    const struct command *command;
     const struct bytes *argv;
     size_t argc;
-    while (batch_next_watch(reader, &key, &state)) {
+    unsigned database;
+};
+
+static struct walk begin_walk(struct worker *thread, unsigned database, const struct bytes *argv,
+                              size_t argc)
+{
+    struct walk walk = {.thread = thread, .argv = argv, .argc = argc, .database = database};
+    const struct command *command = find(thread, argv, argc);
+    if (command != NULL && command->handler == torc_batch_command) {
+        struct bytes key;
+        struct key_state state;
+        walk.is_batch = true;
+        batch_reader_init(&walk.reader, argv, argc);
+        while (batch_next_watch(&walk.reader, &key, &state)) {
+        }
+    } else if (command != NULL &&
+               (command->flags & (COMMAND_DENYOOM | COMMAND_SCRIPT)) == COMMAND_DENYOOM) {
+        walk.single = command;
     }
-    while (batch_next(reader, &argv, &argc)) {
-        const struct command *command = find(thread, argv, argc);
-        if (command != NULL && needs_memory(thread, command, argv)) {
+    return walk;
+}
+
+/* False at the end. */
+static bool walk_on(struct walk *walk)
+{
+    if (!walk->is_batch) {
+        walk->command = walk->single;
+        walk->single = NULL;
+        return walk->command != NULL;
+    }
+    while (batch_next(&walk->reader, &walk->argv, &walk->argc)) {
+        uint64_t selected = 0;
+        walk->command = find(walk->thread, walk->argv, walk->argc);
+        if (walk->command == NULL) {
+            continue;
+        }
+        if (needs_memory(walk->thread, walk->command, walk->argv)) {
+            return true;
+        }
+        if (walk->command->handler == select_command && parse_uint64(walk->argv[1], &selected) &&
+            selected < DATABASES_MAX) {
+            walk->database = (unsigned)selected;
+        }
+    }
+    return false;
+}
+
+bool full_node_refuses(struct worker *thread, enum admission admission, unsigned database,
+                       const struct bytes *argv, size_t argc)
+{
+    struct walk walk = begin_walk(thread, database, argv, argc);
+    while (walk_on(&walk)) {
+        if (memory_refuses(thread, admission, walk.database, walk.command, walk.argv, walk.argc)) {
             return true;
         }
     }
     return false;
 }
 
-bool full_node_refuses(struct worker *thread, const struct bytes *argv, size_t argc)
-{
-    const struct command *command = find(thread, argv, argc);
-    if (command != NULL && command->handler == torc_batch_command) {
-        struct batch_reader reader;
-        batch_reader_init(&reader, argv, argc);
-        return refuses_batch(thread, &reader);
-    }
-    return command != NULL &&
-           (command->flags & (COMMAND_DENYOOM | COMMAND_SCRIPT)) == COMMAND_DENYOOM;
-}
-
 const char *full_tenant_refusal(struct worker *thread, unsigned database, const struct bytes *argv,
                                 size_t argc)
 {
-    const struct command *command = tenancy_is_tight(thread) ? find(thread, argv, argc) : NULL;
-    if (command == NULL || command->handler != torc_batch_command) {
-        return command != NULL && full_node_refuses(thread, argv, argc)
-                   ? tenancy_refusal(thread, database, command, argv, argc)
-                   : NULL;
+    if (!tenancy_is_tight(thread)) {
+        return NULL;
     }
-    struct batch_reader reader;
-    struct bytes key;
-    struct key_state state;
+    struct walk walk = begin_walk(thread, database, argv, argc);
     const char *error = NULL;
-    batch_reader_init(&reader, argv, argc);
-    while (batch_next_watch(&reader, &key, &state)) {
-    }
-    while (error == NULL && batch_next(&reader, &argv, &argc)) {
-        uint64_t selected = 0;
-        if ((command = find(thread, argv, argc)) == NULL) {
-            continue;
-        }
-        if (command->handler == select_command) {
-            const bool is_valid = parse_uint64(argv[1], &selected) && selected < DATABASES_MAX;
-            database = is_valid ? (unsigned)selected : database;
-        } else if (needs_memory(thread, command, argv)) {
-            error = tenancy_refusal(thread, database, command, argv, argc);
-        }
+    while (error == NULL && walk_on(&walk)) {
+        error = tenancy_refusal(thread, walk.database, walk.command, walk.argv, walk.argc);
     }
     return error;
 }

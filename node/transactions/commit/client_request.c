@@ -71,7 +71,8 @@ void client_request_parse(struct coordinator *self)
 
 bool client_request_survives_full_node(struct coordinator *self)
 {
-    if (self->is_full || full_node_refuses(self->worker, self->argv, self->argc)) {
+    if (self->is_full || full_node_refuses(self->worker, ADMITS_NONE, self->request->database,
+                                           self->argv, self->argc)) {
         return false;
     }
     self->is_full = true;
@@ -86,7 +87,7 @@ const char *client_request_refusal(struct coordinator *self)
                                        : NULL;
     /* The values of a large request may be for other nodes, so only its steps are judged. */
     return error != NULL || !self->may_grow || self->is_full || self->is_long ||
-                   memory_admit(self->worker, self->head.slot, NULL, 0, 0) ||
+                   memory_admit(self->worker, self->head.slot, NULL, 0, 0) != ADMITS_NONE ||
                    client_request_survives_full_node(self)
                ? error
                : NO_MEMORY_ERROR;

@@ -25,6 +25,7 @@
 #include "node/requests/execute/write_backlog.h"
 #include "node/resp/request_text.h"
 #include "node/store/keys/databases.h"
+#include "node/transactions/batch/full_node.h"
 #include "node/transactions/commit/coordinator.h"
 #include "node/transactions/commit/slot_steps.h"
 #include "node/transactions/plan/rpc_messages.h"
@@ -173,6 +174,17 @@ static uint64_t short_name(const struct slot_step *step)
     return step->head.name.run ^ step->head.name.number;
 }
 
+/* For a step that adds data. False: the node is out of memory for it. */
+static bool make_room(const struct call *call, const struct slot_step *step)
+{
+    const enum admission admission =
+        memory_admit(call->worker, step->head.slot, step->argv, step->argc, 0);
+    if (admission != ADMITS_EVICTABLE) {
+        return admission == ADMITS_ALL;
+    }
+    return !full_node_refuses(call->worker, admission, call->database, step->argv, step->argc);
+}
+
 /* Completes a step that has its head and its arguments, and evicts for it. False after an error was
  * replied: the command is invalid, or its key is not in the slot. */
 static bool open_step(struct call *call, struct slot_step *step)
@@ -195,8 +207,8 @@ static bool open_step(struct call *call, struct slot_step *step)
     if ((command->flags & COMMAND_DENYOOM) != 0) {
         tenancy_make_room(call->worker, call->database, command, step->argv, step->argc);
     }
-    step->has_room = (command->flags & COMMAND_DENYOOM) == 0 || step->is_refused ||
-                     memory_admit(call->worker, step->head.slot, step->argv, step->argc, 0);
+    step->has_room =
+        (command->flags & COMMAND_DENYOOM) == 0 || step->is_refused || make_room(call, step);
     return true;
 }
 

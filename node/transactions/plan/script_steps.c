@@ -181,7 +181,7 @@ static void execute(struct script_steps *script)
                                  .argc = script->argc,
                                  .reply = &script->writer,
                                  .inner = true,
-                                 .no_memory = script->origin.is_full};
+                                 .admission = script->origin.is_full ? ADMITS_NONE : ADMITS_ALL};
     move_to(script, thread);
     call_set_clock(&script->call, script->origin.clock);
     buf_reset(&script->reply, WORKER_BUFFER_KEPT);

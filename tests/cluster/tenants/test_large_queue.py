@@ -6,10 +6,27 @@ from filling import fill, numbered
 from memory_limit import MEGABYTE
 from memory_peak import send
 from persisted import ok
-from torc_cluster import wait_until
+from torc_cluster import key_for, wait_until
 
 MEMORY, ROOM = 64 * MEGABYTE, 32 * MEGABYTE
 VALUE = b"x" * 8000
+
+
+def check_scripts_and_transactions(cluster):
+    """In one slot and over several, only those that add to the queue are refused, and as a whole."""
+    node, primaries = cluster[0], cluster.primaries()
+    slot = ok(node, "CLUSTER", "KEYSLOT", "jobs")
+    near = key_for(lambda other: other == slot, "near")
+    far = key_for(lambda other: other != slot and primaries[other] is primaries[slot], "far")
+    script = "redis.call('RPUSH', KEYS[1], 'x') return redis.call('RPUSH', ARGV[1], 'x')"
+    for first, second in (near, near), (near, far), (near, "jobs"), (far, "jobs"):
+        for requests in ([("MULTI",), ("RPUSH", first, "x"), ("RPUSH", second, "x"), ("EXEC",)],
+                         [("EVAL", script, 1, first, second)],
+                         [("MULTI",), ("EVAL", script, 1, first, second), ("EXEC",)],
+                         [("EVAL", "#!lua\n" + script, 2, first, second, second)]):
+            reply = send(node, requests)[-1]
+            assert ("OOM" in str(reply)) == (second == "jobs"), requests
+            assert ok(node, "DEL", near, far) == (0 if second == "jobs" else len({first, second})), requests
 
 
 @pytest.mark.long
@@ -34,6 +51,7 @@ def test_only_the_queue_is_refused(new_cluster, rule):
         return ok(node, "EXISTS", *pages) == len(pages)
 
     wait_until(stores_pages)  # a census must first count the queue
+    check_scripts_and_transactions(cluster)
 
     for turn in range(12):
         fill(node, numbered(f"flood:{turn}:", 400), VALUE)

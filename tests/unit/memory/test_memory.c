@@ -32,7 +32,7 @@ static struct keyspace *led_keys(void)
 
 static bool may_write(void)
 {
-    return memory_admit(&fake->worker, led, &big, 1, 0);
+    return memory_admit(&fake->worker, led, &big, 1, 0) == ADMITS_ALL;
 }
 
 static void set_limit(uint64_t bytes)
