@@ -718,6 +718,22 @@ static bool is_confirmation(const struct command *command, const struct buf *rep
            (buf_head(replies)[at] == '*' || buf_head(replies)[at] == '>');
 }
 
+/* For CLIENT REPLY OFF and SKIP. Before the command, `last` was the connection's last request, and
+ * the reply buffer had the size `before`. */
+static void drop_reply(struct connection *connection, const struct command *command,
+                       const struct request *last, size_t before)
+{
+    struct answer *reply_buffer = &connection->worker->reply_buffer;
+    if (connection->last == last && buf_size(&reply_buffer->bytes) >= before &&
+        !is_confirmation(command, &reply_buffer->bytes, before)) {
+        reply_buffer->bytes.end = reply_buffer->bytes.start + before;
+        reply_buffer->count--;
+    }
+    if (connection->session.reply_mode == REPLY_SKIP_THIS) {
+        connection->session.reply_mode = REPLY_ON;
+    }
+}
+
 bool dispatch(struct connection *connection, const struct prepared *prepared)
 {
     struct place place;
@@ -775,14 +791,7 @@ bool dispatch(struct connection *connection, const struct prepared *prepared)
         order_barrier(connection, place.slot);
     }
     if (TORC_UNLIKELY(session->reply_mode != REPLY_ON)) {
-        if (connection->last == last && buf_size(&reply_buffer->bytes) >= before &&
-            !is_confirmation(prepared->command, &reply_buffer->bytes, before)) {
-            reply_buffer->bytes.end = reply_buffer->bytes.start + before;
-            reply_buffer->count--;
-        }
-        if (session->reply_mode == REPLY_SKIP_THIS) {
-            session->reply_mode = REPLY_ON;
-        }
+        drop_reply(connection, prepared->command, last, before);
     }
     if (large_logs_want(connection->worker, COMMAND_LOG_LARGE_REPLY,
                         buf_size(&reply_buffer->bytes))) {
