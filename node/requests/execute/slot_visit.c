@@ -67,12 +67,12 @@ static void follow_clock(struct slot_visit *visit, struct slot *slot)
 {
     const struct call *call = visit->call;
     if (TORC_LIKELY(call->transaction == NULL)) {
-        slot_advance_clock(slot, call->now_us);
+        slot_follow_time(call->worker, slot, call->now_us);
         visit->now_ms = call->now_ms;
         return;
     }
     const uint64_t own_us = call->clock->now_us;
-    slot_advance_clock(slot, own_us < call->now_us ? own_us : call->now_us);
+    slot_follow_time(call->worker, slot, own_us < call->now_us ? own_us : call->now_us);
     const bool is_held = copy_is_held_at(&slot->copy, call->transaction, own_us);
     visit->now_ms = (is_held ? step_time_us(call->worker, own_us) : slot->clock_us) / 1000;
 }

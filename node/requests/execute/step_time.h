@@ -26,4 +26,16 @@ static inline uint64_t step_time_us(const struct worker *worker, uint64_t clock_
     return clock_us <= now_us + CLOCK_SKEW_US_MAX ? clock_us : now_us;
 }
 
+/* As slot_advance_clock, but the slot's clock does not stay ahead of this node's. A coordinator's
+ * clock may be far ahead, and this node's may have been set back. Slot lock held. */
+static inline void slot_follow_time(const struct worker *thread, struct slot *slot,
+                                    uint64_t seen_us)
+{
+    slot_advance_clock(slot, seen_us);
+    if (slot->clock_us > thread->now_wall_us) {
+        const uint64_t now_us = clock_wall_us();
+        slot->clock_us = slot->clock_us < now_us ? slot->clock_us : now_us;
+    }
+}
+
 #endif

@@ -123,24 +123,12 @@ static bool may_wait(const struct call *call)
     return !call->worker->is_helper && call->attempt != ATTEMPT_LAST;
 }
 
-/* Advances the slot's clock, so that later commands come after the transaction. Never beyond our
- * own wall clock, in case the coordinator's clock is far ahead. */
-static void advance_to(const struct worker *thread, struct slot *slot,
-                       const struct transaction_head *head)
-{
-    slot_advance_clock(slot, head->latest_us);
-    if (slot->clock_us > thread->now_wall_us) {
-        const uint64_t now_us = clock_wall_us();
-        slot->clock_us = slot->clock_us < now_us ? slot->clock_us : now_us;
-    }
-}
-
 /* Call it before a transaction executes, votes or decides in the slot. */
 static void follow_clock(struct worker *thread, struct slot *slot,
                          const struct transaction_head *head)
 {
     copy_set_hold_clock(&slot->copy, &thread->adapter->copies, &head->name, head->clock_us);
-    advance_to(thread, slot, head);
+    slot_follow_time(thread, slot, head->latest_us);
 }
 
 /* Unlocks the slot. The reply waits until the members have acknowledged everything, and for the
@@ -715,7 +703,7 @@ static bool settle(struct call *call, const struct transaction_head *head, uint1
         call->outcome = may_wait(call) ? CALL_WAITS : call->outcome;
         return false;
     }
-    advance_to(call->worker, slot, head);
+    slot_follow_time(call->worker, slot, head->latest_us);
     const bool settled = slot_settle(call->worker, slot, &head->name, commits);
     end_guarded(call, slot);
     return settled;

@@ -58,6 +58,16 @@ def test_a_pause_ends_on_time(ahead):
     assert node.ask("SET", "key", 1) == b"OK"
 
 
+def test_a_transaction_lists_the_keys_that_have_not_expired(ahead, tmp_path):
+    node, correct = ahead
+    correct()
+    assert send(node, [["DEBUG", "SET-ACTIVE-EXPIRE", 0], ["SET", "key", 1, "EX", 300]]) == [b"OK"] * 2
+    os.truncate(tmp_path / "shift", AHEAD_SECONDS)
+    assert node.ask("KEYS", "*") == []
+    correct()
+    assert send(node, [["MULTI"], ["GET", "other"], ["KEYS", "*"], ["EXEC"]])[-1] == [None, [b"key"]]
+
+
 def test_ages_go_on(ahead):
     node, correct = ahead
     with node.raw() as idle:
