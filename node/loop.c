@@ -716,6 +716,8 @@ void worker_close_all(struct worker *worker)
     remote_changes_destroy(worker->tracking.remote_changes);
     worker->tracking.remote_changes = NULL;
     stream_senders_destroy(worker);
+    ledger_review(worker->node); /* it refuses the reads that still wait for room */
+    ledger_resume(worker);
     blocking_collect(worker); /* there is no client left to answer */
     async_replies_collect(worker);
     helpers_collect(worker);

@@ -131,7 +131,6 @@
     X(memory_purge)                                                                                \
     X(memory_usage)                                                                                \
     X(mget)                                                                                        \
-    X(torc_sizes)                                                                                  \
     X(move)                                                                                        \
     X(mset)                                                                                        \
     X(msetex)                                                                                      \
@@ -456,6 +455,7 @@
     X(torc_quorum)                                                                                 \
     X(torc_crashed)                                                                                \
     X(torc_used)                                                                                   \
+    X(torc_sizes)                                                                                  \
     X(torc_room)                                                                                   \
     X(torc_group_add)                                                                              \
     X(torc_group_drop)                                                                             \

@@ -34,6 +34,7 @@ enum account {
     ACCOUNT_COPIES,          /* copies of values, for a request that runs: see headroom.h */
     ACCOUNT_EFFECTS,         /* large effects, at a replica */
     ACCOUNT_PEER_REQUESTS,   /* large requests that another node forwards */
+    ACCOUNT_SIZED_READS,     /* replies of large MGETs: see requests/fanout/sized_read.h */
     ACCOUNT_CLIENT_REQUESTS, /* large requests, until they are executed */
     ACCOUNT_INPUT,           /* input that waits: behind unread replies, in MULTI, or half sent */
     ACCOUNT_PUSHES,          /* unread output with messages: see requests/replies/unread.h */

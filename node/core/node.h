@@ -14,6 +14,7 @@
 #include "node/core/helpers.h"
 #include "node/core/ledger.h"
 #include "node/core/sessions/session.h"
+#include "node/core/sized_keys.h"
 #include "node/core/slot.h"
 #include "node/core/stats/handover_stats.h"
 #include "node/core/stats/worker_stats.h"
@@ -229,6 +230,7 @@ struct node {
     /* Most unread output of one client: this period, last period. */
     _Atomic uint64_t unread_peaks[2];
     struct ledger ledger;
+    struct sized_keys sized_keys;
     /* This node's request that primaries evict for it; 0 = none. Encoded as the time of asking
      * (monotonic ms) * 1000 + the thousandths of its copied slots that may stay. */
     _Atomic uint64_t room_request;

@@ -47,8 +47,9 @@ static bool counts_flash(const struct node *node, const struct evict_scope *scop
 }
 
 /* Spares kept keys, and the keys of other tenants than the scope's. It also spares the *last
- * resorts* until a whole round has found nothing else: the newest large value, and keys that would
- * free almost nothing because their values are on flash. */
+ * resorts* until a whole round has found nothing else: the newest large value, keys that a large
+ * MGET is about to read, and keys that would free almost nothing because their values are on flash.
+ */
 struct filter {
     struct evictor_filter base;
     struct keep_rules rules;
@@ -57,12 +58,15 @@ struct filter {
     bool spares_absent;
     uint64_t newest_hash;    /* of the newest large value's key, if it is in this slot; or 0 */
     int64_t newest_size_max; /* beyond this, it would not fit even without all other keys */
+    const struct sized_keys *sized; /* or NULL */
     enum last_resorts *last_resorts;
 };
 
 static bool is_last_resort(const struct filter *filter, const struct object *object)
 {
     return (filter->spares_absent && object_is_absent(object)) ||
+           (filter->sized != NULL &&
+            sized_keys_contain(filter->sized, key_hash(object_key(object)))) ||
            (filter->newest_hash != 0 && key_hash(object_key(object)) == filter->newest_hash &&
             (int64_t)object_memory(object) <= filter->newest_size_max);
 }
@@ -129,6 +133,10 @@ static inline struct filter filter_of(const struct worker *worker, struct evicto
         filter.newest_size_max =
             scope->tenant != NULL ? scope->tenant->limit : atomic_load(&node->ledger.share_max);
     }
+    if ((scope->cause == EVICTED_FOR_REQUEST || scope->cause == EVICTED_FOR_REPLICA) &&
+        sized_keys_are_recent(&node->sized_keys, worker->now_monotonic_ms)) {
+        filter.sized = &node->sized_keys;
+    }
     /* A tenant's keys may be very few in a large slot, and so may the values in memory. A search
      * for a replica begins anew with each of its requests, so it would never end a thorough round.
      */
@@ -141,7 +149,7 @@ static inline struct filter filter_of(const struct worker *worker, struct evicto
 static bool adds_to_policy(const struct filter *filter)
 {
     return filter->rules.groups != NULL || filter->rules.tenants != NULL || filter->only_on_flash ||
-           filter->spares_absent || filter->newest_hash != 0 ||
+           filter->spares_absent || filter->newest_hash != 0 || filter->sized != NULL ||
            *filter->last_resorts == LAST_RESORTS_TAKEN;
 }
 

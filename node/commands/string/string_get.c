@@ -45,22 +45,6 @@ void mget_command(struct call *call)
     }
 }
 
-/* torc.sizes key ...: precedes the real read, so it counts no hit and raises no event. */
-void torc_sizes_command(struct call *call)
-{
-    size_t sum = 0;
-    if (call_defer(call, call->argc)) {
-        return;
-    }
-    for (size_t i = 1; i < call->argc; i++) {
-        const struct object *object = call_find(call, call->argv[i], key_argument_hash(call, i, 1));
-        if (object != NULL && object_type(object) == OBJECT_STRING) {
-            sum += object_string_size(object);
-        }
-    }
-    reply_integer(call->reply, (int64_t)sum);
-}
-
 void strlen_command(struct call *call)
 {
     bool wrong;

@@ -11,6 +11,7 @@
 #include "node/requests/fanout/bundle.h"
 #include "node/requests/fanout/gather_state.h"
 #include "node/requests/fanout/large_copy.h"
+#include "node/requests/fanout/sized_read.h"
 #include "node/requests/machine/admit.h"
 #include "node/requests/machine/advance.h"
 #include "node/requests/machine/connection.h"
@@ -27,6 +28,7 @@
 
 #define TURN_BYTES (64u * 1024)  /* of requests: about a millisecond of work */
 #define REPLIES_BYTES_FIRST 1024 /* first allocation for the replies of local parts */
+#define FRAMING_BYTES 16         /* around a string in a reply, at most */
 #define OUTBOUND_MAX 256         /* parts that are sorted by node at a time */
 
 static void free_replies(struct gather *gather)
@@ -46,6 +48,7 @@ void gather_destroy(struct gather *gather)
     }
     assert(gather->join.children == NULL);
     free_replies(gather);
+    sized_read_destroy(gather->sized);
     split_deinit(&gather->split);
     free(gather->parts.weights);
     free(gather->text.data);
@@ -53,6 +56,12 @@ void gather_destroy(struct gather *gather)
 }
 
 /* ---- replies ---- */
+
+/* After an error the remaining parts are not started: each turn might wait for a time-out. */
+static bool has_more_turns(const struct gather *gather)
+{
+    return gather->unstarted > 0 && !gather->failed;
+}
 
 static void merge_into(struct gather *gather, struct buf *out, int protocol)
 {
@@ -68,7 +77,11 @@ static void merge_into(struct gather *gather, struct buf *out, int protocol)
             gather->items[i].data = here->data;
         }
     }
-    reply_merge(&gather->parts, &writer);
+    if (has_more_turns(gather)) {
+        reply_merge_ahead(&gather->parts, gather->parts.count - gather->unstarted, &writer);
+    } else {
+        reply_merge(&gather->parts, &writer);
+    }
 }
 
 static void merge(struct gather *gather)
@@ -83,22 +96,108 @@ static void merge_on_helper(struct offload *work, struct worker *helper, bool st
     (void)helper;
     (void)stopping;
     struct gather *gather = (struct gather *)work;
-    /* If this fails, the buffer remembers the failure. */
-    (void)!buf_reserve(&gather->request->answer.bytes, gather->reply_bytes);
+    if (gather->sized == NULL) {
+        /* If this fails, the buffer remembers the failure. */
+        (void)!buf_reserve(&gather->request->answer.bytes, gather->reply_bytes);
+    }
     merge(gather);
-    free_replies(gather);
-}
-
-static void finish(struct offload *work)
-{
-    struct request *request = ((struct gather *)work)->request;
-    gather_destroy((struct gather *)work);
-    request_finish(request);
+    if (!has_more_turns(gather)) {
+        free_replies(gather);
+    }
 }
 
 static void take_turn(struct task *task)
 {
     gather_in_turns((struct gather *)task);
+}
+
+/* Has the next turn begin, or finishes the request. */
+static void go_on(struct offload *work)
+{
+    struct gather *gather = (struct gather *)work;
+    struct worker *worker = gather->join.worker;
+    if (!has_more_turns(gather)) {
+        request_finish(gather->request);
+        gather_destroy(gather); /* its room is needed until the reply counts as unread */
+    } else if (atomic_load(&worker->node->stopping)) {
+        gather_in_turns(gather);
+    } else {
+        request_wake_any(gather->request);
+        request_wait(gather->request, WAIT_CHILDREN);
+        work->task = (struct task){.done = take_turn};
+        helpers_yield(worker, &work->task);
+    }
+}
+
+/* Merges the replies after the last turn, and those of a large sized read after each turn. */
+static void end_turn(struct gather *gather)
+{
+    if (gather->sized != NULL) {
+        sized_read_end_turn(gather->sized, gather->reply_bytes);
+    } else if (has_more_turns(gather)) {
+        go_on(&gather->work);
+        return;
+    }
+    if (gather->reply_bytes >= buf_size(&gather->request->answer.bytes) + LARGE_COPY_SIZE_MIN &&
+        gather->parts.merge->may_take_long &&
+        helpers_are_free(gather->join.worker->node->helpers)) {
+        gather->work =
+            (struct offload){.request = gather->request, .run = merge_on_helper, .done = go_on};
+        offload(&gather->work, WAIT_MERGE);
+    } else {
+        merge(gather);
+        go_on(&gather->work);
+    }
+}
+
+static void fail(struct gather *gather, const char *error)
+{
+    struct request *request = gather->request;
+    gather_destroy(gather);
+    buf_reset(&request->answer.bytes, 0); /* it may have the beginning of the reply */
+    request_fail(request, error);
+}
+
+static void refuse_for_size(struct gather *gather)
+{
+    command_stats_failed(&gather->join.worker->command_stats, gather->request->command);
+    fail(gather, HEADROOM_ERROR);
+}
+
+/* Goes on once there is room for the whole reply. */
+static void await_room(void *context)
+{
+    struct gather *gather = context;
+    const size_t size =
+        gather->reply_bytes + gather->sized->bytes + FRAMING_BYTES * (gather->parts.key_count + 1);
+    switch (sized_read_reserve(gather->sized, size)) {
+    case ROOM_LATER: break;
+    case ROOM_REFUSED: refuse_for_size(gather); break;
+    case ROOM_GRANTED:
+        /* If this fails, the buffer remembers the failure. */
+        (void)!buf_reserve(&gather->request->answer.bytes, size);
+        go_on(&gather->work);
+        break;
+    }
+}
+
+static void end_sizing(struct gather *gather)
+{
+    struct sized_read *sized = gather->sized;
+    gather->is_sizing = false;
+    gather->unstarted = gather->parts.count;
+    if (gather->failed) {
+        fail(gather, "ERR out of memory"); /* for a child */
+    } else if (headroom_reply_is_small(gather->join.worker->node,
+                                       gather->reply_bytes + sized->bytes)) {
+        sized_read_destroy(sized);
+        gather->sized = NULL;
+        go_on(&gather->work);
+    } else {
+        sized->waiter.resume = await_room;
+        sized->waiter.context = gather;
+        await_room(gather);
+    }
 }
 
 /* Removes the parts that have no reply. */
@@ -125,50 +224,35 @@ static void all_replied(void *owner)
         gather_begin_next_round(gather);
         return;
     }
-    if (TORC_UNLIKELY(gather->is_too_large)) {
-        struct request *request = gather->request;
-        gather_destroy(gather);
-        command_stats_failed(&worker->command_stats, request->command);
-        request_fail(request, HEADROOM_ERROR);
-        return;
-    }
-    if (TORC_UNLIKELY(gather->is_sizing) && gather->unstarted == 0) {
-        gather->is_sizing = false;
-        gather->sized_bytes = 0;
-        gather->unstarted = gather->parts.count;
-    }
-    if (gather->has_gaps && !gather->failed) {
+    if (gather->has_gaps && !gather->failed && !gather->is_too_large) {
         close_gaps(&gather->parts);
     }
-    /* After an error the remaining parts are not started: each turn might wait for a time-out. */
-    if (gather->unstarted > 0 && !gather->failed) {
-        gather->work.task = (struct task){.done = take_turn};
-        atomic_load(&worker->node->stopping) ? take_turn(&gather->work.task)
-                                             : helpers_yield(worker, &gather->work.task);
-    } else if (gather->reply_bytes >= LARGE_COPY_SIZE_MIN && gather->parts.merge->may_take_long &&
-               helpers_are_free(worker->node->helpers)) {
-        gather->work =
-            (struct offload){.request = gather->request, .run = merge_on_helper, .done = finish};
-        offload(&gather->work, WAIT_MERGE);
+    if (TORC_UNLIKELY(gather->is_too_large)) {
+        refuse_for_size(gather);
+    } else if (TORC_LIKELY(!gather->is_sizing)) {
+        end_turn(gather);
+    } else if (has_more_turns(gather)) {
+        go_on(&gather->work);
     } else {
-        merge(gather);
-        finish(&gather->work);
+        end_sizing(gather);
     }
 }
 
 /* Call it when the reply is known to grow. Only a read may be refused for that. */
 static void judge_size(struct gather *gather)
 {
-    const size_t size = gather->reply_bytes + gather->sized_bytes;
+    const size_t size = gather->reply_bytes + (gather->is_sizing ? gather->sized->bytes : 0);
     gather->is_too_large = (gather->request->command->flags & COMMAND_READONLY) != 0 &&
                            headroom_reply_is_too_large(gather->join.worker->node, size);
 }
 
 /* An error ends the sizing. The part's real request will report it, if it lasts. */
-static void take_size(struct gather *gather, struct bytes reply)
+static void take_size(struct gather *gather, size_t index, struct bytes reply)
 {
     if (bytes_begin_with(reply, BYTES_LITERAL(":"))) {
-        gather->sized_bytes += (size_t)element_number(reply, &reply);
+        const uint16_t slot = gather->split.parts[index].slot;
+        const bool is_local = worker_known_leader(gather->join.worker, slot) == PEER_NONE;
+        sized_read_add(gather->sized, index, is_local, (size_t)element_number(reply, &reply));
         judge_size(gather);
     } else {
         gather->unstarted = 0;
@@ -200,7 +284,7 @@ static void take_reply(void *owner, struct request *child)
         return;
     }
     if (TORC_UNLIKELY(gather->is_sizing)) {
-        take_size(gather, buf_bytes(&child->answer.bytes));
+        take_size(gather, child->part, buf_bytes(&child->answer.bytes));
         return;
     }
     const bool has_lost_node = request_has_lost_node(child);
@@ -316,6 +400,12 @@ static void want_sizing(struct gather *gather, const struct command *command)
         arguments_size(split->arguments, 1 + split->key_count) < LARGE_COPY_SIZE_MIN;
 }
 
+/* The replies of the parts that were tried here, with the values that they lacked. */
+static uint64_t bytes_here(const struct gather *gather)
+{
+    return gather->here.bytes.end + flash_bytes_lacked(gather->join.worker) - gather->lacked_before;
+}
+
 /* Takes one prefetch batch of parts, from `first` on, and executes those that need not wait. Their
  * items record where their replies are. Returns the index of the next part. */
 static size_t execute_batch(struct gather *gather, struct execution *part, size_t first,
@@ -342,6 +432,7 @@ static size_t execute_batch(struct gather *gather, struct execution *part, size_
         part->slot = keys.slots[i];
         part->hash = keys.hashes[i];
         const enum executed executed = execute_at_once(worker, part, is_first);
+        gather->tried += executed == EXECUTED || executed == EXECUTE_LOADS;
         if (executed == EXECUTED) {
             gather->items[indexes[i]].start = start;
             gather->items[indexes[i]].end = replies->end;
@@ -350,11 +441,17 @@ static size_t execute_batch(struct gather *gather, struct execution *part, size_
         if (TORC_UNLIKELY(executed != EXECUTED || replies->end >= LEDGER_SMALL) &&
             !gather->is_large &&
             (executed == EXECUTE_BY_HELPER ||
-             !headroom_reply_is_small(worker->node, replies->end + flash_bytes_lacked(worker) -
-                                                        gather->lacked_before))) {
+             !headroom_reply_is_small(worker->node, bytes_here(gather)))) {
             gather->is_large = true;
             want_sizing(gather, part->command);
         }
+    }
+    /* The other parts are probably as large as these. */
+    if (TORC_UNLIKELY(replies->end >= LEDGER_SMALL) && !gather->is_large && gather->tried > 0 &&
+        !headroom_reply_is_small(worker->node,
+                                 bytes_here(gather) / gather->tried * split->part_count)) {
+        gather->is_large = true;
+        want_sizing(gather, part->command);
     }
     return at;
 }
@@ -462,6 +559,12 @@ static void send_outbound(struct gather *gather, struct outbound *all, struct ex
 static bool write_requests(struct gather *gather)
 {
     gather->unstarted = gather->parts.count;
+    if (gather->is_sizing) {
+        gather->sized = sized_read_create(gather->join.worker, &gather->split);
+        if (gather->sized == NULL) {
+            return false;
+        }
+    }
     for (size_t i = 0; i < gather->parts.count; i++) {
         if (buf_size(&gather->items[i]) == 0) {
             size_t count = 0;
@@ -483,8 +586,7 @@ static void begin_sizing(struct gather *gather)
     if (write_requests(gather)) {
         gather_in_turns(gather);
     } else {
-        gather_destroy(gather);
-        request_fail(request, "ERR out of memory");
+        fail(gather, "ERR out of memory");
     }
 }
 
@@ -554,16 +656,20 @@ void gather_in_turns(struct gather *gather)
 {
     struct request *request = gather->request;
     if (atomic_load(&request->worker->node->stopping)) {
-        gather_destroy(gather);
-        request_fail(request, REQUEST_STOPPING);
+        fail(gather, REQUEST_STOPPING);
         return;
     }
     request_wake_any(request);
     request_wait(request, WAIT_CHILDREN);
     request_renew_deadline(request);
     const size_t replies_max = gather->reply_bytes + LARGE_COPY_SIZE_MIN;
+    size_t later = 0; /* parts that this turn must leave */
+    if (gather->sized != NULL && !gather->is_sizing) {
+        const size_t count = gather->parts.count;
+        later = count - sized_read_begin_turn(gather->sized, count - gather->unstarted);
+    }
     for (size_t bytes = 0;
-         bytes < TURN_BYTES && gather->reply_bytes < replies_max && gather->unstarted > 0;) {
+         bytes < TURN_BYTES && gather->reply_bytes < replies_max && gather->unstarted > later;) {
         const size_t index = gather->parts.count - gather->unstarted--;
         struct buf *text = &gather->parts.items[index];
         if (text->capacity == 0 || (gather->is_sizing && buf_size(text) >= LARGE_COPY_SIZE_MIN)) {

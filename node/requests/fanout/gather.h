@@ -9,9 +9,10 @@
  *
  * The meter of each part sees only its own slot. So an MGET that may be large is *sized*: its parts
  * first ask for the sizes of their values. If the sum exceeds --memory, the command is refused
- * before a key is evicted. That costs a round trip, so it is done only if the parts of this node
- * are large, if many keys are repeated, or if there are very many keys. Any other read is refused
- * once the replies of its parts exceed --memory.
+ * before a key is evicted. Otherwise room is made first (sized_read.h), and each turn's replies are
+ * merged at once, so that the values exist only once. Sizing costs a round trip, so it is done only
+ * if the parts of this node suggest a large reply, if many keys are repeated, or if there are very
+ * many keys. Any other read is refused once the replies of its parts exceed --memory.
  */
 #ifndef TORC_NODE_REQUESTS_FANOUT_GATHER_H
 #define TORC_NODE_REQUESTS_FANOUT_GATHER_H

@@ -20,13 +20,14 @@ struct gather {
     struct answer here;     /* replies of the parts that needed no child request */
     uint64_t lacked_before; /* flash_bytes_lacked, before the first part was executed */
     bool is_large;          /* those parts have shown that the reply is not small */
+    size_t tried;           /* parts that were executed at once, or lacked values */
     size_t missing;         /* parts that were not executed at once */
     /* For a command whose parts are started in turns. Until a part is started, its item holds its
      * request. */
-    size_t unstarted; /* parts that the turns have yet to pass */
-    bool is_sizing;   /* the turns only ask for the sizes of the parts: see gather.h */
-    size_t sized_bytes;
-    bool is_too_large; /* further replies are dropped, and the command is refused */
+    size_t unstarted;         /* parts that the turns have yet to pass */
+    bool is_sizing;           /* the turns only ask for the sizes of the parts: see gather.h */
+    struct sized_read *sized; /* during the sizing; after it, only if the reply is large */
+    bool is_too_large;        /* further replies are dropped, and the command is refused */
     /* For a command on all keys. The parts cover each slot exactly once only if all nodes use the
      * same view. So a newer view starts another round. */
     const struct command *command; /* of each part; NULL = there is one round */

@@ -55,25 +55,39 @@ static void write_arrays(const struct part_replies *parts, struct reply_writer *
     }
 }
 
-/* Each part has the strings of its keys, in their order. */
-static void write_by_key(const struct part_replies *parts, struct reply_writer *writer)
+void reply_merge_ahead(struct part_replies *parts, size_t ready, struct reply_writer *writer)
 {
-    const size_t one = strlen("*1\r\n");
-    reply_array(writer, parts->key_count);
-    if (parts->count == parts->key_count) { /* each has one key, so nothing has to be parsed */
-        for (size_t i = 0; i < parts->count; i++) {
-            const struct buf *part = &parts->items[parts->part_of[i]];
-            const size_t size = buf_size(part);
-            buf_append_consuming(writer->out, buf_head(part) + one, size > one ? size - one : 0);
+    while (parts->begun_parts < ready && !part_is_error(&parts->items[parts->begun_parts])) {
+        if (parts->begun_parts == 0) {
+            reply_array(writer, parts->key_count);
         }
-        return;
+        (void)take_number(&parts->items[parts->begun_parts++]);
     }
-    (void)take_sum(parts);
-    for (size_t i = 0; i < parts->key_count; i++) {
-        struct buf *part = &parts->items[parts->part_of[i]];
+    while (parts->merged_keys < parts->key_count &&
+           parts->part_of[parts->merged_keys] < parts->begun_parts) {
+        struct buf *part = &parts->items[parts->part_of[parts->merged_keys++]];
         const size_t size = element_size(buf_bytes(part));
         buf_append_consuming(writer->out, buf_head(part), size);
         buf_consume(part, size);
+        buf_trim(part, 0);
+    }
+}
+
+/* Each part has the strings of its keys, in their order. */
+static void write_by_key(const struct part_replies *parts, struct reply_writer *writer)
+{
+    if (parts->count != parts->key_count || parts->begun_parts > 0) {
+        struct part_replies rest = *parts;
+        reply_merge_ahead(&rest, rest.count, writer);
+        return;
+    }
+    /* Each part has one key, so nothing has to be parsed. */
+    const size_t one = strlen("*1\r\n");
+    reply_array(writer, parts->key_count);
+    for (size_t i = 0; i < parts->count; i++) {
+        const struct buf *part = &parts->items[parts->part_of[i]];
+        const size_t size = buf_size(part);
+        buf_append_consuming(writer->out, buf_head(part) + one, size > one ? size - one : 0);
     }
 }
 
@@ -230,7 +244,7 @@ const struct reply_merge merge_scan = {.write = write_scan};
 static const struct buf *find_error(const struct part_replies *parts)
 {
     const struct buf *error = NULL;
-    for (size_t i = 0; i < parts->count; i++) {
+    for (size_t i = parts->begun_parts; i < parts->count; i++) {
         const struct buf *part = &parts->items[(parts->own + i) % parts->count];
         if (!part_is_error(part)) {
             if (parts->route == ROUTE_ALL_NODES) {
@@ -247,6 +261,9 @@ void reply_merge(const struct part_replies *parts, struct reply_writer *writer)
 {
     const struct buf *error = find_error(parts);
     if (error != NULL) {
+        if (parts->begun_parts > 0) {
+            buf_reset(writer->out, 0);
+        }
         buf_size(error) == 0 ? reply_error(writer, "ERR out of memory") : append(writer, error);
         return;
     }

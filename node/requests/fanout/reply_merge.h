@@ -23,6 +23,7 @@ struct part_replies {
     size_t own; /* this node's part, or 0. Its error is preferred: other nodes may be older */
     const uint32_t *part_of; /* merge_by_key: by key, the part that has its reply */
     size_t key_count;
+    size_t begun_parts, merged_keys; /* by reply_merge_ahead */
     uint64_t *weights;               /* by part, its node's number of keys; NULL: all are equal */
     struct prng *prng;               /* merge_random */
     const struct key_groups *groups; /* merge_scan */
@@ -56,5 +57,9 @@ static inline bool part_is_error(const struct buf *reply)
 
 /* Writes the error that fails the command, or else the merged reply. May consume the items. */
 void reply_merge(const struct part_replies *parts, struct reply_writer *writer);
+/* For merge_by_key. Writes as much of the reply as the first `ready` parts allow, and frees those
+ * that are used up. The writer must have nothing but this reply. reply_merge writes the rest, or
+ * replaces all by an error. */
+void reply_merge_ahead(struct part_replies *parts, size_t ready, struct reply_writer *writer);
 
 #endif

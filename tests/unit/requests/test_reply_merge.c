@@ -128,12 +128,43 @@ START_TEST(a_random_key_comes_more_often_from_a_fuller_node)
 }
 END_TEST
 
+/* The last part comes after the others were merged. With _i, it is an error. */
+START_TEST(a_reply_is_merged_as_its_parts_come)
+{
+    static const uint32_t parts_of_keys[] = {0, 1, 2, 1};
+    struct buf items[PARTS] = {0};
+    struct buf out = {0};
+    struct reply_writer writer = {.out = &out, .protocol = 2};
+    struct part_replies parts = {.route = ROUTE_SPLIT,
+                                 .merge = &merge_by_key,
+                                 .items = items,
+                                 .count = PARTS,
+                                 .part_of = parts_of_keys,
+                                 .key_count = 4};
+    buf_append_text(&items[0], "*1\r\n:1\r\n");
+    buf_append_text(&items[1], "*2\r\n:2\r\n:4\r\n");
+    reply_merge_ahead(&parts, 2, &writer);
+    ck_assert(bytes_equal(buf_bytes(&out), bytes_of("*4\r\n:1\r\n:2\r\n")));
+    ck_assert_ptr_null(items[0].data);
+
+    buf_append_text(&items[2], _i ? "-ERR late\r\n" : "*1\r\n:3\r\n");
+    reply_merge_ahead(&parts, PARTS, &writer);
+    reply_merge(&parts, &writer);
+    ck_assert(bytes_equal(buf_bytes(&out),
+                          bytes_of(_i ? "-ERR late\r\n" : "*4\r\n:1\r\n:2\r\n:3\r\n:4\r\n")));
+    buf_deinit(&items[1]);
+    buf_deinit(&items[2]);
+    buf_deinit(&out);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("requests/reply_merge");
     TCase *cases = tcase_create("all");
     tcase_add_loop_test(cases, each_merge_has_its_rule, 0, sizeof(examples) / sizeof(examples[0]));
     tcase_add_test(cases, what_is_whole_counts_however_a_reply_is_cut);
+    tcase_add_loop_test(cases, a_reply_is_merged_as_its_parts_come, 0, 2);
     tcase_add_test(cases, a_random_key_comes_more_often_from_a_fuller_node);
     suite_add_tcase(suite, cases);
     SRunner *runner = srunner_create(suite);

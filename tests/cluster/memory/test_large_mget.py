@@ -1,0 +1,43 @@
+"""A full cache answers a large MGET over many slots, and stays within its limit."""
+
+import threading
+
+import pytest
+
+from filling import fill, numbered
+from memory_limit import wait_resident
+from memory_peak import MIB, assert_within, peak, send, send_well
+from node_figures import counter
+from torc_cluster import wait_until
+
+MEMORY = 96 * MIB
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("nodes, count, size, clients, hit_ratio", [
+    (3, 2000, 16_384, 1, 0.8),  # the reply and the node's own copies of its values barely fit together
+    (3, 1500, 16_384, 1, 0.99), (1, 1200, 16_384, 1, 0.99), (3, 1000, 16_384, 6, 0.99),
+    (3, 320, 16_384, 1, 0.99), (3, 12_000, 1000, 1, 0.99), (3, 10, 2_000_000, 1, 0.99)])
+def test_a_full_cache_answers_within_its_limit(new_cluster, nodes, count, size, clients, hit_ratio):
+    cluster = new_cluster(nodes, ["--memory", MEMORY, "--threads", 2])
+    node, keys = cluster[0], numbered("wanted:", count)
+    values = [(b"%d" % number).ljust(size) for number in range(count)]
+    fill(node, numbered("other:", 8000), bytes(16_000))
+    wait_resident(cluster.nodes, 1.03, MEMORY)
+    send_well(node, (["SET", *pair] for pair in zip(keys, values)))
+    wait_resident(cluster.nodes, 1.03, MEMORY)
+    present, before, replies = node.ask("EXISTS", *keys), node.ask("DBSIZE"), []
+    readers = [threading.Thread(target=lambda: replies.extend(send(node, [["MGET", *keys]])))
+               for _ in range(clients)]
+    for reader in readers:
+        reader.start()
+    for reader in readers:
+        reader.join()
+    hits = [sum(found == value for found, value in zip(reply, values)) for reply in replies]
+    evicted = before - node.ask("DBSIZE")
+    print(f"{hits} of {present} values; {evicted} of {before} keys evicted;",
+          f"peak {max(map(peak, cluster.nodes)) / MEMORY:.3f}")
+    assert len(hits) == clients and present >= 0.8 * count and min(hits) >= hit_ratio * present
+    for each in cluster.nodes:
+        assert_within(each, MEMORY)
+    wait_until(lambda: counter(node, "memory_reserved") == 0)
