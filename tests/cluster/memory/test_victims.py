@@ -8,7 +8,7 @@ from forced_flash import fill_all, flash_metric, flash_options
 from memory_peak import LIMIT, MIB, send, send_well
 from node_figures import counter
 from seeds import random_bytes
-from torc_cluster import USUAL_OVERHEAD
+from torc_cluster import USUAL_OVERHEAD, wait_until
 
 PAGE = random_bytes(10_000)
 LARGE = random_bytes(1_500_000)
@@ -55,6 +55,16 @@ def test_the_newest_large_value_outlasts_keys_that_were_read(new_cluster, policy
     assert node.ask("SET", "large", LARGE * 4) == b"OK"
     write_and_read(numbered("after:", 200))
     assert node.ask("EXISTS", "large") == 1
+
+
+def test_the_newest_large_value_is_not_spared_once_it_cannot_fit(new_cluster):
+    node = start(new_cluster, 1, "--eviction", "lru")[0]
+    assert node.ask("SET", "page:large", LARGE * 4) == b"OK"
+    pages = numbered("page:", 100)
+    fill(node, pages, PAGE)
+    assert node.ask("TORC.TENANT", "SET", "pages", "PREFIX", "page:", "LIMIT", 4 * MIB) == b"OK"
+    wait_until(lambda: node.ask("EXISTS", "page:large") == 0)
+    assert node.ask("EXISTS", *pages) >= len(pages) / 2
 
 
 def test_the_newest_large_value_goes_if_no_other_key_may(new_cluster):
