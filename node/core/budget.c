@@ -144,6 +144,12 @@ static int64_t keys_excess(const struct budget *budget)
            smaller(budget->slots.leaving, margin(budget)) - room_below(budget, budget->limit);
 }
 
+/* What the keys will give back once the overhead has reached the sample. */
+static int64_t overhead_lag(const struct budget *budget)
+{
+    return rise(budget) + keys_excess(budget);
+}
+
 /* A node is full if its keys exceed the limit, or if the accounts need their room. */
 static int64_t full_size(const struct budget *budget)
 {
@@ -236,8 +242,13 @@ int64_t budget_follow_overhead(const struct budget *budget, struct overhead_wind
     /* The allocator counts a large value as up to a quarter larger than it is. */
     const int64_t sample = larger(budget->sample, -budget->limit / UNDER_SHARE_MAX);
     /* Requests and replies in transit have about as much again in buffers that nobody counts. */
-    const int64_t transit =
+    int64_t transit =
         sum(budget->balance, BELOW(ACCOUNTS) - LOANS - ELASTIC + ONLY(ACCOUNT_COPIES));
+    /* Work within the margin may be waiting for the overhead, so it must not hold that back. */
+    if (budget->balance[ACCOUNT_WORK] <= margin(budget) &&
+        overhead_lag(budget) > tolerance(budget)) {
+        transit -= budget->balance[ACCOUNT_WORK];
+    }
     const int64_t least = window->least = smaller(window->least, sample - transit);
     const int64_t most = window->most = larger(window->most, sample);
     const bool is_first = window->since_ms == 0;
@@ -481,7 +492,7 @@ static bool plan_eviction(struct pass *pass, int64_t size, struct victims victim
  * it holds uncounted would become overhead meanwhile, and so evict keys. */
 static bool awaits_overhead(const struct budget *budget, const struct budget_waiter *waiter)
 {
-    const int64_t lag = rise(budget) + keys_excess(budget);
+    const int64_t lag = overhead_lag(budget);
     return waiter->need.kind == NEED_WORK && lag > 0 && lag <= evictable(budget, 0, INT64_MAX) &&
            budget->balance[ACCOUNT_WORK] + waiter->more <= margin(budget);
 }

@@ -547,6 +547,17 @@ START_TEST(work_within_the_margin_waits_until_the_overhead_has_caught_up)
 }
 END_TEST
 
+START_TEST(the_overhead_rises_beside_work_that_may_wait_for_it)
+{
+    const int64_t before = budget.overhead;
+    budget.balance[ACCOUNT_WORK] = (_i == 0 ? 40 : 60) * MB;
+    follow_for(100);
+    budget.sample += 45 * MB;
+    follow_for(2100);
+    ck_assert_int_eq(budget.overhead, _i == 0 ? budget.sample : before);
+}
+END_TEST
+
 START_TEST(writes_do_not_fill_the_margin_or_the_room_of_a_reply)
 {
     ck_assert_int_eq(budget_key_limits(&budget).full, 810 * MB);
@@ -788,6 +799,7 @@ int main(void)
     tcase_add_test(tests, what_has_evicted_already_waits_for_the_pages_even_if_they_are_too_few);
     tcase_add_test(tests, without_eviction_the_led_slots_take_what_the_copied_ones_leave);
     tcase_add_test(tests, nothing_is_evicted_for_work);
+    tcase_add_loop_test(tests, the_overhead_rises_beside_work_that_may_wait_for_it, 0, 2);
     tcase_add_test(tests, work_within_the_margin_waits_until_the_overhead_has_caught_up);
     tcase_add_loop_test(tests, work_does_not_make_the_node_full_while_the_overhead_lags, 0, 2);
     tcase_add_test(tests, writes_do_not_fill_the_margin_or_the_room_of_a_reply);
