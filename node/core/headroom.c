@@ -163,11 +163,18 @@ bool headroom_reply_is_too_large(const struct node *node, uint64_t size)
     return limit != 0 && size > limit;
 }
 
+/* True if the node is above its ceiling, and so many more bytes would take it past its stop. */
+static bool would_pass_stop(const struct node *node, int64_t bytes)
+{
+    return ledger_is_under_pressure(&node->ledger) &&
+           atomic_load(&node->ledger.resident) + bytes >
+               (int64_t)ledger_watermark(node, WATERMARK_STOP);
+}
+
 bool headroom_is_used_up(struct node *node, uint64_t size)
 {
     ledger_grow(node, size);
-    return ledger_is_under_pressure(&node->ledger) &&
-           atomic_load(&node->ledger.resident) > (int64_t)ledger_watermark(node, WATERMARK_STOP);
+    return would_pass_stop(node, 0);
 }
 
 void headroom_end(struct worker *helper)
@@ -292,7 +299,8 @@ bool headroom_count_step(struct node *node, struct slot *slot, const struct byte
     const int64_t all = atomic_fetch_add(&node->ledger.uncommitted, bytes) + bytes;
     ledger_enter(node, ACCOUNT_WORK, bytes);
     ledger_grow(node, (uint64_t)bytes);
-    return is_free(node, all) || headroom_work_fits(node, 0, 0);
+    /* A step is counted only when it has run, so there must be room for another like it. */
+    return is_free(node, all) || (is_allowed(node, 0) && !would_pass_stop(node, bytes));
 }
 
 void headroom_end_steps(struct node *node, struct slot *slot)
@@ -492,7 +500,7 @@ static bool check_on_helper(struct call *call, enum meter_need need, int64_t byt
         stores_for_a_while(call) && limit_of(helper) != 0) {
         /* What is free for each helper must not add up to more than the overshoot. */
         if (!is_free(helper->node, atomic_load(&helper->node->ledger.uncommitted)) &&
-            headroom_is_used_up(helper->node, 0)) {
+            would_pass_stop(helper->node, bytes)) {
             return refuse_unless(helper, false, WORKING_MEMORY_ERROR);
         }
         enter_working(helper, beyond, beyond - headroom->work.working);

@@ -98,7 +98,11 @@ bool ledger_is_full(struct node *node)
     struct ledger *ledger = &node->ledger;
     const int64_t kept = limit_of(node) == 0 ? 0 : node_kept_memory(node);
     const bool is_full = kept > LOAD(ledger->full_max);
-    const int64_t bytes = is_full ? kept : 0;
+    int64_t bytes = 0;
+    if (TORC_UNLIKELY(is_full)) {
+        const int64_t committed = kept - LOAD(ledger->uncommitted);
+        bytes = committed > 0 ? committed : 1; /* 0 would say that the node is not full */
+    }
     int64_t before = LOAD(ledger->full_bytes);
     if (TORC_UNLIKELY(before == 0 ? is_full : bytes < before) &&
         atomic_compare_exchange_strong(&ledger->full_bytes, &before, bytes) &&

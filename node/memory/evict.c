@@ -245,6 +245,12 @@ bool evict_one(struct worker *worker, struct slot *slot, struct keyspace *keys,
     return may_evict;
 }
 
+/* Other threads may have made the room meanwhile, or found that the excess is working memory. */
+static bool has_excess(const struct node *node, const struct evict_scope *scope)
+{
+    return scope->led_max == NULL || node_led_memory(node) >= atomic_load(scope->led_max);
+}
+
 /* Large values are evicted one at a time, so that each worker sees what the last one has freed.
  * True: call end_large after the deletion. */
 static bool begin_large(struct node *node, const struct evict_scope *scope)
@@ -252,8 +258,7 @@ static bool begin_large(struct node *node, const struct evict_scope *scope)
     if (atomic_exchange(&node->ledger.evicts_large, true)) {
         return false;
     }
-    const bool is_needed =
-        scope->led_max == NULL || node_led_memory(node) >= atomic_load(scope->led_max);
+    const bool is_needed = has_excess(node, scope);
     atomic_store(&node->ledger.evicts_large, is_needed);
     return is_needed;
 }
@@ -356,6 +361,9 @@ struct eviction evict_some(struct worker *worker, struct evictor *evictor,
                             evicted < EVICTIONS_MAX && bytes < wanted && progress < EVICT_NONE;
          step++) {
         if (progress == EVICT_DONE) {
+            if (bytes > 0 && !has_excess(worker->node, scope)) {
+                break;
+            }
             evictor_begin(evictor, policy);
         }
         progress = evictor_must_look(evictor) ? look(worker, evictor, scope)

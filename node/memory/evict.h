@@ -22,7 +22,7 @@ struct evict_scope {
     uint16_t replica;         /* only slots that this peer replicates; COPY_PEER_NONE = all */
     uint64_t slot_bytes_max;  /* larger slots are spared */
     uint64_t value_bytes_max; /* and so are larger values */
-    /* A large value is evicted only while the led slots exceed this limit; NULL = always. Many
+    /* Keys are evicted only while the led slots exceed this limit; NULL = always. Many
      * workers see the same excess, and one large value may be enough for all of them. */
     const _Atomic int64_t *led_max;
     const struct tenant *tenant; /* only its keys; NULL = all */
