@@ -26,7 +26,7 @@ void flash_force_in_all_runs(void)
 
 void flash_choose(bool is_random_run)
 {
-    if (is_random_run && is_forced_in_all_runs) {
+    if (is_random_run && is_forced_in_all_runs && !scenario.has_mixed_cache) {
         scenario.persist = PERSIST_OFF;
         scenario.memory_is_limited = false;
     }

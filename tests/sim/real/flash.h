@@ -15,7 +15,7 @@ extern const struct workload flash_workload;
 
 void flash_force_in_all_runs(void);
 /* Decides whether this run has flash, unless its script has. It cannot with --persist. A run with
- * --memory keeps its values in memory, so that its nodes fill. */
+ * --memory has flash only with a mixed cache: see mixed_cache.h. */
 void flash_choose(bool is_random_run);
 /* Decides it for a node that starts. */
 bool flash_is_given(void);

@@ -90,6 +90,15 @@ static void relieve(struct client *client, struct host *host, long limit)
     }
 }
 
+/* The bound is promised only from 64 MiB on. At this limit a large value takes a quarter, and the
+ * least window of each sender of refills an eighth. With flash, refills go on into a full node. */
+static bool overshoot_is_bounded(void)
+{
+    const bool may_refill_flash =
+        scenario.has_mixed_cache && scenario.flash != FLASH_NONE && !scenario.is_calm;
+    return !scenario.has_large_values && !may_refill_flash;
+}
+
 static void watch_node(struct client *client)
 {
     struct host *host = client->context;
@@ -97,9 +106,8 @@ static void watch_node(struct client *client)
         const struct reply *info = ask(client, host, "INFO memory");
         const long resident = figure(info, "used_memory_rss:");
         const long limit = figure(info, "maxmemory:");
-        /* A large value is a quarter of this limit, and the overshoot is not promised for that. */
         if (resident * 100 > limit * (100 + OVERSHOOT_PERCENT) && limit > 0 &&
-            !scenario.has_large_values) {
+            overshoot_is_bounded()) {
             fail("memory", "%s takes %ld %% of --memory: %s", host->name, resident * 100 / limit,
                  info->text);
         }
@@ -147,7 +155,7 @@ static void start(struct client *client)
         return;
     }
     memory_watch_nodes();
-    if (scenario.has_large_values) {
+    if (scenario.has_large_values || scenario.has_mixed_cache) {
         return; /* they fill the nodes */
     }
     /* The voters would misjudge such slots in a ring change. */

@@ -1,11 +1,9 @@
 #include "tests/sim/real/mixed_cache.h"
 
 #include "tests/sim/real/evictions.h"
-#include "tests/sim/real/faults.h"
-#include "tests/sim/real/scenario.h"
 
-#define NODES 3
-#define TENANT_LIMIT (768 * 1024)
+#define DATABASES 16
+#define TENANT_LIMIT (512 * 1024)
 #define VALUE_SIZE_MAX 16000 /* so that no write takes much of a tenant's limit */
 #define BATCH 8
 
@@ -16,10 +14,11 @@ static double container_share, short_expiry_share;
 void mixed_cache_set_up(void)
 {
     static const char *const policies[] = {"s3fifo", "s3fifo", "lru", "lfu", "random"};
-    scenario = (struct scenario){
-        .node_count = NODES, .copies = 2, .pause_max = 200 * MS, .memory_is_limited = true};
+    scenario.has_mixed_cache = true;
+    scenario.memory_is_limited = true;
+    scenario.has_large_values = false; /* they are kept, and would leave no room */
     scenario.eviction = policies[draw_index(COUNT_OF(policies))];
-    scenario.flash = chance(0.6) ? FLASH_USUAL : FLASH_NONE;
+    scenario.flash = scenario.persist == PERSIST_OFF && chance(0.8) ? FLASH_USUAL : FLASH_NONE;
     container_share = chance(0.7) ? 0.1 : 0.6;
     short_expiry_share = chance(0.7) ? 0.1 : 0.6;
 }
@@ -30,7 +29,7 @@ static void queue_request(struct client *client)
                                            "c",    "d",    "e",    "f", "g"};
     if (chance(0.2)) {
         const unsigned key = draw_index(written_keys + 1);
-        client_queue(client, "GET %s:%u", prefixes[key % COUNT_OF(prefixes)], key);
+        client_queue(client, "GET mixed:%s:%u", prefixes[key % COUNT_OF(prefixes)], key);
         return;
     }
     const unsigned key = written_keys++;
@@ -38,13 +37,14 @@ static void queue_request(struct client *client)
     const unsigned size = (unsigned)draw(10, chance(0.2) ? 300 : VALUE_SIZE_MAX);
     written_bytes += size;
     if (chance(container_share / 2)) {
-        client_queue(client, "HSET %s:hash%u field #%u", prefix, key, size);
+        client_queue(client, "HSET mixed:%s:hash%u field #%u", prefix, key, size);
     } else if (chance(container_share / 2)) {
-        client_queue(client, "RPUSH %s:list%u #%u", prefix, key, size);
+        client_queue(client, "RPUSH mixed:%s:list%u #%u", prefix, key, size);
     } else if (chance(short_expiry_share)) {
-        client_queue(client, "SET %s:%u #%u PX %u", prefix, key, size, (unsigned)draw(100, 10000));
+        client_queue(client, "SET mixed:%s:%u #%u PX %u", prefix, key, size,
+                     (unsigned)draw(100, 10000));
     } else {
-        client_queue(client, "SET %s:%u #%u", prefix, key, size);
+        client_queue(client, "SET mixed:%s:%u #%u", prefix, key, size);
     }
 }
 
@@ -58,24 +58,36 @@ static void send_batch(struct client *client)
     }
 }
 
-void mixed_cache_under_faults(struct client *client)
+static void set_tenants(struct client *client)
 {
-    client_connect(client);
-    must(client, client_call(client, "TORC.TENANT SET kept PREFIX kept: EVICT never LIMIT %d",
+    /* The other workloads excuse the eviction of a key only if it has an expiry. */
+    for (unsigned i = 0; i < DATABASES; i++) {
+        must(client, client_call(client, "TORC.TENANT SET others%u DB %u EVICT expiring", i, i));
+    }
+    must(client, client_call(client, "TORC.TENANT SET mixed PREFIX mixed:"));
+    must(client, client_call(client, "TORC.TENANT SET kept PREFIX mixed:kept: EVICT never LIMIT %d",
                              TENANT_LIMIT));
-    must(client, client_call(client, "TORC.TENANT SET pages PREFIX page: LIMIT %d", TENANT_LIMIT));
+    must(client,
+         client_call(client, "TORC.TENANT SET pages PREFIX mixed:page: LIMIT %d", TENANT_LIMIT));
+}
+
+static void start(struct client *client)
+{
+    if (!scenario.has_mixed_cache) {
+        return;
+    }
+    set_tenants(client);
+    const unsigned copies =
+        scenario.copies < scenario.node_count ? scenario.copies : scenario.node_count;
     /* A flash file is as large as the memory. */
-    const long fitting = MEMORY_LIMIT * NODES / 2 * (scenario.flash == FLASH_NONE ? 1 : 2);
-    while (written_bytes < fitting * 5 / 4) {
+    const long of_node = scenario.flash == FLASH_NONE ? MEMORY_LIMIT : 2 * MEMORY_LIMIT;
+    while (written_bytes < of_node * scenario.node_count / copies * 5 / 4 ||
+           evictions_count() == 0) {
         client_connect(client);
         send_batch(client);
         fiber_sleep(draw(MS, 4 * MS));
     }
-    client_close(client);
     scenario_add_client("cache", send_batch);
-    faults_happen();
-    scenario_end_load(client);
-    if (evictions_count() == 0) {
-        fail("evictions", "no key was evicted, so the scenario proves nothing");
-    }
 }
+
+const struct workload mixed_cache_workload = {"mixed cache", 1, start, NULL};

@@ -1,14 +1,17 @@
 /*
- * Random faults in a cache that reaches the limits of its memory, flash and tenants together, with
- * mixed sizes, types and expiries. evictions.h judges the run. The other workloads cannot take
- * part, because they would take an evicted key for a lost one.
+ * A cache that reaches the limits of its memory, flash and tenants together, with mixed sizes,
+ * types and expiries. A part of the random runs has it beside the other workloads, whose keys
+ * tenants keep. evictions.h judges what is evicted.
  */
 #ifndef TORC_TESTS_SIM_REAL_MIXED_CACHE_H
 #define TORC_TESTS_SIM_REAL_MIXED_CACHE_H
 
-#include "tests/sim/real/client.h"
+#include "tests/sim/real/scenario.h"
 
+/* Does nothing without scenario.has_mixed_cache. */
+extern const struct workload mixed_cache_workload;
+
+/* Gives this run the cache, and the options that it needs. */
 void mixed_cache_set_up(void);
-void mixed_cache_under_faults(struct client *client);
 
 #endif

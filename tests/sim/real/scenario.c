@@ -9,6 +9,7 @@
 #include "tests/sim/real/groups.h"
 #include "tests/sim/real/healing.h"
 #include "tests/sim/real/items.h"
+#include "tests/sim/real/mixed_cache.h"
 #include "tests/sim/real/network.h"
 #include "tests/sim/real/scripted.h"
 #include "tests/sim/real/searches.h"
@@ -31,7 +32,7 @@ static const struct workload *const workloads[] = {
     &large_workload,    &pipelines_workload, &all_keys_workload, &scripts_workload,
     &exports_workload,  &many_keys_workload, &filters_workload,  &documents_workload,
     &searches_workload, &memory_workload,    &direct_workload,   &sentinel_workload,
-    &once_workload,     &items_workload,     &flash_workload};
+    &once_workload,     &items_workload,     &flash_workload,    &mixed_cache_workload};
 
 static struct actor {
     struct client client;
@@ -335,6 +336,9 @@ static void *direct(void *argument)
     if (script != NULL) {
         script->set_up();
     } else {
+        if (scenario.memory_is_limited && chance(0.25)) {
+            mixed_cache_set_up();
+        }
         scenario.has_sentinels = !scenario.allocations_fail && chance(0.2);
         scenario.has_groups = chance(0.1);
         scenario.zones = chance(0.3) ? 2 : 0;

@@ -44,16 +44,17 @@ struct scenario {
     bool is_calm;       /* no faults: every error is a failure */
     bool is_setting_up; /* workloads are writing their first keys */
     bool memory_is_limited, allocations_fail, has_large_values, has_events;
-    const char *eviction; /* with a limit; NULL = the seed chooses. Only a script sets it */
+    const char *eviction; /* with a limit; NULL = the seed chooses */
     enum persist_mode persist;
     enum flash_use flash;
-    bool compresses_all; /* see compression.h */
-    bool has_scripts;    /* of journals.h */
-    bool has_groups;     /* see groups.h */
-    bool has_pauses;     /* by CLIENT PAUSE */
-    bool has_sentinels;  /* the nodes open their Sentinel ports */
-    double vanishing;    /* chance that a client drops its connection in a request */
-    uint64_t patience;   /* after which clients that are not steady give a reply up; 0 = never */
+    bool compresses_all;  /* see compression.h */
+    bool has_scripts;     /* of journals.h */
+    bool has_mixed_cache; /* see mixed_cache.h */
+    bool has_groups;      /* see groups.h */
+    bool has_pauses;      /* by CLIENT PAUSE */
+    bool has_sentinels;   /* the nodes open their Sentinel ports */
+    double vanishing;     /* chance that a client drops its connection in a request */
+    uint64_t patience;    /* after which clients that are not steady give a reply up; 0 = never */
     /* For so long GET, RPUSH and the others of command_time.c keep their thread busy, also at a
      * replica. It may change in a run, but counts only at nodes that have started while it was
      * above 0. */
