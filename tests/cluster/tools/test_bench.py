@@ -194,7 +194,6 @@ def test_one_node_is_compared_also_with_a_peer_that_lacks_a_command(tables, cont
     ("latency", [], [7 * [4]]),
     ("values", ["--only", "32 000"], 3 * [[4]]),
     ("pauses", [], [8 * [2], [2], [1]]),
-    ("return", [], [[2], *3 * [[2, 2, 2, 1]], [2, 2, 2, 1, 2]]),
     ("persistence", [], [13 * [2]]),
     ("client", [], [[2, 2, 2, 2, 1, 1, 1, 1, 1], [1, 1]]),
     ("memory", ["--keys", 50000, "--only", "hash"], [[2]]),
@@ -202,6 +201,14 @@ def test_one_node_is_compared_also_with_a_peer_that_lacks_a_command(tables, cont
 @pytest.mark.long
 def test_a_comparison_has_all_its_figures(tables, control_program, verb, words, expected):
     assert shape(tables(verb, "--server", control_program, *words)) == expected
+
+
+@pytest.mark.long
+def test_the_return_of_a_node_has_all_its_figures(tables, control_program):
+    lost, sent, *others = shape(tables("return", "--server", control_program))
+    assert lost == [1]  # keys before, and none lost
+    assert sent[1:] == [2, 2, 1]  # a frozen replica may need no byte
+    assert others == [[2, 2, 2, 1], [2, 2, 2, 1], [2, 2, 2, 1, 2]]
 
 
 @pytest.mark.parametrize("verb, expected", [("pipelines", [3 * [2]]), ("migration", [[2], 3 * [4]]),
