@@ -76,7 +76,8 @@ struct call {
     bool id_refused;     /* the node has no room for its ID */
     bool maybe_executed; /* by an attempt that was not answered */
     bool admitted;       /* read_order.h has let it through; a read has tickets now */
-    bool keys_moved;     /* to another slot, after it was routed: see group_order.h */
+    bool is_awaited;     /* later calls of other slots wait for it: see group_order.h */
+    bool counts_as_load; /* in group_order.load_count */
     bool misrouted;      /* a node has said that the keys are not in route.slot */
     bool at_client_port; /* slot_order.h counts it as on a connection to that port */
     uint16_t parts_left; /* nodes that have yet to answer it: see fan_out.h */

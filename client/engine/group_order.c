@@ -9,7 +9,7 @@
 
 static bool has_fence(const struct group_order *order)
 {
-    return order->moved_count > 0 || order->waiting.count > 0;
+    return order->awaited_count > 0 || order->waiting.count > 0;
 }
 
 /* REQUEST_NO_SLOT: the keys may be anywhere. */
@@ -22,12 +22,25 @@ static void fence_slot(struct group_order *order, uint16_t slot)
     }
 }
 
-void group_order_fence(struct torc *handle)
+static void forget_old_fence(struct group_order *order)
 {
-    struct group_order *order = &handle->group_order;
     if (!has_fence(order)) {
         memset(order->fenced, 0, sizeof(order->fenced));
     }
+}
+
+static void await_call(struct group_order *order, struct call *call)
+{
+    if (!call->is_awaited) {
+        call->is_awaited = true;
+        order->awaited_count++;
+    }
+}
+
+void group_order_fence(struct torc *handle)
+{
+    struct group_order *order = &handle->group_order;
+    forget_old_fence(order);
     for (struct call *call = handle->live; call != NULL; call = call->live_next) {
         if (!call_is_ordered(call) || call->place == CALL_UNROUTED) {
             continue;
@@ -36,14 +49,32 @@ void group_order_fence(struct torc *handle)
         if (dispatch_route(handle, call, &now) != TORC_OK) {
             now.slot = REQUEST_NO_SLOT;
         }
-        if (now.slot == call->route.slot && !call->keys_moved) {
+        if (now.slot == call->route.slot && !call->is_awaited) {
             continue;
         }
         fence_slot(order, now.slot);
-        if (call->place != CALL_BEHIND_MOVE && !call->keys_moved) {
-            call->keys_moved = true;
-            order->moved_count++;
+        if (call->place != CALL_BEHIND_MOVE) {
+            await_call(order, call);
         }
+    }
+}
+
+/* Fences the call's slot if its thread has an earlier load of a script pending. */
+static void fence_behind_load(struct torc *handle, const struct call *call)
+{
+    struct group_order *order = &handle->group_order;
+    struct call *load = handle->live;
+    while (load != call && !(load->counts_as_load && load->origin == call->origin)) {
+        load = load->live_next;
+    }
+    if (load == call) {
+        return;
+    }
+    forget_old_fence(order);
+    fence_slot(order, call->route.slot);
+    /* A stream of loads must not hold earlier calls back. Each release checks again. */
+    if (!has_fence(order)) {
+        await_call(order, load);
     }
 }
 
@@ -51,10 +82,19 @@ bool group_order_defer(struct torc *handle, struct call *call)
 {
     struct group_order *order = &handle->group_order;
     const uint16_t slot = call->route.slot;
+    if (TORC_UNLIKELY(call->route.loads_script) && !call->counts_as_load) {
+        call->counts_as_load = true;
+        order->load_count++;
+    }
+    /* Scripts need the client port, and so do transactions, which may have scripts. */
+    if (TORC_UNLIKELY(order->load_count > 0) && call->route.needs_client_port &&
+        call_is_ordered(call)) {
+        fence_behind_load(handle, call);
+    }
     /* A call that read_order has admitted has passed this check before. Other calls may be waiting
      * for it, so it must not wait for them. */
     if (TORC_LIKELY(!has_fence(order)) || !call_is_ordered(call) || call->admitted ||
-        call->keys_moved || (order->fenced[slot / 8] & 1U << slot % 8) == 0) {
+        call->is_awaited || (order->fenced[slot / 8] & 1U << slot % 8) == 0) {
         return false;
     }
     call->place = CALL_BEHIND_MOVE;
@@ -62,10 +102,12 @@ bool group_order_defer(struct torc *handle, struct call *call)
     return true;
 }
 
-void group_order_completed(struct torc *handle, const struct call *call)
+void group_order_completed(struct torc *handle, struct call *call)
 {
     struct group_order *order = &handle->group_order;
-    if (call->keys_moved && --order->moved_count == 0) {
+    order->load_count -= call->counts_as_load;
+    call->counts_as_load = false;
+    if (call->is_awaited && --order->awaited_count == 0) {
         engine_schedule(handle, clock_now_ms()); /* this thread may not be the one that polls */
     }
 }
@@ -73,7 +115,7 @@ void group_order_completed(struct torc *handle, const struct call *call)
 void group_order_release(struct torc *handle)
 {
     struct group_order *order = &handle->group_order;
-    if (order->waiting.count == 0 || order->moved_count > 0 || handle->closing) {
+    if (order->waiting.count == 0 || order->awaited_count > 0 || handle->closing) {
         return;
     }
     struct call_list calls = order->waiting;

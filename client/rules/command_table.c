@@ -87,6 +87,8 @@ static bool read_row(struct command_keys *row, const redisReply *reply)
     row->writes = has_flag(field[FIELD_FLAGS], "write");
     row->is_script = bytes_begin_with(bytes_of(row->name), BYTES_LITERAL("eval")) ||
                      bytes_begin_with(bytes_of(row->name), BYTES_LITERAL("fcall"));
+    row->loads_script = bytes_begin_with(bytes_of(row->name), BYTES_LITERAL("script")) ||
+                        bytes_begin_with(bytes_of(row->name), BYTES_LITERAL("function"));
     row->names_database = strcmp(row->name, "move") == 0 || strcmp(row->name, "copy") == 0;
     row->merge = merge_of_command(row->name);
     read_specs(row, reply->elements > FIELD_KEY_SPECS ? field[FIELD_KEY_SPECS] : NULL);

@@ -27,6 +27,7 @@ struct command_keys {
     bool blocking; /* it may wait at the server */
     bool writes;
     bool is_script;       /* EVAL, EVALSHA, FCALL, or one of their _RO forms */
+    bool loads_script;    /* SCRIPT or FUNCTION: it may change what a later script does */
     bool has_hidden_keys; /* it may use keys that `specs` do not find: a script, or SORT */
     bool names_database;  /* MOVE and COPY: they may write to another database */
     enum merge merge;

@@ -227,6 +227,7 @@ struct request_route request_route(const struct command_table *table,
     route.readonly = row->readonly;
     route.blocking = row->blocking && blocking_waits(argv, argc);
     route.is_script = row->is_script;
+    route.loads_script = row->loads_script;
     route.takes_id = (row->writes || row->is_script) && !row->readonly && !row->blocking;
     route.merge = row->merge;
     /* The direct port keeps a command in one slot of database 0. It also redirects a blocked XREAD,

@@ -26,6 +26,7 @@ struct request_route {
     bool needs_client_port; /* Torc's direct port would not serve it fully */
     bool takes_id;          /* Torc accepts a request ID for it */
     bool is_script;
+    bool loads_script;
     enum merge merge; /* on Valkey Cluster */
 };
 

@@ -1,6 +1,7 @@
 """Scripts and other commands with movable keys through libtorc: at their keys' owner, in order, and once."""
 
 import contextlib
+import hashlib
 import subprocess
 
 import pytest
@@ -28,6 +29,22 @@ def test_they_keep_their_order_in_each_form(cluster):
     with Driver(cluster[0].port) as driver:
         for form in FORMS:
             check_order(driver, form)
+
+
+def test_a_script_does_not_overtake_its_load(cluster):
+    with Driver(cluster[0].port) as driver:
+        for form in FORMS:
+            commands, expected = [], []
+            for number in range(6):
+                key, script = f"{form}:{number}", f"{APPEND} -- {form} {number}"
+                sha = hashlib.sha1(script.encode()).hexdigest()
+                commands += [["SCRIPT", "LOAD", script], ["EVALSHA", sha, 1, key, "a"], f"APPEND {key} b"]
+                expected += [sha.encode(), 1, 2]
+            library = f"#!lua name=late\nredis.register_function('late', function() return '{form}' end)"
+            commands += [["FUNCTION", "LOAD", library], *(f"FCALL late 1 {key}" for key in "abcdef")]
+            expected += [b"late", *[form.encode()] * 6]
+            assert driver.batch(form, *commands) == expected
+            assert driver.command("FUNCTION", "DELETE", "late") == b"OK"
 
 
 def use_each_function(driver):
