@@ -252,7 +252,9 @@ static void survey(struct worker *worker, uint64_t now_ms)
     atomic_store(&flash->live_bytes, space.live_bytes);
     atomic_store(&flash->capacity, (uint64_t)space_capacity(&space, &use));
     atomic_store(&flash->free_bytes, space.free_pages * space.page_size + space.collectable_bytes);
-    if (!LOAD(flash->is_full)) {
+    /* A node that is being refilled cannot evict. Its debt would grow, and cost many keys at once
+     * when it leads again. */
+    if (!LOAD(flash->is_full) || use.led == 0) {
         atomic_store(&flash->debt, 0);
     }
     weigh_stubs(node, &budget, &use);
