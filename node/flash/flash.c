@@ -13,9 +13,7 @@
 #define AHEAD_SHARE 50   /* of --memory: values move out so early that writes seldom have to wait */
 #define AWAITED_SHARE 4  /* of --memory: the most that is kept free for slots that are to come */
 #define STUB_OVERHEAD 24 /* a key with a stub takes about so much more than its record's name */
-#define FAILED_READS_MAX 8  /* with more, the disk is bad, and not just one block of it */
-#define WRITE_HANGS_MS 1000 /* shorter waits are usual in a bulk load, and delay no client */
-#define DELAYED_MS 500 /* refills are paced for so long after a value had to wait for the disk */
+#define FAILED_READS_MAX 8 /* with more, the disk is bad, and not just one block of it */
 #define HURRIED_MS 500
 #define FORGOTTEN_SLOTS 16 /* at each survey: all of them in about a minute */
 #define LOAD(field) atomic_load_explicit(&(field), memory_order_relaxed)
@@ -143,6 +141,47 @@ bool flash_is_kept(const struct worker *thread, const struct keyspace *keys,
                            object_expires(object));
 }
 
+/* ---- whether values will move ---- */
+
+static struct outlook_facts facts_of(const struct node *node, enum flash_side side)
+{
+    const struct flash *flash = node->flash;
+    const enum append_result last = (enum append_result)LOAD(flash->last_append[side]);
+    const bool leads = side == SIDE_LED;
+    return (struct outlook_facts){
+        .has_values = leads ? !LOAD(flash->has_few_movable) : LOAD(flash->has_copies),
+        .has_space = last != APPEND_REFUSED && flash_failure(node) == NULL &&
+                     (leads || LOAD(flash->takes_copies)),
+        .is_delayed = last == APPEND_LATER || LOAD(flash->file.is_stalled)};
+}
+
+/* As opposed to flash_moves_first, this also heeds what the last search has found. */
+static enum outlook outlook(const struct node *node, enum flash_side side)
+{
+    const struct flash *flash = node->flash;
+    if (flash == NULL || LOAD(flash->is_forced) || LOAD(flash->found_none[side])) {
+        return VALUES_STAY;
+    }
+    return outlook_of(facts_of(node, side));
+}
+
+bool flash_moves_first(const struct node *node)
+{
+    return outlook_of(facts_of(node, SIDE_LED)) == VALUES_MOVE_NOW;
+}
+
+bool flash_will_make_room(const struct node *node, bool in_led)
+{
+    return outlook(node, in_led ? SIDE_LED : SIDE_COPIED) == VALUES_MOVE_NOW;
+}
+
+/* True if more values will move, now or later, and no key is evicted for them. */
+static bool file_will_fill(const struct node *node)
+{
+    return (outlook(node, SIDE_LED) != VALUES_STAY || outlook(node, SIDE_COPIED) != VALUES_STAY) &&
+           !LOAD(node->flash->is_full);
+}
+
 /* ---- ticks ---- */
 
 /* Slots that are to come need free memory, since their senders see only that. */
@@ -150,7 +189,8 @@ static int64_t find_memory_max(const struct node *node, const struct budget *bud
 {
     int64_t awaited = budget->slots.awaited + budget->slots.missing;
     if (awaited > 0) {
-        awaited += budget_refill_reserve(budget->limit);
+        /* As much again is for the quota, since the estimate is far too low for one huge slot. */
+        awaited += 2 * budget_refill_reserve(budget->limit);
     }
     const int64_t most = budget->limit / AWAITED_SHARE;
     return budget->limit == 0 ? INT64_MAX
@@ -189,25 +229,17 @@ static bool has_leaver(const struct view *view)
     return false;
 }
 
-/* Refills wait for a slow disk, but not for one that hangs, or whose rate the clients use up. A
- * node that leaves may have last copies, and little time to hand them over. */
-static void pace_refills(struct worker *worker, const struct budget *budget, uint64_t now_ms)
+static void pace_refills(struct node *node, const struct budget *budget, uint64_t now_ms)
 {
-    struct node *node = worker->node;
-    if (awaits_slots(budget) && has_leaver(worker_view(worker))) {
-        flash_hurry(node);
-    }
-    const bool may_wait = awaits_slots(budget) && has_room_for_copies(node) &&
-                          now_ms >= LOAD(node->flash->overrun_until_ms) &&
-                          flash_file_write_wait_ms(&node->flash->file, now_ms) < WRITE_HANGS_MS;
-    atomic_store(&node->flash->refills_may_wait, may_wait);
-    if (LOAD(node->config.flash_write_rate) != 0 && budget->kept < LOAD(node->flash->memory_max)) {
-        /* A fast refill could fill the memory before the first value has had to wait. */
-        atomic_store(&node->flash->copy_delayed_ms, now_ms);
-        atomic_store(&node->ledger.copies_wait_for_flash, true);
-    } else if (!may_wait || now_ms >= LOAD(node->flash->copy_delayed_ms) + DELAYED_MS) {
-        atomic_store(&node->ledger.copies_wait_for_flash, false);
-    }
+    struct flash *flash = node->flash;
+    const struct pace_facts facts = {
+        .has_space = has_room_for_copies(node),
+        .has_free_memory = budget->kept <= LOAD(flash->memory_max),
+        .copy_was_delayed = atomic_exchange(&flash->copy_was_delayed, false),
+        .rate_cost_a_key = atomic_exchange(&flash->rate_cost_a_key, false),
+        .write_wait_ms = flash_file_write_wait_ms(&flash->file, now_ms)};
+    atomic_store(&node->ledger.copies_wait_for_flash,
+                 outlook_paces_refills(&flash->pace, facts, now_ms));
 }
 
 /* Keys that have become kept while they were on flash may not fit into the memory of a new copy.
@@ -258,7 +290,10 @@ static void survey(struct worker *worker, uint64_t now_ms)
         atomic_store(&flash->debt, 0);
     }
     weigh_stubs(node, &budget, &use);
-    pace_refills(worker, &budget, now_ms);
+    pace_refills(node, &budget, now_ms);
+    if (awaits_slots(&budget) && has_leaver(worker_view(worker))) {
+        flash_hurry(node); /* the leaver may have last copies, and little time to hand them over */
+    }
     admit_kept_copies(flash, &budget);
     flash_file_flush(&flash->file, is_forced ? UINT64_MAX : now_ms - FLUSH_MS);
 }
@@ -305,13 +340,6 @@ uint64_t flash_bytes_lacked(const struct worker *thread)
     return thread->node->flash == NULL ? 0 : flash_thread_of(thread)->lacked_bytes;
 }
 
-bool flash_moves_first(const struct node *node)
-{
-    const struct flash *flash = node->flash;
-    return !LOAD(flash->has_few_movable) && !LOAD(flash->refuses_led) &&
-           !LOAD(flash->file.is_stalled) && flash_failure(node) == NULL;
-}
-
 bool flash_stubs_take_half(const struct node *node)
 {
     return LOAD(node->flash->stubs_take_half);
@@ -320,19 +348,6 @@ bool flash_stubs_take_half(const struct node *node)
 bool flash_relieves_copies(const struct node *node)
 {
     return node->flash != NULL && LOAD(node->flash->relieves_copies);
-}
-
-bool flash_will_make_room(const struct node *node, bool in_led)
-{
-    const struct flash *flash = node->flash;
-    if (flash == NULL || LOAD(flash->is_forced)) {
-        return false;
-    }
-    if (in_led) {
-        return !LOAD(flash->is_at_a_loss[SIDE_LED]) && flash_moves_first(node);
-    }
-    return !LOAD(flash->is_at_a_loss[SIDE_COPIED]) && LOAD(flash->takes_copies) &&
-           !LOAD(flash->file.is_stalled);
 }
 
 bool flash_holds_writes(const struct node *node)
@@ -394,11 +409,7 @@ uint64_t flash_free_bytes(const struct node *node)
 
 uint64_t flash_capacity(const struct node *node)
 {
-    const struct flash *flash = node->flash;
-    /* A disk that is behind for a moment does not change what the file will hold. */
-    const bool will_fill = flash != NULL && !LOAD(flash->is_forced) &&
-                           !LOAD(flash->is_at_a_loss[SIDE_LED]) && !LOAD(flash->is_full);
-    return will_fill ? LOAD(flash->capacity) : flash_absent(node);
+    return file_will_fill(node) ? LOAD(node->flash->capacity) : flash_absent(node);
 }
 
 /* ---- a bad disk ---- */
@@ -445,19 +456,10 @@ uint64_t flash_wait_ms(const struct node *node, uint64_t now_ms)
     }
     const uint64_t read_ms = reads_wait_ms(&node->flash->reads, now_ms);
     const uint64_t write_ms = flash_file_write_wait_ms(&node->flash->file, now_ms);
-    return read_ms > write_ms || write_ms < WRITE_HANGS_MS ? read_ms : write_ms;
+    return read_ms > write_ms || write_ms < OUTLOOK_WRITE_HANGS_MS ? read_ms : write_ms;
 }
 
 /* ---- INFO ---- */
-
-/* True if waiting gives free memory, because values still move to the file. */
-static bool is_worth_waiting(const struct node *node)
-{
-    const struct flash *flash = node->flash;
-    const bool led_move = !LOAD(flash->is_at_a_loss[SIDE_LED]) && !LOAD(flash->has_few_movable);
-    const bool copies_move = LOAD(flash->has_copies) && flash_will_make_room(node, false);
-    return flash_free_bytes(node) > 0 && !LOAD(flash->is_full) && (led_move || copies_move);
-}
 
 /* The bytes that an import may send before it asks again; 0 = it is to wait for the disk. That is
  * half of the free memory, because the import only estimates what its keys will take. */
@@ -474,13 +476,14 @@ static uint64_t import_room(const struct node *node)
     if (free_bytes >= least) {
         return (uint64_t)free_bytes / 2;
     }
-    return is_worth_waiting(node) ? 0 : (uint64_t)least;
+    return file_will_fill(node) ? 0 : (uint64_t)least;
 }
 
-static bool refill_waits(const struct node *node)
+static bool refill_waits(struct node *node)
 {
-    return LOAD(node->flash->refills_may_wait) && LOAD(node->ledger.copies_wait_for_flash) &&
-           node_kept_memory(node) >= LOAD(node->flash->memory_max);
+    const struct budget budget = ledger_budget(node);
+    return awaits_slots(&budget) && budget.copies_wait_for_flash &&
+           budget.kept > LOAD(node->flash->memory_max);
 }
 
 void flash_write_info(struct buf *out, struct node *node, const struct call *call)

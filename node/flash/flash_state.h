@@ -5,6 +5,7 @@
 #include "node/core/node.h"
 #include "node/core/worker.h"
 #include "node/flash/flash.h"
+#include "node/flash/outlook.h"
 #include "node/flash/reads.h"
 #include "node/os/clock.h"
 #include "node/store/keys/on_flash.h"
@@ -44,6 +45,7 @@ struct flash {
 
     /* worker 0 */
     uint64_t survey_at_ms;
+    struct pace pace;
     unsigned aged_slot; /* where mover_forget goes on */
     uint64_t sample_at_ms;
     double movable_bytes, immovable_bytes; /* in the led slots: see sample.c */
@@ -51,7 +53,6 @@ struct flash {
     /* any thread; worker 0 decides these at its ticks */
     _Atomic int64_t memory_max; /* with more keys and values, values move out */
     _Atomic bool is_full, has_copies, takes_copies;
-    _Atomic bool refills_may_wait;                 /* see pace_refills */
     _Atomic bool moves_kept_copies;                /* see admit_kept_copies */
     _Atomic bool has_few_movable;                  /* see sample.c */
     _Atomic bool stubs_take_half, relieves_copies; /* see flash.h */
@@ -59,12 +60,11 @@ struct flash {
     _Atomic uint64_t capacity; /* see space_capacity */
 
     /* any thread */
-    _Atomic int64_t led_bytes, kept_bytes;  /* see flash_count_slots */
-    _Atomic int64_t debt;                   /* see flash_debt */
-    _Atomic bool is_at_a_loss[FLASH_SIDES]; /* no value can move now */
-    _Atomic bool refuses_led;          /* the file has not taken the last value of a led slot */
-    _Atomic uint64_t copy_delayed_ms;  /* when a replica's value last had to wait; coarse clock */
-    _Atomic uint64_t overrun_until_ms; /* clients write faster than the rate; coarse clock */
+    _Atomic int64_t led_bytes, kept_bytes;          /* see flash_count_slots */
+    _Atomic int64_t debt;                           /* see flash_debt */
+    _Atomic bool found_none[FLASH_SIDES];           /* a whole round has found no value to move */
+    _Atomic int last_append[FLASH_SIDES];           /* enum append_result */
+    _Atomic bool copy_was_delayed, rate_cost_a_key; /* see struct pace_facts */
     _Atomic bool is_forced;
     _Atomic(const char *) failure; /* see flash_failure */
     _Atomic bool stays;            /* see flash_set_stays */

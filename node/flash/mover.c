@@ -26,9 +26,6 @@
 #define SIZE_UNIT 256             /* of barren_size; less than any value that moves */
 #define ROUND_BYTES (256u * 1024) /* that a worker moves at least, before it looks at the clock */
 #define ROUND_US 1000
-#define OVERRUN_MS                                                                                 \
-    1000             /* refills are not paced for so long after a key was evicted for the rate     \
-                      */
 #define DEBT_TIMES 2 /* a full file evicts so many bytes for each one that it takes */
 #define LOAD(field) atomic_load_explicit(&(field), memory_order_relaxed)
 
@@ -123,20 +120,13 @@ static bool is_at_rest(const struct slot *slot)
 
 /* ---- one value ---- */
 
-static bool is_refusal(enum append_result result)
-{
-    return result == APPEND_LATER || result == APPEND_REFUSED;
-}
-
 static void note_result(struct flash *flash, enum flash_side side, enum append_result result)
 {
-    if (side == SIDE_LED && is_refusal(result) != LOAD(flash->refuses_led)) {
-        atomic_store(&flash->refuses_led, is_refusal(result));
+    if ((int)result != LOAD(flash->last_append[side])) {
+        atomic_store(&flash->last_append[side], result);
     }
-    if (side == SIDE_COPIED && (result == APPEND_BUSY || result == APPEND_LATER) &&
-        LOAD(flash->refills_may_wait)) {
-        atomic_store(&flash->copy_delayed_ms, clock_coarse_ms());
-        atomic_store(&flash->file.node->ledger.copies_wait_for_flash, true);
+    if (side == SIDE_COPIED && (result == APPEND_BUSY || result == APPEND_LATER)) {
+        atomic_store(&flash->copy_was_delayed, true);
     }
 }
 
@@ -192,7 +182,7 @@ enum flash_move flash_move_chosen(struct worker *thread, struct slot *slot, stru
     case APPEND_BUSY:
         return LOAD(thread->node->flash->file.is_stalled) ? FLASH_REFUSED : FLASH_BUSY;
     case APPEND_LATER:
-        atomic_store(&thread->node->flash->overrun_until_ms, clock_coarse_ms() + OVERRUN_MS);
+        atomic_store(&thread->node->flash->rate_cost_a_key, true);
         return FLASH_REFUSED;
     case APPEND_REFUSED: return LOAD(thread->node->flash->is_full) ? FLASH_FULL : FLASH_REFUSED;
     case APPENDED: break;
@@ -309,12 +299,12 @@ static struct moved search(struct worker *thread, enum flash_side side, int64_t 
     }
     evictor->filter = NULL;
     evictor->fruitless = evictor->fruitless < SLOT_COUNT ? evictor->fruitless : SLOT_COUNT;
-    const bool is_at_a_loss =
-        evictor->fruitless == SLOT_COUNT || (side == SIDE_COPIED && is_refusal(result));
-    if (is_at_a_loss != LOAD(flash->is_at_a_loss[side]) && (is_at_a_loss || freed > 0)) {
-        atomic_store(&flash->is_at_a_loss[side], is_at_a_loss);
+    const bool found_none = evictor->fruitless == SLOT_COUNT;
+    const bool found_one = freed > 0 || result != APPENDED;
+    if (found_none != LOAD(flash->found_none[side]) && (found_none || found_one)) {
+        atomic_store(&flash->found_none[side], found_none);
     }
-    return (struct moved){freed, is_at_a_loss || result != APPENDED};
+    return (struct moved){freed, found_none || result != APPENDED};
 }
 
 void mover_forget(struct flash *flash, unsigned slot_count)
