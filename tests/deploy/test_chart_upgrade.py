@@ -152,6 +152,16 @@ def test_flash_gets_a_volume_that_holds_its_file(upgrade, class_name, kind):
     assert "10Gi" in str(pod["volumes"][0][kind])
 
 
+def test_a_kept_flash_volume_is_a_claim_of_the_stateful_set(upgrade):
+    done = upgrade("up up up", "--set=flash.size=10Gi,flash.className=nvme,flash.keep=true")
+    assert done.returncode == 0, done.stderr
+    (spec,) = [each["spec"] for each in yaml.safe_load_all(done.stdout) if each["kind"] == "StatefulSet"]
+    claims = {claim["metadata"]["name"]: claim["spec"] for claim in spec["volumeClaimTemplates"]}
+    assert claims["flash"]["storageClassName"] == "nvme"
+    assert claims["flash"]["resources"] == {"requests": {"storage": "10Gi"}}
+    assert "flash" not in [volume["name"] for volume in spec["template"]["spec"]["volumes"]]
+
+
 def test_flash_is_refused_with_persistence(upgrade):
     done = upgrade("up up up", "--set=flash.size=10Gi,persist=everysec")
     assert done.returncode != 0 and "cannot be used with persist" in done.stderr

@@ -15,10 +15,14 @@ persist: ""
 
 # Experimental: move cold strings to a disk before evicting keys. Not with persist. See docs/flash.md.
 flash:
-  # Of a volume that lasts as long as its pod, such as 100Gi. The node's file takes 90 % of it.
+  # Of each pod's volume, such as 100Gi. The node's file takes 90 % of it.
   size: ""
-  # A storage class of fast local disks. Without one the volume is an emptyDir, on the machine's own disk.
+  # A storage class of fast local disks. Without one the volume is an emptyDir, on the machine's own disk,
+  # or with `keep` of the default class.
   className: ""
+  # Keep the volume when its pod is replaced, so that an update copies only what has changed. A local disk
+  # then ties the pod to its machine. An upgrade cannot change this, nor a kept volume's size and class.
+  keep: false
   # The most bytes a second that a pod writes there, such as 12mb.
   writeRate: ""
 

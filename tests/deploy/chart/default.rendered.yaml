@@ -1,4 +1,4 @@
-# Made by tools/render_chart.sh from sources with the digest 63b95eb433f3a1d0b0a610670f809683. Do not edit.
+# Made by tools/render_chart.sh from sources with the digest dde2f9cb7f5312b7127b9813d2782790. Do not edit.
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

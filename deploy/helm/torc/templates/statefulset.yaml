@@ -149,6 +149,14 @@ spec:
             - {name: bus, containerPort: 17001}
             - {name: gossip, containerPort: 17001, protocol: UDP}
           # Ready means that the pod has all its copies. Only then does an update go on to the next one.
+          {{- if $flash.size }}
+          # A node loads the keys of a kept flash file before it opens its ports.
+          startupProbe:
+            httpGet: {path: /healthz, port: admin}
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 150
+          {{- end }}
           readinessProbe:
             httpGet: {path: /readyz, port: admin}
             periodSeconds: 2
@@ -177,8 +185,8 @@ spec:
             - {name: flash, mountPath: /var/cache/torc}
             {{- end }}
       volumes:
-        {{- if $flash.size }}
-        # A start discards the file. Unlike a claim of the StatefulSet, an upgrade can add or resize this volume.
+        {{- if and $flash.size (not $flash.keep) }}
+        # It ends with its pod. Unlike a claim of the StatefulSet, an upgrade can add or resize this volume.
         - name: flash
           {{- if $flash.className }}
           ephemeral:
@@ -235,3 +243,16 @@ spec:
         {{- end }}
         resources:
           requests: {storage: {{ quote .Values.storage.size }}}
+    {{- if and $flash.size $flash.keep }}
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
+        name: flash
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with $flash.className }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests: {storage: {{ quote $flash.size }}}
+    {{- end }}
