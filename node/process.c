@@ -287,10 +287,10 @@ static int start_workers(struct node *node)
 struct signal_thread {
     struct node *node;
     pthread_t thread;
-    _Atomic bool finishes; /* the control thread's loop has ended */
-    _Atomic bool stops_flash;
+    _Atomic bool finishes;                 /* the control thread's loop has ended */
+    _Atomic bool stops_flash, keeps_flash; /* the last two steps of a stop have begun */
     _Atomic bool ends;
-    bool told_to_stop;
+    bool told_to_stop, hurries;
     uint64_t leave_until_ms; /* monotonic clock; 0 = the node is not leaving */
 };
 
@@ -336,26 +336,27 @@ static void end_if_stuck(struct signal_thread *self)
     }
 }
 
+/* Waits for a period of the watchdog. True if the stop is to be quick. */
+static bool wait_while_finishing(struct signal_thread *self)
+{
+    const bool is_told = signals_wait(WATCHDOG_CONTROL_PERIOD_MS) == SIGNAL_STOP;
+    self->hurries = self->hurries || (is_told && self->told_to_stop) ||
+                    atomic_load(&self->node->disk.skips_last_snapshot);
+    self->told_to_stop = self->told_to_stop || is_told;
+    return self->hurries;
+}
+
 /* The last steps of a stop wait for the data files. They go on while the disk makes progress. */
-static void watch_finish(struct signal_thread *self)
+static void watch_data_files(struct signal_thread *self)
 {
     struct node *node = self->node;
     uint64_t seen = 0;
     uint64_t still_ms = 0;
-    for (bool hurries = false; !atomic_load(&self->ends);) {
-        const bool is_told = signals_wait(WATCHDOG_CONTROL_PERIOD_MS) == SIGNAL_STOP;
-        hurries = hurries || (is_told && self->told_to_stop) ||
-                  atomic_load(&node->disk.skips_last_snapshot);
-        self->told_to_stop = self->told_to_stop || is_told;
-        const bool stops_flash = atomic_load(&self->stops_flash); /* no key depends on that */
-        const uint64_t progress = stops_flash ? 1 : persistence_progress(node);
+    while (!atomic_load(&self->ends) && !atomic_load(&self->stops_flash)) {
+        const bool hurries = wait_while_finishing(self);
+        const uint64_t progress = persistence_progress(node);
         still_ms = progress != 0 && progress == seen ? still_ms + WATCHDOG_CONTROL_PERIOD_MS : 0;
         seen = progress;
-        if (still_ms >= DISK_HANG_MS_MIN && stops_flash) {
-            log_error(&node->log, "the disk of %s (--flash-dir) hangs: exiting",
-                      node->config.flash_dir);
-            signals_exit(EXIT_RUNTIME_FAILURE);
-        }
         if (still_ms >= DISK_HANG_MS_MIN &&
             (hurries || still_ms >= (uint64_t)node->config.leave_timeout_s * 1000)) {
             log_error(
@@ -363,6 +364,29 @@ static void watch_finish(struct signal_thread *self)
                 "the disk of %s (--data-dir) hangs: exiting. The files may lack the last writes",
                 node->config.data_dir);
             signals_exit(EXIT_RUNTIME_FAILURE);
+        }
+    }
+}
+
+/* No key depends on the flash file, so only flash_keep gets more than a short time. */
+static void watch_flash(struct signal_thread *self)
+{
+    struct node *node = self->node;
+    uint64_t keeping_ms = 0;
+    uint64_t overdue_ms = 0;
+    while (!atomic_load(&self->ends)) {
+        if (overdue_ms >= DISK_HANG_MS_MIN) {
+            log_error(&node->log, "the disk of %s (--flash-dir) hangs: exiting",
+                      node->config.flash_dir);
+            signals_exit(EXIT_RUNTIME_FAILURE);
+        }
+        const bool hurries = wait_while_finishing(self);
+        atomic_store(&node->disk.skips_last_snapshot, hurries); /* it ends flash_keep */
+        if (atomic_load(&self->keeps_flash) && !hurries &&
+            keeping_ms < (uint64_t)node->config.leave_timeout_s * 1000) {
+            keeping_ms += WATCHDOG_CONTROL_PERIOD_MS;
+        } else {
+            overdue_ms += WATCHDOG_CONTROL_PERIOD_MS;
         }
     }
 }
@@ -376,7 +400,8 @@ static void *watch_signals(void *context)
         end_if_stuck(self);
         log_flush(&self->node->log, 0);
     }
-    watch_finish(self);
+    watch_data_files(self);
+    watch_flash(self);
     return NULL;
 }
 
@@ -393,13 +418,25 @@ static int finish(struct node *node, int result, enum sequel *sequel)
     return result == TORC_OK ? removal_finish(&control->removal, sequel) : result;
 }
 
+/* `remembered` is the view of the state file, or NULL. */
+static void stop_flash(struct signal_thread *signals, const struct view *remembered)
+{
+    struct node *node = signals->node;
+    atomic_store(&signals->stops_flash, node->flash != NULL);
+    flash_stop_threads(node);
+    if (atomic_load(&node->control->removal.state) != REMOVAL_DONE) {
+        atomic_store(&signals->keeps_flash, true);
+        flash_keep(node, node->view != NULL ? node->view : remembered);
+    }
+}
+
 static int run_node(struct node *node, enum sequel *sequel)
 {
     struct node_state state = {0};
     struct signal_thread signals = {.node = node};
     int result = identify(node, &state);
     result = result == TORC_OK ? persistence_open(node->persistence) : result;
-    result = result == TORC_OK ? flash_start(node, evict_one) : result;
+    result = result == TORC_OK ? flash_start(node, state.view, evict_one) : result;
     if (result == TORC_OK) {
         lone_node_examine(&node->control->lone, &state);
         const struct settings_start start = {
@@ -408,18 +445,15 @@ static int run_node(struct node *node, enum sequel *sequel)
             .may_give_up = node->control->lone.state == LONE_WAITS};
         result = settings_driver_open(node->control->settings, start);
     }
-    if (result != TORC_OK) {
-        node_state_deinit(&state);
-        return result;
-    }
     struct http *http = NULL;
-    result = listen_everywhere(node);
+    result = result == TORC_OK ? listen_everywhere(node) : result;
     if (result == TORC_OK) {
         http = http_start(node);
         result = http != NULL ? start_workers(node) : TORC_EIO;
     }
     if (result != TORC_OK) {
         http_stop(http);
+        stop_flash(&signals, state.view); /* a mistake in the options must not cost the file */
         node_state_deinit(&state);
         return result;
     }
@@ -436,10 +470,9 @@ static int run_node(struct node *node, enum sequel *sequel)
         pthread_join(node->workers[i]->thread, NULL);
     }
     helpers_stop(node->helpers); /* last: a worker may post a task in its last round */
-    node_state_deinit(&state);
     result = finish(node, result, sequel);
-    atomic_store(&signals.stops_flash, node->flash != NULL);
-    flash_stop_threads(node);
+    stop_flash(&signals, state.view);
+    node_state_deinit(&state);
     if (has_signals) {
         atomic_store(&signals.ends, true);
         signals_wake(signals.thread);

@@ -377,6 +377,13 @@ static void install_follower(struct copy *copy, const struct copy_host *host,
     copy->leader = leader;
 }
 
+/* The keys of such a copy are *spare*: the node has kept them over a restart, and they only shorten
+ * a refill. With persistence they would be those of a load. */
+static bool keys_are_spare(const struct copy *copy)
+{
+    return !copy->complete && !copy->is_logged && copy->restored_epoch == 0;
+}
+
 static void install_none(struct copy *copy, const struct copy_host *host,
                          const struct copy_view *installed, bool is_led)
 {
@@ -389,6 +396,9 @@ static void install_none(struct copy *copy, const struct copy_host *host,
     copy->role = COPY_NONE;
     copy_detach(copy);
     copy->source = COPY_PEER_NONE;
+    if (installed->self < 0 && keys_are_spare(copy)) {
+        return; /* the node has no slots only because the view does not know of its restart yet */
+    }
     if (is_led && installed->view->settled_epoch >= copy->none_since && copy->restored_epoch == 0) {
         copy_forget_data(copy, host);
     }
@@ -488,6 +498,10 @@ int copy_install(struct copy *copy, const struct copy_host *host, const struct c
     } else {
         install_none(copy, host, installed, owner_count > 0);
         copy->leader = leader;
+    }
+    if (self >= 0 && copy->role != COPY_FOLLOWER && keys_are_spare(copy)) {
+        copy_stop_receiving(copy, host);
+        host->data_clear(host->context, copy->index);
     }
     take_epoch(copy, host, view);
     copy->readable = copy->readable && owner && !missed && !primary_changes && !installed->demoted;

@@ -118,7 +118,8 @@ static const struct config_option options[] = {
      AT(flash_dir),
      .max = CONFIG_PATH_SIZE_MAX,
      .help = "directory on a fast disk: a node that nears --memory moves cold strings to a file "
-             "there before it evicts any; experimental (default: none)"},
+             "there before it evicts any, and keeps the file over an orderly restart; "
+             "experimental (default: none)"},
     {.name = "flash-size",
      .argument = "BYTES",
      .group = CONFIG_GROUP_RESOURCE,

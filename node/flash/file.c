@@ -4,13 +4,13 @@
 #include "base/linked_list.h"
 #include "node/core/node.h"
 #include "node/core/worker.h"
+#include "node/flash/key_list.h"
 #include "node/os/clock.h"
 #include "node/os/data_file.h"
 #include "node/os/thread.h"
 
 #include <assert.h>
 #include <errno.h>
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -430,13 +430,30 @@ void flash_file_end_collection(struct flash_file *file, uint32_t page, uint64_t 
 
 /* ---- opening and closing ---- */
 
-static void write_path(const struct flash_file *file, char path[PATH_MAX])
+static uint64_t size_of_pages(const struct flash_file *file)
 {
-    snprintf(path, PATH_MAX, "%s/" FLASH_FILE_NAME, file->node->config.flash_dir);
+    return file->page_count * flash_page_size(file);
 }
 
-/* Finds out whether the disk can read single sectors of 512 bytes. The probe must read what it has
- * written: the kernel answers a read of unwritten space by itself, whatever its alignment. */
+static void remove_file(const struct flash_file *file, const char *path)
+{
+    if (data_file_remove(path) != TORC_OK) {
+        log_warning(&file->node->log, "cannot delete %s: %s", path, strerror(errno));
+    }
+}
+
+/* Finds out whether the disk can read single sectors of 512 bytes. The block at that address must
+ * have been written: the kernel answers a read of unwritten space by itself, whatever its
+ * alignment. */
+static size_t probe_alignment(const struct flash_file *file, uint64_t address)
+{
+    alignas(FLASH_BLOCK_SIZE) char block[FLASH_BLOCK_SIZE];
+    const int result =
+        data_file_read(file->fd, address + SECTOR_SIZE, block + SECTOR_SIZE, SECTOR_SIZE);
+    return result == TORC_OK ? SECTOR_SIZE : FLASH_BLOCK_SIZE;
+}
+
+/* For a file without records. */
 static int find_alignment(struct flash_file *file)
 {
     alignas(FLASH_BLOCK_SIZE) char block[FLASH_BLOCK_SIZE];
@@ -450,44 +467,60 @@ static int find_alignment(struct flash_file *file)
         return written;
     }
     /* Other errors are those of a bad disk, which the writers and the readers report. */
-    const bool reads_sectors =
-        written == TORC_OK &&
-        data_file_read(file->fd, SECTOR_SIZE, block + SECTOR_SIZE, SECTOR_SIZE) == TORC_OK;
-    file->alignment = reads_sectors ? SECTOR_SIZE : FLASH_BLOCK_SIZE;
+    file->alignment = written == TORC_OK ? probe_alignment(file, 0) : FLASH_BLOCK_SIZE;
     return TORC_OK;
 }
 
-static int create(struct flash_file *file, uint64_t size)
+static int fail_to_create(const struct flash_file *file)
+{
+    log_error(&file->node->log, "cannot create %s (--flash-dir): %s", file->path, strerror(errno));
+    return TORC_EIO;
+}
+
+static int open_and_lock(struct flash_file *file)
 {
     struct log *log = &file->node->log;
     const char *folder = file->node->config.flash_dir;
-    char path[PATH_MAX];
     bool is_direct = false;
-    write_path(file, path);
+    snprintf(file->path, PATH_MAX, "%s/" FLASH_FILE_NAME, folder);
+    snprintf(file->list_path, PATH_MAX, "%s/" KEY_LIST_NAME, folder);
     int result = data_folder_make(folder);
-    result = result == TORC_OK ? data_file_open_scratch(path, &file->fd, &is_direct) : result;
+    result = result == TORC_OK ? data_file_open_locked(file->path, &file->fd, &is_direct) : result;
     if (result == TORC_EEXIST) {
         log_error(log, "another node uses %s (--flash-dir): give each node its own folder", folder);
         return result;
     }
-    const uint64_t free = result == TORC_OK ? data_folder_room(folder) : UINT64_MAX;
-    if (free < size) {
-        log_error(log, "--flash-size is %llu MiB, but the disk of %s has only %llu MiB free",
-                  (unsigned long long)(size >> 20), folder, (unsigned long long)(free >> 20));
-        return TORC_EIO;
-    }
-    /* Space that is allocated now cannot run out later. Not all file systems can do that. */
-    if (result != TORC_OK ||
-        (data_file_allocate(file->fd, 0, size) != TORC_OK && errno != EOPNOTSUPP) ||
-        data_file_truncate(file->fd, size) != TORC_OK) {
-        log_error(log, "cannot create %s (--flash-dir): %s", path, strerror(errno));
-        return TORC_EIO;
+    if (result != TORC_OK) {
+        return fail_to_create(file);
     }
     if (!is_direct) {
         log_warning(log,
                     "the file system of %s (--flash-dir) has no O_DIRECT: the kernel's page "
                     "cache will take memory beside --memory",
                     folder);
+    }
+    return TORC_OK;
+}
+
+static int make_empty(struct flash_file *file)
+{
+    const char *folder = file->node->config.flash_dir;
+    const uint64_t size = size_of_pages(file);
+    remove_file(file, file->list_path);
+    if (data_file_truncate(file->fd, 0) != TORC_OK) {
+        return fail_to_create(file);
+    }
+    const uint64_t free = data_folder_room(folder);
+    if (free < size) {
+        log_error(&file->node->log,
+                  "--flash-size is %llu MiB, but the disk of %s has only %llu MiB free",
+                  (unsigned long long)(size >> 20), folder, (unsigned long long)(free >> 20));
+        return TORC_EIO;
+    }
+    /* Space that is allocated now cannot run out later. Not all file systems can do that. */
+    if ((data_file_allocate(file->fd, 0, size) != TORC_OK && errno != EOPNOTSUPP) ||
+        data_file_truncate(file->fd, size) != TORC_OK) {
+        return fail_to_create(file);
     }
     return find_alignment(file);
 }
@@ -512,7 +545,27 @@ int flash_file_open(struct flash_file *file, struct node *node)
         file->counts.pages = NULL;
         return TORC_ENOMEM;
     }
-    const int result = create(file, file->page_count * flash_page_size(file));
+    return open_and_lock(file);
+}
+
+bool flash_file_has_mark(const struct flash_file *file, uint64_t mark)
+{
+    alignas(FLASH_BLOCK_SIZE) char block[FLASH_BLOCK_SIZE];
+    return data_file_read(file->fd, size_of_pages(file), block, sizeof(block)) == TORC_OK &&
+           memcmp(block, &mark, sizeof(mark)) == 0;
+}
+
+int flash_file_take_over(struct flash_file *file)
+{
+    file->alignment = probe_alignment(file, size_of_pages(file));
+    remove_file(file, file->list_path);
+    const int result = data_file_truncate(file->fd, size_of_pages(file));
+    return result == TORC_OK ? data_file_sync(file->fd) : result;
+}
+
+int flash_file_start(struct flash_file *file, bool is_taken_over)
+{
+    const int result = is_taken_over ? TORC_OK : make_empty(file);
     for (; result == TORC_OK && file->writer_count < FLASH_WRITERS; file->writer_count++) {
         if (pthread_create(&file->writers[file->writer_count], NULL, run_writer, file) != 0) {
             return TORC_ENOMEM;
@@ -533,16 +586,33 @@ void flash_file_stop(struct flash_file *file)
     }
 }
 
+int flash_file_mark(struct flash_file *file, uint64_t mark)
+{
+    assert(file->writer_count == 0);
+    flash_file_flush(file, UINT64_MAX);
+    for (const struct flash_buffer *at = file->buffers; at != NULL; at = at->next) {
+        if (data_file_write(file->fd, at->address, (struct bytes){at->data, at->size}) != TORC_OK) {
+            return TORC_EIO;
+        }
+    }
+    if (data_file_sync(file->fd) != TORC_OK) {
+        return TORC_EIO;
+    }
+    alignas(FLASH_BLOCK_SIZE) char block[FLASH_BLOCK_SIZE];
+    memset(block, 0xff, sizeof(block));
+    memcpy(block, &mark, sizeof(mark));
+    return data_file_write(file->fd, size_of_pages(file), (struct bytes){block, sizeof(block)});
+}
+
 void flash_file_close(struct flash_file *file)
 {
     while (file->buffers != NULL) {
         free_buffer(file, file->buffers);
     }
     if (file->fd >= 0) {
-        char path[PATH_MAX];
-        write_path(file, path);
-        if (data_file_remove(path) != TORC_OK) {
-            log_warning(&file->node->log, "cannot delete %s: %s", path, strerror(errno));
+        if (!file->is_kept) {
+            remove_file(file, file->list_path);
+            remove_file(file, file->path);
         }
         data_file_close(file->fd);
     }

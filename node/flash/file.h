@@ -5,6 +5,9 @@
  * A page is free when its count (stub_counts.pages) is 0. Stubs add their records' sizes to that
  * count. Whoever else needs the page to stay adds a pin: a stream that fills it, a buffer that is
  * not written yet, and the collector.
+ *
+ * Between an orderly stop and the next start, one more block follows the pages. It has a random
+ * *mark*, which the list of keys (key_list.h) has too. No page changes while the mark is there.
  */
 #ifndef TORC_NODE_FLASH_FILE_H
 #define TORC_NODE_FLASH_FILE_H
@@ -14,6 +17,7 @@
 #include "node/flash/space.h"
 #include "node/store/compression/stub.h"
 
+#include <limits.h>
 #include <pthread.h>
 
 #define FLASH_FILE_NAME "torc.flash"
@@ -38,12 +42,15 @@ struct flash_page {
 struct flash_file {
     /* constant */
     struct node *node;
+    char path[PATH_MAX], list_path[PATH_MAX];
     int fd;
     size_t alignment; /* of reads */
     uint32_t page_count;
     struct flash_page *pages;
     pthread_t writers[FLASH_WRITERS];
     unsigned writer_count;
+
+    bool is_kept; /* for the next start; set when all other threads have ended */
 
     pthread_mutex_t lock; /* may be taken under a slot's lock */
     pthread_cond_t has_buffer;
@@ -68,12 +75,20 @@ struct flash_file {
     struct stub_counts counts;
 };
 
-/* Creates the file of --flash-dir and --flash-size, and starts the writers. The struct must be
- * zeroed. Logs why it fails; the file must be closed even then. */
+/* Opens the file of --flash-dir as it is, and locks it. The struct must be zeroed. Logs why it
+ * fails; the file must be closed even then. */
 int flash_file_open(struct flash_file *file, struct node *node) TORC_MUST_USE;
+bool flash_file_has_mark(const struct flash_file *file, uint64_t mark);
+/* Removes the list, and the mark durably, so that the pages may change. 0 or TORC_EIO. */
+int flash_file_take_over(struct flash_file *file) TORC_MUST_USE;
+/* Starts the writers. Unless the file `is_taken_over`, it is emptied, and gets --flash-size. Logs
+ * why it fails. */
+int flash_file_start(struct flash_file *file, bool is_taken_over) TORC_MUST_USE;
 /* Ends the writers, and wakes the collector. */
 void flash_file_stop(struct flash_file *file);
-/* Deletes the file. No stub may be left. */
+/* After that: makes all records durable, and then appends the mark. TORC_EIO, with errno set. */
+int flash_file_mark(struct flash_file *file, uint64_t mark) TORC_MUST_USE;
+/* Deletes the file and the list, unless they are kept. No stub may be left. */
 void flash_file_close(struct flash_file *file);
 
 static inline uint64_t flash_page_size(const struct flash_file *file)

@@ -20,7 +20,7 @@
 
 /* ---- start and stop ---- */
 
-int flash_start(struct node *node, flash_evictor *evict)
+int flash_start(struct node *node, const struct view *remembered, flash_evictor *evict)
 {
     const size_t threads = node->worker_count + node->helper_count;
     if (node->config.flash_dir[0] == '\0') {
@@ -42,6 +42,7 @@ int flash_start(struct node *node, flash_evictor *evict)
         evictor_init(&flash->threads[i].evictor, prng_next(prng));
     }
     int result = flash_file_open(&flash->file, node);
+    result = result == TORC_OK ? spare_keys_start_file(node, remembered) : result;
     flash->is_open = result == TORC_OK;
     result = flash->is_open ? reads_start(&flash->reads, &flash->file) : result;
     if (result == TORC_OK) {
@@ -172,7 +173,9 @@ bool flash_moves_first(const struct node *node)
 
 bool flash_will_make_room(const struct node *node, bool in_led)
 {
-    return outlook(node, in_led ? SIDE_LED : SIDE_COPIED) == VALUES_MOVE_NOW;
+    const bool drops_spare_keys =
+        !in_led && node->flash != NULL && LOAD(node->flash->has_spare_keys);
+    return drops_spare_keys || outlook(node, in_led ? SIDE_LED : SIDE_COPIED) == VALUES_MOVE_NOW;
 }
 
 /* True if more values will move, now or later, and no key is evicted for them. */
@@ -257,6 +260,15 @@ static void admit_kept_copies(struct flash *flash, const struct budget *budget)
     }
 }
 
+/* Spare keys go before the primaries are asked to evict real ones. */
+static void limit_spare_keys(struct node *node, const struct budget *budget)
+{
+    if (LOAD(node->flash->has_spare_keys) && budget->limit != 0 &&
+        outlook(node, SIDE_COPIED) != VALUES_MOVE_NOW) {
+        spare_keys_drop(node, budget->kept + budget->refused - budget_target(budget));
+    }
+}
+
 void flash_hurry(struct node *node)
 {
     atomic_store(&node->flash->file.hurried_until_ms, clock_coarse_ms() + HURRIED_MS);
@@ -295,6 +307,7 @@ static void survey(struct worker *worker, uint64_t now_ms)
         flash_hurry(node); /* the leaver may have last copies, and little time to hand them over */
     }
     admit_kept_copies(flash, &budget);
+    limit_spare_keys(node, &budget);
     flash_file_flush(&flash->file, is_forced ? UINT64_MAX : now_ms - FLUSH_MS);
 }
 
@@ -392,6 +405,11 @@ void flash_count_slots(struct node *node, uint64_t led_bytes, uint64_t kept_byte
 {
     atomic_store(&node->flash->led_bytes, (int64_t)led_bytes);
     atomic_store(&node->flash->kept_bytes, (int64_t)kept_bytes);
+}
+
+void flash_note_spare_keys(struct node *node, bool can_drop)
+{
+    atomic_store(&node->flash->has_spare_keys, can_drop);
 }
 
 uint64_t flash_kept_bytes(const struct node *node)

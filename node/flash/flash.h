@@ -23,6 +23,7 @@ struct keyspace;
 struct node;
 struct object;
 struct slot;
+struct view;
 struct worker;
 
 #define FLASH_LOST_ERROR "ERR the value cannot be read from this node's flash file"
@@ -34,10 +35,15 @@ struct worker;
 typedef bool flash_evictor(struct worker *worker, struct slot *slot, struct keyspace *keys,
                            const struct object *object, enum eviction_cause cause);
 
-/* Creates the file, and starts its threads. Call it before the workers start. Logs why it fails. */
-int flash_start(struct node *node, flash_evictor *evict) TORC_MUST_USE;
+/* Creates the file, or loads the spare keys of a kept one, and starts its threads. `remembered` is
+ * the view of the state file, or NULL. Call it before the workers start. Logs why it fails. */
+int flash_start(struct node *node, const struct view *remembered,
+                flash_evictor *evict) TORC_MUST_USE;
 /* After the workers and helpers have ended. It waits for the disk. */
 void flash_stop_threads(struct node *node);
+/* After that: keeps the file for the next start, if that can shorten the refill. `view` is the last
+ * one that the node knows, or NULL. Unless the disk hangs, it takes at most --leave-timeout. */
+void flash_keep(struct node *node, const struct view *view);
 /* After the workers and helpers have ended, and before they are destroyed. */
 void flash_stop(struct node *node);
 /* After the stores were destroyed. */
@@ -121,6 +127,11 @@ bool flash_will_make_room(const struct node *node, bool in_led);
  * disk that is only a little behind then costs no keys. One that is far behind is *stalled*, and
  * nobody waits for it. Any thread; also without flash. */
 bool flash_holds_writes(const struct node *node);
+
+/* True if the slot has spare keys, and no refill relies on them yet. Slot lock held. */
+bool flash_can_drop_spare_keys(const struct slot *slot);
+/* Tells flash whether that is so for any slot. */
+void flash_note_spare_keys(struct node *node, bool can_drop);
 
 /* The bytes of values on flash that must be evicted, because the file is full. */
 int64_t flash_debt(const struct node *node);

@@ -65,6 +65,7 @@ struct flash {
     _Atomic bool found_none[FLASH_SIDES];           /* a whole round has found no value to move */
     _Atomic int last_append[FLASH_SIDES];           /* enum append_result */
     _Atomic bool copy_was_delayed, rate_cost_a_key; /* see struct pace_facts */
+    _Atomic bool has_spare_keys;                    /* see flash_note_spare_keys */
     _Atomic bool is_forced;
     _Atomic(const char *) failure; /* see flash_failure */
     _Atomic bool stays;            /* see flash_set_stays */
@@ -124,6 +125,13 @@ enum flash_fetched loads_fetch(struct node *node, struct worker *thread, struct 
                                struct wanted wanted, bool retries_lost);
 /* Goes on with the failed loads whose slots were busy. `worker` NULL: drops them. */
 void loads_retry_failures(struct flash_thread *own, struct worker *worker);
+
+/* ---- spare_keys.c ---- */
+
+/* Starts the open file: with its keys if it was kept, and otherwise empty. As flash_file_start. */
+int spare_keys_start_file(struct node *node, const struct view *remembered) TORC_MUST_USE;
+/* Frees `wanted` bytes of memory, if it can. No slot lock may be held. */
+void spare_keys_drop(struct node *node, int64_t wanted);
 
 /* ---- calls.c, mover.c, sample.c and collector.c ---- */
 

@@ -1,6 +1,5 @@
 /*
- * A record of the flash file. Pure. The file does not outlive its process, so this format may
- * change with any release.
+ * A record of the flash file. Pure. A change of this format needs a new KEY_LIST_VERSION.
  *
  *      checksum   value size   key size   slot   key   value   zeros, up to a multiple of 16
  *      8          4            2          2

@@ -14,12 +14,13 @@ struct tally {
     size_t held_slots;  /* slots that are here, or are needed to carry out the view */
     size_t final_slots; /* slots that the node has when the ring change has ended */
     size_t awaited_slots;
-    size_t missing_slots, empty_slots; /* a syncing node lacks; of those, with no old copy */
+    size_t missing_slots, empty_slots; /* a syncing node lacks; of those, with no old keys */
     uint64_t led_bytes, leaving_bytes, led_on_flash, kept_on_flash;
     uint64_t protected_led, protected_copied; /* kept keys */
     bool has_moved_slots;
     bool gains_slots;
     bool leads_group;
+    bool has_spare_keys;
 };
 
 static uint64_t permille(size_t part, size_t all)
@@ -65,7 +66,8 @@ static void count_slot(struct tally *tally, const struct slot *slot)
         tally->final_slots += !leaves;
         const bool is_missing = !leads && !copy->may_serve && copy->needed && !copy->attached;
         tally->missing_slots += is_missing;
-        tally->empty_slots += is_missing && !copy->complete;
+        tally->empty_slots +=
+            is_missing && !copy->complete && databases_count(slot_keys(slot)) == 0;
     }
 }
 
@@ -149,6 +151,8 @@ void memory_count_slots(struct node *node)
         tally.led_on_flash += TORC_UNLIKELY(node->flash != NULL) && slot->copy.role == COPY_PRIMARY
                                   ? flash_absent_in(node, (uint16_t)i)
                                   : 0;
+        tally.has_spare_keys |=
+            TORC_UNLIKELY(node->flash != NULL) && flash_can_drop_spare_keys(slot);
         tally.leads_group |=
             slot->copy.role == COPY_PRIMARY && key_groups_use_slot(groups, (uint16_t)i, false);
         if (key_groups_use_slot(groups, (uint16_t)i, true)) {
@@ -161,6 +165,7 @@ void memory_count_slots(struct node *node)
     assert(tally.led_slots <= tally.held_slots);
     assert(tally.empty_slots <= tally.held_slots);
     if (node->flash != NULL) {
+        flash_note_spare_keys(node, tally.has_spare_keys);
         flash_count_slots(node, tally.led_on_flash,
                           node_may_evict(node) ? tally.kept_on_flash : flash_absent(node));
     }

@@ -76,15 +76,14 @@ int data_file_open(const char *path, int *fd, uint64_t *size)
     return TORC_OK;
 }
 
-int data_file_open_scratch(const char *path, int *fd, bool *is_direct)
+int data_file_open_locked(const char *path, int *fd, bool *is_direct)
 {
     const int opened = open(path, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
     *fd = -1;
     if (opened < 0) {
         return TORC_EIO;
     }
-    if (flock(opened, LOCK_EX | LOCK_NB) != 0 || fchmod(opened, 0600) != 0 ||
-        ftruncate(opened, 0) != 0) {
+    if (flock(opened, LOCK_EX | LOCK_NB) != 0 || fchmod(opened, 0600) != 0) {
         data_file_close(opened);
         return errno == EWOULDBLOCK ? TORC_EEXIST : TORC_EIO;
     }

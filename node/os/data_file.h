@@ -25,9 +25,9 @@ uint64_t data_folder_room(const char *folder);
 int data_file_create(const char *path, int *fd) TORC_MUST_USE;
 /* Opens a file for reading. May also return TORC_ENOTFOUND. */
 int data_file_open(const char *path, int *fd, uint64_t *size) TORC_MUST_USE;
-/* Opens a file that only its owner may use, locks it, and empties it. With *is_direct, transfers
+/* Opens or creates a file that only its owner may use, and locks it. With *is_direct, transfers
  * bypass the kernel's cache, and must be aligned. TORC_EEXIST: another process has the lock. */
-int data_file_open_scratch(const char *path, int *fd, bool *is_direct) TORC_MUST_USE;
+int data_file_open_locked(const char *path, int *fd, bool *is_direct) TORC_MUST_USE;
 void data_file_close(int fd);
 /* The size of the file at `path`. TORC_ENOTFOUND if there is none, or if `fd` is not -1 and the
  * path names another file than `fd`. */

@@ -311,6 +311,12 @@ bool cluster_read_slot(const struct call *call, size_t index, uint16_t *slot)
     return true;
 }
 
+/* NULL = none. A copy that is not complete may have spare keys, which no client must see. */
+static struct keyspace *shown_keys(const struct call *call, const struct slot *slot)
+{
+    return slot->copy.complete ? keyspace_find_in(slot_keys(slot), call->database) : NULL;
+}
+
 /* Counts the keys that this node holds, whatever its role in the slot. As in Redis, expired keys
  * count too. */
 void cluster_countkeysinslot_command(struct call *call)
@@ -324,7 +330,7 @@ void cluster_countkeysinslot_command(struct call *call)
     if (!slot_lock_or_defer(call, slot)) {
         return;
     }
-    const struct keyspace *keys = keyspace_find_in(slot_keys(slot), call->database);
+    const struct keyspace *keys = shown_keys(call, slot);
     size_t count = keys == NULL ? 0 : keyspace_count(keys);
     slot_unlock(slot);
     reply_integer(call->reply, (int64_t)count);
@@ -362,7 +368,7 @@ void cluster_getkeysinslot_command(struct call *call)
     if (!slot_lock_or_defer(call, slot)) {
         return;
     }
-    struct keyspace *there = keyspace_find_in(slot_keys(slot), call->database);
+    struct keyspace *there = shown_keys(call, slot);
     const size_t total = there == NULL ? 0 : keyspace_count(there);
     const size_t count = total < collection.count_max ? total : collection.count_max;
     if (count > 0 && !call_defer(call, count)) {

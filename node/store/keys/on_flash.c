@@ -1,5 +1,6 @@
 #include "node/store/keys/on_flash.h"
 
+#include "base/error.h"
 #include "node/store/compression/dictionary.h"
 #include "node/store/compression/expansions.h"
 #include "node/store/keys/keyspace.h"
@@ -21,6 +22,14 @@ struct stub object_stub(const struct object *object)
 {
     assert(object_has_stub(object));
     return stub_decode(object_stored(object).data);
+}
+
+struct bytes object_stub_trailer(const struct object *object)
+{
+    assert(object_has_stub(object));
+    const struct bytes stored = object_stored(object);
+    const size_t size = object_encoding(object) == ENCODING_ITEM ? item_trailer_size(stored) : 0;
+    return (struct bytes){stored.data + stored.size - size, size};
 }
 
 size_t object_absent_size(const struct object *object)
@@ -59,19 +68,39 @@ static char *stored_data(struct object *object)
     return (char *)(uintptr_t)object_stored(object).data;
 }
 
-/* An object like `old`, with that stub and `size` bytes in all. NULL if there is no memory. */
-static struct object *create(const struct object *old, const struct stub *stub, size_t size)
+/* An object with that stub and `size` bytes in all. NULL if there is no memory. */
+static struct object *create(struct bytes key, bool is_item, const struct stub *stub, size_t size)
 {
-    struct object *object = object_create(&(struct object_draft){
-        .type = OBJECT_STRING, .key = object_key(old), .value = {NULL, size}});
+    struct object *object = object_create(
+        &(struct object_draft){.type = OBJECT_STRING, .key = key, .value = {NULL, size}});
     if (object != NULL) {
-        const unsigned form =
-            object_encoding(old) == ENCODING_ITEM ? COMPRESSED_ITEM : COMPRESSED_TEXT;
+        const unsigned form = is_item ? COMPRESSED_ITEM : COMPRESSED_TEXT;
         object->kind = (uint8_t)((object->kind & ~OBJECT_KIND_FORM) | form);
         stub_encode(stub, stored_data(object));
         stub_count(stub, 1);
     }
     return object;
+}
+
+static struct object *create_absent(struct bytes key, struct stub stub, struct bytes trailer)
+{
+    stub.state = STUB_ABSENT;
+    struct object *absent = create(key, trailer.size > 0, &stub, STUB_SIZE + trailer.size);
+    if (absent != NULL && trailer.size > 0) {
+        memcpy(stored_data(absent) + STUB_SIZE, trailer.data, trailer.size);
+    }
+    return absent;
+}
+
+void keyspace_add_absent(struct keyspace *keys, struct bytes key, struct stub stub,
+                         struct bytes trailer, uint64_t expire_at_ms)
+{
+    const uint64_t hash = key_hash(key);
+    struct object *absent =
+        keyspace_find(keys, key, hash) == NULL ? create_absent(key, stub, trailer) : NULL;
+    if (absent != NULL && keyspace_insert(keys, hash, absent, expire_at_ms) != TORC_OK) {
+        object_destroy(absent);
+    }
 }
 
 void keyspace_unload(struct keyspace *keys, const struct object *object, struct stub stub)
@@ -80,10 +109,9 @@ void keyspace_unload(struct keyspace *keys, const struct object *object, struct 
     const struct bytes value = object_value(object);
     const size_t trailer = object_encoding(object) == ENCODING_ITEM ? item_trailer_size(value) : 0;
     assert(value.size == stub.value_size);
-    stub.state = STUB_ABSENT;
-    struct object *absent = create(object, &stub, STUB_SIZE + trailer);
+    struct object *absent = create_absent(
+        object_key(object), stub, (struct bytes){value.data + value.size - trailer, trailer});
     if (absent != NULL) {
-        memcpy(stored_data(absent) + STUB_SIZE, value.data + value.size - trailer, trailer);
         keyspace_exchange(keys, object, absent);
     }
     object_end_read(savepoint);
@@ -95,7 +123,8 @@ struct object *keyspace_load(struct keyspace *keys, const struct object *object,
     assert(stub.state != STUB_LOADED && value.size == stub.value_size);
     stub.state = STUB_LOADED;
     struct object *loaded =
-        expansions_must_have(create(object, &stub, STUB_LOADED_SIZE + value.size));
+        expansions_must_have(create(object_key(object), object_encoding(object) == ENCODING_ITEM,
+                                    &stub, STUB_LOADED_SIZE + value.size));
     object_set_needed_ms(loaded, 0);
     memcpy(stored_data(loaded) + STUB_LOADED_SIZE, value.data, value.size);
     keyspace_exchange(keys, object, loaded);

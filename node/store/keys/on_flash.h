@@ -20,6 +20,8 @@ bool object_is_absent(const struct object *object);
 /* True if it is absent, and its last read has failed. */
 bool object_is_lost(const struct object *object);
 struct stub object_stub(const struct object *object);
+/* For an object with a stub: an item's trailer, borrowed; empty for a plain string. */
+struct bytes object_stub_trailer(const struct object *object);
 /* The bytes of the value that are only on flash; 0 for most objects. */
 size_t object_absent_size(const struct object *object);
 
@@ -38,6 +40,11 @@ void keyspace_unload(struct keyspace *keys, const struct object *object, struct 
 /* For an absent object. Returns the loaded one. Without memory the process ends. */
 struct object *keyspace_load(struct keyspace *keys, const struct object *object,
                              struct bytes value);
+
+/* Adds a key whose value is in the file already. `trailer` as object_stub_trailer gives it. Nothing
+ * changes without memory, or if the key exists. */
+void keyspace_add_absent(struct keyspace *keys, struct bytes key, struct stub stub,
+                         struct bytes trailer, uint64_t expire_at_ms);
 
 /* Changes a stub in place: its address, or whether it is lost. */
 void object_set_stub(struct object *object, struct stub stub);

@@ -9,7 +9,8 @@ import pytest
 
 from copy_check import Checked
 from filling import fill
-from forced_flash import fill_all, flash_metric, flash_options, force, wait_absent, wait_nothing_left
+from forced_flash import (fill_all, flash_dir, flash_metric, flash_options, force, wait_absent,
+                          wait_nothing_left)
 from input_tables import in_multi
 from memory_peak import LIMIT, MIB, send, send_well
 from node_figures import counter
@@ -53,7 +54,7 @@ def test_bad_options_are_refused_with_the_reason(tmp_path):
 
 def test_the_file_belongs_to_one_node_while_it_runs(new_cluster, tmp_path):
     cluster = new_cluster(1, flash_options())
-    folder = cluster[0].arguments[cluster[0].arguments.index("--flash-dir") + 1]
+    folder = flash_dir(cluster[0])
     values = values_of(100, 10_000)
     force(cluster)
     store(cluster[0], values)

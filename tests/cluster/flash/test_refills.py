@@ -1,10 +1,12 @@
 """A node that restarts gets back more values than its memory holds, and no key is lost for that."""
 
+import shutil
+
 import pytest
 
 import ring_tool
 from filling import numbered
-from forced_flash import fill_all, flash_options
+from forced_flash import fill_all, flash_dir, flash_options
 from memory_peak import LIMIT, send_well
 from recovery import wait_recovered
 from seeds import random_bytes
@@ -26,7 +28,9 @@ def filled(new_cluster):
 
 
 def restart(node, *options):
+    """With a new disk, so that all values must come from the other nodes."""
     assert node.terminate() == 0
+    shutil.rmtree(flash_dir(node))
     node.arguments += options
     node.start().wait_answers()
 

@@ -11,6 +11,10 @@ def flash_options(size="32mb"):
     return ["--flash-dir", FLASH_DIR, "--flash-size", size]
 
 
+def flash_dir(node):
+    return node.arguments[node.arguments.index("--flash-dir") + 1]
+
+
 def nodes_with_flash(cluster):
     return [node for node in cluster.running() if "--flash-dir" in node.arguments]
 

@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "node/core/node.h"
+#include "node/flash/file.h"
 #include "node/os/data_file.h"
 #include "node/persistence/files/segment_room.h"
 #include "replication/disk/disk_log.h"
@@ -67,6 +68,7 @@ static struct drive {
     uint64_t limit; /* the capacity that another program leaves; NEVER = all */
     double write_failures, sync_failures; /* chances */
 
+    struct content *flash;   /* NULL = there is no such file */
     struct content *damaged; /* NULL = none is */
     size_t damaged_bit;
 } disks[NODE_HOSTS];
@@ -574,13 +576,16 @@ REPLACE(int, data_file_open, const char *path, int *fd, uint64_t *size)
     return TORC_OK;
 }
 
-REPLACE(int, data_file_open_scratch, const char *path, int *fd, bool *is_direct)
+REPLACE(int, data_file_open_locked, const char *path, int *fd, bool *is_direct)
 {
     (void)path;
-    struct content *content = world_allocate(sizeof(*content));
-    content->is_flash = *is_direct = true;
+    struct drive *disk = own_disk();
+    if (disk->flash == NULL) {
+        disk->flash = world_allocate(sizeof(*disk->flash));
+    }
+    disk->flash->is_flash = *is_direct = true;
     flash_disk_open();
-    *fd = open_descriptor(content, true);
+    *fd = open_descriptor(disk->flash, true);
     return TORC_OK;
 }
 
@@ -604,7 +609,8 @@ REPLACE(int, data_file_size, const char *path, int fd, uint64_t *size)
 REPLACE(int, data_file_read, int fd, uint64_t offset, char *out, size_t size)
 {
     if (content_of(fd)->is_flash) {
-        return flash_disk_read(&content_of(fd)->cached, offset, out, size);
+        const struct buf *file = &content_of(fd)->cached;
+        return offset < buf_size(file) ? flash_disk_read(file, offset, out, size) : failure(EIO);
     }
     take_time(300);
     const struct buf *cached = &content_of(fd)->cached;
@@ -631,7 +637,11 @@ static void write_to_cache(struct drive *disk, struct content *content, size_t o
 REPLACE(int, data_file_write, int fd, uint64_t offset, struct bytes data)
 {
     if (content_of(fd)->is_flash) {
-        return flash_disk_write(&content_of(fd)->cached, offset, data);
+        struct buf *file = &content_of(fd)->cached;
+        if (offset == buf_size(file)) {
+            resize(file, offset + data.size); /* for the mark of a stop */
+        }
+        return flash_disk_write(file, offset, data);
     }
     while (data.size > 0) {
         struct drive *disk = take_time(100);
@@ -669,8 +679,16 @@ REPLACE(int, data_file_truncate, int fd, uint64_t size)
         return failure(descriptors[fd].writes ? EIO : EINVAL);
     }
     content->allocated = 0;
+    if (content->is_flash && buf_size(&content->cached) == 0) {
+        /* Most of a large file is never touched, and then costs nothing. */
+        const size_t capacity = size + FLASH_BLOCK_SIZE;
+        content->cached =
+            (struct buf){.data = world_allocate(capacity), .end = size, .capacity = capacity};
+    }
     resize(&content->cached, size);
-    add_change(disk, content, size, 0)->truncates = true;
+    if (!content->is_flash) {
+        add_change(disk, content, size, 0)->truncates = true;
+    }
     return TORC_OK;
 }
 
@@ -713,6 +731,9 @@ static int move(const char *path, const char *new_path)
 
 REPLACE(int, data_file_remove, const char *path)
 {
+    if (strstr(path, FLASH_FILE_NAME) != NULL) {
+        own_disk()->flash = NULL;
+    }
     return move(path, "");
 }
 

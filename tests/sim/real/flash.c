@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "node/core/node.h"
+#include "node/flash/file.h"
 #include "node/flash/flash.h"
 #include "node/flash/record.h"
 #include "node/store/compression/stub.h"
@@ -48,21 +49,40 @@ bool flash_is_given(void)
 }
 
 /* Few and small pages, so that they are reused and collected. Large values need larger ones. */
-int __real_flash_start(struct node *node, flash_evictor *evict);
-REPLACE(int, flash_start, struct node *node, flash_evictor *evict)
+static uint64_t tiny_size(void)
+{
+    static uint64_t sizes[NODE_HOSTS];
+    uint64_t *size = &sizes[host_self()->index];
+    if (*size == 0 || chance(0.1)) { /* another size discards a kept file */
+        *size = scenario.has_large_values ? 8u << 20 : (uint64_t)8 << draw(13, 15);
+    }
+    return *size;
+}
+
+int __real_flash_start(struct node *node, const struct view *remembered, flash_evictor *evict);
+REPLACE(int, flash_start, struct node *node, const struct view *remembered, flash_evictor *evict)
 {
     if (scenario.flash == FLASH_TINY && node->config.flash_size > 0) {
-        node->config.flash_size =
-            scenario.has_large_values ? 8u << 20 : (uint64_t)8 << draw(13, 15);
+        node->config.flash_size = tiny_size();
     }
     if (scenario.flash == FLASH_ROOMY) {
         node->config.flash_size = 32 * MEMORY_LIMIT;
     }
-    const int result = __real_flash_start(node, evict);
+    const int result = __real_flash_start(node, remembered, evict);
     if (result == TORC_OK && node->flash != NULL && scenario.flash < FLASH_USUAL) {
         flash_force(node, true);
     }
     return result;
+}
+
+int __real_flash_file_take_over(struct flash_file *file);
+REPLACE(int, flash_file_take_over, struct flash_file *file)
+{
+    if (is_planted(LIST_LOADED_TWICE)) {
+        file->alignment = FLASH_BLOCK_SIZE;
+        return TORC_OK;
+    }
+    return __real_flash_file_take_over(file);
 }
 
 unsigned __real_space_page_shift(uint64_t file_size);

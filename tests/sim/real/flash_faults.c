@@ -1,7 +1,9 @@
 #include "tests/sim/real/flash_faults.h"
 
 #include "node/core/node.h"
+#include "node/flash/flash.h"
 #include "ring/slot.h"
+#include "tests/sim/real/disk.h"
 #include "tests/sim/real/faults.h"
 #include "tests/sim/real/flash.h"
 #include "tests/sim/real/flash_disk.h"
@@ -542,5 +544,140 @@ void flash_refilled_at_its_rate(struct client *client)
     const size_t after = count_cold_keys(client);
     if (after < before) {
         fail("flash", "a refill has cost %zu of %zu keys", before - after, before);
+    }
+}
+
+/* ---- files that a stop keeps ---- */
+
+#define CHANGED_KEYS 10
+#define REUSING_ROUNDS 40 /* of set_keys: they write more than a file holds */
+#define LONG_NAME_SIZE 1000
+#define HASH_SIZE 32000
+
+static void stop(struct client *client, struct host *host)
+{
+    client_close(client);
+    host_ask_to_stop(host);
+    for (const uint64_t until = world_now() + SETTLE_LIMIT; host_runs(host); fiber_sleep(MS)) {
+        if (world_now() > until) {
+            fail("flash", "%s does not stop", host->name);
+        }
+    }
+    fiber_sleep(LEASE);
+    client_connect_to(client, scenario_any_host());
+}
+
+static void expect_no_failed_read(struct client *client)
+{
+    if (sum_of(client, "flash_failed_reads:") > 0) {
+        fail("flash", "a stub does not find its record");
+    }
+}
+
+/* The node writes only the values that have changed while it was away. */
+void flash_kept_over_a_restart(struct client *client)
+{
+    struct host *host = scenario_any_host();
+    write_keys(client);
+    for (unsigned key = 0; key < CHANGED_KEYS; key++) {
+        must(client, client_call(client, "SET value{%u} %s", key, value_of(key + 1)));
+        must(client, client_call(client, "SET gone:%u %s", key, value_of(key)));
+    }
+    fiber_sleep(LEASE);
+    stop(client, host);
+    for (unsigned key = 0; key < CHANGED_KEYS; key++) {
+        must(client, client_call(client, "SET value{%u} %s", key, value_of(key)));
+        must(client, client_call(client, "DEL gone:%u", key));
+    }
+    end(client, 0);
+    const long moved = metric(client, host, "flash_moved_values:");
+    const int64_t count = must(client, client_call(client, "DBSIZE"))->number;
+    if (moved > CHANGED_KEYS || count != KEYS) {
+        fail("flash", "%ld values were written again, and there are %ld keys", moved, (long)count);
+    }
+    expect_no_failed_read(client);
+}
+
+/* The keys are deleted while the node is away, and then some slots lose their only copy. */
+void flash_kept_without_a_copy(struct client *client)
+{
+    struct host *host = scenario_any_host();
+    write_keys(client);
+    stop(client, host);
+    must(client, client_call(client, "FLUSHALL"));
+    client_close(client);
+    host_kill(scenario_any_host(), false);
+    scenario_start_node(host);
+    fiber_sleep(draw(0, 6 * LEASE));
+    scenario_end_load(client);
+    if (must(client, client_call(client, "DBSIZE"))->number != 0) {
+        fail("flash", "deleted keys have come back from a kept file");
+    }
+}
+
+/* After the restart all pages are reused, for the same values. The old list would still match. */
+void flash_kept_and_then_a_crash(struct client *client)
+{
+    struct host *host = scenario_any_host();
+    write_keys(client);
+    stop(client, host);
+    scenario_start_node(host);
+    healing_await(client);
+    for (unsigned round = 0; round < REUSING_ROUNDS; round++) {
+        set_keys(client);
+    }
+    client_close(client);
+    host_kill(host, chance(0.5));
+    end(client, 0);
+    expect_no_failed_read(client);
+}
+
+/* Nodes restart in turn, while their pages are collected. Some lose power after the stop, which
+ * tears the list, and some are stopped again during the refill. */
+void flash_kept_under_edits(struct client *client)
+{
+    scenario.pause_max = 100 * MS;
+    flash_workload.start(client);
+    for (unsigned i = 0; i < NODES; i++) {
+        fiber_sleep(draw(LEASE, 2 * LEASE));
+        do {
+            stop(client, host_at(i));
+            if (chance(0.3)) {
+                disk_lose_power(host_at(i));
+            }
+            scenario_start_node(host_at(i));
+            fiber_sleep(draw(50 * MS, 200 * MS));
+        } while (chance(0.3));
+        fiber_sleep(2 * LEASE);
+    }
+    scenario_end_load(client);
+    flash_workload.check(client);
+}
+
+/* Spare keys of one slot take the memory that hashes in other slots need. They must make way. */
+void flash_kept_in_the_way(struct client *client)
+{
+    struct host *host = owner_of(0, COPY_FOLLOWER);
+    struct host *primary = owner_of(0, COPY_PRIMARY);
+    flash_force(host->node, true);
+    for (unsigned key = 0; key < ROOMY_MEMORY / 10 * 7 / LONG_NAME_SIZE; key++) {
+        must(client, client_call(client, "SET {0}%0*u value", LONG_NAME_SIZE, key));
+    }
+    fiber_sleep(LEASE);
+    stop(client, host);
+    must(client, client_call(client, "FLUSHALL"));
+    for (unsigned key = 0; key < ROOMY_MEMORY / HASH_SIZE * 6 / 5; key++) {
+        must(client, client_call(client, "HSET cold:%u field #%d", key, HASH_SIZE));
+    }
+    const size_t before = count_cold_keys(client);
+    client_connect_to(client, primary);
+    must(client, client_call(client, "CONFIG SET migration-rate 1")); /* so that slot comes late */
+    scenario_start_node(host);
+    fiber_sleep(2 * SECOND);
+    must(client, client_call(client, "CONFIG SET migration-rate 0"));
+    scenario_end_load(client);
+    const size_t after = count_cold_keys(client);
+    if (after < before) {
+        fail("flash", "spare keys have cost %zu of %zu keys", before - after, before);
     }
 }

@@ -15,8 +15,12 @@ void flash_with_a_corrupt_disk(struct client *client);
 void flash_with_edits_on_a_corrupt_disk(struct client *client);
 void flash_with_a_stall(struct client *client);
 void flash_with_a_hanging_disk(struct client *client);
+void flash_kept_over_a_restart(struct client *client);
+void flash_kept_without_a_copy(struct client *client);
+void flash_kept_and_then_a_crash(struct client *client);
 
 void flash_set_up_tiny(void);
+void flash_kept_under_edits(struct client *client);
 void flash_through_a_failover(struct client *client);
 
 void flash_set_up_three_copies(void);
@@ -26,6 +30,7 @@ void flash_set_up_large(void);
 void flash_during_a_refill(struct client *client);
 
 void flash_set_up_roomy(void);
+void flash_kept_in_the_way(struct client *client);
 void flash_beside_a_flood(struct client *client);
 void flash_refilled_at_its_rate(struct client *client);
 

@@ -163,6 +163,8 @@ const struct planted_fault planted_faults[] = {
     [UNDONE_CHARGED] = {"undone-charged", "tenant-size-beside-undone-writes"},
     [REPORTS_UNHEARD] = {"reports-unheard", "tenants-beside-a-flood"},
     [STUBS_EVICTED] = {"stubs-evicted", "flash-beside-a-flood"},
+    [SPARES_COMPLETE] = {"spares-complete", "flash-kept-without-a-copy"},
+    [LIST_LOADED_TWICE] = {"list-loaded-twice", "flash-kept-and-then-a-crash"},
     [REFILL_UNPACED] = {"refill-unpaced", "flash-refilled-at-its-rate"},
     [CHECKSUM_IGNORED] = {"checksum-ignored", "flash-with-a-bad-record"},
     [LIVE_PAGE_REUSED] = {"live-page-reused", "flash-through-a-failover"},
@@ -402,6 +404,10 @@ REPLACE(int, copy_install, struct copy *copy, const struct copy_host *host,
                           !view_slot_is_served(installed->view, copy->index);
     const int result = __real_copy_install(copy, &broken, installed);
     copy->is_current = (copy->is_current || outlives) && !is_planted(CONFIRM_IGNORED);
+    if (is_planted(SPARES_COMPLETE) && copy->role == COPY_FOLLOWER && !copy->may_serve &&
+        keyspace_count(slot_keys(&host_self()->node->slots[copy->index])) > 0) {
+        copy->complete = copy->is_current = true;
+    }
     return result;
 }
 

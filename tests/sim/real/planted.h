@@ -140,6 +140,8 @@ enum {
     CHECKSUM_IGNORED,   /* a record on flash counts only if its checksum is right */
     LIVE_PAGE_REUSED,   /* a page on flash is reused only when no stub points to it */
     STUBS_EVICTED,      /* keys on flash are not evicted for memory while other keys may go */
+    SPARES_COMPLETE,    /* the keys of a kept flash file are no copy of their slot */
+    LIST_LOADED_TWICE,  /* a start removes the list and the mark of a kept flash file */
     REFILL_UNPACED,     /* a refill waits for --flash-write-rate */
     FAULTS
 };
