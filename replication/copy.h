@@ -100,7 +100,7 @@ struct copy_member {
     bool target;      /* the slot is to move to this member */
     bool syncing;     /* its status in the view is NODE_SYNCING */
     bool equal;       /* its copy equals ours: it needs no refill */
-    bool no_memory;   /* its refill must not begin now; set by the caller of copy_step */
+    bool no_memory;   /* its refill must not begin or go on now; set by the caller of copy_step */
     bool asks;        /* we await its answer: can it catch up, or has it the memory for a refill? */
     bool refused;     /* it had no memory; asked again after a copy_step with budget 0 */
     bool scanned;     /* its refill has sent every key, except for some of the large ones */

@@ -523,7 +523,7 @@ static void take_answer(const struct copy_host *host, const struct copy *copy,
 static bool may_send_more(const struct copy_host *host, const struct copy *copy,
                           const struct copy_member *member, size_t budget)
 {
-    if (!is_being_sent(member) || member->asks ||
+    if (!is_being_sent(member) || member->asks || member->no_memory ||
         !host->stream_has_room(host->context, member->stream)) {
         return false;
     }

@@ -464,10 +464,13 @@ bool ledger_reserve_refill(struct node *node, uint64_t size, bool makes_room)
     ledger_enter(node, ACCOUNT_REFILLS, (int64_t)size); /* first, so that other workers see it */
     const struct budget budget = ledger_budget(node);
     const int64_t lack = budget_refills_lack(&budget);
-    /* A large slot is not charged to the sender's credit, so it waits for flash here. */
+    /* While refills wait for flash, few large slots may begin. Their reservations would leave no
+     * credit for their own slices. */
     struct budget before = budget;
     before.balance[ACCOUNT_REFILLS] -= (int64_t)size;
-    const bool waits = makes_room && budget_paces_refills(&before) && budget_credit(&before) == 0;
+    const bool waits = makes_room && budget_paces_refills(&before) &&
+                       (budget_credit(&before) == 0 ||
+                        before.balance[ACCOUNT_REFILLS] >= budget_refill_reserve(budget.limit));
     if (budget.limit == 0 || (lack + budget.freeing <= 0 && !waits)) {
         STORE(ledger->refusing, 0); /* or the refill would count twice */
         STORE(ledger->refused, 0);

@@ -165,6 +165,7 @@ static void clear(struct peer *peer)
     struct replica_room *room = &peer->room;
     room->request = room->until_ms = room->credit_until_ms = room->refused_ms = 0;
     room->credit = 0;
+    room->is_paced = false;
     for (unsigned shard = 0; shard < WORKERS_MAX; shard++) {
         assert(atomic_load(&peer->streams[shard]) == NULL);
         peer->disk_positions[shard] = 0;

@@ -48,6 +48,7 @@ struct replica_room {
     _Atomic int64_t credit;           /* bytes of slots that may still be moved to the peer */
     _Atomic uint64_t credit_until_ms; /* when the credit stops being a limit; monotonic clock */
     _Atomic uint64_t refused_ms;      /* when it last refused a refill that clients wait for */
+    _Atomic bool is_paced; /* its credit grows as values move to flash, and holds within a slot */
     _Atomic bool lacks_flash; /* by its last request, it cannot move values out of its memory */
     /* worker 0 */
     uint64_t served; /* the `request` that was begun last */

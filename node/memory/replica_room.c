@@ -31,7 +31,7 @@
 #define KEY_COST 64 /* bytes that a key takes beside its name and value, at most */
 
 /* TORC.ROOM ID NUMBER PERMILLE [FLASH] */
-static bool note_request(struct call *call, struct peer *peer)
+static bool note_request(struct call *call, struct peer *peer, bool says_flash)
 {
     struct node *node = call->worker->node;
     int64_t number = 0;
@@ -41,7 +41,7 @@ static bool note_request(struct call *call, struct peer *peer)
         return false;
     }
     const uint64_t until_ms = clock_monotonic_ms() + REPLICA_ROOM_MS;
-    atomic_store(&peer->room.lacks_flash, call->argc == 4);
+    atomic_store(&peer->room.lacks_flash, !says_flash);
     atomic_store(&peer->room.request, (uint64_t)number * 1000 + (uint64_t)permille);
     atomic_store(&peer->room.until_ms, until_ms);
     atomic_store(&node->replica_room_until_ms, until_ms);
@@ -50,15 +50,29 @@ static bool note_request(struct call *call, struct peer *peer)
     return true;
 }
 
-/* TORC.ROOM ID BYTES */
-static bool note_credit(const struct call *call, struct peer *peer)
+static void set_credit(struct replica_room *room, int64_t bytes, bool is_paced)
+{
+    atomic_store(&room->is_paced, is_paced);
+    atomic_store(&room->credit, bytes);
+    atomic_store(&room->credit_until_ms, clock_monotonic_ms() + REPLICA_ROOM_MS);
+}
+
+void replica_room_expect_credit(const struct node *node, struct peer *peer, size_t node_count)
+{
+    const int64_t limit = (int64_t)ledger_watermark(node, WATERMARK_LIMIT);
+    if (node->flash != NULL && limit != 0) {
+        set_credit(&peer->room, budget_refill_reserve(limit) / (int64_t)node_count, true);
+    }
+}
+
+/* TORC.ROOM ID BYTES [FLASH] */
+static bool note_credit(const struct call *call, struct peer *peer, bool says_flash)
 {
     int64_t bytes = 0;
     if (!parse_int64(call->argv[2], &bytes) || bytes < 0) {
         return false;
     }
-    atomic_store(&peer->room.credit, bytes);
-    atomic_store(&peer->room.credit_until_ms, clock_monotonic_ms() + REPLICA_ROOM_MS);
+    set_credit(&peer->room, bytes, says_flash);
     return true;
 }
 
@@ -68,11 +82,12 @@ void torc_room_command(struct call *call)
     struct peer *peer = node_id_parse(&id, call->argv[1]) == TORC_OK
                             ? peers_find(call->worker->node->peers, &id)
                             : NULL;
-    if (call->argc > 5 ||
-        (call->argc == 5 && !bytes_equal(call->argv[4], BYTES_LITERAL("flash")))) {
+    const bool says_flash = bytes_equal(call->argv[call->argc - 1], BYTES_LITERAL("flash"));
+    const size_t numbers = call->argc - 2 - says_flash;
+    if (numbers == 0 || numbers > 2) {
         call_reply_syntax_error(call);
-    } else if (peer != NULL &&
-               (call->argc >= 4 ? note_request(call, peer) : note_credit(call, peer))) {
+    } else if (peer != NULL && (numbers == 2 ? note_request(call, peer, says_flash)
+                                             : note_credit(call, peer, says_flash))) {
         reply_ok(call->reply);
     } else {
         reply_error(call->reply, "ERR the node is unknown, or a number is out of range");

@@ -13,6 +13,8 @@
  * A node that is syncing, or to which slots are moving, also announces how many bytes of slots it
  * can take: its *credit*. Refills stay within the credit (replicas/refills.c). Credits come late,
  * so a primary also has only a *window* of slots on their way to each peer: a part of its credit.
+ * A large slot needs no credit once its receiver has reserved the memory. But a receiver with flash
+ * reserves only a little, and *paces* such a slot by its credit.
  */
 #ifndef TORC_NODE_MEMORY_REPLICA_ROOM_H
 #define TORC_NODE_MEMORY_REPLICA_ROOM_H
@@ -20,12 +22,18 @@
 #include "base/attributes.h"
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
+struct node;
+struct peer;
 struct worker;
 
 #define REPLICA_ROOM_MS 1000 /* a request or a credit holds for so long */
 
+/* For a peer that begins to await slots. Its first credit comes late, and by then one slot from
+ * flash could have filled its memory. So a node with flash assumes a small credit. Any thread. */
+void replica_room_expect_credit(const struct node *node, struct peer *peer, size_t node_count);
 /* Evicts for a short time; node->evicts_for_replica says whether more is due. Worker 0, at each
  * tick. */
 void replica_room_tick(struct worker *worker, uint64_t now_ms);

@@ -238,6 +238,27 @@ static bool compares_too_many(const struct worker *worker, const struct slot *sl
            bytes > COMPARING_TRIPS * backlog_max;
 }
 
+/* True if each slice of the member's refill needs credit. Slot lock held. */
+static bool is_paced(const struct worker *worker, const struct slot *slot,
+                     const struct copy_member *member)
+{
+    const struct copy_host *host = &worker->adapter->copies;
+    return member->stage == MEMBER_REFILLING && !member->owner &&
+           atomic_load(&peers_at(worker->node->peers, member->peer)->room.is_paced) &&
+           host->refill_size(host->context, slot->copy.index) > 0;
+}
+
+/* Slot lock held. */
+static bool is_paused(const struct copy *copy)
+{
+    for (size_t i = 0; i < copy->member_count; i++) {
+        if (copy->members[i].stage == MEMBER_REFILLING && copy->members[i].no_memory) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Slot lock held. Marks the members whose refill has to wait for memory: see memory/replica_room.h.
  * A moving slot waits until all its receivers have room, or it would use up one receiver's memory
  * without being able to move. An owner never waits, since the slot is not served without it.
@@ -257,22 +278,28 @@ static unsigned find_receivers(const struct worker *worker, struct slot *slot)
     }
     for (size_t i = 0; i < copy->member_count; i++) {
         struct copy_member *member = &copy->members[i];
-        member->no_memory = member->no_memory || (!may_move && !member->owner && !member->syncing);
-        receivers |= (unsigned)(member->stage == MEMBER_WANTED && !member->no_memory) << i;
+        if (member->stage == MEMBER_WANTED) {
+            member->no_memory |= !may_move && !member->owner && !member->syncing;
+            receivers |= (unsigned)!member->no_memory << i;
+        } else if (is_paced(worker, slot, member)) {
+            const struct replica_room *room = &peers_at(node->peers, member->peer)->room;
+            member->no_memory = !replica_room_has_credit(room, clock_monotonic_ms());
+        }
     }
     return receivers;
 }
 
 /* Slot lock held. Subtracts the slot's size from the credit of each receiver whose refill has
- * begun, unless that receiver reserves the memory itself. A compared refill costs only the bytes
- * that each step has `sent`. */
-static void charge(const struct node *node, const struct slot *slot, unsigned receivers,
+ * begun, unless that receiver reserves the memory itself. A compared or paced refill costs only the
+ * bytes that each step has `sent`. */
+static void charge(const struct worker *worker, const struct slot *slot, unsigned receivers,
                    uint64_t sent)
 {
+    const struct node *node = worker->node;
     for (size_t i = 0; i < slot->copy.member_count; i++) {
         const struct copy_member *member = &slot->copy.members[i];
         uint64_t bytes = 0;
-        if (copy_compares_with(member)) {
+        if (copy_compares_with(member) || is_paced(worker, slot, member)) {
             bytes =
                 member->stage == MEMBER_REFILLING || member->stage == MEMBER_FOLLOWING ? sent : 0;
         } else if ((receivers >> i & 1) != 0 && member->stage != MEMBER_WANTED && !member->equal &&
@@ -332,9 +359,12 @@ static uint64_t step_slot(struct worker *worker, uint32_t place, bool may_send)
     refills->backlog_max = 0;
     pending = pending || !taken_over;
     bytes = adapter->appended_bytes - bytes;
-    charge(worker->node, slot, receivers, bytes);
+    charge(worker, slot, receivers, bytes);
     set_put(&refills->comparing, place, pending && copy_is_comparing(&slot->copy));
     bool urgent = pending && copy_is_urgent(&slot->copy);
+    /* A pause may be long, and must not keep other slots from reading their values. */
+    const bool stays_loading =
+        bytes == 0 && set_has(&refills->loading, place) && !is_paused(&slot->copy);
     bool waiting = pending && (!taken_over || copy_awaits(&slot->copy));
     /* All slots of a syncing node are urgent. A full peer must not make us skip a slot that has
      * begun. */
@@ -354,8 +384,7 @@ static uint64_t step_slot(struct worker *worker, uint32_t place, bool may_send)
     set_put(&refills->by_risk[RISK_LOW], place, pending && !is_high);
     set_put(&refills->waiting, place, waiting);
     refills->lacking[place] = lacking;
-    set_put(&refills->loading, place,
-            urgent && (adapter->awaits_flash || (bytes == 0 && set_has(&refills->loading, place))));
+    set_put(&refills->loading, place, urgent && (adapter->awaits_flash || stays_loading));
     if (bytes > 0) {
         stat_add(&worker->stats.refill_bytes, bytes);
         stat_add(&worker->stats.refill_keys, adapter->appended_keys - keys);

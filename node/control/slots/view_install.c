@@ -5,6 +5,7 @@
 #include "node/core/node.h"
 #include "node/core/peers.h"
 #include "node/core/worker.h"
+#include "node/memory/replica_room.h"
 #include "node/memory/slot_counts.h"
 #include "node/os/clock.h"
 #include "node/replicas/refills.h"
@@ -60,6 +61,22 @@ static enum node_status status_of(const struct view *view, const struct node_id 
 {
     int index = view == NULL ? -1 : view_find(view, id);
     return index < 0 ? NODE_DOWN : view->nodes[index].status;
+}
+
+static bool may_await_slots(const struct view *view, const struct node_id *id)
+{
+    return view != NULL && (view->changing || status_of(view, id) == NODE_SYNCING);
+}
+
+static void expect_credits(struct node *node, const struct view *view, const uint16_t *peers)
+{
+    for (size_t i = 0; i < view->node_count; i++) {
+        const struct node_id *id = &view->nodes[i].id;
+        if (peers[i] != PEER_NONE && may_await_slots(view, id) &&
+            !may_await_slots(node->view, id)) {
+            replica_room_expect_credit(node, peers_at(node->peers, peers[i]), view->node_count);
+        }
+    }
 }
 
 /* True if this node may have missed effects: see copy_view.demoted. */
@@ -235,6 +252,7 @@ bool view_install(struct node *node, const struct copy_adapter *adapter, const s
     }
     map_peers(node, view, peers);
     note_zones(node, view, peers);
+    expect_credits(node, view, peers);
     int self = find_self(node, view);
     assert(self < 0 || peers[self] == PEER_NONE);
     struct copy_view installed = {

@@ -52,9 +52,11 @@ static void give_credit(struct worker *worker, uint64_t now_ms)
     node_id_format(&node->id, id);
     const struct bytes argv[] = {BYTES_LITERAL("torc.room"),
                                  bytes_of(id),
-                                 {bytes, format_uint64(bytes, (credit + parts - 1) / parts)}};
+                                 {bytes, format_uint64(bytes, (credit + parts - 1) / parts)},
+                                 BYTES_LITERAL("flash")};
+    const bool paces = budget_paces_refills(&budget) && node_may_use(node, FEATURE_ROOM_FLASH);
     node->memory_watch.credit_at_ms = now_ms + CREDIT_MS;
-    notify_other_nodes(worker, argv, 3);
+    notify_other_nodes(worker, argv, paces ? 4 : 3);
 }
 
 void room_request_tick(struct worker *worker, uint64_t now_ms)

@@ -18,13 +18,18 @@ KEYS = numbered("key:", 14_000)
 
 
 @pytest.fixture
-def filled(new_cluster):
+def empty(new_cluster):
     options = ["--memory", LIMIT, "--threads", 2, "--copies", 2, "--lease-ms", 5000]
     cluster = new_cluster(3, [*options, *flash_options("384mb")])
     for node in cluster.nodes:
         node.pin_overhead(USUAL_OVERHEAD)
-    fill_all(cluster[0], KEYS, random_bytes(10_000))
     return cluster
+
+
+@pytest.fixture
+def filled(empty):
+    fill_all(empty[0], KEYS, random_bytes(10_000))
+    return empty
 
 
 def restart(node, *options):
@@ -41,6 +46,14 @@ def test_a_refill_waits_for_the_write_rate(filled):
     restart(filled[1], "--flash-write-rate", "4mb")
     wait_recovered(filled, limit=90)
     assert filled[0].ask("DBSIZE") == len(KEYS)
+
+
+def test_a_slot_that_is_larger_than_the_memory_waits_for_the_write_rate(empty):
+    keys = numbered("{group}:", 10_000)
+    fill_all(empty[0], keys, random_bytes(10_000))
+    restart(empty.primary(keys[0]), "--flash-write-rate", "4mb")
+    wait_recovered(empty, limit=90)
+    assert empty[0].ask("DBSIZE") == len(keys)
 
 
 def test_a_node_that_leaves_with_last_copies_does_not_wait_for_the_rate(filled):

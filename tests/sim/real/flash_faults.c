@@ -493,10 +493,10 @@ static size_t count_cold_keys(struct client *client)
 }
 
 /* Returns how many there are afterwards. */
-static size_t write_cold_keys(struct client *client)
+static size_t write_cold_keys(struct client *client, const char *tag)
 {
     for (unsigned key = 0; key < COLD_KEYS; key++) {
-        must(client, client_call(client, "SET cold:%u #%d", key, COLD_SIZE));
+        must(client, client_call(client, "SET cold:%u%s #%d", key, tag, COLD_SIZE));
     }
     return count_cold_keys(client);
 }
@@ -505,7 +505,7 @@ static size_t write_cold_keys(struct client *client)
 void flash_beside_a_flood(struct client *client)
 {
     const bool expire = world_seed() % 2 == 1;
-    (void)write_cold_keys(client);
+    (void)write_cold_keys(client, "");
     long reads = 0;
     long misses = 0;
     for (unsigned round = 0; round < FLOOD_ROUNDS; round++) {
@@ -534,17 +534,27 @@ void flash_beside_a_flood(struct client *client)
 }
 
 /* A node returns whose file takes values more slowly than its peers could send them. */
-void flash_refilled_at_its_rate(struct client *client)
+static void refill_at_the_rate(struct client *client, struct host *host, const char *tag)
 {
-    const size_t before = write_cold_keys(client);
+    const size_t before = write_cold_keys(client, tag);
     client_close(client);
-    host_kill(scenario_any_host(), false);
+    host_kill(host, false);
     APPEND(scenario.options, " --flash-write-rate %ld", WRITE_RATE);
     scenario_end_load(client);
     const size_t after = count_cold_keys(client);
     if (after < before) {
         fail("flash", "a refill has cost %zu of %zu keys", before - after, before);
     }
+}
+
+void flash_refilled_at_its_rate(struct client *client)
+{
+    refill_at_the_rate(client, scenario_any_host(), "");
+}
+
+void flash_refilled_with_a_huge_slot(struct client *client)
+{
+    refill_at_the_rate(client, owner_of(0, chance(0.5) ? COPY_PRIMARY : COPY_FOLLOWER), "{0}");
 }
 
 /* ---- files that a stop keeps ---- */
