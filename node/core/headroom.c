@@ -498,6 +498,7 @@ static bool check_on_helper(struct call *call, enum meter_need need, int64_t byt
     const int64_t beyond = headroom->work.expected - headroom->work.entitled;
     if (need == METER_COPY && bytes >= METER_BYTES_SMALL && beyond > headroom->work.working &&
         stores_for_a_while(call) && limit_of(helper) != 0) {
+        ledger_grow(helper->node, (uint64_t)bytes); /* free work reserves nothing */
         /* What is free for each helper must not add up to more than the overshoot. */
         if (!is_free(helper->node, atomic_load(&helper->node->ledger.uncommitted)) &&
             would_pass_stop(helper->node, bytes)) {
