@@ -8,7 +8,7 @@ from filling import fill, numbered
 from memory_limit import wait_resident
 from memory_peak import MIB, assert_within, peak, send, send_well
 from node_figures import counter
-from torc_cluster import wait_until
+from torc_cluster import encode, wait_until
 
 MEMORY = 96 * MIB
 
@@ -41,3 +41,14 @@ def test_a_full_cache_answers_within_its_limit(new_cluster, nodes, count, size, 
     for each in cluster.nodes:
         assert_within(each, MEMORY)
     wait_until(lambda: counter(node, "memory_reserved") == 0)
+
+
+@pytest.mark.long
+def test_a_node_stops_while_reads_wait_for_room(new_cluster):
+    node, keys = new_cluster(1, ["--memory", MEMORY, "--eviction", "none"])[0], numbered("wanted:", 3000)
+    fill(node, keys, bytes(10_000))
+    clients = [node.raw() for _ in range(6)]
+    for client in clients:
+        client.send(encode("MGET", *keys))
+    wait_until(lambda: counter(node, "memory_waiters") > 0)
+    assert node.terminate() == 0
