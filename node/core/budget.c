@@ -245,7 +245,7 @@ int64_t budget_follow_overhead(const struct budget *budget, struct overhead_wind
     int64_t transit =
         sum(budget->balance, BELOW(ACCOUNTS) - LOANS - ELASTIC + ONLY(ACCOUNT_COPIES));
     /* Work within the margin may be waiting for the overhead, so it must not hold that back. */
-    if (budget->balance[ACCOUNT_WORK] <= margin(budget) &&
+    if (budget->may_evict && budget->balance[ACCOUNT_WORK] <= margin(budget) &&
         overhead_lag(budget) > tolerance(budget)) {
         transit -= budget->balance[ACCOUNT_WORK];
     }
