@@ -516,8 +516,9 @@ static enum room_verdict decide_for_loan(struct pass *pass, const struct budget_
     const int64_t stuck = stuck_buffers(budget, need, waited_ms);
     const int64_t buffers = sum(budget->balance, ELASTIC | ONLY(ACCOUNT_CLIENT_BUFFERS)) - stuck;
     /* Above the ceiling the node may become full, and writes would then evict for working memory.
-     */
-    const int64_t most = need->kind == NEED_WORK ? ceiling(budget) : stop(budget);
+     * A node that cannot evict has no other way to make up for an overhead that has grown. */
+    const int64_t most =
+        need->kind == NEED_WORK && budget->may_evict ? ceiling(budget) : stop(budget);
     const bool can_fit =
         budget_taken(budget) + waiter->more - awaited - buffers - victims.all <= most;
     const bool overdue =

@@ -558,6 +558,17 @@ START_TEST(the_overhead_rises_beside_work_that_may_wait_for_it)
 }
 END_TEST
 
+START_TEST(without_eviction_work_may_pass_the_ceiling_up_to_the_stop)
+{
+    struct budget_waiter waiter;
+    budget.may_evict = false;
+    budget.sample += 45 * MB;
+    ask(&waiter, copy(NEED_WORK, (_i == 0 ? 20 : 30) * MB));
+    (void)plan_at(0);
+    ck_assert_int_eq(waiter.verdict, _i == 0 ? VERDICT_GRANT : VERDICT_REFUSE);
+}
+END_TEST
+
 START_TEST(writes_do_not_fill_the_margin_or_the_room_of_a_reply)
 {
     ck_assert_int_eq(budget_key_limits(&budget).full, 810 * MB);
@@ -799,6 +810,7 @@ int main(void)
     tcase_add_test(tests, what_has_evicted_already_waits_for_the_pages_even_if_they_are_too_few);
     tcase_add_test(tests, without_eviction_the_led_slots_take_what_the_copied_ones_leave);
     tcase_add_test(tests, nothing_is_evicted_for_work);
+    tcase_add_loop_test(tests, without_eviction_work_may_pass_the_ceiling_up_to_the_stop, 0, 2);
     tcase_add_loop_test(tests, the_overhead_rises_beside_work_that_may_wait_for_it, 0, 2);
     tcase_add_test(tests, work_within_the_margin_waits_until_the_overhead_has_caught_up);
     tcase_add_loop_test(tests, work_does_not_make_the_node_full_while_the_overhead_lags, 0, 2);
