@@ -64,7 +64,7 @@ def test_a_pipe_is_read_once(node, tmp_path):
     set_password(node, "first")
     os.mkfifo(tmp_path / "pipe")
     with Client(tmp_path, f"--user ann --password-file pipe 127.0.0.1:{node.port}") as client:
-        (tmp_path / "pipe").write_text("first\n")
+        subprocess.run("echo first >pipe", shell=True, cwd=tmp_path, timeout=30 * PATIENCE, check=True)
         assert client.connect() == "ok"
         assert client.finish() == []
 

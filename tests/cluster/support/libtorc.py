@@ -36,6 +36,8 @@ class Shell:
         return self
 
     def __exit__(self, kind, *_):
+        if kind:
+            self.process.kill()  # it may be blocked for ever
         self.process.stdin.close()
         errors = self.process.stderr.read()
         code = self.process.wait(timeout=10 * PATIENCE)
