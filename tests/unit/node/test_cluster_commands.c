@@ -162,6 +162,10 @@ START_TEST(test_cluster_keys)
                                              BYTES_LITERAL("v"), 0, NULL),
                          TORC_OK);
     }
+    /* In a copy that is not complete, they are the spare keys of a kept flash file. */
+    EXPECT("CLUSTER COUNTKEYSINSLOT 7", ":0\r\n");
+    EXPECT("CLUSTER GETKEYSINSLOT 7 10", "*0\r\n");
+    fixture->node.slots[7].copy.complete = true;
     EXPECT("CLUSTER COUNTKEYSINSLOT 7", ":5\r\n");
     EXPECT("CLUSTER COUNTKEYSINSLOT 8", ":0\r\n");
     EXPECT("CLUSTER COUNTKEYSINSLOT 16384", "-ERR Invalid slot\r\n");
