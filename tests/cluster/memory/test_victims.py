@@ -58,12 +58,13 @@ def test_the_newest_large_value_outlasts_keys_that_were_read(new_cluster, policy
 
 
 def test_the_newest_large_value_is_not_spared_once_it_cannot_fit(new_cluster):
-    node = start(new_cluster, 1, "--eviction", "lru")[0]
-    assert node.ask("SET", "page:large", LARGE * 4) == b"OK"
-    pages = numbered("page:", 100)
-    fill(node, pages, PAGE)
+    """Eviction samples, as in Valkey. In one slot it soon sees every key, and expiries leave no tie."""
+    node = start(new_cluster, 1, "--eviction", "ttl")[0]
+    assert node.ask("SET", "page:{a}large", LARGE * 4, "EX", 1000) == b"OK"
+    pages = numbered("page:{a}", 100)
+    send_well(node, (["SET", key, PAGE, "EX", 2000] for key in pages))
     assert node.ask("TORC.TENANT", "SET", "pages", "PREFIX", "page:", "LIMIT", 4 * MIB) == b"OK"
-    wait_until(lambda: node.ask("EXISTS", "page:large") == 0)
+    wait_until(lambda: node.ask("EXISTS", "page:{a}large") == 0)
     assert node.ask("EXISTS", *pages) >= len(pages) / 2
 
 
