@@ -129,6 +129,7 @@ enum feature {
 
     FEATURE_CANCELLED_WRITES, /* FRAME_CANCEL withdraws a write that has not begun */
     FEATURE_BAD_VOTERS,       /* a node in trouble gets a vote that no healthy node can take */
+    FEATURE_HIT_DENSITY,      /* the setting of the eviction policy can be hit-density */
     FEATURE_ROOM_FLASH,       /* torc.room says whether the replica's flash file takes values */
     FEATURE_OVERDUE_LEAVE, /* a lease request says that a leaver has waited for --leave-timeout */
     FEATURE_OPTION_HASHES, /* the settings record a node's password and ACL file separately */
@@ -249,6 +250,7 @@ static const uint16_t feature_levels[FEATURE_COUNT] = {
 
     [FEATURE_CANCELLED_WRITES] = 6,
     [FEATURE_BAD_VOTERS] = 6,
+    [FEATURE_HIT_DENSITY] = 6,
     [FEATURE_ROOM_FLASH] = 6,
     [FEATURE_OVERDUE_LEAVE] = 6,
     [FEATURE_OPTION_HASHES] = 6,

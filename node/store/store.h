@@ -52,6 +52,7 @@ enum eviction_policy {
     EVICTION_VOLATILE_LRU,
     EVICTION_VOLATILE_LFU,
     EVICTION_VOLATILE_RANDOM,
+    EVICTION_HIT_DENSITY, /* fewest expected hits for each byte, of a sample */
 };
 
 struct store;    /* of a node; owns the keyspaces and counts their memory */

@@ -49,6 +49,7 @@ enum stamp_kind stamp_kind_of(enum eviction_policy policy)
     enum stamp_kind kind = STAMP_SECONDS;
     switch (policy) {
     case EVICTION_S3FIFO: kind = STAMP_QUEUES; break;
+    case EVICTION_HIT_DENSITY:
     case EVICTION_LRU:
     case EVICTION_VOLATILE_LRU: kind = STAMP_FINE; break;
     case EVICTION_LFU:
