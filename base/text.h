@@ -62,7 +62,8 @@ static inline bool text_parse_digits(struct bytes text, uint64_t *out)
     }
     return text.size > 0;
 }
-/* Reads a number of bytes, with or without a unit: "512mb", "512 MB", "0.5gb". */
+/* Reads a number of bytes, with or without a unit: "512mb", "512 MB", "0.5gb", "2Gi". As in Redis,
+ * k, m, g and t are powers of 1000. With b, i or ib behind them they are powers of 1024. */
 bool text_parse_size(struct bytes text, uint64_t *out) TORC_MUST_USE;
 /* The value of a hexadecimal digit in either case; -1 for any other character. */
 static inline int text_hex_value(char c)

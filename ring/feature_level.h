@@ -2,7 +2,8 @@
  * Feature levels let nodes of different releases form one cluster. Each release has a level, and
  * each level adds features: formats or commands that older nodes do not understand. A node always
  * reads the features of its own level and below. It sends and stores only those of the cluster's
- * level (view.level), which rises once every member supports the higher one.
+ * level (view.level), which rises once every member offers the higher one. A node offers the level
+ * of its software, unless --feature-level-max holds it back.
  *
  * Levels 0 to 5 are released, and frozen. A new feature gets a value in the enum and a row with
  * level 6 in the table. Describe the feature in docs/internals/protocol.md, "Feature levels". A

@@ -98,6 +98,7 @@ struct config {
     char state_dir[CONFIG_PATH_SIZE_MAX + 1];     /* default ./torc-PORT */
     char data_dir[CONFIG_PATH_SIZE_MAX + 1];      /* default: `data` in state_dir */
     char config_file[CONFIG_PATH_SIZE_MAX + 1];
+    bool only_checks;         /* --check-config: the node does not start, and changes no file */
     unsigned log_format;      /* enum log_format */
     uint32_t lease_ms;        /* default 2000; the cluster has its founder's value */
     uint32_t replace_after_s; /* default 600; 0 = never */
@@ -151,6 +152,7 @@ struct config {
     _Atomic int eviction;              /* enum eviction_policy; default EVICTION_S3FIFO */
     _Atomic int compress;              /* enum compress_mode */
     _Atomic int log_level;
+    _Atomic uint32_t feature_level_max;  /* default FEATURE_LEVEL; the cluster may be above it */
     _Atomic uint32_t proxy_timeout_ms;   /* default 5000 */
     _Atomic int replica_reads;           /* see requests/execute/replica_read.h; default no */
     _Atomic uint32_t min_replicas;       /* read it with config_min_replicas; default 0 */
@@ -217,7 +219,8 @@ static inline uint64_t config_slow_us(const struct config *config)
 
 enum config_outcome { CONFIG_RUN, CONFIG_EXIT_OK, CONFIG_EXIT_USAGE };
 /* Reads the file of --config first; options override it. Computes the ports and the folder that are
- * not set. Prints --help, --version (both to stdout) and errors (to stderr) itself. */
+ * not set. Prints --help and --version to stdout. Prints errors and notices to stderr, as JSON if
+ * --log-format says so. */
 enum config_outcome config_parse(struct config *config, int argc, char **argv) TORC_MUST_USE;
 
 /* Redis's name of the present eviction policy; static storage. */

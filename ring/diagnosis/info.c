@@ -72,6 +72,8 @@ static const struct {
     {"epoch:", AT(epoch)},
     {"epoch_carried_out:", AT(carried_out_epoch)},
     {"torc_feature_level:", AT(feature_level)},
+    {"torc_feature_level_max:", AT(feature_level_max)},
+    {"torc_feature_level_supported:", AT(feature_level_supported)},
     {"lease_ms_left:", AT(lease_ms_left)},
     {"server_time_usec:", AT(clock_us)},
     {"used_memory:", AT(memory_bytes)},

@@ -30,6 +30,8 @@ struct node_info {
     uint64_t epoch;                               /* of the view that it knows */
     uint64_t carried_out_epoch;                   /* of the newest view that it has applied */
     uint64_t feature_level;                       /* the cluster's, by that view */
+    uint64_t feature_level_max;                   /* its --feature-level-max */
+    uint64_t feature_level_supported;             /* that of its software */
     uint64_t lease_ms_left;                       /* 0 = it has none */
     uint64_t clock_us;                            /* Unix time */
     uint64_t keys;                                /* in the slots that it leads; never unknown */

@@ -25,7 +25,7 @@
 struct member_fact {
     struct view_node node; /* id, incarnation, host, ports, zone; weight_asked */
     bool waits;            /* for somebody to give it that weight: see ring_proposal.h */
-    uint16_t level;        /* of its software: see ring/feature_level.h */
+    uint16_t level;        /* the highest that it offers: see ring/feature_level.h */
     bool gone;             /* dead, or has left: nothing but its level counts */
 };
 

@@ -8,7 +8,7 @@
 const struct member_fact *membership_fact(const struct membership_input *input,
                                           const struct node_id *id);
 /* Of the very run of the node that the view speaks of, also if it is gone; NULL = not known. A run
- * does not change its software, so what a fact says of its level stays true. */
+ * does not change its software, so it can always read the level that a fact has named. */
 const struct member_fact *membership_fact_of_run(const struct membership_input *input,
                                                  const struct view_node *node);
 /* True if a view may have such a node. */

@@ -21,6 +21,7 @@ struct gossip_driver {
     struct quorum_driver *quorum_driver;
     int udp_fd;          /* also receives the datagrams of the quorum */
     uint16_t meta_level; /* the cluster's level for which this node's meta was written */
+    uint16_t level_max;  /* --feature-level-max, for the meta */
     bool wants_no_slots; /* see gossip_driver_ask_for_no_slots */
     bool meta_is_outdated;
     char shown_zone[SHOWN_ZONE_SIZE]; /* for the meta */

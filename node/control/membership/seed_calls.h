@@ -3,6 +3,11 @@
  * asked at the same time, and repeatedly. Nothing blocks on a name server or on a silent seed. A
  * call tries each cluster secret, then TLS with certificates, then plain text, as far as the
  * options allow. Control thread.
+ *
+ * Each address of a name is a seed of its own:
+ *
+ *      seeds[0]  "cache:7001", at 10.0.0.1 ──next_address──► at 10.0.0.2 ──► at 10.0.0.3
+ *      seeds[1]  "10.0.1.1:7001"
  */
 #ifndef TORC_NODE_CONTROL_MEMBERSHIP_SEED_CALLS_H
 #define TORC_NODE_CONTROL_MEMBERSHIP_SEED_CALLS_H
@@ -36,6 +41,9 @@ struct seed {
     bool is_rival; /* likewise: the last answer was the view of another cluster of this name */
     bool is_new;   /* for bootstrap.h: the last answer was that the seed has no cluster */
     bool yields;   /* for lone_node.h: the last answer lets this node keep its cluster */
+
+    struct seed *next_address; /* of the same name; owned; NULL = this is the last */
+    bool is_unreachable;       /* the last call could not connect */
     struct gossip_address address;
     struct transport transport; /* open while a question is under way, or is being answered */
     redisReader *reader;
@@ -54,7 +62,7 @@ struct seed_calls {
     const char *question; /* a command */
     seed_answered *answered;
     void *context;
-    struct seed *seeds; /* owned */
+    struct seed *seeds; /* owned; one for each entry of --join */
     size_t count;
 };
 
@@ -67,6 +75,9 @@ void seed_calls_deinit(struct seed_calls *calls);
 void seed_calls_tick(struct seed_calls *calls, uint32_t period_ms, uint64_t now_ms);
 /* Gives up questions that take too long, and asks no new ones. */
 void seed_calls_expire(struct seed_calls *calls, uint64_t now_ms);
+/* True if `holds` is true for each entry of --join: at one address or more, and at all addresses
+ * that can be reached. A node need not listen on every address of its name. */
+bool seed_calls_agree(const struct seed_calls *calls, bool (*holds)(const struct seed *seed));
 /* Sends another command to the seed. Call it only from `answered`, after a reply. */
 void seed_ask(struct seed *seed, const char *question);
 /* Logs what is wrong with a seed, at a limited rate. */

@@ -36,6 +36,9 @@ struct node_state {
  * the path. */
 int state_file_open(struct state_file *file, const char *folder, const struct log *log,
                     struct node_state *state) TORC_MUST_USE;
+/* Like state_file_open, but creates and locks nothing. So a node may be running in the folder. */
+int state_file_check(const char *folder, const struct log *log,
+                     struct node_state *state) TORC_MUST_USE;
 /* Only reads the file. The errors are those of checked_file_read, and are not logged. */
 int state_file_read(const char *folder, struct node_state *state) TORC_MUST_USE;
 /* Keeps nodes from starting in the folder until the caller closes *fd, and writes nothing. *fd is
