@@ -49,7 +49,7 @@
 /* Counters at the last housekeeping, to compute rates per second. */
 struct rates_seen {
     uint64_t at_ms; /* monotonic clock */
-    uint64_t requests, bytes_in, bytes_out;
+    uint64_t requests, peer_requests, bytes_in, bytes_out;
 };
 
 struct control {

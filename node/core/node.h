@@ -250,6 +250,7 @@ struct node {
     _Atomic uint64_t memory_peak;  /* peak bytes of keys and values, sampled each second */
     _Atomic uint64_t allocator_allocated, allocator_active;     /* see allocator.h; each second */
     _Atomic uint32_t operations_per_second;                     /* commands in the last second */
+    _Atomic uint32_t peer_operations_per_second;                /* those from other nodes */
     _Atomic uint64_t bytes_in_per_second, bytes_out_per_second; /* of clients */
     _Atomic size_t copied_keys;    /* held as a replica, when last counted */
     _Atomic size_t unserved_slots; /* slots that this node leads but does not serve yet */

@@ -54,6 +54,7 @@ struct flash {
     _Atomic int64_t memory_max; /* with more keys and values, values move out */
     _Atomic bool is_full, has_copies, takes_copies;
     _Atomic bool moves_kept_copies;                /* see admit_kept_copies */
+    _Atomic uint64_t movable_estimate;             /* bytes, for INFO: see sample.c */
     _Atomic bool has_few_movable;                  /* see sample.c */
     _Atomic bool stubs_take_half, relieves_copies; /* see flash.h */
     _Atomic uint64_t live_bytes, free_bytes;

@@ -48,11 +48,12 @@ struct node_info {
     uint64_t crossing_per_minute;        /* lately */
     uint64_t lacking_bytes;            /* memory missing for a ring change that this voter delays */
     char lacking_node[INFO_NAME_SIZE]; /* the node that lacks that memory */
-    uint64_t ops_per_second;
-    uint64_t evicted_queues;               /* lists and streams without an expiry */
-    uint64_t sent_bytes;                   /* by migrations, since the node began */
-    uint64_t sent_keys;                    /* likewise */
-    uint64_t slots_waiting;                /* slots that it still has to hand over */
+    uint64_t ops_per_second;           /* commands of its own clients */
+    uint64_t peer_ops_per_second;      /* commands that other nodes forward to it */
+    uint64_t evicted_queues;           /* lists and streams without an expiry */
+    uint64_t sent_bytes;               /* by migrations, since the node began */
+    uint64_t sent_keys;                /* likewise */
+    uint64_t slots_waiting;            /* slots that it still has to hand over */
     uint64_t refill_slots, refill_seconds; /* that it has yet to send; 0 s = not known */
     uint64_t pause_us_p99;                 /* of writes to a slot that changes hands */
     uint64_t pause_us_max;
@@ -78,13 +79,21 @@ struct node_info {
     char awaited_node[INFO_NAME_SIZE];
 
     /* As in INFO flash; all unknown without flash. */
-    uint64_t flash_size, flash_bytes, flash_free_bytes;
+    uint64_t flash_size, flash_bytes, flash_free_bytes, flash_movable_bytes;
     uint64_t flash_failed, flash_failed_reads, flash_write_failed, flash_refill_rate;
 };
 
 static inline uint64_t info_or_zero(uint64_t number)
 {
     return number == INFO_UNKNOWN ? 0 : number;
+}
+
+/* The commands a second that reach the node, from clients and from other nodes; or INFO_UNKNOWN. */
+static inline uint64_t info_all_ops(const struct node_info *info)
+{
+    return info->ops_per_second == INFO_UNKNOWN
+               ? INFO_UNKNOWN
+               : info->ops_per_second + info_or_zero(info->peer_ops_per_second);
 }
 
 /* Reads a reply to INFO. If the text is not such a reply, `answers` is false and all fields are

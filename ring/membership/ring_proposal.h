@@ -47,7 +47,9 @@ int ring_proposal_add(struct ring_proposal *proposal,
  *      TORC_ENOTFOUND   there is no change to turn back, or a node is not in the view
  *      TORC_EEXIST      the change is being turned back already
  *      TORC_EVERSION    some node's release cannot change the number of copies
- *      TORC_ETOOBIG     there would be more copies than before, and than nodes to hold them
+ *      TORC_ECONNECT    the proposal names several nodes, and one of them is down
+ *      TORC_ETOOBIG     there would be more copies than nodes to hold them, because the proposal
+ *                       adds copies, or drains several nodes
  *      TORC_EINVAL      a weight is over WEIGHT_MAX, or no node that is there would have a weight
  */
 int ring_proposal_check(const struct ring_proposal *proposal,
