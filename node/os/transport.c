@@ -521,6 +521,17 @@ static void receive_ready(struct transports *all, struct transport_queues *queue
     }
 }
 
+size_t transport_receive_now(struct transport *transport, char *data, size_t size)
+{
+    assert(transport->codec == NULL);
+    assert(transport->transfer == NULL);
+    struct transfer transfer = {.transport = transport,
+                                .call = {.fd = transport->fd, .size = size}};
+    transfer.call.data = data;
+    make_calls(transport->all, IO_RECEIVE, &transfer, 1);
+    return transfer.call.result > 0 ? (size_t)transfer.call.result : 0;
+}
+
 void transports_receive(struct transports *all)
 {
     receive_ready(all, &all->sockets);
