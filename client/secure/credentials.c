@@ -61,10 +61,11 @@ static int choose_login(struct credentials *out, const struct torc_options *opti
 }
 
 /* Whoever names a certificate expects TLS, and must not get plain text. */
-static bool wants_tls(const struct torc_security *security)
+bool credentials_want_tls(const struct torc_security *security, enum url_scheme scheme)
 {
-    return security->tls || security->ca_file != NULL || security->cert_file != NULL ||
-           security->key_file != NULL || security->server_name != NULL;
+    return scheme == URL_TLS || security->tls || security->ca_file != NULL ||
+           security->cert_file != NULL || security->key_file != NULL ||
+           security->server_name != NULL;
 }
 
 int credentials_init(struct credentials *out, const struct torc_options *options,
@@ -87,7 +88,7 @@ int credentials_init(struct credentials *out, const struct torc_options *options
     if (result == TORC_OK) {
         result = choose_login(out, options, security, error);
     }
-    if (result == TORC_OK && (out->storage.scheme == URL_TLS || wants_tls(security))) {
+    if (result == TORC_OK && credentials_want_tls(security, out->storage.scheme)) {
         result = client_tls_context_create(&out->tls, security, error);
     }
     if (result == TORC_ENOMEM) {

@@ -31,4 +31,7 @@ void credentials_write_auth(const struct credentials *credentials, struct buf *o
 int credentials_read_password(const char *path, char out[LOGIN_TEXT_SIZE],
                               char error[SECURITY_ERROR_SIZE]) TORC_MUST_USE;
 
+/* Whether the options, or the scheme of the seeds, ask for TLS. */
+bool credentials_want_tls(const struct torc_security *security, enum url_scheme scheme);
+
 #endif

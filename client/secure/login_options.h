@@ -1,4 +1,7 @@
-/* The options for login and TLS that torc-ring and torc-bench share, for getopt_long(3). Pure. */
+/*
+ * The options for login and TLS that torc-ring and torc-bench share, for getopt_long(3), and their
+ * defaults in the environment. libtorc itself does not use this module. One thread.
+ */
 #ifndef TORC_CLIENT_SECURE_LOGIN_OPTIONS_H
 #define TORC_CLIENT_SECURE_LOGIN_OPTIONS_H
 
@@ -9,7 +12,7 @@
 #include <stdbool.h>
 #include <stdio.h>
 
-/* The texts are borrowed from argv. */
+/* The texts are borrowed from argv, or from the environment. */
 struct login_options {
     const char *user, *password;
     struct torc_security security;
@@ -49,7 +52,8 @@ enum login_option {
     "      --tls-ca FILE        trust these CAs instead of the system's\n"                         \
     "      --tls-cert FILE      client certificate\n"                                              \
     "      --tls-key FILE       its key, if that is not in the same file\n"                        \
-    "      --tls-name NAME      expect this name in certificates, not the host\n"
+    "      --tls-name NAME      expect this name in certificates, not the host\n"                  \
+    "With TLS on, these four default to $TORC_TLS_CA, _CERT, _KEY and _NAME.\n"
 
 /* False if the code is not one of these options. */
 static inline bool login_options_set(struct login_options *options, int code, const char *value)
@@ -66,6 +70,14 @@ static inline bool login_options_set(struct login_options *options, int code, co
     default: return false;
     }
 }
+
+/* TORC_SERVER, or NULL. */
+const char *login_options_default_server(void);
+
+/* Call this once, after the command line is read. If an option or `seeds` asks for TLS, the
+ * variables TORC_TLS_* fill in the options that were not given. If only TORC_SERVER asks for TLS,
+ * this clears security.use_environment, so that TORC_USER and TORC_PASSWORD are ignored. */
+void login_options_read_environment(struct login_options *options, const char *seeds);
 
 /* Names the option that getopt_long has just refused, without any value: that may be a password. */
 #define OPTION_NAME_SIZE 64

@@ -176,6 +176,16 @@ int url_database(const char *text)
     return database;
 }
 
+enum url_scheme url_scheme_of(const char *text)
+{
+    struct url_list list;
+    const char *reason;
+    const bool is_valid = url_list_parse(&list, text, &reason) != TORC_EINVAL;
+    const enum url_scheme scheme = is_valid ? list.scheme : URL_NONE;
+    url_list_deinit(&list);
+    return scheme;
+}
+
 const char *url_without_login(const char *text)
 {
     const char *at = strrchr(text, '@');

@@ -36,6 +36,9 @@ void url_list_deinit(struct url_list *list); /* erases the password */
 /* The database that a valid list names, or URL_NO_DATABASE. */
 int url_database(const char *text);
 
+/* The scheme of a valid list, or URL_NONE. */
+enum url_scheme url_scheme_of(const char *text);
+
 /* For messages: the part of the text behind every login. */
 const char *url_without_login(const char *text);
 

@@ -35,6 +35,11 @@ SLOT_COUNT = 16384
 PATIENCE = float(os.environ.get("TORC_TEST_PATIENCE", "1"))
 # Options of the nodes of this build, unless a test names its own: "--io poll".
 OPTIONS = os.environ.get("TORC_TEST_OPTIONS", "").split()
+
+# The shell may be set up for a real cluster, which no test or benchmark must reach.
+for variable in ("TORC_SERVER", "TORC_USER", "TORC_PASSWORD", "TORC_TLS_CA", "TORC_TLS_CERT", "TORC_TLS_KEY",
+                 "TORC_TLS_NAME", "REDISCLI_AUTH"):
+    os.environ.pop(variable, None)
 # What nodes are run by, so that their threads are late now and then: see tests/programs/jitter.c.
 # A library that the test preloads stays, and comes first.
 JITTER = ("sh", "-c", 'export LD_PRELOAD="$LD_PRELOAD $0" && exec "$@"',
