@@ -1,5 +1,6 @@
 /* torc-ring: shows the ring, and changes it. Options, the view through libtorc, then the verb. */
 #include "base/error.h"
+#include "client/ring/shared/help.h"
 #include "client/ring/verbs/verb.h"
 #include "client/secure/url.h"
 #include "torc/torc.h"
@@ -61,6 +62,55 @@ static enum exit_code run(struct session *session)
     return EXIT_USAGE;
 }
 
+static enum exit_code show_help_or_version(const struct ring_options *options)
+{
+    struct buf text = {0};
+    if (options->help) {
+        help_write(&text, options->help_verb);
+    } else {
+        buf_append_text(&text, "torc-ring " TORC_VERSION "\n");
+    }
+    return session_show(&text);
+}
+
+/* Sets the session's handle and view, or prints why it cannot. */
+static enum exit_code connect_session(struct session *session)
+{
+    const struct ring_options *options = session->options;
+    const struct torc_options connect = {.seeds = options->seeds,
+                                         .user = options->login.user,
+                                         .password = options->login.password,
+                                         .connect_timeout_ms = CONNECT_TIMEOUT_MS,
+                                         .timeout_ms = VIEW_TIMEOUT_MS};
+    const char *seeds = url_without_login(options->seeds);
+    const int result = torc_connect_secure(&connect, &options->login.security, &session->handle);
+    const char *why = session->handle == NULL ? torc_strerror(result) : torc_error(session->handle);
+    if (result == TORC_EINVAL || result == TORC_ETOOBIG) {
+        if (strncmp(why, "seeds", strlen("seeds")) == 0) {
+            return session_refuse(EXIT_USAGE, "%s: %s", ring_options_seeds_origin(options), why);
+        }
+        return session_refuse(EXIT_USAGE, "%s", why);
+    }
+    if (result != TORC_OK) {
+        const char *hint =
+            options->login.security.use_environment
+                ? ""
+                : "\ntorc-ring: TORC_SERVER has TLS, but -s has not, so TORC_PASSWORD "
+                  "was not sent. Leave -s out, or add --tls";
+        return session_refuse(EXIT_UNREACHABLE, "cannot read the ring from %s: %s%s", seeds, why,
+                              hint);
+    }
+    if (!session_read_view(session)) {
+        return session_refuse(EXIT_UNREACHABLE,
+                              "cannot read the ring from %s: this is no Torc node", seeds);
+    }
+    /* The operator may have forgotten which cluster this shell was set up for. */
+    if (options->seeds_from_environment && ring_options_may_change(options)) {
+        (void)fprintf(stderr, "Cluster: %s (from TORC_SERVER)\n", seeds);
+    }
+    return EXIT_WELL;
+}
+
 int main(int argc, char **argv)
 {
     struct ring_options options;
@@ -70,36 +120,17 @@ int main(int argc, char **argv)
         return EXIT_USAGE;
     }
     if (options.help || options.version) {
-        (void)printf("%s", options.help ? ring_options_help() : "torc-ring " TORC_VERSION "\n");
-        return fflush(stdout) == 0 ? EXIT_WELL : EXIT_PROBLEM;
+        return (int)show_help_or_version(&options);
     }
     if (options.warning != NULL) {
         (void)fprintf(stderr, "torc-ring: warning: %s\n", options.warning);
     }
-    const struct torc_options connect = {.seeds = options.seeds,
-                                         .user = options.login.user,
-                                         .password = options.login.password,
-                                         .connect_timeout_ms = CONNECT_TIMEOUT_MS,
-                                         .timeout_ms = VIEW_TIMEOUT_MS};
     struct session session = {.options = &options, .terminal = isatty(STDOUT_FILENO) == 1};
     session.look = (struct look){.colour = session.terminal && getenv("NO_COLOR") == NULL,
                                  .unicode = shows_unicode(),
                                  .escapes_utf8 = session.terminal && !shows_unicode()};
-    enum exit_code code;
-    const char *seeds = url_without_login(options.seeds);
-    int result = torc_connect_secure(&connect, &options.login.security, &session.handle);
-    if (result == TORC_EINVAL || result == TORC_ETOOBIG) {
-        const char *text = torc_error(session.handle);
-        const bool of_seeds = strncmp(text, "seeds", strlen("seeds")) == 0;
-        code = session_refuse(EXIT_USAGE, "%s%s", of_seeds ? "-s: " : "", text);
-    } else if (result != TORC_OK) {
-        code = session_refuse(EXIT_UNREACHABLE, "cannot read the ring from %s: %s", seeds,
-                              session.handle == NULL ? torc_strerror(result)
-                                                     : torc_error(session.handle));
-    } else if (!session_read_view(&session)) {
-        code = session_refuse(EXIT_UNREACHABLE,
-                              "cannot read the ring from %s: this is no Torc node", seeds);
-    } else {
+    enum exit_code code = connect_session(&session);
+    if (code == EXIT_WELL) {
         code = run(&session);
     }
     view_release(session.view);

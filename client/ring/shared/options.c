@@ -64,107 +64,22 @@ const char *ring_balance_name(enum balance by)
     return balances[by];
 }
 
-#define COMMON_OPTIONS_HELP                                                                        \
-    "  -s, --server HOST:PORT[,..]  ports of any nodes; the first that answers\n"                  \
-    "                       is asked (required)\n"                                                 \
-    "      --by WHAT        rebalance: bytes, ops or slots\n"                                      \
-    "      --db N           delete: only in this database, not in all; a URL\n"                    \
-    "                       that ends with /0 means --db 0\n"                                      \
-    "      --json           JSON instead of text\n"                                                \
-    "      --yes            change without asking\n"                                               \
-    "      --watch          after a change has begun, go on as watch\n"                            \
-    "      --rest           group add: take all keys that are in no other group\n"                 \
-    "      --keep           group add: never evict the keys of the group\n"                        \
-    "      --escaped        group add, tenant set: \\xNN in a prefix is a byte\n"                  \
-    "  -h, --help           print this and exit\n"                                                 \
-    "      --version        print the version and exit\n"
-
-#define TENANT_OPTIONS_HELP                                                                        \
-    "Tenant set\n"                                                                                 \
-    "      --db N               the keys of this database\n"                                       \
-    "      --prefix TEXT        the keys that begin so (no pattern); may be repeated\n"            \
-    "      --evict WHICH        any, expiring or never; default: by the policy\n"                  \
-    "      --limit SIZE         the most for one copy of its keys, such as 2gb\n"
-
-#define TRANSFER_OPTIONS_HELP                                                                      \
-    "Import, compare and export\n"                                                                 \
-    "      --dry-run            only read the source, and show the plan\n"                         \
-    "      --replace            overwrite keys that exist, or the FILE of\n"                       \
-    "                           export and report\n"                                               \
-    "      --for WHOM           export: redis (default), valkey or redis-7.0;\n"                   \
-    "                           needed only if the export says so\n"                               \
-    "      --flush              check the source, then delete ALL keys, functions\n"               \
-    "                           and indexes of the cluster before copying\n"                       \
-    "      --allow-eviction     go on when the cluster evicts keys: only the\n"                    \
-    "                           kept keys must fit\n"                                              \
-    "      --follow             go on applying the source's writes until Ctrl-C\n"                 \
-    "      --switch             follow, then pause the source's writes and compare;\n"             \
-    "                           refused if a replica of the source can be promoted\n"              \
-    "      --source-master NAME which of a sentinel's masters is the source\n"                     \
-    "      --source-password-file FILE  the source's password is its first line\n"                 \
-    "      --source-ca FILE     trust these CAs for the source\n"                                  \
-    "      --source-cert FILE   client certificate for the source\n"                               \
-    "      --source-key FILE    its key, if that is not in the same file\n"
-
-const char *ring_options_help(void)
+const char *ring_options_seeds_origin(const struct ring_options *options)
 {
-    return "Usage: torc-ring -s HOST:PORT[,HOST:PORT...] VERB [ARGUMENTS] [OPTIONS]\n"
-           "Shows the ring of a Torc cluster, and changes it while it is served.\n"
-           "\n"
-           "  status               the nodes, what each has, and what is wrong\n"
-           "  events               what has happened to the cluster, and when\n"
-           "  report FILE          write a .tar.gz for a bug report, without any password,\n"
-           "                       secret, key or value\n"
-           "  slots KEY...         slot, primary and replicas of each key\n"
-           "  prefixes [PREFIX]    the largest and the busiest kinds of key, or those\n"
-           "                       inside one prefix\n"
-           "  curve                the hit ratio that more or less memory would give\n"
-           "  links                the delays between nodes, as their probes measure them\n"
-           "  plan CHANGE          what a change would move, how much, how long, and the\n"
-           "                       balance before and after; CHANGE is one of these:\n"
-           "  add NODE [W]         give a node that has no slots its share, or weight W\n"
-           "  drain NODE           take all slots from a node; it stays a member\n"
-           "  weight NODE W        set its share relative to the others, 0 to 100\n"
-           "  remove NODE          take all slots from a node, and the node out\n"
-           "  rebalance --by WHAT  weights that even out bytes, ops or slots\n"
-           "  copies N             keep N copies of each key, 1 to 4\n"
-           "  cancel               move back what the change under way has moved\n"
-           "  watch                follow the change under way until it ends\n"
-           "  check                verify views, leaders and that all copies are equal,\n"
-           "                       while the cluster is used\n"
-           "  group add NAME PREFIX...  keep all keys with these prefixes in one slot\n"
-           "  group add NAME --rest     keep all keys of no other group in one slot\n"
-           "  group list           the key groups, and where they are\n"
-           "  group remove NAME    move the keys of a group back to their own slots\n"
-           "  tenant set NAME      give some keys their own eviction rule and limit\n"
-           "  tenant list          the tenants, with their sizes and counters\n"
-           "  tenant remove NAME   remove a tenant; its keys stay\n"
-           "  delete PATTERN       delete the keys that match, as in SCAN; shows examples\n"
-           "                       and an estimate, and asks\n"
-           "  import SOURCE        copy the keys and functions of Redis or Valkey, or\n"
-           "                       restore an export with its indexes and key groups\n"
-           "  compare URL          verify that such a server has the same keys and values\n"
-           "  export FILE          write the cluster at one moment to an RDB file;\n"
-           "                       FILE - is standard output\n"
-           "\n"
-           "NODE is an id, its first 4 or more characters, or host:port of any of its\n"
-           "ports. A change is made by the cluster: it goes on when torc-ring is killed.\n"
-           "SOURCE is an RDB or append-only file, maybe compressed; an append-only folder;\n"
-           "or the URL of a server, of a cluster's node or of a sentinel:\n"
-           "redis[s]://[USER:PASSWORD@]HOST[:PORT].\n"
-           "\n" COMMON_OPTIONS_HELP "\n" TENANT_OPTIONS_HELP "\n" TRANSFER_OPTIONS_HELP
-           "\n" LOGIN_OPTIONS_HELP "\n"
-           "Exit codes: 0 all is well; 1 a problem was found; 2 wrong usage; 3 cannot\n"
-           "connect; 4 refused, or not what was asked for; 5 not confirmed; 6 not begun\n"
-           "in time; 7 waits for a node; 8 the source cannot be used; 9 not finished.\n"
-           "Colour only on a terminal, and not if NO_COLOR is set.\n"
-           "\n"
-           "Examples:\n"
-           "  torc-ring -s 127.0.0.1:7001 status\n"
-           "  torc-ring -s 127.0.0.1:7001 plan add 10.0.0.9:7001\n"
-           "  torc-ring -s 127.0.0.1:7001 drain 1f3a --yes --watch\n"
-           "\n"
-           "More in torc-ring(1).\n";
+    return options->seeds_from_environment ? "TORC_SERVER" : "-s";
+}
+
+bool ring_options_may_change(const struct ring_options *options)
+{
+    switch (options->verb) {
+    case RING_CHANGE:
+    case RING_CANCEL:
+    case RING_GROUP_CHANGE:
+    case RING_TENANT_CHANGE:
+    case RING_DELETE:
+    case RING_IMPORT: return !options->dry_run;
+    default: return false;
+    }
 }
 
 /* As torc-node reads --weight: up to three digits behind the point, so that what is asked for is
@@ -520,14 +435,18 @@ static const char *check_import(const struct ring_options *options)
 {
     const struct import_request *import = &options->import;
     const struct torc_security *security = &import->security;
-    if ((import->replace || import->flush || import->dry_run) && options->verb != RING_IMPORT) {
-        return "--replace, --flush, --dry-run: only with import; --replace also with export and "
-               "report";
+    if ((import->replace || import->flush) && options->verb != RING_IMPORT) {
+        return "--replace, --flush: only with import; --replace also with export and report";
+    }
+    if (options->dry_run && options->verb != RING_IMPORT && options->verb != RING_DELETE &&
+        options->verb != RING_TENANT_CHANGE) {
+        return "--dry-run: only with import, delete, tenant set and tenant remove; for a change of "
+               "the ring, use plan";
     }
     if (import->allows_eviction && (options->verb != RING_IMPORT || import->switches)) {
         return "--allow-eviction: only with import, and not with --switch, which needs every key";
     }
-    if (import->follow && (options->verb != RING_IMPORT || !import->is_url || import->dry_run)) {
+    if (import->follow && (options->verb != RING_IMPORT || !import->is_url || options->dry_run)) {
         return "--follow, --switch: only with import redis://..., and not with --dry-run";
     }
     if (!import->is_url && (security->password_file != NULL || security->ca_file != NULL ||
@@ -544,11 +463,6 @@ static int check(const struct ring_options *options, const struct words *words,
 {
     const bool changing = options->verb == RING_CHANGE || options->verb == RING_CANCEL;
     const bool planning = options->verb == RING_CHANGE || options->verb == RING_PLAN;
-    if (options->seeds == NULL) {
-        (void)snprintf(error, RING_ERROR_SIZE,
-                       "-s is missing; accepted: -s HOST:PORT[,HOST:PORT...]");
-        return TORC_EINVAL;
-    }
     const bool idle_yes = options->yes && options->verb != RING_IMPORT &&
                           options->verb != RING_GROUP_CHANGE && options->verb != RING_DELETE &&
                           options->verb != RING_TENANT_CHANGE;
@@ -608,7 +522,6 @@ static bool set_import_option(struct import_request *out, int code, const char *
     case 'R': out->replace = true; return true;
     case 'E': out->flush = true; return true;
     case 'V': out->allows_eviction = true; return true;
-    case 'D': out->dry_run = true; return true;
     case 'F': out->follow = true; return true;
     case 'S': out->follow = out->switches = true; return true;
     case 'M': out->master_name = value; return true;
@@ -646,7 +559,7 @@ static int follow_url_database(struct ring_options *out, char error[RING_ERROR_S
     const int of_source = import->is_url ? url_database(import->source) : URL_NO_DATABASE;
     if (of_seeds > 0 || of_source > 0) {
         (void)snprintf(error, RING_ERROR_SIZE, "%s: " URL_ONLY_DATABASE_0,
-                       of_seeds > 0 ? "-s" : "the source");
+                       of_seeds > 0 ? ring_options_seeds_origin(out) : "the source");
         return TORC_EINVAL;
     }
     if (of_seeds == URL_NO_DATABASE && of_source == URL_NO_DATABASE) {
@@ -673,6 +586,23 @@ static int follow_url_database(struct ring_options *out, char error[RING_ERROR_S
     return TORC_OK;
 }
 
+/* Takes from the environment what the command line has not said about the server. */
+static int choose_server(struct ring_options *out, char error[RING_ERROR_SIZE])
+{
+    if (out->seeds == NULL) {
+        out->seeds = login_options_default_server();
+        out->seeds_from_environment = true;
+    }
+    if (out->seeds == NULL) {
+        (void)snprintf(error, RING_ERROR_SIZE,
+                       "-s is missing, and TORC_SERVER is not set; accepted: "
+                       "-s HOST:PORT[,HOST:PORT...]");
+        return TORC_EINVAL;
+    }
+    login_options_read_environment(&out->login, out->seeds);
+    return follow_url_database(out, error);
+}
+
 /* False if the code is not one of these options, or there are too many. */
 static bool add_tenant_option(struct tenant_request *out, int code, const char *value)
 {
@@ -689,6 +619,7 @@ static bool add_tenant_option(struct tenant_request *out, int code, const char *
     return true;
 }
 
+static const char short_options[] = ":s:h";
 static const struct option long_options[] = {
     {"server", required_argument, NULL, 's'},
     {"by", required_argument, NULL, 'b'},
@@ -720,6 +651,15 @@ static const struct option long_options[] = {
     {NULL, 0, NULL, 0},
 };
 
+/* Skips the remaining options, right or wrong, to find the verb whose help is wanted. */
+static void parse_help(struct ring_options *out, int argc, char **argv)
+{
+    while (getopt_long(argc, argv, short_options, long_options, NULL) != -1) {
+    }
+    out->help = true;
+    out->help_verb = optind < argc ? argv[optind] : NULL;
+}
+
 int ring_options_parse(struct ring_options *out, int argc, char **argv, char error[RING_ERROR_SIZE])
 {
     struct words words = {.count = 0};
@@ -727,7 +667,7 @@ int ring_options_parse(struct ring_options *out, int argc, char **argv, char err
     *out = (struct ring_options){.verb = RING_STATUS, .database = -1, .login = LOGIN_DEFAULTS};
     opterr = 0;
     optind = 0;
-    for (int code; (code = getopt_long(argc, argv, ":s:h", long_options, NULL)) != -1;) {
+    for (int code; (code = getopt_long(argc, argv, short_options, long_options, NULL)) != -1;) {
         const char *word = argv[optind - 1];
         accepted = code != '?' ? word : accepted;
         char name[OPTION_NAME_SIZE];
@@ -747,11 +687,12 @@ int ring_options_parse(struct ring_options *out, int argc, char **argv, char err
             break;
         case 'j': out->json = true; break;
         case 'y': out->yes = true; break;
+        case 'D': out->dry_run = true; break;
         case 'w': out->watch = true; break;
         case 'k': out->group.keep = true; break;
         case 'r': out->group.rest = true; break;
         case 'x': out->escaped = true; break;
-        case 'h': out->help = true; return TORC_OK;
+        case 'h': parse_help(out, argc, argv); return TORC_OK;
         case 'v': out->version = true; return TORC_OK;
         case ':':
             (void)snprintf(error, RING_ERROR_SIZE, "%.100s: a value is missing; accepted: %s", word,
@@ -775,5 +716,5 @@ int ring_options_parse(struct ring_options *out, int argc, char **argv, char err
     words.words = argv + optind;
     int result = parse_verb(out, words, error);
     result = result == TORC_OK ? check(out, &words, error) : result;
-    return result == TORC_OK ? follow_url_database(out, error) : result;
+    return result == TORC_OK ? choose_server(out, error) : result;
 }

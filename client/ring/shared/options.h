@@ -1,5 +1,6 @@
 /*
- * The command line of torc-ring. Pure, but for getopt's globals: one thread, one call.
+ * The command line of torc-ring. Pure, but for getopt's globals and the defaults in the
+ * environment: one thread, one call.
  */
 #ifndef TORC_CLIENT_RING_OPTIONS_H
 #define TORC_CLIENT_RING_OPTIONS_H
@@ -86,7 +87,6 @@ struct import_request {
     bool replace;
     bool flush;
     bool allows_eviction;
-    bool dry_run;
     bool follow; /* also with `switches` */
     bool switches;
 };
@@ -99,13 +99,16 @@ struct export_request {
 
 struct ring_options {
     enum ring_verb verb;
-    const char *seeds; /* as given: "host:port,..."; checked by torc_connect. Borrowed from argv */
+    const char *seeds;           /* as given: "host:port,..."; checked by torc_connect. Borrowed */
+    bool seeds_from_environment; /* TORC_SERVER, and not -s */
     struct login_options login;
     bool json;
     bool yes;     /* changing verbs: do not ask */
     bool watch;   /* changing verbs: go on as RING_WATCH does */
     bool escaped; /* group add and tenant set: \xNN in a prefix is a byte */
+    bool dry_run; /* tenant, delete and import: only show what would change */
     bool help;
+    const char *help_verb; /* the first word beside --help, or NULL; borrowed from argv */
     bool version;
     char **keys; /* of RING_SLOTS; borrowed from argv */
     int key_count;
@@ -129,8 +132,11 @@ int ring_options_parse(struct ring_options *out, int argc, char **argv,
 /* The words of `tenant set`, borrowed from the options. */
 struct typed_prefixes ring_options_tenant_words(const struct ring_options *options);
 
-/* The text of --help; static. */
-const char *ring_options_help(void);
+/* For messages: "-s" or "TORC_SERVER". */
+const char *ring_options_seeds_origin(const struct ring_options *options);
+
+/* Whether the command may change the cluster or its keys. */
+bool ring_options_may_change(const struct ring_options *options);
 
 /* "add", "bytes", ...; static. */
 const char *ring_change_name(enum change_kind kind);

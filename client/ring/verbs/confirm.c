@@ -6,7 +6,7 @@
 
 enum exit_code refuse_if_mute(const struct session *session)
 {
-    if (session->options->yes) {
+    if (session->options->yes || session->options->dry_run) {
         return EXIT_WELL;
     }
     if (session->options->json) {

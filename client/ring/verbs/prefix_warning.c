@@ -10,8 +10,11 @@ void prefix_warning_print(const struct ring_options *options, const struct typed
     const bool has_login = url_without_login(options->seeds) != options->seeds;
     struct buf command = {0};
     struct buf warning = {0};
-    buf_append_text(&command, "torc-ring -s ");
-    text_append_shell_word(&command, has_login ? "URL" : options->seeds);
+    buf_append_text(&command, "torc-ring");
+    if (!options->seeds_from_environment) {
+        buf_append_text(&command, " -s ");
+        text_append_shell_word(&command, has_login ? "URL" : options->seeds);
+    }
     buf_append_text(&command, typed->of_tenant ? " tenant set " : " group add ");
     text_append_shell_word(&command, typed->of_tenant ? options->tenant.name : options->group.name);
     buf_append_text(&command, options->group.keep ? " --keep" : "");

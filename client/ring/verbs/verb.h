@@ -49,7 +49,8 @@ enum exit_code watch_to_the_end(struct session *session, bool *turned_back);
  * and sets *out, or prints why not, as when another change is under way. */
 enum exit_code propose(struct session *session, struct proposal *out);
 
-/* Refuses, before anything else is done, if the operator cannot be asked and has not said --yes. */
+/* Refuses, before anything else is done, if the operator cannot be asked and has not said --yes
+ * or --dry-run. */
 enum exit_code refuse_if_mute(const struct session *session);
 /* Asks, unless --yes. EXIT_UNCONFIRMED if the answer is no. */
 enum exit_code confirm(const struct session *session, const char *question);

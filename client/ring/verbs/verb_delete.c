@@ -323,6 +323,10 @@ static enum exit_code ask_and_delete(struct deletion *deletion)
                      is_name ? " For a prefix, end the pattern with *." : "");
         return EXIT_WELL;
     }
+    if (deletion->session->options->dry_run) {
+        (void)printf("Dry run: nothing is deleted.\n");
+        return EXIT_WELL;
+    }
     const enum exit_code code = confirm(deletion->session, "Delete them? This cannot be undone.");
     if (code != EXIT_WELL) {
         return code;

@@ -122,7 +122,7 @@ static int make_plan(struct import *import)
                         .planning = true,
                         .definitions = &import->definitions,
                         .demands = &import->demands,
-                        .hints = import->request->dry_run ? &import->hints : NULL,
+                        .hints = import->transfer.session->options->dry_run ? &import->hints : NULL,
                         .holds_expiry = import->request->follow};
     struct link link;
     transfer_refresh_view(transfer);
@@ -760,7 +760,7 @@ static enum exit_code run(struct import *import)
         show_plan(import) != TORC_OK) {
         return session_refuse(transfer_fail(transfer, EXIT_BAD_SOURCE), "nothing is changed");
     }
-    if (request->dry_run) {
+    if (transfer->session->options->dry_run) {
         transfer_say(transfer, "dry run: nothing is changed\n");
         return code_of(import, &import->plan);
     }

@@ -240,6 +240,29 @@ static enum exit_code send_change(struct session *session, const struct bytes *a
                              : session_refuse(EXIT_REFUSED, "%s", session_without_code(answer));
 }
 
+static enum exit_code show_outcome(const struct ring_options *options,
+                                   const struct tenant_plan *plan)
+{
+    const char *outcome = "done";
+    const char *sentence = "The change is made.\n";
+    if (!plan->changes) {
+        outcome = "nothing to do";
+        sentence = "";
+    } else if (options->dry_run) {
+        outcome = "dry run";
+        sentence = "Dry run: nothing is changed.\n";
+    }
+    if (options->json) {
+        return session_show_json(json_pack(
+            "{s:s, s:I, s:I, s:I, s:s}", "name", options->tenant.name, "bytes",
+            (json_int_t)plan->bytes, "beyond_limit", (json_int_t)excess_of(plan), "no_longer_kept",
+            (json_int_t)(plan->released > 0 ? plan->released : 0), "outcome", outcome));
+    }
+    struct buf text = {0};
+    buf_append_text(&text, sentence);
+    return session_show(&text);
+}
+
 enum exit_code verb_tenant_change(struct session *session)
 {
     const struct tenant_request *request = &session->options->tenant;
@@ -262,22 +285,10 @@ enum exit_code verb_tenant_change(struct session *session)
     enum exit_code code = refuse_if_mute(session);
     code = code == EXIT_WELL ? measure(session, size, &plan) : code;
     code = code == EXIT_WELL && !is_json ? show_plan(&plan, request->name) : code;
-    if (plan.changes) {
+    if (plan.changes && !session->options->dry_run) {
         argv[1] = bytes_of(plan.removes ? "REMOVE" : "SET");
         code = code == EXIT_WELL ? confirm(session, "Make this change?") : code;
         code = code == EXIT_WELL ? send_change(session, argv, argc) : code;
     }
-    if (code != EXIT_WELL) {
-        return code;
-    }
-    if (is_json) {
-        return session_show_json(json_pack("{s:s, s:I, s:I, s:I, s:s}", "name", request->name,
-                                           "bytes", (json_int_t)plan.bytes, "beyond_limit",
-                                           (json_int_t)excess_of(&plan), "no_longer_kept",
-                                           (json_int_t)(plan.released > 0 ? plan.released : 0),
-                                           "outcome", plan.changes ? "done" : "nothing to do"));
-    }
-    struct buf done = {0};
-    buf_append_text(&done, plan.changes ? "The change is made.\n" : "");
-    return session_show(&done);
+    return code == EXIT_WELL ? show_outcome(session->options, &plan) : code;
 }

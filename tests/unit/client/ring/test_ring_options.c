@@ -1,4 +1,5 @@
 #include "base/error.h"
+#include "client/ring/shared/help.h"
 #include "client/ring/shared/options.h"
 
 #include <check.h>
@@ -140,8 +141,8 @@ START_TEST(changes)
     REFUSE("--follow, --switch: only with", "-s", "a:1", "import", "dump.rdb", "--switch");
     REFUSE("--allow-eviction: only with", "-s", "a:1", "check", "--allow-eviction");
     REFUSE("not with --switch", "-s", "a:1", "import", "redis://b", "--switch", "--allow-eviction");
-    REFUSE("--replace, --flush, --dry-run: only with import; --replace also with export", "-s",
-           "a:1", "check", "--replace");
+    REFUSE("--replace, --flush: only with import; --replace also with export", "-s", "a:1", "check",
+           "--replace");
     REFUSE("--source-*: only with", "-s", "a:1", "import", "dump.rdb", "--source-ca", "x");
     REFUSE("--source-*: only with", "-s", "a:1", "import", "dump.rdb", "--source-master", "x");
 }
@@ -224,10 +225,13 @@ END_TEST
 START_TEST(help_fits_a_terminal)
 {
     size_t column = 0;
-    for (const char *c = ring_options_help(); *c != '\0'; c++) {
+    struct buf text = {0};
+    help_write(&text, NULL);
+    for (const char *c = buf_head(&text); c < buf_tail(&text); c++) {
         column = *c == '\n' ? 0 : column + 1;
         ck_assert_uint_le(column, 80);
     }
+    buf_deinit(&text);
 }
 END_TEST
 
