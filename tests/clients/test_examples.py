@@ -44,7 +44,7 @@ BARRED = {
     "./dev package": True,
     "./dev test": True,
     "./dev lint": True,
-    "torc-ring -s 10.0.0.1:7001 import redis://old": True,
+    "torc-ring import redis://old": True,
     "torc-node --config redis.conf": True,
     "torc-node --flash-dir": True,
     "ninja -C build sim_cluster": True,
@@ -213,6 +213,8 @@ class Reader:
 
     def prepare(self, code):
         """Brings about what the example speaks of."""
+        if re.search(r"^torc-ring (?!-s )", code, re.MULTILINE):
+            code = "export TORC_SERVER=10.0.0.1:7001\n" + code
         if "10.0.0.8" in code:
             redis.Redis(port=self.redis_port).mset({"user:1": "a", "user:2": "b"})
         if "//10.0.0.8" in code:

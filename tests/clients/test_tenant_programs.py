@@ -44,7 +44,7 @@ def test_the_recipes_lose_no_session_and_no_job(new_cluster):
     for each in cluster.nodes:
         each.pin_overhead(MEMORY - FOR_KEYS)
     wait_until(lambda: all(each.ask("FUNCTION", "FLUSH") == b"OK" for each in cluster.nodes))
-    for line in re.findall(r"^torc-ring -s \S+ (.*)", RECIPES, re.MULTILINE):
+    for line in re.findall(r"^torc-ring (.*)", RECIPES, re.MULTILINE):
         well(cluster, *line.replace("gb", "mb").split(), "--yes")
     send(node, [("SET", f"unprotected:{i}", "v", "EX", 9000) for i in range(200)])
 

@@ -46,6 +46,8 @@ class Section:
     def translate(self, line):
         line, _, machine = line.partition("# on ")
         node = self.machines[machine] if machine else next(iter(self.machines.values()))
+        line = re.sub(r"^ *torc-ring (?!-s )", "TORC_SERVER=10.0.0.1:7001 torc-ring ", line)
+        line = line.replace(". newcluster/env", "export TORC_SERVER=10.0.1.1:7001")
         line = re.sub(r"(10\.0\.\d\.\d)( -p |:)7001",
                       lambda match: f"127.0.0.1{match[2]}{self.machines[match[1]].port}", line)
         for name, value in {"/var/lib/torc": node.state_dir, **self.names}.items():
