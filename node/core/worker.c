@@ -44,7 +44,7 @@ void worker_wake_due(struct worker *worker)
     worker->senders_due = worker->waiters_due = 0;
 }
 
-static void look_again(struct node *node, bool wakes_all)
+static void look_again(struct node *node, const struct worker *caller, bool wakes_all)
 {
     if (atomic_load(&node->stopping)) {
         return; /* nobody is to be served any more, and some workers may be gone */
@@ -52,7 +52,8 @@ static void look_again(struct node *node, bool wakes_all)
     for (unsigned i = 0; i < node->worker_count; i++) {
         /* A worker sets `holds_requests` before it reads `view_came`, so no wake-up is lost. */
         atomic_store(&node->workers[i]->view_came, true);
-        if (wakes_all || atomic_load(&node->workers[i]->holds_requests)) {
+        if (node->workers[i] != caller &&
+            (wakes_all || atomic_load(&node->workers[i]->holds_requests))) {
             worker_wake(node->workers[i]);
         }
     }
@@ -60,12 +61,17 @@ static void look_again(struct node *node, bool wakes_all)
 
 void workers_look_again(struct node *node)
 {
-    look_again(node, true);
+    look_again(node, NULL, true);
+}
+
+void workers_look_again_from(const struct worker *caller)
+{
+    look_again(caller->node, caller, true);
 }
 
 void workers_retry_held(struct node *node)
 {
-    look_again(node, false);
+    look_again(node, NULL, false);
 }
 
 void worker_read_clock(struct worker *worker)

@@ -360,6 +360,8 @@ void worker_wake_due(struct worker *worker);
 /* Any thread. Makes all workers retry their held requests, for example because a view has come or a
  * slot is free again. */
 void workers_look_again(struct node *node);
+/* As workers_look_again, but does not wake the calling thread, which looks before it sleeps. */
+void workers_look_again_from(const struct worker *caller);
 /* As workers_look_again, but wakes only the workers that hold a request or a stream. */
 void workers_retry_held(struct node *node);
 
