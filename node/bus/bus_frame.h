@@ -104,7 +104,7 @@ int frame_join(struct parts **list, const struct frame *part, struct frame *out)
  * `more`. Reserving it at once saves copying a large message as it grows. */
 size_t frame_room_wanted(struct bytes input, size_t more);
 /* As transport_room_in, for that many bytes. But a large frame is read only to its end, into a
- * buffer of its own size. */
+ * buffer of its own size, which a response or a stored value can keep. */
 bool frame_room_in(struct buf *in, size_t more, struct io_call *call) TORC_MUST_USE;
 
 /* The payload of a response if it is a single bulk reply; borrowed. Otherwise data is NULL. */

@@ -10,6 +10,7 @@
 #define HELD_STORES 2 /* a node has so many */
 
 struct eviction;
+struct offer;
 struct store;
 
 struct store_thread {
@@ -25,6 +26,7 @@ struct store_thread {
         uint32_t count;
         int64_t share;
     } ticks;
+    struct offer *offer; /* a buffer that a large string may adopt; usually NULL */
 };
 
 /* The calling thread's. In a file of its own, so that the simulator can replace it. */

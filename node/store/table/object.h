@@ -9,6 +9,12 @@
  * container that has outgrown its object is a structure outside it; the value is then a pointer to
  * that. `kind` says whether an object expires. The time is stored next to the object's entry in the
  * table: see segment.h.
+ *
+ * A large string may *adopt* the buffer in which it was received, so that it is not copied. Such an
+ * object has the widest lengths with a short key, which no other object has:
+ *
+ *      kind   clock   lengths   key, padded   struct adoption   the message's head   value
+ *      |<----------------- OBJECT_ADOPTION_ROOM ------------>|
  */
 #ifndef TORC_NODE_STORE_TABLE_OBJECT_H
 #define TORC_NODE_STORE_TABLE_OBJECT_H
@@ -22,6 +28,7 @@
 #include <string.h>
 
 #define OBJECT_SIZE_MAX UINT32_MAX /* of a key or a value: limit of a length field */
+#define OBJECT_ADOPTION_ROOM 276u
 
 /* The sum of an object's type and its encoding is its *form*, which takes five bits:
  *
@@ -187,6 +194,13 @@ int64_t object_stored_integer(const struct object *object);    /* ENCODING_INTEG
 
 /* NULL if there is no memory. The object has no stamp yet, and does not expire. */
 struct object *object_create(const struct object_draft *draft);
+/* Makes an object of a heap block that contains the draft's value, and whose first
+ * OBJECT_ADOPTION_ROOM bytes are unused. The draft is a text with a key of at most 255 bytes. The
+ * object is *shared*: the rest of the block stays unchanged and allocated until object_unshare. */
+struct object *object_adopt(void *block, const struct object_draft *draft);
+/* Frees the block if the object was released meanwhile. Needs no lock. */
+void object_unshare(struct object *object);
+bool object_is_shared(const struct object *object);
 /* Copies an object that has no structure outside and does not expire. NULL if there is no
  * memory. */
 struct object *object_clone(const struct object *object);
@@ -205,7 +219,7 @@ bool object_free_some(struct object *object, struct freeing *freeing);
  * does not fit, if it would waste too much, or if one of them is not a string. */
 bool object_overwrite(struct object *object, const struct object_draft *draft);
 /* Resizes a text value in place; new bytes are zero. False, and nothing changed, if the lengths or
- * the allocation have no room for it. */
+ * the allocation have no room for it, or if the object is shared. */
 bool object_resize(struct object *object, size_t size);
 void object_set_string_encoding(struct object *object, enum object_encoding encoding);
 /* Makes the value smaller in place, however much space that wastes. */
