@@ -1,7 +1,8 @@
 /*
  * The store's allocator. It is separate for two reasons: slabs can replace it, and a test can
  * replace it by one that fails. Such a test defines these four functions itself, so that the linker
- * leaves out those of the library. Any thread.
+ * leaves out those of the library. Its large blocks must be malloc's, because they pass between the
+ * store and receive buffers. Any thread.
  */
 #ifndef TORC_NODE_STORE_ALLOCATE_H
 #define TORC_NODE_STORE_ALLOCATE_H

@@ -21,13 +21,19 @@ struct freeing {
     size_t bytes;  /* bytes freed so far */
 };
 
-/* NULL is allowed. */
-static inline void freeing_release(struct freeing *freeing, void *block)
+/* For a block that the caller is about to free. */
+static inline void freeing_count(struct freeing *freeing, const void *block)
 {
     size_t size = store_allocated_size(block);
     size_t cost = 1 + size / FREEING_PAGE_SIZE;
     freeing->bytes += size;
     freeing->budget -= cost < freeing->budget ? cost : freeing->budget;
+}
+
+/* NULL is allowed. */
+static inline void freeing_release(struct freeing *freeing, void *block)
+{
+    freeing_count(freeing, block);
     store_release(block);
 }
 
