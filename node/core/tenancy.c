@@ -9,7 +9,7 @@
 #include "node/store/keys/databases.h"
 #include "node/store/keys/journal.h"
 #include "node/store/keys/on_flash.h"
-#include "node/store/table/table.h"
+#include "node/store/keys/places.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -212,9 +212,7 @@ charge_for(const struct tenancy *tenancy, const struct keyspace *keys, uint64_t 
     const unsigned census_slot = LOAD(tenancy->census_slot);
     bool is_behind = slot < census_slot;
     if (slot == census_slot) {
-        const uint64_t place =
-            (uint64_t)keyspace_number(keys) << DATABASE_SHIFT | table_cursor(hash);
-        is_behind = place < LOAD(tenancy->census_cursor);
+        is_behind = place_of(keyspace_number(keys), hash) < LOAD(tenancy->census_cursor);
     }
     return (struct tenant_charge){.bytes = bytes, .behind = is_behind ? bytes : 0};
 }
