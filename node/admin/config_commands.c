@@ -144,6 +144,26 @@ static int check_level(const struct node *node, struct bytes name, struct buf *r
     return TORC_EINVAL;
 }
 
+/* TORC_EINVAL if the pair selects an eviction policy that older nodes would ignore. */
+static int check_policy(const struct node *node, struct bytes name, struct bytes value,
+                        struct buf *reason)
+{
+    const struct config_choice *choices = NULL;
+    const struct config_option *option = config_option_of_redis(name, &choices);
+    if (option == NULL || option->choices != config_eviction_choices ||
+        level_has(node_feature_level(node), FEATURE_HIT_DENSITY) || settings_are_unknown(node)) {
+        return TORC_OK;
+    }
+    struct config_value policy;
+    const int status = config_option_parse(option, choices, value, &policy, reason);
+    if (status == TORC_OK && policy.number == EVICTION_HIT_DENSITY) {
+        buf_append_text(reason,
+                        "hit-density can be set once all nodes of the cluster run this release");
+        return TORC_EINVAL;
+    }
+    return status;
+}
+
 static void refuse_pair(struct call *call, struct bytes name, const struct buf *reason)
 {
     reply_error(call->reply, "ERR CONFIG SET failed (possibly related to argument '%.*s') - %.*s",
@@ -162,6 +182,9 @@ static bool check_pair(struct call *call, size_t index, struct bytes value,
                      : config_check(name, value, &reason);
     if (status == TORC_OK) {
         status = check_level(worker_node(call->worker), name, &reason);
+    }
+    if (status == TORC_OK) {
+        status = check_policy(worker_node(call->worker), name, value, &reason);
     }
     if (status == TORC_OK) {
         status = make_room(worker_node(call->worker), name, value, &reason);

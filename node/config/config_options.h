@@ -56,7 +56,7 @@ struct config_choice {
     int value;        /* if several names have one value, the first is shown */
 };
 
-#define CONFIG_OWN_POLICIES 6
+#define CONFIG_OWN_POLICIES 7
 /* Names of eviction policies: first the CONFIG_OWN_POLICIES names of Torc, then Redis's, one for
  * each policy. */
 extern const struct config_choice config_eviction_choices[];

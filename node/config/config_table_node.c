@@ -19,6 +19,7 @@ static const struct config_choice pipeline_order_choices[] = {
 const struct config_choice config_eviction_choices[] = {
     {"none", EVICTION_NONE},
     {"s3fifo", EVICTION_S3FIFO},
+    {"hit-density", EVICTION_HIT_DENSITY},
     {"lru", EVICTION_LRU},
     {"lfu", EVICTION_LFU},
     {"ttl", EVICTION_TTL},
@@ -26,6 +27,7 @@ const struct config_choice config_eviction_choices[] = {
     /* the first CONFIG_OWN_POLICIES end here; Redis's names follow, one for each policy */
     {"noeviction", EVICTION_NONE},
     {"allkeys-s3fifo", EVICTION_S3FIFO},
+    {"allkeys-hit-density", EVICTION_HIT_DENSITY},
     {"allkeys-lru", EVICTION_LRU},
     {"allkeys-lfu", EVICTION_LFU},
     {"allkeys-random", EVICTION_RANDOM},
@@ -95,8 +97,8 @@ static const struct config_option options[] = {
      .changeable = true,
      .shared = true,
      .initial = "s3fifo",
-     .help = "what to evict at the limit: none, s3fifo, lru, lfu, ttl or random, or one of Redis's "
-             "names such as volatile-lru (default s3fifo)"},
+     .help = "what to evict at the limit: none, s3fifo, hit-density, lru, lfu, ttl or random, or "
+             "one of Redis's names such as volatile-lru (default s3fifo)"},
     {.name = "compress",
      .argument = "MODE",
      .group = CONFIG_GROUP_RESOURCE,

@@ -72,7 +72,7 @@ void object_help_command(struct call *call)
         "ENCODING <key>",
         "    How the value of the key is held in memory.",
         "FREQ <key>",
-        "    How often the key is used; 5 for a new key. With an S3-FIFO or LFU policy.",
+        "    How often the key is used; 5 for a new key. With S3-FIFO, hit-density or LFU.",
         "IDLETIME <key>",
         "    Seconds since the key was last used. With any other policy.",
         "REFCOUNT <key>",

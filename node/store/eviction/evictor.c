@@ -2,21 +2,27 @@
 
 #include "node/store/keys/databases.h"
 #include "node/store/keys/keyspace.h"
+#include "node/store/keys/on_flash.h"
 #include "node/store/keys/stamps.h"
 
 /* Of S3-FIFO: how many keys of the queue that gives way are compared at least, and how many are
  * looked at most to find them. More of either changes no miss ratio of our traces by 1 %. */
 #define SEEN_MIN 2u
 #define LOOKED_MAX 32u
+/* Of hit-density: the best victims are large and so few, and a small sample seldom has one. The
+ * sample grows with the last victim's size, so that it costs little beside writing those bytes. */
+#define DENSITY_SAMPLE_MIN 16u
+#define DENSITY_SAMPLE_MAX 256u
+#define DENSITY_BYTES_PER_KEY 512u
 /* Slots with keys; where few of them may go, what was found is good enough. */
 #define PASSED_MAX 256u
 #define SPARED_MAX 256u /* spared keys that a round looks at in one keyspace */
 /* So many spared keys count as one that was looked at. If nine keys in ten are spared, a choice
  * then compares four new candidates. If nearly all are, it still ends after 64 keys. */
 #define SPARED_PER_LOOK 8u
-#define SMALL_WINDOW_MAX 1024 /* keys over which the small queue's share is counted */
-#define KEY_WEIGHT_MAX 16     /* one key counts for at most 1/16 of that window */
-#define TABLE_BYTES 16        /* about what a key takes beside its object */
+#define SMALL_WINDOW_MAX 1024      /* keys over which the small queue's share is counted */
+#define KEY_WEIGHT_MAX 16          /* one key counts for at most 1/16 of that window */
+#define TABLE_BYTES 16             /* about what a key takes beside its object */
 #define SHARE_ONE ((int64_t)1 << 32)
 
 void evictor_init(struct evictor *evictor, uint64_t seed)
@@ -60,6 +66,17 @@ bool evictor_has_candidates(const struct evictor *evictor)
     return evictor->best_count[0] + evictor->best_count[1] > 0;
 }
 
+/* How many keys to look at before the next choice. */
+static unsigned sample_size(const struct evictor *evictor)
+{
+    if (evictor->policy == EVICTION_HIT_DENSITY) {
+        const unsigned size = DENSITY_SAMPLE_MIN + evictor->chosen.size / DENSITY_BYTES_PER_KEY;
+        return size < DENSITY_SAMPLE_MAX ? size : DENSITY_SAMPLE_MAX;
+    }
+    return evictor->policy == EVICTION_S3FIFO && evictor->seen < SEEN_MIN ? LOOKED_MAX
+                                                                          : EVICTOR_LOOK;
+}
+
 bool evictor_must_look(const struct evictor *evictor)
 {
     if (!evictor_has_candidates(evictor)) {
@@ -69,8 +86,7 @@ bool evictor_must_look(const struct evictor *evictor)
         return false;
     }
     const unsigned looked = evictor->looked + evictor->passed_over / SPARED_PER_LOOK;
-    return looked < EVICTOR_LOOK ||
-           (evictor->policy == EVICTION_S3FIFO && evictor->seen < SEEN_MIN && looked < LOOKED_MAX);
+    return looked < sample_size(evictor);
 }
 
 void evictor_jump(struct evictor *evictor, unsigned slot)
@@ -93,6 +109,15 @@ void evictor_skip(struct evictor *evictor)
     evictor->passed++;
 }
 
+/* The inverse of the hit density: the bytes and the time that one hit of this key costs. */
+static uint64_t cost_of_hit(const struct evictor_candidate *candidate,
+                            const struct eviction *eviction)
+{
+    const uint64_t bytes = (uint64_t)candidate->size + TABLE_BYTES;
+    return bytes * (stamp_age_ticks(eviction, candidate->stamp) + 1) /
+           (stamp_density_hits(candidate->stamp) + 1);
+}
+
 /* Larger is to be evicted sooner. An object that was never accessed (it came with a refill) is
  * looked at closer first. */
 static uint64_t urgency(enum eviction_policy policy, const struct evictor_candidate *candidate,
@@ -110,7 +135,8 @@ static uint64_t urgency(enum eviction_policy policy, const struct evictor_candid
     switch (eviction_kind(eviction)) {
     case STAMP_SECONDS:
     case STAMP_FINE: return stamp_age_ms(eviction, candidate->stamp, now_ms);
-    case STAMP_QUEUES: return (eviction_clock(eviction) - candidate->stamp) & STAMP_TIME;
+    case STAMP_QUEUES: return stamp_age_ticks(eviction, candidate->stamp);
+    case STAMP_DENSITY: return cost_of_hit(candidate, eviction);
     case STAMP_FREQUENCY: return UINT8_MAX - stamp_frequency(candidate->stamp, now_ms);
     }
     return 0;
@@ -136,7 +162,8 @@ static unsigned queue_of(const struct evictor *evictor, const struct evictor_can
     return evictor->policy == EVICTION_S3FIFO && (candidate->stamp & STAMP_MAIN) != 0;
 }
 
-/* All keys age alike, so the candidates stay in order. */
+/* All keys age alike, so the candidates stay in order. Where sizes count they only nearly do, but
+ * sorting them again gains no hits. */
 static void keep(const struct look *look, const struct evictor_candidate *candidate)
 {
     const unsigned queue = queue_of(look->evictor, candidate);
@@ -227,6 +254,20 @@ static uint32_t size_of(const struct object *object)
     return size < UINT32_MAX ? (uint32_t)size : UINT32_MAX;
 }
 
+/* Completes a candidate for hit-density. */
+static void prepare_density(const struct look *look, const struct object *object,
+                            struct evictor_candidate *candidate)
+{
+    /* A value on flash takes room in the file, and counts for its tenant's limit. */
+    candidate->size += (uint32_t)object_absent_size(object);
+    /* After a restart or a failover most keys have no stamp. If evictor_claim had to give them one,
+     * each of them would cost a whole sample before the first key could go. */
+    if (candidate->stamp == 0 && !look->evictor->keeps_keys) {
+        candidate->stamp = stamp_of_unknown_density(look->eviction);
+        object_set_stamp((struct object *)(uintptr_t)object, candidate->stamp);
+    }
+}
+
 static void look_at_object(void *context, const struct object *object)
 {
     struct look *look = context;
@@ -250,6 +291,9 @@ static void look_at_object(void *context, const struct object *object)
         .slot = look->keys->slot,
         .database = (uint16_t)look->database,
     };
+    if (evictor->policy == EVICTION_HIT_DENSITY) {
+        prepare_density(look, object, &candidate);
+    }
     if (consider(look, &candidate)) {
         candidate.hash = key_hash(object_key(object));
         keep(look, &candidate);
@@ -347,6 +391,8 @@ uint32_t evictor_judge(struct evictor *evictor, struct eviction *eviction)
         if (!evictor->keeps_keys) {
             eviction_remember(eviction, stamp, evictor->chosen.hash);
         }
+    } else if (evictor->policy == EVICTION_HIT_DENSITY) {
+        eviction_advance(eviction, evictor->chosen.hash);
     }
     evictor->evicted++;
     return 0;

@@ -90,31 +90,41 @@ static unsigned frequency_in_queues(uint32_t stamp)
     return FREQUENCY_NEW + stamp_hits(stamp) + ((stamp & STAMP_MAIN) != 0 ? HITS_PROMOTING : 0);
 }
 
-/* The key stays at its place in its queue. */
-static uint32_t with_frequency_in_queues(uint32_t stamp, unsigned frequency)
+static uint32_t hits_of_frequency(unsigned frequency, uint32_t hits_max)
 {
     const unsigned hits = frequency > FREQUENCY_NEW ? frequency - FREQUENCY_NEW : 0;
-    return stamp_of(stamp & STAMP_MAIN, hits < STAMP_HITS_MAX ? hits : STAMP_HITS_MAX,
-                    stamp & STAMP_TIME);
+    return hits < hits_max ? hits : hits_max;
 }
 
 bool keyspace_frequency(struct keyspace *keys, const struct object *object, unsigned *frequency)
 {
-    const enum stamp_kind kind = eviction_kind(eviction_of(keys));
     const uint32_t stamp = object_stamp(object);
-    *frequency =
-        kind == STAMP_QUEUES ? frequency_in_queues(stamp) : stamp_frequency(stamp, now_ms(keys));
-    return !tells_time(kind);
+    switch (eviction_kind(eviction_of(keys))) {
+    case STAMP_SECONDS:
+    case STAMP_FINE: return false;
+    case STAMP_QUEUES: *frequency = frequency_in_queues(stamp); break;
+    case STAMP_FREQUENCY: *frequency = stamp_frequency(stamp, now_ms(keys)); break;
+    case STAMP_DENSITY: *frequency = FREQUENCY_NEW + stamp_density_hits(stamp); break;
+    }
+    return true;
 }
 
 void keyspace_set_frequency(struct keyspace *keys, struct object *object, unsigned frequency)
 {
-    const enum stamp_kind kind = eviction_kind(eviction_of(keys));
-    if (kind == STAMP_FREQUENCY) {
-        object_set_stamp(object, stamp_of_frequency(frequency, now_ms(keys)));
-    } else if (kind == STAMP_QUEUES) {
-        object_set_stamp(object, with_frequency_in_queues(object_stamp(object), frequency));
+    uint32_t stamp = object_stamp(object);
+    const uint32_t time = stamp & STAMP_TIME;
+    switch (eviction_kind(eviction_of(keys))) {
+    case STAMP_SECONDS:
+    case STAMP_FINE: return;
+    case STAMP_QUEUES: /* the key stays at its place in its queue */
+        stamp = stamp_of(stamp & STAMP_MAIN, hits_of_frequency(frequency, STAMP_HITS_MAX), time);
+        break;
+    case STAMP_FREQUENCY: stamp = stamp_of_frequency(frequency, now_ms(keys)); break;
+    case STAMP_DENSITY:
+        stamp = stamp_of(0, hits_of_frequency(frequency, DENSITY_HITS_MAX), time);
+        break;
     }
+    object_set_stamp(object, stamp);
 }
 
 bool keyspace_is_hot(struct keyspace *keys, const struct object *object)
@@ -123,6 +133,10 @@ bool keyspace_is_hot(struct keyspace *keys, const struct object *object)
     switch (eviction_kind(eviction_of(keys))) {
     case STAMP_QUEUES: return stamp_hits(stamp) >= HITS_PROMOTING;
     case STAMP_FREQUENCY: return stamp_frequency(stamp, now_ms(keys)) > FREQUENCY_NEW + 1;
+    case STAMP_DENSITY: /* its hits never decay */
+        return stamp_density_hits(stamp) >= HITS_PROMOTING &&
+               stamp_age_ticks(eviction_of(keys), stamp) <=
+                   eviction_recent_ticks(eviction_of(keys));
     case STAMP_SECONDS:
     case STAMP_FINE: break;
     }

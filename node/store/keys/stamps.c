@@ -49,7 +49,7 @@ enum stamp_kind stamp_kind_of(enum eviction_policy policy)
     enum stamp_kind kind = STAMP_SECONDS;
     switch (policy) {
     case EVICTION_S3FIFO: kind = STAMP_QUEUES; break;
-    case EVICTION_HIT_DENSITY:
+    case EVICTION_HIT_DENSITY: kind = STAMP_DENSITY; break;
     case EVICTION_LRU:
     case EVICTION_VOLATILE_LRU: kind = STAMP_FINE; break;
     case EVICTION_LFU:
@@ -161,6 +161,43 @@ static uint32_t touch_queues(struct eviction *eviction, uint32_t stamp, const st
     return stamp_after_hit(eviction, stamp);
 }
 
+void eviction_advance(struct eviction *eviction, uint64_t hash)
+{
+    const uint32_t mask = atomic_load_explicit(&eviction->clock_mask, memory_order_relaxed);
+    if ((hash & mask) == 0) {
+        tick(eviction, mask + 1, 0);
+    }
+}
+
+uint32_t eviction_recent_ticks(const struct eviction *eviction)
+{
+    const uint32_t keys = atomic_load_explicit(&eviction->key_count, memory_order_relaxed);
+    /* The keys are not counted before the first eviction. */
+    return (keys == 0 || keys > CLOCK_TICKS ? CLOCK_TICKS : keys) / 4;
+}
+
+uint32_t stamp_of_unknown_density(const struct eviction *eviction)
+{
+    const uint32_t time = (eviction_clock(eviction) - eviction_recent_ticks(eviction)) & STAMP_TIME;
+    return stamp_of(0, 0, time == 0 ? 1 : time);
+}
+
+static uint32_t admit_density(struct eviction *eviction, uint64_t hash)
+{
+    eviction_advance(eviction, hash);
+    return stamp_of(0, 0, eviction_clock(eviction));
+}
+
+static __attribute__((noinline)) uint32_t touch_density(struct eviction *eviction, uint32_t stamp,
+                                                        const struct object *object)
+{
+    if (TORC_UNLIKELY(stamp == 0)) {
+        return admit_density(eviction, key_hash(object_key(object)));
+    }
+    const uint32_t hits = stamp_density_hits(stamp);
+    return stamp_of(0, hits < DENSITY_HITS_MAX ? hits + 1 : hits, eviction_clock(eviction));
+}
+
 /* Uniform below the bound. */
 static uint32_t draw_noise(uint32_t bound)
 {
@@ -197,19 +234,28 @@ static __attribute__((noinline)) uint32_t touch_frequency(uint32_t stamp, uint64
 uint32_t eviction_touch(struct eviction *eviction, uint32_t stamp, const struct object *object,
                         uint64_t now_ms)
 {
-    switch (eviction_kind(eviction)) {
-    case STAMP_SECONDS:
-    case STAMP_FINE: break;
-    case STAMP_QUEUES: return touch_queues(eviction, stamp, object);
-    case STAMP_FREQUENCY: return touch_frequency(stamp, now_ms);
+    /* No switch, so that the usual kinds are tested first. */
+    const enum stamp_kind kind = eviction_kind(eviction);
+    if (TORC_LIKELY(kind == STAMP_QUEUES)) {
+        return touch_queues(eviction, stamp, object);
     }
-    return stamp_of_time(eviction, now_ms);
+    if (kind == STAMP_SECONDS || kind == STAMP_FINE) {
+        return stamp_of_time(eviction, now_ms);
+    }
+    return kind == STAMP_FREQUENCY ? touch_frequency(stamp, now_ms)
+                                   : touch_density(eviction, stamp, object);
 }
 
 uint32_t eviction_admit(struct eviction *eviction, uint64_t hash, uint64_t now_ms)
 {
-    return eviction_kind(eviction) == STAMP_QUEUES ? admit(eviction, hash)
-                                                   : eviction_touch(eviction, 0, NULL, now_ms);
+    switch (eviction_kind(eviction)) {
+    case STAMP_SECONDS:
+    case STAMP_FINE: break;
+    case STAMP_QUEUES: return admit(eviction, hash);
+    case STAMP_FREQUENCY: return stamp_of_frequency(FREQUENCY_NEW, now_ms);
+    case STAMP_DENSITY: return admit_density(eviction, hash);
+    }
+    return stamp_of_time(eviction, now_ms);
 }
 
 uint32_t stamp_of_time(const struct eviction *eviction, uint64_t then_ms)

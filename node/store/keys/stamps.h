@@ -6,6 +6,7 @@
  *
  *      policy            stamp
  *      s3fifo            main: 1 bit, hits: 2, time: 21, of the queues' clock
+ *      hit-density       hits: 3, time of the last access: 21, of the same clock
  *      lru               time of the last access: 24, in 64 ms (wraps after 12 days)
  *      lfu               minute of the last decay: 16, logarithm of the hits: 8, as in Redis
  *      any other, none   time of the last access: 24, in seconds (194 days)
@@ -16,6 +17,13 @@
  * queue does not have a fixed tenth of the bytes. Its share grows when a key comes back that was
  * evicted from it, and shrinks when a key comes back that was evicted from the main queue, as in
  * ARC (Megiddo and Modha, FAST 2003).
+ *
+ * hit-density is hyperbolic caching (Blankstein, Sen, Freedman, USENIX ATC 2017), with the time
+ * since a key's last access in place of the time since its creation. A key is worth
+ *
+ *      (hits + 1) / ((idle ticks + 1) * bytes)
+ *
+ * Its hits lie where S3-FIFO has the queue and the hits, so each policy can use the other's stamps.
  */
 #ifndef TORC_NODE_STORE_KEYS_STAMPS_H
 #define TORC_NODE_STORE_KEYS_STAMPS_H
@@ -33,11 +41,12 @@
 #define STAMP_HITS_MAX 3u
 #define STAMP_TIME 0x1fffffu /* of the queues' clock; never 0 */
 #define HITS_PROMOTING 2u    /* hits that move an object from the small queue to the main queue */
-#define FREQUENCY_NEW 5u     /* the count of a new key, as in Redis */
+#define DENSITY_HITS_MAX 7u
+#define FREQUENCY_NEW 5u /* the count of a new key, as in Redis */
 /* So that RESTORE can date an access back to before the machine has started. */
 #define STAMP_START_MS UINT64_C(1200000000000)
 
-enum stamp_kind { STAMP_SECONDS, STAMP_FINE, STAMP_QUEUES, STAMP_FREQUENCY };
+enum stamp_kind { STAMP_SECONDS, STAMP_FINE, STAMP_QUEUES, STAMP_FREQUENCY, STAMP_DENSITY };
 
 struct eviction {
     _Atomic int kind;             /* enum stamp_kind */
@@ -69,6 +78,11 @@ static inline uint32_t stamp_hits(uint32_t stamp)
     return stamp >> STAMP_HITS_SHIFT & STAMP_HITS_MAX;
 }
 
+static inline uint32_t stamp_density_hits(uint32_t stamp)
+{
+    return stamp >> STAMP_HITS_SHIFT;
+}
+
 static inline uint32_t stamp_of(uint32_t main, uint32_t hits, uint32_t time)
 {
     return main | hits << STAMP_HITS_SHIFT | time;
@@ -87,6 +101,12 @@ static inline uint32_t eviction_clock(const struct eviction *eviction)
 static inline uint64_t eviction_now_ms(const struct eviction *eviction)
 {
     return atomic_load_explicit(&eviction->now_ms, memory_order_relaxed);
+}
+
+/* For a stamp of STAMP_QUEUES or STAMP_DENSITY. */
+static inline uint32_t stamp_age_ticks(const struct eviction *eviction, uint32_t stamp)
+{
+    return (eviction_clock(eviction) - stamp) & STAMP_TIME;
 }
 
 /* eviction_touch with STAMP_QUEUES, for a key that is not new. */
@@ -109,11 +129,19 @@ void eviction_fit_clock(struct eviction *eviction, size_t key_count);
 /* Adapts clock, steps and ghosts to the number of keys that may be evicted. */
 void eviction_resize(struct eviction *eviction, size_t key_count);
 /* Returns the new stamp of an object that is accessed now; `stamp` is its present one. The object
- * is read only if that is 0, and the stamps are STAMP_QUEUES. */
+ * is read only if that is 0, and the stamps are STAMP_QUEUES or STAMP_DENSITY. */
 uint32_t eviction_touch(struct eviction *eviction, uint32_t stamp, const struct object *object,
                         uint64_t now_ms);
 /* The first stamp of a key with that hash, for a caller that has no object. */
 uint32_t eviction_admit(struct eviction *eviction, uint64_t hash, uint64_t now_ms);
+/* Advances the clock of STAMP_DENSITY for a key that is created, evicted or moved to flash. New
+ * keys alone would not do: values also grow, and return from flash. */
+void eviction_advance(struct eviction *eviction, uint64_t hash);
+/* The ticks for which an access counts as recent: a quarter of the keys come or go meanwhile. */
+uint32_t eviction_recent_ticks(const struct eviction *eviction);
+/* The stamp of STAMP_DENSITY for a key whose accesses this node has not seen, because the key came
+ * from a file or another node. It is that of an average key without hits. */
+uint32_t stamp_of_unknown_density(const struct eviction *eviction);
 /* The time since the last access, from a stamp of STAMP_SECONDS or STAMP_FINE. */
 uint64_t stamp_age_ms(const struct eviction *eviction, uint32_t stamp, uint64_t now_ms);
 /* The stamp of an object that was last accessed then. */
