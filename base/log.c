@@ -309,6 +309,15 @@ void log_event(const struct log *log, struct log_event event, const char *format
     va_end(arguments);
 }
 
+void log_rare_event(const struct log *log, enum log_event_kind kind, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    add_formatted(log, (struct log_event){.kind = kind, .level = LOG_INFO}, true, format,
+                  arguments);
+    va_end(arguments);
+}
+
 void log_quote(const struct log *log, enum log_level level, const char *source, const char *text,
                size_t size)
 {

@@ -74,6 +74,7 @@ enum log_event_kind {
     LOG_EVENT_DATA,    /* keys are lost, or the disk fails */
     LOG_EVENT_MEMORY,  /* this node refuses commands */
     LOG_EVENT_BACKUP,
+    LOG_EVENT_FLUSH, /* a user empties a database, or deletes keys by a pattern */
     LOG_EVENT_KINDS
 };
 
@@ -91,6 +92,10 @@ void log_event(const struct log *log, struct log_event event, const char *format
 /* The same for what only this node knows. */
 #define log_own_event(log, kind, level, ...)                                                       \
     log_event((log), (struct log_event){(kind), (level), 0, 0}, __VA_ARGS__)
+/* The same at the level info, for what a client can do again and again. Each event is kept, but the
+ * lines are limited like those of log_rare. */
+void log_rare_event(const struct log *log, enum log_event_kind kind, const char *format, ...)
+    TORC_PRINTF(3, 4);
 
 /* Writes an error line. Async-signal-safe. */
 void log_from_handler(const struct log *log, const char *text);

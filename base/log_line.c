@@ -5,8 +5,8 @@
 #define DAY_S 86400
 
 const char *const log_level_names[LOG_LEVEL_COUNT] = {"debug", "info", "warning", "error"};
-const char *const log_event_names[LOG_EVENT_KINDS] = {"",        "node", "lease",  "ring",
-                                                      "setting", "data", "memory", "backup"};
+const char *const log_event_names[LOG_EVENT_KINDS] = {"",     "node",   "lease",  "ring", "setting",
+                                                      "data", "memory", "backup", "flush"};
 
 void log_line_add(struct log_line *line, const char *text)
 {

@@ -11,13 +11,24 @@
 
 #define REQUEST_BYTES_KEPT 1024 /* buffer capacity that a recipient keeps between requests */
 
+static bool is_in_scope(const struct view_node *member, enum broadcast_scope scope)
+{
+    switch (scope) {
+    case TO_ALL_UP:
+    case TO_OTHERS_UP: return member->status == NODE_UP;
+    case TO_OTHERS_ALIVE: return member->status != NODE_DOWN;
+    case TO_OTHERS: return true;
+    }
+    return false;
+}
+
 bool recipients_next(struct recipients *recipients)
 {
     const struct view *view = recipients->view;
     const enum broadcast_scope scope = recipients->scope;
     while (view != NULL && recipients->next < view->node_count) {
         const struct view_node *member = &view->nodes[recipients->next++];
-        if (scope == TO_OTHERS_ALIVE ? member->status == NODE_DOWN : member->status != NODE_UP) {
+        if (!is_in_scope(member, scope)) {
             continue;
         }
         const bool is_self = node_id_equal(&member->id, &recipients->node->id);

@@ -30,6 +30,7 @@ enum broadcast_scope {
     TO_ALL_UP,       /* the nodes that serve slots, this one too */
     TO_OTHERS_UP,    /* the nodes that serve slots, without this one */
     TO_OTHERS_ALIVE, /* also nodes that are syncing: they have clients too */
+    TO_OTHERS,       /* also nodes that are down in the view */
 };
 
 /* Walks through the nodes of a scope, in the order of the view. Any thread. */

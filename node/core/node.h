@@ -100,6 +100,12 @@ struct late_slots {
     uint64_t set[SLOT_COUNT / 64];
 };
 
+/* What flash has suffered in the earlier runs of a node in this process: see step_down.h. */
+struct flash_past {
+    uint64_t failed_reads;
+    unsigned step_downs;
+};
+
 struct node {
     /* constant after start */
     struct config config; /* except its atomics */
@@ -138,6 +144,7 @@ struct node {
     void (*feed_monitors)(struct node *node, const struct buf *lines);
     uint64_t started_ms; /* wall clock */
     uint64_t started_monotonic_ms;
+    struct flash_past flash_past;
 
     /* these have their own locks */
     struct event_queue event_queue;

@@ -161,6 +161,8 @@ uint64_t flash_capacity(const struct node *node);
 const char *flash_failure(const struct node *node);
 /* Sets that, unless it is set. `reason` is static. */
 void flash_fail(struct node *node, const char *reason);
+/* Since the process began. */
+uint64_t flash_failed_reads(const struct node *node);
 /* Says whether the node stays after that, because it has the last copy of some slot. */
 void flash_set_stays(struct node *node, bool stays);
 /* True after a failure, unless the node stays. Its losses must then not reach the other copies. */

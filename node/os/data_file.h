@@ -20,6 +20,11 @@ int data_folder_list(const char *folder, void (*visit)(void *context, const char
 int data_folder_sync(const char *folder) TORC_MUST_USE;
 /* Free bytes of the folder's file system; UINT64_MAX if that is not known. */
 uint64_t data_folder_room(const char *folder);
+/* Makes the space of deleted data free now. btrfs otherwise does that at its next commit. It writes
+ * all that waits for the folder's file system, which may take long. */
+void data_folder_reclaim(const char *folder);
+/* True if the folder's files take RAM, as on tmpfs. */
+bool data_folder_is_in_memory(const char *folder);
 
 /* Creates a file for writing. It must not exist yet. */
 int data_file_create(const char *path, int *fd) TORC_MUST_USE;

@@ -37,7 +37,11 @@ struct credentials {
     struct ticket_keys ticket_keys;
     _Atomic uint64_t secret_loads; /* open connections check their secret when this grows */
     _Atomic uint64_t certificate_loads, failed_loads;
-    _Atomic int64_t expiry_s; /* of the certificate; seconds since 1970 */
+    _Atomic int64_t expiry_s;                           /* of the certificate; seconds since 1970 */
+    _Atomic int64_t authority_expiry_s;                 /* see tls_context_authority_expiry */
+    _Atomic bool secret_is_stale, certificate_is_stale; /* the last reload has failed */
+    _Atomic uint64_t datagram_ms; /* when the last good one came, or the port opened; monotonic */
+    _Atomic bool meets_other_secret; /* a datagram was refused for its secret since then */
     _Atomic uint64_t handshakes, handshakes_resumed, handshakes_failed, handshakes_pending;
     _Atomic uint64_t datagrams_plain, datagrams_refused, datagrams_replayed;
 

@@ -63,8 +63,15 @@ struct node_info {
     uint64_t rate_limit;           /* bytes a second of its migrations; 0 = none */
     uint64_t removal_stalled;      /* 1: some node has long waited to be drained */
     uint64_t threads, clients, clients_max;
-    uint64_t certificate_expiry_s; /* Unix time */
     uint64_t unindexed_keys;
+    uint64_t uptime_s;
+    uint64_t shares_address; /* 1: another node announces its address */
+
+    /* As in INFO security. */
+    uint64_t certificate_expiry_s, authority_expiry_s; /* Unix time */
+    uint64_t certificate_names_host, certificate_is_stale, secret_is_stale;
+    uint64_t accepts_plain; /* 1: it has a secret, and --secret-mode accept */
+    uint64_t udp_silent_ms, meets_other_secret;
 
     /* Counters, for SUMMARY_RATE. */
     uint64_t commands, peer_commands, waited_us, busy_us;
@@ -78,9 +85,10 @@ struct node_info {
     uint64_t waiting_slots, stuck_slots;
     char awaited_node[INFO_NAME_SIZE];
 
-    /* As in INFO flash; all unknown without flash. */
+    /* As in INFO flash; unknown without flash, unless the node has given it up. */
     uint64_t flash_size, flash_bytes, flash_free_bytes, flash_movable_bytes;
     uint64_t flash_failed, flash_failed_reads, flash_write_failed, flash_refill_rate;
+    uint64_t flash_step_downs, flash_in_memory;
 };
 
 static inline uint64_t info_or_zero(uint64_t number)

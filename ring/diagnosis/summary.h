@@ -20,7 +20,8 @@
 
 #include <stdbool.h>
 
-#define IMBALANCE_MAX 0.10 /* a larger excess over a fair share causes a warning */
+#define IMBALANCE_MAX 0.10    /* a larger excess over a fair share causes a warning */
+#define SUMMARY_TEXT_SIZE 272 /* has room for a host and a port */
 
 struct node_summary {
     uint32_t primaries;      /* slots that it leads now */
@@ -34,8 +35,16 @@ struct node_summary {
     uint64_t lag_bytes; /* its replication backlog at its primaries, or INFO_UNKNOWN */
 
     /* The caller may set these. */
-    bool is_heard;              /* it runs, although it has given no INFO */
-    uint32_t unconfirmed_slots; /* the caller waits for this node, to take them over */
+    bool is_heard;                   /* it runs, although it has given no INFO */
+    uint32_t unconfirmed_slots;      /* the caller waits for this node, to take them over */
+    char refusal[SUMMARY_TEXT_SIZE]; /* why it gives no INFO, if that is not silence */
+};
+
+/* A node that answers at an address of the operator's, but not as a member at its own address. */
+struct stray_node {
+    char address[SUMMARY_TEXT_SIZE]; /* "" = there is none */
+    int index;                       /* in view->nodes; -1 = it is no member */
+    struct node_info info;
 };
 
 /* The largest excess of any node over its fair share (due.h): 0.1 = 10 %; 0 if unknown. */
@@ -63,6 +72,7 @@ struct summary {
     struct change_progress progress; /* while changing */
     uint64_t asked_ms; /* set by the caller: the time span in which the clocks were read */
     const struct summary *earlier; /* likewise: of some seconds ago, for rates; borrowed, or NULL */
+    struct stray_node stray;       /* the first one */
     struct advice advice;
     struct info_tenant tenants[TENANTS_MAX]; /* each as the node that sees it largest has told it */
     size_t tenant_count;
@@ -90,6 +100,8 @@ void summary_deinit(struct summary *summary);
 
 /* Takes what node `index` says of itself, and of its replicas, out of its reply to INFO. */
 void summary_read_info(struct summary *summary, size_t index, struct bytes info);
+/* After that: takes the reply to INFO from an address that the operator has given. */
+void summary_read_seed(struct summary *summary, const char *address, struct bytes info);
 /* Notes that a recovery keeps so many slots waiting for the files of the node with this id, which
  * may be short. The view alone does not always show that. summary_read_info calls it. */
 void summary_note_awaited(struct summary *summary, struct bytes id, uint64_t slots);

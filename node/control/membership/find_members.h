@@ -23,6 +23,7 @@ struct member_search {
     uint64_t refresh_at_ms;  /* see find_members_refresh; 0 = at the next tick */
     uint64_t alone_since_ms; /* since when this node has had no lease; 0 = it has one */
     uint64_t alone_say_ms;
+    _Atomic uint64_t shared_until_ms; /* any thread: see find_members_shares_address */
 };
 
 /* TORC_ENOMEM, logged. */
@@ -32,6 +33,8 @@ void find_members_stop(struct member_search *search);
 bool find_members_refresh(struct member_search *search, uint64_t now_ms);
 /* True if this node has no lease, and has not heard any other node of the view. */
 bool find_members_is_alone(struct member_search *search);
+/* True if another running node has lately announced the address of this node. Any thread. */
+bool find_members_shares_address(const struct member_search *search);
 /* Asks the nodes of --join while this node misses members. */
 void find_members_tick(struct member_search *search, uint64_t now_ms);
 

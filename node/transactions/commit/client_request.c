@@ -47,7 +47,7 @@ void client_request_parse(struct coordinator *self)
         .database = request->database,
         .protocol = request->protocol,
         .direct = self->direct,
-        .flushes_all = &self->flushes_all,
+        .flushed = &self->flushed,
         .is_large = self->is_long,
         .caution = misses_have_events(self->worker->node) ? CAUTION_AWAITS_ALL : CAUTION_NONE,
         .clock = &self->clock};

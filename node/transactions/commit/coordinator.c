@@ -18,6 +18,7 @@
 #include "node/requests/execute/step_time.h"
 #include "node/requests/machine/abandon.h"
 #include "node/requests/machine/advance.h"
+#include "node/requests/machine/connection.h"
 #include "node/requests/machine/long_command.h"
 #include "node/requests/machine/request.h"
 #include "node/scripts/guesses.h"
@@ -232,6 +233,7 @@ static bool release_all(struct coordinator *self)
     ballot_deinit(&self->ballot);
     plan_restart(self->plan);
     self->scan_pages = 0;
+    self->flushed = (struct flushed){0};
     return release_home(self);
 }
 
@@ -272,8 +274,13 @@ static void end(struct coordinator *self, bool executed)
     assert(self->stage != STAGE_VOTES || self->decided);
     self->request = NULL;
     set_stage(self, STAGE_OVER);
-    if (executed && self->flushes_all) {
+    if (executed && self->flushed.databases == FLUSHED_ALL) {
         disk_want_snapshot(self->worker->node, &request->answer);
+    }
+    if (self->decided && self->flushed.databases != FLUSHED_NOTHING) {
+        const struct connection *client = request->connection;
+        flush_event_log_commit(self->worker->node, client == NULL ? NULL : &client->session,
+                               request_client_label(request), self->flushed);
     }
     request_returned(request, executed);
     /* Without lock queues, slots that still await the commit would refuse the next transaction. */
@@ -456,6 +463,7 @@ static void execute_again(struct coordinator *self)
     self->votes_last = true;
     plan_restart(self->plan);
     self->scan_pages = 0;
+    self->flushed = (struct flushed){0};
     begin_execution(self, true);
 }
 

@@ -96,13 +96,13 @@ struct coordinator {
     size_t reply_bytes;   /* total size of the step replies of this attempt */
     size_t checked_bytes; /* size of its values at the last check against --memory */
     bool plans_on_helper; /* a script or its values are too large for the worker */
-    bool flushes_all;     /* see struct plan_origin */
     bool has_lent;        /* the home slot may have borrowed an argument: see long_work.c */
     bool is_long;         /* helpers do the work in the slots too */
     bool gives_way;       /* could continue at once, but yields to the worker's other work */
     unsigned attempts;
     unsigned scan_pages; /* that this execution has asked for, since its last SCAN 0 */
     struct round_size round;
+    struct flushed flushed; /* see struct plan_origin */
     struct script_progress scripts;
     enum help help;
     void (*long_work)(struct task *task, struct worker *helper, bool stopping);

@@ -460,8 +460,10 @@ static enum plan_state take_reply_of_nodes(struct plan *plan)
     drop_steps(plan);
     if (command_flushes(command) && *buf_head(&reply) == '*') {
         plan->flushes = true;
-        if (command->handler == flushall_command && plan->origin.flushes_all != NULL) {
-            *plan->origin.flushes_all = true;
+        if (command->handler == flushall_command && plan->origin.flushed != NULL) {
+            plan->origin.flushed->databases = FLUSHED_ALL;
+        } else if (plan->origin.flushed != NULL) {
+            flushed_add(plan->origin.flushed, plan->database);
         }
         result =
             flush_add_steps(plan, plan->origin.worker->node->commands, command, buf_bytes(&reply));

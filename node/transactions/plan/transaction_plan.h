@@ -14,6 +14,7 @@
 #include "base/attributes.h"
 #include "base/buf.h"
 #include "base/bytes.h"
+#include "node/core/flush_event.h"
 #include "node/transactions/plan/step_batch.h"
 #include "ring/view/key_groups.h"
 
@@ -67,8 +68,8 @@ struct plan_origin {
     struct buf *messages;            /* collects what a script publishes: see plan_messages */
     struct call_tally *tally;        /* counts a script's calls; NULL outside of scripts */
     struct read_keys *reads;         /* collects the keys that are read; may be NULL */
-    struct session *direct; /* stands in for a client of the direct port; NULL for other clients */
-    bool *flushes_all;      /* is set if the transaction has a FLUSHALL; may be NULL */
+    struct session *direct;  /* stands in for a client of the direct port; NULL for other clients */
+    struct flushed *flushed; /* notes FLUSHALL and FLUSHDB; may be NULL */
     enum script_caution caution;
     bool is_large; /* the request is large, so workers run only the light rounds of scripts */
     bool is_full;  /* one of the transaction's nodes is out of memory: see full_node.h */
