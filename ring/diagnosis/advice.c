@@ -174,10 +174,11 @@ void advice_write_compress_command(struct buf *out, const struct view *view)
     buf_append_format(out, " -p %u CONFIG SET compress auto", node->client_port);
 }
 
-static void begin_command(struct buf *out, const struct view *view)
+void advice_begin_command(struct buf *out, const struct view_node *node)
 {
     buf_append_text(out, "torc-ring -s ");
-    text_append_shell_word(out, naming_address(node_to_ask(view)).text);
+    buf_append_text(out, node->tls_port == node->client_port ? "rediss://" : "");
+    text_append_shell_word(out, naming_address(node).text);
 }
 
 /* Leaves out a prefix that begins with another one. */
@@ -195,7 +196,7 @@ static void write_prefixes(struct buf *out, const char *option, const struct buf
 void advice_write_command(struct buf *out, const struct advised_group *group,
                           const struct view *view)
 {
-    begin_command(out, view);
+    advice_begin_command(out, node_to_ask(view));
     buf_append_text(out, " group add ");
     text_append_shell_word(out, group->name);
     buf_append_text(out, group->is_rest ? " --rest" : "");
@@ -208,7 +209,7 @@ void advice_write_tenant_command(struct buf *out, const struct advice *advice, c
     const unsigned copies = view_least_copies(view);
     const uint64_t limit_mb =
         advice->memory_for_keys / (copies > 0 ? copies : 1) / KEEP_SHARE >> 20;
-    begin_command(out, view);
+    advice_begin_command(out, node_to_ask(view));
     buf_append_format(out, " tenant set %s", name);
     write_prefixes(out, " --prefix", &advice->keep_prefixes);
     buf_append_format(out, " --evict never --limit %llumb",

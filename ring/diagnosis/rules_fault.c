@@ -30,8 +30,7 @@ static void write_drain_command(struct finding *finding, const struct view *view
     for (size_t i = 0; i < view->node_count && asked == index; i++) {
         asked = view->nodes[i].status == NODE_UP ? i : index;
     }
-    buf_append_text(&finding->command, "torc-ring -s ");
-    text_append_shell_word(&finding->command, naming_address(&view->nodes[asked]).text);
+    advice_begin_command(&finding->command, &view->nodes[asked]);
     buf_append_text(&finding->command, " drain ");
     text_append_shell_word(&finding->command, naming_address(&view->nodes[index]).text);
 }
@@ -292,8 +291,8 @@ static void is_in_other_zone(const struct summary *summary, size_t index, struct
         node->zone[0] == '\0' ? "no zone" : "the zone ", node->zone);
     const struct node_label address = naming_address(node);
     for (int adds = 0; adds < 2; adds++) {
-        buf_append_text(&finding->command, adds ? " && torc-ring -s " : "torc-ring -s ");
-        text_append_shell_word(&finding->command, address.text);
+        buf_append_text(&finding->command, adds ? " && " : "");
+        advice_begin_command(&finding->command, node);
         buf_append_text(&finding->command, adds ? " add " : " drain ");
         text_append_shell_word(&finding->command, address.text);
         buf_append_text(&finding->command, " --watch");

@@ -73,6 +73,16 @@ START_TEST(zones_that_the_view_lacks_count_and_are_named)
 }
 END_TEST
 
+START_TEST(a_command_asks_for_tls_if_the_node_has_no_plain_port)
+{
+    begin(3, 3);
+    view->nodes[0].tls_port = view->nodes[0].client_port;
+    answer(&summary, 0, "zone:a");
+    shown_expect(render(), "torc-ring -s rediss://n1:7001 drain n1:7001 --watch");
+    end();
+}
+END_TEST
+
 START_TEST(an_address_stays_one_word_of_a_command)
 {
     begin(3, 3);
@@ -241,6 +251,7 @@ int main(void)
 {
     TCase *tests = tcase_create("ring_findings");
     tcase_add_test(tests, zones_that_the_view_lacks_count_and_are_named);
+    tcase_add_test(tests, a_command_asks_for_tls_if_the_node_has_no_plain_port);
     tcase_add_test(tests, an_address_stays_one_word_of_a_command);
     tcase_add_test(tests, without_a_majority_that_comes_first_and_there_is_no_advice);
     tcase_add_test(tests, a_lost_node_is_blamed_although_an_empty_one_has_its_address);
