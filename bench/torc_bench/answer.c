@@ -1,8 +1,10 @@
 #include "bench/torc_bench/answer.h"
 
 #include "base/error.h"
+#include "base/min_max.h"
 #include "bench/torc_bench/issue.h"
 #include "bench/torc_bench/patience.h"
+#include "bench/torc_bench/reads.h"
 #include "bench/torc_bench/worker.h"
 
 #include <stdio.h>
@@ -21,6 +23,18 @@ static void want_map(struct worker *worker)
     }
 }
 
+void answer_look_elsewhere(struct connection *connection)
+{
+    struct client *client = connection->owner;
+    struct worker *worker = client->worker;
+    const struct address_list *seeds = &worker->run->seeds;
+    if (worker->run->options->mode == MODE_ANY && worker->phase != PHASE_CONNECT) {
+        client->seed = (client->seed + 1) % seeds->count;
+        connection->address = seeds->items[client->seed];
+    }
+    want_map(worker);
+}
+
 /* Follows MOVED and ASK. False when the reply is to be counted as an error. */
 static bool follow_redirect(struct connection *connection, const struct operation *operation,
                             const struct reply *reply)
@@ -37,52 +51,56 @@ static bool follow_redirect(struct connection *connection, const struct operatio
     if (redirect.address.host[0] == '\0') {
         memcpy(redirect.address.host, connection->address.host, sizeof(redirect.address.host));
     }
-    struct operation again = *operation;
-    again.attempts++;
-    if (redirect.kind == REDIRECT_ASK) {
-        worker->stats.asked++;
-        issue_asking(client, &again, &redirect.address);
-        return true;
-    }
     uint16_t server = 0;
     if (slot_map_server(&worker->map, &redirect.address, &server) != TORC_OK) {
         return false;
     }
-    worker->stats.moved++;
-    worker->map.owners[redirect.slot] = server;
-    want_map(worker);
-    issue_operation(client, &again);
+    if (redirect.kind == REDIRECT_ASK) {
+        worker->stats.asked++;
+    } else {
+        worker->stats.moved++;
+        worker->map.owners[redirect.slot] = server;
+        want_map(worker);
+    }
+    issue_again(client, operation, server, redirect.kind);
     return true;
 }
 
 static void count_success(struct worker *worker, struct client *client,
                           const struct operation *operation, const struct reply *reply)
 {
-    struct stats *stats = &worker->stats;
     if (operation->load) {
-        stats->loaded++;
+        worker->stats.loaded++;
         return;
     }
-    uint64_t now_ns = worker->context.now_ns;
-    histogram_record(&stats->latency[operation->kind],
-                     now_ns > operation->start_ns ? now_ns - operation->start_ns : 0);
+    const uint64_t latency_ns = beyond(worker->context.now_ns, operation->start_ns);
+    histogram_record(&worker->stats.latency[operation->kind], latency_ns);
+    struct interval *interval = worker_interval(worker);
+    if (interval != NULL) {
+        interval_count_success(interval, latency_ns);
+    }
     if (client->busy) {
         patience_count(worker, operation->start_ns, (struct tally){.in_time = 1});
     }
-    if (operation->kind != OPERATION_GET) {
-        return;
+    if (operation->kind == OPERATION_GET && reply->kind == REPLY_VALUE) {
+        reads_count(worker, (struct read_counts){.hits = 1, .hit_bytes = reply->size});
+    } else if (operation->kind == OPERATION_GET) {
+        reads_take_miss(client, operation->key);
+    } else if (operation->kind == OPERATION_COMMANDS && worker->entries != NULL) {
+        histogram_record(&worker->entries[operation->entry].latency, latency_ns);
     }
-    if (reply->kind == REPLY_VALUE) {
-        stats->hits++;
-        return;
+}
+
+static void count_failure(struct worker *worker, const struct operation *operation,
+                          const char *text)
+{
+    stats_error(&worker->stats, text, worker->context.now_ns);
+    struct interval *interval = worker_interval(worker);
+    if (interval != NULL) {
+        interval->failed++;
     }
-    stats->misses++;
-    if (worker->run->trace.count > 0) {
-        struct operation set = *operation;
-        set.kind = OPERATION_SET;
-        set.attempts = 0;
-        set.start_ns = now_ns;
-        issue_operation(client, &set);
+    if (operation->kind == OPERATION_COMMANDS && worker->entries != NULL) {
+        worker->entries[operation->entry].failed++;
     }
 }
 
@@ -96,7 +114,9 @@ static void on_reply(struct connection *connection, const struct operation *oper
     if (TORC_LIKELY(reply->kind != REPLY_ERROR)) {
         count_success(worker, client, operation, reply);
     } else if (!follow_redirect(connection, operation, reply)) {
-        stats_error(&worker->stats, reply->error, worker->context.now_ns);
+        count_failure(worker, operation, reply->error);
+        /* A server that is cut off from its cluster sends errors, and never MOVED. */
+        want_map(worker);
     }
 }
 
@@ -130,10 +150,14 @@ static void on_lost(struct connection *connection, const struct operation *opera
     }
     client->outstanding--;
     worker->outstanding--;
+    if (worker->giving_up) {
+        count_failure(worker, operation, "(unanswered)");
+        return;
+    }
     address_format(&connection->address, address);
     (void)snprintf(text, sizeof(text), "(%s): %.90s",
                    connection->abandoned ? "timed out" : "connection lost", address);
-    stats_error(&worker->stats, text, worker->context.now_ns);
+    count_failure(worker, operation, text);
 }
 
 static void on_down(struct connection *connection, const char *reason, bool was_up)
@@ -151,13 +175,8 @@ static void on_down(struct connection *connection, const char *reason, bool was_
         ev_break(worker->loop, EVBREAK_ALL);
         return;
     }
-    const struct address_list *seeds = &worker->run->seeds;
-    if (worker->run->options->mode == MODE_ANY && worker->phase != PHASE_CONNECT) {
-        client->seed = (client->seed + 1) % seeds->count;
-        connection->address = seeds->items[client->seed];
-    }
+    answer_look_elsewhere(connection);
     connection_retry_after(connection, was_up ? RECONNECT_SOON_S : RECONNECT_LATER_S);
-    want_map(worker);
     if (worker->phase != PHASE_CONNECT) {
         worker_proceed(worker, client);
     }
@@ -172,6 +191,7 @@ const struct connection_events *answer_events(void)
 {
     static const struct connection_events events = {
         .up = on_up,
+        .item = reads_take_item,
         .reply = on_reply,
         .replies_end = on_replies_end,
         .lost = on_lost,

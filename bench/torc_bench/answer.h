@@ -1,6 +1,6 @@
 /*
- * What becomes of operations: replies counted, redirections followed, a miss of a trace filled,
- * losses counted, broken connections made again. Runs in the worker's thread.
+ * What becomes of operations: replies counted, redirections followed, losses counted, broken
+ * connections made again. Runs in the worker's thread.
  */
 #ifndef TORC_BENCH_ANSWER_H
 #define TORC_BENCH_ANSWER_H
@@ -9,5 +9,8 @@
 
 /* For connections whose owner is a struct client. Static storage. */
 const struct connection_events *answer_events(void);
+/* The server of this closed connection may have failed. In direct mode the slots are read again.
+ * Otherwise the connection will go to the next of the given servers. */
+void answer_look_elsewhere(struct connection *connection);
 
 #endif

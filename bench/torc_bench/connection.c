@@ -270,6 +270,18 @@ static int refuse(struct connection *connection, const struct reply *reply)
     return TORC_EREPLY;
 }
 
+static const char *on_item(void *owner, const struct reply_item *item)
+{
+    struct connection *connection = owner;
+    if (connection->state != CONNECTION_UP || connection->count == 0) {
+        return NULL;
+    }
+    /* A copy, since pushing an operation may move the ring. */
+    const struct operation operation = connection->ring[connection->head];
+    return operation.silent ? NULL
+                            : connection->context->events->item(connection, &operation, item);
+}
+
 /* Hands out all whole replies in what was fed. 0, TORC_EPROTOCOL, TORC_EREPLY. */
 static int take_replies(struct connection *connection)
 {
@@ -397,6 +409,8 @@ struct connection *connection_create(struct connection_context *context, void *o
         return NULL;
     }
     connection->reader.is_memcached = context->is_memcached;
+    connection->reader.inspect = context->shows_items ? on_item : NULL;
+    connection->reader.owner = connection;
     connection->context = context;
     connection->owner = owner;
     connection->address = *address;

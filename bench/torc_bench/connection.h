@@ -24,8 +24,9 @@
 struct operation {
     uint64_t start_ns;       /* when it was sent, or should have been (open loop) */
     uint64_t key;            /* index in the key space or in the trace */
-    uint64_t hash;           /* of a trace key; 0 else */
+    uint64_t hash;           /* of a trace key; for commands, the seed of their further keys */
     uint8_t kind;            /* enum operation_kind */
+    uint8_t entry;           /* OPERATION_COMMANDS: its index in the mix */
     uint8_t attempts;        /* redirections followed so far */
     uint8_t earlier_replies; /* still to come before its last one */
     bool silent;             /* its reply counts for nothing: ASKING */
@@ -36,6 +37,9 @@ struct connection;
 
 struct connection_events {
     void (*up)(struct connection *connection);
+    /* Only with `shows_items`: see reply_reader.inspect. May push operations. */
+    const char *(*item)(struct connection *connection, const struct operation *operation,
+                        const struct reply_item *item);
     /* `reply` is borrowed until return. May push operations, may not close connections. */
     void (*reply)(struct connection *connection, const struct operation *operation,
                   const struct reply *reply);
@@ -60,6 +64,7 @@ struct connection_context {
     size_t read_size;
     size_t feed_size;    /* bytes given to the reply reader at a time */
     bool is_memcached;   /* the protocol of the replies */
+    bool shows_items;    /* events.item is called */
     unsigned timeout_ms; /* of the clients: no limit of a connection is shorter */
     uint64_t now_ns;     /* time of the event being handled */
 };

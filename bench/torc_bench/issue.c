@@ -17,18 +17,46 @@
 
 static const char asking[] = "*1\r\n$6\r\nASKING\r\n";
 
-static uint16_t slot_of_operation(const struct run *run, const struct operation *operation)
+static uint64_t draw_key(const struct run *run, struct prng *prng)
 {
-    char text[REQUEST_PREFIX_SIZE_MAX + TRACE_KEY_SIZE_MAX];
-    static_assert(sizeof(text) >= REQUEST_KEY_SIZE_MAX, "holds keys of both kinds");
-    if (run->trace.count == 0) {
-        size_t size = request_key(&run->format, operation->key, text);
-        return slot_of_key((struct bytes){text, size});
+    return run->options->zipf_exponent > 0.0 ? zipf_next(&run->zipf, prng) - 1
+                                             : prng_below(prng, run->options->keys);
+}
+
+uint64_t issue_key(const struct run *run, const struct operation *operation, size_t which)
+{
+    if (which == 0) {
+        return operation->key;
     }
-    struct bytes key = trace_key(&run->trace, operation->key);
-    memcpy(text, run->format.prefix, run->format.prefix_size);
-    memcpy(text + run->format.prefix_size, key.data, key.size);
-    return slot_of_key((struct bytes){text, run->format.prefix_size + key.size});
+    struct prng prng;
+    prng_init(&prng, operation->hash + which);
+    return draw_key(run, &prng);
+}
+
+/* All keys of an operation of commands, in worker->keys. */
+static const uint64_t *list_keys(struct worker *worker, const struct operation *operation)
+{
+    const struct run *run = worker->run;
+    worker->keys[0] = operation->key;
+    for (size_t i = 1; i < run->mix.entries[operation->entry].template.key_count; i++) {
+        worker->keys[i] = issue_key(run, operation, i);
+    }
+    return worker->keys;
+}
+
+/* Commands without a key are spread over the servers by the key that was drawn for them. */
+static uint16_t slot_of_operation(struct worker *worker, const struct operation *operation)
+{
+    const struct run *run = worker->run;
+    const struct mix_entry *entry = &run->mix.entries[operation->entry];
+    if (operation->kind != OPERATION_COMMANDS || entry->routing_word == 0) {
+        char text[DATASET_KEY_SIZE_MAX];
+        return slot_of_key(dataset_key(&run->dataset, operation->key, text));
+    }
+    struct buf *key = &worker->routing_key;
+    buf_reset(key, SIZE_MAX);
+    template_write_word(&entry->template, entry->routing_word, list_keys(worker, operation), key);
+    return slot_of_key(buf_bytes(key));
 }
 
 /* NULL when the run has failed. */
@@ -40,53 +68,27 @@ static struct connection *route(struct client *client, const struct operation *o
                    ? client->connections[0]
                    : worker_connection(client, &worker->run->seeds.items[client->seed], 0);
     }
-    uint16_t server = worker->map.owners[slot_of_operation(worker->run, operation)];
+    uint16_t server = worker->map.owners[slot_of_operation(worker, operation)];
     if (server == SLOT_MAP_NONE) {
         server = 0; /* whoever it is will say where the slot is, or that nobody serves it */
     }
     return worker_connection(client, &worker->map.servers[server], server);
 }
 
-static uint64_t draw_key(struct worker *worker)
+static void append_commands(struct worker *worker, struct buf *out,
+                            const struct operation *operation)
 {
-    const struct run *run = worker->run;
-    return run->options->zipf_exponent > 0.0 ? zipf_next(&run->zipf, &worker->prng) - 1
-                                             : prng_below(&worker->prng, run->options->keys);
-}
-
-static void append_commands(struct worker *worker, struct buf *out, uint64_t first_key)
-{
-    const struct request_format *format = &worker->run->format;
-    uint64_t keys[REQUEST_KEYS_MAX];
-    keys[0] = first_key;
-    for (size_t i = 1; i < format->commands.key_count; i++) {
-        keys[i] = draw_key(worker);
-    }
-    request_append_commands(format, out, keys);
+    const struct mix_entry *entry = &worker->run->mix.entries[operation->entry];
+    template_write(&entry->template, list_keys(worker, operation), out);
 }
 
 static void append_request(struct worker *worker, struct buf *out,
                            const struct operation *operation)
 {
-    const struct run *run = worker->run;
-    if (operation->kind == OPERATION_COMMANDS) {
-        append_commands(worker, out, operation->key);
-        return;
-    }
-    bool set = operation->kind == OPERATION_SET;
-    if (run->trace.count == 0) {
-        if (set) {
-            request_append_set(&run->format, out, operation->key);
-        } else {
-            request_append_get(&run->format, out, operation->key);
-        }
-        return;
-    }
-    struct bytes key = trace_key(&run->trace, operation->key);
-    if (set) {
-        request_append_set_key(&run->format, out, key);
-    } else {
-        request_append_get_key(&run->format, out, key);
+    switch (operation->kind) {
+    case OPERATION_GET: request_append_get(&worker->run->format, out, operation->key); break;
+    case OPERATION_SET: request_append_set(&worker->run->format, out, operation->key); break;
+    default: append_commands(worker, out, operation); break;
     }
 }
 
@@ -134,32 +136,33 @@ void issue_operation(struct client *client, const struct operation *operation)
     }
 }
 
-void issue_asking(struct client *client, const struct operation *operation,
-                  const struct address *address)
+void issue_again(struct client *client, const struct operation *operation, uint16_t server,
+                 enum redirect_kind kind)
 {
     struct worker *worker = client->worker;
-    uint16_t server = 0;
-    if (slot_map_server(&worker->map, address, &server) != TORC_OK) {
-        run_fail(worker->run, "too many servers, or out of memory");
-        return;
-    }
-    struct connection *connection = worker_connection(client, address, server);
-    const struct operation ask = {.silent = true};
+    struct connection *connection = worker_connection(client, &worker->map.servers[server], server);
     if (connection == NULL) {
         return;
     }
-    if (connection_push(connection, &ask) != TORC_OK) {
-        run_fail(worker->run, "out of memory");
-        return;
+    if (kind == REDIRECT_ASK) {
+        if (connection_push(connection, &(struct operation){.silent = true}) != TORC_OK) {
+            run_fail(worker->run, "out of memory");
+            return;
+        }
+        buf_append(&connection->out, asking, sizeof(asking) - 1);
     }
-    buf_append(&connection->out, asking, sizeof(asking) - 1);
-    stage(client, connection, operation);
+    struct operation again = *operation;
+    again.attempts++;
+    if (again.kind == OPERATION_COMMANDS) {
+        again.earlier_replies = (uint8_t)(worker->run->mix.entries[again.entry].command_count - 1);
+    }
+    stage(client, connection, &again);
 }
 
 static void issue_load(struct worker *worker, struct client *client)
 {
     const struct bench_options *options = worker->run->options;
-    uint64_t batch = LOAD_BATCH_BYTES / (options->size + 1);
+    uint64_t batch = LOAD_BATCH_BYTES / (worker->run->dataset.mean_size + 1);
     batch = batch < 1 ? 1 : batch > LOAD_BATCH_MAX ? LOAD_BATCH_MAX : batch;
     if (client->outstanding > 0 || worker->stopping) {
         return;
@@ -172,22 +175,28 @@ static void issue_load(struct worker *worker, struct client *client)
     }
 }
 
+/* Maps 64 random bits to a number below a bound of at most 32 bits, without a division. */
+static uint64_t scale(uint64_t random, uint64_t bound)
+{
+    return ((random >> 32) * bound) >> 32;
+}
+
 /* An operation of the mix. */
 static struct operation draw(struct worker *worker, uint64_t start_ns)
 {
     const struct run *run = worker->run;
     const struct bench_options *options = run->options;
-    uint64_t total = (uint64_t)options->ratio_set + options->ratio_get;
-    bool set = (((prng_next(&worker->prng) >> 32) * total) >> 32) < options->ratio_set;
-    struct operation operation = {
-        .start_ns = start_ns,
-        .kind = (uint8_t)(set ? OPERATION_SET : OPERATION_GET),
-    };
-    if (options->command_count > 0) {
+    const uint64_t random = prng_next(&worker->prng);
+    struct operation operation = {.start_ns = start_ns, .key = draw_key(run, &worker->prng)};
+    if (run->mix.entry_count == 0) {
+        const uint64_t ticket = scale(random, (uint64_t)options->ratio_set + options->ratio_get);
+        operation.kind = ticket < options->ratio_set ? OPERATION_SET : OPERATION_GET;
+    } else {
         operation.kind = OPERATION_COMMANDS;
-        operation.earlier_replies = (uint8_t)(options->command_count - 1);
+        operation.hash = random;
+        operation.entry = (uint8_t)mix_choose(&run->mix, scale(random, run->mix.total_weight));
+        operation.earlier_replies = (uint8_t)(run->mix.entries[operation.entry].command_count - 1);
     }
-    operation.key = draw_key(worker);
     return operation;
 }
 
@@ -220,10 +229,10 @@ static void arm_schedule(struct worker *worker, uint64_t due_ns)
     worker->schedule_armed_ns = due_ns;
 }
 
-/* When the n-th operation of the whole run is due. */
+/* When the n-th operation of the phase, among all workers, is due. */
 static uint64_t due_at(const struct worker *worker, uint64_t n)
 {
-    return worker->start_ns + schedule_due_ns(&worker->run->options->schedule, n);
+    return worker->start_ns + schedule_due_ns(&worker->rates, n);
 }
 
 static uint64_t next_due(const struct worker *worker)
@@ -305,8 +314,8 @@ uint64_t issue_behind(const struct worker *worker, uint64_t now_ns)
     if (run->options->rate <= 0.0 || run->trace.count > 0) {
         return 0;
     }
-    double due = schedule_count(&run->options->schedule, now_ns - worker->start_ns) /
-                 (double)run->options->threads;
+    double due =
+        schedule_count(&worker->rates, now_ns - worker->start_ns) / (double)run->options->threads;
     uint64_t missing = due > (double)worker->issued ? (uint64_t)due - worker->issued : 0;
     return missing < worker->budget ? missing : worker->budget;
 }
@@ -315,7 +324,7 @@ static void issue_trace(struct worker *worker)
 {
     const struct run *run = worker->run;
     const struct bench_options *options = run->options;
-    for (; !worker->stopping && worker->trace_next < run->trace_limit; worker->trace_next++) {
+    for (; !worker->stopping && worker->trace_next < worker->trace_end; worker->trace_next++) {
         struct bytes key = trace_key(&run->trace, worker->trace_next);
         struct operation operation = {
             .start_ns = worker->context.now_ns,
@@ -328,7 +337,7 @@ static void issue_trace(struct worker *worker)
             continue;
         }
         if (options->rate > 0.0) {
-            operation.start_ns = due_at(worker, worker->trace_next);
+            operation.start_ns = due_at(worker, worker->trace_next - worker->trace_first);
             if (operation.start_ns > worker->context.now_ns) {
                 arm_schedule(worker, operation.start_ns);
                 return;
@@ -350,11 +359,11 @@ static void issue_trace(struct worker *worker)
 void issue(struct worker *worker, struct client *client)
 {
     const struct run *run = worker->run;
-    if (worker->phase == PHASE_RUN && run->trace.count > 0) {
+    if (worker_sends_workload(worker) && run->trace.count > 0) {
         issue_trace(worker);
         return;
     }
-    if (worker->phase == PHASE_RUN && run->options->rate > 0.0) {
+    if (worker_sends_workload(worker) && run->options->rate > 0.0) {
         issue_scheduled(worker, 0);
         return;
     }
@@ -378,8 +387,8 @@ bool issue_exhausted(const struct worker *worker)
     if (worker->stopping) {
         return true;
     }
-    if (worker->phase == PHASE_RUN) {
-        return run->trace.count > 0 ? worker->trace_next >= run->trace_limit : worker->budget == 0;
+    if (worker_sends_workload(worker)) {
+        return run->trace.count > 0 ? worker->trace_next >= worker->trace_end : worker->budget == 0;
     }
     for (size_t i = 0; i < worker->client_count; i++) {
         if (worker->clients[i].load_next < run->options->keys) {

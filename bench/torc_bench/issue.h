@@ -27,9 +27,11 @@ void issue(struct worker *worker, struct client *client);
 void issue_at_leisure(struct worker *worker);
 /* Stages one operation on the connection that its key belongs to. */
 void issue_operation(struct client *client, const struct operation *operation);
-/* Stages it on the server at `address`, after an ASKING. */
-void issue_asking(struct client *client, const struct operation *operation,
-                  const struct address *address);
+/* Stages a redirected operation on the server with that index in the worker's map. */
+void issue_again(struct client *client, const struct operation *operation, uint16_t server,
+                 enum redirect_kind kind);
+/* The index in the dataset of one of the operation's keys. Each call gives the same. */
+uint64_t issue_key(const struct run *run, const struct operation *operation, size_t which);
 /* True when the phase has nothing left to send. */
 bool issue_exhausted(const struct worker *worker);
 /* Open loop without a trace: operations due by `now_ns` that were not issued. */

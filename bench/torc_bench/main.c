@@ -4,12 +4,14 @@
  */
 #include "base/error.h"
 #include "bench/torc_bench/clock.h"
+#include "bench/torc_bench/output.h"
 #include "bench/torc_bench/report.h"
+#include "bench/torc_bench/routing.h"
 #include "bench/torc_bench/run.h"
 #include "bench/torc_bench/topology.h"
 #include "bench/torc_bench/worker.h"
+#include "bench/torc_bench/workload.h"
 
-#include <errno.h>
 #include <math.h>
 #include <poll.h>
 #include <signal.h>
@@ -45,6 +47,8 @@ struct session {
     struct stats *interval;
     struct histogram *scratch;
     struct timeline timeline;
+    struct history *history; /* these two are NULL if the workers have none */
+    struct entry_stats *entries;
 };
 
 static void complain(const char *text)
@@ -69,23 +73,6 @@ static int probe_seeds(struct run *run)
     return run->seeds.count > 0 ? TORC_OK : TORC_ECONNECT;
 }
 
-/* Asks the seeds, then the servers known, until one tells. The error is of the last one asked. */
-static int fetch_map(const struct run *run, struct slot_map *map, char error[TOPOLOGY_ERROR_SIZE])
-{
-    for (size_t i = 0; i < run->seeds.count; i++) {
-        if (topology_slots(&run->seeds.items[i], &run->credentials, map, error) == TORC_OK) {
-            return TORC_OK;
-        }
-    }
-    /* Only the main thread changes run->map, so it may read it without the mutex. */
-    for (size_t i = 0; i < run->map.server_count; i++) {
-        if (topology_slots(&run->map.servers[i], &run->credentials, map, error) == TORC_OK) {
-            return TORC_OK;
-        }
-    }
-    return TORC_ECONNECT;
-}
-
 static void wake_workers(const struct session *session)
 {
     for (unsigned i = 0; i < session->worker_count; i++) {
@@ -104,7 +91,7 @@ static void refresh_map(struct session *session)
     slot_map_init(fresh);
     session->map_asked_ns = clock_now_ns();
     atomic_store(&run->map_wanted, false);
-    if (fetch_map(run, fresh, error) == TORC_OK) {
+    if (routing_fetch_map(run, fresh, error) == TORC_OK) {
         (void)pthread_mutex_lock(&run->mutex);
         int result = slot_map_adopt(&run->map, fresh);
         run->map_generation++;
@@ -135,7 +122,10 @@ static void show_progress(struct session *session, uint64_t now_ns)
         return;
     }
     if (!atomic_load(&session->run->measuring)) {
-        if (session->run->options->load) {
+        if (session->total->warmed > 0) {
+            (void)fprintf(stderr, "warming up: %llu operations\n",
+                          (unsigned long long)session->total->warmed);
+        } else if (session->run->loads) {
             (void)fprintf(stderr, "loading %10llu of %llu keys\n",
                           (unsigned long long)session->total->loaded,
                           (unsigned long long)session->run->options->keys);
@@ -236,65 +226,38 @@ static size_t count_clients(const struct run *run)
     return fit > options->clients ? fit : options->clients;
 }
 
-/* False: the complaint is made. */
-static bool load_values(struct run *run, struct bench_options *options)
-{
-    char error[VALUES_ERROR_SIZE];
-    if (options->values_path == NULL) {
-        return true;
-    }
-    if (values_load(&run->values, options->values_path, error) != TORC_OK) {
-        complain(error);
-        return false;
-    }
-    options->size = run->values.average_size;
-    return true;
-}
-
 /* Everything but the servers. 0, or the exit status with the complaint made. */
 static int prepare_workload(struct run *run)
 {
-    const struct bench_options *options = run->options;
-    const struct request_options format = {
-        .prefix = options->key_prefix,
-        .key_count = options->keys,
-        .value_size = options->size,
-        .value_seed = options->seed,
-        .values = run->values.count > 0 ? &run->values : NULL,
-        .commands = options->commands,
-        .command_count = options->command_count,
-        .is_memcached = options->memcached,
-    };
-    if (options->trace_path != NULL) {
-        char error[TRACE_ERROR_SIZE];
-        if (trace_load(&run->trace, options->trace_path, options->trace_column, error) != TORC_OK) {
-            complain(error);
-            return EXIT_USAGE;
-        }
-        if (run->trace.lines_left_out > 0) {
-            (void)snprintf(error, sizeof(error),
-                           "replaying %zu reads of GET, GETEX and MGET; %zu other lines of the "
-                           "trace are left out",
-                           run->trace.count, run->trace.lines_left_out);
-            complain(error);
-        }
-        run->trace_limit = run->trace.count;
-        if (options->requests > 0 && options->requests < run->trace.count) {
-            run->trace_limit = options->requests;
-        }
+    char error[WORKLOAD_ERROR_SIZE];
+    if (workload_init(run, error) != TORC_OK) {
+        complain(error);
+        return EXIT_USAGE;
     }
-    if (options->zipf_exponent > 0.0) {
-        zipf_init(&run->zipf, options->keys, options->zipf_exponent);
+    if (run->trace.lines_left_out > 0) {
+        (void)snprintf(error, sizeof(error),
+                       "replaying %zu reads of GET, GETEX and MGET; %zu other lines of the "
+                       "trace are left out",
+                       run->trace.count, run->trace.lines_left_out);
+        complain(error);
     }
-    switch (request_format_init(&run->format, &format)) {
-    case TORC_OK: return EXIT_GOOD;
-    case TORC_EINVAL:
-        complain("--command: empty, an unbalanced quote, or __same__ before the first __key__");
-        break;
-    case TORC_ETOOBIG: complain("--command: more than 1000 times __key__"); break;
-    default: complain("out of memory"); break;
+    return EXIT_GOOD;
+}
+
+static int prepare_direct_mode(struct run *run)
+{
+    char error[TOPOLOGY_ERROR_SIZE];
+    if (routing_fetch_map(run, &run->map, error) != TORC_OK) {
+        complain(error);
+        complain("--mode direct needs a server that knows its cluster's slots");
+        return EXIT_CONNECT;
     }
-    return EXIT_USAGE;
+    const int result = routing_find_keys(run, error);
+    if (result != TORC_OK) {
+        complain(error);
+        return result == TORC_EINVAL ? EXIT_USAGE : EXIT_CONNECT;
+    }
+    return EXIT_GOOD;
 }
 
 static int prepare_servers(struct run *run)
@@ -318,12 +281,32 @@ static int prepare_servers(struct run *run)
     if (probe_seeds(run) != TORC_OK) {
         return EXIT_CONNECT;
     }
-    if (run->options->mode == MODE_DIRECT && fetch_map(run, &run->map, error) != TORC_OK) {
-        complain(error);
-        complain("--mode direct needs a server that knows its cluster's slots");
-        return EXIT_CONNECT;
+    return run->options->mode == MODE_DIRECT ? prepare_direct_mode(run) : EXIT_GOOD;
+}
+
+/* Takes over the records of the first worker, and adds those of the others. */
+static void gather_records(struct session *session)
+{
+    struct worker *first = &session->workers[0];
+    session->timeline = first->timeline;
+    session->history = first->history;
+    session->entries = first->entries;
+    first->timeline = (struct timeline){0};
+    first->history = NULL;
+    first->entries = NULL;
+    for (unsigned i = 1; i < session->worker_count; i++) {
+        const struct worker *worker = &session->workers[i];
+        if (timeline_merge(&session->timeline, &worker->timeline) != TORC_OK) {
+            run_fail(session->run, "out of memory");
+        }
+        if (session->history != NULL) {
+            history_merge(session->history, worker->history);
+        }
+        for (size_t j = 0; session->entries != NULL && j < session->run->mix.entry_count; j++) {
+            histogram_merge(&session->entries[j].latency, &worker->entries[j].latency);
+            session->entries[j].failed += worker->entries[j].failed;
+        }
     }
-    return EXIT_GOOD;
 }
 
 /* Runs all workers to their end. 0, or the exit status with the complaint made. */
@@ -354,10 +337,8 @@ static int run_workers(struct session *session)
     for (unsigned i = 0; i < threads; i++) {
         worker_join(&session->workers[i]);
     }
-    for (unsigned i = 0; i < threads; i++) {
-        if (timeline_merge(&session->timeline, &session->workers[i].timeline) != TORC_OK) {
-            run_fail(run, "out of memory");
-        }
+    if (!atomic_load(&run->failed)) {
+        gather_records(session);
     }
     if (run->failure[0] != '\0') {
         complain(run->failure);
@@ -377,6 +358,10 @@ static struct report make_report(const struct session *session)
         .options = run->options,
         .stats = session->total,
         .timeline = &session->timeline,
+        .history = session->history,
+        .mix = &run->mix,
+        .entries = session->entries,
+        .mean_size = run->dataset.mean_size,
         .version = TORC_VERSION,
         .trace_requests = run->trace.count,
         .servers =
@@ -397,33 +382,13 @@ static struct report make_report(const struct session *session)
     return report;
 }
 
-/* 0, or TORC_EIO with the complaint made. */
-static int write_json(const struct report *report, const char *path)
-{
-    json_t *json = report_json(report);
-    bool to_stdout = strcmp(path, "-") == 0;
-    FILE *out = to_stdout ? stdout : fopen(path, "w");
-    bool good = json != NULL && out != NULL &&
-                json_dumpf(json, out, JSON_INDENT(2) | JSON_PRESERVE_ORDER) == 0 &&
-                fputc('\n', out) != EOF && fflush(out) == 0;
-    if (!good) {
-        (void)fprintf(stderr, "torc-bench: --json: cannot write '%s': %s\n", path,
-                      json == NULL ? "out of memory" : strerror(errno));
-    }
-    if (out != NULL && !to_stdout) {
-        (void)fclose(out);
-    }
-    json_decref(json);
-    return good ? TORC_OK : TORC_EIO;
-}
-
 static int report_all(const struct session *session)
 {
-    const struct bench_options *options = session->run->options;
-    struct report report = make_report(session);
-    bool table_elsewhere = options->json_path != NULL && strcmp(options->json_path, "-") == 0;
-    report_print(&report, table_elsewhere ? stderr : stdout);
-    if (options->json_path != NULL && write_json(&report, options->json_path) != TORC_OK) {
+    const struct report report = make_report(session);
+    if (session->history != NULL) {
+        history_finish(session->history, report.elapsed_ns);
+    }
+    if (output_write(&report) != TORC_OK) {
         return EXIT_USAGE;
     }
     return session->total->failed > 0 ? EXIT_OPERATIONS_FAILED : EXIT_GOOD;
@@ -484,18 +449,18 @@ int main(int argc, char **argv)
     if (session.signal_fd < 0 || run->wake_fd < 0) {
         complain("no file descriptors left");
     } else {
-        status = load_values(run, &options) ? run_bench(&session) : EXIT_USAGE;
+        status = output_check(&options) == TORC_OK ? run_bench(&session) : EXIT_USAGE;
     }
     (void)pthread_barrier_destroy(&run->barrier);
     (void)pthread_mutex_destroy(&run->mutex);
     slot_map_deinit(&run->map);
-    request_format_deinit(&run->format);
+    workload_deinit(run);
     credentials_deinit(&run->credentials);
-    trace_deinit(&run->trace);
-    values_deinit(&run->values);
     (void)close(run->wake_fd);
 done:
     timeline_deinit(&session.timeline);
+    free(session.history);
+    free(session.entries);
     free(session.scratch);
     free(session.interval);
     free(session.total);

@@ -1,8 +1,7 @@
 #include "bench/torc_bench/options.h"
 
 #include "base/error.h"
-#include "base/limits.h"
-#include "bench/torc_bench/request.h"
+#include "base/text.h"
 #include "client/secure/url.h"
 
 #include <errno.h>
@@ -24,84 +23,147 @@ enum option_code {
     OPTION_KEYS,
     OPTION_SIZE,
     OPTION_VALUES,
+    OPTION_TTL,
+    OPTION_FILL_MISSES,
+    OPTION_VERIFY,
     OPTION_RATIO,
     OPTION_COMMAND,
+    OPTION_WEIGHT,
     OPTION_DIST,
     OPTION_RATE,
     OPTION_TIMEOUT,
     OPTION_SECONDS,
     OPTION_REQUESTS,
+    OPTION_WARMUP,
     OPTION_SEED,
     OPTION_KEY_PREFIX,
     OPTION_TRACE,
     OPTION_TRACE_COLUMN,
+    OPTION_TRACE_SIZES,
     OPTION_JSON,
+    OPTION_HTML,
     OPTION_LOAD,
     OPTION_NO_LOAD,
     OPTION_VERSION,
+};
+
+static const struct option table[] = {
+    {"server", required_argument, NULL, OPTION_SERVER},
+    {"mode", required_argument, NULL, OPTION_MODE},
+    {"memcached", no_argument, NULL, OPTION_MEMCACHED},
+    {"clients", required_argument, NULL, OPTION_CLIENTS},
+    {"threads", required_argument, NULL, OPTION_THREADS},
+    {"pipeline", required_argument, NULL, OPTION_PIPELINE},
+    {"keys", required_argument, NULL, OPTION_KEYS},
+    {"size", required_argument, NULL, OPTION_SIZE},
+    {"values", required_argument, NULL, OPTION_VALUES},
+    {"ttl", required_argument, NULL, OPTION_TTL},
+    {"fill-misses", no_argument, NULL, OPTION_FILL_MISSES},
+    {"verify", no_argument, NULL, OPTION_VERIFY},
+    {"ratio", required_argument, NULL, OPTION_RATIO},
+    {"command", required_argument, NULL, OPTION_COMMAND},
+    {"weight", required_argument, NULL, OPTION_WEIGHT},
+    {"dist", required_argument, NULL, OPTION_DIST},
+    {"rate", required_argument, NULL, OPTION_RATE},
+    {"timeout", required_argument, NULL, OPTION_TIMEOUT},
+    {"seconds", required_argument, NULL, OPTION_SECONDS},
+    {"requests", required_argument, NULL, OPTION_REQUESTS},
+    {"warmup", required_argument, NULL, OPTION_WARMUP},
+    {"seed", required_argument, NULL, OPTION_SEED},
+    {"key-prefix", required_argument, NULL, OPTION_KEY_PREFIX},
+    {"trace", required_argument, NULL, OPTION_TRACE},
+    {"trace-column", required_argument, NULL, OPTION_TRACE_COLUMN},
+    {"trace-sizes", required_argument, NULL, OPTION_TRACE_SIZES},
+    {"json", required_argument, NULL, OPTION_JSON},
+    {"html", required_argument, NULL, OPTION_HTML},
+    {"load", no_argument, NULL, OPTION_LOAD},
+    {"no-load", no_argument, NULL, OPTION_NO_LOAD},
+    {"quiet", no_argument, NULL, OPTION_QUIET},
+    {"help", no_argument, NULL, OPTION_HELP},
+    {"version", no_argument, NULL, OPTION_VERSION},
+    LOGIN_OPTION_ROWS,
+    {NULL, 0, NULL, 0},
 };
 
 /* What was said, where the default depends on other options. */
 struct parse {
     struct bench_options *options;
     char *error;
-    bool load_said;
+    unsigned weight; /* of a --weight that waits for its first --command */
+    bool size_said;
     bool ratio_said;
     bool seconds_said;
 };
 
+static const char help[] =
+    "Usage: torc-bench -s HOST:PORT[,HOST:PORT...] [OPTION...]\n"
+    "Load and latency of any server that speaks RESP (Torc, Redis, Valkey ...).\n"
+    "\n"
+    "  -s, --server HOST:PORT[,..]  servers to begin with (required)\n"
+    "      --mode any|direct    any: through the given servers, in turn (default);\n"
+    "                           direct: each key to the owner of its slot\n"
+    "      --memcached          speak memcached's text protocol instead of RESP\n"
+    "      --clients N          concurrent clients (32)\n"
+    "      --threads N          threads of torc-bench (1)\n"
+    "      --pipeline N         unanswered operations a client may have "
+    "(1)\n" LOGIN_OPTIONS_HELP "Workload\n"
+    "      --keys N             keys in the key space (1000000)\n"
+    "      --size SIZE          bytes of a value (64). Each key has its own size with\n"
+    "                           MIN-MAX, as in 100-10kb, or with\n"
+    "                           lognormal:MEDIAN:SIGMA[:MAX], where MAX is 4mb\n"
+    "      --values FILE        real values instead, each after its size in 4 bytes,\n"
+    "                           little-endian; SET gives a key always the same\n"
+    "                           one, and --command takes the first\n"
+    "      --ttl S              keys expire after S seconds; or MIN-MAX\n"
+    "      --fill-misses        SET a key after a read has missed it\n"
+    "      --verify             check each value that is read; the keys must have\n"
+    "                           been written with --verify and the same --size\n"
+    "      --ratio SET:GET      mix of operations (1:9)\n"
+    "      --command TEXT       send this instead, as in 'MGET __key__ __key__';\n"
+    "                           __same__ repeats a key, __value__ is the value.\n"
+    "                           Quote a word that has blanks. Several commands\n"
+    "                           are sent together, as one operation\n"
+    "      --weight N           begin an operation of a mix; the commands up to the\n"
+    "                           next --weight get N shares of all operations\n"
+    "      --dist uniform|zipf:S  how keys are chosen (uniform)\n"
+    "      --key-prefix TEXT    before every key (\"key:\"; nothing with --trace)\n"
+    "      --trace FILE         GET the keys of FILE, one a line, plain or compressed\n"
+    "                           by gzip, zstd or xz; SET on a miss, as a user of a\n"
+    "                           cache does. FILE may be the saved output of MONITOR\n"
+    "      --trace-column NAME  FILE is CSV, with the keys in the column of that name\n"
+    "                           in its first line; or N, the Nth, without such a line\n"
+    "      --trace-sizes NAME   the column with the bytes of each value\n"
+    "      --load, --no-load    write all keys before the run (default: load, unless\n"
+    "                           misses are filled, --ratio has no GETs, or a command\n"
+    "                           such as HSET needs __key__ to be another type)\n"
+    "      --seed N             of the random choices (1)\n"
+    "Run\n"
+    "      --rate OPS           open loop: send OPS operations a second on a schedule\n"
+    "                           and count latency from the scheduled time\n"
+    "                           (default: closed loop, as fast as answers come).\n"
+    "                           OPS:S,OPS changes the rate after S seconds\n"
+    "      --timeout MS         give an operation up after MS milliseconds, and close\n"
+    "                           its connection. With --rate, an operation takes an\n"
+    "                           idle connection or opens another one\n"
+    "      --seconds S          length of the run (10; a trace runs to its end;\n"
+    "                           0: only load)\n"
+    "      --requests N         end after N operations\n"
+    "      --warmup N           first send N operations that are not measured; or\n"
+    "                           warm up for some seconds, as in 10s\n"
+    "Output\n"
+    "      --json FILE          write all figures as JSON, - for standard output\n"
+    "      --html FILE          write a page with charts of throughput, latency,\n"
+    "                           hits and errors over time\n"
+    "  -q, --quiet              no progress lines\n"
+    "  -h, --help               this text\n"
+    "      --version            version of torc-bench\n"
+    "\n"
+    "Exit status: 0 all went well, 1 some operations failed, 2 wrong usage,\n"
+    "3 could not connect.\n";
+
 const char *options_help(void)
 {
-    return "Usage: torc-bench -s HOST:PORT[,HOST:PORT...] [OPTION...]\n"
-           "Load and latency of any server that speaks RESP (Torc, Redis, Valkey ...).\n"
-           "\n"
-           "  -s, --server HOST:PORT[,..]  servers to begin with (required)\n"
-           "      --mode any|direct    any: through the given servers, in turn (default);\n"
-           "                           direct: each key to the owner of its slot\n"
-           "      --memcached          speak memcached's text protocol instead of RESP\n"
-           "      --clients N          concurrent clients (32)\n"
-           "      --threads N          threads of torc-bench (1)\n"
-           "      --pipeline N         unanswered operations a client may have "
-           "(1)\n" LOGIN_OPTIONS_HELP "Workload\n"
-           "      --keys N             keys in the key space (1000000)\n"
-           "      --size B             bytes of a value (64)\n"
-           "      --values FILE        real values instead, each after its size in 4 bytes,\n"
-           "                           little-endian; SET gives a key always the same\n"
-           "                           one, and --command takes the first\n"
-           "      --ratio SET:GET      mix of operations (1:9)\n"
-           "      --command TEXT       send this instead, as in 'MGET __key__ __key__';\n"
-           "                           __same__ repeats a key, __value__ is the value.\n"
-           "                           Quote a word that has blanks. Several commands\n"
-           "                           are sent together, as one operation\n"
-           "      --dist uniform|zipf:S  how keys are chosen (uniform)\n"
-           "      --key-prefix TEXT    before every key (\"key:\"; nothing with --trace)\n"
-           "      --trace FILE         GET the keys of FILE, one a line, plain or compressed\n"
-           "                           by gzip, zstd or xz; SET on a miss, as a user of a\n"
-           "                           cache does. FILE may be the saved output of MONITOR\n"
-           "      --trace-column NAME  FILE is CSV, with the keys in the column of that name\n"
-           "                           in its first line; or N, the Nth, without such a line\n"
-           "      --load, --no-load    write all keys before the run (default: load, unless\n"
-           "                           --trace or a mix without GETs is given)\n"
-           "      --seed N             of the random choices (1)\n"
-           "Run\n"
-           "      --rate OPS           open loop: send OPS operations a second on a schedule\n"
-           "                           and count latency from the scheduled time\n"
-           "                           (default: closed loop, as fast as answers come).\n"
-           "                           OPS:S,OPS changes the rate after S seconds\n"
-           "      --timeout MS         give an operation up after MS milliseconds, and close\n"
-           "                           its connection. With --rate, an operation takes an\n"
-           "                           idle connection or opens another one\n"
-           "      --seconds S          length of the run (10; a trace runs to its end;\n"
-           "                           0: only load)\n"
-           "      --requests N         end after N operations\n"
-           "Output\n"
-           "      --json FILE          write all figures as JSON, - for standard output\n"
-           "  -q, --quiet              no progress lines\n"
-           "  -h, --help               this text\n"
-           "      --version            version of torc-bench\n"
-           "\n"
-           "Exit status: 0 all went well, 1 some operations failed, 2 wrong usage,\n"
-           "3 could not connect.\n";
+    return help;
 }
 
 /* Writes the complaint; the value is what the caller returns. */
@@ -192,12 +254,67 @@ static int take_ratio(struct parse *parse)
     return TORC_OK;
 }
 
-static int take_command(const struct parse *parse)
+#define WEIGHT_MISPLACED "--weight: must come before the first --command of each operation"
+
+static int take_weight(struct parse *parse)
 {
-    if (parse->options->command_count == REQUEST_COMMANDS_MAX) {
-        return FAIL(parse->error, "--command: given more than %d times", REQUEST_COMMANDS_MAX);
+    const struct bench_options *options = parse->options;
+    if (parse->weight > 0 || (options->command_count > 0 && options->commands[0].weight == 0)) {
+        return FAIL(parse->error, WEIGHT_MISPLACED);
     }
-    parse->options->commands[parse->options->command_count++] = optarg;
+    return take_unsigned(parse, "--weight", &parse->weight, MIX_WEIGHT_MAX);
+}
+
+static int take_command(struct parse *parse)
+{
+    struct bench_options *options = parse->options;
+    if (options->command_count == MIX_COMMANDS_MAX) {
+        return FAIL(parse->error, "--command: given more than %d times", MIX_COMMANDS_MAX);
+    }
+    options->commands[options->command_count++] = (struct mix_line){optarg, parse->weight};
+    parse->weight = 0;
+    return TORC_OK;
+}
+
+static int take_size(struct parse *parse)
+{
+    const char *reason = sizes_parse(&parse->options->sizes, bytes_of(optarg));
+    parse->size_said = true;
+    return reason == NULL ? TORC_OK : FAIL(parse->error, "--size: '%s' %s", optarg, reason);
+}
+
+static int take_ttl(const struct parse *parse)
+{
+    struct ttl_range *ttl = &parse->options->ttl;
+    const char *dash = strchr(optarg, '-');
+    const struct bytes min = {optarg, strcspn(optarg, "-")};
+    if (!text_parse_digits(min, &ttl->min_s) || ttl->min_s == 0 ||
+        parse_whole(&ttl->max_s, dash != NULL ? dash + 1 : optarg, ttl->min_s, OPTIONS_TTL_S_MAX) !=
+            TORC_OK) {
+        return FAIL(parse->error, "--ttl: '%s' is not S or MIN-MAX, in whole seconds from 1 to %d",
+                    optarg, OPTIONS_TTL_S_MAX);
+    }
+    return TORC_OK;
+}
+
+static int take_warmup(const struct parse *parse)
+{
+    struct run_length *warmup = &parse->options->warmup;
+    char number[32] = "";
+    const size_t size = strcspn(optarg, "s");
+    int result = TORC_OK;
+    *warmup = (struct run_length){0};
+    if (strcmp(optarg + size, "s") == 0 && size < sizeof(number)) {
+        memcpy(number, optarg, size);
+        result = parse_real(&warmup->seconds, number, 0.0, 1e7);
+    } else {
+        result = parse_whole(&warmup->requests, optarg, 0, UINT64_C(1) << 48);
+    }
+    if (result != TORC_OK) {
+        return FAIL(parse->error,
+                    "--warmup: '%s' is neither a number of operations nor seconds such as 10s",
+                    optarg);
+    }
     return TORC_OK;
 }
 
@@ -280,8 +397,8 @@ static int take_seconds(struct parse *parse)
 
 static int take_prefix(const struct parse *parse)
 {
-    if (strlen(optarg) > REQUEST_PREFIX_SIZE_MAX) {
-        return FAIL(parse->error, "--key-prefix: longer than %d bytes", REQUEST_PREFIX_SIZE_MAX);
+    if (strlen(optarg) > DATASET_PREFIX_SIZE_MAX) {
+        return FAIL(parse->error, "--key-prefix: longer than %d bytes", DATASET_PREFIX_SIZE_MAX);
     }
     parse->options->key_prefix = optarg;
     return TORC_OK;
@@ -304,10 +421,14 @@ static int take_option(struct parse *parse, int code)
     case OPTION_PIPELINE:
         return take_unsigned(parse, "--pipeline", &options->pipeline, OPTIONS_PIPELINE_MAX);
     case OPTION_KEYS: return take_whole(parse, "--keys", &options->keys, 1, UINT64_C(1) << 48);
-    case OPTION_SIZE: return take_whole(parse, "--size", &options->size, 0, REQUEST_BULK_SIZE_MAX);
+    case OPTION_SIZE: return take_size(parse);
+    case OPTION_TTL: return take_ttl(parse);
+    case OPTION_FILL_MISSES: options->fill_misses = true; return TORC_OK;
+    case OPTION_VERIFY: options->verify = true; return TORC_OK;
     case OPTION_VALUES: options->values_path = optarg; return TORC_OK;
     case OPTION_RATIO: return take_ratio(parse);
     case OPTION_COMMAND: return take_command(parse);
+    case OPTION_WEIGHT: return take_weight(parse);
     case OPTION_DIST: return take_dist(parse);
     case OPTION_RATE: return take_rate(parse);
     case OPTION_TIMEOUT:
@@ -315,14 +436,17 @@ static int take_option(struct parse *parse, int code)
     case OPTION_SECONDS: return take_seconds(parse);
     case OPTION_REQUESTS:
         return take_whole(parse, "--requests", &options->requests, 1, UINT64_C(1) << 48);
+    case OPTION_WARMUP: return take_warmup(parse);
     case OPTION_SEED: return take_whole(parse, "--seed", &options->seed, 0, UINT64_MAX);
     case OPTION_KEY_PREFIX: return take_prefix(parse);
     case OPTION_TRACE: options->trace_path = optarg; return TORC_OK;
-    case OPTION_TRACE_COLUMN: options->trace_column = optarg; return TORC_OK;
+    case OPTION_TRACE_COLUMN: options->trace_columns.key = optarg; return TORC_OK;
+    case OPTION_TRACE_SIZES: options->trace_columns.size = optarg; return TORC_OK;
+    case OPTION_HTML: options->html_path = optarg; return TORC_OK;
     case OPTION_JSON: options->json_path = optarg; return TORC_OK;
     case OPTION_LOAD:
     case OPTION_NO_LOAD:
-        parse->load_said = true;
+        options->load_said = true;
         options->load = code == OPTION_LOAD;
         return TORC_OK;
     case OPTION_QUIET: options->quiet = true; return TORC_OK;
@@ -331,13 +455,10 @@ static int take_option(struct parse *parse, int code)
     }
 }
 
-/* Defaults that hang on other options, and options that do not go together. */
-static int settle(const struct parse *parse)
+/* Refuses options that do not go together. */
+static int check_combination(const struct parse *parse)
 {
-    struct bench_options *options = parse->options;
-    if (options->help || options->version) {
-        return TORC_OK;
-    }
+    const struct bench_options *options = parse->options;
     if (options->seeds.count == 0) {
         return FAIL(parse->error, "-s HOST:PORT is required: the server to measure");
     }
@@ -348,8 +469,8 @@ static int settle(const struct parse *parse)
                     options->threads, options->clients);
     }
     bool trace = options->trace_path != NULL;
-    if (options->command_count > 0 && (trace || parse->ratio_said || options->mode != MODE_ANY)) {
-        return FAIL(parse->error, "--command: not with --ratio, --trace or --mode direct");
+    if (options->command_count > 0 && (trace || parse->ratio_said)) {
+        return FAIL(parse->error, "--command: not with --ratio or --trace");
     }
     if (options->memcached && options->mode != MODE_ANY) {
         return FAIL(parse->error, "--memcached: not with --mode direct");
@@ -358,15 +479,41 @@ static int settle(const struct parse *parse)
         return FAIL(parse->error, "--timeout: not with --trace, or with both --rate and "
                                   "--pipeline; several --command make a batch");
     }
-    if (!parse->load_said) {
-        options->load = !trace && options->ratio_get > 0;
-    }
-    if (!trace && options->trace_column != NULL) {
+    if (!trace && options->trace_columns.key != NULL) {
         return FAIL(parse->error, "--trace-column: there is no --trace");
     }
     if (trace && options->load) {
         return FAIL(parse->error, "--load: a trace fills the cache itself; leave out --load or "
                                   "--trace");
+    }
+    if (options->trace_columns.size != NULL && options->trace_columns.key == NULL) {
+        return FAIL(parse->error, "--trace-sizes: needs --trace and --trace-column");
+    }
+    if (options->trace_columns.size != NULL && (parse->size_said || options->values_path != NULL)) {
+        return FAIL(parse->error, "--trace-sizes: not with --size or --values");
+    }
+    if (options->values_path != NULL && options->sizes.min < options->sizes.max) {
+        return FAIL(parse->error, "--size: the values of --values have their own sizes");
+    }
+    if (options->html_path != NULL && options->json_path != NULL &&
+        strcmp(options->html_path, options->json_path) == 0) {
+        return FAIL(parse->error, "--html: needs another file than --json");
+    }
+    return parse->weight > 0 ? FAIL(parse->error, WEIGHT_MISPLACED) : TORC_OK;
+}
+
+/* Sets the defaults that depend on other options. */
+static int settle(const struct parse *parse)
+{
+    struct bench_options *options = parse->options;
+    const bool trace = options->trace_path != NULL;
+    login_options_read_environment(&options->login, options->servers);
+    options->fill_misses |= trace;
+    if (!options->load_said) {
+        options->load = !options->fill_misses && options->ratio_get > 0;
+    }
+    if (options->commands[0].weight == 0) {
+        options->commands[0].weight = 1;
     }
     if (options->key_prefix == NULL) {
         options->key_prefix = trace ? "" : "key:";
@@ -375,6 +522,9 @@ static int settle(const struct parse *parse)
     if (options->only_load && !options->load) {
         return FAIL(parse->error, "--seconds: 0 only loads, and nothing is to be loaded; add "
                                   "--load or give more seconds");
+    }
+    if (options->only_load && (options->html_path != NULL || options_have_warmup(options))) {
+        return FAIL(parse->error, "--seconds: 0 only loads; not with --html or --warmup");
     }
     if (!parse->seconds_said && !trace && options->requests == 0) {
         options->seconds = 10.0;
@@ -385,43 +535,13 @@ static int settle(const struct parse *parse)
 int options_parse(struct bench_options *options, int argc, char **argv,
                   char error[OPTIONS_ERROR_SIZE])
 {
-    static const struct option table[] = {
-        {"server", required_argument, NULL, OPTION_SERVER},
-        {"mode", required_argument, NULL, OPTION_MODE},
-        {"memcached", no_argument, NULL, OPTION_MEMCACHED},
-        {"clients", required_argument, NULL, OPTION_CLIENTS},
-        {"threads", required_argument, NULL, OPTION_THREADS},
-        {"pipeline", required_argument, NULL, OPTION_PIPELINE},
-        {"keys", required_argument, NULL, OPTION_KEYS},
-        {"size", required_argument, NULL, OPTION_SIZE},
-        {"values", required_argument, NULL, OPTION_VALUES},
-        {"ratio", required_argument, NULL, OPTION_RATIO},
-        {"command", required_argument, NULL, OPTION_COMMAND},
-        {"dist", required_argument, NULL, OPTION_DIST},
-        {"rate", required_argument, NULL, OPTION_RATE},
-        {"timeout", required_argument, NULL, OPTION_TIMEOUT},
-        {"seconds", required_argument, NULL, OPTION_SECONDS},
-        {"requests", required_argument, NULL, OPTION_REQUESTS},
-        {"seed", required_argument, NULL, OPTION_SEED},
-        {"key-prefix", required_argument, NULL, OPTION_KEY_PREFIX},
-        {"trace", required_argument, NULL, OPTION_TRACE},
-        {"trace-column", required_argument, NULL, OPTION_TRACE_COLUMN},
-        {"json", required_argument, NULL, OPTION_JSON},
-        {"load", no_argument, NULL, OPTION_LOAD},
-        {"no-load", no_argument, NULL, OPTION_NO_LOAD},
-        {"quiet", no_argument, NULL, OPTION_QUIET},
-        {"help", no_argument, NULL, OPTION_HELP},
-        {"version", no_argument, NULL, OPTION_VERSION},
-        LOGIN_OPTION_ROWS,
-        {NULL, 0, NULL, 0},
-    };
     *options = (struct bench_options){
         .login = LOGIN_DEFAULTS,
         .clients = 32,
         .threads = 1,
         .pipeline = 1,
         .keys = 1000000,
-        .size = 64,
+        .sizes = {.min = 64, .max = 64},
         .ratio_set = 1,
         .ratio_get = 9,
         .seed = 1,
@@ -448,5 +568,9 @@ int options_parse(struct bench_options *options, int argc, char **argv,
         return FAIL(error, "'%s': not an option; --help lists them",
                     url_without_login(argv[optind]));
     }
-    return settle(&parse);
+    if (options->help || options->version) {
+        return TORC_OK;
+    }
+    const int result = check_combination(&parse);
+    return result == TORC_OK ? settle(&parse) : result;
 }

@@ -6,7 +6,8 @@
 
 #include "base/attributes.h"
 #include "bench/torc_bench/address.h"
-#include "bench/torc_bench/request.h"
+#include "bench/torc_bench/dataset.h"
+#include "bench/torc_bench/mix.h"
 #include "bench/torc_bench/schedule.h"
 #include "client/secure/login_options.h"
 
@@ -19,10 +20,17 @@
 #define OPTIONS_THREADS_MAX 256
 #define OPTIONS_PIPELINE_MAX 10000
 #define OPTIONS_TIMEOUT_MS_MAX 3600000
+#define OPTIONS_TTL_S_MAX 2592000 /* 30 days: memcached takes more for a date */
 
 enum bench_mode {
     MODE_ANY,    /* every key through whichever seed the connection goes to */
     MODE_DIRECT, /* every key to its slot's owner */
+};
+
+/* A part of the run ends at the first of these limits. 0 = no such limit. */
+struct run_length {
+    double seconds;
+    uint64_t requests;
 };
 
 struct bench_options {
@@ -34,10 +42,11 @@ struct bench_options {
     unsigned threads;
     unsigned pipeline;  /* unanswered operations a client may have */
     uint64_t keys;      /* size of the key space */
-    uint64_t size;      /* bytes of a value; with values_path, on average */
+    struct sizes sizes; /* of the values */
+    struct ttl_range ttl;
     unsigned ratio_set; /* of ratio_set + ratio_get operations, so many are SETs */
     unsigned ratio_get;
-    const char *commands[REQUEST_COMMANDS_MAX]; /* an operation instead of these; from argv */
+    struct mix_line commands[MIX_COMMANDS_MAX]; /* operations instead of these; from argv */
     unsigned command_count;
     double zipf_exponent;     /* 0 = uniform */
     struct schedule schedule; /* of all clients together */
@@ -45,15 +54,20 @@ struct bench_options {
     unsigned timeout_ms;      /* after which a client gives up; 0 = never */
     double seconds;           /* 0 = no limit, or only load */
     uint64_t requests;        /* 0 = no limit */
+    struct run_length warmup; /* all 0 = none */
     uint64_t seed;            /* of all random choices */
-    const char *trace_path;   /* NULL = key space; borrowed from argv, as are the next four */
-    const char *trace_column; /* NULL = a key a line */
-    const char *values_path;  /* NULL = one value of `size` bytes */
-    const char *json_path;    /* NULL = none, "-" = standard output */
+    const char *trace_path;   /* NULL = key space; borrowed from argv, as are the next five */
+    struct trace_columns trace_columns;
+    const char *values_path; /* NULL = random letters */
+    const char *json_path;   /* NULL = none, "-" = standard output */
+    const char *html_path;   /* the same */
     const char *key_prefix;
     bool memcached; /* its text protocol, in place of RESP */
     bool load;      /* write the whole key space before the run */
     bool only_load; /* and end there */
+    bool load_said; /* false: `load` is a default, which the commands may overrule */
+    bool fill_misses;
+    bool verify;
     bool quiet;
     bool help; /* asked for: nothing else was checked */
     bool version;
@@ -64,5 +78,10 @@ int options_parse(struct bench_options *options, int argc, char **argv,
                   char error[OPTIONS_ERROR_SIZE]) TORC_MUST_USE;
 /* The text of --help; static storage. */
 const char *options_help(void);
+
+static inline bool options_have_warmup(const struct bench_options *options)
+{
+    return options->warmup.seconds > 0.0 || options->warmup.requests > 0;
+}
 
 #endif

@@ -23,12 +23,7 @@ static void on_time_over(struct ev_loop *loop, ev_timer *watcher, int revents)
     (void)loop;
     (void)revents;
     worker->context.now_ns = clock_now_ns();
-    for (size_t i = 0; i < client->connection_capacity; i++) {
-        if (client->connections[i] != NULL && client->connections[i]->count > 0) {
-            connection_abandon(client->connections[i]);
-        }
-    }
-    assert(client->outstanding == 0);
+    worker_abandon(client);
     put_back(&worker->closed, client);
     worker_proceed(worker, client);
 }
@@ -77,6 +72,9 @@ void patience_settle(struct client *client)
 void patience_count(struct worker *worker, uint64_t due_ns, struct tally tally)
 {
     assert(due_ns >= worker->start_ns);
+    if (worker->phase != PHASE_RUN) {
+        return;
+    }
     if (timeline_add(&worker->timeline, (due_ns - worker->start_ns) / NS_PER_S, tally) != TORC_OK) {
         run_fail(worker->run, "out of memory");
     }

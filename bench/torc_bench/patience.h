@@ -16,7 +16,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Before the measured part: the clients that have connected are idle, and the others closed. */
+/* Before the workload: the clients that have connected are idle, and the others closed. */
 void patience_init(struct worker *worker);
 /* The client that became idle last, or else a closed one if `may_connect`. NULL if there is none.
  */

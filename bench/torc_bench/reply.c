@@ -9,10 +9,27 @@
 
 static void set_error(struct reply *reply, struct bytes text)
 {
+    if (reply->kind == REPLY_ERROR) {
+        return;
+    }
     size_t kept = text.size < REPLY_ERROR_SIZE_MAX ? text.size : REPLY_ERROR_SIZE_MAX;
     reply->kind = REPLY_ERROR;
     memcpy(reply->error, text.data, kept);
     reply->error[kept] = '\0';
+}
+
+static void begin_reply(struct reply *reply, enum reply_kind kind, size_t size)
+{
+    reply->kind = kind;
+    reply->size = size;
+}
+
+static void show_item(struct reply_reader *reader, const struct reply_item *item)
+{
+    const char *failure = reader->inspect(reader->owner, item);
+    if (failure != NULL) {
+        set_error(&reader->reply, bytes_of(failure));
+    }
 }
 
 /* ---- memcached ---- */
@@ -29,10 +46,27 @@ static struct bytes word_at(struct bytes line, unsigned index)
     }
 }
 
+/* `item` is the value before this last line, if there was one. */
+static void end_of_memcached(struct reply_reader *reader, struct bytes line, struct reply_item item)
+{
+    const struct bytes first = word_at(line, 0);
+    const bool is_end = bytes_equal(first, BYTES_LITERAL("END"));
+    if (is_end && item.kind != ITEM_STRING) {
+        item.kind = ITEM_NIL;
+    }
+    begin_reply(&reader->reply, item.kind == ITEM_NIL ? REPLY_NIL : REPLY_VALUE, item.text.size);
+    if (!is_end && memmem(first.data, first.size, "ERROR", strlen("ERROR")) != NULL) {
+        set_error(&reader->reply, line);
+    } else if (reader->inspect != NULL) {
+        show_item(reader, &item);
+    }
+}
+
 /* A reply is any number of "VALUE key flags size" with their data, and then one line. */
 static int next_of_memcached(struct reply_reader *reader, const struct reply **out)
 {
     const struct bytes text = buf_bytes(&reader->text);
+    struct reply_item item = {.kind = ITEM_OTHER};
     for (size_t at = 0; at < text.size;) {
         const char *line_end = memchr(text.data + at, '\n', text.size - at);
         if (line_end == NULL) {
@@ -42,13 +76,8 @@ static int next_of_memcached(struct reply_reader *reader, const struct reply **o
             return TORC_EPROTOCOL; /* perhaps RESP */
         }
         const struct bytes line = {text.data + at, (size_t)(line_end - 1 - (text.data + at))};
-        const struct bytes first = word_at(line, 0);
-        if (!bytes_equal(first, BYTES_LITERAL("VALUE"))) {
-            if (memmem(first.data, first.size, "ERROR", strlen("ERROR")) != NULL) {
-                set_error(&reader->reply, line);
-            } else if (at == 0 && bytes_equal(first, BYTES_LITERAL("END"))) {
-                reader->reply.kind = REPLY_NIL;
-            }
+        if (!bytes_equal(word_at(line, 0), BYTES_LITERAL("VALUE"))) {
+            end_of_memcached(reader, line, item);
             buf_consume(&reader->text, at + line.size + 2);
             *out = &reader->reply;
             return TORC_OK;
@@ -57,6 +86,8 @@ static int next_of_memcached(struct reply_reader *reader, const struct reply **o
         if (!parse_int64(word_at(line, 3), &size) || size < 0 || size > INT32_MAX) {
             return TORC_EPROTOCOL;
         }
+        item.kind = ITEM_STRING;
+        item.text = (struct bytes){line_end + 1, (size_t)size};
         at += line.size + 2 + (size_t)size + 2;
     }
     return TORC_OK;
@@ -64,22 +95,47 @@ static int next_of_memcached(struct reply_reader *reader, const struct reply **o
 
 /* ---- RESP ---- */
 
-/* Each returns a pointer that is not NULL, which is all that the reader asks of an object. Only the
- * outermost item, the one without a parent, says something about the reply. */
+/* Not inlined, so that a reader that inspects nothing does not pay for the item's stack frame. */
+__attribute__((noinline)) static void *locate_and_show(const redisReadTask *task,
+                                                       enum item_kind kind, struct bytes text)
+{
+    struct reply_reader *reader = task->privdata;
+    struct reply_item item = {.kind = kind, .text = text};
+    for (const redisReadTask *outer = task->parent; outer != NULL; outer = outer->parent) {
+        item.depth++;
+    }
+    if (item.depth <= REPLY_ITEM_DEPTH_MAX) {
+        for (size_t level = item.depth; level-- > 0; task = task->parent) {
+            item.path[level] = (size_t)task->idx;
+        }
+        show_item(reader, &item);
+    }
+    return reader;
+}
+
+/* hiredis reports an array before its elements, so the item without a parent begins a reply.
+ * Returns a pointer that is not NULL, which is all that hiredis asks of an object. */
+static void *take_item(const redisReadTask *task, enum item_kind kind, struct bytes text)
+{
+    struct reply_reader *reader = task->privdata;
+    if (task->parent == NULL) {
+        begin_reply(&reader->reply, kind == ITEM_NIL ? REPLY_NIL : REPLY_VALUE, text.size);
+    }
+    return reader->inspect != NULL ? locate_and_show(task, kind, text) : reader;
+}
 
 static void *on_string(const redisReadTask *task, char *text, size_t size)
 {
-    struct reply *reply = task->privdata;
-    if (task->parent != NULL) {
-        return reply;
+    struct reply_reader *reader = task->privdata;
+    if (task->type != REDIS_REPLY_ERROR) {
+        return take_item(task, task->type == REDIS_REPLY_STRING ? ITEM_STRING : ITEM_OTHER,
+                         (struct bytes){text, size});
     }
-    if (task->type == REDIS_REPLY_ERROR) {
-        set_error(reply, (struct bytes){text, size});
-        return reply;
+    if (task->parent == NULL) {
+        begin_reply(&reader->reply, REPLY_VALUE, 0);
     }
-    reply->kind = REPLY_VALUE;
-    reply->size = size;
-    return reply;
+    set_error(&reader->reply, (struct bytes){text, size});
+    return reader;
 }
 
 /* hiredis 1.0 changed the count from int to size_t. */
@@ -90,22 +146,18 @@ static void *on_array(const redisReadTask *task, int count)
 #endif
 {
     (void)count;
-    return task->privdata;
+    return take_item(task, ITEM_OTHER, (struct bytes){0});
 }
 
 static void *on_integer(const redisReadTask *task, long long value)
 {
     (void)value;
-    return task->privdata;
+    return take_item(task, ITEM_OTHER, (struct bytes){0});
 }
 
 static void *on_nil(const redisReadTask *task)
 {
-    struct reply *reply = task->privdata;
-    if (task->parent == NULL) {
-        reply->kind = REPLY_NIL;
-    }
-    return reply;
+    return take_item(task, ITEM_NIL, (struct bytes){0});
 }
 
 static void on_free(void *object)
@@ -113,7 +165,7 @@ static void on_free(void *object)
     (void)object;
 }
 
-static redisReader *create_reader(struct reply *reply)
+static redisReader *create_reader(struct reply_reader *owner)
 {
     static const redisReplyObjectFunctions functions = {
         .createString = on_string,
@@ -125,7 +177,7 @@ static redisReader *create_reader(struct reply *reply)
     /* hiredis takes the table as not const but only reads it. */
     redisReader *reader = redisReaderCreateWithFunctions((redisReplyObjectFunctions *)&functions);
     if (reader != NULL) {
-        reader->privdata = reply;
+        reader->privdata = owner;
         reader->maxbuf = 0; /* keep the buffer: large values would have it freed at every read */
     }
     return reader;
@@ -151,7 +203,7 @@ void reply_reader_deinit(struct reply_reader *reader)
 int reply_reader_reset(struct reply_reader *reader)
 {
     reply_reader_deinit(reader);
-    reader->reader = create_reader(&reader->reply);
+    reader->reader = create_reader(reader);
     return reader->reader != NULL ? TORC_OK : TORC_ENOMEM;
 }
 
@@ -168,10 +220,6 @@ int reply_reader_feed(struct reply_reader *reader, struct bytes bytes)
 int reply_reader_next(struct reply_reader *reader, const struct reply **out)
 {
     void *object = NULL;
-    /* A reply may be begun in one call and ended in another; the fields are set only when the
-     * outermost item is complete, or, for arrays, integers and the like, never. */
-    reader->reply.kind = REPLY_VALUE;
-    reader->reply.size = 0;
     *out = NULL;
     if (reader->is_memcached) {
         return next_of_memcached(reader, out);

@@ -15,22 +15,39 @@
 #include <stddef.h>
 
 #define REPLY_ERROR_SIZE_MAX 127 /* of an error's text; the rest is cut off */
+#define REPLY_ITEM_DEPTH_MAX 2   /* an MGET in a transaction; deeper items are not shown */
 
 enum reply_kind {
     REPLY_VALUE, /* string, integer, status, array: whatever is not one of the others */
     REPLY_NIL,
-    REPLY_ERROR,
+    REPLY_ERROR, /* also an array with an error in it, as EXEC may answer */
 };
 
 struct reply {
     enum reply_kind kind;
     size_t size;                          /* bytes of a string, else 0 */
-    char error[REPLY_ERROR_SIZE_MAX + 1]; /* zero-terminated; "" unless REPLY_ERROR */
+    char error[REPLY_ERROR_SIZE_MAX + 1]; /* zero-terminated; the first, if REPLY_ERROR */
+};
+
+enum item_kind { ITEM_STRING, ITEM_NIL, ITEM_OTHER };
+
+/* A reply that is no error, or such an element of a reply. */
+struct reply_item {
+    enum item_kind kind;
+    struct bytes text;                 /* of a bulk string */
+    size_t depth;                      /* arrays around it */
+    size_t path[REPLY_ITEM_DEPTH_MAX]; /* its index in each, the outermost first */
 };
 
 struct reply_reader {
-    bool is_memcached; /* the owner may set it after init; a reset keeps it */
-    struct buf text;   /* memcached: what has not been parsed */
+    /* The owner may set these three after init; a reset keeps them. */
+    bool is_memcached;
+    /* Sees each item once, borrowed until return. Returns NULL, or a text that makes the reply an
+     * error. Of several values from memcached it sees only the last. */
+    const char *(*inspect)(void *owner, const struct reply_item *item);
+    void *owner;
+
+    struct buf text; /* memcached: what has not been parsed */
     redisReader *reader;
     struct reply reply; /* the one being put together */
 };

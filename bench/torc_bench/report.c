@@ -1,6 +1,7 @@
 #include "bench/torc_bench/report.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 #define TIMELINE_ROWS_MAX 60 /* a longer one is only in the JSON */
 
@@ -41,14 +42,35 @@ static void print_head(const struct report *report, FILE *out)
     } else {
         (void)fprintf(out, "closed loop\n");
     }
+}
+
+/* The entries of a mix are numbered, for the table of latencies. */
+static void print_commands(const struct report *report, FILE *out)
+{
+    const struct bench_options *options = report->options;
+    size_t entry = 0;
+    for (unsigned i = 0; i < options->command_count; i++) {
+        const struct mix_line *line = &options->commands[i];
+        if (report->entries == NULL) {
+            (void)fprintf(out, "command     %.68s\n", line->text);
+        } else if (line->weight == 0) {
+            (void)fprintf(out, "            %.68s\n", line->text);
+        } else {
+            const double share = line->weight / (double)report->mix->total_weight;
+            (void)fprintf(out, "#%-2zu%5.1f %%  %.68s\n", ++entry, 100 * share, line->text);
+        }
+    }
+}
+
+static void print_workload(const struct report *report, FILE *out)
+{
+    const struct bench_options *options = report->options;
     if (report->trace_requests > 0) {
-        (void)fprintf(out, "workload    trace of %zu requests, SET of %" PRIu64 " B on a miss\n",
-                      report->trace_requests, options->size);
+        (void)fprintf(out, "workload    trace of %zu requests, SET on a miss\n",
+                      report->trace_requests);
         return;
     }
-    for (unsigned i = 0; i < options->command_count; i++) {
-        (void)fprintf(out, "command     %.68s\n", options->commands[i]);
-    }
+    print_commands(report, out);
     (void)fprintf(out, "workload    ");
     if (options->command_count == 0) {
         (void)fprintf(out, "SET:GET %u:%u, ", options->ratio_set, options->ratio_get);
@@ -59,7 +81,48 @@ static void print_head(const struct report *report, FILE *out)
     } else {
         (void)fprintf(out, "uniform");
     }
-    (void)fprintf(out, ", values of %" PRIu64 " B\n", options->size);
+    (void)fprintf(out, "%s\n", options->fill_misses ? ", SET on a miss" : "");
+}
+
+static void print_values(const struct report *report, FILE *out)
+{
+    const struct bench_options *options = report->options;
+    const struct sizes *sizes = &options->sizes;
+    (void)fprintf(out, "values      ");
+    if (options->values_path != NULL || options->trace_columns.size != NULL) {
+        (void)fprintf(out, "%" PRIu64 " B on average\n", report->mean_size);
+    } else if (sizes->median > 0) {
+        (void)fprintf(out, "log-normal, median %" PRIu64 " B, sigma %g, at most %" PRIu64 " B\n",
+                      sizes->median, sizes->sigma, sizes->max);
+    } else if (sizes->min < sizes->max) {
+        (void)fprintf(out, "%" PRIu64 " to %" PRIu64 " B\n", sizes->min, sizes->max);
+    } else {
+        (void)fprintf(out, "%" PRIu64 " B\n", sizes->max);
+    }
+    const struct ttl_range ttl = options->ttl;
+    if (ttl.min_s < ttl.max_s) {
+        (void)fprintf(out, "TTL         %" PRIu64 " to %" PRIu64 " s\n", ttl.min_s, ttl.max_s);
+    } else if (ttl.max_s > 0) {
+        (void)fprintf(out, "TTL         %" PRIu64 " s\n", ttl.max_s);
+    }
+}
+
+static void print_reads(const struct report *report, FILE *out)
+{
+    const struct stats *stats = report->stats;
+    const struct read_counts *reads = &stats->reads;
+    if (reads->hits + reads->misses > 0) {
+        (void)fprintf(out, "hit ratio   %.4f (%" PRIu64 " of %" PRIu64 " %s)\n",
+                      stats_hit_ratio(stats), reads->hits, reads->hits + reads->misses,
+                      report->options->command_count > 0 ? "reads" : "GETs");
+        (void)fprintf(out, "  by bytes  %.4f (%" PRIu64 " of %" PRIu64 " B)\n",
+                      stats_byte_hit_ratio(stats), reads->hit_bytes,
+                      reads->hit_bytes + reads->miss_bytes);
+    }
+    if (report->options->verify) {
+        (void)fprintf(out, "verified    %" PRIu64 " value%s\n", stats->verified,
+                      plural(stats->verified));
+    }
 }
 
 static void print_errors(const struct stats *stats, FILE *out)
@@ -71,6 +134,10 @@ static void print_errors(const struct stats *stats, FILE *out)
     }
     if (stats->first_error[0] != '\0') {
         (void)fprintf(out, "            first: %.60s\n", stats->first_error);
+    }
+    if (strstr(stats->first_error, "WRONGTYPE") != NULL) {
+        (void)fprintf(out,
+                      "            Give each type its own keys, as in 'HSET hash:__key__ ...'.\n");
     }
     if (stats->moved + stats->asked > 0) {
         (void)fprintf(out, "redirects   %" PRIu64 " MOVED, %" PRIu64 " ASK\n", stats->moved,
@@ -91,24 +158,32 @@ static void print_us(double ns, FILE *out)
     (void)fprintf(out, ns < 1e9 ? " %9.1f" : " %9.0f", ns / 1e3);
 }
 
-static void print_latencies(const struct stats *stats, FILE *out)
+static void print_latency(const char *name, const struct histogram *latency, FILE *out)
+{
+    static const double quantiles[] = {0.5, 0.9, 0.99, 0.999};
+    if (latency->count == 0) {
+        return;
+    }
+    (void)fprintf(out, "%-5s %12" PRIu64, name, latency->count);
+    print_us(histogram_mean(latency), out);
+    for (size_t i = 0; i < sizeof(quantiles) / sizeof(quantiles[0]); i++) {
+        print_us((double)histogram_quantile(latency, quantiles[i]), out);
+    }
+    print_us((double)latency->max, out);
+    (void)fprintf(out, "\n");
+}
+
+static void print_latencies(const struct report *report, FILE *out)
 {
     (void)fprintf(out, "\nus    %12s %9s %9s %9s %9s %9s %9s\n", "ops", "mean", "p50", "p90", "p99",
                   "p99.9", "max");
-    for (int kind = 0; kind < OPERATION_KIND_COUNT; kind++) {
-        const struct histogram *latency = &stats->latency[kind];
-        if (latency->count == 0) {
-            continue;
-        }
-        (void)fprintf(out, "%-5s %12" PRIu64, operation_kind_name((enum operation_kind)kind),
-                      latency->count);
-        print_us(histogram_mean(latency), out);
-        static const double quantiles[] = {0.5, 0.9, 0.99, 0.999};
-        for (size_t i = 0; i < sizeof(quantiles) / sizeof(quantiles[0]); i++) {
-            print_us((double)histogram_quantile(latency, quantiles[i]), out);
-        }
-        print_us((double)latency->max, out);
-        (void)fprintf(out, "\n");
+    for (enum operation_kind kind = 0; kind < OPERATION_KIND_COUNT; kind++) {
+        print_latency(operation_kind_name(kind), &report->stats->latency[kind], out);
+    }
+    for (size_t i = 0; report->entries != NULL && i < report->mix->entry_count; i++) {
+        char name[24];
+        (void)snprintf(name, sizeof(name), "#%zu", i + 1);
+        print_latency(name, &report->entries[i].latency, out);
     }
 }
 
@@ -130,9 +205,15 @@ void report_print(const struct report *report, FILE *out)
     const struct stats *stats = report->stats;
     uint64_t operations = stats_operations(stats);
     print_head(report, out);
+    print_workload(report, out);
+    print_values(report, out);
     if (report->load_ns > 0) {
         (void)fprintf(out, "loaded      %" PRIu64 " keys in %.2f s\n", stats->loaded,
                       (double)report->load_ns / 1e9);
+    }
+    if (options_have_warmup(report->options)) {
+        (void)fprintf(out, "warm-up     %" PRIu64 " operation%s\n", stats->warmed,
+                      plural(stats->warmed));
     }
     if (!report->options->only_load) {
         (void)fprintf(out, "operations  %" PRIu64 " in %.2f s%s\n", operations,
@@ -145,11 +226,7 @@ void report_print(const struct report *report, FILE *out)
         (void)fprintf(out, "in time     %" PRIu64 " of %" PRIu64 " sent, with a timeout of %u ms\n",
                       total.in_time, total.sent, report->options->timeout_ms);
     }
-    uint64_t gets = stats->hits + stats->misses;
-    if (gets > 0) {
-        (void)fprintf(out, "hit ratio   %.4f (%" PRIu64 " of %" PRIu64 " GETs)\n",
-                      stats_hit_ratio(stats), stats->hits, gets);
-    }
+    print_reads(report, out);
     (void)fprintf(out, "bytes       %" PRIu64 " in, %" PRIu64 " out\n", stats->bytes_in,
                   stats->bytes_out);
     print_errors(stats, out);
@@ -158,7 +235,7 @@ void report_print(const struct report *report, FILE *out)
         (void)fprintf(out, "own CPU     %.0f ns per operation (user %.0f, system %.0f)\n",
                       (double)(report->cpu_user_ns + report->cpu_system_ns) / count,
                       (double)report->cpu_user_ns / count, (double)report->cpu_system_ns / count);
-        print_latencies(stats, out);
+        print_latencies(report, out);
     }
     if (report->options->timeout_ms > 0) {
         print_timeline(report->timeline, out);
@@ -173,7 +250,7 @@ void report_progress(const struct stats *interval, uint64_t interval_ns, uint64_
     (void)fprintf(out, "%6.0f s %10.0f ops/s  p50 %.1f us  p99 %.1f us  errors %" PRIu64,
                   (double)elapsed_ns / 1e9, per_second(stats_operations(interval), interval_ns),
                   us(p50), us(p99), interval->failed);
-    if (interval->hits + interval->misses > 0) {
+    if (interval->reads.hits + interval->reads.misses > 0) {
         (void)fprintf(out, "  hits %.1f %%", 100.0 * stats_hit_ratio(interval));
     }
     (void)fprintf(out, "\n");

@@ -1,9 +1,10 @@
 /*
- * The figures of a run as a table for people and as JSON for programs. Only formats.
+ * The figures of a run as a table or a page for people, and as JSON for programs. Only formats.
  */
 #ifndef TORC_BENCH_REPORT_H
 #define TORC_BENCH_REPORT_H
 
+#include "bench/torc_bench/history.h"
 #include "bench/torc_bench/options.h"
 #include "bench/torc_bench/stats.h"
 #include "bench/torc_bench/timeline.h"
@@ -16,10 +17,14 @@
 struct report {
     const struct bench_options *options;
     const struct stats *stats;
-    const struct timeline *timeline; /* only read with a timeout */
-    const char *version;             /* of torc-bench */
-    uint64_t elapsed_ns;             /* of the measured part */
-    uint64_t cpu_user_ns;            /* of torc-bench's worker threads in that part */
+    const struct timeline *timeline;   /* only read with a timeout */
+    const struct history *history;     /* finished; only read for the page */
+    const struct mix *mix;             /* only read with `entries` */
+    const struct entry_stats *entries; /* NULL unless the mix has several */
+    uint64_t mean_size;                /* of the values */
+    const char *version;               /* of torc-bench */
+    uint64_t elapsed_ns;               /* of the measured part */
+    uint64_t cpu_user_ns;              /* of torc-bench's worker threads in that part */
     uint64_t cpu_system_ns;
     uint64_t load_ns;      /* how long the loading took; 0 = nothing loaded */
     size_t trace_requests; /* in the trace; 0 = no trace */
@@ -31,6 +36,8 @@ struct report {
 void report_print(const struct report *report, FILE *out);
 /* The same figures; a new reference, or NULL without memory. docs/man/torc-bench.1 lists them. */
 json_t *report_json(const struct report *report);
+/* One page that needs no other file and no script. 0 or TORC_ENOMEM. */
+int report_html(const struct report *report, FILE *out) TORC_MUST_USE;
 /* One progress line: `interval` is what happened in the last `interval_ns`. */
 void report_progress(const struct stats *interval, uint64_t interval_ns, uint64_t elapsed_ns,
                      struct histogram *scratch, FILE *out);

@@ -41,6 +41,13 @@ static json_t *writer_end(struct writer *writer)
     return writer->object;
 }
 
+/* A path or a command may have any bytes, but JSON cannot. */
+static json_t *text_json(const char *text)
+{
+    json_t *json = json_string(text);
+    return json != NULL ? json : json_string("(not UTF-8)");
+}
+
 static json_t *options_json(const struct report *report)
 {
     const struct bench_options *options = report->options;
@@ -58,12 +65,24 @@ static json_t *options_json(const struct report *report)
     put_whole(&writer, "clients", options->clients);
     put_whole(&writer, "threads", options->threads);
     put_whole(&writer, "pipeline", options->pipeline);
-    put_whole(&writer, "value_bytes", options->size);
+    put_whole(&writer, "value_bytes", report->mean_size);
+    if (options->sizes.min < options->sizes.max) {
+        put_whole(&writer, "value_bytes_min", options->sizes.min);
+        put_whole(&writer, "value_bytes_max", options->sizes.max);
+    }
+    if (options->sizes.median > 0) {
+        put_whole(&writer, "value_bytes_median", options->sizes.median);
+        put_real(&writer, "value_sigma", options->sizes.sigma);
+    }
+    put_whole(&writer, "ttl_min_s", options->ttl.min_s);
+    put_whole(&writer, "ttl_max_s", options->ttl.max_s);
+    put(&writer, "fill_misses", json_boolean(options->fill_misses));
+    put(&writer, "verify", json_boolean(options->verify));
     put_real(&writer, "rate", options->rate);
     put_whole(&writer, "timeout_ms", options->timeout_ms);
     put_whole(&writer, "seed", options->seed);
     if (options->trace_path != NULL) {
-        put(&writer, "trace", json_string(options->trace_path));
+        put(&writer, "trace", text_json(options->trace_path));
         put_whole(&writer, "trace_requests", report->trace_requests);
     } else {
         put_whole(&writer, "keys", options->keys);
@@ -113,6 +132,31 @@ static json_t *timeline_json(const struct timeline *timeline)
     return writer_end(&seconds);
 }
 
+static json_t *entry_json(const struct mix_entry *entry, const struct entry_stats *stats)
+{
+    struct writer commands = {.object = json_array()};
+    for (size_t i = 0; i < entry->command_count; i++) {
+        json_t *text = text_json(entry->commands[i].text);
+        commands.failed |= json_array_append_new(commands.object, text) != 0;
+    }
+    struct writer writer = writer_begin();
+    put(&writer, "commands", writer_end(&commands));
+    put_whole(&writer, "weight", entry->weight);
+    put_whole(&writer, "failed", stats->failed);
+    put(&writer, "latency", latency_json(&stats->latency));
+    return writer_end(&writer);
+}
+
+static json_t *mix_json(const struct report *report)
+{
+    struct writer entries = {.object = json_array()};
+    for (size_t i = 0; i < report->mix->entry_count; i++) {
+        json_t *entry = entry_json(&report->mix->entries[i], &report->entries[i]);
+        entries.failed |= json_array_append_new(entries.object, entry) != 0;
+    }
+    return writer_end(&entries);
+}
+
 json_t *report_json(const struct report *report)
 {
     const struct stats *stats = report->stats;
@@ -129,9 +173,14 @@ json_t *report_json(const struct report *report)
     put_real(&writer, "operations_per_second", seconds > 0.0 ? (double)operations / seconds : 0.0);
     put_whole(&writer, "loaded", stats->loaded);
     put_real(&writer, "load_seconds", (double)report->load_ns / 1e9);
-    put_whole(&writer, "hits", stats->hits);
-    put_whole(&writer, "misses", stats->misses);
+    put_whole(&writer, "warmup_operations", stats->warmed);
+    put_whole(&writer, "hits", stats->reads.hits);
+    put_whole(&writer, "misses", stats->reads.misses);
     put_real(&writer, "hit_ratio", stats_hit_ratio(stats));
+    put_whole(&writer, "hit_bytes", stats->reads.hit_bytes);
+    put_whole(&writer, "miss_bytes", stats->reads.miss_bytes);
+    put_real(&writer, "byte_hit_ratio", stats_byte_hit_ratio(stats));
+    put_whole(&writer, "verified", stats->verified);
     put_whole(&writer, "bytes_in", stats->bytes_in);
     put_whole(&writer, "bytes_out", stats->bytes_out);
     put_whole(&writer, "failed", stats->failed);
@@ -149,6 +198,9 @@ json_t *report_json(const struct report *report)
             latency_json(&stats->latency[kind]));
     }
     put(&writer, "latency", writer_end(&latency));
+    if (report->entries != NULL) {
+        put(&writer, "mix", mix_json(report));
+    }
     if (report->options->timeout_ms > 0) {
         put(&writer, "timeline", timeline_json(report->timeline));
     }

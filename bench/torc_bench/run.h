@@ -27,10 +27,12 @@ struct run {
     /* Read-only while workers run. */
     const struct bench_options *options;
     struct credentials credentials;
+    struct dataset dataset;
     struct request_format format;
+    struct mix mix;
+    bool loads;                /* all keys are written first */
     struct values values;      /* count 0 = none */
     struct trace trace;        /* count 0 = none */
-    size_t trace_limit;        /* requests of it to replay */
     struct zipf zipf;          /* when options->zipf_exponent > 0 */
     size_t clients_max;        /* options->clients, and those that an open loop may add */
     struct address_list seeds; /* those that answered; numeric without TLS */

@@ -128,16 +128,23 @@ int slot_map_adopt(struct slot_map *map, const struct slot_map *from)
     return TORC_OK;
 }
 
+void slot_map_find_owners(const struct slot_map *map, bool owns[SLOT_MAP_SERVERS_MAX])
+{
+    memset(owns, 0, SLOT_MAP_SERVERS_MAX * sizeof(owns[0]));
+    for (size_t slot = 0; slot < SLOT_COUNT; slot++) {
+        if (map->owners[slot] != SLOT_MAP_NONE) {
+            owns[map->owners[slot]] = true;
+        }
+    }
+}
+
 size_t slot_map_owner_count(const struct slot_map *map)
 {
-    bool owns[SLOT_MAP_SERVERS_MAX] = {false};
+    bool owns[SLOT_MAP_SERVERS_MAX];
     size_t count = 0;
-    for (size_t slot = 0; slot < SLOT_COUNT; slot++) {
-        uint16_t owner = map->owners[slot];
-        if (owner != SLOT_MAP_NONE && !owns[owner]) {
-            owns[owner] = true;
-            count++;
-        }
+    slot_map_find_owners(map, owns);
+    for (size_t i = 0; i < map->server_count; i++) {
+        count += owns[i];
     }
     return count;
 }

@@ -37,6 +37,8 @@ int slot_map_read(struct slot_map *map, const redisReply *reply,
                   const char *seed_host) TORC_MUST_USE;
 /* Takes over the owners of `from`, keeping the indexes of `map`. 0, TORC_ENOMEM, TORC_ETOOBIG. */
 int slot_map_adopt(struct slot_map *map, const struct slot_map *from) TORC_MUST_USE;
+/* Tells for each index whether that server owns a slot. */
+void slot_map_find_owners(const struct slot_map *map, bool owns[SLOT_MAP_SERVERS_MAX]);
 /* Servers that own at least one slot. */
 size_t slot_map_owner_count(const struct slot_map *map);
 

@@ -1,5 +1,6 @@
 #include "bench/torc_bench/stats.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 static const char other_name[] = "(other)";
@@ -73,10 +74,11 @@ void stats_merge(struct stats *into, const struct stats *from)
     for (size_t i = 0; i < OPERATION_KIND_COUNT; i++) {
         histogram_merge(&into->latency[i], &from->latency[i]);
     }
-    into->hits += from->hits;
-    into->misses += from->misses;
+    read_counts_add(&into->reads, from->reads);
+    into->verified += from->verified;
     into->failed += from->failed;
     into->loaded += from->loaded;
+    into->warmed += from->warmed;
     into->moved += from->moved;
     into->asked += from->asked;
     into->reconnects += from->reconnects;
@@ -84,6 +86,19 @@ void stats_merge(struct stats *into, const struct stats *from)
     into->bytes_in += from->bytes_in;
     into->bytes_out += from->bytes_out;
     merge_errors(into, from);
+}
+
+void stats_drop_measurements(struct stats *stats)
+{
+    stats->warmed += stats_operations(stats);
+    for (size_t i = 0; i < OPERATION_KIND_COUNT; i++) {
+        histogram_init(&stats->latency[i]);
+    }
+    stats->reads = (struct read_counts){0};
+    stats->verified = 0;
+    stats->behind = 0;
+    stats->bytes_in = 0;
+    stats->bytes_out = 0;
 }
 
 uint64_t stats_operations(const struct stats *stats)
@@ -106,11 +121,26 @@ uint64_t stats_quantile(const struct stats *stats, double quantile, struct histo
 
 double stats_hit_ratio(const struct stats *stats)
 {
-    uint64_t gets = stats->hits + stats->misses;
-    return gets > 0 ? (double)stats->hits / (double)gets : 0.0;
+    uint64_t gets = stats->reads.hits + stats->reads.misses;
+    return gets > 0 ? (double)stats->reads.hits / (double)gets : 0.0;
+}
+
+double stats_byte_hit_ratio(const struct stats *stats)
+{
+    uint64_t bytes = stats->reads.hit_bytes + stats->reads.miss_bytes;
+    return bytes > 0 ? (double)stats->reads.hit_bytes / (double)bytes : 0.0;
 }
 
 const char *operation_kind_name(enum operation_kind kind)
 {
     return kind == OPERATION_GET ? "GET" : kind == OPERATION_SET ? "SET" : "all";
+}
+
+struct entry_stats *entry_stats_create(size_t count)
+{
+    struct entry_stats *entries = calloc(count, sizeof(*entries));
+    for (size_t i = 0; entries != NULL && i < count; i++) {
+        histogram_init(&entries[i].latency);
+    }
+    return entries;
 }

@@ -21,12 +21,34 @@ struct error_count {
     uint64_t count;
 };
 
+struct read_counts {
+    uint64_t hits;   /* reads answered with a value */
+    uint64_t misses; /* reads answered with nil */
+    uint64_t hit_bytes;
+    uint64_t miss_bytes; /* of the values that those keys would have */
+};
+
+static inline void read_counts_add(struct read_counts *into, struct read_counts from)
+{
+    into->hits += from.hits;
+    into->misses += from.misses;
+    into->hit_bytes += from.hit_bytes;
+    into->miss_bytes += from.miss_bytes;
+}
+
+/* Of one entry of the mix. Too large to be handed over each second, so merged after the run. */
+struct entry_stats {
+    struct histogram latency;
+    uint64_t failed;
+};
+
 struct stats {
     struct histogram latency[OPERATION_KIND_COUNT]; /* ns, of operations that succeeded */
-    uint64_t hits;                                  /* GETs answered with a value */
-    uint64_t misses;                                /* GETs answered with nil */
+    struct read_counts reads;
+    uint64_t verified;   /* values that were checked, and right */
     uint64_t failed;     /* operations answered with an error, lost, or never answered */
     uint64_t loaded;     /* keys written before the run; counted nowhere else */
+    uint64_t warmed;     /* operations of the warm-up; counted nowhere else */
     uint64_t moved;      /* MOVED answers followed */
     uint64_t asked;      /* ASK answers followed */
     uint64_t reconnects; /* connections that broke in mid-run and came back */
@@ -41,6 +63,8 @@ struct stats {
 
 void stats_init(struct stats *stats);
 void stats_merge(struct stats *into, const struct stats *from);
+/* For the loading and the warm-up: forgets latencies, reads and traffic. Failures stay. */
+void stats_drop_measurements(struct stats *stats);
 /* Counts one failed operation. Its kind is the text's first word, or all of it up to ':' when it
  * starts with '('. Bytes that are not printable ASCII become '?'. */
 void stats_error(struct stats *stats, const char *text, uint64_t now_ns);
@@ -49,9 +73,14 @@ void stats_error(struct stats *stats, const char *text, uint64_t now_ns);
 uint64_t stats_operations(const struct stats *stats);
 /* Quantile over all kinds together, ns; 0 when empty. `scratch` is overwritten. */
 uint64_t stats_quantile(const struct stats *stats, double quantile, struct histogram *scratch);
-/* Hits over GETs answered, 0..1; 0 without any. */
+/* Hits over reads, 0..1; 0 without any. */
 double stats_hit_ratio(const struct stats *stats);
+/* The same, with each read weighed by the size of its value. */
+double stats_byte_hit_ratio(const struct stats *stats);
 
 const char *operation_kind_name(enum operation_kind kind);
+
+/* An array of 1 or more, which the caller frees. NULL without memory. */
+struct entry_stats *entry_stats_create(size_t count);
 
 #endif

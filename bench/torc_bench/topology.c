@@ -9,7 +9,6 @@
 #include <sys/socket.h>
 #include <sys/time.h>
 
-#define ANSWER_TIMEOUT_S 3
 #define READ_SIZE 16384
 
 /* hiredis connects and parses. Its TLS is not used: version 0.14 has none. */
@@ -87,10 +86,12 @@ static const char *log_in(struct probe *probe, const struct credentials *credent
     return failure == NULL && probe->reply->type == REDIS_REPLY_ERROR ? probe->reply->str : failure;
 }
 
-static const char *connect_to(struct probe *probe, const struct address *address,
-                              const struct credentials *credentials)
+static const char *connect_to(struct probe *probe, const struct topology_server *server)
 {
-    const struct timeval timeout = {.tv_sec = ANSWER_TIMEOUT_S};
+    const struct address *address = server->address;
+    const struct credentials *credentials = server->credentials;
+    const struct timeval timeout = {.tv_sec = server->timeout_ms / 1000,
+                                    .tv_usec = server->timeout_ms % 1000 * 1000L};
     probe->context = redisConnectWithTimeout(address->host, address->port, timeout);
     if (probe->context == NULL || probe->context->err != 0) {
         return probe->context == NULL ? "out of memory" : probe->context->errstr;
@@ -101,12 +102,12 @@ static const char *connect_to(struct probe *probe, const struct address *address
     return failure == NULL && credentials->password != NULL ? log_in(probe, credentials) : failure;
 }
 
-static int probe_open(struct probe *probe, const struct address *address,
-                      const struct credentials *credentials, char error[TOPOLOGY_ERROR_SIZE])
+static int probe_open(struct probe *probe, const struct topology_server *server,
+                      char error[TOPOLOGY_ERROR_SIZE])
 {
     *probe = (struct probe){0};
-    address_format(address, probe->name);
-    const char *failure = connect_to(probe, address, credentials);
+    address_format(server->address, probe->name);
+    const char *failure = connect_to(probe, server);
     if (failure != NULL) {
         (void)snprintf(error, TOPOLOGY_ERROR_SIZE, "cannot connect to %s: %.400s", probe->name,
                        failure);
@@ -142,7 +143,8 @@ int topology_probe(struct address *address, const struct credentials *credential
                    char error[TOPOLOGY_ERROR_SIZE])
 {
     struct probe probe;
-    int result = probe_open(&probe, address, credentials, error);
+    const struct topology_server server = {address, credentials, TOPOLOGY_TIMEOUT_MS};
+    int result = probe_open(&probe, &server, error);
     if (result != TORC_OK) {
         return result;
     }
@@ -162,30 +164,48 @@ int topology_probe(struct address *address, const struct credentials *credential
     return result;
 }
 
-int topology_slots(const struct address *address, const struct credentials *credentials,
-                   struct slot_map *map, char error[TOPOLOGY_ERROR_SIZE])
+int topology_ask(const struct topology_server *server, struct bytes request, redisReply **reply,
+                 char error[TOPOLOGY_ERROR_SIZE])
 {
     struct probe probe;
-    int result = probe_open(&probe, address, credentials, error);
+    int result = probe_open(&probe, server, error);
     if (result != TORC_OK) {
         return result;
     }
-    const char *failure = ask(&probe, BYTES_LITERAL("*2\r\n$7\r\nCLUSTER\r\n$5\r\nSLOTS\r\n"));
+    const char *failure = ask(&probe, request);
     if (failure != NULL) {
         result = TORC_ECONNECT;
-        (void)snprintf(error, TOPOLOGY_ERROR_SIZE, "no answer from %s to CLUSTER SLOTS: %s",
-                       probe.name, failure);
-    } else if (probe.reply->type == REDIS_REPLY_ERROR) {
-        result = TORC_EREPLY;
-        (void)snprintf(error, TOPOLOGY_ERROR_SIZE, "%s answers CLUSTER SLOTS with: %.200s",
-                       probe.name, probe.reply->str);
+        (void)snprintf(error, TOPOLOGY_ERROR_SIZE, "no answer from %s: %s", probe.name, failure);
     } else {
-        result = slot_map_read(map, probe.reply, address->host);
+        *reply = probe.reply;
+        probe.reply = NULL;
+    }
+    probe_close(&probe);
+    return result;
+}
+
+int topology_slots(const struct topology_server *server, struct slot_map *map,
+                   char error[TOPOLOGY_ERROR_SIZE])
+{
+    const struct bytes request = BYTES_LITERAL("*2\r\n$7\r\nCLUSTER\r\n$5\r\nSLOTS\r\n");
+    redisReply *reply = NULL;
+    int result = topology_ask(server, request, &reply, error);
+    if (result != TORC_OK) {
+        return result;
+    }
+    char name[ADDRESS_TEXT_SIZE];
+    address_format(server->address, name);
+    if (reply->type == REDIS_REPLY_ERROR) {
+        result = TORC_EREPLY;
+        (void)snprintf(error, TOPOLOGY_ERROR_SIZE, "%s answers CLUSTER SLOTS with: %.200s", name,
+                       reply->str);
+    } else {
+        result = slot_map_read(map, reply, server->address->host);
         if (result != TORC_OK) {
-            (void)snprintf(error, TOPOLOGY_ERROR_SIZE, "%s gives no usable slots: %s", probe.name,
+            (void)snprintf(error, TOPOLOGY_ERROR_SIZE, "%s gives no usable slots: %s", name,
                            torc_strerror(result));
         }
     }
-    probe_close(&probe);
+    freeReplyObject(reply);
     return result;
 }

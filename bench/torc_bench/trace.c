@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "base/expander.h"
+#include "base/min_max.h"
 #include "base/text.h"
 #include "base/whole_file.h"
 #include "bench/torc_bench/trace_csv.h"
@@ -181,8 +182,10 @@ int trace_index(struct trace *trace)
 }
 
 /* Finds the keys in the file. *reason is set unless the error says enough. */
-static int find_keys(struct trace *trace, const char *path, const char *column, const char **reason)
+static int find_keys(struct trace *trace, const char *path, struct trace_columns columns,
+                     const char **reason)
 {
+    const char *column = columns.key;
     int result = text_decode(&trace->text);
     if (result == TORC_ENOMEM) {
         return result;
@@ -201,7 +204,7 @@ static int find_keys(struct trace *trace, const char *path, const char *column, 
                       : "it has columns; name the one with the keys: --trace-column";
         return TORC_EINVAL;
     }
-    if (column != NULL && (result = trace_csv_keys(&trace->text, column, reason)) != TORC_OK) {
+    if (column != NULL && (result = trace_csv_keys(trace, columns, reason)) != TORC_OK) {
         return result;
     }
     result = is_monitor ? trace_monitor_keys(trace) : trace_index(trace);
@@ -216,6 +219,12 @@ static int find_keys(struct trace *trace, const char *path, const char *column, 
 int trace_load(struct trace *trace, const char *path, const char *column,
                char error[TRACE_ERROR_SIZE])
 {
+    return trace_load_columns(trace, path, (struct trace_columns){.key = column}, error);
+}
+
+int trace_load_columns(struct trace *trace, const char *path, struct trace_columns columns,
+                       char error[TRACE_ERROR_SIZE])
+{
     memset(trace, 0, sizeof(*trace));
     int result = read_plain(&trace->text, path, error);
     if (result == TORC_OK) {
@@ -223,7 +232,7 @@ int trace_load(struct trace *trace, const char *path, const char *column,
     }
     if (result == TORC_OK) {
         const char *reason = NULL;
-        result = find_keys(trace, path, column, &reason);
+        result = find_keys(trace, path, columns, &reason);
         if (result != TORC_OK) {
             (void)snprintf(error, TRACE_ERROR_SIZE, "cannot use trace '%s': %s", path,
                            reason != NULL ? reason : torc_strerror(result));
@@ -235,9 +244,43 @@ int trace_load(struct trace *trace, const char *path, const char *column,
     return result;
 }
 
+static int compare_keys(const void *a, const void *b, void *trace)
+{
+    return bytes_compare(trace_key(trace, *(const size_t *)a),
+                         trace_key(trace, *(const size_t *)b));
+}
+
+int trace_give_keys_one_size(struct trace *trace)
+{
+    uint32_t *sizes = (uint32_t *)buf_head(&trace->value_sizes);
+    if (sizes == NULL) {
+        return TORC_OK;
+    }
+    size_t *order = calloc(trace->count, sizeof(*order));
+    if (order == NULL) {
+        return TORC_ENOMEM;
+    }
+    for (size_t i = 0; i < trace->count; i++) {
+        order[i] = i;
+    }
+    qsort_r(order, trace->count, sizeof(*order), compare_keys, trace);
+    for (size_t first = 0, end = 0; first < trace->count; first = end) {
+        uint32_t largest = 0;
+        for (; end < trace->count && compare_keys(&order[first], &order[end], trace) == 0; end++) {
+            largest = max_u32(largest, sizes[order[end]]);
+        }
+        for (size_t i = first; i < end; i++) {
+            sizes[order[i]] = largest;
+        }
+    }
+    free(order);
+    return TORC_OK;
+}
+
 void trace_deinit(struct trace *trace)
 {
     buf_deinit(&trace->text);
+    buf_deinit(&trace->value_sizes);
     free(trace->starts);
     free(trace->sizes);
     memset(trace, 0, sizeof(*trace));

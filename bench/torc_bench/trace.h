@@ -10,17 +10,25 @@
 #include "base/bytes.h"
 
 #include <stddef.h>
+#include <stdint.h>
 
 #define TRACE_KEY_SIZE_MAX 1024 /* of one key; a longer line is no key */
 #define TRACE_ERROR_SIZE 512
 
+/* Columns of CSV: both by their names in the first line, or both by their numbers from 1 on. */
+struct trace_columns {
+    const char *key;  /* NULL = the trace is not CSV */
+    const char *size; /* NULL = none */
+};
+
 struct trace {
-    struct buf text;       /* of the file, expanded; of CSV and MONITOR only the keys */
-    size_t *starts;        /* owned; offset of each key in text */
-    size_t *sizes;         /* owned; bytes of each key */
-    size_t count;          /* requests */
-    size_t capacity;       /* of `starts` and `sizes` */
-    size_t lines_left_out; /* of the output of MONITOR */
+    struct buf text;        /* of the file, expanded; of CSV and MONITOR only the keys */
+    size_t *starts;         /* owned; offset of each key in text */
+    size_t *sizes;          /* owned; bytes of each key */
+    struct buf value_sizes; /* a uint32_t for each request; empty without a column of sizes */
+    size_t count;           /* requests */
+    size_t capacity;        /* of `starts` and `sizes` */
+    size_t lines_left_out;  /* of the output of MONITOR */
 };
 
 /* Reads a file, which may be compressed (see base/expander.h). `column` NULL: a key a line, or
@@ -29,6 +37,11 @@ struct trace {
  * `error`. */
 int trace_load(struct trace *trace, const char *path, const char *column,
                char error[TRACE_ERROR_SIZE]) TORC_MUST_USE;
+/* The same, and reads the sizes of the values if their column is named. */
+int trace_load_columns(struct trace *trace, const char *path, struct trace_columns columns,
+                       char error[TRACE_ERROR_SIZE]) TORC_MUST_USE;
+/* Gives all requests of a key the largest of their value sizes. 0 or TORC_ENOMEM. */
+int trace_give_keys_one_size(struct trace *trace) TORC_MUST_USE;
 /* Finds the keys in text that was put into trace->text. Empty lines and blanks around keys are left
  * out. 0, TORC_ENOMEM, TORC_ETOOBIG, TORC_EINVAL. */
 int trace_index(struct trace *trace) TORC_MUST_USE;
@@ -39,6 +52,12 @@ void trace_deinit(struct trace *trace);
 static inline struct bytes trace_key(const struct trace *trace, size_t index)
 {
     return (struct bytes){trace->text.data + trace->starts[index], trace->sizes[index]};
+}
+
+/* Bytes of each request's value; NULL if the trace does not say. */
+static inline const uint32_t *trace_value_sizes(const struct trace *trace)
+{
+    return (const uint32_t *)buf_head(&trace->value_sizes);
 }
 
 #endif

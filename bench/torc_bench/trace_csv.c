@@ -1,6 +1,7 @@
 #include "bench/torc_bench/trace_csv.h"
 
 #include "base/error.h"
+#include "base/limits.h"
 #include "base/text.h"
 
 #include <stdlib.h>
@@ -109,64 +110,107 @@ static bool choose_separator(struct reader *reader, const char *name, struct buf
     return true;
 }
 
-/* Appends the key of the next line. */
-static int read_line(struct reader *reader, size_t column, struct buf *field, struct buf *keys,
-                     const char **reason)
+struct table {
+    struct reader reader;
+    size_t key_column;
+    size_t size_column; /* SIZE_MAX = none */
+    struct buf field;
+    struct buf keys;
+    struct buf sizes;
+};
+
+/* Appends the key and the size of the next line. NULL, or what is wrong with the line. */
+static const char *read_line(struct table *table)
 {
     size_t index = 0;
     bool has_key = false;
+    uint64_t size = UINT64_MAX;
+    struct bytes field;
     do {
-        if (!read_field(reader, field)) {
-            *reason = "a quote in it is not closed";
-            return TORC_EINVAL;
+        if (!read_field(&table->reader, &table->field)) {
+            return "a quote in it is not closed";
         }
-        if (index++ == column) {
-            has_key = true;
-            if (buf_size(field) > 0 && memchr(buf_head(field), '\n', buf_size(field)) != NULL) {
-                *reason = "a key in it has a line break";
-                return TORC_EINVAL;
+        field = text_trim(buf_bytes(&table->field));
+        if (index == table->key_column && field.size > 0) {
+            if (memchr(buf_head(&table->field), '\n', buf_size(&table->field)) != NULL) {
+                return "a key in it has a line break";
             }
-            buf_append(keys, buf_head(field), buf_size(field));
-            buf_append(keys, "\n", 1);
+            has_key = true;
+            buf_append(&table->keys, field.data, field.size);
+            buf_append(&table->keys, "\n", 1);
         }
-    } while (!reader->line_ended);
-    if (!has_key && (index > 1 || text_trim(buf_bytes(field)).size > 0)) {
-        *reason = "a line has no such column";
-        return TORC_EINVAL;
+        if (index == table->size_column) {
+            (void)text_parse_digits(field, &size);
+        }
+        index++;
+    } while (!table->reader.line_ended);
+    const bool is_empty = index == 1 && field.size == 0;
+    if (index <= table->key_column && !is_empty) {
+        return "a line has no such column";
     }
-    return TORC_OK;
+    if (has_key && table->size_column != SIZE_MAX) {
+        if (size > REQUEST_BULK_SIZE_MAX) {
+            return "a line has no whole number of bytes up to 512 MB in the column of "
+                   "--trace-sizes";
+        }
+        buf_append(&table->sizes, &(uint32_t){(uint32_t)size}, sizeof(uint32_t));
+    }
+    return NULL;
 }
 
-int trace_csv_keys(struct buf *text, const char *column, const char **reason)
+/* The index of a column that is given by its number; SIZE_MAX for a name. */
+static size_t numbered_column(const char *column)
 {
-    struct reader reader = {buf_head(text), buf_tail(text), false, ','};
-    struct buf field = {0};
-    struct buf keys = {0};
     char *end;
     const unsigned long number = strtoul(column, &end, 10);
-    const bool by_number = *end == '\0' && number > 0 && column[0] != '-';
-    if (!choose_separator(&reader, by_number ? NULL : column, &field)) {
-        buf_deinit(&field);
-        *reason = "both ',' and ';' may separate its columns; begin it with a line sep=, or sep=;";
-        return TORC_EINVAL;
+    return *end == '\0' && number > 0 && column[0] != '-' ? number - 1 : SIZE_MAX;
+}
+
+/* Finds the separator and the columns. NULL, or why they cannot be found. */
+static const char *read_head(struct table *table, struct trace_columns columns)
+{
+    table->key_column = numbered_column(columns.key);
+    table->size_column = columns.size != NULL ? numbered_column(columns.size) : SIZE_MAX;
+    const bool by_number = table->key_column != SIZE_MAX;
+    if (columns.size != NULL && by_number != (table->size_column != SIZE_MAX)) {
+        return "--trace-column and --trace-sizes must both be names, or both be numbers";
     }
-    const size_t index = by_number ? number - 1 : find_column(&reader, column, &field);
-    int result = index == SIZE_MAX ? TORC_EINVAL : TORC_OK;
-    *reason = "its first line names no such column";
-    while (result == TORC_OK && reader.at < reader.end) {
-        result = read_line(&reader, index, &field, &keys, reason);
+    if (!choose_separator(&table->reader, by_number ? NULL : columns.key, &table->field)) {
+        return "both ',' and ';' may separate its columns; begin it with a line sep=, or sep=;";
     }
-    if (result == TORC_OK && (field.failed || keys.failed)) {
-        result = TORC_ENOMEM;
-        *reason = NULL;
+    if (by_number) {
+        return NULL;
     }
-    buf_deinit(&field);
-    if (result != TORC_OK) {
-        buf_deinit(&keys);
-        return result;
+    struct reader first_line = table->reader;
+    table->key_column = find_column(&table->reader, columns.key, &table->field);
+    if (table->key_column == SIZE_MAX) {
+        return "its first line names no such column";
     }
-    buf_deinit(text);
-    *text = keys;
+    if (columns.size == NULL) {
+        return NULL;
+    }
+    table->size_column = find_column(&first_line, columns.size, &table->field);
+    return table->size_column == SIZE_MAX ? "its first line lacks the column of --trace-sizes"
+                                          : NULL;
+}
+
+int trace_csv_keys(struct trace *trace, struct trace_columns columns, const char **reason)
+{
+    struct table table = {.reader = {buf_head(&trace->text), buf_tail(&trace->text), false, ','}};
+    *reason = read_head(&table, columns);
+    while (*reason == NULL && table.reader.at < table.reader.end) {
+        *reason = read_line(&table);
+    }
+    const bool lacks_memory = table.field.failed || table.keys.failed || table.sizes.failed;
+    buf_deinit(&table.field);
+    if (*reason != NULL || lacks_memory) {
+        buf_deinit(&table.keys);
+        buf_deinit(&table.sizes);
+        return *reason != NULL ? TORC_EINVAL : TORC_ENOMEM;
+    }
+    buf_deinit(&trace->text);
+    trace->text = table.keys;
+    trace->value_sizes = table.sizes;
     return TORC_OK;
 }
 

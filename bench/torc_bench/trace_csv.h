@@ -7,12 +7,14 @@
 
 #include "base/attributes.h"
 #include "base/buf.h"
+#include "bench/torc_bench/trace.h"
 
 #include <stdbool.h>
 
-/* Replaces the text by the keys, one a line. `column` is a name in the first line, or a number from
- * 1 on: then the first line has a key too. 0, TORC_ENOMEM; TORC_EINVAL: *reason says why. */
-int trace_csv_keys(struct buf *text, const char *column, const char **reason) TORC_MUST_USE;
+/* Replaces trace->text by the keys, one a line, and fills trace->value_sizes. If the columns are
+ * numbers, the first line has a key too. 0, TORC_ENOMEM; TORC_EINVAL: *reason says why. */
+int trace_csv_keys(struct trace *trace, struct trace_columns columns,
+                   const char **reason) TORC_MUST_USE;
 /* True if the file is called CSV, compressed or not, and has several columns; or has tabs;
  * or has many columns. */
 bool trace_csv_is_likely(const struct buf *text, const char *path);

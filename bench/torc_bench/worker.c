@@ -1,11 +1,14 @@
 #include "bench/torc_bench/worker.h"
 
 #include "base/error.h"
+#include "base/min_max.h"
 #include "bench/torc_bench/answer.h"
 #include "bench/torc_bench/clock.h"
 #include "bench/torc_bench/issue.h"
 #include "bench/torc_bench/patience.h"
+#include "bench/torc_bench/reads.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
@@ -74,12 +77,23 @@ struct connection *worker_connection(struct client *client, const struct address
     return client->connections[index];
 }
 
+void worker_abandon(struct client *client)
+{
+    for (size_t i = 0; i < client->connection_capacity; i++) {
+        struct connection *connection = client->connections[i];
+        if (connection != NULL && connection->count > 0) {
+            connection_abandon(connection);
+            answer_look_elsewhere(connection);
+        }
+    }
+    assert(client->outstanding == 0);
+}
+
 static void hand_over_stats(struct worker *worker)
 {
     struct run *run = worker->run;
     if (worker->phase != PHASE_RUN) {
-        worker->stats.bytes_in = 0; /* figures of the measured part alone */
-        worker->stats.bytes_out = 0;
+        stats_drop_measurements(&worker->stats);
     }
     (void)pthread_mutex_lock(&run->mutex);
     stats_merge(&run->collected, &worker->stats);
@@ -94,11 +108,16 @@ static void on_publish(struct ev_loop *loop, ev_timer *watcher, int revents)
     hand_over_stats(watcher->data);
 }
 
+/* The connections are closed, so that no late reply counts in the next phase. */
 static void give_up_outstanding(struct worker *worker)
 {
-    for (; worker->outstanding > 0; worker->outstanding--) {
-        stats_error(&worker->stats, "(unanswered)", worker->context.now_ns);
+    worker->context.now_ns = clock_now_ns();
+    worker->giving_up = true;
+    for (size_t i = 0; i < worker->client_capacity; i++) {
+        worker_abandon(&worker->clients[i]);
+        patience_settle(&worker->clients[i]);
     }
+    worker->giving_up = false;
     ev_break(worker->loop, EVBREAK_ALL);
 }
 
@@ -182,12 +201,8 @@ static void on_leisure(struct ev_loop *loop, ev_idle *watcher, int revents)
 static void connect_all(struct worker *worker)
 {
     const struct run *run = worker->run;
-    bool owns[SLOT_MAP_SERVERS_MAX] = {false};
-    for (size_t slot = 0; slot < SLOT_COUNT; slot++) {
-        if (worker->map.owners[slot] != SLOT_MAP_NONE) {
-            owns[worker->map.owners[slot]] = true;
-        }
-    }
+    bool owns[SLOT_MAP_SERVERS_MAX];
+    slot_map_find_owners(&worker->map, owns);
     for (size_t i = 0; i < worker->client_count && !atomic_load(&run->failed); i++) {
         struct client *client = &worker->clients[i];
         /* Separate clients answer their handshakes at once. If this thread first began thousands,
@@ -231,22 +246,65 @@ static void run_phase(struct worker *worker, enum worker_phase phase)
     ev_timer_stop(worker->loop, &worker->deadline);
 }
 
+/* The requests are dealt to the workers in turn. A trace goes on where the warm-up has ended. */
+static void run_workload(struct worker *worker, enum worker_phase phase, struct run_length length)
+{
+    const struct run *run = worker->run;
+    const unsigned threads = run->options->threads;
+    worker->issued = 0;
+    worker->budget = UINT64_MAX;
+    worker->trace_first = worker->trace_next;
+    worker->trace_end = run->trace.count;
+    if (length.requests > 0) {
+        worker->budget = length.requests / threads + (worker->index < length.requests % threads);
+        worker->trace_end = min_u64(worker->trace_first + length.requests, run->trace.count);
+    }
+    if (length.seconds > 0.0) {
+        ev_now_update(worker->loop);
+        ev_timer_set(&worker->deadline, length.seconds, 0.0);
+        ev_timer_start(worker->loop, &worker->deadline);
+    }
+    worker->start_ns = clock_now_ns();
+    run_phase(worker, phase);
+}
+
+static void warm_up(struct worker *worker)
+{
+    const struct bench_options *options = worker->run->options;
+    worker->rates = (struct schedule){.steps = {options->schedule.steps[0]}, .count = 1};
+    run_workload(worker, PHASE_WARMUP, options->warmup);
+    hand_over_stats(worker);
+}
+
+/* For what only the measured part records. False without memory. */
+static bool create_records(struct worker *worker)
+{
+    const struct run *run = worker->run;
+    if (run->options->html_path != NULL) {
+        worker->history = calloc(1, sizeof(*worker->history));
+        if (worker->history == NULL) {
+            return false;
+        }
+    }
+    if (run->mix.entry_count > 1) {
+        worker->entries = entry_stats_create(run->mix.entry_count);
+        return worker->entries != NULL;
+    }
+    return true;
+}
+
 static void run_measured(struct worker *worker)
 {
     const struct bench_options *options = worker->run->options;
     struct rusage before;
     struct rusage after;
-    if (options->seconds > 0.0) {
-        ev_now_update(worker->loop);
-        ev_timer_set(&worker->deadline, options->seconds, 0.0);
-        ev_timer_start(worker->loop, &worker->deadline);
+    if (!create_records(worker)) {
+        run_fail(worker->run, "out of memory");
+        return;
     }
-    if (options->timeout_ms > 0) {
-        patience_init(worker);
-    }
+    worker->rates = options->schedule;
     (void)getrusage(RUSAGE_THREAD, &before);
-    worker->start_ns = clock_now_ns();
-    run_phase(worker, PHASE_RUN);
+    run_workload(worker, PHASE_RUN, (struct run_length){options->seconds, options->requests});
     (void)getrusage(RUSAGE_THREAD, &after);
     if (worker->end_ns == 0) {
         worker->end_ns = clock_now_ns();
@@ -259,7 +317,10 @@ static void run_measured(struct worker *worker)
 static bool meet(struct worker *worker)
 {
     (void)pthread_barrier_wait(&worker->run->barrier);
-    return !atomic_load(&worker->run->failed);
+    const bool go_on = !atomic_load(&worker->run->failed);
+    /* Nobody may fail before all have looked, or some would wait in vain at the next meeting. */
+    (void)pthread_barrier_wait(&worker->run->barrier);
+    return go_on;
 }
 
 static void *worker_main(void *argument)
@@ -269,12 +330,19 @@ static void *worker_main(void *argument)
     worker->phase = PHASE_CONNECT;
     connect_all(worker);
     bool go_on = meet(worker);
-    if (go_on && run->options->load) {
+    if (go_on && run->loads) {
         uint64_t begin_ns = clock_now_ns();
         run_phase(worker, PHASE_LOAD);
         go_on = meet(worker);
         worker->load_ns = clock_now_ns() - begin_ns;
         hand_over_stats(worker);
+    }
+    if (run->options->timeout_ms > 0) {
+        patience_init(worker);
+    }
+    if (go_on && options_have_warmup(run->options)) {
+        warm_up(worker);
+        go_on = meet(worker);
     }
     if (go_on && !run->options->only_load) {
         atomic_store(&run->measuring, true);
@@ -306,7 +374,7 @@ static void init_watchers(struct worker *worker)
     }
 }
 
-/* Clients are dealt to the workers in turn, and so is the number of requests. */
+/* Clients are dealt to the workers in turn. */
 static int init_clients(struct worker *worker)
 {
     const struct bench_options *options = worker->run->options;
@@ -323,11 +391,6 @@ static int init_clients(struct worker *worker)
         worker->clients[i].seed = worker->clients[i].index % worker->run->seeds.count;
         worker->clients[i].load_next = worker->clients[i].index;
     }
-    worker->budget = UINT64_MAX;
-    if (options->requests > 0) {
-        worker->budget =
-            options->requests / threads + (worker->index < options->requests % threads ? 1 : 0);
-    }
     return TORC_OK;
 }
 
@@ -341,7 +404,7 @@ int worker_init(struct worker *worker, struct run *run, unsigned index)
     slot_map_init(&worker->map);
     stats_init(&worker->stats);
     prng_init(&worker->prng, options->seed + index);
-    size_t feed = options->size * 4 > READ_SIZE ? READ_SIZE : (size_t)options->size * 4;
+    size_t feed = min_u64(run->dataset.mean_size * 4, READ_SIZE);
     worker->loop = ev_loop_new(EVFLAG_AUTO);
     worker->context = (struct connection_context){
         .loop = worker->loop,
@@ -351,6 +414,7 @@ int worker_init(struct worker *worker, struct run *run, unsigned index)
         .read_buffer = malloc(READ_SIZE),
         .read_size = READ_SIZE,
         .is_memcached = options->memcached,
+        .shows_items = reads_need_items(run),
         .timeout_ms = options->timeout_ms,
         .feed_size = feed < FEED_SIZE_MIN ? FEED_SIZE_MIN : feed,
     };
@@ -381,6 +445,9 @@ void worker_deinit(struct worker *worker)
     }
     free(worker->clients);
     free(worker->dirty);
+    free(worker->history);
+    free(worker->entries);
+    buf_deinit(&worker->routing_key);
     timeline_deinit(&worker->timeline);
     free(worker->context.read_buffer);
     slot_map_deinit(&worker->map);

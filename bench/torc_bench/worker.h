@@ -1,7 +1,7 @@
 /*
  * A worker: one thread, one libev loop, its share of the clients. It connects, loads the key space,
- * and runs the workload; all workers go through these phases together. bench/torc_bench/issue.h
- * decides what is sent, bench/torc_bench/answer.h what happens to it.
+ * warms up, and runs the workload; all workers go through these phases together.
+ * bench/torc_bench/issue.h decides what is sent, bench/torc_bench/answer.h what happens to it.
  */
 #ifndef TORC_BENCH_WORKER_H
 #define TORC_BENCH_WORKER_H
@@ -9,6 +9,7 @@
 #include "base/attributes.h"
 #include "base/prng.h"
 #include "bench/torc_bench/connection.h"
+#include "bench/torc_bench/history.h"
 #include "bench/torc_bench/run.h"
 
 #include <ev.h>
@@ -17,7 +18,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum worker_phase { PHASE_CONNECT, PHASE_LOAD, PHASE_RUN };
+enum worker_phase { PHASE_CONNECT, PHASE_LOAD, PHASE_WARMUP, PHASE_RUN };
 
 struct client {
     struct worker *worker;
@@ -37,18 +38,21 @@ struct client {
 struct worker {
     /* Main thread, before start and after join. */
     pthread_t thread;
-    uint64_t start_ns; /* of the measured part */
+    uint64_t start_ns; /* of the warm-up, then of the measured part */
     uint64_t end_ns;
     uint64_t load_ns;
     uint64_t cpu_user_ns; /* of this thread in the measured part */
     uint64_t cpu_system_ns;
     struct timeline timeline;
+    struct history *history;     /* NULL without --html, and before the measured part */
+    struct entry_stats *entries; /* NULL without a mix, and before the measured part */
 
     /* Worker thread. */
     struct run *run;
     unsigned index;
     enum worker_phase phase;
-    bool stopping; /* issue no more */
+    bool stopping;  /* issue no more */
+    bool giving_up; /* the last replies have not come in time */
     struct ev_loop *loop;
     ev_async wake;     /* main thread may send: stop, or a new map */
     ev_timer publish;  /* once a second */
@@ -56,6 +60,7 @@ struct worker {
     ev_io schedule;    /* timerfd of the open loop */
     int schedule_fd;   /* -1 = closed loop */
     uint64_t schedule_armed_ns;
+    struct schedule rates; /* of this phase */
     struct connection_context context;
     struct stats stats; /* since the last hand-over */
     struct slot_map map;
@@ -75,6 +80,11 @@ struct worker {
     uint64_t budget;      /* operations left to issue */
     uint64_t issued;      /* open loop: operations issued */
     size_t trace_next;    /* trace: next request to look at */
+    size_t trace_first;   /* of this phase */
+    size_t trace_end;
+    uint64_t keys[TEMPLATE_KEYS_MAX];          /* of the commands that are being staged */
+    struct buf routing_key;                    /* of the commands that are being routed */
+    char wrong_value[ERROR_TEXT_SIZE_MAX + 1]; /* what --verify has found last */
 };
 
 /* Sets up loop and clients. 0, TORC_ENOMEM, TORC_EIO. */
@@ -93,5 +103,22 @@ void worker_proceed(struct worker *worker, struct client *client);
  * memory, which has been noted with run_fail. */
 struct connection *worker_connection(struct client *client, const struct address *address,
                                      size_t index);
+/* Closes each connection on which the client waits. Its operations fail. */
+void worker_abandon(struct client *client);
+
+/* True in the phases that send the workload. */
+static inline bool worker_sends_workload(const struct worker *worker)
+{
+    return worker->phase == PHASE_WARMUP || worker->phase == PHASE_RUN;
+}
+
+/* Where the present event counts for the charts; NULL if none are recorded. */
+static inline struct interval *worker_interval(const struct worker *worker)
+{
+    if (worker->history == NULL) {
+        return NULL;
+    }
+    return history_at(worker->history, worker->context.now_ns - worker->start_ns);
+}
 
 #endif

@@ -53,6 +53,7 @@ BARRED = {
 # Examples that would take long.
 SHORTER = {
     "--seconds 60": "--seconds 1",
+    "--warmup 10s": "--warmup 100",
     "--keys 5000000": "--keys 5000",
     "sim_real --seeds 1000": "sim_real --seeds 3",
     "--rate 20000": "--rate 2000",

@@ -10,20 +10,11 @@ import sys
 
 import pytest
 
+from bench_tool import run_bench
 from torc_cluster import (BENCH, MEMCACHED_PORT, NODE, PATIENCE, ROOT, Raw, free_port_base, parse_info,
                           wait_until)
 
 TRACE = ROOT / "bench" / "traces" / "web12.keys.xz"
-
-
-def run_bench(cluster, tmp_path, *arguments, limit=60, code=0):
-    result = tmp_path / "bench.json"
-    done = subprocess.run(
-        [BENCH, "-s", f"127.0.0.1:{cluster[0].port}", "--json", result, *map(str, arguments)],
-        stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-        timeout=limit * PATIENCE, check=False)
-    assert done.returncode == code, done.stdout[-3000:]
-    return json.loads(result.read_text()), done.stdout
 
 
 @pytest.mark.parametrize("mode", ["any", "direct"])
@@ -115,7 +106,7 @@ def test_a_timeout_that_is_not_reached_changes_nothing(cluster, tmp_path, mode):
     assert report["timeline"] == [{"sent": 500, "in_time": 500}] and report["hit_ratio"] == 1, text
 
 
-@pytest.mark.parametrize("words", [["GET __same__"], [""], ["PING", "--mode", "direct"],
+@pytest.mark.parametrize("words", [["GET __same__"], [""], ["MGET __key__ __key__", "--mode", "direct"],
                                    ["PING", "--ratio", "1:1"], ["PING", *64 * ["--command", "PING"]]])
 def test_a_wrong_command_is_refused(cluster, words):
     done = subprocess.run([BENCH, "-s", f"127.0.0.1:{cluster[0].port}", "--command", *words],

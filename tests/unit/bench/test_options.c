@@ -1,6 +1,5 @@
 #include "base/error.h"
 #include "bench/torc_bench/options.h"
-#include "bench/torc_bench/request.h"
 
 #include <check.h>
 #include <string.h>
@@ -51,7 +50,7 @@ START_TEST(defaults)
     ck_assert_uint_eq(options.threads, 1);
     ck_assert_uint_eq(options.pipeline, 1);
     ck_assert_uint_eq(options.keys, 1000000);
-    ck_assert_uint_eq(options.size, 64);
+    ck_assert_uint_eq(options.sizes.max, 64);
     ck_assert_uint_eq(options.ratio_set, 1);
     ck_assert_uint_eq(options.ratio_get, 9);
     ck_assert_double_eq_tol(options.zipf_exponent, 0.0, 1e-12);
@@ -75,7 +74,7 @@ START_TEST(everything_is_taken)
     ck_assert_uint_eq(options.threads, 4);
     ck_assert_uint_eq(options.pipeline, 64);
     ck_assert_uint_eq(options.keys, 5);
-    ck_assert_uint_eq(options.size, 0);
+    ck_assert_uint_eq(options.sizes.max, 0);
     ck_assert_uint_eq(options.ratio_set, 0);
     ck_assert_uint_eq(options.ratio_get, 1);
     options = take("--server=a:1 --dist zipf:0.99 --rate 1.5e3 --seconds 0.5 --requests 7 --seed 9 "
@@ -175,10 +174,10 @@ START_TEST(long_prefix_is_refused)
 {
     char line[400] = "-s h:1 --key-prefix ";
     size_t start = strlen(line);
-    memset(line + start, 'p', REQUEST_PREFIX_SIZE_MAX + 1);
+    memset(line + start, 'p', DATASET_PREFIX_SIZE_MAX + 1);
     refuse(line, "--key-prefix", "200");
-    line[start + REQUEST_PREFIX_SIZE_MAX] = '\0';
-    ck_assert_uint_eq(strlen(take(line).key_prefix), REQUEST_PREFIX_SIZE_MAX);
+    line[start + DATASET_PREFIX_SIZE_MAX] = '\0';
+    ck_assert_uint_eq(strlen(take(line).key_prefix), DATASET_PREFIX_SIZE_MAX);
 }
 END_TEST
 
@@ -198,6 +197,44 @@ START_TEST(help_fits_the_terminal_and_names_every_option)
 }
 END_TEST
 
+START_TEST(a_real_load_is_described)
+{
+    struct bench_options options =
+        take("-s h:1 --size lognormal:2kb:1.5 --ttl 5-60 --fill-misses --warmup 2.5s");
+    ck_assert_uint_eq(options.sizes.median, 2048);
+    ck_assert_uint_eq(options.sizes.max, 4 << 20);
+    ck_assert_uint_eq(options.ttl.min_s, 5);
+    ck_assert_uint_eq(options.ttl.max_s, 60);
+    ck_assert_double_eq_tol(options.warmup.seconds, 2.5, 1e-9);
+    ck_assert(!options.load);
+    ck_assert_uint_eq(take("-s h:1 --size 064").sizes.min, 64);
+}
+END_TEST
+
+START_TEST(a_wrong_description_is_refused)
+{
+    refuse("-s h:1 --size 5-", "--size", "MIN-MAX");
+    refuse("-s h:1 --size -5", "--size", "MIN-MAX");
+    refuse("-s h:1 --size 9-5", "--size", "smaller");
+    refuse("-s h:1 --size 1-1gb", "--size", "512mb");
+    refuse("-s h:1 --size lognormal:2kb", "--size", "SIGMA");
+    refuse("-s h:1 --size lognormal:2kb:1:", "--size", "MAX");
+    refuse("-s h:1 --size lognormal:2kb:inf", "--size", "0.01 to 10");
+    refuse("-s h:1 --size lognormal:5mb:1", "--size", "MAX is 4mb");
+    refuse("-s h:1 --size 1-2 --values f", "--size", "--values");
+    refuse("-s h:1 --ttl 0", "--ttl", "from 1");
+    refuse("-s h:1 --ttl 9-5", "--ttl", "MIN-MAX");
+    refuse("-s h:1 --warmup 5ms", "--warmup", "10s");
+    refuse("-s h:1 --warmup 5 --seconds 0", "--warmup", "only loads");
+    refuse("-s h:1 --command A --weight 1 --command B", "--weight", "before");
+    refuse("-s h:1 --weight 1 --command A --weight 1", "--weight", "before");
+    refuse("-s h:1 --weight 1 --weight 2 --command A", "--weight", "before");
+    refuse("-s h:1 --trace f --trace-sizes 2", "--trace-sizes", "--trace-column");
+    refuse("-s h:1 --trace f --trace-column 1 --trace-sizes 2 --size 5", "--trace-sizes", "--size");
+    refuse("-s h:1 --json f --html f", "--html", "another file");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("options");
@@ -210,6 +247,8 @@ int main(void)
     tcase_add_test(tcase, the_rate_changes_in_steps);
     tcase_add_test(tcase, long_prefix_is_refused);
     tcase_add_test(tcase, help_fits_the_terminal_and_names_every_option);
+    tcase_add_test(tcase, a_real_load_is_described);
+    tcase_add_test(tcase, a_wrong_description_is_refused);
     suite_add_tcase(suite, tcase);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);

@@ -94,11 +94,17 @@ START_TEST(long_error_is_cut)
 }
 END_TEST
 
-START_TEST(nested_error_is_no_error)
+START_TEST(the_first_nested_error_fails_its_reply_alone)
 {
     struct reply_reader reader;
     ck_assert_int_eq(reply_reader_init(&reader), TORC_OK);
-    feed(&reader, "*2\r\n-ERR inner\r\n$-1\r\n");
+    feed(&reader, "*3\r\n*1\r\n-ERR inner\r\n");
+    ck_assert_ptr_null(next(&reader));
+    feed(&reader, "-ERR later\r\n$-1\r\n-ERR next\r\n*1\r\n:1\r\n");
+    expect(&reader, REPLY_ERROR, 0);
+    ck_assert_str_eq(reader.reply.error, "ERR inner");
+    expect(&reader, REPLY_ERROR, 0);
+    ck_assert_str_eq(reader.reply.error, "ERR next");
     expect(&reader, REPLY_VALUE, 0);
     reply_reader_deinit(&reader);
 }
@@ -182,7 +188,7 @@ int main(void)
     tcase_add_test(tcase, every_kind_is_told);
     tcase_add_test(tcase, split_anywhere_it_is_the_same);
     tcase_add_test(tcase, long_error_is_cut);
-    tcase_add_test(tcase, nested_error_is_no_error);
+    tcase_add_test(tcase, the_first_nested_error_fails_its_reply_alone);
     tcase_add_test(tcase, other_protocols_are_refused);
     tcase_add_test(tcase, reset_forgets_half_a_reply);
     tcase_add_test(tcase, memcached_is_read_in_any_pieces);

@@ -20,7 +20,7 @@ static void make(struct sample *sample)
     sample->options.threads = 2;
     sample->options.pipeline = 64;
     sample->options.keys = 1000000;
-    sample->options.size = 64;
+    sample->options.sizes = (struct sizes){.min = 64, .max = 64};
     sample->options.ratio_set = 1;
     sample->options.ratio_get = 9;
     sample->stats = malloc(sizeof(*sample->stats));
@@ -29,8 +29,8 @@ static void make(struct sample *sample)
     for (uint64_t i = 1; i <= 100; i++) {
         histogram_record(&sample->stats->latency[OPERATION_GET], i * 1000);
     }
-    sample->stats->hits = 75;
-    sample->stats->misses = 25;
+    sample->stats->reads.hits = 75;
+    sample->stats->reads.misses = 25;
     sample->stats->bytes_in = 12345;
     sample->report = (struct report){.options = &sample->options,
                                      .stats = sample->stats,
@@ -112,7 +112,7 @@ START_TEST(lines_fit_80_columns)
     sample.options.clients = OPTIONS_CLIENTS_MAX;
     sample.options.pipeline = OPTIONS_PIPELINE_MAX;
     sample.options.rate = 1e9;
-    sample.options.size = 1000000;
+    sample.options.sizes = (struct sizes){.min = 1000000, .max = 1000000};
     sample.options.zipf_exponent = 0.99;
     histogram_record(&sample.stats->latency[OPERATION_SET], UINT64_C(99000000000));
     memset(sample.options.seeds.items[0].host, 'h', HOST_SIZE_MAX);

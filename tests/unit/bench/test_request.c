@@ -6,13 +6,26 @@
 #include <stdlib.h>
 #include <string.h>
 
-static struct request_format make(const char *prefix, uint64_t keys, size_t size)
+static struct dataset dataset; /* of the format or template that was made last */
+
+static void make_dataset(struct dataset_options options)
+{
+    dataset_deinit(&dataset);
+    ck_assert_int_eq(dataset_init(&dataset, &options), TORC_OK);
+}
+
+static struct request_format make_format(bool is_memcached)
 {
     struct request_format format;
-    const struct request_options options = {
-        .prefix = prefix, .key_count = keys, .value_size = size, .value_seed = 1};
-    ck_assert_int_eq(request_format_init(&format, &options), TORC_OK);
+    ck_assert_int_eq(request_format_init(&format, &dataset, is_memcached), TORC_OK);
     return format;
+}
+
+static struct request_format make(const char *prefix, uint64_t keys, size_t size)
+{
+    make_dataset((struct dataset_options){
+        .prefix = bytes_of(prefix), .key_count = keys, .sizes = {.min = size, .max = size}});
+    return make_format(false);
 }
 
 static void expect(struct buf *buf, const char *expected)
@@ -21,16 +34,6 @@ static void expect(struct buf *buf, const char *expected)
     ck_assert_uint_eq(buf_size(buf), strlen(expected));
     ck_assert(bytes_equal(buf_bytes(buf), bytes_of(expected)));
     buf_reset(buf, SIZE_MAX);
-}
-
-/* The value's text, which the templates share. */
-static struct bytes value_of(const struct request_format *format)
-{
-    const char *head = buf_head(&format->value_tail);
-    const char *newline = memchr(head, '\n', buf_size(&format->value_tail));
-    ck_assert_ptr_nonnull(newline);
-    size_t start = (size_t)(newline + 1 - head);
-    return (struct bytes){newline + 1, buf_size(&format->value_tail) - start - 2};
 }
 
 START_TEST(get_has_padded_digits)
@@ -51,7 +54,7 @@ END_TEST
 START_TEST(set_carries_the_value)
 {
     struct request_format format = make("", 11, 3);
-    struct bytes value = value_of(&format);
+    struct bytes value = dataset_value(&dataset, 10);
     char expected[100];
     struct buf buf = {0};
     ck_assert_uint_eq(value.size, 3);
@@ -83,9 +86,9 @@ START_TEST(digits_suit_the_largest_index)
     } cases[] = {{1, 1}, {10, 1}, {11, 2}, {100, 2}, {101, 3}, {UINT64_C(1) << 48, 15}};
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct request_format format = make("k", cases[i].keys, 1);
-        char key[REQUEST_KEY_SIZE_MAX + 1] = "";
-        ck_assert_uint_eq(format.digits, cases[i].digits);
-        size_t size = request_key(&format, cases[i].keys - 1, key);
+        char key[DATASET_KEY_SIZE_MAX + 1] = "";
+        ck_assert_uint_eq(dataset.digits, cases[i].digits);
+        size_t size = dataset_key(&dataset, cases[i].keys - 1, key).size;
         ck_assert_uint_eq(size, 1 + cases[i].digits);
         key[size] = '\0';
         ck_assert_uint_eq(strtoull(key + 1, NULL, 10), cases[i].keys - 1);
@@ -97,8 +100,8 @@ END_TEST
 START_TEST(key_is_the_one_that_is_sent)
 {
     struct request_format format = make("key:", 1000, 8);
-    char key[REQUEST_KEY_SIZE_MAX];
-    size_t size = request_key(&format, 42, key);
+    char key[DATASET_KEY_SIZE_MAX];
+    size_t size = dataset_key(&dataset, 42, key).size;
     struct buf buf = {0};
     request_append_get(&format, &buf, 42);
     ck_assert_ptr_nonnull(memmem(buf_head(&buf), buf_size(&buf), key, size));
@@ -111,101 +114,124 @@ END_TEST
 
 START_TEST(trace_keys_have_any_length)
 {
-    struct request_format format = make("t:", 1, 0);
+    struct trace trace = {0};
+    buf_append_text(&trace.text, "a key\nb\n");
+    ck_assert_int_eq(trace_index(&trace), TORC_OK);
+    make_dataset(
+        (struct dataset_options){.prefix = bytes_of("t:"), .key_count = 1, .trace = &trace});
+    struct request_format format = make_format(false);
     struct buf buf = {0};
-    request_append_get_key(&format, &buf, bytes_of("a key"));
+    request_append_get(&format, &buf, 0);
     expect(&buf, "*2\r\n$3\r\nGET\r\n$7\r\nt:a key\r\n");
-    request_append_set_key(&format, &buf, bytes_of("b"));
+    request_append_set(&format, &buf, 1);
     expect(&buf, "*3\r\n$3\r\nSET\r\n$3\r\nt:b\r\n$0\r\n\r\n");
+    trace_deinit(&trace);
     buf_deinit(&buf);
     request_format_deinit(&format);
 }
 END_TEST
 
-START_TEST(values_follow_the_seed)
+START_TEST(set_carries_the_ttl)
 {
-    struct request_format a = make("", 1, 1000);
-    struct request_format b = make("", 1, 1000);
-    struct request_format c;
-    const struct request_options other = {
-        .prefix = "", .key_count = 1, .value_size = 1000, .value_seed = 2};
-    ck_assert_int_eq(request_format_init(&c, &other), TORC_OK);
-    ck_assert(bytes_equal(value_of(&a), value_of(&b)));
-    ck_assert(!bytes_equal(value_of(&a), value_of(&c)));
-    request_format_deinit(&a);
-    request_format_deinit(&b);
-    request_format_deinit(&c);
+    static const char *const requests[] = {
+        "*5\r\n$3\r\nSET\r\n$2\r\nk3\r\n$0\r\n\r\n$2\r\nEX\r\n$2\r\n60\r\n",
+        "set k3 16 60 0\r\n\r\n"};
+    make_dataset(
+        (struct dataset_options){.prefix = bytes_of("k"), .key_count = 9, .ttl = {60, 60}});
+    for (int is_memcached = 0; is_memcached <= 1; is_memcached++) {
+        struct request_format format = make_format(is_memcached);
+        struct buf buf = {0};
+        request_append_set(&format, &buf, 3);
+        expect(&buf, requests[is_memcached]);
+        buf_deinit(&buf);
+        request_format_deinit(&format);
+    }
 }
 END_TEST
 
-START_TEST(long_prefix_is_refused)
+START_TEST(a_value_belongs_to_the_key_before_it)
 {
-    char prefix[REQUEST_PREFIX_SIZE_MAX + 2];
-    struct request_format format;
-    const struct request_options options = {.prefix = prefix, .key_count = 1};
-    memset(prefix, 'p', sizeof(prefix));
-    prefix[REQUEST_PREFIX_SIZE_MAX + 1] = '\0';
-    ck_assert_int_eq(request_format_init(&format, &options), TORC_ETOOBIG);
-    prefix[REQUEST_PREFIX_SIZE_MAX] = '\0';
-    ck_assert_int_eq(request_format_init(&format, &options), TORC_OK);
-    request_format_deinit(&format);
+    make_dataset((struct dataset_options){
+        .prefix = bytes_of("k"), .key_count = 9, .sizes = {.min = 1, .max = 50}});
+    struct request_template template = {.dataset = &dataset};
+    ck_assert_int_eq(template_add(&template, "MSET __key__ __value__ __key__ <__value__>"),
+                     TORC_OK);
+    const struct bytes a = dataset_value(&dataset, 3);
+    const struct bytes b = dataset_value(&dataset, 5);
+    char expected[200];
+    (void)snprintf(expected, sizeof(expected),
+                   "*5\r\n$4\r\nMSET\r\n$2\r\nk3\r\n$%zu\r\n%.*s\r\n$2\r\nk5\r\n$%zu\r\n<%.*s>\r\n",
+                   a.size, (int)a.size, a.data, b.size + 2, (int)b.size, b.data);
+    struct buf buf = {0};
+    template_write(&template, (const uint64_t[]){3, 5}, &buf);
+    expect(&buf, expected);
+    template_write_word(&template, 3, (const uint64_t[]){3, 5}, &buf);
+    expect(&buf, "k5");
+    buf_deinit(&buf);
+    template_deinit(&template);
 }
 END_TEST
 
-static int make_commands(struct request_format *format, const char *first, const char *second)
+static int make_commands(struct request_template *template, const char *first, const char *second)
 {
-    const char *const commands[] = {first, second};
-    const struct request_options options = {
-        .prefix = "k", .key_count = 100, .commands = commands, .command_count = 2};
-    return request_format_init(format, &options);
+    make_dataset((struct dataset_options){.prefix = bytes_of("k"), .key_count = 100});
+    *template = (struct request_template){.dataset = &dataset};
+    int result = template_add(template, first);
+    if (result == TORC_OK) {
+        result = template_add(template, second);
+    }
+    if (result != TORC_OK) {
+        template_deinit(template);
+    }
+    return result;
 }
 
 START_TEST(commands_have_their_keys_in_place)
 {
-    struct request_format format;
+    struct request_template template;
     struct buf buf = {0};
-    ck_assert_int_eq(make_commands(&format, " MGET  __key__ {__key__}_", "X __same__ __value__ "),
+    ck_assert_int_eq(make_commands(&template, " MGET  __key__ {__key__}_", "X __same__ __value__ "),
                      TORC_OK);
-    ck_assert_uint_eq(format.commands.key_count, 2);
-    request_append_commands(&format, &buf, (const uint64_t[]){7, 42});
+    ck_assert_uint_eq(template.key_count, 2);
+    template_write(&template, (const uint64_t[]){7, 42}, &buf);
     expect(&buf, "*3\r\n$4\r\nMGET\r\n$3\r\nk07\r\n$6\r\n{k42}_\r\n"
                  "*3\r\n$1\r\nX\r\n$3\r\nk42\r\n$0\r\n\r\n");
     buf_deinit(&buf);
-    request_format_deinit(&format);
+    template_deinit(&template);
 }
 END_TEST
 
 START_TEST(quotes_keep_a_word_together)
 {
-    struct request_format format;
+    struct request_template template;
     struct buf buf = {0};
-    ck_assert_int_eq(make_commands(&format, "EVAL \"return \\\"a\\\" \\\\\" '' '__key__ \\'\\n'",
+    ck_assert_int_eq(make_commands(&template, "EVAL \"return \\\"a\\\" \\\\\" '' '__key__ \\'\\n'",
                                    "X {\"a\":1} it's \"a__key_\""),
                      TORC_OK);
-    request_append_commands(&format, &buf, (const uint64_t[]){7});
+    template_write(&template, (const uint64_t[]){7}, &buf);
     expect(&buf, "*4\r\n$4\r\nEVAL\r\n$12\r\nreturn \"a\" \\\r\n$0\r\n\r\n$7\r\nk07 '\\n\r\n"
                  "*4\r\n$1\r\nX\r\n$7\r\n{\"a\":1}\r\n$4\r\nit's\r\n$7\r\na__key_\r\n");
     buf_deinit(&buf);
-    request_format_deinit(&format);
-    ck_assert_int_eq(make_commands(&format, "PING", "ECHO \"a b"), TORC_EINVAL);
-    ck_assert_int_eq(make_commands(&format, "PING", "ECHO 'a'b"), TORC_EINVAL);
-    ck_assert_int_eq(make_commands(&format, "PING", "ECHO \"a\\"), TORC_EINVAL);
+    template_deinit(&template);
+    ck_assert_int_eq(make_commands(&template, "PING", "ECHO \"a b"), TORC_EINVAL);
+    ck_assert_int_eq(make_commands(&template, "PING", "ECHO 'a'b"), TORC_EINVAL);
+    ck_assert_int_eq(make_commands(&template, "PING", "ECHO \"a\\"), TORC_EINVAL);
 }
 END_TEST
 
 START_TEST(wrong_commands_are_refused)
 {
-    struct request_format format;
+    struct request_template template;
     struct buf many = {0};
-    ck_assert_int_eq(make_commands(&format, "PING", " "), TORC_EINVAL);
-    ck_assert_int_eq(make_commands(&format, "GET __same__", "GET __key__"), TORC_EINVAL);
-    for (int i = 0; i < REQUEST_KEYS_MAX; i++) {
+    ck_assert_int_eq(make_commands(&template, "PING", " "), TORC_EINVAL);
+    ck_assert_int_eq(make_commands(&template, "GET __same__", "GET __key__"), TORC_EINVAL);
+    for (int i = 0; i < TEMPLATE_KEYS_MAX; i++) {
         buf_append_format(&many, "__key__ ");
     }
     buf_append(&many, "", 1);
-    ck_assert_int_eq(make_commands(&format, buf_head(&many), "GET __key__"), TORC_ETOOBIG);
-    ck_assert_int_eq(make_commands(&format, buf_head(&many), "GET __same__"), TORC_OK);
-    request_format_deinit(&format);
+    ck_assert_int_eq(make_commands(&template, buf_head(&many), "GET __key__"), TORC_ETOOBIG);
+    ck_assert_int_eq(make_commands(&template, buf_head(&many), "GET __same__"), TORC_OK);
+    template_deinit(&template);
     buf_deinit(&many);
 }
 END_TEST
@@ -220,8 +246,8 @@ int main(void)
     tcase_add_test(tcase, digits_suit_the_largest_index);
     tcase_add_test(tcase, key_is_the_one_that_is_sent);
     tcase_add_test(tcase, trace_keys_have_any_length);
-    tcase_add_test(tcase, values_follow_the_seed);
-    tcase_add_test(tcase, long_prefix_is_refused);
+    tcase_add_test(tcase, set_carries_the_ttl);
+    tcase_add_test(tcase, a_value_belongs_to_the_key_before_it);
     tcase_add_test(tcase, commands_have_their_keys_in_place);
     tcase_add_test(tcase, quotes_keep_a_word_together);
     tcase_add_test(tcase, wrong_commands_are_refused);

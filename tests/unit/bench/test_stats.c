@@ -76,9 +76,9 @@ START_TEST(merge_adds_everything)
     histogram_record(&a->latency[OPERATION_GET], 100);
     histogram_record(&b->latency[OPERATION_GET], 300);
     histogram_record(&b->latency[OPERATION_SET], 500);
-    a->hits = 1;
-    b->hits = 2;
-    b->misses = 1;
+    a->reads.hits = 1;
+    b->reads.hits = 2;
+    b->reads.misses = 1;
     b->loaded = 3;
     b->moved = 4;
     b->asked = 5;
@@ -91,8 +91,8 @@ START_TEST(merge_adds_everything)
     stats_merge(a, b);
     ck_assert_uint_eq(stats_operations(a), 3);
     ck_assert_uint_eq(a->latency[OPERATION_GET].count, 2);
-    ck_assert_uint_eq(a->hits, 3);
-    ck_assert_uint_eq(a->misses, 1);
+    ck_assert_uint_eq(a->reads.hits, 3);
+    ck_assert_uint_eq(a->reads.misses, 1);
     ck_assert_uint_eq(a->loaded, 3);
     ck_assert_uint_eq(a->moved, 4);
     ck_assert_uint_eq(a->asked, 5);

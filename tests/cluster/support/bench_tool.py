@@ -1,0 +1,42 @@
+"""Runs torc-bench for its tests."""
+
+import contextlib
+import json
+import signal
+import subprocess
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+from torc_cluster import BENCH, PATIENCE, Cluster
+
+
+def run_bench(cluster: Cluster, tmp_path: Path, *arguments: object, limit: float = 60,
+              code: int = 0) -> tuple[Any, str]:
+    """Its JSON, and what it printed. Wrong usage leaves no JSON."""
+    result = tmp_path / "bench.json"
+    done = subprocess.run(
+        [BENCH, "-s", f"127.0.0.1:{cluster[0].port}", "--json", result, *map(str, arguments)],
+        stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+        timeout=limit * PATIENCE, check=False)
+    assert done.returncode == code, done.stdout[-3000:]
+    return None if code == 2 else json.loads(result.read_text()), done.stdout
+
+
+@contextlib.contextmanager
+def running_bench(ports: list[int], *arguments: object) -> Iterator[dict[str, Any]]:
+    """It runs during the block. Its JSON is there afterwards."""
+    report: dict[str, Any] = {}
+    servers = ",".join(f"127.0.0.1:{port}" for port in ports)
+    with subprocess.Popen([BENCH, "-s", servers, "--seconds", "600", "--json", "-", *map(str, arguments)],
+                          stdin=subprocess.DEVNULL, stdout=subprocess.PIPE) as process:
+        try:
+            yield report
+            process.send_signal(signal.SIGINT)
+            report |= json.loads(process.communicate(timeout=60 * PATIENCE)[0])
+        finally:
+            process.kill()
+
+
+def commands(*texts: str) -> list[str]:
+    return [word for text in texts for word in ("--command", text)]

@@ -1,0 +1,73 @@
+"""The page of torc-bench --html, read in a real browser."""
+
+import pytest
+
+from bench_tool import commands, run_bench, running_bench
+from browser import Browser
+from torc_cluster import wait_until
+
+MARKUP = "</pre><img/src=x/onerror=alert(1)>&lt;"
+
+
+@pytest.fixture(scope="module")
+def browser():
+    with Browser() as started:
+        yield started
+
+
+def figures(browser, chart):
+    """What the pointer shows for the chart's first line, step by step."""
+    return [text.splitlines()[1].split(": ")[1] for text in browser.texts(f"#{chart} rect")]
+
+
+@pytest.mark.failover
+def test_the_failover_of_a_frozen_node_can_be_seen(new_cluster, browser, tmp_path):
+    cluster = new_cluster(3)
+    frozen = cluster.primary("count")
+    other = cluster[(frozen.index + 1) % 3]
+
+    def wait_for_writes():
+        def count():
+            reply = other.ask("INCRBY", "count", 0)
+            return 0 if isinstance(reply, Exception) else reply
+
+        wait_until(count, 30)
+        before = count()
+        wait_until(lambda: count() > before + 200, 30)
+
+    with running_bench([frozen.port], "--mode", "direct", "--keys", 100, "--rate", 400, "--timeout", 500,
+                       "--threads", 2, "--verify", "--html", tmp_path / "page.html",
+                       "--weight", 1, *commands("GET __key__"),
+                       "--weight", 1, *commands("INCR count")) as report:
+        wait_for_writes()
+        frozen.pause()
+        wait_until(lambda: frozen not in cluster.primaries(other).values(), 30)
+        wait_for_writes()
+    frozen.resume()
+    assert report["errors"]["(timed out)"] > 0 and "(wrong value)" not in report["errors"]
+
+    browser.get((tmp_path / "page.html").as_uri())
+    assert browser.texts("h2") == ["Throughput", "Latency", "Hits", "Errors", "Details"]
+    errors = figures(browser, "errors")
+    failed = [step for step, figure in enumerate(errors) if figure != "0"]
+    assert len(browser.texts("#throughput rect.failed")) == len(failed) > 0
+    good = [step for step, figure in enumerate(figures(browser, "throughput"))
+            if figure != "0" and step not in failed]
+    assert any(good[0] < step < good[-1] for step in failed)
+    assert set(figures(browser, "hits")) - {"–"} == {"100 %"}
+    for chart in ("throughput", "latency", "errors"):
+        line, picture = (browser.one(f"#{chart} {part}").rect for part in (".line", "svg"))
+        assert line["width"] > picture["width"] / 2 and 5 < line["height"] < picture["height"]
+    assert browser.get_log("browser") == []
+
+
+@pytest.mark.slow
+def test_markup_stays_text_and_nothing_is_fetched(cluster, browser, tmp_path):
+    run_bench(cluster, tmp_path, *commands(MARKUP), "--no-load", "--requests", 5,
+              "--html", tmp_path / "page.html", code=1)
+    browser.resize(400)
+    browser.get((tmp_path / "page.html").as_uri())
+    assert browser.texts("pre")[0].count(MARKUP) == 2  # the command, and the server's error
+    assert browser.find_elements("css selector", "img, script, [src], [href]") == []
+    assert browser.execute_script("return document.documentElement.scrollWidth") <= 400
+    assert browser.get_log("browser") == []
