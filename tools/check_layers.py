@@ -48,7 +48,7 @@ ROOMS = {
     "node/control": "thread slots health views membership . commands",
     "node/persistence": "files .",
     "node/requests": "execute machine replies fanout peer client commands",
-    "client/ring": "shared model render verbs .",
+    "client/ring": "shared model setup render verbs .",
 }
 
 WITHOUT_CYCLES = ["node/control", "node/requests"]

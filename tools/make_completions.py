@@ -81,7 +81,7 @@ def zsh_text(text: str) -> str:
 
 
 def for_zsh(program: str, options: list[Option], verbs: list[str]) -> str:
-    words = f"if (( $words[(I)import] )); then _files; else compadd {' '.join(verbs)}; fi"
+    words = f"if (( $words[(I)(import|init)] )); then _files; else compadd {' '.join(verbs)}; fi"
     specs = [f"*:verb:{{{words}}}"] if verbs else []
     for option in options:
         joined = "=" if option.argument and option.name.startswith("--") else ""
@@ -96,7 +96,7 @@ def for_zsh(program: str, options: list[Option], verbs: list[str]) -> str:
 def for_fish(program: str, options: list[Option], verbs: list[str]) -> str:
     lines = [["-f", "-a", " ".join(verbs)]]
     if "import" in verbs:
-        lines.append(["-n", "__fish_seen_subcommand_from import", "-F"])
+        lines.append(["-n", "__fish_seen_subcommand_from import init", "-F"])
     for option in options:
         words = ["-l" if option.name.startswith("--") else "-s", option.name.lstrip("-")]
         if option.is_path:

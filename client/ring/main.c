@@ -58,6 +58,7 @@ static enum exit_code run(struct session *session)
     case RING_IMPORT: return verb_import(session);
     case RING_COMPARE: return verb_compare(session);
     case RING_EXPORT: return verb_export(session);
+    case RING_INIT: return verb_init(&session->options->init);
     }
     return EXIT_USAGE;
 }
@@ -129,7 +130,7 @@ int main(int argc, char **argv)
     session.look = (struct look){.colour = session.terminal && getenv("NO_COLOR") == NULL,
                                  .unicode = shows_unicode(),
                                  .escapes_utf8 = session.terminal && !shows_unicode()};
-    enum exit_code code = connect_session(&session);
+    enum exit_code code = options.verb == RING_INIT ? EXIT_WELL : connect_session(&session);
     if (code == EXIT_WELL) {
         code = run(&session);
     }

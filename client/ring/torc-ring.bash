@@ -1,9 +1,9 @@
 # shellcheck shell=bash
-# Completion of torc-ring(1) for bash. Nodes are completed from the ring itself when -s is there already.
+# Completion of torc-ring(1) for bash. Nodes are completed from the ring itself if -s or TORC_SERVER names it.
 
 _torc_ring_nodes() {
     # JSON of torc-ring has one member a line; the host stands above its client port.
-    timeout 2 "${COMP_WORDS[0]}" -s "$@" status --json 2>/dev/null </dev/null |
+    timeout 2 "${COMP_WORDS[0]}" "$@" status --json 2>/dev/null </dev/null |
         sed -n 's/^ *"host": "\(.*\)",$/\1/p; s/^ *"port": \([0-9]*\),$/\1/p' |
         while read -r host && read -r port; do
             case $host in
@@ -15,7 +15,7 @@ _torc_ring_nodes() {
 
 _torc_ring() {
     local changes='add drain weight remove rebalance copies'
-    local verbs="status slots prefixes curve links plan $changes cancel watch check group tenant delete import compare export events report"
+    local verbs="status slots prefixes curve links plan $changes cancel watch check group tenant delete import compare export events report init"
     local word servers='' verb='' change='' action='' node='' skip='' login=() i
     COMPREPLY=()
 
@@ -38,7 +38,7 @@ _torc_ring() {
         --by) skip=by ;;
         --for) skip=reader ;;
         --evict) skip=evict ;;
-        --prefix | --limit | --db) skip=value ;;
+        --prefix | --limit | --db | --memory) skip=value ;;
         --password-file | --tls-ca | --tls-cert | --tls-key | --source-password-file | \
             --source-ca | --source-cert | --source-key) skip='file' ;;
         --user | --password | --tls-name | --source-master) skip=text ;;
@@ -66,7 +66,7 @@ _torc_ring() {
         choices='any expiring never'
     elif [ "$skip" = reader ]; then
         choices='redis valkey redis-7.0'
-    elif [[ $skip == file || ($verb =~ ^(import|export|report)$ && -z $skip$node && $current != -*) ]]; then
+    elif [[ $skip == file || ($verb =~ ^(import|export|report|init)$ && -z $skip$node && $current != -*) ]]; then
         compopt -o filenames 2>/dev/null
         mapfile -t COMPREPLY < <(compgen -f -- "$current")
         return
@@ -77,13 +77,14 @@ _torc_ring() {
         choices+=' --user --password --password-file --tls --tls-ca --tls-cert --tls-key --tls-name'
         [ "$change" != rebalance ] || choices+=' --by'
         [ "$verb" != import ] || choices+=' --dry-run --replace --flush --allow-eviction --follow --switch --yes'
-        [ "$verb" != delete ] || choices+=' --db --yes'
+        [ "$verb" != delete ] || choices+=' --db --dry-run --yes'
+        [ "$verb" != init ] || choices='--memory --renew --help'
         [ "$verb" != report ] || choices+=' --replace'
         [ "$verb" != export ] || choices+=' --for --replace'
         [ "$verb $action" != 'group add' ] || choices+=' --keep --rest --escaped --yes'
         [ "$verb $action" != 'group remove' ] || choices+=' --yes'
-        [ "$verb $action" != 'tenant set' ] || choices+=' --db --prefix --escaped --evict --limit --yes'
-        [ "$verb $action" != 'tenant remove' ] || choices+=' --yes'
+        [ "$verb $action" != 'tenant set' ] || choices+=' --db --prefix --escaped --evict --limit --dry-run --yes'
+        [ "$verb $action" != 'tenant remove' ] || choices+=' --dry-run --yes'
         if [[ $verb == import || $verb == compare ]]; then
             choices+=' --source-master --source-password-file --source-ca --source-cert --source-key'
         fi
@@ -102,8 +103,8 @@ _torc_ring() {
         choices='--by'
     elif [ "$change" = copies ]; then
         [ -n "$node" ] || choices='1 2 3 4'
-    elif [ -n "$change" ] && [ -z "$node" ] && [ -n "$servers" ]; then
-        choices=$(_torc_ring_nodes "$servers" "${login[@]}")
+    elif [ -n "$change" ] && [ -z "$node" ] && [ -n "$servers${TORC_SERVER:-}" ]; then
+        choices=$(_torc_ring_nodes ${servers:+-s "$servers"} "${login[@]}")
     fi
     mapfile -t COMPREPLY < <(compgen -W "$choices" -- "$current")
 

@@ -27,6 +27,7 @@ PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md")),
          *sorted((ROOT / "docs" / "man").iterdir())]
 PAGES.remove(ROOT / "docs" / "frameworks.md")  # test_framework_programs.py runs it
 PAGES.remove(ROOT / "docs" / "runbook.md")  # tests/cluster/control/test_runbook.py runs it
+PAGES.remove(ROOT / "docs" / "production.md")  # tests/cluster/security/test_production.py runs it
 MODULES = ROOT / "tests" / "clients" / "node_modules"
 
 FENCED = re.compile(r"^```(?P<language>.*)\n(?P<code>(?:.*\n)*?)```$", re.MULTILINE)
@@ -172,7 +173,7 @@ class Reader:
             return str(self.base + number + port - 7001 if own else self.port(number, port))
 
         code = code.replace("//10.0.0.8:6379", f"//127.0.0.1:{self.redis_port}")
-        code = re.sub(r"10\.0\.0\.(\d)( -p | |:)(\d+)", machine, code)
+        code = re.sub(r"10\.0\.0\.(\d)( -p | |:)(\d{4,})", machine, code)
         code = code.replace("10.0.0.8", f"127.0.0.1 -p {self.redis_port}")
         code = re.sub(r"--bind 0\.0\.0\.0 --announce 10\.0\.0\.(\d)",
                       lambda match: f"--port {self.base + int(match[1])}", code)

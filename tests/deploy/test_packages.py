@@ -141,7 +141,7 @@ def offered(root, shell, line):
 def test_completion_offers_every_option_and_their_choices(root, shell):
     for program, verbs in (("torc-node", [""]), ("torc-bench", [""]),
                            ("torc-ring", [" rebalance", " import", " export", " group add", " tenant set",
-                                          " delete", " report"])):
+                                          " delete", " report", " init"])):
         options = set().union(*(offered(root, shell, f"{program}{verb} --") for verb in verbs))
         assert options == options_of(root / "usr/bin" / program)
     assert offered(root, shell, "torc-ring import /etc/passw")

@@ -25,6 +25,9 @@ struct passage {
 };
 
 static const struct form forms[] = {
+    {"init DIR HOST[:PORT]...", "write the files for the machines of a new cluster",
+     "init mycluster 10.0.0.1 10.0.0.2 10.0.0.3 --memory 4gb"},
+    {"init DIR --renew", "renew the certificates in that folder", NULL},
     {"status", "the nodes, what each has, and what is wrong", NULL},
     {"events", "what has happened to the cluster, and when", NULL},
     {"report FILE",
@@ -86,6 +89,9 @@ static const struct form forms[] = {
 };
 
 static const struct passage notes[] = {
+    {"init", "DIR gets a folder for each HOST, with torc.conf, the secret, the users and a\n"
+             "certificate. Run init again to add a HOST. It contacts no machine, and prints\n"
+             "what to copy where. PORT is the client port; default: 7001.\n"},
     {"plan", "CHANGE is add, drain, weight, remove, rebalance or copies, with its arguments.\n"},
     {"plan add drain weight remove",
      "NODE is an id, its first 4 or more characters, or host:port of any of its ports.\n"},
@@ -121,6 +127,10 @@ static const struct passage options[] = {
                              "                           export, report: overwrite FILE\n"},
     {"export", "      --for WHOM           export: redis (default), valkey or redis-7.0;\n"
                "                           needed only if the export says so\n"},
+    {"init", "      --memory SIZE        init: the limit of each new node, such as 4gb;\n"
+             "                           default: that of the first machine in DIR, or none\n"
+             "      --renew              init: rewrite only the certificates, of all\n"
+             "                           machines or of each HOST\n"},
     {"", "  -h, --help               print this, or the help of VERB, and exit\n"
          "      --version            print the version and exit\n"},
     {"tenant", "\nTenant set\n"

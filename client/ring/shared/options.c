@@ -2,6 +2,8 @@
 
 #include "base/error.h"
 #include "base/limits.h"
+#include "base/text.h"
+#include "client/secure/credentials.h"
 #include "client/secure/url.h"
 #include "rdb/aof.h"
 #include "ring/view/key_groups.h"
@@ -10,14 +12,17 @@
 #include <stdio.h>
 #include <string.h>
 
+#define MEMORY_BYTES_MIN (1 << 20) /* less means that the unit was forgotten */
+
 #define ACCEPTED_OPTIONS                                                                           \
     "-s HOST:PORT, --by WHAT, --json, --yes, --watch, --keep, --rest, --replace, --flush, "        \
     "--allow-eviction, "                                                                           \
     "--dry-run, --follow, --switch, --for WHOM, --db N, --source-*, --user, --password[-file], "   \
-    "--prefix, --escaped, --evict, --limit, --tls[-ca|-cert|-key|-name], --help, --version"
+    "--prefix, --escaped, --evict, --limit, --memory, --renew, "                                   \
+    "--tls[-ca|-cert|-key|-name], --help, --version"
 #define ACCEPTED_VERBS                                                                             \
     "status, slots, plan, " ACCEPTED_CHANGES ", cancel, watch, check, group, tenant, import, "     \
-    "compare, export, prefixes, curve, links, delete, events, report"
+    "compare, export, prefixes, curve, links, delete, events, report, init"
 #define ACCEPTED_CHANGES "add, drain, weight, remove, rebalance, copies"
 #define ACCEPTED_GROUP "group add NAME PREFIX...|--rest, group list, group remove NAME"
 #define ACCEPTED_TENANT "tenant set NAME --db N|--prefix TEXT ..., tenant list, tenant remove NAME"
@@ -370,6 +375,23 @@ static int parse_tenant(struct ring_options *out, const struct words *words,
     return TORC_EINVAL;
 }
 
+/* `words` are those behind "init". */
+static int parse_init(struct ring_options *out, const struct words *words,
+                      char error[RING_ERROR_SIZE])
+{
+    out->verb = RING_INIT;
+    if (words->count < (out->init.renews ? 1 : 2)) {
+        (void)snprintf(error, RING_ERROR_SIZE,
+                       "init: a %s is missing; accepted: init DIR HOST[:PORT]..., init DIR --renew",
+                       words->count == 0 ? "folder" : "host");
+        return TORC_EINVAL;
+    }
+    out->init.folder = words->words[0];
+    out->init.hosts = words->words + 1;
+    out->init.host_count = (size_t)words->count - 1;
+    return TORC_OK;
+}
+
 static int parse_verb(struct ring_options *out, struct words words, char error[RING_ERROR_SIZE])
 {
     if (words.count == 0) {
@@ -382,6 +404,9 @@ static int parse_verb(struct ring_options *out, struct words words, char error[R
         if (strcmp(verb, bare_verbs[i].name) == 0) {
             return parse_bare(out, bare_verbs[i].verb, &words, error);
         }
+    }
+    if (strcmp(verb, "init") == 0) {
+        return parse_init(out, &rest, error);
     }
     if (strcmp(verb, "prefixes") == 0) {
         return parse_prefixes(out, &words, error);
@@ -457,6 +482,25 @@ static const char *check_import(const struct ring_options *options)
     return options->json && import->source != NULL ? "--json: not with import and compare" : NULL;
 }
 
+/* NULL, or what is wrong. */
+static const char *check_init(const struct ring_options *options)
+{
+    const struct init_request *init = &options->init;
+    const struct login_options *login = &options->login;
+    if (options->verb != RING_INIT) {
+        return init->renews || init->memory_bytes != 0 ? "--memory, --renew: only with init" : NULL;
+    }
+    if (init->renews && init->memory_bytes != 0) {
+        return "--memory: not with --renew, which rewrites only certificates";
+    }
+    if (options->seeds != NULL || login->user != NULL || login->password != NULL ||
+        login->security.password_file != NULL || credentials_want_tls(&login->security, URL_NONE)) {
+        return "-s, --user, --password*, --tls*: not with init, which contacts no machine and "
+               "makes its own passwords and certificates";
+    }
+    return options->json ? "--json: not with init" : NULL;
+}
+
 /* Options that would do nothing here are mistakes. */
 static int check(const struct ring_options *options, const struct words *words,
                  char error[RING_ERROR_SIZE])
@@ -484,6 +528,10 @@ static int check(const struct ring_options *options, const struct words *words,
     const bool sets = options->verb == RING_TENANT_CHANGE && options->tenant.word_count > 0;
     if (options->escaped && !adds && !sets) {
         (void)snprintf(error, RING_ERROR_SIZE, "--escaped: only with group add and tenant set");
+        return TORC_EINVAL;
+    }
+    if (check_init(options) != NULL) {
+        (void)snprintf(error, RING_ERROR_SIZE, "%s", check_init(options));
         return TORC_EINVAL;
     }
     if (check_import(options) != NULL) {
@@ -547,6 +595,18 @@ static int parse_database(struct ring_options *out, const char *word, char error
         return TORC_EINVAL;
     }
     out->database = (int)number;
+    return TORC_OK;
+}
+
+static int parse_memory(struct init_request *out, const char *word, char error[RING_ERROR_SIZE])
+{
+    if (!text_parse_size(bytes_of(word), &out->memory_bytes) ||
+        out->memory_bytes < MEMORY_BYTES_MIN) {
+        (void)snprintf(
+            error, RING_ERROR_SIZE,
+            "--memory: '%.100s' is no size for a node; accepted: sizes such as 512mb or 4gb", word);
+        return TORC_EINVAL;
+    }
     return TORC_OK;
 }
 
@@ -634,6 +694,8 @@ static const struct option long_options[] = {
     {"escaped", no_argument, NULL, 'x'},
     {"evict", required_argument, NULL, 'e'},
     {"limit", required_argument, NULL, 'l'},
+    {"memory", required_argument, NULL, 'm'},
+    {"renew", no_argument, NULL, 'n'},
     {"help", no_argument, NULL, 'h'},
     {"version", no_argument, NULL, 'v'},
     {"replace", no_argument, NULL, 'R'},
@@ -685,6 +747,12 @@ int ring_options_parse(struct ring_options *out, int argc, char **argv, char err
                 return TORC_EINVAL;
             }
             break;
+        case 'm':
+            if (parse_memory(&out->init, optarg, error) != TORC_OK) {
+                return TORC_EINVAL;
+            }
+            break;
+        case 'n': out->init.renews = true; break;
         case 'j': out->json = true; break;
         case 'y': out->yes = true; break;
         case 'D': out->dry_run = true; break;
@@ -716,5 +784,5 @@ int ring_options_parse(struct ring_options *out, int argc, char **argv, char err
     words.words = argv + optind;
     int result = parse_verb(out, words, error);
     result = result == TORC_OK ? check(out, &words, error) : result;
-    return result == TORC_OK ? choose_server(out, error) : result;
+    return result == TORC_OK && out->verb != RING_INIT ? choose_server(out, error) : result;
 }

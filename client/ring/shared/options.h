@@ -14,7 +14,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define RING_ERROR_SIZE 400
+#define RING_ERROR_SIZE 512
 
 enum ring_verb {
     RING_STATUS,
@@ -36,7 +36,8 @@ enum ring_verb {
     RING_DELETE,
     RING_IMPORT,
     RING_COMPARE,
-    RING_EXPORT
+    RING_EXPORT,
+    RING_INIT
 };
 
 enum change_kind {
@@ -97,6 +98,15 @@ struct export_request {
     bool replace;
 };
 
+/* The texts are borrowed from argv, and setup_init checks them. */
+struct init_request {
+    const char *folder;
+    char **hosts;
+    size_t host_count;     /* 0 only with `renews`: all machines */
+    uint64_t memory_bytes; /* 0 = not given */
+    bool renews;
+};
+
 struct ring_options {
     enum ring_verb verb;
     const char *seeds;           /* as given: "host:port,..."; checked by torc_connect. Borrowed */
@@ -121,6 +131,7 @@ struct ring_options {
     struct tenant_request tenant; /* of RING_TENANT_CHANGE */
     struct import_request import; /* of RING_IMPORT and RING_COMPARE */
     struct export_request export; /* of RING_EXPORT and RING_REPORT */
+    struct init_request init;     /* of RING_INIT, which has no seeds */
 };
 
 /* Options may come before or after the verb; "--" ends them. Reorders argv. With --help or

@@ -29,6 +29,7 @@ enum exit_code verb_delete(struct session *session);
 enum exit_code verb_import(struct session *session);
 enum exit_code verb_compare(struct session *session);
 enum exit_code verb_export(struct session *session);
+enum exit_code verb_init(const struct init_request *request); /* needs no cluster */
 
 /* The merged events of all nodes. */
 struct gathered_events {

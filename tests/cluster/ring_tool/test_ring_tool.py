@@ -208,7 +208,9 @@ OPTIONS = ("--server --json --help --version "
 
 @pytest.mark.parametrize("line, offered", [
     ("torc-ring ", "status slots prefixes curve links plan add drain weight remove rebalance copies cancel "
-                   "watch check group tenant delete import compare export events report"),
+                   "watch check group tenant delete import compare export events report init"),
+    ("torc-ring init x --", "--memory --renew --help"),
+    ("torc-ring delete x --dr", "--dry-run"),
     ("torc-ring tenant ", "set list remove"),
     ("torc-ring tenant set a --evict ", "any expiring never"),
     ("torc-ring group ", "add list remove"),

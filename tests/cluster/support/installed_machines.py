@@ -1,0 +1,130 @@
+"""Machines on which Torc is installed, and an operator's shell that reaches them.
+
+Each machine has a network namespace, and its own /etc, /var/lib and /usr/local/bin. Scripts stand in for ssh,
+sudo and systemctl. Services run as the user torc, with the commands of the package's units.
+"""
+
+import contextlib
+import os
+import pathlib
+import re
+import shlex
+import shutil
+import signal
+import subprocess
+from collections.abc import Iterator
+
+from netns import FastNetwork
+from ring_tool import RING
+from torc_cluster import NODE, PATIENCE, ROOT, wait_until
+
+DEPLOY = ROOT / "deploy"
+TORC_ID = 977  # of the user and the group
+
+SSH = """
+machine=$MACHINES/$1
+shift
+exec ip netns exec "$(cat "$machine/namespace")" unshare --mount sh -ec '
+    mount --bind "$0/../bin" /usr/local/bin
+    mount --bind "$0/lib" /var/lib
+    mount --bind "$0/etc" /etc
+    cd /
+    exec env -i PATH=/usr/local/bin:/usr/bin:/bin sh -c "$1"' "$machine" "$*"
+"""
+
+SYSTEMCTL = """
+as_torc='setpriv --reuid torc --regid torc --clear-groups'
+case $* in
+'restart --no-block torc-node')
+    [ ! -e /var/lib/pid ] || kill "$(cat /var/lib/pid)"
+    exec 9>/var/lib/running
+    flock 9  # until the old node has ended
+    $as_torc NODE_COMMAND >>/var/lib/log 2>&1 </dev/null &
+    echo $! >/var/lib/pid ;;
+'start torc-backup.service')
+    export BACKUP_ENVIRONMENT
+    . BACKUP_FILE
+    $as_torc BACKUP_COMMAND ;;
+'enable --now torc-backup.timer') ;;
+*) exit 1 ;;
+esac
+"""
+
+
+def write_script(path: pathlib.Path, text: str) -> None:
+    path.write_text("#!/bin/sh -e\n" + text)
+    path.chmod(0o755)
+
+
+def setting(unit: str, name: str) -> str:
+    value = " ".join(re.findall(rf"^{name}=-?(.*)", (DEPLOY / "debian" / unit).read_text(), re.MULTILINE))
+    return re.sub(r"^/usr/\S*/", "", value)  # the programs are found by PATH
+
+
+class Machines:
+    """The operator's machine is the last one of the network."""
+
+    def __init__(self, network: FastNetwork, folder: pathlib.Path) -> None:
+        self.network = network
+        self.folder = folder
+        self.operator = network.namespaces[network.count - 1]
+        self.hosts: list[str] = []
+        programs = folder / "bin"
+        programs.mkdir()
+        for program in (NODE, RING, DEPLOY / "torc-backup"):
+            shutil.copy(program, programs)
+        backup = "torc-node.torc-backup.service"
+        write_script(programs / "ssh", SSH)
+        write_script(programs / "sudo", 'exec "$@"\n')
+        write_script(programs / "systemctl", SYSTEMCTL
+                     .replace("NODE_COMMAND", setting("torc-node.service", "ExecStart"))
+                     .replace("BACKUP_ENVIRONMENT", setting(backup, "Environment"))
+                     .replace("BACKUP_FILE", setting(backup, "EnvironmentFile"))
+                     .replace("BACKUP_COMMAND", setting(backup, "ExecStart")))
+
+    def install(self) -> str:
+        """Leaves the next machine as the package does: its node runs alone. Returns the machine's address."""
+        place = len(self.hosts)
+        host = self.network.address(place)
+        root = self.folder / host
+        for name in ("etc/torc", "lib/torc", "lib/torc-backup"):
+            (root / name).mkdir(parents=True)
+        (root / "namespace").write_text(self.network.namespaces[place].name)
+        (root / "etc/passwd").write_text(f"root:x:0:0::/:/bin/sh\ntorc:x:{TORC_ID}:{TORC_ID}::/:/bin/false\n")
+        (root / "etc/group").write_text(f"root:x:0:\ntorc:x:{TORC_ID}:\n")
+        shutil.copy(DEPLOY / "torc.conf", root / "etc/torc")
+        for name in ("lib/torc", "lib/torc-backup"):
+            os.chown(root / name, TORC_ID, TORC_ID)
+        self.hosts.append(host)
+        self.run(f"ssh {host} systemctl restart --no-block torc-node")
+        probe = f"ssh {host} torc-ring -s 127.0.0.1:7001 slots k"
+        wait_until(lambda: self.attempt(probe).returncode == 0, 30)
+        return host
+
+    def attempt(self, script: str) -> subprocess.CompletedProcess[str]:
+        """Runs commands in a new shell of the operator."""
+        environment = dict(os.environ, MACHINES=str(self.folder),
+                           PATH=f"{self.folder}/bin:{os.environ['PATH']}")
+        shell = shlex.split("bash -O expand_aliases -o pipefail -ec")
+        return subprocess.run(["ip", "netns", "exec", self.operator.name, *shell, script], cwd=self.folder,
+                              env=environment, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                              stderr=subprocess.STDOUT, text=True, timeout=120 * PATIENCE, check=False)
+
+    def run(self, script: str) -> str:
+        done = self.attempt(script)
+        assert done.returncode == 0, f"{script}\n{done.stdout}"
+        return done.stdout
+
+    def close(self) -> None:
+        for path in self.folder.glob("*/lib/pid"):
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(int(path.read_text()), signal.SIGKILL)
+            print(path.with_name("log").read_text()[-5000:])  # pytest shows it after a failure
+        shutil.rmtree(self.folder / "bin")
+
+
+@contextlib.contextmanager
+def machines(count: int, folder: pathlib.Path) -> Iterator[Machines]:
+    """Room for `count` machines, of which none is installed yet."""
+    with FastNetwork(count + 1) as network, contextlib.closing(Machines(network, folder)) as made:
+        yield made
