@@ -9,6 +9,8 @@ import time
 
 from torc_cluster import PATIENCE, ROOT, Cluster, Node, Raw, free_port_base, parse_info
 
+MAKE_CERTIFICATES = ROOT / "tests" / "cluster" / "support" / "make_certificates.sh"
+
 
 def write_secrets(path, *lines):
     """Replaces the file in one step, and returns its path."""
@@ -22,7 +24,7 @@ class Keys:
     """A folder with an authority, certificates for nodes and for a client, and a cluster secret."""
 
     def __init__(self, folder: pathlib.Path) -> None:
-        subprocess.run([ROOT / "tools" / "make_certificates.sh", folder], check=True, capture_output=True)
+        subprocess.run([MAKE_CERTIFICATES, folder], check=True, capture_output=True)
         self.folder = folder
         self.ca = folder / "ca.crt"
         self.secret = write_secrets(folder / "secret", secrets.token_hex(32))

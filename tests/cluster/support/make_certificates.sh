@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Makes a certificate authority for tests and trials, and two certificates signed by it.
+# Makes a certificate authority for tests, and two certificates signed by it. They stand for certificates that
+# Torc has not made. Users make theirs with `torc-ring init`.
 #
 # usage: make_certificates.sh FOLDER
 #
