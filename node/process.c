@@ -9,6 +9,7 @@
 #include "node/config/version.h"
 #include "node/control/commands/cluster_text.h"
 #include "node/control/control.h"
+#include "node/control/membership/join_cluster.h"
 #include "node/control/slots/view_install.h"
 #include "node/control/views/settings_driver.h"
 #include "node/core/helpers.h"
@@ -16,6 +17,7 @@
 #include "node/core/peers.h"
 #include "node/core/slots/held_events.h"
 #include "node/flash/flash.h"
+#include "node/flash/folder.h"
 #include "node/hotkeys/key_stats.h"
 #include "node/loop.h"
 #include "node/memory/evict.h"
@@ -24,6 +26,7 @@
 #include "node/os/allocator.h"
 #include "node/os/clock.h"
 #include "node/os/file_limit.h"
+#include "node/os/folder_access.h"
 #include "node/os/net.h"
 #include "node/os/signals.h"
 #include "node/persistence/files/writer.h"
@@ -245,13 +248,28 @@ static void find_announce(struct node *node)
              config->announce[0] == '\0' ? node->own_host : config->announce);
 }
 
+/* Reads the cluster's settings, the cluster secret and the certificates. */
+static int read_settings_and_credentials(struct node *node, const struct node_state *state)
+{
+    lone_node_examine(&node->control->lone, state);
+    const struct settings_start start = {.joins =
+                                             state->view != NULL || node->config.join[0] != '\0',
+                                         .was_member = state->view != NULL,
+                                         .may_give_up = node->control->lone.state == LONE_WAITS};
+    const int result = settings_driver_open(node->control->settings, start);
+    if (result != TORC_OK) {
+        return result;
+    }
+    node->credentials = credentials_create(&node->config, &node->log, node_client_host(node));
+    return node->credentials != NULL ? TORC_OK : TORC_EINVAL;
+}
+
 static int listen_everywhere(struct node *node)
 {
-    node->credentials = credentials_create(&node->config, &node->log, node_client_host(node));
-    if (node->credentials != NULL && removal_is_idle(&node->control->removal)) {
+    if (removal_is_idle(&node->control->removal)) {
         return TORC_OK; /* clients must turn to other nodes, so only the HTTP port opens */
     }
-    int result = node->credentials == NULL ? TORC_EINVAL : accepted_socket_start(node);
+    int result = accepted_socket_start(node);
     for (unsigned i = 0; i < node->worker_count && result == TORC_OK; i++) {
         result = listening_start(node->workers[i]);
     }
@@ -405,6 +423,53 @@ static void *watch_signals(void *context)
     return NULL;
 }
 
+/* ---- --check-config ---- */
+
+/* False if the options contradict the cluster of the state file. `view` may be NULL. */
+static bool may_resume(struct node *node, const struct view *view)
+{
+    struct control *control = node->control;
+    if (view == NULL || view->outline || control->lone.state != LONE_NO ||
+        removal_is_remembered(&control->removal, view)) {
+        return true; /* the nodes of --join decide which cluster it is */
+    }
+    return join_cluster_fits(node, view, NULL) && persistence_suits(node, view);
+}
+
+/* A node starts with such a folder, and reports it only when it writes its first data file. */
+static void warn_of_data_folder(const struct node *node, const struct view *view)
+{
+    const struct config *config = &node->config;
+    const bool persists = config->persist_asked != PERSIST_OFF ||
+                          (view != NULL && persistence_is_on(&view->persistence));
+    char nearest[PATH_MAX];
+    if (persists && !folder_is_writable(config->data_dir, config->state_dir, nearest)) {
+        log_warning(&node->log, "cannot write to %s (--data-dir): %s", config->data_dir,
+                    strerror(errno));
+    }
+}
+
+/* Takes those steps of run_node that neither write a file, nor take a lock, nor open a port. */
+static int check_node(struct node *node)
+{
+    struct node_state state = {0};
+    int result = state_file_check(node->config.state_dir, &node->log, &state);
+    result = result == TORC_ENOTFOUND ? TORC_OK : result;
+    node->id = state.id;
+    result = result == TORC_OK ? persistence_open(node->persistence) : result;
+    result = result == TORC_OK ? flash_folder_check(&node->config, &node->log) : result;
+    result = result == TORC_OK ? read_settings_and_credentials(node, &state) : result;
+    if (result == TORC_OK && !may_resume(node, state.view)) {
+        result = TORC_EINVAL;
+    }
+    if (result == TORC_OK) {
+        warn_of_data_folder(node, state.view);
+        puts("A node can start with these options and files.");
+    }
+    node_state_deinit(&state);
+    return result;
+}
+
 /* ---- running the node ---- */
 
 /* When all other threads have ended. `result` is that of the node's run. */
@@ -437,14 +502,7 @@ static int run_node(struct node *node, enum sequel *sequel)
     int result = identify(node, &state);
     result = result == TORC_OK ? persistence_open(node->persistence) : result;
     result = result == TORC_OK ? flash_start(node, state.view, evict_one) : result;
-    if (result == TORC_OK) {
-        lone_node_examine(&node->control->lone, &state);
-        const struct settings_start start = {
-            .joins = state.view != NULL || node->config.join[0] != '\0',
-            .was_member = state.view != NULL,
-            .may_give_up = node->control->lone.state == LONE_WAITS};
-        result = settings_driver_open(node->control->settings, start);
-    }
+    result = result == TORC_OK ? read_settings_and_credentials(node, &state) : result;
     struct http *http = NULL;
     result = result == TORC_OK ? listen_everywhere(node) : result;
     if (result == TORC_OK) {
@@ -540,7 +598,9 @@ static int start_log(struct node *node, struct log_history *history, struct node
 {
     const struct config *config = &node->config;
     const unsigned port = config->announce_port;
-    log_init(&node->log, STDERR_FILENO, (enum log_level)config->log_level, "torc-node");
+    const enum log_level level =
+        config->only_checks ? LOG_WARNING : (enum log_level)config->log_level;
+    log_init(&node->log, STDERR_FILENO, level, "torc-node");
     node->log.format = (enum log_format)config->log_format;
     node->log.history = history;
     node->log.address = address->text;
@@ -572,7 +632,9 @@ static int run_once(struct node *node, const struct process_setup *setup, enum s
         log_flush(&node->log, LOG_LAST_WAIT_MS);
         return EXIT_RUNTIME_FAILURE;
     }
-    signals_block();
+    if (!node->config.only_checks) {
+        signals_block(); /* for the signal thread, which a check does not have */
+    }
     init_node(node);
     fit_machine(node);
     raise_file_limit(node);
@@ -586,7 +648,10 @@ static int run_once(struct node *node, const struct process_setup *setup, enum s
         const struct signal_hooks hooks = crash_notice_hooks(&node->control->crash_notice);
         void *signal_stack = signals_stack_create();
         signals_catch_crashes(&hooks);
-        result = choose_io(node) == TORC_OK ? run_node(node, sequel) : TORC_EIO;
+        result = choose_io(node);
+        if (result == TORC_OK) {
+            result = node->config.only_checks ? check_node(node) : run_node(node, sequel);
+        }
         signals_release_crashes();
         signals_stack_destroy(signal_stack);
     } else {

@@ -278,7 +278,7 @@ int user_options_init(struct user_options *options, const struct node *node)
     } else {
         result = settings_change(none, none->number, 0, draft.edits, draft.count, &options->users);
     }
-    if (result == TORC_OK && outdated_copy) {
+    if (result == TORC_OK && outdated_copy && !config->only_checks) {
         remove_copy(node);
     }
     draft_deinit(&draft);

@@ -74,6 +74,9 @@ void config_help(struct buf *out)
     }
     describe(out, "config", "FILE",
              "read options from FILE first: one \"name value\" a line, # starts a comment");
+    describe(out, "check-config", "",
+             "check the options, files and certificates as a start does, and exit; it changes "
+             "nothing, so the node may be running");
     describe(out, "check-data", "DIR",
              "as the first option: verify the state and data files in DIR, say what they hold, and "
              "exit");

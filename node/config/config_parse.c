@@ -473,12 +473,17 @@ static bool read_config(struct config *config, struct redis_habits *habits, cons
     return good;
 }
 
-/* An option on the command line: --name value (two arguments) or --name=value. */
+/* An option on the command line: --name value (two arguments), --name=value, or --check-config. */
 struct argument {
-    struct bytes name;  /* without the dashes */
-    const char *value;  /* NULL = missing */
-    const char *joined; /* the value after '='; NULL if it was a separate argument */
+    struct bytes name; /* without the dashes */
+    const char *value; /* NULL = missing */
+    int word_count;    /* that it takes of the command line */
 };
+
+static bool asks_for_check(const struct argument *argument)
+{
+    return bytes_equal(argument->name, BYTES_LITERAL("check-config"));
+}
 
 static bool is_option(const char *text)
 {
@@ -499,10 +504,11 @@ static bool take_argument(int argc, char **argv, int index, struct argument *out
     const char *equals = strchr(text, '=');
     size_t size = equals == NULL ? strlen(text + 2) : (size_t)(equals - text - 2);
     out->name = (struct bytes){text + 2, size};
-    out->joined = equals == NULL ? NULL : equals + 1;
-    out->value = out->joined;
-    if (out->value == NULL && index + 1 < argc) {
+    out->value = equals == NULL ? NULL : equals + 1;
+    out->word_count = 1;
+    if (out->value == NULL && index + 1 < argc && !asks_for_check(out)) {
         out->value = argv[index + 1];
+        out->word_count = 2;
     }
     return true;
 }
@@ -517,13 +523,23 @@ static bool apply_argument(struct config *config, const struct argument *argumen
                           (int)argument->name.size, argument->name.data);
         return false;
     }
+    if (asks_for_check(argument)) {
+        config->only_checks = true;
+        if (argument->value != NULL) {
+            buf_append_text(out,
+                            PROGRAM ": --check-config takes no value; name a file with --config\n");
+        }
+        return argument->value == NULL;
+    }
     if (option == NULL && !names_file) {
         buf_append_format(out, PROGRAM ": there is no option --%.*s; ", (int)argument->name.size,
                           argument->name.data);
         redis_habits_advise(argument->name, out);
         return false;
     }
-    if (argument->value == NULL) {
+    /* In "--zone $UNSET --check-config", a node must not start with the check as its zone. */
+    if (argument->value == NULL ||
+        (argument->word_count == 2 && strcmp(argument->value, "--check-config") == 0)) {
         buf_append_format(out, PROGRAM ": --%s needs a value\n",
                           names_file ? "config" : option->name);
         return false;
@@ -630,7 +646,7 @@ enum config_outcome config_parse_text(struct config *config, int argc, char **ar
     struct redis_habits habits = {0};
     struct argument argument;
     /* The second pass refuses a stray word, after an unknown option as in "--save 60 1". */
-    for (int i = 1; i < argc && is_option(argv[i]); i++) {
+    for (int i = 1; i < argc && is_option(argv[i]); i += argument.word_count) {
         if (asks_for_text(argv[i])) {
             return print_and_exit(argv[i], out);
         }
@@ -641,15 +657,15 @@ enum config_outcome config_parse_text(struct config *config, int argc, char **ar
             !read_config(config, &habits, argument.value, out)) {
             return CONFIG_EXIT_USAGE;
         }
-        i += argument.joined == NULL ? 1 : 0;
     }
-    for (int i = 1; i < argc; i++) {
+    for (int i = 1; i < argc; i += argument.word_count) {
         if (!take_argument(argc, argv, i, &argument, out) ||
             !apply_argument(config, &argument, out)) {
             return CONFIG_EXIT_USAGE;
         }
-        redis_habits_note(&habits, argument.name, bytes_of(argument.value));
-        i += argument.joined == NULL ? 1 : 0;
+        if (argument.value != NULL) {
+            redis_habits_note(&habits, argument.name, bytes_of(argument.value));
+        }
     }
     if (!finish_encryption(config, out) || !config_derive_ports(config, out)) {
         return CONFIG_EXIT_USAGE;

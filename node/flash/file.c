@@ -4,6 +4,7 @@
 #include "base/linked_list.h"
 #include "node/core/node.h"
 #include "node/core/worker.h"
+#include "node/flash/folder.h"
 #include "node/flash/key_list.h"
 #include "node/os/clock.h"
 #include "node/os/data_file.h"
@@ -511,10 +512,7 @@ static int make_empty(struct flash_file *file)
         return fail_to_create(file);
     }
     const uint64_t free = data_folder_room(folder);
-    if (free < size) {
-        log_error(&file->node->log,
-                  "--flash-size is %llu MiB, but the disk of %s has only %llu MiB free",
-                  (unsigned long long)(size >> 20), folder, (unsigned long long)(free >> 20));
+    if (flash_folder_check_room(&file->node->config, &file->node->log, free) != TORC_OK) {
         return TORC_EIO;
     }
     /* Space that is allocated now cannot run out later. Not all file systems can do that. */

@@ -123,7 +123,7 @@ const struct view_node *persistence_find_flash(const struct persistence_driver *
 
 bool persistence_suits(struct node *node, const struct view *view)
 {
-    const bool suits = node->flash == NULL || !persistence_is_on(&view->persistence);
+    const bool suits = node->config.flash_dir[0] == '\0' || !persistence_is_on(&view->persistence);
     if (!suits && !atomic_load(&node->stopping)) {
         log_error(
             &node->log,

@@ -131,12 +131,9 @@ static enum seed_outcome judge_reply(const redisReply *reply, struct view **view
     return SEED_FOREIGN;
 }
 
-/* True if this node may be a member of the cluster of `view`; if not, logs why. Also logs the
- * options that have no effect, because the cluster has other values. */
-static bool fits(const struct joining *joining, const struct view *view,
-                 const struct view *remembered)
+bool join_cluster_fits(const struct node *node, const struct view *view,
+                       const struct view *remembered)
 {
-    const struct node *node = joining->thread->node;
     if (strcmp(view->cluster_name, node->config.cluster_name) != 0) {
         log_error(&node->log,
                   "the cluster to join is named '%s', this node wants '%s' "
@@ -193,7 +190,7 @@ static struct view *resume(struct joining *joining)
 {
     assert(joining->remembered != NULL);
     const struct view *remembered = joining->remembered;
-    if (!fits(joining, remembered, NULL)) {
+    if (!join_cluster_fits(joining->thread->node, remembered, NULL)) {
         return NULL;
     }
     if (remembered->node_count == 1) {
@@ -235,7 +232,8 @@ static void judge_as_lone_node(struct joining *joining, struct seed *seed, const
     } else if (joining->lone->state == LONE_ASKS_ONCE) {
         keep_own_cluster(joining);
     } else {
-        const bool is_ours = fits(joining, view, NULL); /* logs the names of both clusters */
+        /* This logs the names of both clusters. */
+        const bool is_ours = join_cluster_fits(joining->thread->node, view, NULL);
         assert(!is_ours);
         end(joining, NULL);
     }
@@ -302,7 +300,8 @@ static void on_seed_answered(void *context, struct seed *seed, const redisReply 
         return;
     }
     if (outcome == SEED_VIEW) {
-        end(joining, fits(joining, view, joining->remembered) ? view_retain(view) : NULL);
+        const bool fits = join_cluster_fits(joining->thread->node, view, joining->remembered);
+        end(joining, fits ? view_retain(view) : NULL);
         view_release(view);
         return;
     }

@@ -2,6 +2,7 @@
 
 #include "base/codec.h"
 #include "base/error.h"
+#include "node/os/folder_access.h"
 #include "node/persistence/files/checked_file.h"
 #include "node/persistence/files/folder.h"
 #include "ring/feature_level.h"
@@ -85,20 +86,41 @@ int state_file_read(const char *folder, struct node_state *state)
     return result;
 }
 
-static void say_unreadable(const struct state_file *file, const char *folder, const struct log *log,
-                           int error)
+static int read_or_explain(const char *folder, const struct log *log, struct node_state *state)
 {
+    char path[STATE_PATH_SIZE];
+    snprintf(path, sizeof(path), "%s/" STATE_FILE_NAME, folder);
+    const int error = state_file_read(folder, state);
     if (error == TORC_EIO || error == TORC_ENOMEM) {
         log_error(log, "cannot read %s: %s. Repair its permissions or the disk. " STATE_LOST_REMEDY,
-                  file->path, error == TORC_EIO ? strerror(errno) : torc_strerror(error), folder);
+                  path, error == TORC_EIO ? strerror(errno) : torc_strerror(error), folder);
     } else if (error == TORC_EVERSION) {
-        log_error(log, "%s was written by another version of Torc: install that version",
-                  file->path);
-    } else {
+        log_error(log, "%s was written by another version of Torc: install that version", path);
+    } else if (error != TORC_OK && error != TORC_ENOTFOUND) {
         log_error(log,
                   "%s is damaged. Do not restore a backup: it may lack votes. " STATE_LOST_REMEDY,
-                  file->path, folder);
+                  path, folder);
     }
+    return error;
+}
+
+static int refuse_unwritable(const char *folder, const struct log *log)
+{
+    log_error(log, "cannot write to the state directory %s (--state-dir): %s. " FOLDER_REMEDY,
+              folder, strerror(errno));
+    return TORC_EIO;
+}
+
+int state_file_check(const char *folder, const struct log *log, struct node_state *state)
+{
+    char nearest[PATH_MAX];
+    char lock_path[STATE_PATH_SIZE];
+    snprintf(lock_path, sizeof(lock_path), "%s/" LOCK_NAME, folder);
+    if (!folder_is_writable(folder, folder, nearest) ||
+        (access(lock_path, R_OK | W_OK) != 0 && errno != ENOENT)) {
+        return refuse_unwritable(folder, log);
+    }
+    return read_or_explain(folder, log, state);
 }
 
 int state_file_keep_out(const char *folder, int *fd)
@@ -124,9 +146,7 @@ int state_file_open(struct state_file *file, const char *folder, const struct lo
     }
     file->lock_fd = open(lock_path, O_RDWR | O_CREAT | O_CLOEXEC, 0644);
     if (file->lock_fd < 0) {
-        log_error(log, "cannot write to the state directory %s (--state-dir): %s. " FOLDER_REMEDY,
-                  folder, strerror(errno));
-        return TORC_EIO;
+        return refuse_unwritable(folder, log);
     }
     if (flock(file->lock_fd, LOCK_EX | LOCK_NB) != 0) {
         log_error(log,
@@ -135,11 +155,7 @@ int state_file_open(struct state_file *file, const char *folder, const struct lo
                   folder);
         return TORC_EEXIST;
     }
-    const int result = state_file_read(folder, state);
-    if (result != TORC_OK && result != TORC_ENOTFOUND) {
-        say_unreadable(file, folder, log, result);
-    }
-    return result;
+    return read_or_explain(folder, log, state);
 }
 
 int state_file_write(struct state_file *file, const struct log *log, const struct node_state *state)

@@ -283,7 +283,7 @@ int folder_examine(const struct config *config, const struct node_id *node, cons
     if (last == manifest->last + 1 &&
         (disk_place_segment(manifest->synced) == last ||
          segment_size(config->data_dir, last) <= SEGMENT_BATCHES_AT) &&
-        segment_retire(config->data_dir, last, false) == TORC_OK) {
+        (config->only_checks || segment_retire(config->data_dir, last, false) == TORC_OK)) {
         last--;
     }
     if (listed == TORC_ENOTFOUND && last >= first) {
