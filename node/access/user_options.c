@@ -227,6 +227,25 @@ void user_options_load(struct draft *draft, const struct node *node)
     buf_deinit(&text);
 }
 
+/* An older release keeps an unknown command in the cluster's settings, but does not start if its
+ * ACL file has one. */
+static void refuse_new_commands(struct draft *draft, const struct node *node,
+                                const struct user *user)
+{
+    for (size_t i = 0; i < user->selector_count; i++) {
+        const struct words *rules = &user->selectors[i].command_rules;
+        for (size_t j = 0; j < rules->count && !draft_failed(draft); j++) {
+            const struct command *command = command_find_public(draft->table, rules->items[j].text);
+            if (command != NULL && !level_supports(node_feature_level(node), command->level)) {
+                buf_append_format(&draft->error,
+                                  "the user '%s' has a rule for %s, which older releases cannot "
+                                  "read in a file: remove the rule, or finish the upgrade",
+                                  user->name, command->name);
+            }
+        }
+    }
+}
+
 void user_options_save(struct draft *draft, const struct node *node)
 {
     struct policy *policy = policy_create(draft->table, draft->settings, NULL);
@@ -234,10 +253,11 @@ void user_options_save(struct draft *draft, const struct node *node)
     for (size_t i = 0; policy != NULL && i < policy->user_count; i++) {
         user_file_line(policy->users[i], &text);
         buf_append_text(&text, "\n");
+        refuse_new_commands(draft, node, policy->users[i]);
     }
     draft->error.failed |= text.failed;
     pthread_mutex_lock(&node->access->file_lock);
-    if (!text.failed) {
+    if (!draft_failed(draft)) {
         write_users(draft, node, buf_bytes(&text));
     }
     pthread_mutex_unlock(&node->access->file_lock);

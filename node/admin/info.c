@@ -446,6 +446,8 @@ static void write_torc_view(struct buf *out, struct node *node)
         view == NULL ? atomic_load(&node->config.copies) : view_least_copies(view),
         view != NULL && view->changing ? 1 : 0, summary.slots_assigned, summary.slots_primary,
         summary.slots_replica, summary.slots_below_copies, count_held_slots(node));
+    buf_append_format(out, "torc_feature_level_max:%u\r\ntorc_feature_level_supported:%d\r\n",
+                      atomic_load(&node->config.feature_level_max), FEATURE_LEVEL);
     lone_node_write_info(node, view, out);
     write_current_slots(out, node, view);
     buf_append_format(out, "slow_node_copies_min:%u\r\n", troubles_copies_min(node, view));

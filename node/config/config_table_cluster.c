@@ -2,6 +2,11 @@
 #include "node/config/bind_addresses.h"
 #include "node/config/config_checks.h"
 #include "node/config/config_table.h"
+#include "ring/feature_level.h"
+
+#define HELD_LEVEL_MIN 4 /* founding a cluster below it is not tested */
+#define TEXT(token) #token
+#define TEXT_OF(macro) TEXT(macro)
 
 static const struct config_choice acks_choices[] = {
     {"in-sync", ACKS_IN_SYNC},
@@ -270,6 +275,18 @@ static const struct config_option options[] = {
      .initial = "empty",
      .help = "if all copies with the last writes are lost: a slot begins empty, or goes on with an "
              "older copy that is left; the founder's value holds until CONFIG SET (default empty)"},
+    {.name = "feature-level-max",
+     .argument = "N",
+     .group = CONFIG_GROUP_CLUSTER,
+     .kind = CONFIG_INTEGER,
+     .storage = STORE_ATOMIC_U32,
+     AT(feature_level_max),
+     .min = HELD_LEVEL_MIN,
+     .max = FEATURE_LEVEL,
+     .changeable = true,
+     .initial = TEXT_OF(FEATURE_LEVEL),
+     .help = "keeps the cluster's feature level from rising above N, so that an upgrade can be "
+             "taken back; release 0.5.0 has level 5 (default " TEXT_OF(FEATURE_LEVEL) ")"},
     {.name = "acks",
      .argument = "WHEN",
      .group = CONFIG_GROUP_CLUSTER,

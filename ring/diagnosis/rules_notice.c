@@ -122,6 +122,37 @@ static void has_one_voter(const struct summary *summary, struct findings *out)
     }
 }
 
+/* True if --feature-level-max keeps the node from offering a level above the cluster's. */
+static bool holds_level(const struct node_info *info, const struct view *view)
+{
+    return info_is_above(info->feature_level_supported, view->level) &&
+           !info_is_above(info->feature_level_max, view->level);
+}
+
+static void has_held_level(const struct summary *summary, struct findings *out)
+{
+    const struct view *view = summary->view;
+    size_t count = 0;
+    for (size_t i = 0; i < view->node_count; i++) {
+        count += holds_level(&summary->nodes[i].info, view);
+    }
+    if (count > 0) {
+        findings_add(
+            out, "the feature level is held at %u, by --feature-level-max at %zu of %zu %s",
+            view->level, count, view->node_count, view->node_count == 1 ? "node" : "nodes");
+    }
+}
+
+static void is_above_level_max(const struct summary *summary, size_t index, struct findings *out)
+{
+    const uint64_t asked = summary->nodes[index].info.feature_level_max;
+    if (asked != INFO_UNKNOWN && !level_supports((uint16_t)asked, summary->view->level)) {
+        findings_add_node(out, summary, index,
+                          "has --feature-level-max %u, but the cluster already has level %u",
+                          (unsigned)asked, summary->view->level);
+    }
+}
+
 static void is_refilled(const struct summary *summary, size_t index, struct findings *out)
 {
     if (summary->view->nodes[index].status == NODE_SYNCING && summary_runs(summary, index) &&
@@ -213,6 +244,12 @@ const struct rule notice_rules[] = {
      .of_the_rest = "have no flash"},
     {"one-voter", SEVERITY_NOTICE, .of_cluster = has_one_voter,
      .step = "With three nodes, any one may fail"},
+    {"level-held", SEVERITY_NOTICE, .of_cluster = has_held_level,
+     .step = "New features wait, and you can go back to the older release. To finish the upgrade, "
+             "raise or remove that option at each node"},
+    {"level-above-max", SEVERITY_NOTICE, .of_node = is_above_level_max,
+     .step = "A level never falls, so older releases cannot return. Remove the option",
+     .of_the_rest = "have such a --feature-level-max"},
     {"refilling", SEVERITY_NOTICE, .of_node = is_refilled, .step = "It comes up by itself",
      .of_the_rest = "are being refilled"},
     {"busy", SEVERITY_NOTICE, .of_node = is_busy,

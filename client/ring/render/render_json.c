@@ -22,14 +22,14 @@ static json_t *node_json(const struct summary *summary, size_t index)
                   view_is_voter(summary->view, &node->id), "primaries", (int)counted->primaries,
                   "replicas", (int)counted->replicas, "primaries_due", counted->due);
     json_t *asked = json_pack(
-        "{s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "answers", info->answers, "version",
-        info->version[0] == '\0' ? json_null() : json_parts_text(info->version), "epoch",
+        "{s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "answers", info->answers,
+        "version", info->version[0] == '\0' ? json_null() : json_parts_text(info->version), "epoch",
         json_parts_count(info->epoch), "feature_level", json_parts_count(info->feature_level),
-        "lease_ms_left", json_parts_count(info->lease_ms_left), "keys",
-        json_parts_count(info->keys), "memory_bytes", json_parts_count(info->memory_bytes),
-        "ops_per_second", json_parts_count(info->ops_per_second), "lag_bytes",
-        json_parts_count(counted->lag_bytes), "slots_waiting",
-        json_parts_count(info->slots_waiting));
+        "feature_level_max", json_parts_count(info->feature_level_max), "lease_ms_left",
+        json_parts_count(info->lease_ms_left), "keys", json_parts_count(info->keys), "memory_bytes",
+        json_parts_count(info->memory_bytes), "ops_per_second",
+        json_parts_count(info->ops_per_second), "lag_bytes", json_parts_count(counted->lag_bytes),
+        "slots_waiting", json_parts_count(info->slots_waiting));
     const uint32_t *waits = counted->waits.slots;
     json_t *waited = json_pack("{s:{s:i, s:i, s:i}}", "slots_that_wait_for_it", "to_be_served",
                                (int)waits[WAIT_TO_BE_SERVED], "to_move", (int)waits[WAIT_TO_MOVE],

@@ -34,6 +34,13 @@ static uint64_t cluster_tag(const struct view *view)
 static_assert(sizeof(TORC_VERSION "+level.N.sPORT.tlsPORTPORT") - 1 <= MEMBER_SOFTWARE_SIZE_MAX,
               "the software text has room for the ports");
 
+/* Voters of all releases raise the cluster's level only as far as every member offers. They do not
+ * admit a node that offers less than the cluster has. */
+static uint16_t offered_level(const struct gossip_driver *driver, uint16_t cluster_level)
+{
+    return level_supports(driver->level_max, cluster_level) ? driver->level_max : cluster_level;
+}
+
 static int encode_meta(struct gossip_driver *driver, uint16_t cluster_level, struct buf *out)
 {
     const struct config *config = &driver->thread->node->config;
@@ -62,7 +69,8 @@ static int encode_meta(struct gossip_driver *driver, uint16_t cluster_level, str
         memcpy(meta.zone, driver->shown_zone, zone_size);
         meta.zone_is_only_shown = is_only_shown;
     }
-    feature_level_write(meta.software, sizeof(meta.software), TORC_VERSION, FEATURE_LEVEL);
+    feature_level_write(meta.software, sizeof(meta.software), TORC_VERSION,
+                        offered_level(driver, cluster_level));
     return member_meta_encode(&meta, out);
 }
 
@@ -163,6 +171,10 @@ static void update_meta(struct gossip_driver *driver)
         memcpy(driver->shown_zone, zone, sizeof(zone));
         driver->meta_is_outdated = true;
     }
+    const uint16_t level_max = (uint16_t)atomic_load(&node->config.feature_level_max);
+    driver->meta_is_outdated |=
+        level_rises(driver->level_max, level_max) || level_rises(level_max, driver->level_max);
+    driver->level_max = level_max;
     if (node->gossip == NULL ||
         !(driver->meta_is_outdated || level_rises(driver->meta_level, level))) {
         return;
@@ -192,6 +204,7 @@ int gossip_driver_start(struct gossip_driver *driver, const struct view *view)
     driver->name_known = find_own_address(driver, &options.address) == TORC_OK;
     driver->address = options.address;
     driver->meta_level = view->level;
+    driver->level_max = (uint16_t)atomic_load(&node->config.feature_level_max);
     (void)shown_zone(&node->config, driver->shown_zone);
     int result = encode_meta(driver, view->level, &meta);
     options.meta = buf_bytes(&meta);

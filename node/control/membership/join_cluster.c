@@ -73,7 +73,7 @@ static struct view *found_cluster(struct joining *joining)
     snprintf(view->cluster_name, sizeof(view->cluster_name), "%s", config->cluster_name);
     node_id_generate(&view->cluster_id, &joining->thread->prng);
     view->epoch = 1;
-    view->level = FEATURE_LEVEL;
+    view->level = (uint16_t)atomic_load(&config->feature_level_max);
     view->copies = (uint8_t)atomic_load(&config->copies);
     view->lease_ms = config->lease_ms;
     view->databases = (uint16_t)atomic_load(&config->databases);
@@ -173,6 +173,13 @@ bool join_cluster_fits(const struct node *node, const struct view *view,
                  "the cluster goes by --last-copy-lost %s; this node's own value has no effect. To "
                  "change it, use CONFIG SET",
                  view->keeps_older ? "older" : "empty");
+    }
+    const uint16_t level_max = (uint16_t)atomic_load(&node->config.feature_level_max);
+    if (!level_supports(level_max, view->level)) {
+        log_warning(&node->log,
+                    "the cluster already has feature level %u, and --feature-level-max %u cannot "
+                    "lower it: older releases cannot return",
+                    view->level, level_max);
     }
     if (view_was_removed(view, &node->id)) {
         log_error(&node->log,

@@ -179,6 +179,7 @@ bool lone_node_is_outdated(const struct lone_node *lone, const struct view *reme
     return lone->state == LONE_WAITS && lone->is_fresh && config->bootstrap &&
            (strcmp(remembered->cluster_name, config->cluster_name) != 0 ||
             remembered->copies != atomic_load(&config->copies) ||
+            !level_supports((uint16_t)atomic_load(&config->feature_level_max), remembered->level) ||
             remembered->lease_ms != config->lease_ms ||
             remembered->databases != atomic_load(&config->databases) ||
             remembered->keeps_older != atomic_load(&config->keeps_older));
