@@ -23,7 +23,7 @@ struct name {
     char host[HOST_SIZE_MAX + 1];
     enum name_state state;
     int result;                    /* TORC_EAGAIN until the first answer */
-    struct gossip_address address; /* without a port */
+    struct address_list addresses; /* without ports */
     uint64_t asked_ms;             /* when the last lookup was wanted */
 };
 
@@ -37,22 +37,21 @@ struct resolver {
     bool closed; /* the last thread frees the resolver */
 };
 
-static bool lookup_host(const char *host, bool ipv4_only, struct gossip_address *out)
+static void lookup_host(const char *host, bool ipv4_only, struct address_list *out)
 {
     const struct addrinfo hints = {.ai_family = ipv4_only ? AF_INET : AF_UNSPEC,
                                    .ai_socktype = SOCK_STREAM};
     struct addrinfo *found = NULL;
     if (getaddrinfo(host, NULL, &hints, &found) != 0) {
-        return false;
+        return;
     }
-    bool usable = false;
-    for (struct addrinfo *at = found; at != NULL && !usable; at = at->ai_next) {
+    for (struct addrinfo *at = found; at != NULL && out->count < RESOLVER_ADDRESSES_MAX;
+         at = at->ai_next) {
         struct sockaddr_storage storage = {0};
         memcpy(&storage, at->ai_addr, at->ai_addrlen);
-        usable = net_from_sockaddr(&storage, out);
+        out->count += net_from_sockaddr(&storage, &out->items[out->count]);
     }
     freeaddrinfo(found);
-    return usable;
 }
 
 struct resolver *resolver_create(const struct resolver_options *options)
@@ -112,15 +111,15 @@ static void *run(void *context)
     struct name *name = next_wanted(resolver);
     while (name != NULL && !resolver->closed) {
         char host[HOST_SIZE_MAX + 1];
-        struct gossip_address address = {.port = 0};
+        struct address_list addresses = {.count = 0};
         memcpy(host, name->host, sizeof(host));
         name->state = NAME_LOOKED_UP; /* keeps it in place */
         pthread_mutex_unlock(&resolver->lock);
-        bool found = resolver->options.lookup(host, resolver->options.ipv4_only, &address);
+        resolver->options.lookup(host, resolver->options.ipv4_only, &addresses);
         pthread_mutex_lock(&resolver->lock);
         name->state = NAME_IDLE;
-        name->result = found ? TORC_OK : TORC_ERESOLVE;
-        name->address = address;
+        name->result = addresses.count > 0 ? TORC_OK : TORC_ERESOLVE;
+        name->addresses = addresses;
         if (!resolver->closed) {
             resolver->options.answered(resolver->options.context);
         }
@@ -185,11 +184,12 @@ static struct name *get_name_locked(struct resolver *resolver, const char *host)
     return name;
 }
 
-int resolver_find(struct resolver *resolver, const char *host, uint16_t port, uint64_t now_ms,
-                  struct gossip_address *out)
+int resolver_find_all(struct resolver *resolver, const char *host, uint16_t port, uint64_t now_ms,
+                      struct address_list *out)
 {
     assert(strlen(host) <= HOST_SIZE_MAX);
-    if (net_parse_address(host, port, out) == TORC_OK) {
+    if (net_parse_address(host, port, &out->items[0]) == TORC_OK) {
+        out->count = 1;
         return TORC_OK;
     }
     int result = TORC_EAGAIN;
@@ -207,10 +207,23 @@ int resolver_find(struct resolver *resolver, const char *host, uint16_t port, ui
         }
         result = name->result;
         if (result == TORC_OK) {
-            *out = name->address;
-            out->port = port;
+            *out = name->addresses;
+            for (size_t i = 0; i < out->count; i++) {
+                out->items[i].port = port;
+            }
         }
     }
     pthread_mutex_unlock(&resolver->lock);
+    return result;
+}
+
+int resolver_find(struct resolver *resolver, const char *host, uint16_t port, uint64_t now_ms,
+                  struct gossip_address *out)
+{
+    struct address_list addresses;
+    const int result = resolver_find_all(resolver, host, port, now_ms, &addresses);
+    if (result == TORC_OK) {
+        *out = addresses.items[0];
+    }
     return result;
 }

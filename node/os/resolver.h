@@ -12,12 +12,20 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#define RESOLVER_ADDRESSES_MAX 32 /* of one name; about as many as fit a DNS answer over UDP */
+
 struct resolver;
+
+/* In the order in which the system prefers them. */
+struct address_list {
+    struct gossip_address items[RESOLVER_ADDRESSES_MAX];
+    size_t count;
+};
 
 struct resolver_options {
     bool ipv4_only; /* the node's own sockets reach no other addresses */
-    /* Finds the address of a name; may block. The port is not set. NULL = getaddrinfo. */
-    bool (*lookup)(const char *host, bool ipv4_only, struct gossip_address *out);
+    /* Finds a name's addresses, without ports; may block. *out begins empty. NULL = getaddrinfo. */
+    void (*lookup)(const char *host, bool ipv4_only, struct address_list *out);
     /* Called after each lookup, by its thread. It must not call the resolver. */
     void (*answered)(void *context);
     void *context;
@@ -36,5 +44,8 @@ void resolver_destroy(struct resolver *resolver);
  */
 int resolver_find(struct resolver *resolver, const char *host, uint16_t port, uint64_t now_ms,
                   struct gossip_address *out) TORC_MUST_USE;
+/* The same for all addresses of the host. On success there is at least one. */
+int resolver_find_all(struct resolver *resolver, const char *host, uint16_t port, uint64_t now_ms,
+                      struct address_list *out) TORC_MUST_USE;
 
 #endif

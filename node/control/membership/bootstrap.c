@@ -27,15 +27,15 @@ void bootstrap_explain(const struct seed_calls *calls)
     }
 }
 
+static bool is_new(const struct seed *seed)
+{
+    return seed->is_new;
+}
+
 bool bootstrap_note_answer(struct seed *seed, const redisReply *reply)
 {
     const struct seed_calls *calls = seed->calls;
     seed->is_new = reply != NULL && reply->type == REDIS_REPLY_ERROR &&
                    strcmp(reply->str, CALL_NOT_JOINED) == 0;
-    for (size_t i = 0; i < calls->count; i++) {
-        if (!calls->seeds[i].is_new) {
-            return false;
-        }
-    }
-    return is_founder(calls);
+    return seed_calls_agree(calls, is_new) && is_founder(calls);
 }

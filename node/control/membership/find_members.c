@@ -88,14 +88,14 @@ static void on_seed_answered(void *context, struct seed *seed, const redisReply 
     }
     struct gossip_address address;
     uint64_t now_ms = clock_monotonic_ms();
-    if ((resolver_find(search->thread->resolver, seen.host, seen.bus_port, now_ms, &address) ==
-             TORC_OK ||
-         /* Until the announced name is resolved, use the seed's own address. */
-         resolver_find(search->thread->resolver, seed->host, seen.bus_port, now_ms, &address) ==
-             TORC_OK)) {
-        member_addresses_introduce(search->thread, &seen.id, seen.incarnation, &address);
-        search->refresh_at_ms = 0; /* gives the peer that address too */
+    if (resolver_find(search->thread->resolver, seen.host, seen.bus_port, now_ms, &address) !=
+        TORC_OK) {
+        /* Until the announced name is resolved, use the seed's own address. */
+        address = seed->address;
+        address.port = seen.bus_port;
     }
+    member_addresses_introduce(search->thread, &seen.id, seen.incarnation, &address);
+    search->refresh_at_ms = 0; /* gives the peer that address too */
 }
 
 /* Counts the other nodes of the view. A node that joins is not in the view yet. */

@@ -209,8 +209,10 @@ static struct view *resume(struct joining *joining)
 static bool all_are_foreign(const struct seed_calls *calls)
 {
     for (size_t i = 0; i < calls->count; i++) {
-        if (!calls->seeds[i].foreign) {
-            return false;
+        for (const struct seed *seed = &calls->seeds[i]; seed != NULL; seed = seed->next_address) {
+            if (!seed->foreign) {
+                return false;
+            }
         }
     }
     return true;

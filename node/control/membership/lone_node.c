@@ -185,6 +185,11 @@ bool lone_node_is_outdated(const struct lone_node *lone, const struct view *reme
             remembered->keeps_older != atomic_load(&config->keeps_older));
 }
 
+static bool yields(const struct seed *seed)
+{
+    return seed->yields;
+}
+
 bool lone_node_note_answer(struct lone_node *lone, struct seed *seed, const redisReply *reply)
 {
     assert(lone->state != LONE_NO);
@@ -199,10 +204,8 @@ bool lone_node_note_answer(struct lone_node *lone, struct seed *seed, const redi
     seed->yields = lone->state == LONE_ASKS_ONCE || has_own_view ||
                    strcmp(error, CALL_NOT_JOINED) == 0 ||
                    (strncmp(error, ALONE, strlen(ALONE)) == 0 && strcmp(error, lone->reply) >= 0);
-    for (size_t i = 0; i < calls->count; i++) {
-        if (!calls->seeds[i].yields) {
-            return false;
-        }
+    if (!seed_calls_agree(calls, yields)) {
+        return false;
     }
     /* If no node has asked for this view, the new seeds are waiting for some other node. */
     return lone->state == LONE_ASKS_ONCE || atomic_load(&lone->was_asked);

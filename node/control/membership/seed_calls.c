@@ -82,10 +82,21 @@ static void hang_up(struct seed *seed)
     seed->asked = false;
 }
 
+static void drop_later_addresses(struct seed *seed)
+{
+    while (seed->next_address != NULL) {
+        struct seed *dropped = seed->next_address;
+        seed->next_address = dropped->next_address;
+        hang_up(dropped);
+        free(dropped);
+    }
+}
+
 void seed_calls_deinit(struct seed_calls *calls)
 {
     for (size_t i = 0; i < calls->count; i++) {
         hang_up(&calls->seeds[i]);
+        drop_later_addresses(&calls->seeds[i]);
     }
     free(calls->seeds);
     calls->seeds = NULL;
@@ -119,6 +130,7 @@ static void cannot_connect(struct seed *seed, int error)
     char why[200];
     snprintf(why, sizeof(why), "cannot connect: %s", strerror(error));
     seed->foreign = false;
+    seed->is_unreachable = true;
     give_up(seed, why);
 }
 
@@ -170,6 +182,7 @@ static void connect_from(struct seed *seed, unsigned way)
 static void try_next_way(struct seed *seed, const char *error)
 {
     const struct tunnel *tunnel = (const struct tunnel *)seed->transport.codec;
+    seed->is_unreachable = false;
     seed->foreign = seed->reader->err == REDIS_ERR_PROTOCOL;
     if (tunnel == NULL || seed->received > 0) {
         char why[200];
@@ -252,6 +265,7 @@ static void take_reply(struct seed *seed, const redisReply *reply)
 
 static void on_reply(struct seed *seed, const redisReply *reply)
 {
+    seed->is_unreachable = false;
     if (seed->tls_failure[0] != '\0' && reply->type == REDIS_REPLY_ERROR &&
         strcmp(reply->str, PORT_REQUIRES_TLS) == 0) {
         give_up(seed, seed->tls_failure);
@@ -316,22 +330,69 @@ static const struct transport_owner seed_owner = {
 
 /* ---- all calls ---- */
 
-static void call(struct seed *seed, uint32_t period_ms, uint64_t now_ms)
+static int compare_addresses(const void *a, const void *b)
+{
+    const struct gossip_address *first = a;
+    const struct gossip_address *second = b;
+    return memcmp(first->ip, second->ip, sizeof(first->ip));
+}
+
+/* Gives each address of a name its seed, beginning with `seed`. TORC_ENOMEM, or an error of the
+ * resolver. */
+static int follow_name(struct seed *seed, uint64_t now_ms)
+{
+    struct address_list addresses;
+    const int result = resolver_find_all(seed->calls->thread->resolver, seed->host, seed->port,
+                                         now_ms, &addresses);
+    if (result != TORC_OK) {
+        return result;
+    }
+    /* Name servers rotate their answers, but a seed must stay at its address. */
+    qsort(addresses.items, addresses.count, sizeof(addresses.items[0]), compare_addresses);
+    seed->address = addresses.items[0];
+    for (size_t i = 1; i < addresses.count; i++) {
+        if (seed->next_address == NULL) {
+            struct seed *added = malloc(sizeof(*added));
+            if (added == NULL) {
+                return TORC_ENOMEM;
+            }
+            *added = (struct seed){.calls = seed->calls, .port = seed->port};
+            memcpy(added->host, seed->host, sizeof(added->host));
+            seed->next_address = added;
+        }
+        seed = seed->next_address;
+        seed->address = addresses.items[i];
+    }
+    drop_later_addresses(seed);
+    return TORC_OK;
+}
+
+/* Spreads the calls out: every node may name all others as seeds, and calls them most often while
+ * the cluster is in trouble. */
+static uint64_t choose_pause_ms(const struct seed_calls *calls, uint32_t period_ms)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < calls->count; i++) {
+        for (const struct seed *seed = &calls->seeds[i]; seed != NULL; seed = seed->next_address) {
+            count++;
+        }
+    }
+    if (count <= CALLS_PER_PERIOD) {
+        return period_ms;
+    }
+    const uint64_t spread_ms = 2 * (count - CALLS_PER_PERIOD) * period_ms / CALLS_PER_PERIOD;
+    return period_ms + prng_below(&calls->thread->prng, spread_ms + 1);
+}
+
+/* The first seed of a name looks it up for the others. */
+static void call(struct seed *seed, bool is_first, uint32_t period_ms, uint64_t now_ms)
 {
     struct seed_calls *calls = seed->calls;
-    int result =
-        resolver_find(calls->thread->resolver, seed->host, seed->port, now_ms, &seed->address);
+    const int result = is_first ? follow_name(seed, now_ms) : TORC_OK;
     if (result == TORC_EAGAIN && now_ms < seed->due_ms + CALL_LIMIT_MS) {
         return; /* the next tick looks again */
     }
-    seed->due_ms = now_ms + period_ms;
-    if (calls->count > CALLS_PER_PERIOD) {
-        /* Spread the calls out: every node may name all others as seeds, and calls them most often
-         * while the cluster is in trouble. */
-        const uint64_t spread_ms =
-            2 * (calls->count - CALLS_PER_PERIOD) * period_ms / CALLS_PER_PERIOD;
-        seed->due_ms += prng_below(&calls->thread->prng, spread_ms + 1);
-    }
+    seed->due_ms = now_ms + choose_pause_ms(calls, period_ms);
     if (result == TORC_OK) {
         seed->tls_failure[0] = '\0';
         connect_from(seed, 0);
@@ -354,14 +415,15 @@ static bool is_overdue(const struct seed *seed, uint64_t now_ms)
 void seed_calls_expire(struct seed_calls *calls, uint64_t now_ms)
 {
     for (size_t i = 0; i < calls->count; i++) {
-        struct seed *seed = &calls->seeds[i];
-        if (!seed->asked || !is_overdue(seed, now_ms)) {
-            continue;
-        }
-        if (seed->transport.blocked) {
-            cannot_connect(seed, ETIMEDOUT);
-        } else {
-            try_next_way(seed, "timed out");
+        for (struct seed *seed = &calls->seeds[i]; seed != NULL; seed = seed->next_address) {
+            if (!seed->asked || !is_overdue(seed, now_ms)) {
+                continue;
+            }
+            if (seed->transport.blocked) {
+                cannot_connect(seed, ETIMEDOUT);
+            } else {
+                try_next_way(seed, "timed out");
+            }
         }
     }
 }
@@ -371,14 +433,43 @@ void seed_calls_tick(struct seed_calls *calls, uint32_t period_ms, uint64_t now_
     assert(control_thread_is_current(calls->thread));
     seed_calls_expire(calls, now_ms);
     for (size_t i = 0; i < calls->count; i++) {
-        struct seed *seed = &calls->seeds[i];
-        if (seed->due_ms == 0) {
-            seed->due_ms = now_ms;
-        }
-        if (!seed->asked && seed->due_ms <= now_ms) {
-            call(seed, period_ms, now_ms);
+        for (struct seed *seed = &calls->seeds[i]; seed != NULL; seed = seed->next_address) {
+            if (seed->due_ms == 0) {
+                seed->due_ms = now_ms;
+            }
+            if (!seed->asked && seed->due_ms <= now_ms) {
+                call(seed, seed == &calls->seeds[i], period_ms, now_ms);
+            }
         }
     }
+}
+
+bool seed_calls_agree(const struct seed_calls *calls, bool (*holds)(const struct seed *seed))
+{
+    for (size_t i = 0; i < calls->count; i++) {
+        bool holds_somewhere = false;
+        for (const struct seed *seed = &calls->seeds[i]; seed != NULL; seed = seed->next_address) {
+            if (holds(seed)) {
+                holds_somewhere = true;
+            } else if (!seed->is_unreachable) {
+                return false;
+            }
+        }
+        if (!holds_somewhere) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool is_only_address(const struct seed *seed)
+{
+    for (size_t i = 0; i < seed->calls->count; i++) {
+        if (seed == &seed->calls->seeds[i]) {
+            return seed->next_address == NULL;
+        }
+    }
+    return false;
 }
 
 void seed_complain(struct seed *seed, const char *why)
@@ -388,7 +479,12 @@ void seed_complain(struct seed *seed, const char *why)
         /* Nodes that start together find each other not ready. That is normal, unless it lasts. */
         const bool is_normal = seed->complain_ms == 0 && !seed->foreign;
         seed->complain_ms = now_ms + (is_normal ? NOT_READY_MS : COMPLAIN_MS);
+        char address[IP_TEXT_SIZE_MAX + 1] = "";
+        if (!is_only_address(seed)) {
+            net_format_host(&seed->address, address, sizeof(address));
+        }
         log_write(&seed->calls->thread->node->log, is_normal ? LOG_INFO : LOG_WARNING,
-                  "--join %s: %s", naming_host_port(seed->host, seed->port).text, why);
+                  "--join %s%s%s: %s", naming_host_port(seed->host, seed->port).text,
+                  address[0] == '\0' ? "" : " at ", address, why);
     }
 }

@@ -16,7 +16,7 @@ static sem_t questions; /* posted for each lookup that began */
 static _Atomic unsigned lookups;
 static struct resolver *resolver;
 
-static bool look_up(const char *host, bool ipv4_only, struct gossip_address *out)
+static void look_up(const char *host, bool ipv4_only, struct address_list *out)
 {
     (void)ipv4_only;
     const unsigned number = atomic_fetch_add(&lookups, 1) + 1;
@@ -24,9 +24,8 @@ static bool look_up(const char *host, bool ipv4_only, struct gossip_address *out
     if (strncmp(host, "silent", 6) == 0) {
         sem_wait(&speak);
     }
-    memset(out->ip, 0, sizeof(out->ip));
-    out->ip[15] = (uint8_t)number;
-    return strncmp(host, "no", 2) != 0;
+    out->items[0] = (struct gossip_address){.ip[15] = (uint8_t)number};
+    out->count = strncmp(host, "no", 2) != 0 ? 1 : 0;
 }
 
 static void on_answer(void *context)
