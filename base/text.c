@@ -287,15 +287,30 @@ static uint64_t part_of(struct bytes fraction, uint64_t unit)
     return part * unit / worth;
 }
 
+/* 0 if it is no unit. */
+static uint64_t bytes_of_unit(struct bytes unit)
+{
+    if (unit.size == 0 || bytes_equal_nocase(unit, "b")) {
+        return 1;
+    }
+    const struct bytes ending = {unit.data + 1, unit.size - 1};
+    const bool is_binary = bytes_equal_nocase(ending, "b") || bytes_equal_nocase(ending, "i") ||
+                           bytes_equal_nocase(ending, "ib");
+    if (!is_binary && ending.size > 0) {
+        return 0;
+    }
+    uint64_t bytes = 1;
+    for (const char *letter = "kmgt"; *letter != '\0'; letter++) {
+        bytes *= is_binary ? 1024 : 1000;
+        if ((unit.data[0] | 0x20) == *letter) {
+            return bytes;
+        }
+    }
+    return 0;
+}
+
 bool text_parse_size(struct bytes text, uint64_t *out)
 {
-    static const struct {
-        const char *unit;
-        uint64_t bytes;
-    } units[] = {
-        {"", 1},        {"b", 1},        {"k", 1000},       {"kb", 1024},
-        {"m", 1000000}, {"mb", 1 << 20}, {"g", 1000000000}, {"gb", 1 << 30},
-    };
     struct bytes unit = text;
     const struct bytes whole = text_take_digits(&unit);
     const bool has_point = text_take_prefix(&unit, ".");
@@ -308,12 +323,10 @@ bool text_parse_size(struct bytes text, uint64_t *out)
     while (unit.size > 1 && unit.data[0] == ' ') {
         unit = (struct bytes){unit.data + 1, unit.size - 1};
     }
-    for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++) {
-        if (bytes_equal_nocase(unit, units[i].unit)) {
-            return (fraction.size == 0 || units[i].bytes > 1) &&
-                   !__builtin_mul_overflow(number, units[i].bytes, out) &&
-                   !__builtin_add_overflow(*out, part_of(fraction, units[i].bytes), out);
-        }
+    const uint64_t unit_bytes = bytes_of_unit(unit);
+    if (unit_bytes == 0 || (unit_bytes == 1 && has_point)) {
+        return false;
     }
-    return false;
+    return !__builtin_mul_overflow(number, unit_bytes, out) &&
+           !__builtin_add_overflow(*out, part_of(fraction, unit_bytes), out);
 }

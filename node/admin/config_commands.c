@@ -16,10 +16,13 @@
 #include "node/requests/commands/shared_change.h"
 #include "node/requests/replies/async_reply.h"
 #include "node/resp/number.h"
+#include "node/security/credentials.h"
+#include "node/security/tls_context.h"
 #include "node/usage/usage.h"
 #include "ring/settings/settings.h"
 
 #include <assert.h>
+#include <openssl/ssl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -164,6 +167,71 @@ static int check_policy(const struct node *node, struct bytes name, struct bytes
     return status;
 }
 
+static bool is_present_value(const struct config *config, struct bytes name, struct bytes text)
+{
+    const struct config_choice *choices = NULL;
+    const struct config_option *option = config_option_of_redis(name, &choices);
+    if (option == NULL || option->hidden) {
+        return false;
+    }
+    struct buf shown = {0};
+    struct buf ignored = {0};
+    struct config_value present;
+    struct config_value asked;
+    config_option_format(option, NULL, config, &shown);
+    const bool is_same =
+        config_option_parse(option, NULL, buf_bytes(&shown), &present, &ignored) == TORC_OK &&
+        config_option_parse(option, choices, text, &asked, &ignored) == TORC_OK &&
+        (option->kind == CONFIG_TEXT ? bytes_equal(asked.text, present.text)
+                                     : asked.number == present.number);
+    buf_deinit(&shown);
+    buf_deinit(&ignored);
+    return is_same;
+}
+
+/* As in Redis, setting such an option to its present path reloads the file. */
+static bool names_credentials(struct bytes name)
+{
+    const struct config_choice *choices = NULL;
+    const struct config_option *option = config_option_of_redis(name, &choices);
+    return option != NULL && option->group == CONFIG_GROUP_ENCRYPTION &&
+           option->kind == CONFIG_TEXT;
+}
+
+/* The control thread reloads the files after the reply. But a script that renews a certificate
+ * must hear of a bad file. */
+static int check_certificate(const struct config *config, struct buf *reason)
+{
+    SSL_CTX *context = tls_context_load(config, reason);
+    if (context == NULL) {
+        return TORC_EINVAL;
+    }
+    int64_t retry_s = 0;
+    const char *why = tls_context_check_dates(context, config, time(NULL), &retry_s);
+    if (why != NULL) {
+        buf_append_text(reason, why);
+    }
+    SSL_CTX_free(context);
+    return why == NULL ? TORC_OK : TORC_EINVAL;
+}
+
+/* An option that cannot change may be set to its present value. Otherwise TORC_EEXIST, or
+ * TORC_EINVAL with a reason. */
+static int check_constant(const struct config *config, struct bytes name, struct bytes value,
+                          struct buf *reason)
+{
+    const bool is_same = is_present_value(config, name, value);
+    if (!names_credentials(name) || config->tls_port == 0) {
+        return is_same ? TORC_OK : TORC_EEXIST;
+    }
+    if (!is_same) {
+        buf_append_text(
+            reason, "another path needs a restart; replace the file at its present path instead");
+        return TORC_EINVAL;
+    }
+    return check_certificate(config, reason);
+}
+
 static void refuse_pair(struct call *call, struct bytes name, const struct buf *reason)
 {
     reply_error(call->reply, "ERR CONFIG SET failed (possibly related to argument '%.*s') - %.*s",
@@ -180,6 +248,9 @@ static bool check_pair(struct call *call, size_t index, struct bytes value,
     int status = chooses_persistence(worker_node(call->worker), name)
                      ? persist_words_add(persist, persist_name_find(name), value, &reason)
                      : config_check(name, value, &reason);
+    if (status == TORC_EEXIST) {
+        status = check_constant(&worker_node(call->worker)->config, name, value, &reason);
+    }
     if (status == TORC_OK) {
         status = check_level(worker_node(call->worker), name, &reason);
     }
@@ -297,6 +368,9 @@ static void set_here(struct node *node, const struct setting_edit *pairs, size_t
             log_own_event(&node->log, LOG_EVENT_SETTING, LOG_INFO,
                           "%s has set %s to '%.*s' at this node", who, option->name,
                           (int)pairs[i].value.size, pairs[i].value.data);
+        }
+        if (names_credentials(pairs[i].name)) {
+            credentials_reload(node->credentials);
         }
         if (config_has_no_effect(pairs[i].name)) {
             log_rare(&node->log, LOG_INFO, "CONFIG SET %.*s has no effect %s",

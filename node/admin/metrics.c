@@ -24,7 +24,7 @@ static void write_metric_heading(struct buf *out, const struct plain_metric *met
                   metric->help);
 }
 
-/* Values are printable ASCII: options and the names of errors allow nothing else. */
+/* Values are UTF-8 without line ends: options and the names of errors allow nothing else. */
 static void write_label(struct buf *out, const char *name, struct bytes value)
 {
     buf_append_text(out, name);

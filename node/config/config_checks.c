@@ -3,6 +3,7 @@
 #include "base/text.h"
 #include "node/config/config.h"
 #include "node/resp/number.h"
+#include "node/store/types/json/json_character.h"
 
 #include <arpa/inet.h>
 #include <string.h>
@@ -103,9 +104,17 @@ bool config_check_http_hosts(struct bytes text)
     return bytes_equal(text, BYTES_LITERAL("*")) || check_list(text, check_host);
 }
 
+/* Prometheus refuses all metrics if one label is not valid UTF-8. */
 static bool check_prefix(struct bytes text)
 {
-    return text.size > 0 && text.size <= CONFIG_PREFIX_SIZE_MAX && config_check_word(text);
+    for (size_t at = 0; at < text.size;) {
+        const size_t size = json_character_size((struct bytes){text.data + at, text.size - at});
+        if (size == 0 || (size == 1 && !config_check_word((struct bytes){text.data + at, 1}))) {
+            return false;
+        }
+        at += size;
+    }
+    return text.size > 0 && text.size <= CONFIG_PREFIX_SIZE_MAX;
 }
 
 bool config_check_prefixes(struct bytes text)

@@ -185,8 +185,8 @@ static const struct config_option options[] = {
      AT(metrics_prefixes),
      .max = CONFIG_PREFIXES_SIZE_MAX,
      .check = config_check_prefixes,
-     .expected = "up to 16 different prefixes with commas between them, each of 1 to 63 printable "
-                 "ASCII characters without spaces",
+     .expected = "up to 16 different prefixes with commas between them, each of 1 to 63 bytes of "
+                 "UTF-8 without spaces or control characters",
      .initial = "",
      .help = "prefixes of keys whose size and use the metrics show (default none)"},
     {.name = "client-output-buffer-limit",

@@ -127,14 +127,10 @@ static bool repeats_prefix(const struct typed_prefixes *typed, size_t index)
     return false;
 }
 
-static void write_word(struct buf *out, const struct typed_prefixes *typed, struct bytes word)
+static void write_word(struct buf *out, struct bytes word)
 {
     buf_append_text(out, " ");
-    if (typed->in_config) {
-        buf_append(out, word.data, word.size);
-    } else {
-        typed_prefix_write(out, word, false);
-    }
+    typed_prefix_write(out, word, false);
 }
 
 static void write_meant_words(struct buf *out, const struct typed_prefixes *typed)
@@ -147,9 +143,9 @@ static void write_meant_words(struct buf *out, const struct typed_prefixes *type
         }
         const struct bytes word = before_wildcard(typed->words[i]);
         if (typed->of_tenant) {
-            write_word(out, typed, typed->words[i - 1]);
+            write_word(out, typed->words[i - 1]);
         }
-        write_word(out, typed, word);
+        write_word(out, word);
         escaped = escaped || has_escape(word);
     }
     buf_append_text(out, escaped ? " " ESCAPED_OPTION : "");
@@ -164,7 +160,7 @@ bool typed_prefixes_warn(struct buf *out, const struct typed_prefixes *typed, co
         if (is_doubtful(typed, i)) {
             buf_append_text(out, doubtful++ == 0 ? "a prefix is literal, so probably NO KEY matches"
                                                  : " or");
-            write_word(out, typed, word);
+            write_word(out, word);
             has_cure = has_cure && before_wildcard(word).size > 0;
         }
     }

@@ -16,7 +16,6 @@ struct typed_prefixes {
     size_t count;
     bool of_tenant; /* the words are those of tenant_read; else each is a prefix of a group */
     bool escaped;
-    bool in_config; /* a line of a config file has no quotes; else a shell reads the words */
 };
 
 /* The words, with the bytes that their prefixes stand for. */

@@ -266,7 +266,8 @@ def test_prefixes_need_the_right_to_read_all_keys(new_cluster):
     assert b"secret".hex() in cluster[0].ask("INFO", "prefixes").decode()
 
 
-@pytest.mark.parametrize("names", ["a:,a:", "a:,", "a b", "x" * 64, ",".join("abcdefghijklmnopq")])
+@pytest.mark.parametrize("names", ["a:,a:", "a:,", "a b", "b\udcfccher:", "x" * 64,
+                                   ",".join("abcdefghijklmnopq")])
 def test_a_wrong_list_of_prefixes_is_refused(names):
     status, err = run_node("--metrics-prefixes", names)
     assert status != 0 and "up to 16 different prefixes" in err

@@ -180,7 +180,7 @@ START_TEST(test_refusals)
     expect_refused("--weight 100.001",
                    "torc-node: --weight: '100.001' is not a number from 0 to 100 with at most 3 "
                    "digits behind the point\n");
-    expect_refused("--memory 1tb", "torc-node: --memory: '1tb' is not a size in bytes such as "
+    expect_refused("--memory 1xb", "torc-node: --memory: '1xb' is not a size in bytes such as "
                                    "1048576, 100k, 512mb or 4gb\n");
     expect_refused("--log-level loud",
                    "torc-node: --log-level: 'loud' is not one of debug, info, warning, error\n");
@@ -248,6 +248,12 @@ START_TEST(test_sizes)
         {"1.25MB", 1310720},
         {"2.000001k", 2000},
         {"512 mb", 512 << 20},
+        {"2Gi", 1ull << 31},
+        {"2 GiB", 1ull << 31},
+        {"3ki", 3072},
+        {"1t", 1000000000000},
+        {"1tb", 1ull << 40},
+        {"0.999999Ti", 1099510528264},
     };
     static const char *const bad[] = {"",
                                       "mb",
@@ -263,6 +269,9 @@ START_TEST(test_sizes)
                                       "1 0",
                                       "9223372036854775807.5k",
                                       "1kbb",
+                                      "1ib",
+                                      "1gbi",
+                                      "16777216tb",
                                       "0x10",
                                       "01",
                                       "9223372036854775808",
