@@ -1,7 +1,9 @@
 #include "base/error.h"
+#include "base/log.h"
 #include "base/text.h"
 #include "node/config/config.h"
 #include "node/config/config_file.h"
+#include "node/config/config_notices.h"
 #include "node/config/config_options.h"
 #include "node/config/config_ports.h"
 #include "node/config/group_line.h"
@@ -50,6 +52,16 @@ static bool apply(struct config *config, const char *where, const struct config_
     out->end = out->start + before;
     config_option_store(option, config, &value);
     return true;
+}
+
+/* For the options behind a mistake. They are not read, but may say how to print the mistake. */
+static void apply_if_log_format(struct config *config, struct bytes name, struct bytes text)
+{
+    if (bytes_equal_nocase(name, "log-format")) {
+        struct buf ignored = {0};
+        (void)apply(config, "", config_option_find(name), NULL, text, &ignored);
+        buf_deinit(&ignored);
+    }
 }
 
 /* ---- the file of --config ---- */
@@ -375,6 +387,9 @@ static bool apply_lines(struct config *config, struct file *file, struct bytes t
                                                 : torc_strerror(result));
         good = false;
     }
+    while (!good && config_file_next(&reader, &line) > 0) {
+        apply_if_log_format(config, line.name, line.value);
+    }
     buf_deinit(&reader.scratch);
     return good;
 }
@@ -685,13 +700,32 @@ enum config_outcome config_parse_text(struct config *config, int argc, char **ar
     return CONFIG_RUN;
 }
 
+static void find_log_format(struct config *config, int argc, char **argv)
+{
+    struct buf ignored = {0};
+    for (int i = 1; i < argc; i++) {
+        struct argument argument;
+        if (take_argument(argc, argv, i, &argument, &ignored) && argument.value != NULL) {
+            apply_if_log_format(config, argument.name, bytes_of(argument.value));
+        }
+    }
+    buf_deinit(&ignored);
+}
+
 enum config_outcome config_parse(struct config *config, int argc, char **argv)
 {
     struct buf text = {0};
     enum config_outcome outcome = config_parse_text(config, argc, argv, &text);
-    FILE *stream = outcome == CONFIG_EXIT_OK ? stdout : stderr;
-    fwrite(buf_head(&text), 1, buf_size(&text), stream);
-    fflush(stream);
+    if (outcome == CONFIG_EXIT_USAGE) {
+        find_log_format(config, argc, argv);
+    }
+    if (outcome != CONFIG_EXIT_OK && config->log_format == LOG_JSON) {
+        config_notices_write_json(buf_bytes(&text), outcome == CONFIG_EXIT_USAGE);
+    } else {
+        FILE *stream = outcome == CONFIG_EXIT_OK ? stdout : stderr;
+        fwrite(buf_head(&text), 1, buf_size(&text), stream);
+        fflush(stream);
+    }
     buf_deinit(&text);
     return outcome;
 }
