@@ -136,6 +136,7 @@ class Names:
         self.folder = pathlib.Path("/etc/netns") / self.namespace.name  # see ip-netns(8)
         self.folder.mkdir(parents=True)
         (self.folder / "resolv.conf").write_text("nameserver 127.0.0.1\noptions timeout:30 attempts:5\n")
+        (self.folder / "host.conf").write_text("multi on\n")
         self.set({})
         with self.namespace:
             self.socket = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
@@ -148,11 +149,13 @@ class Names:
         self.namespace.close()
 
     def set(self, hosts):
-        """Each name also has an address that the nodes, which are bound to IPv4, cannot use."""
+        """Spaces part the addresses of a name. Each name also has an address that the nodes, which are bound
+        to IPv4, cannot use."""
         path = self.folder / "hosts"
         path.touch()
         with open(path, "r+") as file:  # a lookup in an empty file would go to the silent server
-            file.write("".join(f"fd00::1 {name}\n{host} {name}\n" for name, host in hosts.items()))
+            file.write("".join(f"fd00::1 {name}\n{host} {name}\n"
+                               for name, several in hosts.items() for host in several.split()))
             file.truncate()
 
     def server_was_asked(self):
@@ -181,9 +184,9 @@ class NamedNode(MovableNode):
 class NamedCluster(MovableCluster):
     node_class = NamedNode
 
-    def __init__(self, names):
+    def __init__(self, names, count=3):
         self.names = names
-        super().__init__(3)
+        super().__init__(count)
 
 
 def test_names_lead_to_new_addresses():
@@ -197,6 +200,37 @@ def test_names_lead_to_new_addresses():
             cluster.start_all()
             for node in cluster.nodes:
                 wait_until(lambda: node.ask("SET", "key", node.name) == b"OK", 10, "it serves")
+            cluster.wait_formed()
+
+
+@pytest.mark.parametrize("first", ["127.0.0.2", "127.0.0.3"], ids=["dead", "own"])
+@pytest.mark.parametrize("was_alone", [False, True], ids=["new", "lone"])
+def test_all_addresses_of_a_name_are_asked(first, was_alone):
+    with Names() as names:
+        names.set({"cache-0.test": "127.0.0.11", "cache-1.test": "127.0.0.3",
+                   "all.test": f"{first} 127.0.0.11"})
+        with NamedCluster(names, 1) as cluster:
+            node = NamedNode(cluster, 1, cluster.base, cluster.arguments)
+            node.host = "127.0.0.3"
+            cluster.nodes.append(node)
+            if was_alone:
+                node.start()
+                node.wait_for_log("has all its copies")
+                assert node.terminate() == 0
+            node.arguments += ["--join", f"all.test:{node.port}"]
+            node.start()
+            cluster.wait_formed()
+
+
+def test_a_founder_need_not_listen_at_all_addresses_of_its_name():
+    with Names() as names:
+        names.set({"cache-0.test": "127.0.0.11 127.0.0.99"})
+        with NamedCluster(names, 1) as cluster:
+            node = cluster[0]
+            assert node.terminate() == 0
+            node.forget()
+            node.arguments += ["--bootstrap", "yes", "--join", f"{node.name}:{node.port}"]
+            node.start()
             cluster.wait_formed()
 
 
