@@ -1,4 +1,5 @@
-"""node-redis follows the events of a sentinel, and MOVING. test_failover_programs.py has all libraries."""
+"""node-redis follows the events of a sentinel, and MOVING; ioredis follows MOVING.
+test_failover_programs.py has all libraries."""
 
 import contextlib
 import pathlib
@@ -61,3 +62,18 @@ def test_node_redis_is_told_to_move(new_cluster):
         assert write_with([program], "before") == {node.port}
         assert node.terminate() == 0
         assert write_with([program], "after") == {other.port}
+
+
+def test_ioredis_stays_with_the_node_to_which_it_has_moved(new_cluster):
+    """docs/connect.md warns of this, and gives the cure."""
+    cluster = new_cluster(2)
+    node, other = cluster.nodes
+    words = ["node", FOLDER / "moving_ioredis.mjs"]
+    with running(words, [node.port, "auto"]) as moving, running(words, [node.port, "disabled"]) as staying:
+        assert write_with([moving, staying], "before") == {node.port}
+        assert node.terminate() == 0
+        node.start().wait_answers()
+        assert write_with([moving], "moved") == {other.port}
+        other.kill()
+        wait_until(lambda: write_with([staying], "after") == {node.port}, 30)
+        assert write_with([moving], "after") == {0}
