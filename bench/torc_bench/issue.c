@@ -23,23 +23,18 @@ static uint64_t draw_key(const struct run *run, struct prng *prng)
                                              : prng_below(prng, run->options->keys);
 }
 
-uint64_t issue_key(const struct run *run, const struct operation *operation, size_t which)
-{
-    if (which == 0) {
-        return operation->key;
-    }
-    struct prng prng;
-    prng_init(&prng, operation->hash + which);
-    return draw_key(run, &prng);
-}
-
-/* All keys of an operation of commands, in worker->keys. */
-static const uint64_t *list_keys(struct worker *worker, const struct operation *operation)
+const uint64_t *issue_keys(struct worker *worker, const struct operation *operation)
 {
     const struct run *run = worker->run;
+    const size_t count = run->mix.entries[operation->entry].template.key_count;
     worker->keys[0] = operation->key;
-    for (size_t i = 1; i < run->mix.entries[operation->entry].template.key_count; i++) {
-        worker->keys[i] = issue_key(run, operation, i);
+    if (count > 1 && worker->keys_seed != operation->hash) {
+        struct prng prng;
+        prng_init(&prng, operation->hash);
+        worker->keys_seed = operation->hash;
+        for (size_t i = 1; i < count; i++) {
+            worker->keys[i] = draw_key(run, &prng);
+        }
     }
     return worker->keys;
 }
@@ -55,7 +50,7 @@ static uint16_t slot_of_operation(struct worker *worker, const struct operation 
     }
     struct buf *key = &worker->routing_key;
     buf_reset(key, SIZE_MAX);
-    template_write_word(&entry->template, entry->routing_word, list_keys(worker, operation), key);
+    template_write_word(&entry->template, entry->routing_word, issue_keys(worker, operation), key);
     return slot_of_key(buf_bytes(key));
 }
 
@@ -79,7 +74,7 @@ static void append_commands(struct worker *worker, struct buf *out,
                             const struct operation *operation)
 {
     const struct mix_entry *entry = &worker->run->mix.entries[operation->entry];
-    template_write(&entry->template, list_keys(worker, operation), out);
+    template_write(&entry->template, issue_keys(worker, operation), out);
 }
 
 static void append_request(struct worker *worker, struct buf *out,

@@ -30,8 +30,9 @@ void issue_operation(struct client *client, const struct operation *operation);
 /* Stages a redirected operation on the server with that index in the worker's map. */
 void issue_again(struct client *client, const struct operation *operation, uint16_t server,
                  enum redirect_kind kind);
-/* The index in the dataset of one of the operation's keys. Each call gives the same. */
-uint64_t issue_key(const struct run *run, const struct operation *operation, size_t which);
+/* The keys of an operation of commands, as indexes in the dataset; borrowed until the next call.
+ * They are drawn from the operation's seed, so nothing is stored while it waits for its reply. */
+const uint64_t *issue_keys(struct worker *worker, const struct operation *operation);
 /* True when the phase has nothing left to send. */
 bool issue_exhausted(const struct worker *worker);
 /* Open loop without a trace: operations due by `now_ns` that were not issued. */

@@ -100,7 +100,7 @@ static int add_command(struct mix *mix, struct mix_entry *entry, struct mix_comm
     /* memcached leaves misses out, so a value's place does not tell which of several keys it has.
      */
     command->role = template->is_memcached && command->word_count > 2 ? MIX_OTHER : role_of(name);
-    mix->has_transactions |= command->role == MIX_EXEC;
+    mix->has_watch |= bytes_equal_nocase(name, "watch");
     if (names_key_of_dataset(entry, command)) {
         mix->has_reads |= command->role == MIX_GET || command->role == MIX_MGET;
         mix->has_other_types |= !works_on_strings(name);

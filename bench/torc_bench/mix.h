@@ -52,7 +52,7 @@ struct mix {
     size_t entry_count;
     uint64_t total_weight;
     bool has_reads;
-    bool has_transactions;
+    bool has_watch;       /* so EXEC may abort */
     bool has_other_types; /* a key of the dataset is used as a hash, a counter, or the like */
 };
 

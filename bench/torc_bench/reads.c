@@ -68,15 +68,15 @@ static const char *take_item_of_commands(struct client *client, const struct ope
         return "(aborted): a watched key has changed";
     }
     const size_t which = mix_key_of_item(entry, command, item);
-    if (which == TEMPLATE_NO_KEY) {
+    if (which == TEMPLATE_NO_KEY || !run->counts_mix_reads) {
         return NULL;
     }
     if (item->kind == ITEM_NIL) {
-        reads_take_miss(client, issue_key(run, operation, which));
+        reads_take_miss(client, issue_keys(worker, operation)[which]);
         return NULL;
     }
     const char *failure =
-        run->options->verify ? verify(worker, issue_key(run, operation, which), item) : NULL;
+        run->options->verify ? verify(worker, issue_keys(worker, operation)[which], item) : NULL;
     if (failure == NULL) {
         reads_count(worker, (struct read_counts){.hits = 1, .hit_bytes = item->text.size});
     }
@@ -85,7 +85,7 @@ static const char *take_item_of_commands(struct client *client, const struct ope
 
 bool reads_need_items(const struct run *run)
 {
-    return run->options->verify || run->mix.has_reads || run->mix.has_transactions;
+    return run->options->verify || run->counts_mix_reads || run->mix.has_watch;
 }
 
 const char *reads_take_item(struct connection *connection, const struct operation *operation,

@@ -53,12 +53,10 @@ void request_append_bulk(struct buf *buf, struct bytes text)
     append_sized(buf, text);
 }
 
-void request_append_get(const struct request_format *format, struct buf *buf, uint64_t index)
+/* These two are not inlined, so that the copy of a template does not pay for their stack frames. */
+__attribute__((noinline)) static void assemble_get(const struct request_format *format,
+                                                   struct buf *buf, uint64_t index)
 {
-    if (format->get.key_count > 0) {
-        template_write(&format->get, &index, buf);
-        return;
-    }
     char key_text[DATASET_KEY_SIZE_MAX];
     const struct bytes key = dataset_key(format->dataset, index, key_text);
     if (format->is_memcached) {
@@ -70,12 +68,9 @@ void request_append_get(const struct request_format *format, struct buf *buf, ui
     }
 }
 
-void request_append_set(const struct request_format *format, struct buf *buf, uint64_t index)
+__attribute__((noinline)) static void assemble_set(const struct request_format *format,
+                                                   struct buf *buf, uint64_t index)
 {
-    if (format->set.key_count > 0) {
-        template_write(&format->set, &index, buf);
-        return;
-    }
     char key_text[DATASET_KEY_SIZE_MAX];
     char ttl_text[NUMBER_INT64_SIZE];
     const struct bytes key = dataset_key(format->dataset, index, key_text);
@@ -95,5 +90,23 @@ void request_append_set(const struct request_format *format, struct buf *buf, ui
     if (ttl_s > 0) {
         request_append_bulk(buf, BYTES_LITERAL("EX"));
         request_append_bulk(buf, ttl);
+    }
+}
+
+void request_append_get(const struct request_format *format, struct buf *buf, uint64_t index)
+{
+    if (format->get.key_count > 0) {
+        template_write(&format->get, &index, buf);
+    } else {
+        assemble_get(format, buf, index);
+    }
+}
+
+void request_append_set(const struct request_format *format, struct buf *buf, uint64_t index)
+{
+    if (format->set.key_count > 0) {
+        template_write(&format->set, &index, buf);
+    } else {
+        assemble_set(format, buf, index);
     }
 }

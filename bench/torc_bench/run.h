@@ -31,6 +31,7 @@ struct run {
     struct request_format format;
     struct mix mix;
     bool loads;                /* all keys are written first */
+    bool counts_mix_reads;     /* as hits and misses */
     struct values values;      /* count 0 = none */
     struct trace trace;        /* count 0 = none */
     struct zipf zipf;          /* when options->zipf_exponent > 0 */

@@ -82,7 +82,8 @@ struct worker {
     size_t trace_next;    /* trace: next request to look at */
     size_t trace_first;   /* of this phase */
     size_t trace_end;
-    uint64_t keys[TEMPLATE_KEYS_MAX];          /* of the commands that are being staged */
+    uint64_t keys[TEMPLATE_KEYS_MAX];          /* what issue_keys has drawn last */
+    uint64_t keys_seed;                        /* from which it drew them */
     struct buf routing_key;                    /* of the commands that are being routed */
     char wrong_value[ERROR_TEXT_SIZE_MAX + 1]; /* what --verify has found last */
 };

@@ -77,6 +77,15 @@ static bool needs_loading(const struct run *run)
     return options->load && (run->mix.has_reads || !run->mix.has_other_types);
 }
 
+/* Finding the reads in a reply adds up to half to our own work. A run of one operation mostly
+ * measures its speed, so it pays that only if an option needs the reads. */
+static bool needs_mix_reads(const struct run *run)
+{
+    const struct bench_options *options = run->options;
+    const bool is_asked = options->verify || options->fill_misses || options->html_path != NULL;
+    return run->mix.has_reads && (run->mix.entry_count > 1 || is_asked);
+}
+
 /* Refuses options that would silently do nothing with these commands. */
 static int check_mix(const struct run *run, char *error)
 {
@@ -112,6 +121,7 @@ int workload_init(struct run *run, char error[WORKLOAD_ERROR_SIZE])
         zipf_init(&run->zipf, options->keys, options->zipf_exponent);
     }
     run->loads = needs_loading(run);
+    run->counts_mix_reads = needs_mix_reads(run);
     return run->mix.entry_count > 0 ? check_mix(run, error) : TORC_OK;
 }
 

@@ -76,7 +76,7 @@ def test_a_mix_follows_its_weights(cluster, bench, mode):
 @pytest.mark.parametrize("words", [
     [], ["--clients", 3, "--threads", 3], ["--rate", 5000, "--timeout", 50_000]])
 def test_the_warm_up_is_sent_but_not_measured(cluster, bench, words):
-    report, text = bench("--warmup", 50, *commands("INCR n", "GET __key__"), *words)
+    report, text = bench("--warmup", 50, "--verify", *commands("INCR n", "GET __key__"), *words)
     assert (report["warmup_operations"], report["operations"], report["hits"]) == (50, 100, 100), text
     assert cluster[0].ask("GET", "n") == b"150"
     assert "--timeout" not in words or report["timeline"] == [{"sent": 100, "in_time": 100}]
