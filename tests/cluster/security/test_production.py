@@ -128,6 +128,9 @@ def check_the_checklist(site, printed):
         for path in (site.machines.folder / host / "etc/torc").iterdir():
             state = path.stat()
             assert (state.st_uid, state.st_gid, state.st_mode & 0o777) == (0, TORC_ID, 0o640), path
+        checked = site.machines.run(f"ssh {host} setpriv --reuid torc --regid torc --clear-groups "
+                                    "torc-node --config /etc/torc/torc.conf --check-config")
+        assert "warning" not in checked
         listening = set(re.findall(r":(\d+) ", site.machines.run(f"ssh {host} ss -Hlntu")))
         assert listening == set(re.search(rf"^ +([\d ]+) {host}$", printed, re.MULTILINE)[1].split())
         assert "TLS" in site.machines.attempt(f"redis-cli -h {host} -p 7001 ping").stdout
