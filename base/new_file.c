@@ -14,7 +14,7 @@
 int new_file_open(struct new_file *file, const char *path, bool replaces)
 {
     struct stat status;
-    *file = (struct new_file){.path = path, .replaces = replaces};
+    *file = (struct new_file){.path = path, .replaces = replaces, .fd = -1};
     if (lstat(path, &status) == 0 && (!S_ISREG(status.st_mode) || !replaces)) {
         return S_ISREG(status.st_mode) ? TORC_EEXIST : TORC_EINVAL;
     }
@@ -44,7 +44,35 @@ int new_file_append(struct new_file *file, struct bytes data)
 int new_file_empty(struct new_file *file)
 {
     assert(file->is_open);
-    return ftruncate(file->fd, 0) == 0 && lseek(file->fd, 0, SEEK_SET) == 0 ? TORC_OK : TORC_EIO;
+    if (ftruncate(file->fd, 0) == 0) {
+        return lseek(file->fd, 0, SEEK_SET) == 0 ? TORC_OK : TORC_EIO;
+    }
+    /* Mounted object storage cannot truncate a file while it is written. */
+    const char *path = file->path;
+    const bool replaces = file->replaces;
+    new_file_close(file);
+    return new_file_open(file, path, replaces);
+}
+
+/* Like rename, but fails with EEXIST instead of replacing a file. */
+static int rename_unless_taken(const char *from, const char *to)
+{
+    const int result = renameat2(AT_FDCWD, from, AT_FDCWD, to, RENAME_NOREPLACE);
+    if (result == 0 || errno != EINVAL) {
+        return result;
+    }
+    /* NFS lacks that flag. */
+    if (link(from, to) == 0) {
+        (void)unlink(from);
+        return 0;
+    }
+    /* Mounted object storage lacks hard links too, so no atomic way is left. */
+    struct stat status;
+    if (lstat(to, &status) == 0) {
+        errno = EEXIST;
+        return -1;
+    }
+    return errno == ENOENT ? rename(from, to) : -1;
 }
 
 int new_file_commit(struct new_file *file)
@@ -53,16 +81,17 @@ int new_file_commit(struct new_file *file)
     if (fsync(file->fd) != 0) {
         return TORC_EIO;
     }
-    const unsigned flags = file->replaces ? 0 : RENAME_NOREPLACE;
-    int result = renameat2(AT_FDCWD, file->temporary, AT_FDCWD, file->path, flags);
-    if (result == 0) {
-        file->temporary[0] = '\0';
-    } else if (errno == EINVAL && flags != 0) {
-        result = link(file->temporary, file->path); /* NFS lacks the flag */
+    /* Mounted object storage ends its upload only now, and may fail. */
+    file->is_open = false;
+    if (close(file->fd) != 0) {
+        return TORC_EIO;
     }
+    const int result = file->replaces ? rename(file->temporary, file->path)
+                                      : rename_unless_taken(file->temporary, file->path);
     if (result != 0) {
         return errno == EEXIST ? TORC_EEXIST : TORC_EIO;
     }
+    file->temporary[0] = '\0';
     (void)whole_file_sync_folder(file->path); /* not every file system supports it */
     return TORC_OK;
 }

@@ -24,10 +24,11 @@ struct new_file {
 /* TORC_EEXIST: a file is at `path`, and must not be replaced. TORC_EINVAL: something other than a
  * regular file is there. TORC_EIO, with errno. */
 int new_file_open(struct new_file *file, const char *path, bool replaces) TORC_MUST_USE;
-/* These two return 0, or TORC_EIO with errno. */
+/* 0, or TORC_EIO with errno. */
 int new_file_append(struct new_file *file, struct bytes data) TORC_MUST_USE;
+/* Begins again, maybe with another `fd`. The errors are those of new_file_open. */
 int new_file_empty(struct new_file *file) TORC_MUST_USE;
-/* Syncs the file, and gives it its path. TORC_EEXIST; TORC_EIO, with errno. */
+/* Syncs and closes the file, and gives it its path. TORC_EEXIST; TORC_EIO, with errno. */
 int new_file_commit(struct new_file *file) TORC_MUST_USE;
 /* Removes the file, unless it was committed. */
 void new_file_close(struct new_file *file);

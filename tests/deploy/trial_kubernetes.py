@@ -301,6 +301,7 @@ def test_the_cronjob_keeps_the_last_backups_and_the_last_one_restores_the_keys(r
 
     release.install("backup.enabled=true", "backup.existingClaim=backups", "backup.keep=2",
                     "backup.schedule=0 0 29 2 *")
+    release.fill(1, 1)
     release.back_up("first")
     (first,) = backups.iterdir()
     release.back_up("second")

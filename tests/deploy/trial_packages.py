@@ -147,11 +147,11 @@ def test_the_timer_is_off_until_it_is_enabled_and_then_keeps_the_last_backups(sh
     shell(f"{INSTALL} /new/torc-node_*.deb /new/torc-tools_*.deb")
     state = "systemctl is-enabled torc-backup.timer || true; systemctl is-active torc-backup.timer || true"
     assert shell(state).split() == ["disabled", "inactive"]
+    shell(f"torc-bench -s 127.0.0.1:7001 --keys {KEYS} --seconds 0")
     shell("systemctl start torc-backup.service")
     (first,) = backups()
     assert shell(f"stat -c '%U %a' /var/lib/torc-backup/{first}") == "torc 600"
 
-    shell(f"torc-bench -s 127.0.0.1:7001 --keys {KEYS} --seconds 0")
     edit("torc-backup.service", "[Service]\nEnvironment=KEEP=2")
     edit("torc-backup.timer", "[Timer]\nOnCalendar=*:*:0/3\nAccuracySec=100ms")
     shell("systemctl enable --now torc-backup.timer")

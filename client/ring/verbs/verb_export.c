@@ -25,10 +25,18 @@
 
 #define TAIL_SIZE 512 /* kept unwritten: may hold the checksum and end delimiter, or an error */
 #define WRITE_SIZE (256u * 1024)
-#define BEGINNING_SIZE 128 /* has the header, and the properties before the first definition */
 #define CHECKSUM_SIZE 8
 #define ATTEMPTS_MAX 3
 #define RETRY_PAUSE_MS 200
+
+/* The records before the first key. Zeroed = nothing is written yet. */
+struct preamble {
+    struct rdb_file file;
+    struct buf unread; /* an incomplete record */
+    bool has_definitions;
+    bool has_ended;
+    bool is_all; /* the file has no keys */
+};
 
 struct download {
     const struct export_request *request;
@@ -38,12 +46,45 @@ struct download {
     char delimiter[RDB_SYNC_DELIMITER_SIZE];
     struct new_file file;
     bool is_stream; /* `file` is the standard output, and has no path */
-    char beginning[BEGINNING_SIZE];
-    size_t beginning_size;      /* 0 = nothing is written yet */
+    bool has_written;
+    struct preamble preamble;
     uint64_t crc;               /* of the bytes written so far */
     struct rdb_modules modules; /* in these bytes */
     uint64_t lost_flags;        /* see rdb_write_lost_flags */
 };
+
+/* ---- the preamble ---- */
+
+static void preamble_deinit(struct preamble *preamble)
+{
+    rdb_file_deinit(&preamble->file);
+    buf_deinit(&preamble->unread);
+    *preamble = (struct preamble){0};
+}
+
+/* Takes the next bytes of the file. The number of a database precedes the first key. */
+static void preamble_read(struct preamble *preamble, struct bytes bytes)
+{
+    struct buf *unread = &preamble->unread;
+    if (!preamble->has_ended) {
+        buf_append(unread, bytes.data, bytes.size);
+    }
+    while (!preamble->has_ended && buf_size(unread) > 0) {
+        struct rdb_record record;
+        const int result = rdb_file_next(&preamble->file, buf_bytes(unread), &record);
+        if (result != TORC_OK) {
+            preamble->has_ended = result != TORC_EAGAIN;
+            return;
+        }
+        if (record.kind == RDB_RECORD_PROPERTY &&
+            bytes_equal_nocase(record.name, RDB_PROPERTY_DEFINITIONS)) {
+            preamble->has_definitions = true;
+        }
+        preamble->is_all = record.kind == RDB_RECORD_END;
+        preamble->has_ended = (uint8_t)*buf_head(unread) == RDB_OPCODE_DATABASE;
+        buf_consume(unread, (size_t)record.size);
+    }
+}
 
 /* ---- the file ---- */
 
@@ -70,10 +111,8 @@ static int write_some(struct download *download, size_t size)
 {
     const struct bytes bytes = {buf_head(&download->in), size};
     assert(bytes.data != NULL);
-    if (download->beginning_size == 0) {
-        download->beginning_size = size < BEGINNING_SIZE ? size : BEGINNING_SIZE;
-        memcpy(download->beginning, bytes.data, download->beginning_size);
-    }
+    download->has_written = true;
+    preamble_read(&download->preamble, bytes);
     download->crc = rdb_crc_continue(download->crc, bytes);
     /* The unwritten tail is searched too, because an id may lie across the end of `bytes`. */
     rdb_modules_search(&download->modules, buf_bytes(&download->in));
@@ -232,7 +271,8 @@ static int begin_again(struct transfer *transfer, struct download *download)
     link_close(&download->link);
     download->crc = 0;
     download->modules = (struct rdb_modules){0};
-    download->beginning_size = 0;
+    download->has_written = false;
+    preamble_deinit(&download->preamble);
     if (!download->is_stream &&
         check_file(download, new_file_empty(&download->file), "write") != TORC_OK) {
         return TORC_EIO;
@@ -247,50 +287,36 @@ static int begin_again(struct transfer *transfer, struct download *download)
     return result;
 }
 
-/* Reads the header and the first properties. False: the file has no definitions. */
-static bool read_beginning(const struct download *download, struct rdb_file *file)
-{
-    struct bytes rest = {download->beginning, download->beginning_size};
-    struct rdb_record record;
-    while (rdb_file_next(file, rest, &record) == TORC_OK) {
-        if (record.kind == RDB_RECORD_PROPERTY &&
-            bytes_equal_nocase(record.name, RDB_PROPERTY_DEFINITIONS)) {
-            return true;
-        }
-        rest = (struct bytes){rest.data + record.size, rest.size - (size_t)record.size};
-    }
-    return false;
-}
-
 /* Says which servers load the file, and how to get a file for other servers. */
 static void show_result(struct transfer *transfer, const struct download *download)
 {
     char size[CELL_SIZE], readers[RDB_READERS_SIZE];
-    struct rdb_file file = {0};
-    const bool has_definitions = read_beginning(download, &file);
-    rdb_name_readers(file.version, download->modules, readers);
+    const uint16_t version = download->preamble.file.version;
+    rdb_name_readers(version, download->modules, readers);
     cells_number(size, (double)download->job->done, 1024);
     transfer_say(transfer, "%s: %s bytes for %s, in %.1f s\n", name_of(download), size, readers,
                  (double)(clock_now_ms() - transfer->begun_ms) / 1000);
-    if (file.version == RDB_VERSION_OF_REDIS_8_6 || file.version == RDB_VERSION_OF_REDIS_8_8) {
+    if (version == RDB_VERSION_OF_REDIS_8_6 || version == RDB_VERSION_OF_REDIS_8_8) {
         transfer_say(transfer,
                      "for older servers, export with --for valkey or --for redis-7.0: that "
                      "leaves out the idempotent producers of streams\n");
-    } else if (file.version == RDB_VERSION_OF_REDIS_7_4) {
+    } else if (version == RDB_VERSION_OF_REDIS_7_4) {
         transfer_say(transfer, "for Valkey 9, export with --for valkey\n");
-    } else if (file.version == RDB_VERSION_OF_REDIS_7_2) {
+    } else if (version == RDB_VERSION_OF_REDIS_7_2) {
         transfer_say(transfer, "for Redis 7.0, export with --for redis-7.0: that leaves out when "
                                "each consumer of a stream last got an entry\n");
     }
     if (download->lost_flags > 0) {
         transfer_say(transfer, "%" PRIu64 " " RDB_LOST_FLAGS_TEXT "\n", download->lost_flags);
     }
-    if (!has_definitions) {
+    if (download->preamble.is_all) {
+        transfer_say(transfer, "the file has no keys\n"); /* deploy/torc-backup reads this line */
+    }
+    if (!download->preamble.has_definitions) {
         transfer_say(transfer, BACKUP_LACKS_DEFINITIONS "\n");
     }
     transfer_say(transfer, BACKUP_LACKS_USERS
                  "; to save the users, put the lines of ACL LIST into a file for --aclfile\n");
-    rdb_file_deinit(&file);
 }
 
 /* For the metric of the last backup. Older nodes refuse it. */
@@ -325,7 +351,7 @@ static enum exit_code run(struct transfer *transfer, struct download *download)
             return transfer_fail(transfer, EXIT_REFUSED);
         }
         if (!link_is_broken(result) || attempt == ATTEMPTS_MAX ||
-            (download->is_stream && download->beginning_size > 0)) {
+            (download->is_stream && download->has_written)) {
             break; /* what a pipe has taken cannot be taken back */
         }
         result = begin_again(transfer, download);
@@ -352,6 +378,7 @@ enum exit_code verb_export(struct session *session)
     code = code == EXIT_WELL ? run(&transfer, &download) : code;
     link_close(&download.link);
     buf_deinit(&download.in);
+    preamble_deinit(&download.preamble);
     new_file_close(&download.file);
     transfer_deinit(&transfer);
     return code;

@@ -1,11 +1,15 @@
 """torc-ring export -, the time of the last backup, and the script of the timer and the CronJob."""
 
 import os
+import re
+import shlex
 import socket
 import subprocess
 
+import pytest
+
 from ring_tool import RING, UNFINISHED, UNREACHABLE, USAGE, WELL, address, well
-from torc_cluster import PATIENCE, ROOT
+from torc_cluster import PATIENCE, ROOT, wait_until
 
 MEGABYTE = 1 << 20
 
@@ -71,13 +75,16 @@ def test_a_terminal_gets_no_export(cluster):
     assert code == USAGE and "terminal" in err
 
 
-def test_the_script_keeps_the_last_files_and_deletes_none_after_a_failure(new_cluster, tmp_path):
-    def back_up(count, server):
-        return subprocess.run([ROOT / "deploy/torc-backup", tmp_path, str(count), "-s", server], check=False,
-                              env=dict(os.environ, PATH=f"{RING.parent}:{os.environ['PATH']}"),
-                              capture_output=True, timeout=60 * PATIENCE).returncode
+def back_up(folder, count, server, *options):
+    return subprocess.run([ROOT / "deploy/torc-backup", folder, str(count), "-s", server, *options], check=False,
+                          env=dict(os.environ, PATH=f"{RING.parent}:{os.environ['PATH']}"),
+                          timeout=60 * PATIENCE).returncode
 
-    server = address(new_cluster(1)[0])
+
+def test_the_script_keeps_the_last_files_and_deletes_none_after_a_failure(new_cluster, tmp_path):
+    node = new_cluster(1)[0]
+    node.client().set("key", 1)
+    server = address(node)
     foreign = {"mine.rdb", "torc-20000101T030000Z-keep-EU-AZ.rdb", "torc-1-AT1Z.rdb"}
     names = {*foreign, *(f"torc-{year}0101T030000Z.rdb" for year in (2001, 2002, 2003, 2999))}
     for name in names:
@@ -85,10 +92,67 @@ def test_the_script_keeps_the_last_files_and_deletes_none_after_a_failure(new_cl
     with socket.socket() as deaf:  # it keeps the port from other tests' servers
         deaf.bind(("127.0.0.1", 0))
         nobody = f"127.0.0.1:{deaf.getsockname()[1]}"
-        assert (back_up(1, nobody), back_up(0, server)) == (UNREACHABLE, USAGE)
+        assert (back_up(tmp_path, 1, nobody), back_up(tmp_path, 0, server)) == (UNREACHABLE, USAGE)
     assert set(os.listdir(tmp_path)) == names
-    assert back_up(3, server) == WELL
+    assert back_up(tmp_path, 3, server) == WELL
     (new,) = set(os.listdir(tmp_path)) - names
     assert (tmp_path / new).read_bytes().startswith(b"REDIS")
     assert set(os.listdir(tmp_path)) == {
         *foreign, new, "torc-20030101T030000Z.rdb", "torc-29990101T030000Z.rdb"}
+
+
+def test_the_backup_of_an_emptied_cluster_does_not_displace_the_last_good_one(new_cluster, tmp_path):
+    node = new_cluster(1)[0]
+    # The file is large even without keys, and is written in several parts.
+    library = f"#!lua name=long\nredis.register_function('f', function() end) --{os.urandom(200_000).hex()}"
+    wait_until(lambda: node.ask("FUNCTION", "LOAD", library) == b"long")
+    good = tmp_path / "torc-20010101T030000Z.rdb"
+    good.write_bytes(b"x" * 10_000)
+    for _ in range(2):
+        assert back_up(tmp_path, 1, address(node)) == WELL
+        kept, new = sorted(tmp_path.iterdir())
+        assert kept == good and new.name.endswith("Z-empty.rdb")
+
+    assert node.ask("FUNCTION", "FLUSH") == b"OK"
+    node.client(db=3).set("written since the boot", 1)
+    assert back_up(tmp_path, 1, address(node)) == WELL
+    kept, new = sorted(tmp_path.iterdir())
+    assert kept == good and new.name.endswith("Z.rdb")
+
+
+def test_the_users_of_the_manual_can_back_up_and_monitor(new_cluster, tmp_path):
+    cluster = new_cluster(1)
+    (tmp_path / "password").write_text("choose-a-password")
+
+    def add_user(page, name):
+        rules = re.search(rf"acl setuser {name} (.*)", (ROOT / "docs" / page).read_text())[1]
+        wait_until(lambda: cluster[0].ask("ACL", "SETUSER", name, *shlex.split(rules)) == b"OK")
+        return "--user", name, "--password-file", tmp_path / "password"
+
+    assert back_up(tmp_path, 1, address(cluster[0]), *add_user("backup.md", "backup")) == WELL
+    monitor = add_user("monitoring.md", "monitor")
+    assert re.search(r"backup: .* user 'backup'", well(cluster, *monitor, "events"))
+    for verb in ("status", "links", "prefixes"):
+        well(cluster, *monitor, verb)
+    assert cluster[0].ask("ACL", "LOG") == []
+
+
+@pytest.mark.fetches
+def test_the_script_works_on_mounted_object_storage(new_cluster, tmp_path):
+    """Such a file system has neither hard links nor RENAME_NOREPLACE."""
+    cluster = new_cluster(1)
+    cluster[0].client().set("key", os.urandom(MEGABYTE))
+    bucket, mount = tmp_path / "bucket", tmp_path / "mount"
+    bucket.mkdir()
+    mount.mkdir()
+    (bucket / "torc-20010101T030000Z.rdb").touch()
+    with subprocess.Popen(["rclone", "mount", "--config", "", bucket, mount]) as rclone:
+        try:
+            wait_until(mount.is_mount, 60)
+            assert back_up(mount, 1, address(cluster[0])) == WELL
+            (saved,) = bucket.iterdir()
+        finally:
+            rclone.terminate()
+    assert saved.suffix == ".rdb"
+    well(cluster, "import", saved, "--flush", "--yes")
+    assert cluster[0].client().strlen("key") == MEGABYTE
