@@ -85,6 +85,10 @@ int target_check_writes(struct target *target)
 int target_empty(struct target *target)
 {
     int result = renew_queries(target);
+    /* The event of the flush shows this name. Unlike CLIENT SETNAME, HELLO needs no permission. */
+    if (result == TORC_OK) {
+        result = link_call(&target->queries, NULL, "HELLO 2 SETNAME torc-ring-import");
+    }
     result = result == TORC_OK ? link_call(&target->queries, NULL, "FLUSHALL") : result;
     return result == TORC_OK ? link_call(&target->queries, NULL, "FUNCTION FLUSH") : result;
 }

@@ -36,7 +36,7 @@ void flush_event_log(struct node *node, const struct session *client, const char
     va_start(arguments, format);
     (void)vsnprintf(deed, sizeof(deed), format, arguments);
     va_end(arguments);
-    log_deed(node, session_who(client, who), client->name, deed);
+    log_deed(node, session_who(client, who), client == NULL ? "" : client->name, deed);
 }
 
 void flush_event_log_commit(struct node *node, const struct session *client, struct bytes label,

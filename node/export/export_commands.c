@@ -2,6 +2,7 @@
  * reads the snapshots of all nodes. */
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
+#include "node/core/flush_event.h"
 #include "node/core/node.h"
 #include "node/core/worker.h"
 #include "node/export/export.h"
@@ -45,6 +46,32 @@ static int shown_size(struct bytes argument)
     return argument.size < SHOWN_MAX ? (int)argument.size : SHOWN_MAX;
 }
 
+/* Makes an event of what only torc-ring knows: that an export has become a whole file, or that its
+ * UNLINKs are one deletion. False: the option is no such report. */
+static bool take_report(const struct call *call)
+{
+    struct node *node = worker_node(call->worker);
+    char who[SESSION_WHO_SIZE];
+    uint64_t number = 0;
+    if (!parse_uint64(call->argv[2], &number)) {
+        return false;
+    }
+    if (call_argument_is(call, 1, "rdb-saved") && number == 1) {
+        log_own_event(&node->log, LOG_EVENT_BACKUP, LOG_INFO, "%s has saved an export",
+                      session_who(call->session, who));
+    } else if (call_argument_is(call, 1, "deleting-in")) {
+        flush_event_log(node, call->session,
+                        "begins to delete keys of database %llu by a pattern: torc-ring delete",
+                        (unsigned long long)number);
+    } else if (call_argument_is(call, 1, "keys-deleted")) {
+        flush_event_log(node, call->session, "has deleted %llu %s: torc-ring delete",
+                        (unsigned long long)number, number == 1 ? "key" : "keys");
+    } else {
+        return false;
+    }
+    return true;
+}
+
 void replconf_command(struct call *call)
 {
     unsigned chosen = call->session->export_options;
@@ -52,12 +79,7 @@ void replconf_command(struct call *call)
         call_reply_syntax_error(call);
         return;
     }
-    /* Only the client knows whether an export has become a whole file. */
-    if (call->argc == 3 && call_argument_is(call, 1, "rdb-saved") &&
-        call_argument_is(call, 2, "1")) {
-        char who[SESSION_WHO_SIZE];
-        log_own_event(&worker_node(call->worker)->log, LOG_EVENT_BACKUP, LOG_INFO,
-                      "%s has saved an export", session_who(call->session, who));
+    if (call->argc == 3 && take_report(call)) {
         reply_ok(call->reply);
         return;
     }

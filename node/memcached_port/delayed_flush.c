@@ -1,6 +1,7 @@
 #include "node/memcached_port/delayed_flush.h"
 
 #include "base/codec.h"
+#include "node/core/flush_event.h"
 #include "node/core/hooks/session_filter.h"
 #include "node/core/worker.h"
 #include "node/memcached_port/handlers.h"
@@ -170,6 +171,8 @@ void item_flush_command(struct call *call)
     struct pending_flush flush = {.due_ms = time_s > RELATIVE_S_MAX ? ms : call->now_ms + ms,
                                   .database = atomic_load(&call->session->database)};
     if (flush.due_ms > call->now_ms) {
+        flush_event_log(node, call->session, "asks to empty database %u in %llu s: flush_all",
+                        flush.database, (unsigned long long)(flush.due_ms - call->now_ms) / 1000);
         schedule(call, flush);
     } else if (rewrite_begin(call, "flushdb", 1, NULL) == NULL) {
         call_reply_no_memory(call);
@@ -402,8 +405,9 @@ void delayed_flush_tick(struct worker *worker, uint64_t now_ms)
     const bool has_just_ended = !self->has_ended && is_complete(self);
     if (has_just_ended) {
         self->has_ended = true;
-        log_info(&worker->node->log,
-                 "database %u is flushed, as a flush_all with a delay has asked", flush.database);
+        log_own_event(&worker->node->log, LOG_EVENT_FLUSH, LOG_INFO,
+                      "database %u is flushed, as a flush_all with a delay has asked",
+                      flush.database);
     }
     const bool is_time = now_ms >= self->again_ms;
     share_progress(self, has_just_ended || (is_time && !is_new));

@@ -39,6 +39,7 @@ struct deletion {
     uint64_t all_keys, passed_keys;     /* their sum; and that of the databases that are done */
     uint64_t matched, deleted;
     bool is_confirmed;
+    bool is_unreported; /* the user may not record events */
     struct buf examples;
     uint64_t shown_ms;
 };
@@ -170,6 +171,23 @@ static int take_page(struct deletion *deletion)
     return result;
 }
 
+/* Has a node record an event. The deletion does not depend on that: an older node refuses it, and
+ * the user may lack the permission. */
+static void report(struct deletion *deletion, const char *option, uint64_t number)
+{
+    char digits[DECIMAL_SIZE];
+    const struct bytes argv[] = {BYTES_LITERAL("REPLCONF"), bytes_of(option),
+                                 link_decimal(number, digits)};
+    char answer[SESSION_ANSWER_SIZE];
+    if (!deletion->is_unreported &&
+        session_tell(deletion->session, argv, 3, TELL_TIMEOUT_MS, answer) == TORC_OK &&
+        bytes_begin_with(bytes_of(answer), BYTES_LITERAL("NOPERM"))) {
+        deletion->is_unreported = true;
+        (void)printf(
+            "Note: `torc-ring events` will not show this, because the user lacks +replconf.\n");
+    }
+}
+
 /* ---- progress ---- */
 
 /* The share of the keys that come before the cursor. Its low bits are a slot, and its upper ones a
@@ -291,6 +309,9 @@ static int scan_databases(struct deletion *deletion)
             continue;
         }
         deletion->database = i;
+        if (deletion->is_confirmed) {
+            report(deletion, "deleting-in", i);
+        }
         result = scan_database(deletion);
         result = deletion->examples.failed ? job_fail_memory(&deletion->job) : result;
         if (result == TORC_OK && deletion->matched > 0) {
@@ -334,6 +355,7 @@ static enum exit_code ask_and_delete(struct deletion *deletion)
     deletion->is_confirmed = true;
     job_hold_signals(true);
     result = scan_databases(deletion);
+    report(deletion, "keys-deleted", deletion->deleted);
     (void)printf("Deleted %" PRIu64 " key%s.\n", deletion->deleted,
                  deletion->deleted == 1 ? "" : "s");
     (void)fflush(stdout);

@@ -7,6 +7,8 @@
 #include "base/limits.h"
 #include "node/commands/command_errors.h"
 #include "node/commands/handlers.h"
+#include "node/commands/shared/flush_options.h"
+#include "node/core/flush_event.h"
 #include "node/core/hooks/session_filter.h"
 #include "node/core/worker.h"
 #include "node/requests/execute/execute.h"
@@ -458,6 +460,39 @@ static void carry_out_on_all_keys(struct connection *connection, const struct ex
     carry_out_rewrite(connection, execution, in_group);
 }
 
+/* Only the client's node knows the user. The event precedes the flush, because a flush that fails
+ * may still have emptied some slots. */
+static void log_if_flush(const struct connection *connection, const struct execution *execution)
+{
+    struct node *node = connection->worker->node;
+    const struct session *client = &connection->session;
+    const bool is_all = execution->command->handler == flushall_command;
+    if ((!is_all && execution->command->handler != flushdb_command) ||
+        !flush_arguments_are_valid(execution->argv, execution->argc)) {
+        return;
+    }
+    const char *where = means_this_node(client, execution) ? " at this node" : "";
+    if (is_all) {
+        flush_event_log(node, client, "asks to empty all databases%s: FLUSHALL", where);
+    } else {
+        flush_event_log(node, client, "asks to empty database %u%s: %s", execution->database, where,
+                        client->is_memcached ? "flush_all" : "FLUSHDB");
+    }
+}
+
+static void carry_out_node_wide(struct connection *connection, struct execution *execution)
+{
+    log_if_flush(connection, execution);
+    const bool is_for_all = !means_this_node(&connection->session, execution);
+    if (is_for_all && worker_view(connection->worker) != NULL) {
+        carry_out_on_all_keys(connection, execution);
+    } else if (is_for_all && execution->is_rewritten) { /* it knows no other nodes yet */
+        refuse_execution(connection, execution, CALL_NOT_JOINED);
+    } else {
+        carry_out_here(connection, execution);
+    }
+}
+
 /* Handles commands that always go to a helper, WAIT, and blocking commands. */
 static void carry_out_blocking(struct connection *connection, struct execution *execution)
 {
@@ -488,18 +523,12 @@ static inline __attribute__((always_inline)) void carry_out(struct connection *c
             return;
         }
     }
-    if (route == ROUTE_LOCAL ||
-        (is_node_wide(route) && means_this_node(&connection->session, execution))) {
+    if (route == ROUTE_LOCAL) {
         carry_out_here(connection, execution);
         return;
     }
-    if (is_node_wide(route) && worker_view(worker) == NULL) { /* it knows no other nodes yet */
-        execution->is_rewritten ? refuse_execution(connection, execution, CALL_NOT_JOINED)
-                                : carry_out_here(connection, execution);
-        return;
-    }
     if (is_node_wide(route)) {
-        carry_out_on_all_keys(connection, execution);
+        carry_out_node_wide(connection, execution);
         return;
     }
     bool single_key = execution->command->last_key == execution->command->first_key;

@@ -3,6 +3,7 @@
  * no client waits for the whole command. Each slot itself says whether this node serves it.
  */
 #include "node/commands/handlers.h"
+#include "node/commands/shared/flush_options.h"
 #include "node/commands/shared/name_filter.h"
 #include "node/core/hooks/key_listener.h"
 #include "node/core/tenancy.h"
@@ -311,8 +312,7 @@ static bool drop_indexes(struct call *call, bool all)
 /* ASYNC and SYNC do the same: memory is freed in the background. */
 static void flush(struct call *call, bool all)
 {
-    if (call->argc > 2 || (call->argc == 2 && !call_argument_is(call, 1, "async") &&
-                           !call_argument_is(call, 1, "sync"))) {
+    if (!flush_arguments_are_valid(call->argv, call->argc)) {
         call_reply_syntax_error(call);
         return;
     }

@@ -1,5 +1,6 @@
 /* SELECT and SWAPDB. */
 #include "node/commands/handlers.h"
+#include "node/core/flush_event.h"
 #include "node/core/tenancy.h"
 #include "node/requests/commands/database.h"
 #include "node/requests/execute/rewrite.h"
@@ -91,6 +92,8 @@ void swapdb_command(struct call *call)
                          .argv = swap->argv,
                          .argc = argc,
                          .release = release};
+    flush_event_log(call->worker->node, call->session,
+                    "asks to swap the databases %u and %u: SWAPDB", numbers[0], numbers[1]);
     rewrite_return(call, &swap->rewrite);
 }
 
