@@ -657,6 +657,8 @@ static int run_once(struct node *node, const struct process_setup *setup, enum s
     } else {
         log_error(&node->log, "cannot start: %s", torc_strerror(result));
     }
+    node->flash_past.failed_reads = flash_failed_reads(node);
+    node->flash_past.step_downs += flash_steps_down(node);
     destroy_parts(node);
     session_registry_deinit(&node->sessions);
     log_flush(&node->log, LOG_LAST_WAIT_MS);
@@ -671,7 +673,10 @@ int process_run(struct node *node, const struct process_setup *setup)
         if (sequel == SEQUEL_EXIT) {
             return code;
         }
+        /* Between two scrapes, a node may step down and start again. Alerts must still see why. */
+        const struct flash_past flash_past = node->flash_past;
         memset(node, 0, sizeof(*node));
+        node->flash_past = flash_past;
     }
 }
 

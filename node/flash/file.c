@@ -494,7 +494,13 @@ static int open_and_lock(struct flash_file *file)
     if (result != TORC_OK) {
         return fail_to_create(file);
     }
-    if (!is_direct) {
+    file->is_in_memory = data_folder_is_in_memory(folder);
+    if (file->is_in_memory) {
+        log_warning(log,
+                    "%s (--flash-dir) is on a file system in RAM, such as tmpfs: the file takes "
+                    "%llu MiB of memory beside --memory. Use a folder on a disk",
+                    folder, (unsigned long long)(size_of_pages(file) >> 20));
+    } else if (!is_direct) {
         log_warning(log,
                     "the file system of %s (--flash-dir) has no O_DIRECT: the kernel's page "
                     "cache will take memory beside --memory",
@@ -510,6 +516,9 @@ static int make_empty(struct flash_file *file)
     remove_file(file, file->list_path);
     if (data_file_truncate(file->fd, 0) != TORC_OK) {
         return fail_to_create(file);
+    }
+    if (data_folder_room(folder) < size) {
+        data_folder_reclaim(folder); /* the space of the previous file may not be free yet */
     }
     const uint64_t free = data_folder_room(folder);
     if (flash_folder_check_room(&file->node->config, &file->node->log, free) != TORC_OK) {

@@ -44,7 +44,8 @@ struct flash_file {
     struct node *node;
     char path[PATH_MAX], list_path[PATH_MAX];
     int fd;
-    size_t alignment; /* of reads */
+    bool is_in_memory; /* as on tmpfs */
+    size_t alignment;  /* of reads */
     uint32_t page_count;
     struct flash_page *pages;
     pthread_t writers[FLASH_WRITERS];

@@ -445,6 +445,12 @@ void flash_fail(struct node *node, const char *reason)
     }
 }
 
+uint64_t flash_failed_reads(const struct node *node)
+{
+    return node->flash_past.failed_reads +
+           (node->flash == NULL ? 0 : atomic_load(&node->flash->failed_reads));
+}
+
 void flash_set_stays(struct node *node, bool stays)
 {
     atomic_store(&node->flash->stays, stays);
@@ -509,6 +515,13 @@ void flash_write_info(struct buf *out, struct node *node, const struct call *cal
     (void)call;
     const struct flash *flash = node->flash;
     buf_append_format(out, "flash_enabled:%d\r\n", flash != NULL);
+    const bool is_given_up = flash == NULL && node->flash_past.step_downs > 0;
+    if (flash != NULL || is_given_up) {
+        buf_append_format(out,
+                          "flash_failed_reads:%llu\r\nflash_step_downs:%u\r\nflash_failed:%d\r\n",
+                          (unsigned long long)flash_failed_reads(node), node->flash_past.step_downs,
+                          is_given_up || flash_failure(node) != NULL);
+    }
     if (flash == NULL) {
         return;
     }
@@ -533,8 +546,7 @@ void flash_write_info(struct buf *out, struct node *node, const struct call *cal
         {"reads", LOAD(flash->reads.count)},
         {"read_bytes", LOAD(file->read_bytes)},
         {"open_reads", LOAD(flash->reads.open_count)},
-        {"failed_reads", LOAD(flash->failed_reads)},
-        {"failed", flash_failure(node) != NULL},
+        {"in_memory", file->is_in_memory},
         {"wait_ms", flash_wait_ms(node, clock_monotonic_ms())},
         {"evicted_keys", LOAD(flash->evicted)},
     };

@@ -6,10 +6,12 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <linux/magic.h>
 #include <stdio.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 int data_folder_make(const char *folder)
@@ -52,6 +54,22 @@ uint64_t data_folder_room(const char *folder)
     return statvfs(folder, &system) == 0 && system.f_blocks > 0
                ? (uint64_t)system.f_bavail * system.f_frsize
                : UINT64_MAX;
+}
+
+void data_folder_reclaim(const char *folder)
+{
+    const int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd >= 0) {
+        (void)syncfs(fd); /* after a failure, the caller finds no more room than before */
+        (void)close(fd);
+    }
+}
+
+bool data_folder_is_in_memory(const char *folder)
+{
+    struct statfs system;
+    return statfs(folder, &system) == 0 &&
+           (system.f_type == TMPFS_MAGIC || system.f_type == RAMFS_MAGIC);
 }
 
 int data_file_create(const char *path, int *fd)

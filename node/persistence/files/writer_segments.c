@@ -200,6 +200,12 @@ static int begin_segment(struct writer *writer, enum segment_version version)
         check_room(writer, header.number) != TORC_OK || data_file_create(path, &fd) != TORC_OK) {
         return TORC_EIO;
     }
+    if (data_folder_is_in_memory(writer_folder(writer))) {
+        log_rare(&writer->node->log, LOG_WARNING,
+                 "%s (--data-dir) is on a file system in RAM, such as tmpfs: the files take memory "
+                 "beside --memory, and a reboot loses them",
+                 writer_folder(writer));
+    }
     writer->open = (struct open_segment){.fd = fd,
                                          .number = header.number,
                                          .seed = segment_seed(&header),

@@ -547,6 +547,17 @@ REPLACE(uint64_t, data_folder_room, const char *folder)
     return room_of(own_disk());
 }
 
+REPLACE(void, data_folder_reclaim, const char *folder)
+{
+    (void)folder;
+}
+
+REPLACE(bool, data_folder_is_in_memory, const char *folder)
+{
+    (void)folder;
+    return false;
+}
+
 REPLACE(int, data_file_create, const char *path, int *fd)
 {
     struct drive *disk = take_time(100);
