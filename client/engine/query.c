@@ -5,11 +5,21 @@
 #include "client/engine/engine.h"
 
 #include <assert.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+
+/* The last part of "<endpoint>: <command>: <reason>": see call_set_error. */
+static const char *reason_of(const struct call *call)
+{
+    const char *command = call->text == NULL ? NULL : strstr(call->text, ": ");
+    const char *reason = command == NULL ? NULL : strstr(command + 2, ": ");
+    return reason == NULL ? torc_strerror(call->error) : reason + 2;
+}
 
 int query_nodes(struct torc *handle, const struct endpoint *endpoints, size_t count,
                 const struct bytes *argv, size_t argc, unsigned timeout_ms, redisReply **replies,
-                int *errors)
+                struct query_failure *failures)
 {
     struct waiter waiter = {.remaining = 0};
     struct call **calls = calloc(count + 1, sizeof(struct call *));
@@ -34,9 +44,12 @@ int query_nodes(struct torc *handle, const struct endpoint *endpoints, size_t co
     engine_flush_now(handle);
     (void)waiter_wait(handle, &waiter, UINT64_MAX);
     for (size_t i = 0; i < count; i++) {
-        errors[i] = calls[i] == NULL ? TORC_ENOMEM : calls[i]->error;
+        failures[i] = (struct query_failure){.error = TORC_ENOMEM};
         replies[i] = NULL;
         if (calls[i] != NULL) {
+            failures[i].error = calls[i]->error;
+            (void)snprintf(failures[i].reason, sizeof(failures[i].reason), "%s",
+                           reason_of(calls[i]));
             replies[i] = calls[i]->reply;
             calls[i]->reply = NULL;
             call_release(calls[i]);
@@ -49,9 +62,9 @@ int query_nodes(struct torc *handle, const struct endpoint *endpoints, size_t co
 int query_node(struct torc *handle, const struct endpoint *endpoint, const struct bytes *argv,
                size_t argc, unsigned timeout_ms, redisReply **reply)
 {
-    int error = TORC_OK;
-    int result = query_nodes(handle, endpoint, 1, argv, argc, timeout_ms, reply, &error);
-    return result == TORC_OK ? error : result;
+    struct query_failure failure;
+    int result = query_nodes(handle, endpoint, 1, argv, argc, timeout_ms, reply, &failure);
+    return result == TORC_OK ? failure.error : result;
 }
 
 bool query_newer_view(struct torc *handle, unsigned timeout_ms)

@@ -7,15 +7,23 @@
 
 #include "client/engine/handle.h"
 
+/* Why a node has given no reply. */
+struct query_failure {
+    /* TORC_ENOMEM, TORC_ERESOLVE, TORC_ECONNECT, TORC_ECLOSED, TORC_ETIMEOUT, TORC_EPROTOCOL,
+     * TORC_ETLS; TORC_EREPLY if the node has refused the login. */
+    int error;
+    char reason[ERROR_TEXT_SIZE]; /* without the node's address and the command */
+};
+
 /*
  * Sends one command to each of these nodes at the same time. replies[i] is the caller's to free; it
- * may be an error reply. Where it is NULL, errors[i] says why: TORC_ENOMEM, TORC_ERESOLVE,
- * TORC_ECONNECT, TORC_ECLOSED, TORC_ETIMEOUT, TORC_EPROTOCOL. 0, or TORC_ENOMEM: nothing was sent.
+ * may be an error reply. Where it is NULL, failures[i] says why. 0, or TORC_ENOMEM: nothing was
+ * sent.
  */
 int query_nodes(struct torc *handle, const struct endpoint *endpoints, size_t count,
                 const struct bytes *argv, size_t argc, unsigned timeout_ms, redisReply **replies,
-                int *errors) TORC_MUST_USE;
-/* The same for one node; returns what errors[0] would be. */
+                struct query_failure *failures) TORC_MUST_USE;
+/* The same for one node; returns what failures[0].error would be. */
 int query_node(struct torc *handle, const struct endpoint *endpoint, const struct bytes *argv,
                size_t argc, unsigned timeout_ms, redisReply **reply) TORC_MUST_USE;
 /* Asks for a newer view now. True if a node of this cluster answered in time. One thread at a time.

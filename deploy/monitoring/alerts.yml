@@ -108,8 +108,12 @@ groups:
         annotations:
           summary: "A sync at {{ $labels.instance }} takes {{ $value | humanizeDuration }}."
 
+      # increase() misses the reads that fail before the first scrape. A node that has given up its flash reads no more.
       - alert: TorcFlashReadsFail
-        expr: increase(torc_flash_failed_reads_total[1h]) > 0
+        expr: >-
+          increase(torc_flash_failed_reads_total[1h]) > 0
+          or (torc_flash_failed_reads_total > 0 and redis_uptime_in_seconds < 3600)
+          or torc_flash_failed == 1
         labels: {severity: warning}
         annotations:
           summary: "Reads of the flash file at {{ $labels.instance }} have failed."
@@ -246,6 +250,28 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The certificate of {{ $labels.instance }} has less than 14 days left."
+
+      - alert: TorcAuthorityExpiring
+        expr: torc_tls_authority_expiry_timestamp_seconds - time() < 14 * 86400
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A root or intermediate certificate of {{ $labels.instance }} has less than 14 days left."
+
+      - alert: TorcReloadFailed
+        expr: torc_tls_reload_failed + torc_secret_reload_failed > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} could not reload its certificate or its cluster secret."
+
+      # The mode is needed for one rolling restart.
+      - alert: TorcSecretNotRequired
+        expr: torc_secret_optional == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The bus port of {{ $labels.instance }} is open to anybody: secret-mode is still accept."
 
       - alert: TorcFailedLogins
         expr: rate(redis_acl_access_denied_auth_total[5m]) > 0.1 and on (job, instance) torc_node_info

@@ -194,6 +194,10 @@ static void diagnose(struct dashboard *dashboard, struct node *node, const struc
     const int self = view_find(view, &node->id);
     if (self >= 0) {
         summary_read_info(summaries, (size_t)self, buf_bytes(&dashboard->own_figures));
+    } else {
+        const struct node_label address =
+            naming_host_port(node->own_host, node->config.announce_port);
+        summary_read_seed(summaries, address.text, buf_bytes(&dashboard->own_figures));
     }
     dashboard->diagnosis.failed = summary_judge(summaries) != TORC_OK;
     summaries->earlier = NULL;

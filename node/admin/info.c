@@ -515,6 +515,8 @@ static void write_torc(struct buf *out, struct node *node, const struct call *ca
     buf_append_format(out, "node_id:%s\r\nincarnation:%llu\r\nannounce:%s\r\n",
                       naming_id(&node->id).text, (unsigned long long)node->incarnation,
                       node->announce);
+    buf_append_format(out, "announce_is_shared:%d\r\n",
+                      find_members_shares_address(&node->control->search));
     twins_write_info(&node->control->twins, out);
     write_torc_view(out, node);
     memcached_write_info(out, node);

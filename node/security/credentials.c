@@ -78,6 +78,14 @@ static bool accepts_dates(struct credentials *credentials, SSL_CTX *context)
     return false;
 }
 
+/* Of the certificate and its authorities. */
+static int64_t first_expiry(const struct credentials *credentials)
+{
+    const int64_t own_s = credentials->expiry_s;
+    const int64_t authority_s = credentials->authority_expiry_s;
+    return authority_s != 0 && authority_s < own_s ? authority_s : own_s;
+}
+
 static bool load_certificate(struct credentials *credentials)
 {
     credentials->reload_due_s = 0;
@@ -107,24 +115,38 @@ static bool load_certificate(struct credentials *credentials)
     pthread_mutex_unlock(&credentials->lock);
     SSL_CTX_free(old); /* open connections keep a reference */
     credentials->expiry_s = tls_context_expiry(context);
-    credentials->expiry_warning_due_s = credentials->expiry_s - EXPIRY_WARNING_S;
+    credentials->authority_expiry_s = tls_context_authority_expiry(context, credentials->config);
+    credentials->expiry_warning_due_s = first_expiry(credentials) - EXPIRY_WARNING_S;
     credentials->certificate_loads++;
     return true;
 }
 
 /* ---- watching ---- */
 
+static void warn_of_authority(const struct credentials *credentials, int64_t left_s)
+{
+    if (left_s > 0) {
+        log_warning(credentials->log,
+                    "an authority in --tls-ca or --tls-cert expires in %" PRId64 " hours",
+                    left_s / 3600);
+    } else {
+        log_error(credentials->log, "an authority in --tls-ca or --tls-cert has expired");
+    }
+}
+
 /* Daily, and at the moment of expiry. */
 static void warn_of_expiry(struct credentials *credentials)
 {
     const int64_t now_s = time(NULL);
-    const int64_t left_s = credentials->expiry_s - now_s;
+    const int64_t left_s = first_expiry(credentials) - now_s;
     const char *path = credentials->config->tls_cert;
     if (credentials->expiry_s == 0 || now_s < credentials->expiry_warning_due_s) {
         return;
     }
     credentials->expiry_warning_due_s = now_s + (left_s > 0 && left_s < DAY_S ? left_s : DAY_S);
-    if (left_s > 0) {
+    if (first_expiry(credentials) < credentials->expiry_s) {
+        warn_of_authority(credentials, left_s);
+    } else if (left_s > 0) {
         log_warning(credentials->log, "--tls-cert %s expires in %" PRId64 " hours", path,
                     left_s / 3600);
     } else {
@@ -142,18 +164,30 @@ static void log_reload(struct credentials *credentials, const char *what, bool l
     }
 }
 
+static void reload_secrets(struct credentials *credentials)
+{
+    credentials->secret_is_stale = !load_secrets(credentials);
+    log_reload(credentials, "cluster secret", !credentials->secret_is_stale);
+}
+
+static void reload_certificate(struct credentials *credentials)
+{
+    credentials->certificate_is_stale = !load_certificate(credentials);
+    log_reload(credentials, "certificate", !credentials->certificate_is_stale);
+}
+
 static void on_poll(struct ev_loop *loop, ev_timer *timer, int events)
 {
     (void)events;
     struct credentials *credentials = timer->data;
     ticket_keys_rotate(&credentials->ticket_keys, clock_wall_ms());
     if (watched_files_poll(&credentials->secret_file)) {
-        log_reload(credentials, "cluster secret", load_secrets(credentials));
+        reload_secrets(credentials);
     }
     const bool due = credentials->reload_due_s != 0 && time(NULL) >= credentials->reload_due_s;
     if (watched_files_poll(&credentials->tls_files) ||
         (due && !watched_files_are_changing(&credentials->tls_files))) {
-        log_reload(credentials, "certificate", load_certificate(credentials));
+        reload_certificate(credentials);
     }
     warn_of_expiry(credentials);
     const bool changing = watched_files_are_changing(&credentials->secret_file) ||
@@ -169,11 +203,11 @@ static void on_reload(struct ev_loop *loop, ev_async *watcher, int events)
     struct credentials *credentials = watcher->data;
     if (credentials_have_secret(credentials)) {
         watched_files_start(&credentials->secret_file);
-        log_reload(credentials, "cluster secret", load_secrets(credentials));
+        reload_secrets(credentials);
     }
     if (credentials->config->tls_port != 0) {
         watched_files_start(&credentials->tls_files);
-        log_reload(credentials, "certificate", load_certificate(credentials));
+        reload_certificate(credentials);
     }
 }
 
@@ -298,10 +332,16 @@ void credentials_write_info(struct credentials *credentials, struct buf *out)
                           id[3]);
     }
     buf_append_text(out, "\r\n");
+    const uint64_t datagram_ms = credentials->datagram_ms;
     const struct {
         const char *name;
         uint64_t value;
     } fields[] = {
+        {"secret_optional", secrets.count > 0 && credentials_allow_plain(credentials)},
+        {"secret_reload_failed", credentials->secret_is_stale},
+        {"bus_connections_admitted", credentials->bus_connections},
+        {"datagrams_silent_ms", datagram_ms == 0 ? 0 : clock_monotonic_ms() - datagram_ms},
+        {"datagrams_other_secret", credentials->meets_other_secret},
         {"datagrams_plain", credentials->datagrams_plain},
         {"datagrams_refused", credentials->datagrams_refused},
         {"datagrams_replayed", credentials->datagrams_replayed},
@@ -312,6 +352,7 @@ void credentials_write_info(struct credentials *credentials, struct buf *out)
         {"tls_handshakes_failed", credentials->handshakes_failed},
         {"tls_handshakes_pending", credentials->handshakes_pending},
         {"tls_cert_loads", credentials->certificate_loads},
+        {"tls_reload_failed", credentials->certificate_is_stale},
         {"failed_reloads", credentials->failed_loads},
     };
     for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++) {
@@ -323,6 +364,12 @@ void credentials_write_info(struct credentials *credentials, struct buf *out)
                           "tls_cert_expires_at:%" PRId64 "\r\n"
                           "tls_cert_expires_in_seconds:%" PRId64 "\r\n",
                           expiry_s, expiry_s - time(NULL));
+        buf_append_format(out, "tls_cert_names_host:%d\r\n",
+                          credentials_certify(credentials, credentials->host));
+    }
+    const int64_t authority_expiry_s = credentials->authority_expiry_s;
+    if (authority_expiry_s != 0) {
+        buf_append_format(out, "tls_ca_expires_at:%" PRId64 "\r\n", authority_expiry_s);
     }
 }
 

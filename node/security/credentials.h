@@ -43,6 +43,7 @@ struct credentials {
     _Atomic uint64_t datagram_ms; /* when the last good one came, or the port opened; monotonic */
     _Atomic bool meets_other_secret; /* a datagram was refused for its secret since then */
     _Atomic uint64_t handshakes, handshakes_resumed, handshakes_failed, handshakes_pending;
+    _Atomic uint64_t bus_connections; /* that the node has admitted */
     _Atomic uint64_t datagrams_plain, datagrams_refused, datagrams_replayed;
 
     /* control thread */

@@ -3,6 +3,7 @@
 #include "node/os/clock.h"
 #include "node/os/net.h"
 
+#include <assert.h>
 #include <xxhash.h>
 
 /* During a rotation a node tries each of its secrets, so one refusal is no reason for a warning. */
@@ -17,6 +18,7 @@ static void send_raw(void *context, const struct gossip_address *to, struct byte
 void datagrams_start(struct credentials *credentials, int udp_fd, const struct node_id *self)
 {
     credentials->udp_fd = udp_fd;
+    credentials->datagram_ms = clock_monotonic_ms();
     credentials->sealer.self = *self;
     credentials->sealer.send = send_raw;
     credentials->sealer.context = credentials;
@@ -43,6 +45,7 @@ void datagrams_send(struct credentials *credentials, const struct gossip_address
 bool datagrams_open(struct credentials *credentials, const struct gossip_address *from,
                     struct bytes *datagram, char scratch[SEAL_PLAIN_SIZE_MAX])
 {
+    assert(credentials != NULL);
     const bool sealed = seal_has_magic(*datagram);
     enum seal_verdict verdict = sealed ? SEAL_OTHER_SECRET : SEAL_DELIVER;
     if (credentials_have_secret(credentials)) {
@@ -54,11 +57,14 @@ bool datagrams_open(struct credentials *credentials, const struct gossip_address
     uint8_t *strikes = &credentials->strikes[hash % sizeof(credentials->strikes)];
     if (verdict == SEAL_DELIVER || verdict == SEAL_GREETED) {
         *strikes = 0;
+        credentials->datagram_ms = clock_monotonic_ms();
+        credentials->meets_other_secret = false;
         credentials->datagrams_plain += !sealed;
         return verdict == SEAL_DELIVER;
     }
     if ((verdict == SEAL_NO_SECRET || verdict == SEAL_OTHER_SECRET) &&
         ++*strikes >= STRIKES_LOGGED) {
+        credentials->meets_other_secret = true;
         credentials_log_refusal(credentials, from,
                                 sealed ? REFUSAL_OTHER_SECRET : REFUSAL_NO_SECRET);
     }

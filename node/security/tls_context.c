@@ -14,6 +14,7 @@
 #define CIPHERS_1_2 "ECDHE+AES128+AESGCM:ECDHE+AESGCM:ECDHE+CHACHA20"
 #define CIPHERS_1_3 "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256"
 #define CIPHER_OF_NODES "TLS_AES_128_GCM_SHA256"
+#define CHAIN_DEPTH_MAX 10 /* authorities may sign each other in a circle */
 
 const char *tls_take_error(void)
 {
@@ -102,9 +103,53 @@ static int64_t seconds_of(const ASN1_TIME *date)
     return ASN1_TIME_to_tm(date, &parts) == 1 ? timegm(&parts) : 0;
 }
 
+static int64_t expiry_of(const X509 *certificate)
+{
+    return seconds_of(X509_get0_notAfter(certificate));
+}
+
 int64_t tls_context_expiry(SSL_CTX *context)
 {
-    return seconds_of(X509_get0_notAfter(SSL_CTX_get0_certificate(context)));
+    return expiry_of(SSL_CTX_get0_certificate(context));
+}
+
+/* Of the authorities that have issued `subject`, the one that expires last; it may be `best`. With
+ * NULL as `subject`, all count. */
+static X509 *find_lasting(const STACK_OF(X509) * authorities, X509 *subject, X509 *best)
+{
+    for (int i = 0; i < sk_X509_num(authorities); i++) {
+        X509 *authority = sk_X509_value(authorities, i);
+        if ((subject == NULL || X509_check_issued(authority, subject) == X509_V_OK) &&
+            (best == NULL || expiry_of(authority) > expiry_of(best))) {
+            best = authority;
+        }
+    }
+    return best;
+}
+
+/* Not simply the first date in the files: a bundle may have old roots that nothing depends on, and
+ * a renewed authority may stand beside its old certificate. */
+int64_t tls_context_authority_expiry(SSL_CTX *context, const struct config *config)
+{
+    STACK_OF(X509) *trusted = X509_STORE_get1_all_certs(SSL_CTX_get_cert_store(context));
+    STACK_OF(X509) *chain = NULL;
+    SSL_CTX_get0_chain_certs(context, &chain);
+    const X509 *first =
+        config->tls_clients == TLS_CLIENTS_NO ? NULL : find_lasting(trusted, NULL, NULL);
+    X509 *subject = SSL_CTX_get0_certificate(context);
+    for (int depth = 0; depth < CHAIN_DEPTH_MAX && X509_self_signed(subject, 0) != 1; depth++) {
+        X509 *issuer = find_lasting(chain, subject, find_lasting(trusted, subject, NULL));
+        if (issuer == NULL) {
+            break;
+        }
+        if (first == NULL || expiry_of(issuer) < expiry_of(first)) {
+            first = issuer;
+        }
+        subject = issuer;
+    }
+    const int64_t expiry_s = first == NULL ? 0 : expiry_of(first);
+    sk_X509_pop_free(trusted, X509_free);
+    return expiry_s;
 }
 
 /* Certificates of which one has to be valid, if there are any. */
@@ -118,7 +163,7 @@ static void add_candidate(struct candidates *candidates, const X509 *certificate
 {
     const int64_t from_s = seconds_of(X509_get0_notBefore(certificate));
     candidates->any = true;
-    candidates->valid |= from_s <= now_s && now_s < seconds_of(X509_get0_notAfter(certificate));
+    candidates->valid |= from_s <= now_s && now_s < expiry_of(certificate);
     if (from_s > now_s && (candidates->valid_from_s == 0 || from_s < candidates->valid_from_s)) {
         candidates->valid_from_s = from_s;
     }

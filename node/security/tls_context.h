@@ -20,6 +20,9 @@ SSL_CTX *tls_context_load(const struct config *config, struct buf *error);
 SSL_CTX *tls_context_for_secret(void);
 /* When the context's certificate expires, in seconds since 1970. */
 int64_t tls_context_expiry(SSL_CTX *context);
+/* When the first authority expires that handshakes depend on: an issuer of the certificate, up to
+ * its root; or, if clients are verified, the last one of --tls-ca. 0 = the files have none. */
+int64_t tls_context_authority_expiry(SSL_CTX *context, const struct config *config);
 /* NULL, or why handshakes would fail at `now_s`: the certificate, its issuer in the chain, or all
  * authorities for clients are expired or not yet valid. Sets *retry_s to when they become valid; 0
  * = never. */

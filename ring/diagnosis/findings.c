@@ -136,7 +136,8 @@ static void apply(const struct rule *rule, const struct summary *summary, struct
 
 int rules_apply(struct summary *summary)
 {
-    static const struct rule *const tables[] = {outage_rules, fault_rules, notice_rules};
+    static const struct rule *const tables[] = {reach_rules, outage_rules, fault_rules,
+                                                notice_rules};
     struct findings *out = &summary->findings;
     findings_deinit(out);
     for (size_t i = 0; i < sizeof(tables) / sizeof(tables[0]); i++) {

@@ -1,7 +1,7 @@
 /*
  * The rules of the diagnosis. Each looks at a summary, and may add findings. Pure.
  *
- * To add a finding, write a function, and give it a row in one of the three tables. Its place there
+ * To add a finding, write a function, and give it a row in one of the four tables. Its place there
  * is its rank. If it needs a new fact, add a field to INFO and to struct node_info. Any fact may be
  * unknown: the node may be silent or of an older release, and the log does not ask other nodes.
  */
@@ -22,6 +22,7 @@ struct rule {
 };
 
 /* In the order of their ranks. */
+extern const struct rule reach_rules[];  /* why nodes that run cannot be reached */
 extern const struct rule outage_rules[]; /* why slots are not served */
 extern const struct rule fault_rules[];  /* what else is wrong */
 extern const struct rule notice_rules[]; /* what is worth knowing */
@@ -43,6 +44,11 @@ void finding_step(struct finding *finding, const char *format, ...) TORC_PRINTF(
 static inline bool info_is_above(uint64_t number, uint64_t limit)
 {
     return number != INFO_UNKNOWN && number > limit;
+}
+
+static inline bool info_has_given_flash_up(const struct node_info *info)
+{
+    return info->flash_size == INFO_UNKNOWN && info_is_above(info->flash_step_downs, 0);
 }
 
 /* How much a counter of struct node_info has grown per second since summary->earlier; 0 if that is

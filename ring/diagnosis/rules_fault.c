@@ -69,7 +69,10 @@ static void is_down(const struct summary *summary, size_t index, struct findings
     if (view_node_is_given_up(node)) {
         finding_step(finding, "It is given up. The others rebuild its copies, and then remove it");
     } else if (runs) {
-        finding_step(finding, "It comes up by itself once a majority of the voters hears it");
+        finding_step(finding,
+                     "It stays down until a majority of the voters hears it. If they run, check "
+                     "that UDP and TCP pass both ways at its bus port %u, and check its --announce",
+                     node->bus_port);
     } else if (!summary->has_majority) {
         finding_step(finding, "Start it again with its state directory");
     }
@@ -314,8 +317,16 @@ static void has_bad_disk(const struct summary *summary, size_t index, struct fin
 
 static void has_failed_flash(const struct summary *summary, size_t index, struct findings *out)
 {
-    if (info_is_above(summary->nodes[index].info.flash_failed, 0)) {
+    const struct node_info *info = &summary->nodes[index].info;
+    if (info_is_above(info->flash_failed, 0) && !info_has_given_flash_up(info)) {
         findings_add_node(out, summary, index, "has lost values on flash, and no longer uses it");
+    }
+}
+
+static void has_given_flash_up(const struct summary *summary, size_t index, struct findings *out)
+{
+    if (info_has_given_flash_up(&summary->nodes[index].info)) {
+        findings_add_node(out, summary, index, "runs without its flash, which has failed twice");
     }
 }
 
@@ -463,6 +474,8 @@ const struct rule fault_rules[] = {
     {"flash-write-failed", SEVERITY_WARNING, .of_node = cannot_write_flash,
      .step = "Its log has the error. Free disk space or replace the disk, and restart the node",
      .of_the_rest = "cannot write to flash"},
+    {"flash-given-up", SEVERITY_WARNING, .of_node = has_given_flash_up,
+     .step = "Replace its disk, and restart the node", .of_the_rest = "run without their flash"},
     {"loading", SEVERITY_WARNING, .of_node = is_loading, .step = "It comes up by itself",
      .of_the_rest = "are loading their files"},
     {"too-few-copies", SEVERITY_WARNING, .of_cluster = lacks_copies,

@@ -41,13 +41,58 @@ static void evicts_sessions(const struct summary *summary, struct findings *out)
     advice_write_tenant_command(&finding->command, &summary->advice, name, summary->view);
 }
 
+static void check_expiry(const struct summary *summary, size_t index, const char *what,
+                         uint64_t expiry_s, struct findings *out)
+{
+    const uint64_t now_s = info_or_zero(summary->nodes[index].info.clock_us) / 1000000;
+    if (expiry_s <= now_s) {
+        findings_add_node(out, summary, index, "%s that has expired", what);
+    } else if (expiry_s < now_s + CERTIFICATE_DAYS_MIN * 86400ull) {
+        findings_add_node(out, summary, index, "%s with less than %u days left", what,
+                          CERTIFICATE_DAYS_MIN);
+    }
+}
+
 static void has_old_certificate(const struct summary *summary, size_t index, struct findings *out)
 {
+    check_expiry(summary, index, "has a certificate",
+                 summary->nodes[index].info.certificate_expiry_s, out);
+}
+
+static void has_old_authority(const struct summary *summary, size_t index, struct findings *out)
+{
+    check_expiry(summary, index, "depends on a certificate authority",
+                 summary->nodes[index].info.authority_expiry_s, out);
+}
+
+static void is_not_certified(const struct summary *summary, size_t index, struct findings *out)
+{
+    if (summary->nodes[index].info.certificate_names_host == 0) {
+        findings_add_node(
+            out, summary, index,
+            "has a certificate that is not valid for %s, where cluster clients are sent",
+            view_node_client_host(&summary->view->nodes[index]));
+    }
+}
+
+static void has_failed_to_reload(const struct summary *summary, size_t index, struct findings *out)
+{
     const struct node_info *info = &summary->nodes[index].info;
-    if (info->clock_us != INFO_UNKNOWN &&
-        info->certificate_expiry_s < info->clock_us / 1000000 + CERTIFICATE_DAYS_MIN * 86400ull) {
-        findings_add_node(out, summary, index, "has a certificate with less than %u days left",
-                          CERTIFICATE_DAYS_MIN);
+    if (info_is_above(info->certificate_is_stale, 0)) {
+        findings_add_node(out, summary, index,
+                          "could not reload its TLS files, and uses the previous certificate");
+    }
+    if (info_is_above(info->secret_is_stale, 0)) {
+        findings_add_node(out, summary, index,
+                          "could not reload its --secret-file, and uses the previous secret");
+    }
+}
+
+static void accepts_plain(const struct summary *summary, size_t index, struct findings *out)
+{
+    if (info_is_above(summary->nodes[index].info.accepts_plain, 0)) {
+        findings_add_node(out, summary, index,
+                          "has --secret-mode accept, so its bus port is open to anybody");
     }
 }
 
@@ -79,9 +124,24 @@ static void lacks_zone(const struct summary *summary, size_t index, struct findi
 static void fails_to_read_flash(const struct summary *summary, size_t index, struct findings *out)
 {
     const struct node_info *info = &summary->nodes[index].info;
-    if (info->flash_failed == 0 && info_is_above(info->flash_failed_reads, 0)) {
+    if (info->flash_failed != 0 || !info_is_above(info->flash_failed_reads, 0)) {
+        return;
+    }
+    struct finding *finding =
         findings_add_node(out, summary, index, "has had failed reads from flash: %llu",
                           (unsigned long long)info->flash_failed_reads);
+    if (info_is_above(info->flash_step_downs, 0)) {
+        finding_step(finding,
+                     "It has stepped down, and begun a new file on the same disk. Check that disk");
+    }
+}
+
+static void has_flash_in_memory(const struct summary *summary, size_t index, struct findings *out)
+{
+    if (info_is_above(summary->nodes[index].info.flash_in_memory, 0)) {
+        findings_add_node(out, summary, index,
+                          "has its flash file on a file system in RAM, such as tmpfs. The file "
+                          "takes memory beside --memory");
     }
 }
 
@@ -101,7 +161,8 @@ static void lacks_flash(const struct summary *summary, size_t index, struct find
 {
     const struct node_info *info = &summary->nodes[index].info;
     if (summary->flash_size > 0 && info->answers && info->flash_size == INFO_UNKNOWN &&
-        info_is_above(info->memory_limit, 0) && summary->view->nodes[index].weight_target > 0) {
+        !info_has_given_flash_up(info) && info_is_above(info->memory_limit, 0) &&
+        summary->view->nodes[index].weight_target > 0) {
         findings_add_node(out, summary, index,
                           "has no flash, though other nodes do. Its memory limits all slots of "
                           "which it has a copy");
@@ -156,7 +217,8 @@ static void is_above_level_max(const struct summary *summary, size_t index, stru
 static void is_refilled(const struct summary *summary, size_t index, struct findings *out)
 {
     if (summary->view->nodes[index].status == NODE_SYNCING && summary_runs(summary, index) &&
-        out->gravest < SEVERITY_BLOCKING) {
+        out->gravest < SEVERITY_BLOCKING && findings_find(out, "unconnected") == NULL &&
+        findings_find(out, "deaf") == NULL) {
         findings_add_node(out, summary, index, "is being refilled");
     }
 }
@@ -226,6 +288,21 @@ const struct rule notice_rules[] = {
      .step = "A tenant would keep them. Choose a limit that holds them all"},
     {"certificate", SEVERITY_CAUTION, .of_node = has_old_certificate, .step = "Renew it",
      .of_the_rest = "have such a certificate"},
+    {"authority", SEVERITY_CAUTION, .of_node = has_old_authority,
+     .step = "Renew the root or intermediate certificate in --tls-ca or --tls-cert. Clients must "
+             "trust a new root first",
+     .of_the_rest = "depend on such an authority"},
+    {"certificate-host", SEVERITY_CAUTION, .of_node = is_not_certified,
+     .step = "Issue a certificate that names this host, or correct --announce",
+     .of_the_rest = "have such a certificate"},
+    {"reload-failed", SEVERITY_CAUTION, .of_node = has_failed_to_reload,
+     .step =
+         "Its log says why. Correct the files before you restart it: it may not start with them",
+     .of_the_rest = "reloads have failed"},
+    {"secret-not-required", SEVERITY_CAUTION, .of_node = accepts_plain,
+     .step = "Once all nodes have the secret, send CONFIG SET secret-mode require to each, and "
+             "remove the option",
+     .of_the_rest = "have --secret-mode accept"},
     {"many-clients", SEVERITY_CAUTION, .of_node = has_many_clients,
      .step = "Look for leaked connections in CLIENT LIST, or raise --clients-max",
      .of_the_rest = "are near their limit of clients"},
@@ -236,6 +313,9 @@ const struct rule notice_rules[] = {
     {"flash-reads-fail", SEVERITY_CAUTION, .of_node = fails_to_read_flash,
      .step = "Check its disk. Each such read may cost a key, and after a few the node steps down",
      .of_the_rest = "have had failed reads from flash"},
+    {"flash-in-memory", SEVERITY_CAUTION, .of_node = has_flash_in_memory,
+     .step = "Restart it with --flash-dir on a disk",
+     .of_the_rest = "have their flash file in RAM"},
     {"refill-at-flash-rate", SEVERITY_CAUTION, .of_node = is_refilled_at_flash_rate,
      .step = "Wait, or raise the rate there for a while: CONFIG SET flash-write-rate",
      .of_the_rest = "get their slots only as fast as --flash-write-rate allows"},

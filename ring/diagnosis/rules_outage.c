@@ -52,6 +52,10 @@ static void lacks_majority(const struct summary *summary, struct findings *out)
         "nothing. Missing: %.*s",
         answering, view->voter_count, (int)buf_size(&missing), buf_head(&missing));
     buf_deinit(&missing);
+    if (findings_find(out, "shared-address") != NULL) {
+        finding_step(finding, "They may well run. Correct the shared address first");
+        return;
+    }
     if (!any_has_keys) {
         finding_step(finding,
                      "Start all %zu nodes, with their state directories. See \"Too few nodes have "
@@ -216,7 +220,7 @@ static void all_cost_slots(const struct summary *summary, struct findings *out)
 static void recovers(const struct summary *summary, size_t index, struct findings *out)
 {
     const uint32_t slots = summary->nodes[index].waits.slots[WAIT_TO_BE_SERVED];
-    const bool has_other_cause = out->count > 0 && out->items[0].kind != out->rule->kind;
+    const bool has_other_cause = out->gravest == SEVERITY_BLOCKING && out->count_of_rule == 0;
     if (summary->view->nodes[index].status == NODE_SYNCING && slots > 0 && !has_other_cause) {
         findings_add_wait(out, summary, index, slots, "",
                           persistence_is_on(&summary->view->persistence) ? "recovers from its files"

@@ -6,6 +6,7 @@
 #include "ring/view/lone.h"
 #include "ring/view/naming.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 /* The weight in the ring, or the intended one, of each node that is up. */
@@ -204,6 +205,24 @@ void summary_read_info(struct summary *summary, size_t index, struct bytes info)
             uint64_t *lag = &summary->nodes[found].lag_bytes;
             *lag = *lag == INFO_UNKNOWN ? replica.bytes : *lag + replica.bytes;
         }
+    }
+}
+
+void summary_read_seed(struct summary *summary, const char *address, struct bytes info)
+{
+    struct stray_node stray;
+    info_read(&stray.info, info);
+    stray.index = view_find(summary->view, &stray.info.id);
+    if (node_id_is_zero(&stray.info.id) ||
+        (stray.index >= 0 && summary->nodes[stray.index].info.answers)) {
+        return;
+    }
+    if (stray.index >= 0) {
+        summary_read_info(summary, (size_t)stray.index, info);
+    }
+    if (summary->stray.address[0] == '\0') {
+        (void)snprintf(stray.address, sizeof(stray.address), "%s", address);
+        summary->stray = stray;
     }
 }
 

@@ -180,6 +180,17 @@ CASES = {
         10, NODE, "The certificate of a has less than 14 days left.",
         {"torc_tls_certificate_expiry_timestamp_seconds": steady(13 * DAY)},
         [{"torc_tls_certificate_expiry_timestamp_seconds": steady(15 * DAY)}]),
+    "TorcAuthorityExpiring": Case(
+        10, NODE, "A root or intermediate certificate of a has less than 14 days left.",
+        {"torc_tls_authority_expiry_timestamp_seconds": steady(DAY)},
+        [{"torc_tls_authority_expiry_timestamp_seconds": steady(15 * DAY)}]),
+    "TorcReloadFailed": Case(
+        5, NODE, "a could not reload its certificate or its cluster secret.",
+        {"torc_tls_reload_failed": "1 1 1 " + steady(0), "torc_secret_reload_failed": "0 0 0 " + steady(1)},
+        [{"torc_secret_reload_failed": steady(0)}]),
+    "TorcSecretNotRequired": Case(
+        60, NODE, "The bus port of a is open to anybody: secret-mode is still accept.",
+        {"torc_secret_optional": steady(1)}, [{"torc_secret_optional": "1+0x50 " + steady(0)}]),
     "TorcFailedLogins": Case(
         13, NODE, "Logins keep failing at a.", {"redis_acl_access_denied_auth_total": rising(12)},
         [{"redis_acl_access_denied_auth_total": rising(5)}, REDIS]),
@@ -235,6 +246,18 @@ def test_a_cluster_without_backups_or_with_a_new_one_has_no_old_backup(tmp_path)
              alert_rule_test=[{"alertname": "TorcBackupOld", "eval_time": "27h", "exp_alerts": []}])
 
 
+def test_flash_that_failed_before_the_first_scrape_or_for_good_fires(tmp_path):
+    early = {"torc_flash_failed_reads_total": steady(8), "redis_uptime_in_seconds": rising(60)}
+    series = input_series("early", early) + input_series("given-up", {**early, "torc_flash_failed": steady(1)})
+
+    def firing(time, *jobs):
+        return {"expr": 'count by (job) (ALERTS{alertname="TorcFlashReadsFail"})', "eval_time": time,
+                "exp_samples": [{"labels": f'{{job="{job}"}}', "value": 1} for job in jobs]}
+
+    evaluate(tmp_path, input_series=series,
+             promql_expr_test=[firing("1m", "early", "given-up"), firing("70m", "given-up")])
+
+
 def test_a_real_node_has_the_series_of_the_cases(new_cluster):
     """With the same labels. Only a node with TLS has a certificate: see test_metrics.py."""
     node = new_cluster(2)[0]
@@ -244,6 +267,7 @@ def test_a_real_node_has_the_series_of_the_cases(new_cluster):
             for case in CASES.values() for name in case.bad if name not in ("up", "torc_node_info")}
     made.remove(("torc_cluster_node_trouble", frozenset({"address", "kind"})))  # see test_ring_links.py
     made = {series for series in made if "_flash_" not in series[0]}  # see flash/test_seen.py
+    made.remove(("torc_tls_authority_expiry_timestamp_seconds", frozenset()))
     made.remove(("torc_tls_certificate_expiry_timestamp_seconds", frozenset()))
 
     def has_all():

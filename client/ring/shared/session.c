@@ -104,14 +104,16 @@ void answers_deinit(struct answers *answers)
         torc_reply_free(answers->replies[i]);
     }
     free(answers->replies);
+    free(answers->failures);
     answers->replies = NULL;
+    answers->failures = NULL;
 }
 
 /* Where the nodes that are wanted are, and what they say, in the order of the view. */
 struct asked {
     struct endpoint *endpoints;
     redisReply **replies;
-    int *errors;
+    struct query_failure *failures;
     size_t *nodes; /* of the view */
     size_t count;
 };
@@ -122,9 +124,9 @@ static bool asked_init(struct asked *asked, const struct question *question, boo
     const size_t room = view->node_count + 1;
     *asked = (struct asked){.endpoints = calloc(room, sizeof(*asked->endpoints)),
                             .replies = calloc(room, sizeof(redisReply *)),
-                            .errors = calloc(room, sizeof(*asked->errors)),
+                            .failures = calloc(room, sizeof(*asked->failures)),
                             .nodes = calloc(room, sizeof(*asked->nodes))};
-    if (asked->endpoints == NULL || asked->replies == NULL || asked->errors == NULL ||
+    if (asked->endpoints == NULL || asked->replies == NULL || asked->failures == NULL ||
         asked->nodes == NULL) {
         return false;
     }
@@ -142,7 +144,7 @@ static void asked_deinit(struct asked *asked)
 {
     free(asked->endpoints);
     free(asked->replies);
-    free(asked->errors);
+    free(asked->failures);
     free(asked->nodes);
 }
 
@@ -164,13 +166,17 @@ int session_ask(struct session *session, const struct question *question, struct
     const size_t count = question->view->node_count;
     struct asked asked;
     int result = TORC_ENOMEM;
-    *out = (struct answers){.replies = calloc(count + 1, sizeof(redisReply *)), .count = count};
-    if (asked_init(&asked, question, session->handle->tls != NULL) && out->replies != NULL) {
+    *out = (struct answers){.replies = calloc(count + 1, sizeof(redisReply *)),
+                            .failures = calloc(count + 1, sizeof(*out->failures)),
+                            .count = count};
+    if (asked_init(&asked, question, session->handle->tls != NULL) && out->replies != NULL &&
+        out->failures != NULL) {
         result = query_nodes(session->handle, asked.endpoints, asked.count, question->argv,
-                             question->argc, question->timeout_ms, asked.replies, asked.errors);
+                             question->argc, question->timeout_ms, asked.replies, asked.failures);
     }
     for (size_t i = 0; result == TORC_OK && i < asked.count; i++) {
         out->replies[asked.nodes[i]] = asked.replies[i];
+        out->failures[asked.nodes[i]] = asked.failures[i];
     }
     asked_deinit(&asked);
     result = result == TORC_OK ? report_denial(out) : result;
@@ -178,6 +184,21 @@ int session_ask(struct session *session, const struct question *question, struct
         answers_deinit(out);
     }
     return result;
+}
+
+/* A node that refuses is not dead, and must not be restarted. But the address of a node that is
+ * down may belong to another server by now. */
+static void note_refusal(struct summary *summary, size_t index, const struct answers *answers)
+{
+    struct node_summary *node = &summary->nodes[index];
+    const struct query_failure *failure = &answers->failures[index];
+    const redisReply *reply = answers->replies[index];
+    const bool is_error = reply != NULL && reply->type == REDIS_REPLY_ERROR;
+    if (is_error || failure->error == TORC_ETLS || failure->error == TORC_EREPLY) {
+        (void)snprintf(node->refusal, sizeof(node->refusal), "%.*s", SUMMARY_TEXT_SIZE - 1,
+                       is_error ? reply->str : failure->reason);
+        node->is_heard = summary->view->nodes[index].status != NODE_DOWN;
+    }
 }
 
 int session_ask_info(struct session *session, struct summary *summary)
@@ -197,6 +218,7 @@ int session_ask_info(struct session *session, struct summary *summary)
         if (answers.replies[i] != NULL) {
             summary_read_info(summary, i, reply_bytes(answers.replies[i]));
         }
+        note_refusal(summary, i, &answers);
     }
     summary->asked_ms = clock_now_ms() - begun_ms;
     answers_deinit(&answers);

@@ -6,6 +6,7 @@
 #define TORC_CLIENT_RING_SESSION_H
 
 #include "client/engine/handle.h"
+#include "client/engine/query.h"
 #include "client/ring/shared/cells.h"
 #include "client/ring/shared/measure.h"
 #include "client/ring/shared/options.h"
@@ -70,8 +71,9 @@ struct question {
 };
 /* What each node of the view answers: NULL for one that does not, or was not asked. */
 struct answers {
-    redisReply **replies; /* owned */
-    size_t count;         /* of the view's nodes */
+    redisReply **replies;           /* owned */
+    struct query_failure *failures; /* owned; why a reply is NULL */
+    size_t count;                   /* of the view's nodes */
 };
 /* 0, TORC_ENOMEM, or TORC_EREPLY after printing that the user lacks the permission. After an error,
  * answers_deinit is allowed but not needed. */

@@ -85,10 +85,12 @@ void cluster_probe_gather(const struct cluster_probe *probe, bool uses_figures,
         }
         buf_reset(&figures, SIZE_MAX);
         const enum figures_state state =
-            uses_figures && member->status != NODE_DOWN
-                ? peer_figures_read(probe->figures, view, &member->id, &figures)
-                : FIGURES_AWAITED;
-        if (state == FIGURES_FRESH) {
+            uses_figures ? peer_figures_read(probe->figures, view, &member->id, &figures)
+                         : FIGURES_AWAITED;
+        /* A node that is down has no lease, unless the figures are from before its end. */
+        if (state == FIGURES_FRESH &&
+            (member->status != NODE_DOWN ||
+             info_find_number(buf_bytes(&figures), "lease_ms_left:") == 0)) {
             summary_read_info(summary, i, buf_bytes(&figures));
         }
         summary->nodes[i].is_heard = state != FIGURES_SILENT && is_heard(node, member);

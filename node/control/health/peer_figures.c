@@ -145,7 +145,7 @@ static void ask_all(struct ev_loop *loop, ev_async *watcher, int events)
     struct peer_figures *figures = watcher->data;
     struct node *node = figures->thread->node;
     const struct view *view = node_view(node);
-    struct recipients others = {.node = node, .view = view, .scope = TO_OTHERS_ALIVE};
+    struct recipients others = {.node = node, .view = view, .scope = TO_OTHERS};
     while (recipients_next(&others)) {
         ask(figures, others.peer);
     }

@@ -39,7 +39,7 @@ void peer_figures_forget(struct peer_figures *figures, uint16_t peer);
 uint64_t peer_figures_period_ms(const struct view *view);
 /* Older figures are not fresh. */
 uint64_t peer_figures_age_max_ms(const struct view *view);
-/* Any thread. Makes the control thread ask every node that is not down. */
+/* Any thread. Makes the control thread ask every other node. */
 void peer_figures_refresh(struct peer_figures *figures);
 /* Any thread. If the node's figures are fresh, appends them, in the format of INFO. */
 enum figures_state peer_figures_read(struct peer_figures *figures, const struct view *view,

@@ -22,6 +22,7 @@
 #define MISSING_PERIOD_MS 10000 /* between questions while it has a lease, but misses a member */
 #define ALONE_SAY_MS 5000       /* a node without a lease logs a warning after this time */
 #define SAY_PERIOD_MS 60000     /* between such warnings */
+#define SHARED_MS 10000         /* so long a sign counts that another node has this address */
 
 static uint64_t read_number(struct bytes info, const char *name)
 {
@@ -70,6 +71,40 @@ static bool read_seed_info(const struct member_search *search, const redisReply 
            out->host[0] != '\0';
 }
 
+bool find_members_shares_address(const struct member_search *search)
+{
+    return clock_monotonic_ms() < atomic_load(&search->shared_until_ms);
+}
+
+static void note_shared_address(struct member_search *search, uint64_t seen_ms)
+{
+    atomic_store(&search->shared_until_ms, seen_ms + SHARED_MS);
+    log_rare(&search->thread->node->log, LOG_ERROR,
+             "another running node announces the same address as this one, so only one of them can "
+             "be reached. Give each node the address of its own machine (--announce)");
+}
+
+/* An earlier node at this address does not count, since this process never hears from it. */
+static void look_for_shared_address(struct member_search *search, uint64_t now_ms)
+{
+    struct node *node = search->thread->node;
+    uint64_t heard_ms = 0;
+    pthread_mutex_lock(&node->gossip_lock);
+    const struct gossip_member *self = gossip_find(node->gossip, &node->id);
+    for (size_t i = 0; self != NULL && i < gossip_member_count(node->gossip); i++) {
+        const struct gossip_member *other = gossip_member_at(node->gossip, i);
+        if (other != self && !other->outdated && other->meta.size > 0 &&
+            other->heard_ms > heard_ms &&
+            memcmp(&other->address, &self->address, sizeof(self->address)) == 0) {
+            heard_ms = other->heard_ms;
+        }
+    }
+    pthread_mutex_unlock(&node->gossip_lock);
+    if (heard_ms != 0 && now_ms < heard_ms + SHARED_MS) {
+        note_shared_address(search, heard_ms);
+    }
+}
+
 static void on_seed_answered(void *context, struct seed *seed, const redisReply *reply,
                              const char *why)
 {
@@ -88,6 +123,10 @@ static void on_seed_answered(void *context, struct seed *seed, const redisReply 
     }
     struct gossip_address address;
     uint64_t now_ms = clock_monotonic_ms();
+    const struct node *node = search->thread->node;
+    if (strcmp(seen.host, node->announce) == 0 && seen.bus_port == node->config.announce_bus_port) {
+        note_shared_address(search, now_ms);
+    }
     if (resolver_find(search->thread->resolver, seen.host, seen.bus_port, now_ms, &address) !=
         TORC_OK) {
         /* Until the announced name is resolved, use the seed's own address. */
@@ -193,6 +232,7 @@ void find_members_tick(struct member_search *search, uint64_t now_ms)
     if (now_ms >= search->look_at_ms) {
         search->look_at_ms = now_ms + LOOK_PERIOD_MS;
         look(search, now_ms);
+        look_for_shared_address(search, now_ms);
     }
     if (search->period_ms != 0) {
         seed_calls_tick(&search->seeds, search->period_ms, now_ms);

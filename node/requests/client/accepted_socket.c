@@ -28,6 +28,9 @@ static void reject(struct worker *worker, const struct arrival *arrival)
 
 static void admit(struct worker *worker, const struct arrival *arrival)
 {
+    if (arrival->peer != NULL || arrival->kind == LISTEN_BUS) {
+        worker->node->credentials->bus_connections++;
+    }
     if (arrival->peer != NULL) {
         trunks_accept(&worker->links->trunks, arrival->peer, &arrival->hello, arrival->fd,
                       tunnel_codec(arrival->tunnel));

@@ -10,6 +10,7 @@ import pytest
 
 import ring_tool
 from filling import fill
+from http_port import scrape
 from torc_cluster import (BUILD, Cluster, Node, encode, free_port_base, parse_info, run_node, slot_of,
                           wait_until)
 
@@ -117,12 +118,15 @@ def test_a_node_with_a_corrupt_file_is_refilled_once_and_then_stays_out():
         fail(cluster, bad, cluster[0])
         wait_refilled(cluster, bad, 2)
         assert (bad.ask("CLUSTER", "MYID"), bad.flash("failed")) == (identity, 0)
+        assert scrape(bad).value("torc_flash_failed_reads_total") >= 8 and "flash-reads-fail" in kinds(cluster)
         assert count_lost(bad) < 8
         fail(cluster, bad, cluster[0])
         wait_until(lambda: bad.log().count("this node starts") == 3)
         assert count_lost(cluster[0]) < 16
         assert "stays out" in bad.log() and "down" in kinds(cluster)
         assert bad.alive() and not list(bad.flash_dir.iterdir())
+        metrics = wait_until(lambda: scrape(bad))
+        assert metrics.value("torc_flash_failed_reads_total") >= 16 and metrics.value("torc_flash_failed") == 1
 
 
 @pytest.mark.failover
@@ -134,6 +138,7 @@ def test_of_two_nodes_one_goes_on_without_its_bad_disk():
             fail(cluster, cluster[0], cluster[1])
             wait_refilled(cluster, cluster[0], starts)
         assert cluster[0].flash("enabled") == 0
+        assert {kind for kind in kinds(cluster) if "flash" in kind} == {"flash-given-up"}
         assert count_lost(cluster[0]) < 16
 
 

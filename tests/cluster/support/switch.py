@@ -6,6 +6,7 @@ answered with an empty line once it holds. A line is {"rules": [[from, to, rule]
 IP packets from one place to another; pairs not named are without fault. A rule is an object of
 
     cut        true: nothing passes
+    closed     [IP protocol, port]: a firewall drops the packets to that port
     loss       part of the packets that vanish, 0 to 1
     double     part that arrive twice
     delay_ms   how long a packet takes
@@ -58,6 +59,8 @@ class Switch:
             self.write(target, packet)
             return
         if rule.get("cut") or self.rng.random() < rule.get("loss", 0):
+            return
+        if rule.get("closed") == [packet[9], int.from_bytes(packet[22:24], "big")]:
             return
         if "forget_s" in rule and self.is_forgotten(packet, rule["forget_s"]):
             return

@@ -247,6 +247,44 @@ START_TEST(the_advised_tenant_has_each_prefix_once_and_replaces_no_tenant)
 }
 END_TEST
 
+static const struct {
+    const char *own, *other; /* INFO of the first two nodes */
+    const char *kind;        /* of the first finding; NULL = there is none */
+} silences[] = {
+    {"datagrams_silent_ms:6000", "uptime_in_seconds:60", "deaf"},
+    {"datagrams_silent_ms:900", "uptime_in_seconds:60", NULL},
+    {"datagrams_silent_ms:6000\r\nuptime_in_seconds:60", "uptime_in_seconds:0", NULL},
+    {"datagrams_silent_ms:6000\r\nannounce_is_shared:1", "uptime_in_seconds:60", "shared-address"},
+};
+
+START_TEST(silence_is_blamed_on_udp_only_if_another_node_should_be_heard)
+{
+    begin(3, 3);
+    answer(&summary, 0, silences[_i].own);
+    answer(&summary, 1, silences[_i].other);
+    shown_expect_fits(render());
+    ck_assert_uint_eq(summary.findings.count, silences[_i].kind != NULL);
+    if (silences[_i].kind != NULL) {
+        ck_assert_str_eq(summary.findings.items[0].kind, silences[_i].kind);
+    }
+    end();
+}
+END_TEST
+
+START_TEST(a_node_that_answers_only_as_a_seed_is_not_called_dead)
+{
+    char info[200];
+    begin(3, 0);
+    (void)snprintf(info, sizeof(info), "used_memory:1\r\nlease_ms_left:900\r\nnode_id:%s\r\n",
+                   naming_id(&view->nodes[0].id).text);
+    summary_read_seed(&summary, "10.0.0.9:7001", bytes_of(info));
+    shown_expect(render(), "answers at 10.0.0.9:7001");
+    ck_assert_str_eq(summary.findings.items[0].kind, "wrong-address");
+    ck_assert(summary.has_majority);
+    end();
+}
+END_TEST
+
 int main(void)
 {
     TCase *tests = tcase_create("ring_findings");
@@ -262,6 +300,9 @@ int main(void)
     tcase_add_loop_test(tests, kept_keys_are_named_before_they_fill_a_tenant_or_a_node, 0,
                         sizeof(fillings) / sizeof(fillings[0]));
     tcase_add_test(tests, the_advised_tenant_has_each_prefix_once_and_replaces_no_tenant);
+    tcase_add_loop_test(tests, silence_is_blamed_on_udp_only_if_another_node_should_be_heard, 0,
+                        sizeof(silences) / sizeof(silences[0]));
+    tcase_add_test(tests, a_node_that_answers_only_as_a_seed_is_not_called_dead);
     Suite *suite = suite_create("client/ring_findings");
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
