@@ -248,7 +248,8 @@ def test_a_cluster_without_backups_or_with_a_new_one_has_no_old_backup(tmp_path)
 
 def test_flash_that_failed_before_the_first_scrape_or_for_good_fires(tmp_path):
     early = {"torc_flash_failed_reads_total": steady(8), "redis_uptime_in_seconds": rising(60)}
-    series = input_series("early", early) + input_series("given-up", {**early, "torc_flash_failed": steady(1)})
+    series = input_series("early", early)
+    series += input_series("given-up", {**early, "torc_flash_failed": steady(1)})
 
     def firing(time, *jobs):
         return {"expr": 'count by (job) (ALERTS{alertname="TorcFlashReadsFail"})', "eval_time": time,

@@ -76,9 +76,9 @@ def test_a_terminal_gets_no_export(cluster):
 
 
 def back_up(folder, count, server, *options):
-    return subprocess.run([ROOT / "deploy/torc-backup", folder, str(count), "-s", server, *options], check=False,
+    return subprocess.run([ROOT / "deploy/torc-backup", folder, str(count), "-s", server, *options],
                           env=dict(os.environ, PATH=f"{RING.parent}:{os.environ['PATH']}"),
-                          timeout=60 * PATIENCE).returncode
+                          check=False, timeout=60 * PATIENCE).returncode
 
 
 def test_the_script_keeps_the_last_files_and_deletes_none_after_a_failure(new_cluster, tmp_path):

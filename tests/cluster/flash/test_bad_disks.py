@@ -118,7 +118,8 @@ def test_a_node_with_a_corrupt_file_is_refilled_once_and_then_stays_out():
         fail(cluster, bad, cluster[0])
         wait_refilled(cluster, bad, 2)
         assert (bad.ask("CLUSTER", "MYID"), bad.flash("failed")) == (identity, 0)
-        assert scrape(bad).value("torc_flash_failed_reads_total") >= 8 and "flash-reads-fail" in kinds(cluster)
+        assert scrape(bad).value("torc_flash_failed_reads_total") >= 8
+        assert "flash-reads-fail" in kinds(cluster)
         assert count_lost(bad) < 8
         fail(cluster, bad, cluster[0])
         wait_until(lambda: bad.log().count("this node starts") == 3)
@@ -126,7 +127,8 @@ def test_a_node_with_a_corrupt_file_is_refilled_once_and_then_stays_out():
         assert "stays out" in bad.log() and "down" in kinds(cluster)
         assert bad.alive() and not list(bad.flash_dir.iterdir())
         metrics = wait_until(lambda: scrape(bad))
-        assert metrics.value("torc_flash_failed_reads_total") >= 16 and metrics.value("torc_flash_failed") == 1
+        assert metrics.value("torc_flash_failed_reads_total") >= 16
+        assert metrics.value("torc_flash_failed") == 1
 
 
 @pytest.mark.failover

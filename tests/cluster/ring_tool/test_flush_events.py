@@ -18,7 +18,8 @@ def own_fixture():
 
 
 def flushes(cluster):
-    return [event for event in json.loads(well(cluster, "events", "--json"))["events"] if event["event"] == "flush"]
+    events = json.loads(well(cluster, "events", "--json"))["events"]
+    return [event for event in events if event["event"] == "flush"]
 
 
 @pytest.fixture(name="news")
@@ -56,6 +57,11 @@ def test_a_flush_in_a_transaction_or_script_names_its_client(own, news, commands
     key = key_for(lambda slot: primaries[slot] is wanted)
     send_as_ann(own[0], *(command.replace("KEY", key) for command in commands))
     assert news() == [f"{who} at 127.0.0.1 (deploy) has emptied {what} in a transaction or a script"]
+
+
+def test_a_swap_in_a_transaction_is_an_event(own, news):
+    send_as_ann(own[0], "MULTI", "SET key 1", "SWAPDB 0 1", "EXEC")
+    assert news() == ["user 'ann' at 127.0.0.1 (deploy) asks to swap the databases 0 and 1: SWAPDB"]
 
 
 def test_a_flush_that_does_not_run_is_no_event(own, news):

@@ -38,7 +38,8 @@ def status(node):
 
 def dashboard(node):
     opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-    with node.namespace, opener.open(f"http://{node.host}:{node.http_port}/dashboard/figures", timeout=30) as page:
+    url = f"http://{node.host}:{node.http_port}/dashboard/figures"
+    with node.namespace, opener.open(url, timeout=30) as page:
         return of_dashboard(page.read())
 
 
@@ -89,7 +90,8 @@ def test_another_secret_is_not_taken_for_a_firewall(cluster, tmp_path):
 
 
 @pytest.mark.parametrize("announced, at_founder", [
-    (Network.address(0), "shared-address"), (Network.address(1), "wrong-address"), ("127.0.0.1", "wrong-address")])
+    (Network.address(0), "shared-address"), (Network.address(1), "wrong-address"),
+    ("127.0.0.1", "wrong-address")])
 def test_nodes_with_one_announce_are_named(cluster, announced, at_founder):
     founder = cluster.add("--announce", announced)
     cluster.base -= 1  # the same ports, as with a copied file
