@@ -61,7 +61,8 @@ def name_of(program: str) -> str:
 
 def machine() -> str:
     system = os.uname()
-    return f"{system.sysname} {system.release} {system.machine}, {os.cpu_count()} cores"
+    node = os.path.relpath(torc_cluster.NODE, ROOT)
+    return f"{system.sysname} {system.release} {system.machine}, {os.cpu_count()} cores; {node}"
 
 
 def pinned(cores: str) -> list[str]:

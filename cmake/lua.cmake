@@ -16,6 +16,7 @@ if(TORC_LUA_SOURCE)
   target_include_directories(Lua SYSTEM PUBLIC ${folder})
   target_compile_definitions(Lua PRIVATE LUA_USE_POSIX)
   target_compile_options(Lua PRIVATE -w)
+  set_target_properties(Lua PROPERTIES INTERPROCEDURAL_OPTIMIZATION OFF) # LTO would bypass the exchange
 else()
   pkg_search_module(LUA lua5.1=5.1.5 lua51=5.1.5 lua-5.1=5.1.5)
   if(LUA_FOUND)

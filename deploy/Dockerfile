@@ -12,9 +12,11 @@ RUN apt-get update && apt-get build-dep -y --no-install-recommends ./deploy
 COPY . ./
 ARG CFLAGS="-O2 -g"
 ARG VERSION=""
-RUN cmake -G Ninja -B build -DCMAKE_BUILD_TYPE=None -DTORC_HARDEN=ON -DBUILD_TESTING=OFF \
+RUN set -- -DCMAKE_BUILD_TYPE=None -DTORC_HARDEN=ON \
+    && cmake -G Ninja -B build -DBUILD_TESTING=OFF "$@" \
     && ninja -C build \
-    && tools/make_packages.sh build /packages "$VERSION"
+    && tools/optimize_node.sh build build-optimized "$@" \
+    && TORC_NODE_PROGRAM=/src/build-optimized/node/torc-node tools/make_packages.sh build /packages "$VERSION"
 
 # Only the .deb files: --target packages --output FOLDER
 FROM scratch AS packages

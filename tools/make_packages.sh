@@ -2,6 +2,7 @@
 # Makes Debian packages of the programs in a build folder, by the rules in deploy/debian. It compiles nothing.
 #
 # usage: make_packages.sh BUILD OUTPUT [VERSION]
+# TORC_NODE_PROGRAM in the environment names a torc-node that replaces the one of BUILD.
 #
 # The packages depend on the libraries of this system's release, so their version ends with its name.
 set -euo pipefail

@@ -2,6 +2,7 @@
 # Makes a tarball of the programs in a build folder. It compiles nothing, and runs on Debian or Ubuntu.
 #
 # usage: make_tarball.sh BUILD OUTPUT
+# TORC_NODE_PROGRAM in the environment names a torc-node that replaces the one of BUILD.
 #
 # The tarball needs only this system's glibc, or a newer one. All other libraries are in its lib/torc/, where no other
 # program finds them. They stay shared and unchanged, so that a user can replace one: for a security fix, for
@@ -42,6 +43,7 @@ add_license() {
 
 add_programs() {
     cmake --install "$build" --prefix "$tree" >/dev/null
+    [ -z "${TORC_NODE_PROGRAM:-}" ] || install "$TORC_NODE_PROGRAM" "$tree/bin/torc-node"
     strip --strip-debug "$tree"/bin/* "$tree/lib/libtorc.so.$version" # a crash report still names the functions
     python3 "$root/tools/make_completions.py" "$tree"
     # These need the development packages of this very system.

@@ -15,8 +15,13 @@ jobs:
   gate:
     uses: ./.github/workflows/ci.yml
 
-  arm64:
-    runs-on: ubuntu-24.04-arm
+  # The quick tier with the tarball's node. Ubuntu 22.04, which builds it, has client libraries too old for the tests.
+  quick:
+    needs: packages
+    strategy:
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.runner }}
     timeout-minutes: 60
     container:
       image: debian:12
@@ -30,7 +35,12 @@ jobs:
         with:
           fetch-depth: 0
           persist-credentials: false
-      - run: ./dev test
+      - uses: actions/download-artifact@v8
+        with:
+          name: packages-tarball-${{ matrix.runner }}
+          path: build-tarball/
+      - run: tar -xf build-tarball/*.tar.gz -C build-tarball --strip-components=1
+      - run: TORC_NODE_PROGRAM=$PWD/build-tarball/bin/torc-node ./dev test
 
   packages:
     strategy:
@@ -43,8 +53,10 @@ jobs:
           - {name: debian12, image: "debian:12", files: "*.deb"}
           - {name: debian13, image: "debian:13", files: "*.deb"}
     runs-on: ${{ matrix.runner }}
-    timeout-minutes: 60
-    container: ${{ matrix.system.image }}
+    timeout-minutes: 90
+    container:
+      image: ${{ matrix.system.image }}
+      options: --privileged --init --shm-size 2g --sysctl net.ipv6.conf.all.disable_ipv6=0 # as for the gate
     steps:
       # Without git, the checkout would be an archive. Its folder belongs to another user than root.
       - run: |
@@ -54,6 +66,8 @@ jobs:
         with:
           persist-credentials: false
       - run: ./dev package
+        env:
+          DEB_BUILD_OPTIONS: ${{ matrix.system.name == 'tarball' && 'nocheck' || '' }}
       - uses: actions/upload-artifact@v7
         with:
           name: packages-${{ matrix.system.name }}-${{ matrix.runner }}
@@ -107,7 +121,7 @@ jobs:
           if-no-files-found: error
 
   publish:
-    needs: [gate, arm64, installed, image]
+    needs: [gate, quick, installed, image]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     permissions:

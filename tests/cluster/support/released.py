@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 
-from torc_cluster import BUILD, PATIENCE, ROOT
+from torc_cluster import BUILD, NODE, PATIENCE, ROOT
 
 COMMITS = [line for line in (ROOT / "tools" / "released_commits.txt").read_text().split("\n")
            if line and not line.startswith("#")]
@@ -53,6 +53,7 @@ class Programs:
 
 
 NEW = Programs("new", BUILD, level=6)
+NEW.node = NODE
 
 
 def released(commit):

@@ -28,7 +28,7 @@ from seeds import generator
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 BUILD = pathlib.Path(os.environ.get("TORC_BUILD", ROOT / "build"))
 USUAL_OVERHEAD = 26 << 20  # of a small node
-NODE = BUILD / "node" / "torc-node"
+NODE = pathlib.Path(os.environ.get("TORC_NODE_PROGRAM", BUILD / "node" / "torc-node"))
 BENCH = BUILD / "bench" / "torc-bench"
 SLOT_COUNT = 16384
 # A sanitized or an overloaded build may be slow; every limit is multiplied by this.
