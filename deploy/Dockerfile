@@ -24,11 +24,12 @@ COPY --from=build /packages /
 
 FROM debian:${DEBIAN}-slim
 # The user has a fixed number, so that volumes fit every later image. curl is for torc-kubernetes.
+# torc-ring needs the public CAs to import from a hosted Redis.
 RUN --mount=from=build,source=/packages,target=/mnt \
     groupadd --gid 10001 torc \
     && useradd --uid 10001 --gid torc --home-dir /var/lib/torc --shell /usr/sbin/nologin torc \
     && apt-get update \
-    && apt-get install -y --no-install-recommends systemd-standalone-sysusers curl \
+    && apt-get install -y --no-install-recommends systemd-standalone-sysusers curl ca-certificates \
         /mnt/torc-node_*.deb /mnt/torc-tools_*.deb \
     && apt-get clean \
     && rm -rf /var/lib/apt/lists/* \

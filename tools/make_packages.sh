@@ -31,7 +31,7 @@ version+=+$(. /etc/os-release && echo "$ID${VERSION_ID:-}")
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 mkdir "$work/torc"
-cp -R "$root"/{docs,deploy/debian,deploy/torc.conf,deploy/torc-backup,tools/make_completions.py} "$work/torc"
+cp -R "$root"/{docs,deploy/{debian,monitoring,torc.conf,torc-backup},tools/make_completions.py} "$work/torc"
 cp "$root/LICENSE" "$work/torc/debian/copyright"
 {
     cat "$root/LICENSE"

@@ -85,10 +85,15 @@ add_hiredis() {
 
 # systemd finds these if the tarball is unpacked into /usr/local.
 add_service() {
-    install -D -m 644 -t "$tree/lib/systemd/system" "$root/deploy/debian/torc-node.service"
-    sed -i 's|=/usr/bin/|=/usr/local/bin/|' "$tree/lib/systemd/system/torc-node.service"
+    local units=$tree/lib/systemd/system
+    install -D -m 644 -t "$units" "$root/deploy/debian/torc-node.service"
+    install -m 644 "$root/deploy/debian/torc-node.torc-backup.service" "$units/torc-backup.service"
+    install -m 644 "$root/deploy/debian/torc-node.torc-backup.timer" "$units/torc-backup.timer"
+    sed -i 's|=/usr/|=/usr/local/|; s|/usr/share/doc/torc-node/docs/|/usr/local/share/doc/torc/|' "$units"/*
+    install -t "$tree/lib/torc" "$root/deploy/torc-backup"
     install -D -m 644 "$root/deploy/debian/torc-node.sysusers" "$tree/lib/sysusers.d/torc.conf"
     install -D -m 644 -t "$tree/share/torc" "$root/deploy/torc.conf"
+    install -D -m 644 -t "$tree/share/torc/monitoring" "$root"/deploy/monitoring/*
 }
 
 add_documents() {

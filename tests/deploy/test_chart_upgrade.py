@@ -150,6 +150,8 @@ def test_flash_gets_a_volume_that_holds_its_file(upgrade, class_name, kind):
         "--flash-dir=/var/cache/torc", f"--flash-size={9 << 30}", "--flash-write-rate=12mb"]
     assert {"name": "flash", "mountPath": "/var/cache/torc"} in node["volumeMounts"]
     assert "10Gi" in str(pod["volumes"][0][kind])
+    storage = {"ephemeral-storage": "10Gi"} if kind == "emptyDir" else {}
+    assert node["resources"]["requests"] == {"cpu": "500m", "memory": "1Gi"} | storage
 
 
 def test_a_kept_flash_volume_is_a_claim_of_the_stateful_set(upgrade):

@@ -62,6 +62,11 @@ def test_each_package_has_its_licence_manuals_and_dependencies(packages, root):
     assert "/etc/torc/torc.conf" in run("dpkg-deb", "--info", packages["torc-node"], "conffiles")
 
 
+def test_the_package_has_the_files_for_prometheus_and_grafana(root):
+    assert {path.name for path in root.glob("usr/share/torc/monitoring/*")} == {
+        "alerts.yml", "grafana.json", "prometheus.yml"}
+
+
 @pytest.mark.parametrize("pattern",
                          ["bin/torc-node", "bin/torc-ring", "bin/torc-bench", "lib/*/libtorc.so.0"])
 def test_the_programs_are_hardened(root, pattern):

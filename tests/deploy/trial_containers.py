@@ -109,6 +109,7 @@ def test_the_image_alone_is_healthy_and_refuses_strangers(engine):
     node = engine.start("torc", json.loads(IMAGE["ENTRYPOINT"]), [f"state:{IMAGE['VOLUME']}"])
     wait_until(lambda: node.succeeds(HEALTH_CHECK))
     assert "DENIED" in str(engine.ask("torc", "GET", "key", login=None))
+    assert node.succeeds(["grep", "-q", "BEGIN CERTIFICATE", "/etc/ssl/certs/ca-certificates.crt"])
     node.stop()
 
 

@@ -8,7 +8,7 @@ import pytest
 
 from debian_folders import ENVIRONMENT, NATIVE, RELEASES, TRIALS, copy_of_bare, run_in, sandbox
 from deployment import run
-from torc_cluster import BUILD, ROOT
+from torc_cluster import BUILD, NODE, ROOT
 
 GLIBC = re.compile(r"lib(c|m)\.so\.6|.*ld-linux.*")
 # The nodes end with their namespace.
@@ -67,6 +67,14 @@ def test_it_takes_only_glibc_from_the_system_and_has_a_license_for_the_rest(root
     assert {path.name for path in root.glob("usr/local/share/man/*/*")} == set(os.listdir(ROOT / "docs/man"))
 
 
+def test_it_has_the_node_that_was_tested_and_the_alert_rules(root):
+    def build_id(program):
+        return re.search(r"Build ID: (\w+)", run("readelf", "--notes", program))[1]
+
+    assert build_id(root / "usr/local/bin/torc-node") == build_id(NODE)
+    assert "alert: Torc" in (root / "usr/local/share/torc/monitoring/alerts.yml").read_text()
+
+
 def test_nodes_with_a_secret_find_each_other_by_name(root):
     shell(root, """
         od -An -N32 -tx1 /dev/urandom | tr -d ' \n' >/tmp/secret; chmod 600 /tmp/secret
@@ -118,13 +126,15 @@ def test_libtorc_imposes_no_library_on_a_program(root):
     assert re.findall(r"/lib/torc/(lib[a-z]+)", found) == ["libhiredis"], "the system has the others"
 
 
-def test_systemd_finds_the_service_and_its_user(root):
+def test_systemd_finds_the_service_its_user_and_the_backup_timer(root):
     run_in(root, "apt-get update && apt-get install -y --no-install-recommends systemd")
     # systemd does not run here; trial_packages.py runs the same unit.
     shell(root, "\n".join(commands_of_the_manual()[1:]).replace(" --now", ""))
     shell(root, """
-        systemd-analyze verify --man=no torc-node.service
+        systemd-analyze verify --man=no torc-node.service torc-backup.service torc-backup.timer
         install -d -o torc /var/lib/torc
         command=$(sed -n 's/^ExecStart=//p' /etc/systemd/system/multi-user.target.wants/torc-node.service)
         setpriv --reuid torc --regid torc --clear-groups $command >/tmp/log 2>&1 &
-        await torc-ring -s localhost:7001 slots key""")
+        await torc-ring -s localhost:7001 slots key
+        await /usr/local/lib/torc/torc-backup /tmp 1 -s localhost:7001
+        test -s /tmp/torc-*.rdb""")

@@ -18,7 +18,7 @@ flash:
   # Of each pod's volume, such as 100Gi. The node's file takes 90 % of it.
   size: ""
   # A storage class of fast local disks. Without one the volume is an emptyDir, on the machine's own disk,
-  # or with `keep` of the default class.
+  # which the pod requests as ephemeral storage; or with `keep` of the default class.
   className: ""
   # Keep the volume when its pod is replaced, so that an update copies only what has changed. A local disk
   # then ties the pod to its machine. An upgrade cannot change this, nor a kept volume's size and class.

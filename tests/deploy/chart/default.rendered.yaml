@@ -1,4 +1,4 @@
-# Made by tools/render_chart.sh from sources with the digest dde2f9cb7f5312b7127b9813d2782790. Do not edit.
+# Made by tools/render_chart.sh from sources with the digest 79289da9c7f901049a822a33b793bc7d. Do not edit.
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

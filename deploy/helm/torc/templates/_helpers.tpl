@@ -67,6 +67,16 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- mulf (trimSuffix $unit $text) (get $factors $unit | default 1) }}
 {{- end }}
 
+{{/* The scheduler ignores the size of an emptyDir. Without a request, it could choose a machine that has no room for the flash file. */}}
+{{- define "torc.resources" -}}
+{{- $flash := .Values.flash | default dict }}
+{{- $resources := deepCopy (.Values.resources | default dict) }}
+{{- if and $flash.size (not $flash.className) (not $flash.keep) }}
+{{- $resources = merge $resources (dict "requests" (dict "ephemeral-storage" (toString $flash.size))) }}
+{{- end }}
+{{- toJson $resources }}
+{{- end }}
+
 {{/* Without a CPU limit a node sees all cores of its machine, although it can count only on its request. */}}
 {{- define "torc.threads" -}}
 {{- $request := ((.Values.resources).requests).cpu }}

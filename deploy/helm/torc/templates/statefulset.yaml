@@ -177,7 +177,7 @@ spec:
                   - {{ $name }}
                   - {{ .Values.shutdown.waitSeconds | int | quote }}
                   - {{ $removeSeconds | quote }}
-          resources: {{ toJson .Values.resources }}
+          resources: {{ include "torc.resources" . }}
           volumeMounts:
             - {name: state, mountPath: /var/lib/torc}
             - {name: secrets, mountPath: /etc/torc/secrets, readOnly: true}
