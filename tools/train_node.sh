@@ -62,11 +62,11 @@ load() {
 
 first_port=$(free_port)
 # With a long lease and no watchdog, a busy machine causes no failover.
-start_three "$first_port" --memory 96mb --lease-ms 20000 --stuck-after-ms -1 --proxy-timeout-ms 60000
-load --mode direct --clients 6 --pipeline 24 --requests 200000 --ratio 1:3
-load --mode direct --clients 20 --pipeline 3 --requests 60000 "${ONE_SLOT[@]}"
-load --clients 6 --pipeline 24 --requests 150000 "${ONE_SLOT[@]}"
-load --clients 40 --requests 100000 "${ONE_SLOT[@]}" "${SEVERAL_SLOTS[@]}"
+start_three "$first_port" --memory 64mb --lease-ms 20000 --stuck-after-ms -1 --proxy-timeout-ms 60000
+load --mode direct --clients 6 --pipeline 24 --requests 120000 --ratio 1:3
+load --mode direct --clients 20 --pipeline 3 --requests 30000 "${ONE_SLOT[@]}"
+load --clients 6 --pipeline 24 --requests 80000 "${ONE_SLOT[@]}"
+load --clients 40 --requests 40000 "${ONE_SLOT[@]}" "${SEVERAL_SLOTS[@]}"
 ring check >"$work/check.log"
 
 # A node writes its profile when it exits.
