@@ -141,13 +141,13 @@ def test_a_backup_that_could_not_work_is_refused(upgrade, values, missing):
 
 @pytest.mark.parametrize("class_name, kind", [("", "emptyDir"), ("nvme", "ephemeral")])
 def test_flash_gets_a_volume_that_holds_its_file(upgrade, class_name, kind):
-    done = upgrade("up up up", f"--set=flash.size=10Gi,flash.writeRate=12mb,flash.className={class_name}")
+    done = upgrade("up up up", f"--set=flash.size=10Gi,flash.writeRate=12Mi,flash.className={class_name}")
     assert done.returncode == 0, done.stderr
     (pod,) = [each["spec"]["template"]["spec"] for each in yaml.safe_load_all(done.stdout)
               if each["kind"] == "StatefulSet"]
     (node,) = pod["containers"]
     assert [word for word in node["args"] if "flash" in word] == [
-        "--flash-dir=/var/cache/torc", f"--flash-size={9 << 30}", "--flash-write-rate=12mb"]
+        "--flash-dir=/var/cache/torc", f"--flash-size={9 << 30}", "--flash-write-rate=12Mi"]
     assert {"name": "flash", "mountPath": "/var/cache/torc"} in node["volumeMounts"]
     assert "10Gi" in str(pod["volumes"][0][kind])
     storage = {"ephemeral-storage": "10Gi"} if kind == "emptyDir" else {}

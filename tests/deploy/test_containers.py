@@ -170,7 +170,7 @@ def test_a_node_sets_the_tenants_of_the_values(new_cluster, tmp_path):
 
 @pytest.mark.parametrize("values", [
     {"tenants": {"a": {"limit": "1gb"}}}, {"tenants": {"a": {"db": 0, "evict": "never"}}},
-    {"tenants": {"a": {"prefixes": ["a b"]}}}, {"tenants": {"a": {"db": 0, "limit": "1Gi"}}},
+    {"tenants": {"a": {"prefixes": ["a b"]}}}, {"tenants": {"a": {"db": 0, "limit": "1 gb"}}},
     {"replicas": -1}, {"replicaCount": 3}, {"options": {"port": 6379}}, {"options": {"--copies": 3}},
     {"tls": {"clients": "yes"}}, {"persist": True}, {"options": {"persist": "always"}},
     {"options": {"memcached-port": 11211}}, {"memcachedUser": "$(POD_NAME)"}, {"backup": {"keep": 0}},

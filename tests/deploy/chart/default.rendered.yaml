@@ -1,4 +1,4 @@
-# Made by tools/render_chart.sh from sources with the digest 79289da9c7f901049a822a33b793bc7d. Do not edit.
+# Made by tools/render_chart.sh from sources with the digest 085574ae8ddb0d47a8e62f0bf65aac72. Do not edit.
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

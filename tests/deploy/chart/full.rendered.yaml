@@ -1,4 +1,4 @@
-# Made by tools/render_chart.sh from sources with the digest f4f0b330efce3442798e51540121cf46. Do not edit.
+# Made by tools/render_chart.sh from sources with the digest 45c90be44ef405d4edb9a8eafe0c855c. Do not edit.
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
