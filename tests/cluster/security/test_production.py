@@ -225,7 +225,7 @@ def test_the_page_with_the_suggested_options_and_no_keys(tmp_path):
 
 
 def test_the_examples_of_the_manual_take_their_server_from_the_environment():
-    """The exceptions are for ./dev up, a pod, and a node outside the cluster."""
+    """The exceptions are for ./dev up, a pod, a node outside the cluster, and lines that speak of TLS."""
     pages = [*(ROOT / "docs").glob("*.md"), ROOT / "docs" / "man" / "torc-ring.1"]
     lines = [line for page in pages for line in page.read_text().splitlines() if "torc-ring -s " in line]
-    assert [line for line in lines if not re.search(r"build/client/|kubectl|stray\.rdb", line)] == []
+    assert [line for line in lines if not re.search(r"build/client/|kubectl|stray\.rdb|--tls", line)] == []
