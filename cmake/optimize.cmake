@@ -14,13 +14,14 @@ endif()
 set(TORC_CAN_TRAIN ${can_train} CACHE INTERNAL "For tools/optimize_node.sh")
 
 if(TORC_OPTIMIZE STREQUAL training)
-  add_compile_options(-fprofile-generate -fprofile-update=prefer-atomic -g0)
+  # Atomic counters would make the node several times slower, and so change what it does.
+  add_compile_options(-fprofile-generate -fprofile-update=single -g0)
   add_link_options(-fprofile-generate)
 elseif(TORC_OPTIMIZE STREQUAL final)
   set(CMAKE_INTERPROCEDURAL_OPTIMIZATION ON)
   if(can_train)
     # Partial training: what the load did not reach is optimized as usual, not for size. Correction: fibers, and
-    # threads that run until the exit, leave counts that do not add up.
+    # threads that share a counter, leave counts that do not add up.
     add_compile_options(-fprofile-use -fprofile-partial-training -fprofile-correction -Wno-missing-profile)
   endif()
 else()
