@@ -1,22 +1,45 @@
 /* CLUSTER SLOT-STATS: size and use of the slots that this node leads, in Valkey's format. The reply
- * has Valkey's count of keys, and two metrics of Torc's own. The command waits for no slot, since
+ * has Valkey's count of keys, and some metrics of Torc's own. The command waits for no slot, since
  * operators need it most beside a long script. A slot that is busy has only the metric `busy`. */
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
 #include "node/control/commands/cluster_commands.h"
 #include "node/core/node.h"
 #include "node/core/worker.h"
+#include "node/flash/flash.h"
+#include "node/resp/number.h"
 #include "node/store/keys/databases.h"
 
 #include <stdlib.h>
 
-#define SLOT_REPLY_SIZE 96 /* of a slot with usual figures */
+#define METRIC_REPLY_SIZE 32 /* of a usual figure, with its part of the slot's header */
+
+enum metric { METRIC_KEYS, METRIC_MEMORY, METRIC_COMMANDS, METRIC_FLASH, METRIC_COUNT };
+
+static const char *const metric_names[METRIC_COUNT] = {[METRIC_KEYS] = "key-count",
+                                                       [METRIC_MEMORY] = "memory-bytes",
+                                                       [METRIC_COMMANDS] = "commands",
+                                                       [METRIC_FLASH] = "flash-bytes"};
+
+struct query {
+    uint16_t first, last;
+    bool is_ordered, ascends;
+    enum metric metric; /* if is_ordered */
+    size_t limit;
+};
 
 struct slot_stats {
     uint16_t index;
     bool led, is_busy;
-    uint64_t keys, memory_bytes, commands;
+    uint64_t metrics[METRIC_COUNT];
+    uint64_t rank; /* in an ordered reply, the lowest comes first */
 };
+
+/* Only a node with flash has the last metric. */
+static size_t count_metrics(const struct call *call)
+{
+    return call->worker->node->flash != NULL ? METRIC_COUNT : METRIC_FLASH;
+}
 
 static struct slot_stats read_stats(const struct call *call, uint16_t index)
 {
@@ -28,10 +51,12 @@ static struct slot_stats read_stats(const struct call *call, uint16_t index)
                                           view_is_primary(view, index, &worker->node->id),
                                    .is_busy = true};
     }
-    const struct slot_stats stats = {.led = slot->copy.role == COPY_PRIMARY,
-                                     .keys = databases_count(slot_keys(slot)),
-                                     .memory_bytes = databases_memory(slot_keys(slot)),
-                                     .commands = slot->commands};
+    const struct slot_stats stats = {
+        .led = slot->copy.role == COPY_PRIMARY,
+        .metrics = {[METRIC_KEYS] = databases_count(slot_keys(slot)),
+                    [METRIC_MEMORY] = databases_memory(slot_keys(slot)),
+                    [METRIC_COMMANDS] = slot->commands,
+                    [METRIC_FLASH] = flash_absent_in(worker->node, index)}};
     slot_unlock(slot);
     return stats;
 }
@@ -42,8 +67,9 @@ static void reply_metric(struct reply_writer *writer, struct bytes name, uint64_
     reply_integer(writer, (int64_t)value);
 }
 
-static void reply_slot(struct reply_writer *writer, const struct slot_stats *stats)
+static void reply_slot(struct call *call, const struct slot_stats *stats)
 {
+    struct reply_writer *writer = call->reply;
     reply_array(writer, 2);
     reply_integer(writer, stats->index);
     if (stats->is_busy) {
@@ -51,47 +77,134 @@ static void reply_slot(struct reply_writer *writer, const struct slot_stats *sta
         reply_metric(writer, BYTES_LITERAL("busy"), 1);
         return;
     }
-    reply_map(writer, 3);
-    reply_metric(writer, BYTES_LITERAL("key-count"), stats->keys);
-    reply_metric(writer, BYTES_LITERAL("memory-bytes"), stats->memory_bytes);
-    reply_metric(writer, BYTES_LITERAL("commands"), stats->commands);
+    reply_map(writer, count_metrics(call));
+    for (size_t i = 0; i < count_metrics(call); i++) {
+        reply_metric(writer, bytes_of(metric_names[i]), stats->metrics[i]);
+    }
 }
 
-/* CLUSTER SLOT-STATS SLOTSRANGE FIRST LAST */
+static bool parse_range(struct call *call, struct query *query)
+{
+    if (!cluster_read_slot(call, 3, &query->first) || !cluster_read_slot(call, 4, &query->last)) {
+        reply_error(call->reply, "ERR Invalid or out of range slot");
+        return false;
+    }
+    if (query->first > query->last) {
+        reply_error(call->reply, "ERR Start slot number %u is greater than end slot number %u",
+                    query->first, query->last);
+        return false;
+    }
+    return true;
+}
+
+static bool parse_metric(struct call *call, struct query *query)
+{
+    for (size_t i = 0; i < count_metrics(call); i++) {
+        if (call_argument_is(call, 3, metric_names[i])) {
+            query->metric = (enum metric)i;
+            return true;
+        }
+    }
+    reply_error(call->reply, "ERR Unrecognized sort metric for ORDERBY.");
+    return false;
+}
+
+static bool parse_order_options(struct call *call, struct query *query)
+{
+    unsigned limits = 0;
+    unsigned directions = 0;
+    for (size_t at = 4; at < call->argc; at++) {
+        if (call_argument_is(call, at, "limit") && at + 1 < call->argc) {
+            int64_t limit = 0;
+            at++;
+            if (!parse_int64(call->argv[at], &limit) || limit < 1 || limit > SLOT_COUNT) {
+                reply_error(call->reply,
+                            "ERR Limit has to lie in between 1 and %d (maximum number of slots).",
+                            SLOT_COUNT);
+                return false;
+            }
+            query->limit = (size_t)limit;
+            limits++;
+        } else if (call_argument_is(call, at, "asc") || call_argument_is(call, at, "desc")) {
+            query->ascends = call_argument_is(call, at, "asc");
+            directions++;
+        } else {
+            call_reply_syntax_error(call);
+            return false;
+        }
+        if (limits > 1 || directions > 1) {
+            reply_error(call->reply, "ERR Multiple filters of the same type are disallowed.");
+            return false;
+        }
+    }
+    return true;
+}
+
+/* False after it has replied with an error. */
+static bool parse_query(struct call *call, struct query *query)
+{
+    *query = (struct query){.last = SLOT_COUNT - 1, .limit = SLOT_COUNT};
+    if (call->argc == 5 && call_argument_is(call, 2, "slotsrange")) {
+        return parse_range(call, query);
+    }
+    if (call_argument_is(call, 2, "orderby")) {
+        query->is_ordered = true;
+        return parse_metric(call, query) && parse_order_options(call, query);
+    }
+    reply_error(call->reply,
+                "ERR unknown subcommand or wrong number of arguments for '%.*s'. Try CLUSTER HELP.",
+                (int)call->argv[1].size, call->argv[1].data);
+    return false;
+}
+
+static int compare_ranks(const void *a, const void *b)
+{
+    const struct slot_stats *left = a;
+    const struct slot_stats *right = b;
+    if (left->rank != right->rank) {
+        return left->rank < right->rank ? -1 : 1;
+    }
+    return left->index - right->index;
+}
+
+/* A busy slot counts as the largest. It often is, and LIMIT must not hide it then. */
+static void sort_slots(struct slot_stats *slots, size_t count, const struct query *query)
+{
+    for (size_t i = 0; i < count; i++) {
+        const uint64_t value = slots[i].is_busy ? UINT64_MAX : slots[i].metrics[query->metric];
+        slots[i].rank = query->ascends ? value : UINT64_MAX - value;
+    }
+    qsort(slots, count, sizeof(*slots), compare_ranks);
+}
+
+/* CLUSTER SLOT-STATS SLOTSRANGE FIRST LAST | ORDERBY METRIC [LIMIT N] [ASC | DESC] */
 void cluster_slot_stats_command(struct call *call)
 {
-    uint16_t first = 0;
-    uint16_t last = 0;
-    if (call->argc != 5 || !call_argument_is(call, 2, "slotsrange")) {
-        call_reply_syntax_error(call);
-        return;
-    }
-    if (!cluster_read_slot(call, 3, &first) || !cluster_read_slot(call, 4, &last)) {
-        reply_error(call->reply, "ERR Invalid or out of range slot");
-        return;
-    }
-    if (first > last) {
-        reply_error(call->reply, "ERR Start slot number %u is greater than end slot number %u",
-                    first, last);
+    struct query query;
+    if (!parse_query(call, &query)) {
         return;
     }
     /* The figures come first, since the reply begins with their count. Their text is larger. */
-    struct slot_stats *led = malloc((last - first + 1u) * sizeof(*led));
+    struct slot_stats *led = malloc((query.last - query.first + 1u) * sizeof(*led));
     if (led == NULL) {
         call_reply_no_memory(call);
         return;
     }
     size_t count = 0;
-    for (uint16_t i = first; i <= last; i++) {
+    for (uint16_t i = query.first; i <= query.last; i++) {
         led[count] = read_stats(call, i);
         led[count].index = i;
         count += led[count].led;
     }
+    if (query.is_ordered) {
+        sort_slots(led, count, &query);
+        count = count < query.limit ? count : query.limit;
+    }
     reply_array(call->reply, count);
     /* A buffer that grows step by step leaves twice its size in freed pages. */
-    (void)buf_reserve(call->reply->out, count * SLOT_REPLY_SIZE);
+    (void)buf_reserve(call->reply->out, count * count_metrics(call) * METRIC_REPLY_SIZE);
     for (size_t i = 0; i < count; i++) {
-        reply_slot(call->reply, &led[i]);
+        reply_slot(call, &led[i]);
     }
     free(led);
 }
