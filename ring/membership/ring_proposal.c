@@ -120,6 +120,20 @@ unsigned ring_final_copies(const struct view *view)
     return count_copies(&(struct ring_proposal){0}, view, true).before;
 }
 
+/* A single node may be given up, or may leave too few copies: the operator has chosen just that.
+ * Among several nodes, either is more likely an oversight, and can cost keys. */
+static int check_several(const struct ring_proposal *proposal, const struct view *view)
+{
+    for (size_t i = 0; i < proposal->count; i++) {
+        if (view->nodes[view_find(view, &proposal->nodes[i].id)].status == NODE_DOWN) {
+            return TORC_ECONNECT;
+        }
+    }
+    const size_t before = ring_proposal_count_holders(&(struct ring_proposal){0}, view);
+    const size_t after = ring_proposal_count_holders(proposal, view);
+    return after < before && after < view->copies ? TORC_ETOOBIG : TORC_OK;
+}
+
 int ring_proposal_check(const struct ring_proposal *proposal, const struct view *view)
 {
     if (proposal->cancel && !view->changing) {
@@ -149,7 +163,10 @@ int ring_proposal_check(const struct ring_proposal *proposal, const struct view 
     if (proposal->copies > view->copies && proposal->copies > holders) {
         return TORC_ETOOBIG;
     }
-    return proposal->cancel || holders > 0 ? TORC_OK : TORC_EINVAL;
+    if (!proposal->cancel && holders == 0) {
+        return TORC_EINVAL;
+    }
+    return proposal->count > 1 ? check_several(proposal, view) : TORC_OK;
 }
 
 void ring_proposal_apply(const struct ring_proposal *proposal, struct view *next)

@@ -104,6 +104,8 @@ add_test(NAME sim/cluster_histories_compared
                  --from ${first_seed})
 # All holds too if the voters hear of a crash at once.
 add_test(NAME sim/cluster_watchers COMMAND sim_cluster --watchers --seeds ${settings_seeds} --from ${first_seed})
+# And if each ring change names two nodes.
+add_test(NAME sim/cluster_pairs COMMAND sim_cluster --pairs --seeds ${settings_seeds} --from ${first_seed})
 # What was answered about the cluster-wide settings holds everywhere, whatever fails.
 add_test(NAME sim/cluster_settings COMMAND sim_cluster --settings --seeds ${settings_seeds} --from ${first_seed})
 # The first settings waited for nodes that a ring change replaced, and the change for the settings.

@@ -189,6 +189,7 @@ struct cluster *cluster_create(uint64_t seed, enum variant variant,
     cluster->history = history_create();
     cluster->settings = focus->settings ? settings_watch_create() : NULL;
     cluster->has_watchers = focus->watchers;
+    cluster->proposes_pairs = focus->pairs;
     cluster->refusing = focus->refusals || variant == VARIANT_DROP_COUNTED;
     cluster->keeps_histories =
         focus->histories || variant == VARIANT_CATCH_UP_DIVERGED || variant == VARIANT_CATCH_UP_GAP;

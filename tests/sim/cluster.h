@@ -117,7 +117,7 @@ struct cluster_fault {
 
 /* What a simulated cluster is to show, beside what every one shows. */
 struct cluster_focus {
-    bool settings, refusals, histories, watchers;
+    bool settings, refusals, histories, watchers, pairs;
 };
 
 struct cluster {
@@ -138,6 +138,7 @@ struct cluster {
     bool loading;                    /* clients ask */
     bool keeps_histories;            /* copies can catch up */
     bool has_watchers;               /* the voters are told of most crashes */
+    bool proposes_pairs;             /* a ring change names two nodes */
     bool refusing;                   /* refills often find no memory */
     bool comparing;                  /* primaries have their copies compared, all the time */
     bool replacing;                  /* from now on only the newest release is started */

@@ -264,14 +264,19 @@ void cluster_propose_ring(struct cluster *cluster, struct sim_node *by, uint16_t
         return;
     }
     struct ring_proposal ring = {.tag = view_ring_tag(by->view), .cancel = by->view->changing};
-    struct ring_proposal_node node = {.id = node_at(cluster, whom)->id};
-    if (what == 0 && alive > 3) {
+    struct ring_proposal_node node = {0};
+    const size_t count = cluster->proposes_pairs ? 2 : 1;
+    const bool may_shrink = alive >= 3 + count;
+    if (what == 0 && may_shrink) {
         node.remove = true;
-    } else if (what > 1 || alive <= 3) {
+    } else if (what > 1 || !may_shrink) {
         node.weight = WEIGHT_UNIT * (uint32_t)network_random(&cluster->network, 1, 3);
     }
-    if (!ring.cancel && ring_proposal_add(&ring, &node) != TORC_OK) {
-        abort();
+    for (size_t i = 0; i < count && !ring.cancel; i++) {
+        node.id = node_at(cluster, (uint16_t)((whom + i) % cluster->node_count))->id;
+        if (ring_proposal_add(&ring, &node) != TORC_OK) {
+            abort();
+        }
     }
     if (ring_proposal_check(&ring, by->view) == TORC_OK) {
         cluster_note(cluster, "proposal: %s, weight %u%s", ring.cancel ? "turn back" : "change",

@@ -1,7 +1,7 @@
 /*
  * Simulates clusters: sim_cluster [--seed N | --seeds N [--from M]] [--variant NAME] [--verbose]
  * [--all] [--twice] [--compare] [--settings] [--refusals] [--histories] [--watchers]
- * [--table N [FILE]].
+ * [--pairs] [--table N [FILE]].
  *
  * With --compare the copies are compared all the time, as torc-ring check has it done, and no
  * difference may be found. That is a run of its own: what goes over the network is drawn anew.
@@ -15,6 +15,8 @@
  * holds.
  *
  * With --watchers the voters are told of most crashes, as by a node's watcher. The same holds.
+ *
+ * With --pairs an operator weights, drains or removes two nodes in one change. The same holds.
  *
  * --table says for each deliberate mistake which checker catches it first, and at which seed up to
  * N. With a file of lines "variant seed", what an earlier run found, it looks there first: a minute
@@ -79,13 +81,13 @@ static bool run(uint64_t seed, const struct mode *mode, struct totals *totals, c
     if (!well && !mode->quiet) {
         cluster_print_lines(cluster);
         printf("seed %llu FAILS: %s\n", (unsigned long long)seed, cluster->failure);
-        printf("repeat it with: sim_cluster --seed %llu%s%s%s%s%s%s%s\n", (unsigned long long)seed,
-               variant == VARIANT_NONE ? "" : " --variant ",
+        printf("repeat it with: sim_cluster --seed %llu%s%s%s%s%s%s%s%s\n",
+               (unsigned long long)seed, variant == VARIANT_NONE ? "" : " --variant ",
                variant == VARIANT_NONE ? "" : variant_name(variant),
                mode->comparing ? " --compare" : "", mode->focus.settings ? " --settings" : "",
                mode->focus.refusals ? " --refusals" : "",
                mode->focus.histories ? " --histories" : "",
-               mode->focus.watchers ? " --watchers" : "");
+               mode->focus.watchers ? " --watchers" : "", mode->focus.pairs ? " --pairs" : "");
     }
     cluster_destroy(cluster);
     return well;
@@ -162,6 +164,8 @@ static bool parse(int argc, char **argv, struct arguments *out)
             out->mode.focus.refusals = true;
         } else if (strcmp(argv[i], "--watchers") == 0) {
             out->mode.focus.watchers = true;
+        } else if (strcmp(argv[i], "--pairs") == 0) {
+            out->mode.focus.pairs = true;
         } else if (strcmp(argv[i], "--histories") == 0) {
             out->mode.focus.histories = true;
         } else if ((strcmp(argv[i], "--seed") == 0 || strcmp(argv[i], "--from") == 0) &&
@@ -190,9 +194,10 @@ int main(int argc, char **argv)
     struct totals totals = {0};
     uint64_t failures = 0;
     if (!parse(argc, argv, &arguments)) {
-        fprintf(stderr, "usage: sim_cluster [--seed N | --seeds N [--from M]] [--variant NAME] "
-                        "[--verbose] [--all] [--twice] [--compare] [--settings] "
-                        "[--refusals] [--histories] [--watchers] [--table SEEDS [FILE]]\n");
+        fprintf(stderr,
+                "usage: sim_cluster [--seed N | --seeds N [--from M]] [--variant NAME] "
+                "[--verbose] [--all] [--twice] [--compare] [--settings] "
+                "[--refusals] [--histories] [--watchers] [--pairs] [--table SEEDS [FILE]]\n");
         return 2;
     }
     if (arguments.table > 0) {

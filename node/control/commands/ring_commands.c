@@ -27,6 +27,9 @@ static void refuse_proposal(struct call *call, int error)
         reply_error(call->reply, "ERR the number of copies can be changed once all nodes of the "
                                  "cluster run this release");
         return;
+    case TORC_ECONNECT:
+        reply_error(call->reply, "ERR one of the nodes is down: change that node by itself");
+        return;
     case TORC_ETOOBIG:
         reply_error(call->reply,
                     "ERR there would be more copies than nodes that are up and have a weight");

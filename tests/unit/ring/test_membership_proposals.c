@@ -139,6 +139,48 @@ START_TEST(a_change_is_turned_back)
 }
 END_TEST
 
+static void propose_to_remove_two(struct rig *rig, struct ring_proposal *proposal)
+{
+    propose_weight(rig, proposal, 1, 0, true);
+    ck_assert_int_eq(ring_proposal_add(proposal, &(struct ring_proposal_node){id_of(2), 0, true}),
+                     TORC_OK);
+}
+
+START_TEST(two_nodes_are_removed_only_if_enough_remain)
+{
+    for (size_t count = 3; count <= 4; count++) {
+        struct rig rig;
+        struct ring_proposal proposal;
+        rig_init(&rig, count);
+        propose_to_remove_two(&rig, &proposal);
+        ck_assert_uint_eq(run_to_the_end(&rig)->node_count, count == 3 ? 3 : 2);
+        ring_proposal_deinit(&proposal);
+        rig_deinit(&rig);
+    }
+}
+END_TEST
+
+/* The ring's tag does not change when a node goes down. */
+START_TEST(a_node_that_fails_after_the_plan_is_not_given_up_with_another)
+{
+    struct rig rig;
+    struct ring_proposal proposal;
+    rig_init(&rig, 5);
+    propose_to_remove_two(&rig, &proposal);
+    CHANGE_VIEW(&rig, {
+        view->nodes[1].status = NODE_DOWN;
+        view->nodes[1].last_up = 9;
+    });
+    rig.input.ring = &proposal;
+    ck_assert_int_eq(ring_proposal_check(&proposal, rig.view), TORC_ECONNECT);
+    const struct view *view = run_to_the_end(&rig);
+    ck_assert_uint_eq(view->node_count, 5);
+    ck_assert(!view->nodes[1].lost);
+    ring_proposal_deinit(&proposal);
+    rig_deinit(&rig);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("membership_proposals");
@@ -149,6 +191,8 @@ int main(void)
     tcase_add_test(tcase, one_that_starts_anew_while_it_is_removed_stays_syncing);
     tcase_add_test(tcase, a_live_node_is_removed_once_it_owns_nothing);
     tcase_add_test(tcase, a_change_is_turned_back);
+    tcase_add_test(tcase, two_nodes_are_removed_only_if_enough_remain);
+    tcase_add_test(tcase, a_node_that_fails_after_the_plan_is_not_given_up_with_another);
     suite_add_tcase(suite, tcase);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);
