@@ -562,6 +562,8 @@ static void write_torc(struct buf *out, struct node *node, const struct call *ca
         STAT(node, moved_replies), STAT(node, protocol_errors), STAT(node, effects_sent),
         STAT(node, effects_applied), STAT(node, effects_refused), STAT(node, check_ranges_sent),
         STAT(node, check_ranges_compared), STAT(node, check_ranges_differing));
+    buf_append_format(out, "commands_from_peers_per_sec:%u\r\n",
+                      atomic_load(&node->peer_operations_per_second));
     buf_append_format(out,
                       "commands_to_other_zones:%llu\r\n"
                       "bytes_to_other_zones:%llu\r\n"

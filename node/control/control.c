@@ -121,12 +121,15 @@ static void measure_rates(struct control *control)
     const struct rates_seen *before = &control->rates_seen;
     struct rates_seen now = {.at_ms = clock_monotonic_ms(),
                              .requests = NODE_STAT(node, commands),
+                             .peer_requests = NODE_STAT(node, commands_from_peers),
                              .bytes_in = NODE_STAT(node, bytes_in),
                              .bytes_out = NODE_STAT(node, bytes_out)};
     uint64_t passed_ms = now.at_ms - before->at_ms;
     if (before->at_ms != 0 && passed_ms > 0) {
         uint64_t requests = (now.requests - before->requests) * 1000 / passed_ms;
         atomic_store(&node->operations_per_second, (uint32_t)requests);
+        uint64_t peer_requests = (now.peer_requests - before->peer_requests) * 1000 / passed_ms;
+        atomic_store(&node->peer_operations_per_second, (uint32_t)peer_requests);
         atomic_store(&node->bytes_in_per_second,
                      (now.bytes_in - before->bytes_in) * 1000 / passed_ms);
         atomic_store(&node->bytes_out_per_second,

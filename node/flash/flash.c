@@ -535,6 +535,7 @@ void flash_write_info(struct buf *out, struct node *node, const struct call *cal
         {"value_bytes", flash_absent(node)},
         {"live_bytes", LOAD(flash->live_bytes)},
         {"free_bytes", flash_free_bytes(node)},
+        {"movable_bytes", LOAD(flash->movable_estimate)},
         {"room_bytes", import_room(node)},
         {"full", LOAD(flash->is_full)},
         {"moved_values", LOAD(flash->moved)},

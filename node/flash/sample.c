@@ -96,12 +96,17 @@ void sample_values(struct worker *worker, uint64_t now_ms)
     if (node_kept_memory(node) < LOAD(flash->memory_max) / 2 || LOAD(flash->is_forced)) {
         flash->movable_bytes = 0;
         flash->immovable_bytes = 0;
+        /* Without a sample, all values count as movable. */
+        const int64_t led_bytes = node_led_memory(node);
+        atomic_store(&flash->movable_estimate, led_bytes > 0 ? (uint64_t)led_bytes : 0);
     } else if (now_ms >= flash->sample_at_ms && !node_rests(node) && !node_has_busy_slots(node)) {
         /* Earlier samples fade. A busy slot cannot be sampled, and may have all movable values. */
         flash->sample_at_ms = now_ms + SAMPLE_MS;
         flash->movable_bytes /= 2;
         flash->immovable_bytes /= 2;
         sample_led_slots(worker);
+        /* The fading samples add up to twice the size of one. */
+        atomic_store(&flash->movable_estimate, (uint64_t)(flash->movable_bytes / 2));
     }
     atomic_store(&flash->has_few_movable,
                  flash->movable_bytes <

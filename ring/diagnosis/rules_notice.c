@@ -1,6 +1,7 @@
 /* What is worth knowing about a cluster, but does not make `torc-ring status` fail. */
 #include "ring/diagnosis/rules.h"
 
+#include "ring/diagnosis/room.h"
 #include "ring/feature_level.h"
 #include "ring/view/lone.h"
 
@@ -322,6 +323,9 @@ const struct rule notice_rules[] = {
     {"no-flash", SEVERITY_CAUTION, .of_node = lacks_flash,
      .step = "Restart it with --flash-dir and --flash-size, or lower its weight",
      .of_the_rest = "have no flash"},
+    {"small-node", SEVERITY_CAUTION, .of_cluster = room_find_small_nodes,
+     .step = "Raise its --memory, or see `torc-ring plan rebalance --by memory`",
+     .of_the_rest = "have too little room for their slots"},
     {"one-voter", SEVERITY_NOTICE, .of_cluster = has_one_voter,
      .step = "With three nodes, any one may fail"},
     {"level-held", SEVERITY_NOTICE, .of_cluster = has_held_level,

@@ -292,7 +292,7 @@ static void judge_balance(struct summary *summary, const struct scratch *scratch
     }
     summary->imbalance.keys = due_excess(scratch->has, &held, count);
     for (size_t i = 0; i < count; i++) {
-        scratch->has[i] = (double)info_or_zero(summary->nodes[i].info.ops_per_second);
+        scratch->has[i] = (double)info_or_zero(info_all_ops(&summary->nodes[i].info));
     }
     summary->imbalance.ops = due_excess(scratch->has, &led, count);
     for (size_t i = 0; i < count; i++) {

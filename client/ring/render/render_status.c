@@ -137,7 +137,7 @@ static void render_node(struct buf *out, const struct summary *summary, size_t i
     }
     append_number(out, counted->info.keys, 1000);
     append_number(out, counted->info.memory_bytes, 1024);
-    append_number(out, counted->info.ops_per_second, 1000);
+    append_number(out, info_all_ops(&counted->info), 1000);
     append_number(out, counted->lag_bytes, 1024);
     buf_append_text(out, "\n");
 }

@@ -285,6 +285,22 @@ START_TEST(a_node_that_answers_only_as_a_seed_is_not_called_dead)
 }
 END_TEST
 
+START_TEST(a_node_with_too_little_memory_for_its_slots_is_named)
+{
+    static const char *const limits[] = {"maxmemory:300000000", "maxmemory:100000000"};
+    for (size_t is_small = 0; is_small < 2; is_small++) {
+        begin(4, 0);
+        for (size_t i = 0; i < 4; i++) {
+            answer(&summary, i, limits[is_small && i == 2]);
+        }
+        shown_expect_fits(render());
+        const struct finding *finding = findings_find(&summary.findings, "small-node");
+        ck_assert_int_eq(finding != NULL ? finding->node : -1, is_small ? 2 : -1);
+        end();
+    }
+}
+END_TEST
+
 int main(void)
 {
     TCase *tests = tcase_create("ring_findings");
@@ -303,6 +319,7 @@ int main(void)
     tcase_add_loop_test(tests, silence_is_blamed_on_udp_only_if_another_node_should_be_heard, 0,
                         sizeof(silences) / sizeof(silences[0]));
     tcase_add_test(tests, a_node_that_answers_only_as_a_seed_is_not_called_dead);
+    tcase_add_test(tests, a_node_with_too_little_memory_for_its_slots_is_named);
     Suite *suite = suite_create("client/ring_findings");
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
