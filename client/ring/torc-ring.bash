@@ -61,7 +61,7 @@ _torc_ring() {
 
     local choices=''
     if [ "$skip" = by ]; then
-        choices='bytes ops slots'
+        choices='bytes ops slots memory'
     elif [ "$skip" = evict ]; then
         choices='any expiring never'
     elif [ "$skip" = reader ]; then
@@ -103,7 +103,7 @@ _torc_ring() {
         choices='--by'
     elif [ "$change" = copies ]; then
         [ -n "$node" ] || choices='1 2 3 4'
-    elif [ -n "$change" ] && [ -z "$node" ] && [ -n "$servers${TORC_SERVER:-}" ]; then
+    elif [ -n "$change" ] && [[ -z $node || $change != weight ]] && [ -n "$servers${TORC_SERVER:-}" ]; then
         choices=$(_torc_ring_nodes ${servers:+-s "$servers"} "${login[@]}")
     fi
     mapfile -t COMPREPLY < <(compgen -W "$choices" -- "$current")

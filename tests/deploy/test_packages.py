@@ -153,4 +153,4 @@ def test_completion_offers_every_option_and_their_choices(root, shell):
     assert offered(root, shell, "torc-node --acks ") == {"in-sync", "primary"}
     assert offered(root, shell, "torc-bench --mode ") == {"any", "direct"}
     assert offered(root, shell, "torc-ring re") == {"remove", "rebalance", "report"}
-    assert offered(root, shell, "torc-ring rebalance --by ") == {"bytes", "ops", "slots"}
+    assert offered(root, shell, "torc-ring rebalance --by ") == {"bytes", "ops", "slots", "memory"}

@@ -4,9 +4,10 @@
 #include "client/ring/shared/cells.h"
 #include "client/ring/shared/node_name.h"
 #include "ring/membership/absent.h"
-#include "ring/membership/ring_proposal.h"
 #include "ring/membership/trouble.h"
+#include "ring/view/naming.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -17,34 +18,27 @@ static bool weight_to_add(const struct view_node *node, const struct change_requ
     *out = request->has_weight        ? request->weight
            : node->weight_current > 0 ? node->weight_current
                                       : node->weight_asked;
+    if (*out == 0 && request->has_weight) {
+        (void)snprintf(error, RING_ERROR_SIZE,
+                       "add: weight 0 is no share; accepted: a weight above 0");
+        return false;
+    }
     if (*out == 0) {
         (void)snprintf(
             error, RING_ERROR_SIZE,
-            request->has_weight
-                ? "add: weight 0 is no share; accepted: a weight above 0"
-                : "add: the node asks for no weight itself; say which it is to have: add "
-                  "NODE W");
+            "add: node %s asks for no weight itself; say which it is to have: add NODE W",
+            naming_short_id(&node->id).text);
         return false;
     }
     if (request->has_weight && node->weight_current > 0 && node->weight_current != *out) {
         char weight[CELL_SIZE];
         cells_weight(weight, node->weight_current);
         (void)snprintf(error, RING_ERROR_SIZE,
-                       "add: the node has weight %s already; to change it: weight NODE W", weight);
+                       "add: node %s has weight %s already; to change it: weight NODE W",
+                       naming_short_id(&node->id).text, weight);
         return false;
     }
     return true;
-}
-
-static bool anybody_left(const struct view *view, size_t but)
-{
-    for (size_t i = 0; i < view->node_count; i++) {
-        if (i != but && view->nodes[i].weight_current > 0 && view->nodes[i].status != NODE_DOWN &&
-            !view->nodes[i].removing) {
-            return true;
-        }
-    }
-    return false;
 }
 
 static int create_for_copies(struct change *out, const struct view *view, unsigned copies,
@@ -71,57 +65,123 @@ static int create_for_copies(struct change *out, const struct view *view, unsign
     return TORC_OK;
 }
 
-int change_create(struct change *out, const struct view *view, const struct change_request *request,
-                  char error[RING_ERROR_SIZE])
+static const struct change_step *step_of(const struct change *change, const struct node_id *id)
 {
-    size_t index = 0;
-    uint32_t weight = 0;
-    *out = (struct change){.steps = NULL};
-    if (request->kind == CHANGE_COPIES) {
-        return create_for_copies(out, view, request->copies, error);
+    for (size_t i = 0; i < change->step_count; i++) {
+        if (node_id_equal(&change->steps[i].id, id)) {
+            return &change->steps[i];
+        }
     }
-    int result = node_name_find(view, request->node, &request->answers, &index, error);
-    if (result != TORC_OK) {
-        return result;
+    return NULL;
+}
+
+static int add_step(struct change *change, const struct view_node *node,
+                    const struct change_request *request, char error[RING_ERROR_SIZE])
+{
+    const char *verb = ring_change_name(request->kind);
+    uint32_t weight = request->kind == CHANGE_WEIGHT ? request->weight : 0;
+    if (step_of(change, &node->id) != NULL) {
+        (void)snprintf(error, RING_ERROR_SIZE, "%s: node %s is named twice", verb,
+                       naming_short_id(&node->id).text);
+        return TORC_EINVAL;
     }
-    const struct view_node *node = &view->nodes[index];
     if (node->removing) {
-        (void)snprintf(error, RING_ERROR_SIZE, "%s: the node is being removed",
-                       ring_change_name(request->kind));
+        (void)snprintf(error, RING_ERROR_SIZE, "%s: node %s is being removed", verb,
+                       naming_short_id(&node->id).text);
         return TORC_EINVAL;
     }
     if (request->kind == CHANGE_ADD && !weight_to_add(node, request, &weight, error)) {
         return TORC_EINVAL;
     }
-    if (request->kind == CHANGE_WEIGHT) {
-        weight = request->weight;
+    if (node->status == NODE_DOWN && request->node_count > 1) {
+        (void)snprintf(error, RING_ERROR_SIZE,
+                       "%s: node %s is %s; a change of several nodes needs all of them up", verb,
+                       naming_short_id(&node->id).text, trouble_down_name(node));
+        return TORC_EAGAIN;
     }
-    if (weight == 0 && !anybody_left(view, index)) {
+    if (node->status == NODE_DOWN && weight > 0) {
+        (void)snprintf(error, RING_ERROR_SIZE,
+                       "%s: the node is %s; it can get a share once it is up again", verb,
+                       trouble_down_name(node));
+        return TORC_EINVAL;
+    }
+    change->steps[change->step_count++] =
+        (struct change_step){.id = node->id,
+                             .weight_before = node->weight_current,
+                             .weight = weight,
+                             .remove = request->kind == CHANGE_REMOVE};
+    return TORC_OK;
+}
+
+/* Applies the voters' rule on the nodes that remain. Voters of 0.5.0 know only a part of it. */
+static int check_remaining(const struct change *change, const struct view *view, const char *verb,
+                           char error[RING_ERROR_SIZE])
+{
+    struct ring_proposal proposal;
+    int result = change_to_ring_proposal(change, view, &proposal);
+    if (result == TORC_OK) {
+        result = ring_proposal_check(&proposal, view);
+    }
+    if (result == TORC_EINVAL) {
         (void)snprintf(error, RING_ERROR_SIZE,
                        "%s: nobody would be left to hold the slots: no other node that is up has "
                        "weight",
-                       ring_change_name(request->kind));
-        return TORC_EINVAL;
-    }
-    const bool remove = request->kind == CHANGE_REMOVE;
-    if (weight > 0 && node->status == NODE_DOWN) {
+                       verb);
+    } else if (result == TORC_ETOOBIG) {
+        const size_t holders = ring_proposal_count_holders(&proposal, view);
         (void)snprintf(error, RING_ERROR_SIZE,
-                       "%s: the node is %s; it can get a share once it is up again",
-                       ring_change_name(request->kind), trouble_down_name(node));
-        return TORC_EINVAL;
+                       "%s: only %zu %s would be left for %u copies; name fewer nodes, or lower "
+                       "`copies` first",
+                       verb, holders, holders == 1 ? "node" : "nodes", view->copies);
+        result = TORC_EAGAIN;
+    } else if (result != TORC_OK) {
+        (void)snprintf(error, RING_ERROR_SIZE, "%s: %s", verb, torc_strerror(result));
     }
-    if (weight == node->weight_current && !remove) {
-        return TORC_OK;
+    ring_proposal_deinit(&proposal);
+    return result;
+}
+
+static bool changes_any_node(const struct change *change)
+{
+    for (size_t i = 0; i < change->step_count; i++) {
+        const struct change_step *step = &change->steps[i];
+        if (step->remove || step->weight != step->weight_before) {
+            return true;
+        }
     }
-    out->steps = calloc(1, sizeof(*out->steps));
+    return false;
+}
+
+int change_create(struct change *out, const struct view *view, const struct change_request *request,
+                  char error[RING_ERROR_SIZE])
+{
+    *out = (struct change){.steps = NULL};
+    if (request->kind == CHANGE_COPIES) {
+        return create_for_copies(out, view, request->copies, error);
+    }
+    assert(request->node_count > 0);
+    out->steps = calloc(request->node_count, sizeof(*out->steps));
     if (out->steps == NULL) {
         (void)snprintf(error, RING_ERROR_SIZE, "%s", torc_strerror(TORC_ENOMEM));
         return TORC_ENOMEM;
     }
-    out->step_count = 1;
-    out->steps[0] = (struct change_step){
-        .id = node->id, .weight_before = node->weight_current, .weight = weight, .remove = remove};
-    return TORC_OK;
+    int result = TORC_OK;
+    for (size_t i = 0; i < request->node_count && result == TORC_OK; i++) {
+        const struct node_id answers =
+            request->answers != NULL ? request->answers[i] : (struct node_id){{0}};
+        size_t index = 0;
+        result = node_name_find(view, request->nodes[i], &answers, &index, error);
+        if (result == TORC_OK) {
+            result = add_step(out, &view->nodes[index], request, error);
+        }
+    }
+    if (result == TORC_OK) {
+        result = check_remaining(out, view, ring_change_name(request->kind), error);
+    }
+    if (result != TORC_OK || !changes_any_node(out)) {
+        change_deinit(out);
+    }
+    return result;
 }
 
 int change_of_weights(struct change *out, const struct view *view, const uint32_t *weights)
@@ -147,14 +207,17 @@ void change_deinit(struct change *change)
     *change = (struct change){.steps = NULL};
 }
 
-static const struct change_step *step_of(const struct change *change, const struct node_id *id)
+int change_to_ring_proposal(const struct change *change, const struct view *view,
+                            struct ring_proposal *out)
 {
-    for (size_t i = 0; i < change->step_count; i++) {
-        if (node_id_equal(&change->steps[i].id, id)) {
-            return &change->steps[i];
-        }
+    *out = (struct ring_proposal){.tag = view_ring_tag(view), .copies = (uint8_t)change->copies};
+    int result = TORC_OK;
+    for (size_t i = 0; i < change->step_count && result == TORC_OK; i++) {
+        const struct change_step *step = &change->steps[i];
+        result = ring_proposal_add(
+            out, &(struct ring_proposal_node){step->id, step->weight, step->remove});
     }
-    return NULL;
+    return result;
 }
 
 struct view *change_apply(const struct change *change, const struct view *view)

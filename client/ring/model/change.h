@@ -7,6 +7,7 @@
 #define TORC_CLIENT_RING_CHANGE_H
 
 #include "client/ring/shared/options.h"
+#include "ring/membership/ring_proposal.h"
 #include "ring/view/view.h"
 
 /* The change for one node. */
@@ -18,7 +19,7 @@ struct change_step {
 };
 
 struct change {
-    struct change_step *steps; /* owned; only for the nodes that change */
+    struct change_step *steps; /* owned; for the nodes that were named, or are rebalanced */
     size_t step_count;
     unsigned copies; /* 0 = as before */
 };
@@ -40,7 +41,8 @@ enum change_state {
  * Computes the change that the operator asks for, except CHANGE_REBALANCE. No change may be under
  * way in `view`. The result is empty if there is nothing to do. 0, TORC_ENOMEM, an error of
  * node_name_find, or TORC_EINVAL if the change is impossible, as when no node would keep a weight.
- * `error` gets one line.
+ * TORC_EAGAIN: one of several nodes is down, or they would leave fewer nodes than copies. `error`
+ * gets one line.
  */
 int change_create(struct change *out, const struct view *view, const struct change_request *request,
                   char error[RING_ERROR_SIZE]) TORC_MUST_USE;
@@ -48,6 +50,10 @@ int change_create(struct change *out, const struct view *view, const struct chan
 int change_of_weights(struct change *out, const struct view *view,
                       const uint32_t *weights) TORC_MUST_USE;
 void change_deinit(struct change *change);
+
+/* The change as the voters get it. The caller must deinit *out in any case. 0 or TORC_ENOMEM. */
+int change_to_ring_proposal(const struct change *change, const struct view *view,
+                            struct ring_proposal *out) TORC_MUST_USE;
 
 /* Returns the sealed successor of `view`, in which the change has begun and no slot has moved yet.
  * The caller releases it. NULL without memory. */

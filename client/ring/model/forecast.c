@@ -4,6 +4,7 @@
 #include "ring/diagnosis/due.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 /* Of one computation. The two views have the same nodes, so an index into one is good for all. */
 struct work {
@@ -24,8 +25,18 @@ static void add_slot(struct load *loads, const uint16_t *owners, size_t count,
         load->slots += rank == 0;
         load->ops += rank == 0 ? slot->ops : 0;
         load->keys += (double)slot->keys;
-        load->bytes += (double)slot->bytes;
+        load->bytes += measure_all_bytes(slot);
     }
+}
+
+static bool share_one_zone(const struct view *view, const uint16_t *owners, size_t count)
+{
+    for (size_t i = 1; i < count; i++) {
+        if (strcmp(view->nodes[owners[i]].zone, view->nodes[owners[0]].zone) != 0) {
+            return false;
+        }
+    }
+    return count > 1 && view->nodes[owners[0]].zone[0] != '\0';
 }
 
 static void count_slot(struct work *work, uint16_t slot, const struct slot_measure *has)
@@ -39,13 +50,15 @@ static void count_slot(struct work *work, uint16_t slot, const struct slot_measu
     const size_t serving_count = view_owners(work->input->now, slot, serving);
     add_slot(out->before, before, before_count, has);
     add_slot(out->after, after, after_count, has);
+    out->one_zone_before += share_one_zone(work->input->now, before, before_count);
+    out->one_zone_after += share_one_zone(work->input->next, after, after_count);
     for (size_t i = 0; i < after_count; i++) {
         if (!view_list_has(before, before_count, after[i])) {
             out->keys_moved += (double)has->keys;
-            out->bytes_moved += (double)has->bytes;
+            out->bytes_moved += measure_all_bytes(has);
             /* Its primary sends it. */
             if (serving_count > 0) {
-                work->sent[serving[0]] += (double)has->bytes;
+                work->sent[serving[0]] += measure_all_bytes(has);
             }
         }
     }
@@ -55,8 +68,8 @@ static void set_due(struct work *work, bool after)
 {
     const struct view *view = after ? work->input->next : work->input->now;
     for (size_t i = 0; i < view->node_count; i++) {
-        const struct view_node *node = &view->nodes[i];
-        work->weights[i] = work->input->by_intent ? due_intended(node) : node->weight_target;
+        const uint32_t *intended = work->input->intended;
+        work->weights[i] = intended != NULL ? intended[i] : view->nodes[i].weight_target;
     }
     due_shares(work->weights, view->node_count, 1, work->due[after]);
     due_shares(work->weights, view->node_count, view_target_copies(view), work->due_copies[after]);

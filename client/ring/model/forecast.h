@@ -30,6 +30,8 @@ struct forecast {
     uint32_t primaries_least; /* a lower bound for plan->primaries_moved */
     uint32_t copies_least;    /* a lower bound for plan->copies_moved */
     uint32_t slots_unknown;   /* slots of unknown size, which count as empty */
+    /* Slots whose copies are all in one zone: placement puts weights before zones. */
+    uint32_t one_zone_before, one_zone_after;
     bool has_ops;
     double seconds;    /* until the node that has most to send has sent it */
     double rate;       /* bytes a second, of that node */
@@ -44,7 +46,7 @@ struct forecast_input {
     const struct view *next; /* of change_apply */
     const struct measure *measure;
     const struct summary *summary; /* of `now`: the limits of its nodes */
-    bool by_intent; /* fair shares follow due_intended, not the weights in the ring */
+    const uint32_t *intended; /* the weights that fair shares follow; NULL = those in the ring */
 };
 
 /* 0 or TORC_ENOMEM. */

@@ -12,16 +12,37 @@
 static double measured(const struct slot_measure *slot, enum balance by)
 {
     switch (by) {
-    case BALANCE_SLOTS: return 1;
-    case BALANCE_BYTES: return (double)slot->bytes;
+    case BALANCE_SLOTS:
+    case BALANCE_MEMORY: return 1;
+    case BALANCE_BYTES: return measure_all_bytes(slot);
     case BALANCE_OPS: return slot->ops;
     }
     return 0;
 }
 
-static int find_weights(struct proposal *out, const struct proposal_input *input)
+static bool all_have_limits(const struct summary *summary, const struct sizes *sizes,
+                            char error[RING_ERROR_SIZE])
+{
+    for (size_t i = 0; i < summary->view->node_count; i++) {
+        const struct view_node *node = &summary->view->nodes[i];
+        if (node->weight_current > 0 && node->status != NODE_DOWN && sizes->nominal[i] == 0) {
+            (void)snprintf(error, RING_ERROR_SIZE, "rebalance by memory: node %s %s",
+                           naming_short_id(&node->id).text,
+                           summary->nodes[i].info.answers ? "has no limit; set its --memory"
+                                                          : "does not answer");
+            return false;
+        }
+    }
+    return true;
+}
+
+static int find_weights(struct proposal *out, const struct proposal_input *input,
+                        const struct sizes *sizes, char error[RING_ERROR_SIZE])
 {
     const enum balance by = input->request->by;
+    if (by == BALANCE_MEMORY && !all_have_limits(input->summary, sizes, error)) {
+        return TORC_EAGAIN;
+    }
     double *measure = calloc(SLOT_COUNT, sizeof(*measure));
     if (measure == NULL) {
         return TORC_ENOMEM;
@@ -29,8 +50,16 @@ static int find_weights(struct proposal *out, const struct proposal_input *input
     for (size_t i = 0; i < SLOT_COUNT; i++) {
         measure[i] = measured(&input->measure->slots[i], by);
     }
-    const struct rebalance_input rebalance = {
-        .view = input->view, .measure = measure, .copies = by == BALANCE_BYTES};
+    struct rebalance_input rebalance = {.view = input->view,
+                                        .measure = measure,
+                                        .copies = by == BALANCE_BYTES || by == BALANCE_MEMORY,
+                                        .sizes = sizes->slots,
+                                        .limits = sizes->targets};
+    if (by == BALANCE_MEMORY) {
+        rebalance.proportions = sizes->nominal;
+        /* In a full cache all nodes are at their targets, and none could relieve a small one. */
+        rebalance.limits = sizes->rooms;
+    }
     int result = rebalance_find(&out->rebalance, &rebalance);
     free(measure);
     if (result == TORC_OK && out->rebalance.worthwhile) {
@@ -39,7 +68,30 @@ static int find_weights(struct proposal *out, const struct proposal_input *input
     return result;
 }
 
-static int foretell(struct proposal *out, const struct proposal_input *input)
+/* Computes what the voters will. 0 or TORC_ENOMEM. */
+static int find_shortage(const struct proposal *proposal, const struct summary *summary,
+                         struct shortage *out)
+{
+    const struct view *view = proposal->view;
+    struct member_state *states = calloc(view->node_count + 1, sizeof(*states));
+    if (states == NULL) {
+        return TORC_ENOMEM;
+    }
+    for (size_t i = 0; i < view->node_count; i++) {
+        const struct node_info *info = &summary->nodes[i].info;
+        if (info->memory_for_keys != INFO_UNKNOWN && info->memory_unevictable != INFO_UNKNOWN) {
+            states[i].capacity = (struct capacity){.bytes_max = info->memory_for_keys,
+                                                   .unevictable_bytes = info->memory_unevictable};
+        }
+    }
+    *out = (struct shortage){0};
+    const bool is_known = capacity_allows(view, states, proposal->next, out) || out->bytes > 0;
+    free(states);
+    return is_known ? TORC_OK : TORC_ENOMEM;
+}
+
+static int foretell(struct proposal *out, const struct proposal_input *input,
+                    const struct sizes *sizes)
 {
     out->next = change_apply(&out->change, input->view);
     if (out->next == NULL) {
@@ -50,38 +102,13 @@ static int foretell(struct proposal *out, const struct proposal_input *input)
         .next = out->next,
         .measure = input->measure,
         .summary = input->summary,
-        .by_intent = input->request->kind == CHANGE_REBALANCE,
+        .intended = out->rebalance.intended,
     };
-    return forecast_create(&out->forecast, &forecast);
-}
-
-/* Computes what the voters will. `evictable`: as if no key could be evicted. 0 or TORC_ENOMEM. */
-static int find_shortage(const struct proposal *proposal, const struct summary *summary,
-                         bool evictable, struct shortage *out)
-{
-    const struct view *view = proposal->view;
-    struct member_state *states = calloc(view->node_count + 1, sizeof(*states));
-    if (states == NULL) {
-        return TORC_ENOMEM;
+    int result = forecast_create(&out->forecast, &forecast);
+    if (result == TORC_OK) {
+        result = fullness_create(&out->fullness, &forecast, sizes);
     }
-    for (size_t i = 0; i < view->node_count; i++) {
-        const struct node_info *info = &summary->nodes[i].info;
-        if (info->memory_for_keys != INFO_UNKNOWN && info->memory_unevictable != INFO_UNKNOWN) {
-            const uint64_t on_flash = info_or_zero(info->flash_bytes);
-            const uint64_t flash_max =
-                (on_flash + info_or_zero(info->flash_free_bytes)) / 100 * CAPACITY_FLASH_PERCENT;
-            states[i].capacity = (struct capacity){
-                .bytes_max = info->memory_for_keys +
-                             (evictable && info->memory_for_keys != 0 ? flash_max : 0),
-                .unevictable_bytes = evictable
-                                         ? (uint64_t)proposal->forecast.before[i].bytes + on_flash
-                                         : info->memory_unevictable};
-        }
-    }
-    *out = (struct shortage){0};
-    const bool is_known = capacity_allows(view, states, proposal->next, out) || out->bytes > 0;
-    free(states);
-    return is_known ? TORC_OK : TORC_ENOMEM;
+    return result == TORC_OK ? find_shortage(out, input->summary, &out->shortage) : result;
 }
 
 /* Estimates what the node may not evict in the slots that it will lead. */
@@ -121,14 +148,12 @@ static void find_led_shortage(const struct proposal *proposal, const struct prop
     }
 }
 
-static int check_copies(struct proposal *out, const struct proposal_input *input,
+static int check_copies(const struct proposal *out, const struct proposal_input *input,
                         char error[RING_ERROR_SIZE])
 {
-    const struct summary *summary = input->summary;
-    struct shortage shortage = {0};
-    const int result = find_shortage(out, summary, false, &shortage);
+    struct shortage shortage = out->shortage;
     find_led_shortage(out, input, &shortage);
-    if (result == TORC_OK && shortage.bytes > 0) {
+    if (shortage.bytes > 0) {
         char bytes[CELL_SIZE];
         cells_number(bytes, (double)shortage.bytes, 1024);
         (void)snprintf(error, RING_ERROR_SIZE,
@@ -137,19 +162,14 @@ static int check_copies(struct proposal *out, const struct proposal_input *input
                        naming_short_id(&shortage.node).text, bytes);
         return TORC_EINVAL;
     }
-    return result == TORC_OK ? find_shortage(out, summary, true, &out->eviction) : result;
+    return TORC_OK;
 }
 
 static int check_replicas(const struct proposal *out, const struct summary *summary,
                           char error[RING_ERROR_SIZE])
 {
-    struct ring_proposal asked = {.copies = (uint8_t)out->change.copies};
-    int result = TORC_OK;
-    for (size_t i = 0; i < out->change.step_count && result == TORC_OK; i++) {
-        const struct change_step *step = &out->change.steps[i];
-        result = ring_proposal_add(
-            &asked, &(struct ring_proposal_node){step->id, step->weight, step->remove});
-    }
+    struct ring_proposal asked;
+    int result = change_to_ring_proposal(&out->change, out->view, &asked);
     const uint64_t replicas = summary_policy(summary).min_replicas;
     if (result == TORC_OK && ring_proposal_stops_writes(&asked, out->view, replicas)) {
         (void)snprintf(error, RING_ERROR_SIZE, "%s: " PROPOSAL_STOPS_WRITES,
@@ -165,15 +185,22 @@ int proposal_create(struct proposal *out, const struct proposal_input *input,
 {
     *out = (struct proposal){.request = *input->request, .view = view_retain(input->view)};
     (void)snprintf(error, RING_ERROR_SIZE, "%s", torc_strerror(TORC_ENOMEM));
+    out->request.answers = NULL; /* borrowed only for the call */
+    struct sizes *sizes = sizes_create(input->summary, input->measure);
+    if (sizes == NULL) {
+        proposal_deinit(out);
+        return TORC_ENOMEM;
+    }
     int result = input->request->kind == CHANGE_REBALANCE
-                     ? find_weights(out, input)
+                     ? find_weights(out, input, sizes, error)
                      : change_create(&out->change, input->view, input->request, error);
     if (result == TORC_OK) {
         result = check_replicas(out, input->summary, error);
     }
     if (result == TORC_OK && !change_is_empty(&out->change)) {
-        result = foretell(out, input);
+        result = foretell(out, input, sizes);
     }
+    free(sizes);
     if (result == TORC_OK && out->change.copies != 0) {
         result = check_copies(out, input, error);
     }
@@ -185,6 +212,7 @@ int proposal_create(struct proposal *out, const struct proposal_input *input,
 
 void proposal_deinit(struct proposal *proposal)
 {
+    fullness_deinit(&proposal->fullness);
     forecast_deinit(&proposal->forecast);
     rebalance_deinit(&proposal->rebalance);
     change_deinit(&proposal->change);

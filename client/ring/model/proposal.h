@@ -7,6 +7,7 @@
 
 #include "client/ring/model/change.h"
 #include "client/ring/model/forecast.h"
+#include "client/ring/model/fullness.h"
 #include "client/ring/model/rebalance.h"
 #include "ring/membership/capacity.h"
 
@@ -30,11 +31,13 @@ struct proposal {
     struct rebalance rebalance; /* of CHANGE_REBALANCE */
     const struct view *next;    /* one reference; NULL if there is nothing to do */
     struct forecast forecast;   /* empty if there is nothing to do */
-    struct shortage eviction;   /* of CHANGE_COPIES: the node that would evict the most */
+    struct fullness fullness;   /* likewise */
+    struct shortage shortage;   /* for kept keys: the voters would not begin the change */
 };
 
 /* 0, or the errors of change_create with one line in `error`. TORC_EINVAL also if the nodes' memory
- * does not allow a number of copies; TORC_EAGAIN if --min-replicas-to-write is in the way. */
+ * does not allow a number of copies; TORC_EAGAIN if --min-replicas-to-write is in the way, or if
+ * a rebalance by memory finds a node without a limit. */
 int proposal_create(struct proposal *out, const struct proposal_input *input,
                     char error[RING_ERROR_SIZE]) TORC_MUST_USE;
 void proposal_deinit(struct proposal *proposal);

@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "ring/diagnosis/due.h"
+#include "ring/diagnosis/summary.h"
 
 #include <assert.h>
 #include <math.h>
@@ -13,13 +14,18 @@
 #define ABOUT_EQUAL 0.005  /* imbalances that differ by less are equally good */
 #define STEP 0.7           /* exponent of the correction: a full step overshoots */
 #define CORRECTION_MAX 4.0 /* of one round, for nodes that have nothing measured */
+#define LIMIT_AIM 0.99     /* placement is not exact, so the search aims just below a limit */
 
 struct work {
     const struct rebalance_input *input;
     size_t count;
-    struct placement_member *members; /* as tried last */
-    double *shares;                   /* what each is due, of the sum of all shares */
-    double *has;                      /* of what is measured, as tried last */
+    struct placement_member members[NODES_MAX]; /* as tried last */
+    double shares[NODES_MAX];                   /* what each is due, of the sum of all shares */
+    double has[NODES_MAX];                      /* of what is measured, as tried last */
+    double bytes[NODES_MAX];                    /* that each holds, as tried last */
+    double bytes_max[NODES_MAX];                /* INFINITY = no limit */
+    double aims[NODES_MAX];                     /* for `has`: see set_aims */
+    int full_node;
     uint32_t *intended;
     double lowest; /* imbalance of all that was tried */
     uint32_t *best;
@@ -63,12 +69,35 @@ static double imbalance_of(struct work *work, const struct placement *placement)
     for (unsigned rank = 0; rank < ranks; rank++) {
         for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
             const uint16_t owner = placement->owners[rank][slot];
-            if (owner != PLACEMENT_NONE) {
+            if (owner != PLACEMENT_NONE && work->intended[owner] > 0) {
                 work->has[owner] += work->input->measure[slot];
             }
         }
     }
     return due_excess(work->has, &due, work->count);
+}
+
+static void count_bytes(struct work *work, const struct placement *placement)
+{
+    memset(work->bytes, 0, sizeof(work->bytes));
+    for (unsigned rank = 0; rank < work->input->view->copies; rank++) {
+        for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+            const uint16_t owner = placement->owners[rank][slot];
+            if (owner != PLACEMENT_NONE) {
+                work->bytes[owner] += work->input->sizes[slot];
+            }
+        }
+    }
+}
+
+static bool overfills_a_node(const struct work *work)
+{
+    for (size_t i = 0; i < work->count; i++) {
+        if (work->bytes[i] > work->bytes_max[i]) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* Tries the weights in members[] out, and keeps them if they are better. 0 or TORC_ENOMEM. */
@@ -81,6 +110,10 @@ static int try_out(struct work *work)
         return result;
     }
     const double imbalance = imbalance_of(work, &work->placement);
+    count_bytes(work, &work->placement);
+    if (overfills_a_node(work)) {
+        return TORC_OK;
+    }
     const uint32_t moved = count_moved(work);
     const double gain = work->lowest - imbalance;
     work->lowest = fmin(work->lowest, imbalance);
@@ -94,22 +127,56 @@ static int try_out(struct work *work)
     return TORC_OK;
 }
 
-/* Who has more than it is due gets less weight, and the other way round. */
+/* How much of what is measured the node has room for, if its bytes grow in proportion. */
+static double most_that_fits(const struct work *work, size_t index)
+{
+    if (work->bytes[index] == 0 || work->has[index] == 0) {
+        return INFINITY;
+    }
+    return work->has[index] * LIMIT_AIM * work->bytes_max[index] / work->bytes[index];
+}
+
+/* Each node aims at its fair share. What a node has no room for is divided among the others. */
+static void set_aims(struct work *work)
+{
+    bool is_full[NODES_MAX] = {false};
+    double left = 0;
+    double shares_left = 0;
+    for (size_t i = 0; i < work->count; i++) {
+        left += work->has[i];
+        shares_left += work->shares[i];
+    }
+    work->full_node = -1;
+    for (bool found_full = true; found_full;) {
+        found_full = false;
+        for (size_t i = 0; i < work->count; i++) {
+            if (is_full[i] || work->intended[i] == 0) {
+                continue;
+            }
+            work->aims[i] = left * work->shares[i] / shares_left;
+            if (work->aims[i] > most_that_fits(work, i)) {
+                work->aims[i] = most_that_fits(work, i);
+                left -= work->aims[i];
+                shares_left -= work->shares[i];
+                is_full[i] = true;
+                found_full = true;
+                work->full_node = work->full_node < 0 ? (int)i : work->full_node;
+            }
+        }
+    }
+}
+
+/* A node that has more than its aim gets less weight, and the other way round. */
 static void correct(struct work *work)
 {
-    double total = 0;
-    double share_sum = 0;
     double intended_sum = 0;
     double weight_sum = 0;
+    set_aims(work);
     for (size_t i = 0; i < work->count; i++) {
-        total += work->has[i];
-        share_sum += work->shares[i];
         intended_sum += work->intended[i];
-    }
-    for (size_t i = 0; i < work->count; i++) {
         if (work->intended[i] > 0) {
-            const double due = total * work->shares[i] / share_sum;
-            double factor = work->has[i] > 0 ? pow(due / work->has[i], STEP) : CORRECTION_MAX;
+            double factor =
+                work->has[i] > 0 ? pow(work->aims[i] / work->has[i], STEP) : CORRECTION_MAX;
             factor = fmax(1 / CORRECTION_MAX, fmin(factor, CORRECTION_MAX));
             work->members[i].weight = clamp_weight(work->members[i].weight * factor);
             weight_sum += work->members[i].weight;
@@ -147,61 +214,78 @@ static int search(struct work *work)
     }
     int result = search_from(work);
     for (size_t i = 0; i < work->count; i++) {
-        work->members[i].weight = view->nodes[i].weight_current;
+        work->members[i].weight = work->intended[i] > 0 ? view->nodes[i].weight_current : 0;
     }
     return result == TORC_OK && !same ? search_from(work) : result;
 }
 
+static void set_intended(struct work *work)
+{
+    const double *proportions = work->input->proportions;
+    double weight_sum = 0;
+    double proportion_sum = 0;
+    for (size_t i = 0; i < work->count; i++) {
+        /* A node that is down loses its share in any change, so the others need room for it. */
+        const struct view_node *node = &work->input->view->nodes[i];
+        work->intended[i] = node->status == NODE_DOWN ? 0 : due_intended(node);
+        weight_sum += work->intended[i];
+        proportion_sum += proportions != NULL && work->intended[i] > 0 ? proportions[i] : 0;
+    }
+    for (size_t i = 0; proportions != NULL && i < work->count; i++) {
+        if (work->intended[i] > 0) {
+            assert(proportions[i] > 0);
+            work->intended[i] = clamp_weight(weight_sum * proportions[i] / proportion_sum);
+        }
+    }
+}
+
 static int find(struct rebalance *out, struct work *work)
 {
-    const struct view *view = work->input->view;
-    double total = 0;
+    const struct rebalance_input *input = work->input;
+    const struct view *view = input->view;
+    const unsigned ranks = input->copies ? view->copies : 1;
+    set_intended(work);
+    count_bytes(work, view->current);
     for (size_t i = 0; i < work->count; i++) {
-        work->intended[i] = due_intended(&view->nodes[i]);
         work->best[i] = view->nodes[i].weight_current;
         work->members[i] =
             (struct placement_member){.id = view->nodes[i].id, .zone = view->nodes[i].zone};
+        /* A node that is too full already may keep what it has. */
+        work->bytes_max[i] =
+            input->limits[i] > 0 ? fmax(input->limits[i], ceil(work->bytes[i])) : INFINITY;
     }
-    due_shares(work->intended, work->count, work->input->copies ? view->copies : 1, work->shares);
-    work->best_imbalance = imbalance_of(work, view->current);
-    for (size_t i = 0; i < work->count; i++) {
-        total += work->has[i];
-    }
-    work->lowest = work->best_imbalance;
-    out->imbalance_now = work->best_imbalance;
-    int result = total > 0 ? search(work) : TORC_OK;
-    out->weights = work->best;
+    due_shares(work->intended, work->count, ranks, work->shares);
+    out->imbalance_now = imbalance_of(work, view->current);
+    out->heavy = heavy_slots_find(view, input->measure, ranks, work->shares);
+    work->best_imbalance = out->imbalance_now;
+    work->lowest = out->imbalance_now;
+    work->full_node = -1;
+    const int result = out->heavy.overload_a_node ? TORC_OK : search(work);
     out->imbalance_best = work->best_imbalance;
     out->worthwhile = out->imbalance_now - out->imbalance_best >= REBALANCE_GAIN_MIN;
+    out->full_node = work->full_node;
+    if (out->imbalance_best < IMBALANCE_MAX) {
+        out->heavy = (struct heavy_slots){0};
+        out->full_node = -1;
+    }
     return result;
 }
 
 int rebalance_find(struct rebalance *out, const struct rebalance_input *input)
 {
     const size_t count = input->view->node_count;
-    *out = (struct rebalance){.weights = NULL};
     assert(!input->view->changing);
+    *out = (struct rebalance){.weights = calloc(count + 1, sizeof(*out->weights)),
+                              .intended = calloc(count + 1, sizeof(*out->intended))};
     struct work *work = calloc(1, sizeof(*work));
-    if (work == NULL) {
-        return TORC_ENOMEM;
-    }
-    work->input = input;
-    work->count = count;
-    work->members = calloc(count + 1, sizeof(*work->members));
-    work->shares = calloc(2 * count + 1, sizeof(*work->shares));
-    work->intended = calloc(count + 1, sizeof(*work->intended));
-    work->best = calloc(count + 1, sizeof(*work->best));
     int result = TORC_ENOMEM;
-    if (work->members != NULL && work->shares != NULL && work->intended != NULL &&
-        work->best != NULL) {
-        work->has = work->shares + count;
+    if (work != NULL && out->weights != NULL && out->intended != NULL) {
+        work->input = input;
+        work->count = count;
+        work->intended = out->intended;
+        work->best = out->weights;
         result = find(out, work);
-    } else {
-        free(work->best);
     }
-    free(work->intended);
-    free(work->shares);
-    free(work->members);
     free(work);
     if (result != TORC_OK) {
         rebalance_deinit(out);
@@ -212,5 +296,6 @@ int rebalance_find(struct rebalance *out, const struct rebalance_input *input)
 void rebalance_deinit(struct rebalance *rebalance)
 {
     free(rebalance->weights);
+    free(rebalance->intended);
     *rebalance = (struct rebalance){.weights = NULL};
 }

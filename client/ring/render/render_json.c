@@ -28,7 +28,7 @@ static json_t *node_json(const struct summary *summary, size_t index)
         "feature_level_max", json_parts_count(info->feature_level_max), "lease_ms_left",
         json_parts_count(info->lease_ms_left), "keys", json_parts_count(info->keys), "memory_bytes",
         json_parts_count(info->memory_bytes), "ops_per_second",
-        json_parts_count(info->ops_per_second), "lag_bytes", json_parts_count(counted->lag_bytes),
+        json_parts_count(info_all_ops(info)), "lag_bytes", json_parts_count(counted->lag_bytes),
         "slots_waiting", json_parts_count(info->slots_waiting));
     const uint32_t *waits = counted->waits.slots;
     json_t *waited = json_pack("{s:{s:i, s:i, s:i}}", "slots_that_wait_for_it", "to_be_served",
@@ -156,6 +156,34 @@ static json_t *load_json(const struct load *load, uint32_t weight, bool has_ops)
                      has_ops ? json_real(load->ops) : json_null());
 }
 
+static json_t *fullness_json(const struct node_fullness *node)
+{
+    if (node->room == 0) {
+        return json_null();
+    }
+    return json_pack("{s:I, s:f, s:f, s:f}", "room_bytes", (json_int_t)node->room, "before",
+                     node->before / node->room, "after", node->after / node->room,
+                     "without_eviction", node->needed / node->room);
+}
+
+static json_t *obstacles_json(const struct proposal *proposal)
+{
+    const struct rebalance *rebalance = &proposal->rebalance;
+    const struct view_node *nodes = proposal->view->nodes;
+    json_t *slots = json_array();
+    for (size_t i = 0; i < rebalance->heavy.listed_count; i++) {
+        const struct heavy_slot *slot = &rebalance->heavy.listed[i];
+        slots =
+            json_parts_append(slots, json_pack("{s:i, s:s, s:f, s:s?}", "slot", slot->slot,
+                                               "primary", naming_id(&nodes[slot->primary].id).text,
+                                               "part", slot->part, "group", slot->group));
+    }
+    return json_pack("{s:o, s:o}", "heavy_slots", slots, "full_node",
+                     rebalance->full_node < 0
+                         ? json_null()
+                         : json_string(naming_id(&nodes[rebalance->full_node].id).text));
+}
+
 static json_t *plan_node_json(const struct proposal *proposal, size_t index)
 {
     const struct forecast *forecast = &proposal->forecast;
@@ -166,7 +194,8 @@ static json_t *plan_node_json(const struct proposal *proposal, size_t index)
         remove = remove || (step->remove && node_id_equal(&step->id, &node->id));
     }
     json_t *loads = json_pack(
-        "{s:b, s:o, s:o}", "remove", remove, "before",
+        "{s:b, s:o, s:o, s:o}", "remove", remove, "full",
+        fullness_json(&proposal->fullness.nodes[index]), "before",
         load_json(&forecast->before[index], node->weight_current, forecast->has_ops), "after",
         load_json(&forecast->after[index], proposal->next->nodes[index].weight_target,
                   forecast->has_ops));
@@ -183,12 +212,13 @@ json_t *render_plan_json(const struct proposal *proposal, const char *outcome)
                                              ring_balance_name(proposal->request.by),
                                              "imbalance_now", proposal->rebalance.imbalance_now,
                                              "imbalance_best", proposal->rebalance.imbalance_best));
+        out = json_parts_join(out, obstacles_json(proposal));
     }
     if (proposal->request.kind == CHANGE_COPIES) {
-        out = json_parts_join(out,
-                              json_pack("{s:i, s:i, s:I}", "copies_before", proposal->view->copies,
-                                        "copies_after", (int)proposal->request.copies,
-                                        "bytes_lacking", (json_int_t)proposal->eviction.bytes));
+        out = json_parts_join(out, json_pack("{s:i, s:i, s:I}", "copies_before",
+                                             proposal->view->copies, "copies_after",
+                                             (int)proposal->request.copies, "bytes_lacking",
+                                             (json_int_t)proposal->fullness.most_evicted));
     }
     if (proposal->next == NULL) {
         return out;
@@ -208,7 +238,11 @@ json_t *render_plan_json(const struct proposal *proposal, const char *outcome)
                              forecast->rate_assumed, "imbalance_before",
                              imbalance_json(&forecast->imbalance_before), "imbalance_after",
                              imbalance_json(&forecast->imbalance_after), "nodes", nodes);
-    return json_parts_join(json_parts_join(out, moves), more);
+    json_t *evictions =
+        json_pack("{s:I, s:I, s:I}", "keys_evicted", (json_int_t)proposal->fullness.keys_evicted,
+                  "bytes_evicted", (json_int_t)proposal->fullness.bytes_evicted,
+                  "kept_bytes_lacking", (json_int_t)proposal->shortage.bytes);
+    return json_parts_join(json_parts_join(json_parts_join(out, moves), evictions), more);
 }
 
 json_t *render_progress_json(const struct progress *progress)

@@ -4,6 +4,7 @@
 #include "ring/membership/trouble.h"
 #include "ring/view/naming.h"
 
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -59,7 +60,8 @@ static void append_excess(struct buf *out, double before, double after, struct l
 
 static void format_step(char out[CELL_SIZE], uint32_t weight)
 {
-    (void)snprintf(out, CELL_SIZE, "%.4g", (double)weight / WEIGHT_UNIT);
+    const int digits = weight < WEIGHT_UNIT ? 2 : 3; /* the column has 4 characters */
+    (void)snprintf(out, CELL_SIZE, "%.*g", digits, (double)weight / WEIGHT_UNIT);
 }
 
 /* Lines end where their text does. */
@@ -123,6 +125,63 @@ static void render_table(struct buf *out, const struct proposal *proposal, struc
     end_line(out);
 }
 
+static void format_percent(char out[CELL_SIZE], double part)
+{
+    (void)snprintf(out, CELL_SIZE, "%.0f%%", 100 * part);
+}
+
+static void render_node_fullness(struct buf *out, const struct node_fullness *node,
+                                 struct look look)
+{
+    char room[CELL_SIZE] = "-";
+    char before[CELL_SIZE] = "-";
+    char after[CELL_SIZE] = "-";
+    char needed[CELL_SIZE] = "-";
+    if (node->room > 0) {
+        cells_number(room, node->room, 1024);
+        format_percent(before, node->before / node->room);
+        format_percent(after, node->after / node->room);
+        format_percent(needed, node->needed / node->room);
+    }
+    buf_append_format(out, " %9s ", room);
+    append_pair(out, before, after, 5, look);
+    buf_append_format(out, " %16s\n", needed);
+}
+
+static void render_fullness(struct buf *out, const struct proposal *proposal, struct look look)
+{
+    const int width = cells_address_width(proposal->view, "largest imbalance");
+    size_t *order = node_order(proposal->view);
+    if (order == NULL) {
+        out->failed = true;
+        return;
+    }
+    buf_append_format(out, "\n%s%-*s %9s  %-11s %16s%s\n", cells_colour(look, COLOUR_BOLD), width,
+                      "node", "room", "   full", "without eviction",
+                      cells_colour(look, COLOUR_NONE));
+    for (size_t i = 0; i < proposal->view->node_count; i++) {
+        char address[CELL_SIZE];
+        cells_address(address, &proposal->view->nodes[order[i]], ADDRESS_WIDTH_MAX);
+        buf_append_format(out, "%-*s", width, address);
+        render_node_fullness(out, &proposal->fullness.nodes[order[i]], look);
+    }
+    free(order);
+}
+
+static void render_evicted(struct buf *out, const struct fullness *fullness)
+{
+    if (fullness->bytes_evicted == 0) {
+        buf_append_format(out, "evicted    nothing%s\n",
+                          fullness->has_limits ? "" : ": no node reports a --memory limit");
+        return;
+    }
+    char keys[CELL_SIZE];
+    char bytes[CELL_SIZE];
+    cells_number(keys, ceil(fullness->keys_evicted), 1000);
+    cells_number(bytes, fullness->bytes_evicted, 1024);
+    buf_append_format(out, "evicted    about %s keys of average size, %s bytes\n", keys, bytes);
+}
+
 static void render_sums(struct buf *out, const struct proposal *proposal)
 {
     const struct forecast *forecast = &proposal->forecast;
@@ -140,21 +199,43 @@ static void render_sums(struct buf *out, const struct proposal *proposal)
     buf_append_format(out, "copies     %u to be sent (least possible: %u)\n", plan->copies_moved,
                       forecast->copies_least);
     buf_append_format(out, "data       %s keys, %s bytes to be sent\n", keys, bytes);
+    render_evicted(out, &proposal->fullness);
     buf_append_format(out, "time       about %s at %s bytes/s a node%s\n", duration, rate,
                       forecast->rate_assumed ? " (assumed: there is no limit)" : " (its limit)");
+}
+
+static void render_memory_warning(struct buf *out, const struct proposal *proposal,
+                                  const char *warning)
+{
+    const struct fullness *fullness = &proposal->fullness;
+    if (proposal->shortage.bytes > 0) {
+        char bytes[CELL_SIZE];
+        cells_number(bytes, (double)proposal->shortage.bytes, 1024);
+        buf_append_format(
+            out,
+            "%s node %s lacks %s bytes for keys that it may not evict.\n"
+            "         The cluster will not begin this change: raise --memory, or add nodes\n",
+            warning, naming_short_id(&proposal->shortage.node).text, bytes);
+        return;
+    }
+    if (fullness->bytes_evicted > 0) {
+        buf_append_format(out, "%s keys will be evicted: about %.0f%% of all data\n", warning,
+                          ceil(100 * fullness->bytes_evicted / fullness->bytes));
+    }
+    /* The voters know only each node's total, so they can overlook a large key group. */
+    for (size_t i = 0; i < proposal->view->node_count; i++) {
+        const struct node_fullness *node = &fullness->nodes[i];
+        if (node->room > 0 && node->after > fmax(node->room, ceil(node->before))) {
+            buf_append_format(out, "%s kept keys will fill node %s, and the change may stall\n",
+                              warning, naming_short_id(&proposal->view->nodes[i].id).text);
+        }
+    }
 }
 
 static void render_copies_warnings(struct buf *out, const struct proposal *proposal,
                                    const char *warning)
 {
     const unsigned copies = proposal->change.copies;
-    if (proposal->eviction.bytes > 0) {
-        char bytes[CELL_SIZE];
-        cells_number(bytes, (double)proposal->eviction.bytes, 1024);
-        buf_append_format(out,
-                          "%s keys will be evicted at once: node %s lacks %s bytes of memory\n",
-                          warning, naming_short_id(&proposal->eviction.node).text, bytes);
-    }
     if (copies == 1) {
         buf_append_format(out, "%s with one copy, a node that fails takes its keys with it\n",
                           warning);
@@ -183,6 +264,11 @@ static void render_warnings(struct buf *out, const struct proposal *proposal, st
                           warning, with_weight, with_weight == 1 ? "node is" : "nodes are",
                           view_target_copies(next));
     }
+    if (proposal->forecast.one_zone_after > proposal->forecast.one_zone_before) {
+        buf_append_format(out, "%s %u slots will have all their copies in one zone\n", warning,
+                          proposal->forecast.one_zone_after);
+    }
+    render_memory_warning(out, proposal, warning);
     if (proposal->change.copies != 0) {
         render_copies_warnings(out, proposal, warning);
     }
@@ -203,17 +289,33 @@ static void render_rebalance_title(struct buf *out, const struct proposal *propo
     if (proposal->change.step_count > 0) {
         buf_append_format(out, "rebalance by %s: the largest imbalance from %s to %s\n", by, now,
                           best);
-    } else if (rebalance->imbalance_now < 0.1) {
+    } else if (rebalance->imbalance_now < IMBALANCE_MAX) {
         buf_append_format(
             out, "rebalance by %s: already even: no node is more than %s above its share\n", by,
             now);
     } else {
-        buf_append_format(
-            out, "rebalance by %s: an imbalance of %s is the best that weights can do\n", by, now);
+        buf_append_format(out, "rebalance by %s: weights cannot even out the imbalance of %s\n", by,
+                          now);
     }
 }
 
-void render_plan_title(struct buf *out, const struct proposal *proposal)
+static void render_step(struct buf *out, const struct proposal *proposal,
+                        const struct change_step *step)
+{
+    const struct view_node *node = &proposal->view->nodes[view_find(proposal->view, &step->id)];
+    char address[CELL_SIZE];
+    char before[CELL_SIZE];
+    char after[CELL_SIZE];
+    cells_address(address, node, ADDRESS_WIDTH_MAX);
+    cells_weight(before, step->weight_before);
+    cells_weight(after, step->weight);
+    buf_append_format(out, "%s %s (%s): weight from %s to %s%s\n",
+                      ring_change_name(proposal->request.kind), naming_short_id(&step->id).text,
+                      address, before, after, step->remove ? ", then out of the cluster" : "");
+}
+
+/* What is to be done, or why there is nothing to do. */
+static void render_title(struct buf *out, const struct proposal *proposal)
 {
     const struct change *change = &proposal->change;
     const char *name = ring_change_name(proposal->request.kind);
@@ -226,30 +328,70 @@ void render_plan_title(struct buf *out, const struct proposal *proposal)
                           proposal->request.copies, change->copies == 0 ? ": nothing to do" : "");
         return;
     }
-    if (change->step_count == 0) {
-        buf_append_format(out, "%s %s: nothing to do, its weight is that already\n", name,
-                          proposal->request.node);
-        return;
+    for (size_t i = 0; i < proposal->request.node_count; i++) {
+        if (change_is_empty(change)) {
+            buf_append_format(out, "%s %s: nothing to do, its weight is that already\n", name,
+                              proposal->request.nodes[i]);
+        } else {
+            render_step(out, proposal, &change->steps[i]);
+        }
     }
-    const struct change_step *step = &change->steps[0];
-    const struct view_node *node = &proposal->view->nodes[view_find(proposal->view, &step->id)];
-    char address[CELL_SIZE];
-    char before[CELL_SIZE];
-    char after[CELL_SIZE];
-    cells_address(address, node, ADDRESS_WIDTH_MAX);
-    cells_weight(before, step->weight_before);
-    cells_weight(after, step->weight);
-    buf_append_format(out, "%s %s (%s): weight from %s to %s%s\n", name,
-                      naming_short_id(&step->id).text, address, before, after,
-                      step->remove ? ", then out of the cluster" : "");
+}
+
+static void render_heavy_slots(struct buf *out, const struct proposal *proposal)
+{
+    const struct heavy_slots *heavy = &proposal->rebalance.heavy;
+    buf_append_text(out, "\nA weight can neither split these slots, nor choose their nodes:\n");
+    for (size_t i = 0; i < heavy->listed_count; i++) {
+        const struct heavy_slot *slot = &heavy->listed[i];
+        char address[CELL_SIZE];
+        cells_address(address, &proposal->view->nodes[slot->primary], ADDRESS_WIDTH_MAX);
+        buf_append_format(out, "  slot %5u at %s has %.0f%% of all %s\n", slot->slot, address,
+                          100 * slot->part, ring_balance_name(proposal->request.by));
+        if (slot->group != NULL) {
+            buf_append_format(out, "    key group %s\n", slot->group);
+        }
+    }
+    if (heavy->count > heavy->listed_count) {
+        buf_append_format(out, "  and %zu more\n", heavy->count - heavy->listed_count);
+    }
+    buf_append_text(out,
+                    "Spread their keys over more slots, or give a key group another name, and so\n"
+                    "another slot. See \"Hot keys and big keys\" in docs/monitoring.md.\n");
+}
+
+/* Why a rebalance leaves an imbalance. */
+static void render_obstacles(struct buf *out, const struct proposal *proposal)
+{
+    const struct rebalance *rebalance = &proposal->rebalance;
+    if (rebalance->heavy.count > 0) {
+        render_heavy_slots(out, proposal);
+    }
+    if (rebalance->full_node >= 0) {
+        const struct view_node *node = &proposal->view->nodes[rebalance->full_node];
+        char address[CELL_SIZE];
+        cells_address(address, node, ADDRESS_WIDTH_MAX);
+        buf_append_format(
+            out, "\nNode %s (%s) has no room for its whole share.\n%s\n",
+            naming_short_id(&node->id).text, address,
+            proposal->request.by == BALANCE_MEMORY
+                ? "Run this again once new writes have made room, or let `weight` evict keys."
+                : "Raise its --memory, or see `plan rebalance --by memory`.");
+    }
 }
 
 void render_plan(struct buf *out, const struct proposal *proposal, struct look look)
 {
-    render_plan_title(out, proposal);
+    render_title(out, proposal);
     if (proposal->next != NULL) {
         render_table(out, proposal, look);
+        if (proposal->fullness.has_limits) {
+            render_fullness(out, proposal, look);
+        }
         render_sums(out, proposal);
         render_warnings(out, proposal, look);
+    }
+    if (proposal->request.kind == CHANGE_REBALANCE) {
+        render_obstacles(out, proposal);
     }
 }

@@ -1,6 +1,6 @@
 /*
- * A proposed ring change as text: each node's load before and after, what would move, and how long
- * that would take. Lines have at most 80 columns. Pure.
+ * A proposed ring change as text: each node's load before and after, what would move or be
+ * evicted, and how long that would take. Lines have at most 80 columns. Pure.
  */
 #ifndef TORC_CLIENT_RING_RENDER_PLAN_H
 #define TORC_CLIENT_RING_RENDER_PLAN_H
@@ -10,7 +10,5 @@
 
 /* Appends to `out`, and sets out->failed if memory runs out. */
 void render_plan(struct buf *out, const struct proposal *proposal, struct look look);
-/* What is to be done, or that there is nothing to do, and why; one line. */
-void render_plan_title(struct buf *out, const struct proposal *proposal);
 
 #endif

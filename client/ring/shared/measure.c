@@ -27,6 +27,8 @@ static bool read_slot(const redisReply *row, struct slot_measure *out, long long
             out->keys = number;
         } else if (is_text(pairs->element[i], "memory-bytes")) {
             out->bytes = number;
+        } else if (is_text(pairs->element[i], "flash-bytes")) {
+            out->flash_bytes = number;
         } else if (is_text(pairs->element[i], "commands")) {
             out->commands = number;
         } else if (is_text(pairs->element[i], "busy")) {

@@ -16,10 +16,16 @@ struct slot_measure {
     bool known;
     bool is_busy; /* a long command held it, so it is not known */
     uint64_t keys;
-    uint64_t bytes;
-    uint64_t commands; /* since its node began to lead it */
-    double ops;        /* a second; by measure_set_ops */
+    uint64_t bytes;       /* in memory */
+    uint64_t flash_bytes; /* of values that are only on flash; 0.5.0 does not report them */
+    uint64_t commands;    /* since its node began to lead it */
+    double ops;           /* a second; by measure_set_ops */
 };
+
+static inline double measure_all_bytes(const struct slot_measure *slot)
+{
+    return (double)slot->bytes + (double)slot->flash_bytes;
+}
 
 struct measure {
     struct slot_measure slots[SLOT_COUNT];

@@ -7,6 +7,7 @@
 #include "client/secure/url.h"
 #include "rdb/aof.h"
 #include "ring/view/key_groups.h"
+#include "ring/view/naming.h"
 
 #include <getopt.h>
 #include <stdio.h>
@@ -27,7 +28,7 @@
 #define ACCEPTED_GROUP "group add NAME PREFIX...|--rest, group list, group remove NAME"
 #define ACCEPTED_TENANT "tenant set NAME --db N|--prefix TEXT ..., tenant list, tenant remove NAME"
 #define ACCEPTED_READERS "redis, valkey, redis-7.0"
-#define ACCEPTED_BALANCES "bytes, ops, slots"
+#define ACCEPTED_BALANCES "bytes, ops, slots, memory"
 
 /* What was said, before it is known whether it fits together. */
 struct words {
@@ -41,22 +42,23 @@ struct words {
 static const struct {
     const char *name;
     const char *usage;
-    bool node;
+    int nodes_max;
     bool weight;          /* may be given */
     bool weight_required; /* must be */
 } changes[] = {
-    [CHANGE_ADD] = {"add", "add NODE [W]", true, true, false},
-    [CHANGE_DRAIN] = {"drain", "drain NODE", true, false, false},
-    [CHANGE_WEIGHT] = {"weight", "weight NODE W", true, true, true},
-    [CHANGE_REMOVE] = {"remove", "remove NODE", true, false, false},
-    [CHANGE_REBALANCE] = {"rebalance", "rebalance --by bytes|ops|slots", false, false, false},
-    [CHANGE_COPIES] = {"copies", "copies N", false, false, false},
+    [CHANGE_ADD] = {"add", "add NODE... [W]", NODES_MAX, true, false},
+    [CHANGE_DRAIN] = {"drain", "drain NODE...", NODES_MAX, false, false},
+    [CHANGE_WEIGHT] = {"weight", "weight NODE W", 1, true, true},
+    [CHANGE_REMOVE] = {"remove", "remove NODE...", NODES_MAX, false, false},
+    [CHANGE_REBALANCE] = {"rebalance", "rebalance --by bytes|ops|slots|memory", 0, false, false},
+    [CHANGE_COPIES] = {"copies", "copies N", 0, false, false},
 };
 
 static const char *const balances[] = {
     [BALANCE_SLOTS] = "slots",
     [BALANCE_BYTES] = "bytes",
     [BALANCE_OPS] = "ops",
+    [BALANCE_MEMORY] = "memory",
 };
 
 const char *ring_change_name(enum change_kind kind)
@@ -148,6 +150,24 @@ static int parse_copies(struct change_request *out, const struct words *words,
     return TORC_OK;
 }
 
+/* How many of the first words name nodes. A last word such as 0010 could be the beginning of an id
+ * or a weight. It is a weight if the change takes one. */
+static int count_nodes(enum change_kind kind, const struct words *words)
+{
+    int count = 0;
+    for (; count < words->count && count < changes[kind].nodes_max; count++) {
+        const char *word = words->words[count];
+        uint32_t weight;
+        const bool is_weight =
+            changes[kind].weight && count == words->count - 1 && parse_weight(word, &weight);
+        const bool is_name = strchr(word, ':') != NULL || naming_is_id(bytes_of(word));
+        if (count > 0 && (is_weight || !is_name)) {
+            break;
+        }
+    }
+    return count;
+}
+
 /* The words behind the name of a change. */
 static int parse_change_arguments(struct change_request *out, const struct words *words,
                                   char error[RING_ERROR_SIZE])
@@ -156,31 +176,31 @@ static int parse_change_arguments(struct change_request *out, const struct words
         return parse_copies(out, words, error);
     }
     const char *usage = changes[out->kind].usage;
-    const int most = changes[out->kind].node + changes[out->kind].weight;
+    const int nodes = count_nodes(out->kind, words);
+    const int most = nodes + changes[out->kind].weight;
     if (words->count > most) {
         (void)snprintf(error, RING_ERROR_SIZE, "%s: unexpected argument '%.100s'; accepted: %s",
                        changes[out->kind].name, words->words[most], usage);
         return TORC_EINVAL;
     }
-    if (words->count < changes[out->kind].node) {
+    if (nodes == 0 && changes[out->kind].nodes_max > 0) {
         (void)snprintf(error, RING_ERROR_SIZE, "%s: a node is missing; accepted: %s",
                        changes[out->kind].name, usage);
         return TORC_EINVAL;
     }
-    if (words->count < changes[out->kind].node + changes[out->kind].weight_required) {
+    if (words->count < nodes + changes[out->kind].weight_required) {
         (void)snprintf(error, RING_ERROR_SIZE, "%s: a weight is missing; accepted: %s",
                        changes[out->kind].name, usage);
         return TORC_EINVAL;
     }
-    if (changes[out->kind].node) {
-        out->node = words->words[0];
-    }
-    out->has_weight = words->count == 2;
-    if (out->has_weight && !parse_weight(words->words[1], &out->weight)) {
+    out->nodes = (const char *const *)words->words;
+    out->node_count = (size_t)nodes;
+    out->has_weight = words->count > nodes;
+    if (out->has_weight && !parse_weight(words->words[nodes], &out->weight)) {
         (void)snprintf(error, RING_ERROR_SIZE,
                        "%s: '%.100s' is no weight; accepted: 0 to %d, up to three digits behind "
                        "the point",
-                       changes[out->kind].name, words->words[1], WEIGHT_MAX / WEIGHT_UNIT);
+                       changes[out->kind].name, words->words[nodes], WEIGHT_MAX / WEIGHT_UNIT);
         return TORC_EINVAL;
     }
     return out->kind == CHANGE_REBALANCE ? parse_by(out, words, error) : TORC_OK;

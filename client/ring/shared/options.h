@@ -49,14 +49,15 @@ enum change_kind {
     CHANGE_COPIES
 };
 
-enum balance { BALANCE_SLOTS, BALANCE_BYTES, BALANCE_OPS };
+enum balance { BALANCE_SLOTS, BALANCE_BYTES, BALANCE_OPS, BALANCE_MEMORY };
 
 /* A change of the ring in the operator's words. */
 struct change_request {
     enum change_kind kind;
-    const char *node; /* NULL for CHANGE_REBALANCE and CHANGE_COPIES; borrowed from argv */
-    struct node_id
-        answers; /* the node that answers there, if `node` is an address; zero = unknown */
+    const char *const *nodes; /* their names, borrowed from argv */
+    size_t node_count;        /* 0 for CHANGE_REBALANCE and CHANGE_COPIES */
+    /* For each name that is an address, the node that answers there; zero = unknown. Or NULL. */
+    const struct node_id *answers;
     bool has_weight;
     uint32_t weight; /* thousandths; of CHANGE_WEIGHT, and of CHANGE_ADD if has_weight */
     enum balance by; /* of CHANGE_REBALANCE */

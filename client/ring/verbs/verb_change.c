@@ -158,7 +158,7 @@ static enum exit_code change(struct session *session, const struct proposal *pro
         if (session->options->json) {
             return tell(session, proposal, &nothing);
         }
-        render_plan_title(&text, proposal);
+        render_plan(&text, proposal, session->look);
         int result = session_print(&text);
         buf_deinit(&text);
         return result == TORC_OK ? EXIT_WELL : session_fail(result);

@@ -72,9 +72,13 @@ static enum exit_code make(struct session *session, const struct change_request 
 enum exit_code propose(struct session *session, struct proposal *out)
 {
     struct change_request request = session->options->change;
-    if (request.node != NULL && strchr(request.node, ':') != NULL) {
-        session_identify(session, request.node, &request.answers);
+    struct node_id answers[NODES_MAX] = {0};
+    for (size_t i = 0; i < request.node_count; i++) {
+        if (strchr(request.nodes[i], ':') != NULL) {
+            session_identify(session, request.nodes[i], &answers[i]);
+        }
     }
+    request.answers = answers;
     const struct view *view = session_view(session);
     struct summary summary;
     if (view->changing) {

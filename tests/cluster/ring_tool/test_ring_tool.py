@@ -221,7 +221,7 @@ OPTIONS = ("--server --json --help --version "
     ("torc-ring -s 127.0.0.1:1 st", "status"),
     ("torc-ring --server 127.0.0.1:1 plan re", "remove rebalance"),
     ("torc-ring -s 127.0.0.1:1 rebalance ", "--by"),
-    ("torc-ring -s 127.0.0.1:1 plan rebalance --by ", "bytes ops slots"),
+    ("torc-ring -s 127.0.0.1:1 plan rebalance --by ", "bytes ops slots memory"),
     ("torc-ring --user ann --tls sta", "status"),
     ("torc-ring --tls-ca /dev/nul", "/dev/null"),
     ("torc-ring status --", OPTIONS),

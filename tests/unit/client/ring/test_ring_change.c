@@ -112,7 +112,8 @@ static int create(struct change *change, const struct view *view, enum change_ki
                   const char *node, int weight)
 {
     const struct change_request request = {.kind = kind,
-                                           .node = node,
+                                           .nodes = &node,
+                                           .node_count = 1,
                                            .has_weight = weight >= 0,
                                            .weight = weight >= 0 ? (uint32_t)weight : 0};
     return change_create(change, view, &request, error);
@@ -191,7 +192,7 @@ START_TEST(somebody_has_to_be_left)
     struct view *removing = edit(plain);
     removing->nodes[1].removing = true;
     (void)seal(removing);
-    expect_refusal(removing, CHANGE_DRAIN, -1, "the node is being removed");
+    expect_refusal(removing, CHANGE_DRAIN, -1, "node 02ab0000 is being removed");
     view_release(removing);
     view_release(plain);
 }

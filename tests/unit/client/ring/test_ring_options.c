@@ -105,7 +105,7 @@ START_TEST(changes)
     ck_assert_int_eq(PARSE("-s", "a:1", "add", "beef"), TORC_OK);
     ck_assert_int_eq(options.verb, RING_CHANGE);
     ck_assert_int_eq(options.change.kind, CHANGE_ADD);
-    ck_assert_str_eq(options.change.node, "beef");
+    ck_assert_str_eq(options.change.nodes[0], "beef");
     ck_assert(!options.change.has_weight);
     ck_assert(!options.yes && !options.watch);
     ck_assert_int_eq(PARSE("-s", "a:1", "add", "beef", "1.5", "--yes", "--watch"), TORC_OK);
@@ -183,7 +183,7 @@ END_TEST
 
 START_TEST(changes_that_are_incomplete)
 {
-    REFUSE("add: a node is missing; accepted: add NODE [W]", "-s", "a:1", "add");
+    REFUSE("add: a node is missing; accepted: add NODE... [W]", "-s", "a:1", "add");
     REFUSE("weight: a weight is missing; accepted: weight NODE W", "-s", "a:1", "weight", "beef");
     REFUSE("drain: unexpected argument '2'", "-s", "a:1", "drain", "beef", "2");
     REFUSE("rebalance: --by is missing; accepted: --by bytes, ops, slots", "-s", "a:1",
@@ -235,6 +235,25 @@ START_TEST(help_fits_a_terminal)
 }
 END_TEST
 
+START_TEST(a_change_takes_several_nodes)
+{
+    ck_assert_int_eq(PARSE("-s", "a:1", "remove", "beef", "a:2", "0010"), TORC_OK);
+    ck_assert_uint_eq(options.change.node_count, 3);
+    ck_assert_int_eq(PARSE("-s", "a:1", "add", "beef", "1234"), TORC_OK);
+    ck_assert_uint_eq(options.change.node_count, 2);
+    ck_assert(!options.change.has_weight);
+    ck_assert_int_eq(PARSE("-s", "a:1", "add", "beef", "0010"), TORC_OK);
+    ck_assert_uint_eq(options.change.node_count, 1);
+    ck_assert_uint_eq(options.change.weight, 10000);
+    ck_assert_int_eq(PARSE("-s", "a:1", "plan", "add", "beef", "a:2", "0.5"), TORC_OK);
+    ck_assert_uint_eq(options.change.node_count, 2);
+    ck_assert_uint_eq(options.change.weight, 500);
+    REFUSE("add: '101' is no weight", "-s", "a:1", "add", "beef", "101");
+    REFUSE("add: unexpected argument 'a:2'", "-s", "a:1", "add", "beef", "2", "a:2", "3");
+    REFUSE("weight: unexpected argument '2'", "-s", "a:1", "weight", "beef", "a:2", "2");
+}
+END_TEST
+
 int main(void)
 {
     TCase *tests = tcase_create("ring_options");
@@ -250,6 +269,7 @@ int main(void)
     tcase_add_test(tests, changes_that_are_incomplete);
     tcase_add_test(tests, groups);
     tcase_add_test(tests, help_fits_a_terminal);
+    tcase_add_test(tests, a_change_takes_several_nodes);
     Suite *suite = suite_create("client/ring_options");
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);

@@ -11,6 +11,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define NODES(...)                                                                                 \
+    .nodes = (const char *[]){__VA_ARGS__},                                                        \
+    .node_count = sizeof((const char *[]){__VA_ARGS__}) / sizeof(char *)
+
 static struct view *view;
 static struct measure measure;
 static struct summary summary;
@@ -34,6 +38,8 @@ static int propose(struct change_request request)
 {
     const struct proposal_input input = {
         .view = view, .request = &request, .measure = &measure, .summary = &summary};
+    proposal_deinit(&proposal);
+    buf_reset(&text, 0);
     return proposal_create(&proposal, &input, error);
 }
 
@@ -72,7 +78,7 @@ static void expect_sums(const struct forecast *forecast)
 START_TEST(a_drain_is_foretold)
 {
     begin(made_view(3, 4, 2, 0));
-    ck_assert_int_eq(propose((struct change_request){.kind = CHANGE_DRAIN, .node = "02ab"}),
+    ck_assert_int_eq(propose((struct change_request){.kind = CHANGE_DRAIN, NODES("02ab")}),
                      TORC_OK);
     const struct forecast *forecast = &proposal.forecast;
     expect_sums(forecast);
@@ -99,7 +105,7 @@ START_TEST(a_drained_node_is_added)
     made->nodes[3].weight_current = made->nodes[3].weight_target = 0;
     ck_assert_int_eq(view_seal(made), TORC_OK);
     begin(made);
-    ck_assert_int_eq(propose((struct change_request){.kind = CHANGE_ADD, .node = "n4:8004"}),
+    ck_assert_int_eq(propose((struct change_request){.kind = CHANGE_ADD, NODES("n4:8004")}),
                      TORC_OK);
     const struct forecast *forecast = &proposal.forecast;
     expect_sums(forecast);
@@ -121,14 +127,12 @@ END_TEST
 START_TEST(time_is_that_of_the_slowest_sender)
 {
     begin(made_view(3, 3, 1, 0));
-    const struct change_request drain = {.kind = CHANGE_DRAIN, .node = "02ab"};
+    const struct change_request drain = {.kind = CHANGE_DRAIN, NODES("02ab")};
     ck_assert_int_eq(propose(drain), TORC_OK);
     const double bytes = (double)(1 << 20) * summary.nodes[1].primaries;
     ck_assert(proposal.forecast.rate_assumed);
     ck_assert_double_eq_tol(proposal.forecast.seconds, bytes / RATE_ASSUMED, 1e-6);
     shown_expect(render((struct look){0}), "at 100M bytes/s a node (assumed: there is no limit)\n");
-    proposal_deinit(&proposal);
-    buf_reset(&text, 0);
     summary.nodes[1].info.rate_limit = 10 << 20;
     summary.nodes[2].info.rate_limit = 1; /* sends nothing */
     ck_assert_int_eq(propose(drain), TORC_OK);
@@ -142,7 +146,7 @@ END_TEST
 START_TEST(nothing_to_do)
 {
     begin(made_view(3, 3, 2, 0));
-    ck_assert_int_eq(propose((struct change_request){.kind = CHANGE_ADD, .node = "02ab"}), TORC_OK);
+    ck_assert_int_eq(propose((struct change_request){.kind = CHANGE_ADD, NODES("02ab")}), TORC_OK);
     ck_assert_ptr_null(proposal.next);
     ck_assert_str_eq(render((struct look){0}),
                      "add 02ab: nothing to do, its weight is that already\n");
@@ -156,7 +160,7 @@ END_TEST
 START_TEST(wrong_words)
 {
     begin(made_view(3, 3, 2, 0));
-    ck_assert_int_eq(propose((struct change_request){.kind = CHANGE_DRAIN, .node = "zz"}),
+    ck_assert_int_eq(propose((struct change_request){.kind = CHANGE_DRAIN, NODES("zz")}),
                      TORC_EINVAL);
     ck_assert_ptr_nonnull(strstr(error, "'zz' is no node"));
     end();
@@ -183,8 +187,6 @@ START_TEST(bytes_are_rebalanced)
     const char *shown = render((struct look){0});
     shown_expect(shown, "rebalance by bytes: the largest imbalance from +");
     shown_expect_fits(shown);
-    proposal_deinit(&proposal);
-    buf_reset(&text, 0);
     ck_assert_int_eq(propose((struct change_request){.kind = CHANGE_REBALANCE, .by = BALANCE_OPS}),
                      TORC_OK);
     ck_assert_ptr_null(proposal.next);
@@ -198,18 +200,16 @@ START_TEST(what_worries_is_said)
     begin(made_view(3, 3, 2, 3));
     measure.slots[5].known = false;
     ck_assert_int_eq(propose((struct change_request){
-                         .kind = CHANGE_WEIGHT, .node = "02ab", .has_weight = true, .weight = 0}),
+                         .kind = CHANGE_WEIGHT, NODES("02ab"), .has_weight = true, .weight = 0}),
                      TORC_OK);
     const char *shown = render((struct look){0});
     shown_expect(shown, "warning: node 03ab0000 is down: what only it has cannot be sent\n");
     shown_expect(shown, "warning: no node reports the contents of 1 slots: they count as empty\n");
     shown_expect_fits(shown);
-    proposal_deinit(&proposal);
-    buf_reset(&text, 0);
     summary_deinit(&summary);
     view_release(view);
     begin(made_view(3, 2, 2, 0));
-    ck_assert_int_eq(propose((struct change_request){.kind = CHANGE_REMOVE, .node = "02ab"}),
+    ck_assert_int_eq(propose((struct change_request){.kind = CHANGE_REMOVE, NODES("02ab")}),
                      TORC_OK);
     shown = render((struct look){.colour = true});
     shown_expect(shown, "weight from 1 to 0, then out of the cluster\n");
@@ -223,7 +223,7 @@ START_TEST(without_ops_there_is_no_such_column)
 {
     begin(made_view(3, 3, 2, 0));
     measure.has_ops = false;
-    ck_assert_int_eq(propose((struct change_request){.kind = CHANGE_DRAIN, .node = "02ab"}),
+    ck_assert_int_eq(propose((struct change_request){.kind = CHANGE_DRAIN, NODES("02ab")}),
                      TORC_OK);
     ck_assert_ptr_null(strstr(render((struct look){0}), "ops/s"));
     json_t *json = render_plan_json(&proposal, "planned");
@@ -237,7 +237,7 @@ END_TEST
 START_TEST(a_plan_as_json)
 {
     begin(made_view(3, 3, 2, 0));
-    ck_assert_int_eq(propose((struct change_request){.kind = CHANGE_REMOVE, .node = "02ab"}),
+    ck_assert_int_eq(propose((struct change_request){.kind = CHANGE_REMOVE, NODES("02ab")}),
                      TORC_OK);
     json_t *json = render_plan_json(&proposal, "begun");
     ck_assert_ptr_nonnull(json);
@@ -276,15 +276,14 @@ START_TEST(what_is_sent)
     char tag[17];
     begin(made_view(3, 3, 2, 0));
     (void)snprintf(tag, sizeof(tag), "%016llx", (unsigned long long)view_ring_tag(view));
-    ck_assert_int_eq(
-        propose((struct change_request){
-            .kind = CHANGE_WEIGHT, .node = "02ab", .has_weight = true, .weight = 1500}),
-        TORC_OK);
+    ck_assert_int_eq(propose((struct change_request){
+                         .kind = CHANGE_WEIGHT, NODES("02ab"), .has_weight = true, .weight = 1500}),
+                     TORC_OK);
     expect_words(
         (const char *const[]){"CHANGE", tag, "02ab000000000000000000000000000000000000", "1500"},
         4);
     proposal_deinit(&proposal);
-    ck_assert_int_eq(propose((struct change_request){.kind = CHANGE_REMOVE, .node = "03ab"}),
+    ck_assert_int_eq(propose((struct change_request){.kind = CHANGE_REMOVE, NODES("03ab")}),
                      TORC_OK);
     expect_words(
         (const char *const[]){"CHANGE", tag, "03ab000000000000000000000000000000000000", "remove"},
@@ -339,9 +338,172 @@ START_TEST(what_is_no_slot_stats_is_passed_over)
 }
 END_TEST
 
+START_TEST(several_nodes_are_checked_as_a_whole)
+{
+    begin(made_view(3, 5, 2, 5));
+    ck_assert_int_eq(propose((struct change_request){.kind = CHANGE_DRAIN, NODES("01ab", "02ab")}),
+                     TORC_OK);
+    ck_assert_double_eq(proposal.forecast.after[0].bytes + proposal.forecast.after[1].bytes, 0);
+    shown_expect(render((struct look){0}), "from 1 to 0\ndrain 02ab0000 (n2:7002): weight");
+    ck_assert_int_eq(
+        propose((struct change_request){.kind = CHANGE_DRAIN, NODES("01ab", "02ab", "03ab")}),
+        TORC_EAGAIN);
+    shown_expect(error, "only 1 node would be left for 2 copies");
+    ck_assert_int_eq(propose((struct change_request){.kind = CHANGE_REMOVE, NODES("01ab", "05ab")}),
+                     TORC_EAGAIN);
+    shown_expect(error, "node 05ab0000 is down");
+    ck_assert_int_eq(
+        propose((struct change_request){.kind = CHANGE_REMOVE, NODES("01ab", "n1:7001")}),
+        TORC_EINVAL);
+    shown_expect(error, "node 01ab0000 is named twice");
+    ck_assert_int_eq(propose((struct change_request){.kind = CHANGE_REMOVE, NODES("05ab")}),
+                     TORC_OK);
+    end();
+}
+END_TEST
+
+/* Gives the node a limit of which its slots take the part `full`. It keeps the part `kept`. */
+static void set_limit(size_t index, double full, double kept)
+{
+    double bytes = 0;
+    for (uint16_t slot = 0; slot < SLOT_COUNT; slot++) {
+        uint16_t owners[COPIES_MAX];
+        if (view_list_has(owners, view_owners(view, slot, owners), (int)index)) {
+            bytes += (double)measure.slots[slot].bytes;
+        }
+    }
+    char info[200];
+    (void)snprintf(info, sizeof(info),
+                   "used_memory:%.0f\nmaxmemory:%.0f\nmemory_for_keys_bytes:%.0f\n"
+                   "memory_unevictable_bytes:%.0f\n",
+                   bytes, bytes / full, bytes / full, bytes * kept);
+    info_read(&summary.nodes[index].info, bytes_of(info));
+}
+
+static void set_limits(double full, double kept)
+{
+    for (size_t i = 0; i < view->node_count; i++) {
+        set_limit(i, full, kept);
+    }
+}
+
+static double part_evicted_by_a_drain(void)
+{
+    ck_assert_int_eq(propose((struct change_request){.kind = CHANGE_DRAIN, NODES("02ab")}),
+                     TORC_OK);
+    return proposal.fullness.keys_evicted / (10 * SLOT_COUNT);
+}
+
+START_TEST(evictions_are_foretold)
+{
+    begin(made_view(3, 5, 2, 0));
+    set_limits(0.6, 0);
+    ck_assert_double_eq(part_evicted_by_a_drain(), 0);
+    const struct node_fullness *node = &proposal.fullness.nodes[0];
+    ck_assert_double_eq_tol(node->after / node->room, 0.75, 0.03);
+    shown_expect(render((struct look){0}), "evicted    nothing\n");
+    set_limits(0.96, 0.5);
+    ck_assert_double_eq_tol(part_evicted_by_a_drain(), 0.2, 0.02);
+    const char *shown = render((struct look){0});
+    shown_expect(shown, "warning: keys will be evicted: about 2");
+    shown_expect_fits(shown);
+    set_limits(0.96, 1);
+    ck_assert_double_eq(part_evicted_by_a_drain(), 0);
+    shown = render((struct look){0});
+    shown_expect(shown, "The cluster will not begin this change");
+    shown_expect_fits(shown);
+    end();
+}
+END_TEST
+
+START_TEST(a_zone_that_becomes_too_light_is_warned_of)
+{
+    struct view *plain = made_view(3, 4, 2, 0);
+    struct view *made = view_clone(plain);
+    view_release(plain);
+    for (size_t i = 0; i < 4; i++) {
+        (void)snprintf(made->nodes[i].zone, sizeof(made->nodes[i].zone), "%zu", i / 2);
+    }
+    ck_assert_int_eq(view_seal(made), TORC_OK);
+    begin(made);
+    set_limits(0.96, 0);
+    ck_assert_double_eq_tol(part_evicted_by_a_drain(), 0.25, 0.03);
+    shown_expect(render((struct look){0}), "slots will have all their copies in one zone\n");
+    end();
+}
+END_TEST
+
+static int rebalance(enum balance by)
+{
+    return propose((struct change_request){.kind = CHANGE_REBALANCE, .by = by});
+}
+
+START_TEST(weights_follow_the_limits_as_far_as_the_data_fits)
+{
+    begin(made_view(3, 4, 2, 0));
+    ck_assert_int_eq(rebalance(BALANCE_MEMORY), TORC_EAGAIN);
+    set_limits(0.3, 0);
+    set_limit(0, 0.9, 0);
+    ck_assert_int_eq(rebalance(BALANCE_MEMORY), TORC_OK);
+    ck_assert_double_eq_tol(proposal.rebalance.weights[0], 400, 40);
+    ck_assert_int_eq(proposal.rebalance.full_node, -1);
+    set_limits(0.9, 0);
+    set_limit(0, 2.7, 0);
+    ck_assert_int_eq(rebalance(BALANCE_MEMORY), TORC_OK);
+    ck_assert_uint_lt(proposal.rebalance.weights[0], 800);
+    for (size_t i = 1; i < 4; i++) {
+        ck_assert_double_le(proposal.fullness.nodes[i].needed, proposal.fullness.nodes[i].room);
+    }
+    const char *shown = render((struct look){0});
+    shown_expect(shown, "has no room for its whole share");
+    shown_expect_fits(shown);
+    end();
+}
+END_TEST
+
+START_TEST(a_full_node_gets_no_more_though_it_holds_the_least)
+{
+    begin(made_view(3, 4, 2, 0));
+    for (uint16_t slot = 0; slot < SLOT_COUNT; slot++) {
+        uint16_t owners[COPIES_MAX];
+        measure.slots[slot].bytes /=
+            view_list_has(owners, view_owners(view, slot, owners), 0) ? 4 : 1;
+    }
+    set_limits(0.5, 0);
+    set_limit(0, 0.96, 0);
+    ck_assert_int_eq(rebalance(BALANCE_BYTES), TORC_OK);
+    ck_assert_uint_le(proposal.rebalance.weights[0], 1020);
+    shown_expect(render((struct look){0}), "Node 01ab0000 (n1:7001) has no room");
+    end();
+}
+END_TEST
+
+START_TEST(busy_slots_are_named_and_nothing_moves_for_them)
+{
+    begin(made_view(3, 3, 2, 0));
+    size_t count = 0;
+    for (uint16_t slot = 0; count < 3; slot += 97) {
+        if (view->current->owners[0][slot] != 0) {
+            continue;
+        }
+        count++;
+        measure.slots[slot].ops = 100000.0 * (double)count;
+        ck_assert_int_eq(rebalance(BALANCE_OPS), TORC_OK);
+        ck_assert_ptr_null(proposal.next);
+        ck_assert_uint_eq(proposal.rebalance.heavy.count, count);
+        ck_assert_uint_eq(proposal.rebalance.heavy.listed[0].slot, slot);
+    }
+    const char *shown = render((struct look){0});
+    shown_expect(shown, " at n1:7001 has 47% of all ops\n");
+    shown_expect_fits(shown);
+    end();
+}
+END_TEST
+
 int main(void)
 {
     TCase *tests = tcase_create("ring_plan");
+    tcase_set_timeout(tests, 120);
     tcase_add_test(tests, a_drain_is_foretold);
     tcase_add_test(tests, a_drained_node_is_added);
     tcase_add_test(tests, time_is_that_of_the_slowest_sender);
@@ -354,6 +516,12 @@ int main(void)
     tcase_add_test(tests, what_is_sent);
     tcase_add_test(tests, slot_stats_are_read);
     tcase_add_test(tests, what_is_no_slot_stats_is_passed_over);
+    tcase_add_test(tests, several_nodes_are_checked_as_a_whole);
+    tcase_add_test(tests, evictions_are_foretold);
+    tcase_add_test(tests, a_zone_that_becomes_too_light_is_warned_of);
+    tcase_add_test(tests, weights_follow_the_limits_as_far_as_the_data_fits);
+    tcase_add_test(tests, a_full_node_gets_no_more_though_it_holds_the_least);
+    tcase_add_test(tests, busy_slots_are_named_and_nothing_moves_for_them);
     Suite *suite = suite_create("client/ring_plan");
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);

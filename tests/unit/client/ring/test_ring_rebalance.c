@@ -10,7 +10,9 @@ static struct rebalance found;
 
 static void find(const struct view *view, bool copies)
 {
-    const struct rebalance_input input = {.view = view, .measure = measure, .copies = copies};
+    static const double no_limits[NODES_MAX];
+    const struct rebalance_input input = {
+        .view = view, .measure = measure, .copies = copies, .sizes = measure, .limits = no_limits};
     ck_assert_int_eq(rebalance_find(&found, &input), TORC_OK);
 }
 

@@ -1,0 +1,24 @@
+/*
+ * What each slot takes at a node that holds it, and what each node can hold. All sizes are bytes,
+ * in memory and on flash together. Pure; one owner.
+ */
+#ifndef TORC_CLIENT_RING_SIZES_H
+#define TORC_CLIENT_RING_SIZES_H
+
+#include "client/ring/shared/measure.h"
+#include "ring/diagnosis/summary.h"
+
+struct sizes {
+    double slots[SLOT_COUNT]; /* of one copy, with its part of the search indexes */
+    double kept[SLOT_COUNT];  /* the part of that which may not be evicted */
+
+    /* For each node of the view; 0 = it has no limit, or has not answered. */
+    double rooms[NODES_MAX];   /* beyond this, keys are evicted even if nobody writes */
+    double targets[NODES_MAX]; /* what it holds in a full cache that is written to */
+    double nominal[NODES_MAX]; /* see room_nominal */
+};
+
+/* The caller frees the result. NULL without memory. */
+struct sizes *sizes_create(const struct summary *summary, const struct measure *measure);
+
+#endif
