@@ -23,6 +23,7 @@
 #define SMALL_WINDOW_MAX 1024      /* keys over which the small queue's share is counted */
 #define KEY_WEIGHT_MAX 16          /* one key counts for at most 1/16 of that window */
 #define TABLE_BYTES 16             /* about what a key takes beside its object */
+#define SIZE_FACTOR_MAX (1u << 22) /* its product with the square of an age fits into 64 bits */
 #define SHARE_ONE ((int64_t)1 << 32)
 
 void evictor_init(struct evictor *evictor, uint64_t seed)
@@ -109,6 +110,18 @@ void evictor_skip(struct evictor *evictor)
     evictor->passed++;
 }
 
+/* A key that is four times as large passes through the small queue in half the time. That gains
+ * hits and loses no bytes. In the main queue it would lose bytes. */
+static uint64_t place_in_queue(const struct evictor_candidate *candidate,
+                               const struct eviction *eviction)
+{
+    const uint64_t age = stamp_age_ticks(eviction, candidate->stamp);
+    if ((candidate->stamp & STAMP_MAIN) != 0) {
+        return age;
+    }
+    return age * age * (candidate->size < SIZE_FACTOR_MAX ? candidate->size : SIZE_FACTOR_MAX);
+}
+
 /* The inverse of the hit density: the bytes and the time that one hit of this key costs. */
 static uint64_t cost_of_hit(const struct evictor_candidate *candidate,
                             const struct eviction *eviction)
@@ -135,7 +148,7 @@ static uint64_t urgency(enum eviction_policy policy, const struct evictor_candid
     switch (eviction_kind(eviction)) {
     case STAMP_SECONDS:
     case STAMP_FINE: return stamp_age_ms(eviction, candidate->stamp, now_ms);
-    case STAMP_QUEUES: return stamp_age_ticks(eviction, candidate->stamp);
+    case STAMP_QUEUES: return place_in_queue(candidate, eviction);
     case STAMP_DENSITY: return cost_of_hit(candidate, eviction);
     case STAMP_FREQUENCY: return UINT8_MAX - stamp_frequency(candidate->stamp, now_ms);
     }

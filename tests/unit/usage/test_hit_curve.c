@@ -29,6 +29,7 @@ struct load {
 
 static const struct load loads[] = {
     {.name = "s3fifo", .policy = EVICTION_S3FIFO},
+    {.name = "hit-density", .policy = EVICTION_HIT_DENSITY},
     {.name = "lru", .policy = EVICTION_LRU},
     {.name = "lfu", .policy = EVICTION_LFU},
     {.name = "none", .policy = EVICTION_NONE},
@@ -36,7 +37,8 @@ static const struct load loads[] = {
     {.name = "deletions", .policy = EVICTION_S3FIFO, .deletions_percent = 60},
     {.name = "no refills", .policy = EVICTION_RANDOM, .never_refills = true},
     {.name = "replica", .policy = EVICTION_S3FIFO, .has_replica = true},
-    {"loop that fits twice the room", EVICTION_S3FIFO, .loop_percent = 40, .loop_keys = 6000},
+    {"loop that fits twice the room", EVICTION_S3FIFO, .loop_percent = 40, .loop_keys = 12000,
+     .rooms = 2},
     {"loop that nearly fits", EVICTION_S3FIFO, .loop_percent = 50, .loop_keys = 12000, .rooms = 2},
     {"loop that never fits", EVICTION_S3FIFO, .loop_percent = 30, .loop_keys = 40000},
     {"loop and scan", EVICTION_S3FIFO, .loop_percent = 30, .loop_keys = 9000, .scan_percent = 20,
@@ -113,10 +115,11 @@ static void fill(struct cache *cache, uint32_t id)
         }
         delete_object(cache, keys, (struct object *)(uintptr_t)victim);
     }
+    static const char value[700];
     struct object *object = NULL;
     const uint64_t expiry_ms = cache->load->life_ms == 0 ? 0 : cache->now_ms + cache->load->life_ms;
     if (keyspace_set_string(keys_of(cache, id), key_of(&id), key_hash(key_of(&id)),
-                            BYTES_LITERAL("v"), expiry_ms, &object) != 0) {
+                            (struct bytes){value, size_of(id)}, expiry_ms, &object) != 0) {
         abort();
     }
     keyspace_touch(keys_of(cache, id), object);
