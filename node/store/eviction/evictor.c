@@ -254,12 +254,6 @@ void evictor_offer(struct evictor *evictor, const struct eviction *eviction,
     }
 }
 
-static void pull_object(void *context, const struct object *object)
-{
-    (void)context;
-    __builtin_prefetch(object);
-}
-
 static uint32_t size_of(const struct object *object)
 {
     const size_t size =
@@ -340,7 +334,6 @@ void evictor_look(struct evictor *evictor, struct keyspace *all)
         evictor->filter->is_thorough) {
         evictor->looks_at_all = true;
     }
-    (void)keyspace_scan(keys, place, EVICTOR_LOOK, pull_object, NULL);
     uint64_t next = keyspace_scan(keys, place, EVICTOR_LOOK, look_at_object, &look);
     /* A keyspace may hold millions of keys that must not be evicted. So each round looks at only a
      * few keys of such a keyspace, starting at a random cursor. Over many rounds that finds the
