@@ -33,10 +33,8 @@ struct policy {
 };
 
 static const struct policy policies[] = {
-    {"s3fifo", EVICTION_S3FIFO},
-    {"lru", EVICTION_LRU},
-    {"lfu", EVICTION_LFU},
-    {"random", EVICTION_RANDOM},
+    {"s3fifo", EVICTION_S3FIFO}, {"hit-density", EVICTION_HIT_DENSITY}, {"lru", EVICTION_LRU},
+    {"lfu", EVICTION_LFU},       {"random", EVICTION_RANDOM},
 };
 #define POLICIES (sizeof(policies) / sizeof(policies[0]))
 

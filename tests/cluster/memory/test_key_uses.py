@@ -5,6 +5,8 @@ import pytest
 from multi_exec import exchange
 from torc_cluster import key_for, parse_info
 
+POLICIES = "s3fifo hit-density lru lfu random ttl volatile-lru volatile-lfu volatile-random none".split()
+
 
 @pytest.fixture
 def raw(cluster):
@@ -35,11 +37,11 @@ def test_the_policy_in_info_tells_which_record_of_use_a_key_has(cluster, raw, li
     before = raw.command("CONFIG", "GET", "maxmemory")[1]
     try:
         assert raw.command("CONFIG", "SET", "maxmemory", limit) == b"OK"
-        for policy in "s3fifo lru lfu random ttl volatile-lru volatile-lfu volatile-random none".split():
+        for policy in POLICIES:
             *_, info, idle, frequency = exchange(raw, [
                 ("CONFIG", "SET", "eviction", policy), ("DEL", key), ("SET", key, 1), ("INFO", "memory"),
                 ("OBJECT", "IDLETIME", key), ("OBJECT", "FREQ", key)])
-            counts = parse_info(info)["maxmemory_policy"].endswith(("lfu", "s3fifo"))
+            counts = parse_info(info)["maxmemory_policy"].endswith(("lfu", "s3fifo", "hit-density"))
             assert (isinstance(frequency, int), isinstance(idle, int)) == (counts, not counts), policy
     finally:
         raw.command("CONFIG", "SET", "maxmemory", before)

@@ -44,7 +44,7 @@ def test_large_values_leave_room_for_new_keys(new_cluster, nodes, reads_of_large
     assert sum(hits[-30:]) >= 0.9 * 30 * 20
 
 
-@pytest.mark.parametrize("policy", ["s3fifo", "lfu"])
+@pytest.mark.parametrize("policy", ["s3fifo", "lfu", pytest.param("hit-density", marks=pytest.mark.long)])
 def test_the_newest_large_value_outlasts_keys_that_were_read(new_cluster, policy):
     node = start(new_cluster, 1, "--eviction", policy)[0]
 

@@ -17,7 +17,7 @@ from torc_cluster import MEMCACHED_PORT, encode, pairs, parse_info, run_node, wa
 MEMORY, ROOM, LIMIT = 128 * MEGABYTE, 16 * MEGABYTE, 2 * MEGABYTE
 VALUE = b"x" * 4000
 FITTING = LIMIT // 4150  # keys with such a value
-OTHER_POLICIES = ["lru", "lfu", "random", "volatile-lfu", "volatile-random", "volatile-ttl"]
+OTHER_POLICIES = ["hit-density", "lru", "lfu", "random", "volatile-lfu", "volatile-random", "volatile-ttl"]
 
 
 def started(new_cluster, count, *options):

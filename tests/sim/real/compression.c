@@ -3,6 +3,7 @@
 #include "base/prng.h"
 #include "node/compression/compression.h"
 #include "node/core/value_notes.h"
+#include "tests/sim/real/evictions.h"
 #include "tests/sim/real/healing.h"
 #include "tests/sim/real/memory.h"
 #include "tests/sim/real/planted.h"
@@ -165,7 +166,7 @@ static void set_up(unsigned node_count, enum persist_mode persist)
     scenario = (struct scenario){.node_count = node_count,
                                  .copies = 2,
                                  .memory_is_limited = true,
-                                 .eviction = chance(0.7) ? "s3fifo" : "lru",
+                                 .eviction = evictions_draw_policy(),
                                  .persist = persist};
 }
 

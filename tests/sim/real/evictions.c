@@ -361,3 +361,9 @@ REPLACE(const char *, tenancy_refusal, struct worker *thread, unsigned database,
 {
     return check_refusal(thread, __real_tenancy_refusal(thread, database, command, argv, argc));
 }
+
+const char *evictions_draw_policy(void)
+{
+    static const char *const policies[] = {"s3fifo", "s3fifo", "hit-density", "lru"};
+    return policies[draw_index(COUNT_OF(policies))];
+}

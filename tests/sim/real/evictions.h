@@ -14,5 +14,7 @@ void evictions_trust_causes(void);
 uint64_t evictions_count(void);
 /* How much of its limit the tenant's keys take now. */
 int64_t evictions_tenant_percent(const char *name);
+/* A value for --eviction that keeps the keys which were used lately. */
+const char *evictions_draw_policy(void);
 
 #endif

@@ -6,6 +6,7 @@
 #include "node/flash/flash.h"
 #include "node/flash/record.h"
 #include "node/store/compression/stub.h"
+#include "tests/sim/real/evictions.h"
 #include "tests/sim/real/planted.h"
 
 #include <stdio.h>
@@ -39,7 +40,7 @@ void flash_choose(bool is_random_run)
     }
     if (scenario.flash == FLASH_TINY || scenario.flash == FLASH_FORCED) {
         /* Only values that may be evicted move. The limit is never reached. */
-        APPEND(scenario.options, "--memory 4gb --eviction %s ", chance(0.5) ? "s3fifo" : "lru");
+        APPEND(scenario.options, "--memory 4gb --eviction %s ", evictions_draw_policy());
     }
 }
 

@@ -4,6 +4,7 @@
 #include "node/flash/flash.h"
 #include "ring/slot.h"
 #include "tests/sim/real/disk.h"
+#include "tests/sim/real/evictions.h"
 #include "tests/sim/real/faults.h"
 #include "tests/sim/real/flash.h"
 #include "tests/sim/real/flash_disk.h"
@@ -424,7 +425,7 @@ void flash_set_up_limit(void)
     scenario = (struct scenario){.node_count = NODES,
                                  .copies = 2,
                                  .memory_is_limited = true,
-                                 .eviction = chance(0.7) ? "s3fifo" : "lru",
+                                 .eviction = evictions_draw_policy(),
                                  .flash = FLASH_USUAL};
 }
 
@@ -474,8 +475,7 @@ void flash_at_a_full_replica(struct client *client)
 void flash_set_up_roomy(void)
 {
     scenario = (struct scenario){.node_count = NODES, .copies = 2, .flash = FLASH_ROOMY};
-    APPEND(scenario.options, "--memory %ld --eviction %s ", ROOMY_MEMORY,
-           chance(0.7) ? "s3fifo" : "lru");
+    APPEND(scenario.options, "--memory %ld --eviction %s ", ROOMY_MEMORY, evictions_draw_policy());
 }
 
 static long sum_of(struct client *client, const char *name)

@@ -13,7 +13,8 @@ static double container_share, short_expiry_share;
 
 void mixed_cache_set_up(void)
 {
-    static const char *const policies[] = {"s3fifo", "s3fifo", "lru", "lfu", "random"};
+    static const char *const policies[] = {"s3fifo", "s3fifo", "hit-density",
+                                           "lru",    "lfu",    "random"};
     scenario.has_mixed_cache = true;
     scenario.memory_is_limited = true;
     scenario.has_large_values = false; /* they are kept, and would leave no room */

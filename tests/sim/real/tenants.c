@@ -31,9 +31,10 @@ REPLACE(void, torc_tenants_command, struct call *call)
 
 void tenants_set_up(void)
 {
-    static const char *const policies[] = {"s3fifo", "lru", "lfu", "random"};
+    static const char *const policies[] = {"s3fifo", "hit-density", "lru", "lfu", "random"};
     scenario = (struct scenario){.node_count = 3, .copies = 2, .pause_max = MS};
-    APPEND(scenario.options, "--memory %ld --eviction %s ", MEMORY_LIMIT, policies[draw(0, 3)]);
+    APPEND(scenario.options, "--memory %ld --eviction %s ", MEMORY_LIMIT,
+           policies[draw_index(COUNT_OF(policies))]);
 }
 
 /* Every write may fail while a node is being excluded. True if this one got OOM. */

@@ -299,6 +299,109 @@ START_TEST(large_values_in_the_main_queue_leave_room_for_new_keys)
 }
 END_TEST
 
+static void add_sized(uint64_t number, size_t size)
+{
+    static char value[100001];
+    memset(value, 'x', size);
+    value[size] = '\0';
+    set_number(keys_of(number), number, value, 0);
+    use(number);
+}
+
+START_TEST(a_large_key_leaves_the_small_queue_sooner)
+{
+    store_set_eviction(store, EVICTION_S3FIFO, true);
+    for (unsigned i = 0; i < 2000; i++) {
+        add_sized(i, i % 2 == 0 ? 100 : 1600);
+    }
+    unsigned large = 0;
+    for (unsigned i = 0; i < 300; i++) {
+        large += evict(EVICTION_S3FIFO) % 2 == 1;
+    }
+    ck_assert_uint_gt(large, 280);
+}
+END_TEST
+
+/* The keys from 500 on are worth less: they are larger, have fewer hits, or were idle for longer.
+ */
+START_TEST(the_lowest_hit_density_goes_first)
+{
+    enum { BY_SIZE, BY_HITS, BY_IDLE_TIME };
+    store_set_eviction(store, EVICTION_HIT_DENSITY, true);
+    for (unsigned i = 0; i < 1000; i++) {
+        add_sized(i, _i == BY_SIZE && i >= 500 ? 1000 : 100);
+        const bool has_hits = _i == BY_IDLE_TIME || (_i == BY_HITS && i < 500);
+        for (unsigned hit = 0; has_hits && hit < 8; hit++) {
+            use(i);
+        }
+    }
+    for (unsigned i = 0; _i == BY_IDLE_TIME && i < 500; i++) {
+        use(i);
+    }
+    for (unsigned i = 0; i < 200; i++) {
+        const uint64_t number = evict(EVICTION_HIT_DENSITY);
+        ck_assert(number >= 500 && number < 1000);
+    }
+}
+END_TEST
+
+START_TEST(hit_density_finds_rare_large_values)
+{
+    store_set_eviction(store, EVICTION_HIT_DENSITY, true);
+    for (unsigned i = 0; i < 10000; i++) {
+        add_sized(i, i >= 5000 && i < 5100 ? 100000 : 10);
+    }
+    unsigned small = 0;
+    for (unsigned i = 0; i < 50; i++) {
+        small += evict(EVICTION_HIT_DENSITY) / 100 != 50;
+    }
+    ck_assert_uint_lt(small, 20);
+}
+END_TEST
+
+/* As after a restart. Each choice must free memory, and a key that was used since must stay. */
+START_TEST(hit_density_evicts_at_once_among_keys_without_stamps)
+{
+    store_set_eviction(store, EVICTION_HIT_DENSITY, true);
+    for (unsigned i = 0; i < 5000; i++) {
+        set_number(keys_of(i), i, "x", 0);
+    }
+    for (unsigned i = 0; i < 500; i++) {
+        use(i);
+    }
+    evictor_begin(&evictor, EVICTION_HIT_DENSITY);
+    struct keyspace *keys;
+    for (unsigned steps = 0; evict_step(&evictor, store, &keys) == NULL; steps++) {
+        ck_assert_uint_lt(steps, 20);
+    }
+    for (unsigned i = 0; i < 200; i++) {
+        ck_assert_uint_ge(evict(EVICTION_HIT_DENSITY), 500);
+    }
+}
+END_TEST
+
+/* Values that go to flash and return are no new keys, but they too must make the others older. */
+START_TEST(a_hot_key_cools_while_values_move)
+{
+    store_set_eviction(store, EVICTION_HIT_DENSITY, true);
+    for (unsigned i = 0; i < 100; i++) {
+        add(i, 0);
+    }
+    const struct object *object = find_number(keys_of(0), 0);
+    ck_assert(!keyspace_is_hot(keys_of(0), object));
+    use(0);
+    use(0);
+    ck_assert(keyspace_is_hot(keys_of(0), object));
+    evictor_begin(&evictor, EVICTION_HIT_DENSITY);
+    evictor.keeps_keys = true;
+    for (unsigned moved = 0; moved < 100;) {
+        struct keyspace *keys;
+        moved += evict_step(&evictor, store, &keys) != NULL;
+    }
+    ck_assert(!keyspace_is_hot(keys_of(0), object));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("evictor");
@@ -314,6 +417,11 @@ int main(void)
     tcase_add_test(tests, large_values_in_the_main_queue_leave_room_for_new_keys);
     tcase_add_test(tests, who_comes_back_is_remembered);
     tcase_add_loop_test(tests, what_was_never_accessed_is_as_new, 0, 3);
+    tcase_add_test(tests, a_large_key_leaves_the_small_queue_sooner);
+    tcase_add_loop_test(tests, the_lowest_hit_density_goes_first, 0, 3);
+    tcase_add_test(tests, hit_density_finds_rare_large_values);
+    tcase_add_test(tests, hit_density_evicts_at_once_among_keys_without_stamps);
+    tcase_add_test(tests, a_hot_key_cools_while_values_move);
     tcase_add_test(tests, filled_slots_are_known);
     tcase_add_test(tests, ghosts_remember_the_last_ones);
     suite_add_tcase(suite, tests);

@@ -182,6 +182,12 @@ START_TEST(options)
     EXPECT(&h, "OBJECT FREQ cold", ":5\r\n");
     EXPECT(&h, "OBJECT FREQ warm", ":6\r\n");
     EXPECT(&h, "OBJECT FREQ hot", ":8\r\n");
+    store_set_eviction(h.store, EVICTION_HIT_DENSITY, true);
+    ck_assert_str_eq(restore("dense", "0", dump, "FREQ", "77"), R_OK);
+    EXPECT(&h, "TOUCH warm", ":1\r\n");
+    EXPECT(&h, "TOUCH dense", ":1\r\n");
+    EXPECT(&h, "OBJECT FREQ warm", ":7\r\n");
+    EXPECT(&h, "OBJECT FREQ dense", ":12\r\n");
     store_set_eviction(h.store, EVICTION_LRU, false);
     ck_assert_str_eq(restore("c", "0", dump, "FREQ", "255"), R_OK);
     EXPECT(&h, "RESTORE d 0 x IDLETIME -1", "-ERR Invalid IDLETIME value, must be >= 0\r\n");
