@@ -26,7 +26,7 @@ import servers
 from report import Report
 from servers import Target, Words, torc_cluster
 
-TORC_POLICIES = ("s3fifo", "lru", "lfu", "random")
+TORC_POLICIES = ("s3fifo", "hit-density", "lru", "lfu", "random")
 RELEASE_POLICIES = ("allkeys-lru", "allkeys-lfu")
 VALUE_MAX = 65536
 FLIGHT_SHARE = 64  # of the objects that fit, at most one is in flight: order is what matters

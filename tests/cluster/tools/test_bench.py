@@ -300,6 +300,14 @@ def test_the_default_eviction_misses_less_than_redis(tables, control_program):
 
 
 @pytest.mark.long
+def test_mixed_sizes_hit_more_than_in_redis(tables, control_program):
+    [rows] = tables("sizes", "--server", control_program, "--only", "1.5")
+    *theirs, default, density = rows["sigma 1.5, reads"].values()
+    assert max(theirs) < default < density
+    assert all(0 < ratio < 1 for ratio in rows["sigma 1.5, bytes"].values())
+
+
+@pytest.mark.long
 def test_a_comparison_of_compression_has_all_its_figures(tables, control_program, tmp_path):
     values = [b"".join(b"<field-%d>%d" % (at, number % (at + 900)) for at in range(80))
               for number in range(2000)]
