@@ -12,11 +12,11 @@
  *      any other, none   time of the last access: 24, in seconds (194 days)
  *
  * S3-FIFO (Yang, Zhang, Qiu, Yue, Rashmi: FIFO queues are all you need for cache eviction, SOSP
- * 2023) is changed in two ways. First, there are no linked queues. An object's time says where it
+ * 2023) is changed in three ways. First, there are no linked queues. An object's time says where it
  * is in its queue, and the oldest of a sample counts as the last in the queue. Second, the small
  * queue does not have a fixed tenth of the bytes. Its share grows when a key comes back that was
  * evicted from it, and shrinks when a key comes back that was evicted from the main queue, as in
- * ARC (Megiddo and Modha, FAST 2003).
+ * ARC (Megiddo and Modha, FAST 2003). Third, a large key leaves the small queue sooner.
  *
  * hit-density is hyperbolic caching (Blankstein, Sen, Freedman, USENIX ATC 2017), with the time
  * since a key's last access in place of the time since its creation. A key is worth
