@@ -25,6 +25,7 @@ def flushes(cluster):
 @pytest.fixture(name="news")
 def news_fixture(own):
     """news() has the messages of the flush events since the test began, without the clients' ports."""
+    own.empty()
     own[0].client().set("key", 1)
     before = flushes(own)
     return lambda: [re.sub(r":\d+", "", event["message"]) for event in flushes(own) if event not in before]
