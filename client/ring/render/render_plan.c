@@ -179,7 +179,8 @@ static void render_evicted(struct buf *out, const struct fullness *fullness)
     char bytes[CELL_SIZE];
     cells_number(keys, ceil(fullness->keys_evicted), 1000);
     cells_number(bytes, fullness->bytes_evicted, 1024);
-    buf_append_format(out, "evicted    about %s keys of average size, %s bytes\n", keys, bytes);
+    buf_append_format(out, "evicted    about %s bytes: %s keys, or fewer if large keys go first\n",
+                      bytes, keys);
 }
 
 static void render_sums(struct buf *out, const struct proposal *proposal)

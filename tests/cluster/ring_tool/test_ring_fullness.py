@@ -8,11 +8,12 @@ from memory_peak import send, send_well
 from node_figures import counter
 from ring_tool import address, begin, end, run, well
 from seeds import generator, random_bytes
-from torc_cluster import wait_until
+from torc_cluster import pairs, wait_until
 
 pytestmark = [pytest.mark.long, pytest.mark.counted]
 
-SMALL_NODES = ["--threads", 1, "--memory", "64mb"]
+# LRU ignores sizes, so the number of evicted keys can be foretold too.
+SMALL_NODES = ["--threads", 1, "--memory", "64mb", "--eviction", "lru"]
 BYTES = random_bytes(20000)
 
 
@@ -75,6 +76,25 @@ def test_a_full_cache(new_cluster, verb):
     expect_forecast(cluster, writer, verb, *arguments[verb])
 
 
+def test_a_policy_that_weighs_sizes_evicts_the_foretold_bytes(new_cluster):
+    def count_bytes():
+        return sum(pairs(metrics)[b"memory-bytes"] for node in cluster.nodes
+                   for _, metrics in node.ask("CLUSTER", "SLOT-STATS", "SLOTSRANGE", 0, 16383))
+
+    cluster = new_cluster(4, [*SMALL_NODES, "--eviction", "s3fifo"])
+    writer = Writer(cluster)
+    writer.fill()
+    keys, size = cluster[0].ask("DBSIZE"), count_bytes()
+    plan = change(cluster, "drain", address(cluster[3]))
+    keys_lost = keys - cluster[0].ask("DBSIZE")
+    writer.write(keys // 10)
+    size_lost = size - count_bytes()
+    print(f"bytes: foretold {plan['bytes_evicted']}, gone {size_lost}")
+    print(f"keys: foretold {plan['keys_evicted']}, gone at once {keys_lost}")
+    assert plan["bytes_evicted"] == pytest.approx(size_lost, abs=0.07 * size)
+    assert keys_lost < plan["keys_evicted"] + 0.07 * keys
+
+
 def test_kept_keys_in_two_zones(new_cluster):
     cluster = new_cluster(1, [*SMALL_NODES, "--zone", "a"], room=4)
     for zone in "abb":
@@ -100,8 +120,8 @@ def test_flash_adds_room_only_for_what_can_move(new_cluster, tmp_path, types):
     cluster.wait_formed()
     writer = Writer(cluster, types.split())
     writer.fill()
-    # docs/memory.md says why this estimate is rougher.
-    expect_forecast(cluster, writer, "drain", address(cluster[2]), error=0.17)
+    # docs/memory.md says why the estimate is rougher for values that move.
+    expect_forecast(cluster, writer, "drain", address(cluster[2]), error=0.07 if types == "hash" else 0.2)
 
 
 def test_without_eviction_the_plan_says_what_is_lacking(new_cluster):
