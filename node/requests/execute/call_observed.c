@@ -10,14 +10,15 @@
 
 /* True if any call of the command may reach `slow_us`, so that sampling would miss slow calls. A
  * worker hands long commands on keys and long scripts to a helper (see call_defer). EXEC only
- * passes its commands on. */
+ * passes its commands on. So does torc.txn.*, whose batches are timed themselves. */
 static bool may_be_slow(const struct worker *worker, const struct command *command,
                         uint64_t slow_us)
 {
     const unsigned flags = command->flags;
-    const bool unbounded =
-        (flags & (COMMAND_SCRIPT | COMMAND_IN_MULTI)) == 0 &&
-        ((flags & COMMAND_BATCH) != 0 || (command->first_key == 0 && (flags & COMMAND_FAST) == 0));
+    const bool is_slow_keyless = command->first_key == 0 && (flags & COMMAND_FAST) == 0 &&
+                                 command->group != GROUP_TRANSACTIONS;
+    const bool unbounded = (flags & (COMMAND_SCRIPT | COMMAND_IN_MULTI)) == 0 &&
+                           ((flags & COMMAND_BATCH) != 0 || is_slow_keyless);
     return slow_us != CONFIG_OFF &&
            (worker->is_helper || unbounded || slow_us < CALL_UNDEFERRED_US_MAX);
 }

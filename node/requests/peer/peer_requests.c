@@ -306,6 +306,9 @@ static bool try_at_once(struct worker *worker, const struct frame *frame,
     if (TORC_UNLIKELY(execution->tracked) && command_hides_reads(command)) {
         return false; /* a `struct request` collects the keys that it reads */
     }
+    if ((command->flags & COMMAND_TOGETHER) != 0) {
+        return false; /* its coordinator needs a `struct request` */
+    }
     if (command->first_key > 0) {
         if (request_is_large(frame->payload.size)) {
             return false;

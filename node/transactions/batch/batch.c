@@ -60,7 +60,7 @@ static size_t read_count(struct batch_reader *reader, size_t each)
         reader->failed = reader->failed || text.data[i] < '0' || text.data[i] > '9';
         count = 10 * count + (size_t)(text.data[i] - '0');
     }
-    reader->failed = reader->failed || text.size == 0 || count > (left - 1) / each;
+    reader->failed = reader->failed || text.size == 0 || count * each > left - 1;
     return reader->failed ? 0 : count;
 }
 

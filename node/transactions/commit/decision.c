@@ -184,7 +184,7 @@ void decision_make(struct coordinator *self, struct worker *thread)
     if (self->decided) {
         slot_collect_all_acks(slot, &self->decision.acks);
         answer_guard(&self->decision, thread->term);
-        slot_release_waiters(thread->node, slot);
+        slot_release_waiters(thread, slot);
     }
     slot_leave(thread, slot);
 }

@@ -86,7 +86,7 @@ enum hold_result slot_lock_for(struct worker *thread, struct slot *slot,
     }
     if (grant.wounds_at_home) {
         /* So that the loser's coordinator releases its other slots. */
-        workers_look_again(thread->node);
+        workers_look_again_from(thread);
     }
     return result;
 }
@@ -94,7 +94,7 @@ enum hold_result slot_lock_for(struct worker *thread, struct slot *slot,
 void slot_release(struct worker *thread, struct slot *slot, const struct transaction_name *name)
 {
     copy_release(&slot->copy, &thread->adapter->copies, name);
-    slot_release_waiters(thread->node, slot);
+    slot_release_waiters(thread, slot);
 }
 
 /* A transaction has finished with the slot. Keeps those far back in the queue from timing out. */
@@ -138,7 +138,7 @@ static void end_guarded(struct call *call, struct slot *slot)
     struct answer *answer = call->answer;
     slot_collect_all_acks(slot, &answer->acks);
     answer_guard(answer, call->worker->term);
-    slot_release_waiters(call->worker->node, slot);
+    slot_release_waiters(call->worker, slot);
     slot_leave(call->worker, slot);
 }
 
@@ -596,7 +596,7 @@ static void settle_on_helper(struct task *task, struct worker *helper, bool stop
     struct slot *slot = &helper->node->slots[task->slot];
     if (!stopping && slot_enter(helper, slot)) {
         (void)slot_settle(helper, slot, &settling->name, settling->commits);
-        slot_release_waiters(helper->node, slot);
+        slot_release_waiters(helper, slot);
         slot_leave(helper, slot);
     }
 }
@@ -749,7 +749,7 @@ void torc_transaction_find_command(struct call *call)
     end_guarded(call, slot);
 }
 
-void slot_release_waiters(struct node *node, struct slot *slot)
+void slot_release_waiters(const struct worker *thread, struct slot *slot)
 {
     slot_count_release(slot);
     if (slot_leads(slot) && copy_has_writer(&slot->copy)) {
@@ -758,6 +758,6 @@ void slot_release_waiters(struct node *node, struct slot *slot)
     long_hold_clear(slot);
     if (slot->wanted || copy_has_queue(&slot->copy)) {
         slot->wanted = false;
-        workers_look_again(node);
+        workers_look_again_from(thread);
     }
 }

@@ -47,6 +47,6 @@ bool slot_decide(struct worker *worker, struct slot *slot, const struct transact
                  const struct decision *decision);
 /* Wakes the requests that wait for the slot. Call it whenever a transaction may have unlocked
  * it. */
-void slot_release_waiters(struct node *node, struct slot *slot);
+void slot_release_waiters(const struct worker *thread, struct slot *slot);
 
 #endif
