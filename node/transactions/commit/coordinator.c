@@ -58,6 +58,7 @@ struct coordinators {
     ev_timer timer;                           /* wakes the worker for retries and timeouts */
     struct settling *settling;
     struct open_scripts scripts;
+    struct start_queue starts;
 };
 
 void transactions_hear(struct node *node, uint64_t count)
@@ -123,6 +124,7 @@ static void destroy(struct coordinator *self)
     join_cancel(&self->unawaited);
     LIST_REMOVE(self->worker->transactions.coordinators->first, self, next, previous);
     open_scripts_remove(&self->worker->transactions.coordinators->scripts, self);
+    start_queue_end(&self->worker->transactions.coordinators->starts, self);
     transaction_plan_destroy(self->plan);
     crossing_sample_end(self->sample);
     if (self->request != NULL) { /* kept until now, because a script points into it */
@@ -174,11 +176,6 @@ bool transaction_coordinate(struct request *request)
     self->rpcs.take_reply = take_reply;
     self->head = (struct transaction_head){
         .name = {.run = node_run(worker->node), .home = request->slot}, .slot = request->slot};
-    /* Otherwise a node that hears from few others would always have the oldest transactions. */
-    transactions_hear(worker->node, worker->now_wall_us);
-    self->head.age =
-        (struct transaction_age){.count = atomic_fetch_add(&worker->node->transaction_count, 1) + 1,
-                                 .run = self->head.name.run};
     self->needs_holds = (request->command->flags & COMMAND_WRITE) != 0 ||
                         misses_have_events(worker->node) ||
                         !node_may_use(worker->node, FEATURE_LOCK_QUEUES);
@@ -552,9 +549,22 @@ static void begin(struct coordinator *self, uint64_t now_ms)
     if (self->deadline_ms == 0 || self->is_long) {
         self->deadline_ms = now_ms + request_timeout_ms(self->worker);
     }
+    set_stage(self, STAGE_START);
+}
+
+/* The transaction gets its age only now, so that it restarts none that is under way. */
+static void start(struct coordinator *self)
+{
+    struct worker *worker = self->worker;
+    /* Otherwise a node that hears from few others would always have the oldest transactions. */
+    transactions_hear(worker->node, worker->now_wall_us);
+    self->head.age =
+        (struct transaction_age){.count = atomic_fetch_add(&worker->node->transaction_count, 1) + 1,
+                                 .run = self->head.name.run};
+    self->votes_last = self->start.is_contended; /* see lock_home */
     set_stage(self, STAGE_HOME);
     self->lost = true; /* so that begin_again starts the first attempt too */
-    open_scripts_add(&self->worker->transactions.coordinators->scripts, self);
+    open_scripts_add(&worker->transactions.coordinators->scripts, self);
 }
 
 static void take_helper_result(struct coordinator *self, uint64_t now_ms)
@@ -613,6 +623,8 @@ static void go_on(struct coordinator *self, uint64_t now_ms)
     self->gives_way = false;
     if (self->help == HELP_DONE) {
         take_helper_result(self, now_ms);
+    } else if (self->stage == STAGE_START) {
+        start(self);
     } else if (self->stage == STAGE_PARSE && !self->is_long) {
         client_request_parse(self);
         begin(self, now_ms);
@@ -628,8 +640,8 @@ static void go_on(struct coordinator *self, uint64_t now_ms)
         self->lost = self->lost || meets_moving_keys(self); /* the nodes' replies are outdated */
     }
     /* Long RPCs need no timer here: they time out when their node stops working on them. */
-    if (self->help == HELP_RUNS || self->stage == STAGE_OVER || now_ms < self->next_ms ||
-        self->scripts.state == SCRIPTS_QUEUED ||
+    if (self->help == HELP_RUNS || self->stage == STAGE_START || self->stage == STAGE_OVER ||
+        now_ms < self->next_ms || self->scripts.state == SCRIPTS_QUEUED ||
         ((awaits_nodes(self) || (self->is_long && self->rpcs.children != NULL)) && !self->lost &&
          !self->crashed && !is_abandoned(self))) {
         return;
@@ -675,26 +687,28 @@ static uint64_t due_ms(const struct coordinator *self, uint64_t now_ms)
     return now_ms + (self->gives_way ? 0 : self->is_queued ? QUEUED_MS : SILENCE_MS);
 }
 
+/* Appends queued transactions whose turn has come to the active ones. Returns the first of them. */
 static struct coordinator *take_queued(struct coordinators *all, uint64_t now_ms)
 {
     struct coordinator *self = open_scripts_next(&all->scripts, now_ms);
     if (self != NULL) {
         LIST_APPEND(all->first, self, next, previous);
+        return self;
     }
-    return self;
+    return start_queue_take(&all->starts, now_ms, &all->first);
 }
 
 void coordinators_go_on(struct worker *worker)
 {
     struct coordinators *all = worker->transactions.coordinators;
     assert(!worker->is_helper);
-    if (all->first == NULL) {
+    if (all->first == NULL && all->starts.first == NULL) {
         return;
     }
     worker_begin(worker);
     const uint64_t now_ms = clock_monotonic_ms();
     uint64_t next_ms = UINT64_MAX;
-    struct coordinator *self = all->first;
+    struct coordinator *self = all->first != NULL ? all->first : take_queued(all, now_ms);
     while (self != NULL) {
         const struct outer_activity outer = coordinator_enter(worker, self);
         go_on(self, now_ms);
@@ -705,6 +719,9 @@ void coordinators_go_on(struct worker *worker)
         struct coordinator *next = self->next;
         if (self->stage == STAGE_OVER) {
             destroy(self);
+        } else if (self->stage == STAGE_START) {
+            LIST_REMOVE(all->first, self, next, previous);
+            start_queue_add(&all->starts, self, now_ms);
         } else if (self->scripts.state == SCRIPTS_QUEUED) {
             LIST_REMOVE(all->first, self, next, previous);
             LIST_APPEND(all->scripts.queue, self, next, previous);
@@ -714,9 +731,11 @@ void coordinators_go_on(struct worker *worker)
         }
         self = next != NULL ? next : take_queued(all, now_ms);
     }
+    const uint64_t start_ms = start_queue_due_ms(&all->starts);
+    next_ms = start_ms < next_ms ? start_ms : next_ms;
     ev_timer_stop(worker->loop, &all->timer);
     if (next_ms != UINT64_MAX) {
-        ev_timer_set(&all->timer, (double)(next_ms - now_ms) / 1000, 0);
+        ev_timer_set(&all->timer, next_ms > now_ms ? (double)(next_ms - now_ms) / 1000 : 0, 0);
         ev_timer_start(worker->loop, &all->timer);
     }
 }

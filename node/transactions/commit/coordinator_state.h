@@ -1,6 +1,6 @@
 /*
  * The state of one transaction at its coordinator. Internal to coordinator.c, client_request.c,
- * step_requests.c, step_replies.c, decision.c, long_work.c and open_scripts.c.
+ * step_requests.c, step_replies.c, decision.c, long_work.c, start_queue.c and open_scripts.c.
  */
 #ifndef TORC_NODE_TRANSACTIONS_COMMIT_COORDINATOR_STATE_H
 #define TORC_NODE_TRANSACTIONS_COMMIT_COORDINATOR_STATE_H
@@ -15,6 +15,7 @@
 #include "node/requests/machine/request.h"
 #include "node/transactions/commit/open_scripts.h"
 #include "node/transactions/commit/slot_steps.h"
+#include "node/transactions/commit/start_queue.h"
 #include "node/transactions/plan/rpc_messages.h"
 #include "node/transactions/plan/transaction_plan.h"
 #include "replication/ballot.h"
@@ -25,12 +26,13 @@
 #define EXTENDED_ATTEMPTS_MAX 4 /* after more attempts, progress no longer extends the deadline */
 
 /*
- *      PARSE ──► HOME ──► STEPS ──► VOTES ──► OVER
- *                ▲ │        │         │         ▲
- *                └─┴────────┴─────────┴─► RELEASE
+ *      PARSE ──► START ──► HOME ──► STEPS ──► VOTES ──► OVER
+ *                          ▲ │        │         │         ▲
+ *                          └─┴────────┴─────────┴─► RELEASE
  */
 enum stage {
     STAGE_PARSE,   /* parses the request; on a helper if the request is large */
+    STAGE_START,   /* waits until its slots seem to be free: see start_queue.h */
     STAGE_HOME,    /* locks the home slot */
     STAGE_STEPS,   /* commands are executed */
     STAGE_VOTES,   /* the other slots prepare */
@@ -63,6 +65,7 @@ struct coordinator {
     const struct bytes *argv;       /* the client's command or batch, within `arguments` */
     size_t argc;
     struct plan *plan;
+    struct start_ticket start;
     struct crossing_sample *sample; /* usually NULL */
     struct transaction_head head;   /* its `slot` and `hold` are those of the home slot */
     struct transaction_clock clock; /* of this execution of the plan */
@@ -116,7 +119,8 @@ struct coordinator {
 static inline void set_stage(struct coordinator *self, enum stage next)
 {
     static const unsigned allowed[] = {
-        [STAGE_PARSE] = 1u << STAGE_HOME | 1u << STAGE_OVER,
+        [STAGE_PARSE] = 1u << STAGE_START | 1u << STAGE_OVER,
+        [STAGE_START] = 1u << STAGE_HOME,
         [STAGE_HOME] =
             1u << STAGE_HOME | 1u << STAGE_STEPS | 1u << STAGE_RELEASE | 1u << STAGE_OVER,
         [STAGE_STEPS] = 1u << STAGE_HOME | 1u << STAGE_VOTES | 1u << STAGE_RELEASE,

@@ -124,6 +124,17 @@ def test_a_transaction_that_has_voted_gives_way_to_a_slot_that_is_taken(new_clus
         assert [raw.reply() for _ in range(5)][-1] == [1, 1, 1]
 
 
+def test_a_transaction_starts_although_an_endless_script_names_its_key(new_cluster):
+    """The script never locks that key's slot, so only the start queue could hold the transaction up."""
+    nodes = new_cluster(1, ["--threads", "1", "--busy-reply-threshold", "100"])
+    with nodes[0].raw() as script, nodes[0].raw() as raw:
+        script.send(encode("EVAL", "while true do end", 2, "taken", "named"))
+        wait_until(lambda: str(nodes[0].ask("DEL", "taken")).startswith("BUSY"), what="the script runs")
+        raw.send(multi(("INCR", "home"), ("INCR", "named")))
+        assert [raw.reply() for _ in range(4)][-1] == [1, 1]
+        assert nodes[0].ask("SCRIPT", "KILL") == b"OK"
+
+
 def test_a_pop_at_the_coordinator_needs_no_round_of_its_own(nodes):
     queue, tag = tag_at(nodes, nodes[0]) + "queue", tag_at(nodes, nodes[1])
     rng = generator(1)

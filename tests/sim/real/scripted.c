@@ -193,6 +193,7 @@ const struct script scripts[] = {
      turns_of_refills_beside_a_transaction},
     {"crowd-gives-up", crowd_set_up, crowd_gives_up},
     {"turns-on-hot-keys", with_three_nodes_and_no_fault, turns_on_hot_keys},
+    {"turns-on-overlapping-keys", turns_set_up, turns_on_overlapping_keys},
     {"time-limit-of-a-failover", with_three_nodes, time_limit_of_a_failover},
     {"time-limit-of-commands-on-all-nodes", with_three_nodes, time_limit_of_commands_on_all_nodes},
     {"time-limit-of-a-flush", with_three_nodes, time_limit_of_a_flush},

@@ -465,6 +465,23 @@ static void *increment_hot_keys(void *argument)
     return NULL;
 }
 
+static void *increment_some_hot_keys(void *argument)
+{
+    enum { KEYS = 12, KEYS_EACH = 4 };
+    struct client *client = argument;
+    client_connect(client);
+    for (unsigned round = 0; round < HOT_ROUNDS; round++) {
+        client_queue(client, "MULTI");
+        for (unsigned i = 0; i < KEYS_EACH; i++) {
+            client_queue(client, "INCR hot:%u", draw_index(KEYS));
+        }
+        client_queue(client, "EXEC");
+        must(client, client_read_exec(client, KEYS_EACH));
+    }
+    client_close(client);
+    return NULL;
+}
+
 static long count_restarts(struct client *client)
 {
     static const char field[] = "transactions_restarted:";
@@ -477,22 +494,33 @@ static long count_restarts(struct client *client)
     return count;
 }
 
-/* Transactions that want the same slots queue for them, and seldom restart each other. */
-void turns_on_hot_keys(struct client *client)
+static void run_hot_clients(struct client *client, void *(*run)(void *client), long restarts_max)
 {
     struct client clients[HOT_CLIENTS];
     struct fiber *fibers[HOT_CLIENTS];
     for (unsigned i = 0; i < HOT_CLIENTS; i++) {
         clients[i] = (struct client){.name = "hot", .is_steady = true};
-        fibers[i] = fiber_start(NULL, "hot", increment_hot_keys, &clients[i]);
+        fibers[i] = fiber_start(NULL, "hot", run, &clients[i]);
     }
     for (unsigned i = 0; i < HOT_CLIENTS; i++) {
         fiber_join(fibers[i]);
     }
     const long restarts = count_restarts(client);
     trace("%ld restarts", restarts);
-    if (restarts >= HOT_CLIENTS * HOT_ROUNDS * 2 / 3) {
+    if (restarts >= restarts_max) {
         fail("turns", "%d transactions take %ld restarts", HOT_CLIENTS * HOT_ROUNDS, restarts);
     }
     scenario_end_load(client);
+}
+
+/* Transactions that want the same slots queue for them, and seldom restart each other. */
+void turns_on_hot_keys(struct client *client)
+{
+    run_hot_clients(client, increment_hot_keys, HOT_CLIENTS * HOT_ROUNDS * 2 / 3);
+}
+
+/* The same holds if they have many home slots, and share only some of their slots. */
+void turns_on_overlapping_keys(struct client *client)
+{
+    run_hot_clients(client, increment_some_hot_keys, HOT_CLIENTS * HOT_ROUNDS / 2);
 }

@@ -19,5 +19,6 @@ void turns_behind_a_long_command(struct client *client);
 void turns_behind_a_held_write(struct client *client);
 void turns_of_refills_beside_a_transaction(struct client *client);
 void turns_on_hot_keys(struct client *client);
+void turns_on_overlapping_keys(struct client *client);
 
 #endif
