@@ -21,7 +21,8 @@
 
 const struct setup_user setup_users[SETUP_USER_COUNT] = {
     [USER_DEFAULT] = {"default", "default.password", "~* &* +@all"},
-    [USER_APP] = {"app", "app.password", "~* &* +@all -@admin -@dangerous"},
+    /* Many client libraries send INFO or ROLE when they connect, and fail without a reply. */
+    [USER_APP] = {"app", "app.password", "~* &* +@all -@admin -@dangerous +info +role"},
     [USER_MONITOR] = {"monitor", "monitor.password", "%R~* +info +command +torc.view"},
     [USER_BACKUP] = {"backup", "backup.password", "+sync +replconf +command +torc.view"},
 };

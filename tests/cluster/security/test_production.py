@@ -145,6 +145,15 @@ def check_the_checklist(site, printed):
                    f"https://{site.hosts[0]}:9001{path}")
 
 
+def connect_as_libraries_do(site):
+    with site.machines.operator, redis.RedisCluster(
+            site.hosts[0], 8001, username="app", password=site.password("app"), ssl=True,
+            ssl_ca_certs=site.folder / "ca.crt") as client:
+        assert client.get("lost") == b"saved"
+    assert "redis_version" in parse_info(site.ask("INFO", user="app"))
+    assert site.ask("ROLE", user="app")[0] == b"master"
+
+
 def add_a_machine(site):
     site.ask("ACL", "SETUSER", "made-by-command")
     host = site.machines.install()
@@ -194,6 +203,7 @@ def test_from_installed_machines_to_production_and_beyond(tmp_path):
             made.install()
         site = Site(made)
         check_the_checklist(site, follow_the_page(site))
+        connect_as_libraries_do(site)
 
         loads = [Load(site, host, pool) for host in site.hosts]
         try:
