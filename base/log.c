@@ -20,6 +20,8 @@
 #define SEND_MS_MAX 100     /* a slow disk gets the rest of the waiting lines later */
 #define FLUSH_STEP_MS 10
 #define FLUSH_MS_MAX 5000 /* for a reader that is slow, but does take lines */
+/* Some applications flush all the time. Flushes get only this part of a short list of events. */
+#define FLUSH_EVENTS_DIVISOR 4
 
 /* What one format of log_rare has written in its present period. */
 struct rare_limit {
@@ -381,12 +383,16 @@ void log_list_events(const struct log *log, size_t count_max, struct buf *out)
     }
     uint64_t counts[LOG_EVENT_KINDS];
     const struct log_entry *entry = NULL;
+    size_t flush_count = 0;
     pthread_mutex_lock(&history->lock);
     memcpy(counts, history->event_counts, sizeof(counts));
     for (size_t i = 0; i < count_max && (entry = newest_event_locked(history, counts)) != NULL;
          i++) {
         const struct log_event *event = &entry->event;
         counts[event->kind]--;
+        if (event->kind == LOG_EVENT_FLUSH && ++flush_count >= count_max / FLUSH_EVENTS_DIVISOR) {
+            counts[LOG_EVENT_FLUSH] = 0;
+        }
         buf_append_format(out, "event%zu:%" PRIu64 " %s %s %" PRIu64 " %" PRIu64 " %s\r\n", i,
                           entry->time_ms, log_event_names[event->kind],
                           log_level_names[event->level], event->after_epoch, event->epoch,

@@ -5,6 +5,7 @@ import { sum } from './figures.js';
 import * as format from './format.js';
 
 const EVENTS_SHOWN = 20;
+const FLUSHES_SHOWN = 5; // some applications flush all the time, which must not hide a failure
 const LEVEL_TONES = { error: 'critical', warning: 'warning' };
 
 // The time of day, with the date unless it is today.
@@ -19,8 +20,9 @@ function clock(timeMs) {
 function eventsOf(node) {
   const found = [];
   for (let line; (line = node.figures.now[`event${found.length}`]);) {
-    const [timeMs, , level, after, epoch, ...words] = line.split(' ');
-    found.push({ timeMs: Number(timeMs), level, after: Number(after), epoch: Number(epoch), text: words.join(' '), node });
+    const [timeMs, kind, level, after, epoch, ...words] = line.split(' ');
+    const text = words.join(' ');
+    found.push({ timeMs: Number(timeMs), kind, level, after: Number(after), epoch: Number(epoch), text, node });
   }
   return found.reverse();
 }
@@ -32,7 +34,9 @@ export function events(cluster) {
     const isSame = (other) => other.text === event.text && event.after < other.epoch && other.after < event.epoch;
     if (!merged.some(isSame)) merged.push(event);
   }
-  return merged.slice(-EVENTS_SHOWN).reverse().map(({ timeMs, level, epoch, text, node }) =>
+  const olderFlushes = new Set(merged.filter(({ kind }) => kind === 'flush').slice(0, -FLUSHES_SHOWN));
+  const shown = merged.filter((event) => !olderFlushes.has(event));
+  return shown.slice(-EVENTS_SHOWN).reverse().map(({ timeMs, level, epoch, text, node }) =>
     html('li', { class: LEVEL_TONES[level] ?? '' }, html('time', {}, clock(timeMs)),
       html('span', {}, epoch === 0 ? `at ${node.address}: ${text}` : text)));
 }

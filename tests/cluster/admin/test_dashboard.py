@@ -366,3 +366,13 @@ def test_a_new_page_knows_what_happened_before(new_cluster, browser):
     assert address(dead) in down
     span, unit = browser.texts("#tile-commands .axis small")[0].split()
     assert unit == "min" or int(span) >= 15
+
+
+def test_frequent_flushes_hide_no_other_event(new_cluster, browser):
+    cluster = new_cluster(2)
+    for node in cluster.nodes:
+        assert node.ask("CONFIG", "SET", "clients-max", 777) == b"OK"
+        repeat(node, 20, "FLUSHDB")
+    browser.show(cluster[0])
+    wait_until(lambda: "".join(browser.texts("#events")).count("has set clients-max") == 2, 30)
+    assert browser.texts("#events")[0].count("FLUSHDB") == 5
