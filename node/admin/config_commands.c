@@ -8,6 +8,7 @@
 #include "node/config/config_shared.h"
 #include "node/config/persist_names.h"
 #include "node/config/redis_values.h"
+#include "node/config/upgrade_text.h"
 #include "node/control/commands/cluster_commands.h"
 #include "node/core/node.h"
 #include "node/memory/memory.h"
@@ -143,7 +144,7 @@ static int check_level(const struct node *node, struct bytes name, struct buf *r
     if (option == NULL || option->idle_in_upgrade) {
         return TORC_OK;
     }
-    buf_append_text(reason, "it can be set once all nodes of the cluster run this release");
+    buf_append_text(reason, "it can be set " ONCE_UPGRADED);
     return TORC_EINVAL;
 }
 
@@ -160,8 +161,7 @@ static int check_policy(const struct node *node, struct bytes name, struct bytes
     struct config_value policy;
     const int status = config_option_parse(option, choices, value, &policy, reason);
     if (status == TORC_OK && policy.number == EVICTION_HIT_DENSITY) {
-        buf_append_text(reason,
-                        "hit-density can be set once all nodes of the cluster run this release");
+        buf_append_text(reason, "hit-density can be set " ONCE_UPGRADED);
         return TORC_EINVAL;
     }
     return status;
@@ -343,7 +343,7 @@ static bool sort_pairs(const struct call *call, struct config_pairs *pairs)
         const struct bytes value = pairs->values[i / 2 - 1].nearest;
         if (too_new_option(node, call->argv[i]) != NULL) {
             log_rare(&node->log, LOG_WARNING,
-                     "CONFIG SET %.*s has no effect: repeat it once all nodes run this release",
+                     "CONFIG SET %.*s has no effect: repeat it " ONCE_UPGRADED,
                      reply_shown_size(call->argv[i]), call->argv[i].data);
         } else if (option != NULL) {
             add_shared(pairs, option, value);
@@ -492,9 +492,8 @@ static void set_pairs(struct call *call, struct config_pairs *pairs)
 static void set_last_copy_lost(struct call *call)
 {
     const struct bytes name = call->argv[2];
-    const char *too_early = node_feature_error(
-        worker_node(call->worker), FEATURE_LAST_COPY_CHANGE,
-        "ERR last-copy-lost can be set once all nodes of the cluster run this release");
+    const char *too_early = node_feature_error(worker_node(call->worker), FEATURE_LAST_COPY_CHANGE,
+                                               "ERR last-copy-lost can be set " ONCE_UPGRADED);
     struct config_value value;
     struct buf reason = {0};
     if (config_option_parse(config_option_find(name), NULL, call->argv[3], &value, &reason) !=

@@ -3,6 +3,7 @@
 #include "node/bus/broadcast.h"
 #include "node/commands/handlers.h"
 #include "node/config/tenant_line.h"
+#include "node/config/upgrade_text.h"
 #include "node/core/peers.h"
 #include "node/flash/flash.h"
 #include "node/memory/memory.h"
@@ -22,7 +23,7 @@
 
 #define LINE_AGAIN_MS 1000
 #define KEPT_PERCENT 90 /* of a node's capacity: slots are uneven, and limits are approximate */
-#define TOO_OLD "ERR tenants can be used once all nodes of the cluster run this release"
+#define TOO_OLD "ERR tenants can be used " ONCE_UPGRADED
 
 /* A change, and the settings on which it is based. */
 struct tenant_plan {
@@ -92,17 +93,25 @@ static void post(struct node *node, struct shared_change *change, struct tenant_
     shared_change_post(node, change);
 }
 
-/* The context has the name and the words, and the argument is FORCE. This runs again if another
- * change has come first. */
+/* The context of a change has the tenant's name and its words. Returns the number of words. */
+static size_t read_context(const struct shared_change *change, struct bytes *name,
+                           struct bytes words[TENANT_WORDS_MAX])
+{
+    struct reader in;
+    reader_init(&in, buf_bytes(&change->context));
+    *name = read_bytes16(&in, TENANT_NAME_SIZE_MAX);
+    const struct bytes written = {buf_tail(&change->context) - reader_left(&in), reader_left(&in)};
+    return tenant_split(written, words);
+}
+
+/* The change's argument is FORCE. This runs again if another change has come first. */
 static void plan_and_post(struct node *node, struct shared_change *change)
 {
     struct bytes words[TENANT_WORDS_MAX];
-    struct reader in;
+    struct bytes name;
     struct tenant_plan plan;
-    reader_init(&in, buf_bytes(&change->context));
-    const struct bytes name = read_bytes16(&in, TENANT_NAME_SIZE_MAX);
-    const struct bytes written = {buf_tail(&change->context) - reader_left(&in), reader_left(&in)};
-    const bool is_valid = plan_command(&plan, node, name, words, tenant_split(written, words)) &&
+    const size_t count = read_context(change, &name, words);
+    const bool is_valid = plan_command(&plan, node, name, words, count) &&
                           (change->argument || limits_fit(&plan, node));
     if (is_valid && buf_size(&plan.change.edits) > 0) {
         post(node, change, &plan);
@@ -167,16 +176,16 @@ static void end_inquiry(void *owner)
     free(inquiry);
 }
 
-/* Sends the call's options to all nodes with TORC.TENANT SIZE. Takes the inquiry over. */
+/* Sends the tenant to all nodes with TORC.TENANT SIZE. Its limit goes in bytes, since older nodes
+ * know fewer units. Takes the inquiry over. */
 static void inquire(struct call *call, struct inquiry *inquiry)
 {
     struct worker *worker = call->worker;
-    struct bytes argv[3 + TENANT_WORDS_MAX];
-    assert(call->argc <= sizeof(argv) / sizeof(*argv));
-    memcpy(argv, call->argv, call->argc * sizeof(*argv));
-    argv[1] = BYTES_LITERAL("size");
+    struct bytes argv[3 + TENANT_WORDS_MAX] = {call->argv[0], BYTES_LITERAL("size")};
+    const size_t argc = 3 + read_context(inquiry->change, &argv[2], &argv[3]);
+    assert(argc > 3);
     const struct command *command =
-        command_resolve(command_find(worker->node->commands, argv[0]), argv, call->argc);
+        command_resolve(command_find(worker->node->commands, argv[0]), argv, argc);
     struct recipients all = {
         .node = worker->node, .view = view_retain(worker_view(worker)), .scope = TO_ALL_UP};
     struct request *child;
@@ -187,7 +196,7 @@ static void inquire(struct call *call, struct inquiry *inquiry)
         child->slot = FRAME_NO_SLOT;
         child->target = all.peer != NULL ? all.peer->index : PEER_NONE;
         child->protocol = 2;
-        request_append(&child->text, call->argc, argv);
+        request_append(&child->text, argc, argv);
         request_start(child);
     }
     view_release(all.view);

@@ -1,5 +1,6 @@
 /* The verbs tenant set, list and remove. */
 #include "base/error.h"
+#include "client/import/link.h"
 #include "client/import/tenant_list.h"
 #include "client/ring/shared/json_parts.h"
 #include "client/ring/verbs/prefix_warning.h"
@@ -280,6 +281,12 @@ enum exit_code verb_tenant_change(struct session *session)
     if (!plan.removes &&
         !tenant_read(&plan.tenant, argv[2], read.words, request->word_count, why)) {
         return session_refuse(EXIT_USAGE, "%s", why);
+    }
+    char limit[DECIMAL_SIZE]; /* in bytes, since older nodes know fewer units */
+    for (size_t i = WORDS_BEFORE_OPTIONS; i < argc; i += 2) {
+        if (bytes_equal(argv[i], BYTES_LITERAL("--limit"))) {
+            argv[i + 1] = link_decimal((uint64_t)plan.tenant.limit, limit);
+        }
     }
     const struct question size = {.argv = argv, .argc = argc, .timeout_ms = SIZE_TIMEOUT_MS};
     enum exit_code code = refuse_if_mute(session);

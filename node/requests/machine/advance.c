@@ -11,6 +11,7 @@
 
 #include "base/error.h"
 #include "node/bus/links.h"
+#include "node/config/upgrade_text.h"
 #include "node/core/peers.h"
 #include "node/core/scripts/script_state.h"
 #include "node/core/slots/long_hold.h"
@@ -306,8 +307,7 @@ static bool send_to_peer(struct request *request, struct peer *peer)
 {
     if (TORC_UNLIKELY(
             !level_supports(node_feature_level(request->worker->node), request->command->level))) {
-        return fail(request,
-                    "ERR this command can be used once all nodes of the cluster run this release");
+        return fail(request, "ERR this command can be used " ONCE_UPGRADED);
     }
     if (TORC_UNLIKELY((request->command->flags & COMMAND_AT_PRIMARY) != 0)) {
         key_uses_send(request->worker); /* OBJECT IDLETIME must know of the client's reads */

@@ -140,6 +140,8 @@ def test_a_new_cluster_is_held_until_config_set_and_never_falls(new_cluster):
     assert f"feature level is held at {LAST}" in " ".join(NEW.run_ring(cluster[0], "status").split())
     assert [row["feature_level_max"] for row in status(cluster[0])["nodes"]] == [LAST, LAST]
     assert "whole number" in str(cluster[0].ask("CONFIG", "SET", "feature-level-max", NEW.level + 1))
+    for name, value in NEW_SETTINGS:
+        assert OPTION in str(cluster[0].ask("CONFIG", "SET", name, value))
     for node in cluster.nodes:
         assert level(node) == LAST
         ok(node, "CONFIG", "SET", "feature-level-max", NEW.level)
@@ -165,3 +167,15 @@ def test_a_node_that_has_missed_the_rise_returns(new_cluster):
     start([absent])
     wait_ready(cluster)
     assert level(absent) == NEW.level
+
+
+@pytest.mark.failover
+@each_of(from_level(5))
+def test_an_older_node_gets_no_unit_that_it_cannot_read(new_cluster, old):
+    cluster = new_cluster(1, program=old.node)
+    cluster.program = NEW.node
+    node = cluster.add()
+    cluster.wait_formed()
+    assert [each.program for each in cluster.nodes] == [old.node, NEW.node]
+    ok(node, "TORC.TENANT", "SET", "by-command", "DB", 1, "EVICT", "never", "LIMIT", "1Mi")
+    NEW.run_ring(node, "tenant", "set", "by-tool", "--db", "2", "--limit", "1MiB", "--yes")
