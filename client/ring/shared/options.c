@@ -160,7 +160,10 @@ static int count_nodes(enum change_kind kind, const struct words *words)
         uint32_t weight;
         const bool is_weight =
             changes[kind].weight && count == words->count - 1 && parse_weight(word, &weight);
-        const bool is_name = strchr(word, ':') != NULL || naming_is_id(bytes_of(word));
+        /* An address without its port counts too, so that the error asks for the port. */
+        const bool is_address =
+            strchr(word, ':') != NULL || strchr(word, '.') != strrchr(word, '.');
+        const bool is_name = is_address || naming_is_id(bytes_of(word));
         if (count > 0 && (is_weight || !is_name)) {
             break;
         }

@@ -248,6 +248,8 @@ START_TEST(a_change_takes_several_nodes)
     ck_assert_int_eq(PARSE("-s", "a:1", "plan", "add", "beef", "a:2", "0.5"), TORC_OK);
     ck_assert_uint_eq(options.change.node_count, 2);
     ck_assert_uint_eq(options.change.weight, 500);
+    ck_assert_int_eq(PARSE("-s", "a:1", "add", "10.0.0.1", "10.0.0.2"), TORC_OK);
+    ck_assert_uint_eq(options.change.node_count, 2);
     REFUSE("add: '101' is no weight", "-s", "a:1", "add", "beef", "101");
     REFUSE("add: unexpected argument 'a:2'", "-s", "a:1", "add", "beef", "2", "a:2", "3");
     REFUSE("weight: unexpected argument '2'", "-s", "a:1", "weight", "beef", "a:2", "2");
