@@ -1,10 +1,6 @@
-/* The fortified longjmp refuses a jump to another stack. */
-#undef _FORTIFY_SOURCE
-
 #include "node/os/fiber.h"
 
 #include <assert.h>
-#include <setjmp.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <sys/mman.h>
@@ -27,37 +23,36 @@ void __tsan_switch_to_fiber(void *fiber, unsigned flags) __attribute__((weak));
 
 /* A saved execution context: the fiber's, or its caller's. */
 struct side {
-    jmp_buf place;
-    const ucontext_t *beginning; /* used in place of `place` until the side has run; else NULL */
-    const void *stack;           /* for ASan */
+    ucontext_t context;
+    const void *stack; /* for ASan */
     size_t stack_size;
     void *tsan_fiber;
 };
 
 struct fiber {
     struct side own, caller;
-    ucontext_t beginning;
     char *memory;                    /* the guard, and the stack */
     void (*function)(void *context); /* NULL = it has returned */
     void *context;
+    bool has_begun;
 };
 
-/* Only the first switch uses a context: getcontext and setcontext each make a system call, for the
- * signal mask. `ends`: nothing will switch back to `from`. */
+/* Does not use swapcontext, which ASan intercepts with a warning. `ends`: nothing will switch back
+ * to `from`. */
 static void switch_sides(struct side *from, struct side *to, bool ends)
 {
     void *saved = NULL;
-    if (_setjmp(from->place) == 0) {
+    volatile bool is_back = false;
+    (void)getcontext(&from->context);
+    if (!is_back) {
+        is_back = true;
         if (__sanitizer_start_switch_fiber != NULL) {
             __sanitizer_start_switch_fiber(ends ? NULL : &saved, to->stack, to->stack_size);
         }
         if (__tsan_switch_to_fiber != NULL) {
             __tsan_switch_to_fiber(to->tsan_fiber, 0);
         }
-        if (to->beginning == NULL) {
-            _longjmp(to->place, 1);
-        }
-        (void)setcontext(to->beginning);
+        (void)setcontext(&to->context);
         abort();
     }
     if (__sanitizer_finish_switch_fiber != NULL) {
@@ -73,7 +68,7 @@ static void run(unsigned high, unsigned low)
     if (__sanitizer_finish_switch_fiber != NULL) {
         __sanitizer_finish_switch_fiber(NULL, &fiber->caller.stack, &fiber->caller.stack_size);
     }
-    fiber->own.beginning = NULL;
+    fiber->has_begun = true;
     while (fiber->function != NULL) {
         fiber->function(fiber->context);
         fiber->function = NULL;
@@ -93,12 +88,11 @@ static void enter(struct fiber *fiber)
 static void make_context(struct fiber *fiber)
 {
     const uint64_t address = (uintptr_t)fiber;
-    (void)getcontext(&fiber->beginning);
-    fiber->beginning.uc_stack =
+    (void)getcontext(&fiber->own.context);
+    fiber->own.context.uc_stack =
         (stack_t){.ss_sp = fiber->memory + GUARD_SIZE, .ss_size = fiber->own.stack_size};
-    makecontext(&fiber->beginning, (void (*)(void))run, 2, (unsigned)(address >> 32),
+    makecontext(&fiber->own.context, (void (*)(void))run, 2, (unsigned)(address >> 32),
                 (unsigned)address);
-    fiber->own.beginning = &fiber->beginning;
 }
 
 struct fiber *fiber_create(size_t stack_size)
@@ -137,7 +131,7 @@ void fiber_destroy(struct fiber *fiber)
         return;
     }
     assert(fiber->function == NULL);
-    if (fiber->own.beginning == NULL) {
+    if (fiber->has_begun) {
         enter(fiber); /* so that ASan frees what it keeps for the stack */
     }
     if (__asan_unpoison_memory_region != NULL) {
