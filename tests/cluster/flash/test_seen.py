@@ -112,7 +112,7 @@ def test_memory_and_flash_are_told_apart(cluster):
 
     metrics = scrape(node)
     table = (ROOT / "node/admin/metric_table.c").read_text()
-    files = [*(ROOT / "deploy/monitoring").iterdir(), ROOT / "docs/internals/reference.md"]
+    files = [*(ROOT / "deploy/monitoring").iterdir(), ROOT / "docs/reference.md"]
     others = "".join(file.read_text() for file in files)
     assert set(re.findall(r"torc_flash_\w+", table + others)) <= metrics.names
     assert metrics.value("torc_flash_value_bytes") == ALL
