@@ -67,7 +67,7 @@ static void is_down(const struct summary *summary, size_t index, struct findings
     struct finding *finding = findings_add_node(out, summary, index, "is down%s",
                                                 runs ? " in the view, but answers" : "");
     if (view_node_is_given_up(node)) {
-        finding_step(finding, "It is given up. The others rebuild its copies, and then remove it");
+        finding_step(finding, "It is forgotten. The others rebuild its copies, and then remove it");
     } else if (runs) {
         finding_step(finding,
                      "It stays down until a majority of the voters hears it. If they run, check "
@@ -464,7 +464,7 @@ const struct rule fault_rules[] = {
              "or allow eviction",
      .of_the_rest = "answer requests with OOM"},
     {"holds-up-slots", SEVERITY_WARNING, .of_node = holds_up_slots,
-     .step = "The change goes on by itself when that node is back or given up",
+     .step = "The change goes on by itself when that node is back, replaced or forgotten",
      .of_the_rest = "hold up slots"},
     {"no-memory-for-copies", SEVERITY_WARNING, .of_cluster = lacks_memory,
      .step = "It may not evict enough keys. Add a node, raise --memory or delete keys"},

@@ -107,7 +107,7 @@ static enum exit_code explain_standstill(struct session *session, const struct p
     }
     return session_refuse(EXIT_WAITS,
                           "the change waits for %s, which is %s; it continues by itself when that "
-                          "node is back or given up",
+                          "node is back, replaced or forgotten",
                           naming_label(&progress->waits_for).text,
                           trouble_down_name(&progress->waits_for));
 }
