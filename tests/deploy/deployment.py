@@ -25,6 +25,12 @@ def options_of(program):
     return set(re.findall(r"(?<= )--[a-z][a-z-]*", usage)) - {"--name"}
 
 
+def commands_in(page, heading):
+    """The indented lines in a section of the manual, as a script."""
+    section = (ROOT / "docs" / page).read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
+    return "\n".join(re.findall(r"^    (.*)", section, re.MULTILINE))
+
+
 def dockerfile():
     """[(instruction, its text)]"""
     text = re.sub(r"(?m)^#.*\n|\\\n", "", (DEPLOY / "Dockerfile").read_text())

@@ -1,19 +1,26 @@
 """The life of the packages on a bare Debian that runs systemd. `./dev package --trials` runs this."""
 
 import os
-import re
 import shutil
 import subprocess
 
 import pytest
 
 from debian_folders import ENVIRONMENT, NATIVE, RELEASES, TRIALS, build, child_of, copy_of_bare, run_in
-from deployment import run
+from deployment import commands_in, run
 from released import COMMITS
-from torc_cluster import ROOT, wait_until
+from torc_cluster import BUILD, ROOT, wait_until
 
 INSTALL = "apt-get install -y --no-install-recommends"
 KEYS = 5000
+# For the manual's commands. Only the first machine exists, and it is the operator's too.
+AS_OPERATOR = """
+PATH=/usr/local/bin:$PATH
+sudo() { "$@"; }
+ssh() {
+    if [ "$1" = 127.0.0.1 ]; then shift; eval "$*"; else cat >/dev/null; fi
+}
+"""
 
 
 def make_packages(release, root):
@@ -33,6 +40,7 @@ def booted(request):
     """Runs a script on the machine, which has no network but its own loopback."""
     root = copy_of_bare(request.param, TRIALS / f"machine-{request.param}")
     make_packages(request.param, root)
+    run(ROOT / "tools/make_tarball.sh", BUILD, root / "new")
     shutil.copy(ROOT / "client/examples/quickstart.c", root / "new")
     run_in(root, f"apt-get update && {INSTALL} systemd redis-tools openssl && "
                  f"{INSTALL} --download-only /new/*.deb gcc pkgconf")
@@ -170,14 +178,44 @@ def test_the_timer_is_off_until_it_is_enabled_and_then_keeps_the_last_backups(sh
     assert len(backups()) == 2 and shell("stat -c %U /var/lib/torc-backup") == "root"
 
 
-def test_the_manual_turns_the_node_into_one_of_a_cluster(shell):
-    section = (ROOT / "docs/install.md").read_text().split("### A cluster of three")[1].split("###")[0]
-    options = re.search(r"```text\n(.*?)```", section, re.DOTALL)[1]
-    options = re.sub(r"10\.0\.0\.(\d):7001", r"127.0.0.1:700\1", options).replace("10.0.0.1", "127.0.0.1")
-    shell(f"{INSTALL} /new/torc-node_*.deb; echo '{options}' >>/etc/torc/torc.conf")
-    shell("\n".join(re.findall(r"^    sudo (.*)", section, re.MULTILINE)))
-    for port in (7002, 7003):
-        shell(f"systemd-run --unit peer-{port} torc-node --config /etc/torc/torc.conf --port {port} "
-              "--state-dir $(mktemp -d)")
-    ask = "REDISCLI_AUTH=$(cat /etc/torc/password) redis-cli -p 7001 cluster info || true"
-    wait_until(lambda: "cluster_size:3" in shell(ask) and service(shell, "ActiveState") == "active", 60)
+@pytest.fixture(params=["packages", "tarball"])
+def installed(shell, request):
+    """A machine whose node runs alone, as install.md leaves it."""
+    if request.param == "packages":
+        shell(f"{INSTALL} /new/torc-node_*.deb /new/torc-tools_*.deb")
+        yield
+        return
+    shell(AS_OPERATOR + "cd /new\n" + commands_in("install.md", "The tarball"))
+    yield
+    shell("systemctl disable --now torc-node torc-backup.timer")
+    shell("find /usr/local -name '*torc*' | xargs rm -rf")
+
+
+def test_the_manual_takes_the_machine_to_production(shell, installed):
+    """The other two nodes run beside it, without their services. test_production.py has three machines."""
+
+    def follow(heading):
+        return commands_in("production.md", heading).replace("10.0.0.", "127.0.0.")
+
+    def operate(script):
+        return shell(f"{AS_OPERATOR}cd {folder}\n{script}")
+
+    folder = shell("mktemp -d")
+    operate(follow("1. Write the files"))
+    operate(follow("2. Start the nodes").split(". mycluster/env")[0])
+    for host in ("127.0.0.2", "127.0.0.3"):
+        files = f"{folder}/mycluster/{host}"
+        operate(f"sed -i 's|/etc/torc|{files}|' {files}/torc.conf; systemd-run --unit peer-{host} "
+                f"torc-node --config {files}/torc.conf --state-dir {files}/state")
+    ask = '. mycluster/env; REDISCLI_AUTH=$TORC_PASSWORD redis-cli --tls --cacert "$TORC_TLS_CA" -p 7001'
+    whole = {"cluster_size:3", "cluster_ring_changing:0", "cluster_nodes_syncing:0"}
+    wait_until(lambda: whole <= set(operate(f"{ask} cluster info || true").split()), 60)
+    wait_until(lambda: service(shell, "ActiveState") == "active")
+    operate("runuser -u torc -- torc-node --config /etc/torc/torc.conf --check-config")
+
+    assert operate(f"{ask} set hello saved") == "OK"
+    operate(follow("4. Back up every day"))
+    assert shell("systemctl is-active torc-backup.timer") == "active"
+    assert operate(f"{ask} set hello changed") == "OK"
+    operate(". mycluster/env\n" + follow("5. Restore the backup"))
+    assert operate(f"{ask} get hello") == "saved"

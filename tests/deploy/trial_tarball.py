@@ -7,7 +7,7 @@ import shutil
 import pytest
 
 from debian_folders import ENVIRONMENT, NATIVE, RELEASES, TRIALS, copy_of_bare, run_in, sandbox
-from deployment import run
+from deployment import commands_in, run
 from torc_cluster import BUILD, NODE, ROOT
 
 GLIBC = re.compile(r"lib(c|m)\.so\.6|.*ld-linux.*")
@@ -41,8 +41,7 @@ def root(request, tarball):
 
 
 def commands_of_the_manual():
-    section = (ROOT / "docs/install.md").read_text().split("## The tarball")[1].split("\n## ")[0]
-    return re.findall(r"^    sudo (.*)", section, re.MULTILINE)
+    return re.findall(r"^sudo (.*)", commands_in("install.md", "The tarball"), re.MULTILINE)
 
 
 def shell(root, script, folder="/tmp"):
