@@ -234,6 +234,23 @@ bool budget_work_fits(const struct budget *budget, int64_t bytes)
     return budget->limit == 0 || budget->kept + held + bytes <= room_below(budget, ceiling(budget));
 }
 
+/* True if enough keys may be evicted to make up for the overhead's lag. */
+static bool keys_cover_lag(const struct budget *budget)
+{
+    const int64_t victims =
+        smaller(evictable(budget, 0, INT64_MAX), budget->kept - budget->slots.unevictable);
+    return budget->may_evict && overhead_lag(budget) <= victims;
+}
+
+/* The bytes that working memory waits for, if it is to grow by `more`. It is promised the margin.
+ * If the process has outgrown its overhead, the keys will give that much back within seconds.
+ * Larger work does not wait: what it holds uncounted would become overhead, and so evict keys. */
+static int64_t owed_to_work(const struct budget *budget, int64_t more)
+{
+    const bool is_promised = budget->balance[ACCOUNT_WORK] + more <= margin(budget);
+    return is_promised && keys_cover_lag(budget) ? larger(overhead_lag(budget), 0) : 0;
+}
+
 /* The overhead moves only as far as all samples of a second agree. So it ignores pages that are
  * about to be returned, and bytes that are counted twice for a moment. */
 int64_t budget_follow_overhead(const struct budget *budget, struct overhead_window *window,
@@ -244,9 +261,8 @@ int64_t budget_follow_overhead(const struct budget *budget, struct overhead_wind
     /* Requests and replies in transit have about as much again in buffers that nobody counts. */
     int64_t transit =
         sum(budget->balance, BELOW(ACCOUNTS) - LOANS - ELASTIC + ONLY(ACCOUNT_COPIES));
-    /* Work within the margin may be waiting for the overhead, so it must not hold that back. */
-    if (budget->may_evict && budget->balance[ACCOUNT_WORK] <= margin(budget) &&
-        overhead_lag(budget) > tolerance(budget)) {
+    /* Work that may be waiting for the overhead must not hold it back. */
+    if (owed_to_work(budget, 0) > tolerance(budget)) {
         transit -= budget->balance[ACCOUNT_WORK];
     }
     const int64_t least = window->least = smaller(window->least, sample - transit);
@@ -292,7 +308,9 @@ int64_t budget_credit(const struct budget *budget)
     const int64_t replaced = budget->slots.missing > 0 && budget->full_bytes > 0
                                  ? budget->full_bytes + tolerance(budget) - budget->kept
                                  : 0;
-    return larger(larger(smaller(counted, resident), replaced), 0);
+    /* With flash, a large slot needs credit also for the bytes that it has reserved. */
+    const int64_t reserved = budget->has_flash ? budget->balance[ACCOUNT_REFILLS] : 0;
+    return larger(larger(smaller(counted, resident) + reserved, replaced), 0);
 }
 
 /* ---- one waiter ---- */
@@ -487,14 +505,12 @@ static bool plan_eviction(struct pass *pass, int64_t size, struct victims victim
     return larger(evict, ask) > tolerance(budget);
 }
 
-/* Working memory is promised the margin. If the process has outgrown its overhead, the keys will
- * give that much back within seconds, whether or not anybody waits. Larger work does not wait: what
- * it holds uncounted would become overhead meanwhile, and so evict keys. */
-static bool awaits_overhead(const struct budget *budget, const struct budget_waiter *waiter)
+/* True if a request that has not begun, and cannot fit now, is to wait. It waits only briefly for
+ * an earlier stage, which may be waiting for this node. But large values that are arriving or being
+ * stored wait for no request, and can be evicted afterwards. */
+static bool may_fit_later(const struct budget *budget, int64_t waited_ms)
 {
-    const int64_t lag = overhead_lag(budget);
-    return waiter->need.kind == NEED_WORK && lag > 0 && lag <= evictable(budget, 0, INT64_MAX) &&
-           budget->balance[ACCOUNT_WORK] + waiter->more <= margin(budget);
+    return waited_ms < INSIDE_MS || budget->balance[ACCOUNT_EFFECTS] > 0 || budget->has_busy_slots;
 }
 
 /* A loan gets one of four answers. It fits: grant it. It would not fit even alone, and eviction
@@ -518,7 +534,7 @@ static enum room_verdict decide_for_loan(struct pass *pass, const struct budget_
     /* Above the ceiling the node may become full, and writes would then evict for working memory.
      * A node that cannot evict has no other way to make up for an overhead that has grown. */
     const int64_t most =
-        need->kind == NEED_WORK && budget->may_evict ? ceiling(budget) : stop(budget);
+        need->kind == NEED_WORK && keys_cover_lag(budget) ? ceiling(budget) : stop(budget);
     const bool can_fit =
         budget_taken(budget) + waiter->more - awaited - buffers - victims.all <= most;
     const bool overdue =
@@ -532,12 +548,10 @@ static enum room_verdict decide_for_loan(struct pass *pass, const struct budget_
         const bool goes_on = awaited <= tolerance(budget) && (overdraws || size <= most);
         return goes_on ? VERDICT_GRANT : VERDICT_WAIT;
     }
-    if (awaits_overhead(budget, waiter)) {
+    if (need->kind == NEED_WORK && owed_to_work(budget, waiter->more) > 0) {
         return VERDICT_WAIT;
     }
-    /* Input has not begun, so it can wait for an earlier stage. But that may be waiting for this
-     * node, so a request waits only briefly. */
-    const bool waits = need->peak > 0 ? waited_ms < INSIDE_MS && !victims.are_gone
+    const bool waits = need->peak > 0 ? may_fit_later(budget, waited_ms) && !victims.are_gone
                                       : need->account == ACCOUNT_INPUT;
     return waits ? VERDICT_WAIT : VERDICT_REFUSE;
 }

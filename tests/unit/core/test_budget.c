@@ -569,6 +569,39 @@ START_TEST(without_eviction_work_may_pass_the_ceiling_up_to_the_stop)
 }
 END_TEST
 
+START_TEST(beside_kept_keys_work_may_pass_the_ceiling_too)
+{
+    struct budget_waiter waiter;
+    budget.slots.unevictable = budget.kept;
+    budget.sample += 45 * MB;
+    ask(&waiter, copy(NEED_WORK, 20 * MB));
+    (void)plan_at(0);
+    ck_assert_int_eq(waiter.verdict, VERDICT_GRANT);
+}
+END_TEST
+
+/* While a helper stores a replica's large value, that value is in no account. */
+START_TEST(a_request_that_has_waited_long_outlasts_a_value_that_is_arriving)
+{
+    struct budget_waiter waiter;
+    budget.kept = 400 * MB;
+    budget.led = 0;
+    const struct budget calm = budget;
+    if (_i == 0) {
+        budget.balance[ACCOUNT_EFFECTS] = 300 * MB;
+    } else {
+        budget.sample += 300 * MB;
+        budget.has_busy_slots = true;
+    }
+    ask(&waiter, request(300 * MB, 1));
+    (void)plan_at(5000);
+    ck_assert_int_eq(waiter.verdict, VERDICT_WAIT);
+    budget = calm;
+    (void)plan_at(5100);
+    ck_assert_int_eq(waiter.verdict, VERDICT_GRANT);
+}
+END_TEST
+
 START_TEST(writes_do_not_fill_the_margin_or_the_room_of_a_reply)
 {
     ck_assert_int_eq(budget_key_limits(&budget).full, 810 * MB);
@@ -760,6 +793,16 @@ START_TEST(the_credit_for_moving_slots_heeds_new_overhead)
 }
 END_TEST
 
+START_TEST(with_flash_a_slot_has_credit_for_what_it_has_reserved)
+{
+    budget.slots.awaited = 100 * MB;
+    budget.balance[ACCOUNT_REFILLS] = 55 * MB;
+    ck_assert_int_eq(budget_credit(&budget), 0);
+    budget.has_flash = true;
+    ck_assert_int_eq(budget_credit(&budget), 50 * MB);
+}
+END_TEST
+
 START_TEST(a_syncing_node_gets_credit_to_replace_old_copies_of_any_size)
 {
     budget.slots.missing = 100 * MB;
@@ -809,7 +852,10 @@ int main(void)
     tcase_add_test(tests, the_copy_of_an_effect_waits_only_briefly_for_its_primary);
     tcase_add_test(tests, what_has_evicted_already_waits_for_the_pages_even_if_they_are_too_few);
     tcase_add_test(tests, without_eviction_the_led_slots_take_what_the_copied_ones_leave);
+    tcase_add_loop_test(tests, a_request_that_has_waited_long_outlasts_a_value_that_is_arriving, 0,
+                        2);
     tcase_add_test(tests, nothing_is_evicted_for_work);
+    tcase_add_test(tests, beside_kept_keys_work_may_pass_the_ceiling_too);
     tcase_add_loop_test(tests, without_eviction_work_may_pass_the_ceiling_up_to_the_stop, 0, 2);
     tcase_add_loop_test(tests, the_overhead_rises_beside_work_that_may_wait_for_it, 0, 2);
     tcase_add_test(tests, work_within_the_margin_waits_until_the_overhead_has_caught_up);
@@ -824,6 +870,7 @@ int main(void)
     tcase_add_loop_test(tests, random_waiters_keep_the_limit_and_all_get_an_answer, 0,
                         seeds != NULL ? (int)strtol(seeds, NULL, 10) : 30);
     tcase_add_test(tests, the_credit_for_moving_slots_heeds_new_overhead);
+    tcase_add_test(tests, with_flash_a_slot_has_credit_for_what_it_has_reserved);
     tcase_add_test(tests, a_syncing_node_gets_credit_to_replace_old_copies_of_any_size);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
