@@ -33,7 +33,9 @@
 
 /* The window for one peer, which its streams share. Each may exceed its part by one slot. */
 #define WINDOW_SHARE 16 /* of the peer's credit, if it gives one */
+#ifndef WINDOW_BYTES_MIN
 #define WINDOW_BYTES_MIN (512u * 1024)
+#endif
 
 /* ---- sets of places ---- */
 
@@ -238,14 +240,20 @@ static bool compares_too_many(const struct worker *worker, const struct slot *sl
            bytes > COMPARING_TRIPS * backlog_max;
 }
 
+/* Slot lock held. */
+static bool is_large(const struct worker *worker, const struct slot *slot)
+{
+    const struct copy_host *host = &worker->adapter->copies;
+    return host->refill_size(host->context, slot->copy.index) > 0;
+}
+
 /* True if each slice of the member's refill needs credit. Slot lock held. */
 static bool is_paced(const struct worker *worker, const struct slot *slot,
                      const struct copy_member *member)
 {
-    const struct copy_host *host = &worker->adapter->copies;
     return member->stage == MEMBER_REFILLING && !member->owner &&
            atomic_load(&peers_at(worker->node->peers, member->peer)->room.is_paced) &&
-           host->refill_size(host->context, slot->copy.index) > 0;
+           is_large(worker, slot);
 }
 
 /* Slot lock held. */
@@ -282,16 +290,15 @@ static unsigned find_receivers(const struct worker *worker, struct slot *slot)
             member->no_memory |= !may_move && !member->owner && !member->syncing;
             receivers |= (unsigned)!member->no_memory << i;
         } else if (is_paced(worker, slot, member)) {
-            const struct replica_room *room = &peers_at(node->peers, member->peer)->room;
-            member->no_memory = !replica_room_has_credit(room, clock_monotonic_ms());
+            member->no_memory = !has_credit(node, member);
         }
     }
     return receivers;
 }
 
-/* Slot lock held. Subtracts the slot's size from the credit of each receiver whose refill has
- * begun, unless that receiver reserves the memory itself. A compared or paced refill costs only the
- * bytes that each step has `sent`. */
+/* Slot lock held. Counts the bytes that a step has `sent` against each receiver's credit and
+ * window. But a small slot that is sent whole cannot pause, so it costs its full size when it
+ * begins. */
 static void charge(const struct worker *worker, const struct slot *slot, unsigned receivers,
                    uint64_t sent)
 {
@@ -299,7 +306,7 @@ static void charge(const struct worker *worker, const struct slot *slot, unsigne
     for (size_t i = 0; i < slot->copy.member_count; i++) {
         const struct copy_member *member = &slot->copy.members[i];
         uint64_t bytes = 0;
-        if (copy_compares_with(member) || is_paced(worker, slot, member)) {
+        if (copy_compares_with(member) || is_large(worker, slot)) {
             bytes =
                 member->stage == MEMBER_REFILLING || member->stage == MEMBER_FOLLOWING ? sent : 0;
         } else if ((receivers >> i & 1) != 0 && member->stage != MEMBER_WANTED && !member->equal &&
@@ -359,7 +366,9 @@ static uint64_t step_slot(struct worker *worker, uint32_t place, bool may_send)
     refills->backlog_max = 0;
     pending = pending || !taken_over;
     bytes = adapter->appended_bytes - bytes;
-    charge(worker, slot, receivers, bytes);
+    if (may_send) {
+        charge(worker, slot, receivers, bytes);
+    }
     set_put(&refills->comparing, place, pending && copy_is_comparing(&slot->copy));
     bool urgent = pending && copy_is_urgent(&slot->copy);
     /* A pause may be long, and must not keep other slots from reading their values. */

@@ -54,7 +54,8 @@ static void give_credit(struct worker *worker, uint64_t now_ms)
                                  bytes_of(id),
                                  {bytes, format_uint64(bytes, (credit + parts - 1) / parts)},
                                  BYTES_LITERAL("flash")};
-    const bool paces = budget_paces_refills(&budget) && node_may_use(node, FEATURE_ROOM_FLASH);
+    /* A node with flash reserves little for a large slot, whose values may then fail to move. */
+    const bool paces = budget.has_flash && node_may_use(node, FEATURE_ROOM_FLASH);
     node->memory_watch.credit_at_ms = now_ms + CREDIT_MS;
     notify_other_nodes(worker, argv, paces ? 4 : 3);
 }

@@ -7,7 +7,7 @@ import pytest
 import ring_tool
 from filling import numbered
 from forced_flash import fill_all, flash_dir, flash_options
-from memory_peak import LIMIT, send_well
+from memory_peak import LIMIT, assert_within, send_well
 from recovery import wait_recovered
 from seeds import random_bytes
 from torc_cluster import USUAL_OVERHEAD, wait_until
@@ -54,6 +54,18 @@ def test_a_slot_that_is_larger_than_the_memory_waits_for_the_write_rate(empty):
     restart(empty.primary(keys[0]), "--flash-write-rate", "4mb")
     wait_recovered(empty, limit=90)
     assert empty[0].ask("DBSIZE") == len(keys)
+
+
+def test_a_large_slot_that_cannot_move_to_flash_arrives_within_the_limit(new_cluster):
+    options = ["--memory", 4 * LIMIT, "--threads", 2, "--copies", 2, "--lease-ms", 5000]
+    cluster = new_cluster(3, [*options, *flash_options("384mb")])
+    value = random_bytes(10_000)
+    send_well(cluster[0], [["HSET", key, "field", value] for key in numbered("{group}:", 7_000)])
+    node = cluster.primary("{group}")
+    restart(node, "--memory", str(LIMIT))
+    wait_recovered(cluster, limit=90)
+    assert_within(node)
+    assert cluster[0].ask("DBSIZE") > 1_000
 
 
 def test_a_node_that_leaves_with_last_copies_does_not_wait_for_the_rate(filled):
