@@ -16,7 +16,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#ifndef BUFFER_SIZE
 #define BUFFER_SIZE (256u * 1024) /* a larger record gets a buffer of its own size */
+#endif
 #define SECTOR_SIZE 512u
 #define COPIES_FIRST_MS 20
 #define STALLED_MS 200 /* neither writes nor eviction wait for a disk that takes longer */

@@ -11,7 +11,9 @@
 #include <stddef.h>
 #include <stdlib.h>
 
+#ifndef TAKEN_BYTES_MIN
 #define TAKEN_BYTES_MIN (512u * 1024) /* also a tiny --memory keeps the disk busy */
+#endif
 
 static struct flash_read **bucket_of(struct flash_reads *reads, uint64_t address)
 {

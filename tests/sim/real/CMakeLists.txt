@@ -31,6 +31,10 @@ set_source_files_properties(${top}/node/core/balance.c ${top}/node/core/balancer
                             "BALANCE_CALM_ROUNDS=3u;BALANCE_ROUND_US=20000;MOVE_COMMANDS_MIN=1")
 set_source_files_properties(${top}/node/core/headroom.c PROPERTIES
                             COMPILE_DEFINITIONS WORK_FREE_BYTES=131072) # for a --memory of 4 MiB
+# So that buffers and windows take the same share of a --memory of 4 MiB as they really do of 64 MiB.
+set_source_files_properties(${top}/node/flash/file.c ${top}/node/flash/reads.c
+                            ${top}/node/replicas/refills.c PROPERTIES COMPILE_DEFINITIONS
+                            "BUFFER_SIZE=16384u;TAKEN_BYTES_MIN=32768u;WINDOW_BYTES_MIN=32768u")
 set_source_files_properties(${top}/node/replicas/snapshot.c PROPERTIES
                             COMPILE_DEFINITIONS SNAPSHOT_STEP_BYTES=256u) # so that writes meet its scan
 target_compile_options(torc_sim_node PRIVATE -O1 -g1 -include ${CMAKE_CURRENT_SOURCE_DIR}/atomics.h)

@@ -90,13 +90,10 @@ static void relieve(struct client *client, struct host *host, long limit)
     }
 }
 
-/* The bound is promised only from 64 MiB on. At this limit a large value takes a quarter, and the
- * least window of each sender of refills an eighth. With flash, refills go on into a full node. */
+/* The bound is promised only from 64 MiB on. At this limit a large value takes a quarter. */
 static bool overshoot_is_bounded(void)
 {
-    const bool may_refill_flash =
-        scenario.has_mixed_cache && scenario.flash != FLASH_NONE && !scenario.is_calm;
-    return !scenario.has_large_values && !may_refill_flash;
+    return !scenario.has_large_values;
 }
 
 static void watch_node(struct client *client)
