@@ -14,7 +14,8 @@
 #define CREDIT_MIN (TRUNK_WINDOW / 4) /* less is not worth a frame */
 /* Queued bytes of one channel: limits how long a refill delays others. */
 #define OUT_MAX (128u * 1024)
-#define BORROWED_MAX 8 /* pieces of one channel; a read has few large ones */
+#define HEAD_READ_SIZE (8u * 1024) /* enough for the small frames between two large ones */
+#define BORROWED_MAX 8             /* pieces of one channel; a read has few large ones */
 
 enum trunk_kind {
     KIND_DATA = 1,
@@ -105,14 +106,11 @@ static size_t move_bytes(char *to, size_t size, struct bytes *from)
     return size;
 }
 
-static ssize_t decode(struct transport_codec *codec, char *plain, size_t size)
+/* Takes up to `size` bytes of the input that the trunk has read. Returns how many. */
+static size_t take_unread(struct channel *channel, char *plain, size_t size)
 {
-    struct channel *channel = (struct channel *)codec;
     struct buf *in = &channel->in;
     size = size < channel->unread ? size : channel->unread;
-    if (size == 0) {
-        return codec->ended ? 0 : -EAGAIN;
-    }
     struct bytes kept = buf_bytes(in);
     size_t done = move_bytes(plain, size, &kept);
     buf_consume(in, done);
@@ -121,15 +119,60 @@ static ssize_t decode(struct transport_codec *codec, char *plain, size_t size)
         done += move_bytes(plain + done, size - done, &channel->borrowed[i]);
     }
     channel->unread -= size;
+    if (buf_size(in) == 0) {
+        buf_reset(in, 2 * OUT_MAX);
+    }
+    return size;
+}
+
+/* Reads up to `size` bytes of the arriving frame, if trunk_plan_read has left that to this channel.
+ * Returns how many. */
+static size_t read_directly(struct channel *channel, char *plain, size_t size)
+{
+    struct trunk *trunk = channel->trunk;
+    if (trunk == NULL || trunk->reading != TRUNK_CHANNEL_READS || trunk->data_id != channel->id ||
+        trunk->data_left == 0) {
+        return 0;
+    }
+    const size_t got = trunk->read(trunk, plain, size < trunk->data_left ? size : trunk->data_left);
+    trunk->data_left -= got;
+    channel->received += got;
+    /* An owner that reads in small steps would keep the other channels waiting for many rounds. */
+    if (got > 0 && (size >= OUT_MAX || trunk->data_left == 0)) {
+        trunk->reading = TRUNK_READS_HEADS;
+    }
+    return got;
+}
+
+static ssize_t decode(struct transport_codec *codec, char *plain, size_t size)
+{
+    struct channel *channel = (struct channel *)codec;
+    const size_t got = channel->unread > 0 ? take_unread(channel, plain, size)
+                                           : read_directly(channel, plain, size);
+    if (got == 0) {
+        return codec->ended ? 0 : -EAGAIN;
+    }
     const size_t read = channel->received - channel->unread;
     if (channel->trunk != NULL && read >= CREDIT_MIN) {
         put_header(channel->trunk, channel->id, KIND_CREDIT, read);
         channel->received -= read;
     }
-    if (buf_size(in) == 0) {
-        buf_reset(in, 2 * OUT_MAX);
+    return (ssize_t)got;
+}
+
+/* The most data for the channel's next frame. A frame that is not queued may be large, so that it
+ * takes one system call, and the peer reads it directly. If the socket takes only a part, the rest
+ * is queued, beyond OUT_MAX. */
+static size_t frame_size_max(const struct channel *channel)
+{
+    const struct trunk *trunk = channel->trunk;
+    const bool is_sent_at_once = trunk->append != NULL && channel->queued < OUT_MAX / 2 &&
+                                 trunk->wire->codec == NULL && !transport_is_blocked(trunk->wire);
+    if (is_sent_at_once) {
+        return channel->credit;
     }
-    return (ssize_t)size;
+    const size_t room = channel->queued < OUT_MAX ? OUT_MAX - channel->queued : 0;
+    return room < channel->credit ? room : channel->credit;
 }
 
 static ssize_t encode(struct transport_codec *codec, struct bytes plain)
@@ -141,8 +184,7 @@ static ssize_t encode(struct transport_codec *codec, struct bytes plain)
          * ended. */
         return channel->unread > 0 && codec->channel->reading ? -EAGAIN : -EPIPE;
     }
-    const size_t room = OUT_MAX - channel->queued;
-    const size_t most = room < channel->credit ? room : channel->credit;
+    const size_t most = frame_size_max(channel);
     const size_t size = plain.size < most ? plain.size : most;
     channel->codec.full = size < plain.size;
     if (size == 0) {
@@ -298,6 +340,25 @@ static bool take_data(struct trunk *trunk, struct bytes data)
     channel->received += data.size;
     transport_note_input(channel->codec.channel);
     return true;
+}
+
+size_t trunk_plan_read(struct trunk *trunk)
+{
+    if (trunk->reading == TRUNK_CHANNEL_READS) { /* it has read little or nothing in its round */
+        trunk->reading = TRUNK_READS_ALL;
+        return SIZE_MAX;
+    }
+    struct channel *channel =
+        trunk->data_left >= TRANSPORT_LARGE ? find(trunk, trunk->data_id) : NULL;
+    if (channel != NULL && channel->unread == 0 && channel->codec.channel->reading) {
+        trunk->reading = TRUNK_CHANNEL_READS;
+        transport_note_input(channel->codec.channel);
+        return 0;
+    }
+    if (trunk->data_left > 0) { /* this frame is not read directly, so the next may not be either */
+        trunk->reading = TRUNK_READS_ALL;
+    }
+    return trunk->reading == TRUNK_READS_HEADS ? HEAD_READ_SIZE : SIZE_MAX;
 }
 
 bool trunk_receive(struct trunk *trunk, struct bytes bytes)

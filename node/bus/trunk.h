@@ -30,7 +30,14 @@
 
 struct channel;
 
-/* A trunk without channels is zeroed, except for its first six fields. */
+/* Who reads from the connection: see trunk_plan_read. */
+enum trunk_reading {
+    TRUNK_READS_ALL,
+    TRUNK_READS_HEADS,   /* large frames are coming, so the trunk reads only their first bytes */
+    TRUNK_CHANNEL_READS, /* the channel whose data is arriving was asked to read it */
+};
+
+/* A trunk without channels is zeroed, except for its first seven fields. */
 struct trunk {
     /* The peer has opened a channel. The callee takes the codec over, for transport_open_channel.
      */
@@ -38,6 +45,8 @@ struct trunk {
     void *context;
     /* Appends a channel's data to `out`, or sends both at once. NULL = it only appends. */
     void (*append)(struct trunk *trunk, struct bytes data);
+    /* Reads from the connection for a channel. Returns how many bytes; 0 also after a failure. */
+    size_t (*read)(struct trunk *trunk, char *data, size_t size);
     struct transport *wire;        /* is asked to send when `out` grows */
     struct cuts *cuts;             /* the node's: its counter travels with all data. NULL = none */
     struct width_exchange *widths; /* the node's; likewise */
@@ -52,10 +61,15 @@ struct trunk {
     size_t header_size;
     uint32_t data_id; /* the channel whose data is arriving */
     size_t data_left;
+    enum trunk_reading reading;
 };
 
 /* Opens a channel: its codec, for transport_open_channel. NULL: no memory, or no id is left. */
 struct transport_codec *trunk_open(struct trunk *trunk) TORC_MUST_USE;
+/* Call it once in a round, if the connection has input and `read` works on it. Returns how many
+ * bytes to read at most. 0: a channel calls `read` in this round, straight into its owner's buffer.
+ */
+size_t trunk_plan_read(struct trunk *trunk);
 /* Hands bytes of the connection to the channels, which read them where they are: they are borrowed
  * until trunk_keep_input or trunk_end. False: they are invalid, or there is no memory. */
 bool trunk_receive(struct trunk *trunk, struct bytes bytes) TORC_MUST_USE;

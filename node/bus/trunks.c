@@ -74,6 +74,16 @@ static void append(struct trunk *trunk, struct bytes data)
     }
 }
 
+static size_t read_for_channel(struct trunk *trunk, char *data, size_t size)
+{
+    struct trunk_connection *connection = trunk->wire->context;
+    const size_t got = transport_receive_now(trunk->wire, data, size);
+    if (got > 0) {
+        connection->asked_ms = 0;
+    }
+    return got;
+}
+
 static struct bytes next_output(void *context)
 {
     const struct trunk_connection *connection = context;
@@ -106,7 +116,11 @@ static bool find_room(void *context, struct io_call *call)
         close_connection(connection);
         return false;
     }
-    return true;
+    if (connection->transport.codec == NULL) {
+        const size_t most = trunk_plan_read(&connection->trunk);
+        call->size = most < call->size ? most : call->size;
+    }
+    return call->size > 0;
 }
 
 /* False: the welcome has not arrived yet, or the connection was closed. */
@@ -177,6 +191,7 @@ static struct trunk_connection *create(struct trunks *trunks, struct peer *peer)
         connection->trunk = (struct trunk){.accept = trunks->accept,
                                            .context = trunks->context,
                                            .append = append,
+                                           .read = read_for_channel,
                                            .wire = &connection->transport,
                                            .cuts = &trunks->node->cuts,
                                            .widths = &trunks->node->balancer.exchange};

@@ -15,6 +15,8 @@ struct end {
     struct transport transport;
     size_t wanted, sent, received;
     bool ended;
+    bool has_large_room; /* at most one end has */
+    bool refuses_input;
 };
 
 struct side {
@@ -23,6 +25,7 @@ struct side {
     struct end opened[ENDS_MAX], accepted[ENDS_MAX];
     size_t opened_count, accepted_count;
     struct buf in; /* what the last carry has brought */
+    size_t read_directly;
 };
 
 static struct transports all;
@@ -31,9 +34,13 @@ static char pattern[SEND_MAX + PATTERN_SIZE];
 
 static bool room(void *context, struct io_call *call)
 {
-    (void)context;
-    (void)call; /* shared memory */
-    return true;
+    static char large[SEND_MAX];
+    const struct end *end = context;
+    if (end->has_large_room) { /* otherwise shared memory */
+        call->data = large;
+        call->size = sizeof(large);
+    }
+    return !end->refuses_input;
 }
 
 static void stop(struct end *end)
@@ -99,18 +106,32 @@ static void write_more(struct end *end, size_t size)
     transport_want_send(&end->transport);
 }
 
-/* Moves at most so many bytes to the other side. Returns how many. */
+static size_t read_directly(struct trunk *trunk, char *data, size_t size)
+{
+    struct side *side = trunk->context;
+    struct trunk *from = &sides[side == &sides[0]].trunk;
+    ck_assert_uint_le(size, buf_size(&from->out));
+    memcpy(data, buf_head(&from->out), size);
+    trunk_sent(from, size);
+    side->read_directly += size;
+    return size;
+}
+
+/* Moves at most so many bytes to the other side. Returns how many were waiting. */
 static size_t carry(int from, size_t most)
 {
     struct trunk *trunk = &sides[from].trunk;
-    const size_t size = buf_size(&trunk->out) < most ? buf_size(&trunk->out) : most;
+    const size_t waiting = buf_size(&trunk->out);
     struct side *to = &sides[!from];
     ck_assert(trunk_keep_input(&to->trunk));
+    const size_t planned = trunk_plan_read(&to->trunk);
+    most = planned < most ? planned : most;
+    const size_t size = waiting < most ? waiting : most;
     buf_reset(&to->in, SIZE_MAX);
     buf_append(&to->in, buf_head(&trunk->out), size);
     ck_assert(trunk_receive(&to->trunk, buf_bytes(&to->in)));
     trunk_sent(trunk, size);
-    return size;
+    return waiting;
 }
 
 static void settle(void)
@@ -127,8 +148,10 @@ static void setup(void)
         pattern[i] = (char)(i % PATTERN_SIZE);
     }
     for (int i = 0; i < 2; i++) {
-        sides[i].trunk =
-            (struct trunk){.accept = accept_channel, .context = &sides[i], .wire = &sides[i].wire};
+        sides[i].trunk = (struct trunk){.accept = accept_channel,
+                                        .context = &sides[i],
+                                        .read = read_directly,
+                                        .wire = &sides[i].wire};
     }
 }
 
@@ -174,6 +197,44 @@ START_TEST(a_small_message_waits_behind_little_of_a_large_one)
     transports_serve(&all);
     ck_assert_uint_eq(small->sent, 10);
     ck_assert_uint_lt(buf_size(&sides[0].trunk.out), TRUNK_WINDOW / 3);
+}
+END_TEST
+
+/* Has the first `head` bytes of a large frame arrive, at a channel that is open. */
+static void begin_large_frame(struct end *end, size_t head)
+{
+    write_more(end, 4 * TRUNK_WINDOW);
+    transports_serve(&all);
+    carry(0, TRUNK_HEADER_SIZE + head);
+    transports_serve(&all);
+}
+
+START_TEST(a_channel_reads_most_of_large_frames_itself)
+{
+    struct end *end = open_channel(&sides[0]);
+    settle();
+    sides[1].accepted[0].has_large_room = true;
+    begin_large_frame(end, 100);
+    settle();
+    ck_assert_uint_eq(sides[1].accepted[0].received, end->wanted);
+    ck_assert_uint_gt(sides[1].read_directly, end->wanted * 9 / 10);
+}
+END_TEST
+
+START_TEST(a_channel_that_leaves_its_frame_unread_delays_others_by_one_round)
+{
+    struct end *large = open_channel(&sides[0]);
+    struct end *small = open_channel(&sides[0]);
+    settle();
+    begin_large_frame(large, 100);
+    sides[1].accepted[0].refuses_input = true;
+    write_more(small, 10);
+    transports_serve(&all);
+    for (int round = 0; round < 2; round++) {
+        carry(0, SIZE_MAX);
+        transports_serve(&all);
+    }
+    ck_assert_uint_eq(sides[1].accepted[1].received, 10);
 }
 END_TEST
 
@@ -337,6 +398,8 @@ int main(void)
     tcase_add_checked_fixture(tests, setup, teardown);
     tcase_add_test(tests, a_channel_that_is_not_read_holds_up_no_other);
     tcase_add_test(tests, a_small_message_waits_behind_little_of_a_large_one);
+    tcase_add_test(tests, a_channel_reads_most_of_large_frames_itself);
+    tcase_add_test(tests, a_channel_that_leaves_its_frame_unread_delays_others_by_one_round);
     tcase_add_loop_test(tests, input_outlives_the_buffer_that_it_came_in, 0, 2);
     tcase_add_loop_test(tests, what_was_sent_arrives_before_the_end, 0, 2);
     tcase_add_test(tests, the_end_of_the_connection_reaches_every_channel);
