@@ -5,6 +5,7 @@
 #include "node/bus/parts.h"
 #include "node/core/sessions/client_label.h"
 #include "node/os/transport.h"
+#include "node/store/keys/offer.h"
 #include "replication/op.h"
 
 #include <assert.h>
@@ -97,32 +98,32 @@ int frame_join(struct parts **list, const struct frame *part, struct frame *out)
                : TORC_ECORRUPT;
 }
 
-size_t frame_room_wanted(struct bytes input, size_t more)
+/* The size with which a frame or an operation begins. It leaves out a part of the header. 0 if it
+ * has not arrived, or is invalid. */
+static size_t announced_size(struct bytes input)
 {
     struct reader reader;
     reader_init(&reader, input);
-    size_t size = read_u32(&reader);
-    size_t left =
-        reader.failed || size > BUS_FRAME_SIZE_MAX || size < input.size ? 0 : size - input.size;
-    return left + more;
+    const size_t size = read_u32(&reader);
+    return reader.failed || size > BUS_FRAME_SIZE_MAX ? 0 : size;
+}
+
+size_t frame_room_wanted(struct bytes input, size_t more)
+{
+    const size_t size = announced_size(input);
+    return (size < input.size ? 0 : size - input.size) + more;
 }
 
 bool frame_room_in(struct buf *in, size_t more, struct io_call *call)
 {
-    const size_t left = frame_room_wanted(buf_bytes(in), 0);
+    const size_t end = announced_size(buf_bytes(in)) + FRAME_HEADER_SIZE;
     /* A read that ends with a smaller frame would take too little in its round. */
-    if (TORC_LIKELY(left == 0 || buf_size(in) + left < READ_TURN_BYTES)) {
-        return transport_room_in(in, left + more, call);
+    if (TORC_LIKELY(end < READ_TURN_BYTES || end <= buf_size(in))) {
+        return transport_room_in(in, frame_room_wanted(buf_bytes(in), more), call);
     }
-    const size_t rest = left + FRAME_HEADER_SIZE;
-    if (buf_room(in) < rest) {
-        struct buf own = {0};
-        if (buf_reserve(&own, buf_size(in) + rest) != TORC_OK) {
-            return false;
-        }
-        buf_append(&own, buf_head(in), buf_size(in));
-        buf_deinit(in);
-        *in = own;
+    const size_t rest = end - buf_size(in);
+    if (offer_reserve(in, rest) != TORC_OK) {
+        return false;
     }
     call->data = buf_tail(in);
     call->size = rest;

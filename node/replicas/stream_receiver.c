@@ -14,6 +14,7 @@
 #include "node/replicas/copy_audit.h"
 #include "node/replicas/long_effect.h"
 #include "node/store/keys/databases.h"
+#include "node/store/keys/offer.h"
 #include "replication/op.h"
 
 #include <stdlib.h>
@@ -26,19 +27,22 @@
 /* Where an operation lies: in the connection's input, or, if it came in parts, in a buffer. */
 struct encoded {
     size_t offset, size;
-    struct buf *whole; /* NULL = in the input */
+    struct buf *whole;   /* NULL = in the input */
+    struct offer *offer; /* of the input; NULL with `whole` */
 };
 
 /* Gets the operation into a buffer of its own. A small operation is copied. A large one takes over
- * the input buffer, which consumes everything before the operation. */
+ * the input buffer, unless a value has adopted that. This consumes everything before the operation.
+ */
 static void take_input(struct bus_connection *bus, const struct encoded *encoded, struct buf *out)
 {
     struct bytes all = buf_bytes(&bus->in);
     size_t end = encoded->offset + encoded->size;
-    if (encoded->size < MOVED_BYTES_MIN) {
+    if (encoded->size < MOVED_BYTES_MIN || encoded->offer->adopter != NULL) {
         buf_append(out, all.data + encoded->offset, encoded->size);
         return;
     }
+    offer_end(encoded->offer);
     struct buf rest = {0};
     buf_append(&rest, all.data + end, all.size - end);
     *out = bus->in;
@@ -211,7 +215,8 @@ static void hold(struct bus_connection *bus)
 
 /* Applies operations until one is incomplete, must wait, or breaks the stream, or until take_input
  * has replaced the input buffer. Returns the bytes used. */
-static size_t apply_all(struct bus_connection *bus, uint64_t *skipped, bool *broken)
+static size_t apply_all(struct bus_connection *bus, struct offer *offer, uint64_t *skipped,
+                        bool *broken)
 {
     struct worker *worker = bus->worker;
     size_t used = 0;
@@ -234,8 +239,8 @@ static size_t apply_all(struct bus_connection *bus, uint64_t *skipped, bool *bro
         }
         enum copy_verdict verdict = COPY_BROKEN;
         if (result == TORC_OK) {
-            verdict = op.kind == OP_PART ? take_part(bus, &op)
-                                         : apply(bus, &op, &(struct encoded){used, consumed, NULL});
+            const struct encoded encoded = {.offset = used, .size = consumed, .offer = offer};
+            verdict = op.kind == OP_PART ? take_part(bus, &op) : apply(bus, &op, &encoded);
         }
         if (verdict == COPY_BROKEN) {
             *broken = true;
@@ -347,7 +352,10 @@ void stream_receive(struct bus_connection *bus, bool *broken)
     rest_interrupt(bus->worker->node);
     bus->worker->adapter->answers = &bus->out;
     do {
-        buf_consume(&bus->in, apply_all(bus, &skipped, broken));
+        struct offer offer;
+        offer_begin(&offer, &bus->in);
+        buf_consume(&bus->in, apply_all(bus, &offer, &skipped, broken));
+        offer_end(&offer);
     } while (bus->input_taken);
     count_copied(bus);
     if (disk_is_awaited(&bus->worker->node->disk)) {

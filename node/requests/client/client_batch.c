@@ -23,6 +23,7 @@
 #include "node/requests/replies/replies.h"
 #include "node/requests/replies/unread.h"
 #include "node/resp/request_text.h"
+#include "node/store/keys/offer.h"
 
 #include <assert.h>
 
@@ -248,8 +249,9 @@ static bool execute_large(struct connection *connection, char *data, size_t end,
     return taken;
 }
 
-/* Saves `rest`, followed by the unparsed input, in the connection's own buffer. */
-static void keep_input(const struct client_input *input, struct buf *rest)
+/* Saves `rest`, followed by the unparsed input, in the connection's own buffer. Ends the offer of
+ * that buffer. */
+static void keep_input(const struct client_input *input, struct buf *rest, struct offer *offer)
 {
     struct connection *connection = input->connection;
     struct session *session = &connection->session;
@@ -261,10 +263,13 @@ static void keep_input(const struct client_input *input, struct buf *rest)
     }
     if (input->borrowed || has_rest) {
         buf_append(rest, input->data + used, input->size - used);
+        buf_consume(in, buf_size(in));
+        offer_end(offer);
         buf_deinit(in);
         *in = *rest;
     } else {
-        buf_consume(in, used);
+        buf_consume(in, in->data == NULL ? 0 : used); /* a request may have taken it */
+        offer_end(offer);
     }
     if (buf_size(in) == 0 && !in->failed) {
         deferred_free_buffer(connection->worker, in);
@@ -309,6 +314,11 @@ static void serve_input(struct client_input *input, struct prepared *batch)
     atomic_store_explicit(&connection->session.last_active_ms, worker->now_monotonic_ms,
                           memory_order_relaxed);
     worker->made = input->made;
+    struct offer offer = {0};
+    /* A large request takes the buffer with it. */
+    if (TORC_UNLIKELY(!input->borrowed) && input->ended && !request_is_large(input->size)) {
+        offer_begin(&offer, &connection->in);
+    }
     const size_t done = execute_input(input, batch);
     input->made = worker->made;
     if (TORC_LIKELY(done > 0 && !connection->queued.is_judged)) {
@@ -329,7 +339,7 @@ static void serve_input(struct client_input *input, struct prepared *batch)
     replies_seal(connection);
     if (input->ended) {
         cork_note_input(connection);
-        keep_input(input, &rest);
+        keep_input(input, &rest, &offer);
     }
 }
 

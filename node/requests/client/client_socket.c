@@ -1,5 +1,6 @@
 #include "node/requests/client/client_socket.h"
 
+#include "base/error.h"
 #include "base/linked_list.h"
 #include "node/core/hooks/session_filter.h"
 #include "node/core/worker.h"
@@ -23,6 +24,7 @@
 #include "node/requests/replies/replies.h"
 #include "node/requests/replies/unread.h"
 #include "node/security/tunnel.h"
+#include "node/store/keys/offer.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -33,6 +35,11 @@
 
 /* The estimate until real replies are seen. */
 #define REPLY_SIZE_EXPECTED CONNECTION_PENDING_BYTES
+
+#define VALUE_HEAD_MAX                                                                             \
+    1024                    /* bytes before a value that can stay in the input: a name and a key   \
+                             */
+#define VALUE_TAIL_SIZE 128 /* room for the options after it */
 
 #define RESETS_PERIOD_MS 200 /* see connections_tick */
 
@@ -438,6 +445,20 @@ static size_t room_wanted(const struct connection *connection, size_t most)
     return wanted > least ? wanted : least;
 }
 
+/* If the request consists mostly of the argument that is arriving, gives it a buffer in which that
+ * value can stay. False: there is no memory. */
+static bool fit_input_to_value(struct connection *connection)
+{
+    const struct request_parser *parser = &connection->parser;
+    struct buf *in = &connection->in;
+    if (parser->bulk_size < OFFER_SIZE_MIN || parser->offset > VALUE_HEAD_MAX) {
+        return true;
+    }
+    const size_t size = parser->offset + (size_t)parser->bulk_size + VALUE_TAIL_SIZE;
+    return size >= REQUEST_LARGE || size <= buf_size(in) ||
+           offer_reserve(in, size - buf_size(in)) == TORC_OK;
+}
+
 /* A client without an incomplete request receives into shared memory: most need no buffer. */
 static bool find_room(void *context, struct io_call *call)
 {
@@ -460,7 +481,8 @@ static bool find_room(void *context, struct io_call *call)
         connection_close(connection);
         return false;
     }
-    const bool has_room = transport_room_in(&connection->in, room_wanted(connection, most), call);
+    const bool has_room = fit_input_to_value(connection) &&
+                          transport_room_in(&connection->in, room_wanted(connection, most), call);
     call->size = most < call->size ? most : call->size;
     return has_room;
 }

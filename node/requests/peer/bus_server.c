@@ -19,6 +19,7 @@
 #include "node/requests/peer/bus_working.h"
 #include "node/requests/peer/peer_intake.h"
 #include "node/requests/peer/peer_requests.h"
+#include "node/store/keys/offer.h"
 
 #include <stdlib.h>
 
@@ -194,12 +195,15 @@ static void consume_input(struct bus_connection *bus, uint64_t now_us)
         return;
     }
     bus->waited_ms = (now_us - bus->received_us) / 1000;
+    struct offer offer;
+    offer_begin(&offer, &bus->in);
     buf_consume(&bus->in, serve_frames(bus, now_us, &broken));
+    offer_end(&offer);
     if (!broken && bus->state == BUS_RECEIVING_STREAM && buf_size(&bus->in) > 0) {
         stream_receive(bus, &broken);
     }
-    if (broken) {
-        if (bus->state != BUS_GREETING && !bus->superseded) {
+    if (broken || bus->in.failed) {
+        if (broken && bus->state != BUS_GREETING && !bus->superseded) {
             log_rare(&bus->worker->node->log, LOG_WARNING,
                      "bus: a peer sent an invalid message: closing the connection");
         }

@@ -4,6 +4,7 @@
 #include "node/store/algorithms/integer.h"
 #include "node/store/allocate.h"
 #include "node/store/keys/journal.h"
+#include "node/store/keys/offer.h"
 #include "node/store/keys/remains.h"
 #include "node/store/value_type.h"
 
@@ -131,8 +132,10 @@ static int put(struct keyspace *keys, uint64_t hash, const struct object_draft *
     }
     struct object *old = place_object(place);
     struct object *object = old;
-    if (old == NULL || !object_overwrite(old, draft)) {
-        object = object_create(draft);
+    struct object *adopter =
+        TORC_UNLIKELY(draft->value.size >= OFFER_SIZE_MIN) ? offer_take(draft) : NULL;
+    if (old == NULL || adopter != NULL || !object_overwrite(old, draft)) {
+        object = adopter != NULL ? adopter : object_create(draft);
         if (object == NULL) {
             return TORC_ENOMEM;
         }
@@ -143,7 +146,7 @@ static int put(struct keyspace *keys, uint64_t hash, const struct object_draft *
         } else {
             int result = insert(keys, hash, object, expire_at_ms);
             if (result != 0) {
-                store_release(object);
+                object_release(object);
                 return result;
             }
         }

@@ -118,7 +118,8 @@ static bool free_some(struct remains *remains, struct freeing *freeing)
         remains->released += freeing->bytes;
         return true;
     }
-    freeing_release(freeing, object);
+    freeing_count(freeing, object);
+    object_release(object);
     freeing->bytes -= remains->released;
     return false;
 }

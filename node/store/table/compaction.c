@@ -38,7 +38,9 @@ static void move_some(struct compaction *compaction, uint64_t *entries, const si
     for (uint32_t sparse = sparse_blocks(objects, count); sparse != 0; sparse &= sparse - 1) {
         const unsigned i = (unsigned)__builtin_ctz(sparse);
         uint64_t *entry = &entries[places[i]];
-        *entry = entry_make(entry_tag(*entry), compaction_move(compaction, objects[i]));
+        if (!object_is_shared(objects[i])) {
+            *entry = entry_make(entry_tag(*entry), compaction_move(compaction, objects[i]));
+        }
     }
 }
 

@@ -7,6 +7,7 @@
 #include "node/store/compression/expansions.h"
 #include "node/store/compression/stub.h"
 #include "node/store/freeing.h"
+#include "node/store/table/adoption.h"
 #include "node/store/value_type.h"
 
 #include <assert.h>
@@ -43,6 +44,13 @@ static size_t round_up(size_t size)
 static size_t object_offset_of_key(enum object_width width)
 {
     return OBJECT_HEAD_SIZE + object_lengths_size(width);
+}
+
+static inline size_t object_offset_of_value(const struct object *object)
+{
+    return object_has_adopted(object)
+               ? adoption_of(object)->value_offset
+               : object_offset_of_key(object_width(object)) + object_key_size(object);
 }
 
 static size_t object_value_size(const struct object *object)
@@ -107,6 +115,20 @@ enum object_width object_width_for(size_t key_size, size_t value_size)
     return value_size > UINT8_MAX ? WIDTH_KEY8_VALUE16 : WIDTH_KEY8_VALUE8;
 }
 
+/* Writes all but the value. */
+static inline void write_head(struct object *object, const struct object_draft *draft,
+                              enum object_width width)
+{
+    object->kind =
+        (uint8_t)(((unsigned)draft->type + (unsigned)draft->encoding) | (unsigned)width << 6);
+    memset(object->clock, 0, sizeof(object->clock));
+    write_key_size(object, draft->key.size);
+    write_value_size(object, draft->value.size);
+    if (draft->key.size > 0) {
+        memcpy((char *)object + object_offset_of_key(width), draft->key.data, draft->key.size);
+    }
+}
+
 struct object *object_create(const struct object_draft *draft)
 {
     enum object_width width = object_width_for(draft->key.size, draft->value.size);
@@ -116,25 +138,57 @@ struct object *object_create(const struct object_draft *draft)
     if (object == NULL) {
         return NULL;
     }
-    object->kind =
-        (uint8_t)(((unsigned)draft->type + (unsigned)draft->encoding) | (unsigned)width << 6);
-    memset(object->clock, 0, sizeof(object->clock));
-    write_key_size(object, draft->key.size);
-    write_value_size(object, draft->value.size);
-    char *at = (char *)object + offset;
-    if (draft->key.size > 0) {
-        memcpy(at, draft->key.data, draft->key.size);
-    }
+    write_head(object, draft, width);
     if (draft->value.size > 0 && draft->value.data != NULL) {
-        memcpy(at + draft->key.size, draft->value.data, draft->value.size);
+        memcpy((char *)object + offset + draft->key.size, draft->value.data, draft->value.size);
     }
     return object;
 }
 
+struct object *object_adopt(void *block, const struct object_draft *draft)
+{
+    struct object *object = block;
+    const ptrdiff_t offset = draft->value.data - (const char *)block;
+    assert(offset >= OBJECT_ADOPTION_ROOM);
+    assert(draft->key.size <= UINT8_MAX);
+    write_head(object, draft, WIDTH_KEY32_VALUE32);
+    atomic_init(&adoption_of(object)->owners, 2);
+    adoption_of(object)->value_offset = (uint32_t)offset;
+    return object;
+}
+
+void object_unshare(struct object *object)
+{
+    if (atomic_fetch_sub(&adoption_of(object)->owners, 1) == 1) {
+        store_release(object);
+    }
+}
+
+bool object_is_shared(const struct object *object)
+{
+    return object_has_adopted(object) && atomic_load(&adoption_of(object)->owners) > 1;
+}
+
+/* An ordinary object, with the same key, value and stamp. */
+static struct object *clone_adopter(const struct object *object)
+{
+    struct object *clone = object_create(&(struct object_draft){.type = OBJECT_STRING,
+                                                                .encoding = object_encoding(object),
+                                                                .key = object_key(object),
+                                                                .value = object_stored(object)});
+    if (clone != NULL) {
+        object_copy_clock(clone, object);
+        object_set_expires(clone, object_expires(object));
+    }
+    return clone;
+}
+
 struct object *object_clone(const struct object *object)
 {
-    size_t size = round_up(object_offset_of_key(object_width(object)) + object_key_size(object) +
-                           object_value_size(object));
+    if (object_has_adopted(object)) {
+        return clone_adopter(object);
+    }
+    size_t size = round_up(object_offset_of_value(object) + object_value_size(object));
     struct object *clone = store_allocate(size);
     if (clone != NULL) {
         memcpy(clone, object, size);
@@ -174,6 +228,10 @@ static void leave_dictionary(const struct object *object)
 
 void object_release(struct object *object)
 {
+    if (object_has_adopted(object)) {
+        object_unshare(object);
+        return;
+    }
     leave_dictionary(object);
     store_release(object);
 }
@@ -192,8 +250,8 @@ bool object_free_some(struct object *object, struct freeing *freeing)
         container_of(object)->free_some(object_outside(object), freeing)) {
         return true;
     }
-    leave_dictionary(object);
-    freeing_release(freeing, object);
+    freeing_count(freeing, object);
+    object_release(object);
     return false;
 }
 
@@ -223,7 +281,7 @@ bool object_overwrite(struct object *object, const struct object_draft *draft)
 
 size_t object_string_capacity(const struct object *object)
 {
-    return object_is_compressed(object)
+    return object_is_compressed(object) || object_is_shared(object)
                ? 0
                : store_allocated_size(object) -
                      (size_t)(object_stored(object).data - (const char *)object);
@@ -234,14 +292,15 @@ bool object_resize(struct object *object, size_t size)
     assert(!object_is_compressed(object));
     size_t key_size = object_key_size(object);
     size_t old_size = object_value_size(object);
-    /* After object_truncate the lengths may be wider than the value needs. */
-    if (size != old_size && object_width_for(key_size, size) != object_width(object)) {
+    /* After object_truncate or object_adopt the lengths may be wider than the value needs. */
+    const bool keeps_lengths = size == old_size || object_has_adopted(object) ||
+                               object_width_for(key_size, size) == object_width(object);
+    if (!keeps_lengths || object_is_shared(object)) {
         return false;
     }
-    size_t offset = object_offset_of_key(object_width(object));
+    size_t end = object_offset_of_value(object) + size;
     size_t allocated = store_allocated_size(object);
-    if (offset + key_size + size > allocated ||
-        (size < old_size && round_up(offset + key_size + size) < allocated / 2)) {
+    if (end > allocated || (size < old_size && round_up(end) < allocated / 2)) {
         return false;
     }
     if (size > old_size) {
@@ -324,7 +383,7 @@ int64_t object_stored_integer(const struct object *object)
 
 inline struct bytes object_stored(const struct object *object)
 {
-    return (struct bytes){object_key_data(object) + object_key_size(object),
+    return (struct bytes){(const char *)object + object_offset_of_value(object),
                           object_value_size(object)};
 }
 
@@ -355,7 +414,7 @@ void object_end_read(size_t savepoint)
 char *object_value_data(struct object *object)
 {
     assert(!object_is_compressed(object));
-    return (char *)object + object_offset_of_key(object_width(object)) + object_key_size(object);
+    return (char *)object + object_offset_of_value(object);
 }
 
 void *object_outside(const struct object *object)
