@@ -1,6 +1,7 @@
 #include "replication/backlog.h"
 
 #include "base/error.h"
+#include "replication/shared_value.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -16,12 +17,17 @@
 
 struct backlog_block {
     struct backlog_block *next;
-    struct buf bytes; /* never reallocated */
+    struct buf bytes;           /* never reallocated */
+    struct shared_value shared; /* what `bytes` points to; zeroed if the block owns them */
 };
 
 static void block_destroy(struct backlog_block *block)
 {
-    buf_deinit(&block->bytes);
+    if (block->shared.release != NULL) {
+        block->shared.release(block->shared.owner);
+    } else {
+        buf_deinit(&block->bytes);
+    }
     free(block);
 }
 
@@ -76,6 +82,24 @@ int backlog_adopt(struct backlog *backlog, struct buf *bytes)
     return TORC_OK;
 }
 
+int backlog_append_shared(struct backlog *backlog, struct shared_value value)
+{
+    assert(value.bytes.size > 0);
+    struct backlog_block *block = calloc(1, sizeof(*block));
+    if (block == NULL) {
+        value.release(value.owner);
+        return TORC_ENOMEM;
+    }
+    block->shared = value;
+    /* It has no room, so nothing is written to it. */
+    block->bytes = (struct buf){.data = (char *)(uintptr_t)value.bytes.data,
+                                .end = value.bytes.size,
+                                .capacity = value.bytes.size};
+    append_block(backlog, block);
+    backlog->size += value.bytes.size;
+    return TORC_OK;
+}
+
 void backlog_commit(struct backlog *backlog, size_t size)
 {
     backlog->size += size;
@@ -108,7 +132,8 @@ void backlog_consume(struct backlog *backlog, size_t size)
         if (buf_size(&block->bytes) > 0) {
             return;
         }
-        if (block != backlog->last || block->bytes.capacity > BACKLOG_BLOCK_KEPT) {
+        if (block != backlog->last || block->bytes.capacity > BACKLOG_BLOCK_KEPT ||
+            block->shared.release != NULL) {
             backlog->first = block->next;
             backlog->last = block == backlog->last ? NULL : backlog->last;
             block_destroy(block);

@@ -1,6 +1,7 @@
 #include "replication/copy_sink.h"
 
 #include "replication/copy_internal.h"
+#include "replication/shared_value.h"
 
 #include <assert.h>
 
@@ -41,7 +42,7 @@ void copy_publish(struct copy *copy, const struct copy_host *host, const struct 
     struct op op = {.more = {text}};
     if (TORC_UNLIKELY(effects->value.size > 0)) {
         op.more[0].size = at;
-        op.more[1] = effects->value;
+        op.more[OP_MORE_VALUE] = effects->value;
         op.more[2] = (struct bytes){text.data + at, text.size - at};
     }
     struct buf payload = {0};

@@ -8,12 +8,14 @@
 #include "replication/replication_stream.h"
 
 #include "base/error.h"
+#include "replication/shared_value.h"
 
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define LEADS_KEPT 1024 /* bytes, while the backlog has no gap */
+#define TAIL_ROOM 1024  /* after a shared value: for some evictions, and the next value's head */
 
 struct lead {
     uint64_t until; /* the offset of the gap */
@@ -70,6 +72,37 @@ int stream_append(struct stream *stream, const struct op *op, uint64_t *position
     backlog_commit(&stream->backlog, size);
     stream->appended += size;
     assert(stream->backlog.size == stream->appended - stream->acked);
+    *position = stream_end_position(stream);
+    return TORC_OK;
+}
+
+int stream_append_shared(struct stream *stream, const struct op *op, struct shared_value value,
+                         uint64_t *position)
+{
+    static_assert(OP_MORE == 3 && OP_MORE_VALUE == 1, "they are named one by one");
+    assert(value.bytes.size == op->more[OP_MORE_VALUE].size);
+    struct backlog *backlog = &stream->backlog;
+    const size_t head_size = OP_HEADER_SIZE + op->payload.size + op->more[0].size;
+    struct buf *head = backlog_reserve(backlog, head_size);
+    if (head == NULL) {
+        value.release(value.owner);
+        return TORC_ENOMEM;
+    }
+    op_encode_header(head, op);
+    buf_append(head, op->payload.data, op->payload.size);
+    buf_append(head, op->more[0].data, op->more[0].size);
+    backlog_commit(backlog, head_size);
+    /* A block of the usual size would stay nearly empty between two large values. */
+    struct buf tail = {0};
+    (void)buf_reserve(&tail, op->more[2].size + TAIL_ROOM); /* a failure shows below */
+    buf_append(&tail, op->more[2].data, op->more[2].size);
+    if (backlog_append_shared(backlog, value) != TORC_OK ||
+        backlog_adopt(backlog, &tail) != TORC_OK) {
+        buf_deinit(&tail);
+        return TORC_ENOMEM;
+    }
+    stream->appended += op_size(op);
+    assert(backlog->size == stream->appended - stream->acked);
     *position = stream_end_position(stream);
     return TORC_OK;
 }
@@ -189,8 +222,10 @@ void stream_abandon(struct stream *stream, stream_owns *owns, const void *contex
     while (at < stream->appended) {
         struct op op;
         size_t size = 0;
-        if (op_decode(backlog_at(&stream->backlog, (size_t)(at - stream->acked)), &op, &size) !=
-            TORC_OK) {
+        /* Only the header is read. The payload may continue in other blocks. */
+        const struct bytes block = backlog_at(&stream->backlog, (size_t)(at - stream->acked));
+        const struct bytes rest = {block.data, (size_t)(stream->appended - at)};
+        if (block.size < OP_HEADER_SIZE || op_decode(rest, &op, &size) != TORC_OK) {
             /* The replica has acknowledged half an operation. */
             stream->forgotten = stream_end_position(stream);
             return;

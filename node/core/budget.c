@@ -266,12 +266,14 @@ int64_t budget_follow_overhead(const struct budget *budget, struct overhead_wind
         transit -= budget->balance[ACCOUNT_WORK];
     }
     const int64_t least = window->least = smaller(window->least, sample - transit);
-    const int64_t most = window->most = larger(window->most, sample);
+    /* A backlog may share its values with the keys, and stays for as long as a replica hangs. */
+    const int64_t unshared = sample + budget->balance[ACCOUNT_BACKLOG];
+    const int64_t most = window->most = larger(window->most, unshared);
     const bool is_first = window->since_ms == 0;
     if (!is_first && now_ms < window->since_ms + OVERHEAD_MS) {
         return budget->overhead;
     }
-    *window = (struct overhead_window){sample - transit, sample, now_ms};
+    *window = (struct overhead_window){sample - transit, unshared, now_ms};
     const int64_t highest = budget->limit == 0 ? INT64_MAX : budget->overhead + margin(budget);
     return is_first ? sample : smaller(larger(budget->overhead, least), smaller(most, highest));
 }

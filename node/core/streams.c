@@ -2,6 +2,8 @@
 
 #include "base/error.h"
 #include "node/core/node.h"
+#include "node/store/keys/offer.h"
+#include "replication/shared_value.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -266,6 +268,18 @@ uint64_t ack_set_heard(const struct ack_set *set)
     return heard;
 }
 
+/* Lock held. A value that has stayed in its receive buffer is sent from there. */
+static int append_op(struct replica_stream *stream, const struct op *op, uint64_t *position)
+{
+    const struct bytes value = op->more[OP_MORE_VALUE];
+    void *retained = TORC_UNLIKELY(value.size >= OFFER_SIZE_MIN) ? offer_retain(value) : NULL;
+    if (retained == NULL) {
+        return stream_append(&stream->stream, op, position);
+    }
+    const struct shared_value shared = {value, offer_release, retained};
+    return stream_append_shared(&stream->stream, op, shared, position);
+}
+
 int replica_stream_append(struct replica_stream *stream, const struct op *op, uint64_t *position)
 {
     replica_stream_lock_whole(stream);
@@ -276,7 +290,7 @@ int replica_stream_append(struct replica_stream *stream, const struct op *op, ui
         spin_unlock(&stream->lock);
         return TORC_OK;
     }
-    int result = stream_append(&stream->stream, op, position);
+    int result = append_op(stream, op, position);
     if (TORC_UNLIKELY(op->kind == OP_PART) && result == TORC_OK) {
         stream->unfinished_count += (op->flags & OP_FLAG_FIRST) != 0;
         stream->unfinished_count -= (op->flags & OP_FLAG_LAST) != 0;

@@ -663,6 +663,16 @@ START_TEST(the_overhead_ignores_what_lasts_less_than_a_second)
 }
 END_TEST
 
+START_TEST(values_that_a_backlog_shares_do_not_lower_the_overhead)
+{
+    follow_for(1000);
+    budget.balance[ACCOUNT_BACKLOG] = 100 * MB;
+    budget.sample -= 100 * MB;
+    follow_for(3000);
+    ck_assert_int_eq(budget.overhead, 200 * MB);
+}
+END_TEST
+
 START_TEST(the_overhead_rises_slowly_and_falls_at_once)
 {
     follow_for(1000);
@@ -864,6 +874,7 @@ int main(void)
     tcase_add_test(tests, growing_requests_do_not_wait_long_for_each_other);
     tcase_add_test(tests, full_nodes_do_not_wait_for_the_clients_of_each_other);
     tcase_add_loop_test(tests, the_overhead_ignores_what_lasts_less_than_a_second, 0, 2);
+    tcase_add_test(tests, values_that_a_backlog_shares_do_not_lower_the_overhead);
     tcase_add_test(tests, the_overhead_rises_slowly_and_falls_at_once);
     tcase_add_test(tests, what_work_leaves_behind_is_no_overhead);
     tcase_add_loop_test(tests, the_pool_never_evicts, 0, ACCOUNTS - ACCOUNT_CLIENT_BUFFERS);

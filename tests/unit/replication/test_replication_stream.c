@@ -1,6 +1,7 @@
 #include "base/error.h"
 #include "base/prng.h"
 #include "replication/replication_stream.h"
+#include "replication/shared_value.h"
 
 #include <check.h>
 #include <stdlib.h>
@@ -115,6 +116,66 @@ START_TEST(test_abandon)
     ck_assert(stream_was_skipped(&stream, late, late));
     late = stream_append_abandoned(&stream, &op, true);
     ck_assert(!stream_was_skipped(&stream, late, late));
+    stream_deinit(&stream);
+}
+END_TEST
+
+static void count_release(void *owner)
+{
+    (*(int *)owner)++;
+}
+
+static const struct op op_with_value = {.kind = OP_EFFECT,
+                                        .slot = 7,
+                                        .payload = {"outcome", 7},
+                                        .more = {{"head", 4}, {"value", 5}, {"tail", 4}}};
+
+static uint64_t append_shared(struct stream *stream, void *releases)
+{
+    const struct shared_value value = {op_with_value.more[OP_MORE_VALUE], count_release, releases};
+    uint64_t position = 0;
+    ck_assert_int_eq(stream_append_shared(stream, &op_with_value, value, &position), TORC_OK);
+    return position;
+}
+
+START_TEST(test_shared_value_is_kept_until_acknowledged)
+{
+    struct stream stream;
+    stream_init(&stream);
+    int releases = 0;
+    const uint64_t first = append_shared(&stream, &releases);
+    append_shared(&stream, &releases);
+    send_all(&stream);
+    ck_assert_int_eq(releases, 0);
+    ck_assert_int_eq(stream_resume(&stream, first, 0), TORC_OK);
+    ck_assert_int_eq(releases, 1);
+
+    struct buf sent = {0}, expected = {0};
+    for (struct bytes next; (next = stream_to_send(&stream)).size > 0;) {
+        buf_append(&sent, next.data, next.size);
+        stream_sent(&stream, next.size);
+    }
+    op_encode(&expected, &op_with_value);
+    ck_assert(bytes_equal(buf_bytes(&sent), buf_bytes(&expected)));
+    stream_deinit(&stream);
+    ck_assert_int_eq(releases, 2);
+    buf_deinit(&sent);
+    buf_deinit(&expected);
+}
+END_TEST
+
+START_TEST(test_abandon_with_shared_value)
+{
+    struct stream stream;
+    stream_init(&stream);
+    int releases = 0;
+    const uint64_t kept = append_shared(&stream, &releases);
+    const uint64_t lost = append_in_slot(&stream, 8);
+    stream_abandon(&stream, owns, &op_with_value.slot);
+    stream_end(&stream);
+    ck_assert_int_eq(releases, 1);
+    ck_assert(!stream_was_skipped(&stream, kept, kept));
+    ck_assert(stream_was_skipped(&stream, lost, lost));
     stream_deinit(&stream);
 }
 END_TEST
@@ -386,6 +447,8 @@ int main(void)
     tcase_add_test(tests, test_append_send_ack);
     tcase_add_test(tests, test_end);
     tcase_add_test(tests, test_abandon);
+    tcase_add_test(tests, test_shared_value_is_kept_until_acknowledged);
+    tcase_add_test(tests, test_abandon_with_shared_value);
     tcase_add_test(tests, test_abandon_after_skip);
     tcase_add_test(tests, test_ack_of_what_was_not_sent);
     tcase_add_test(tests, test_skip);
