@@ -212,6 +212,22 @@ static int send_large(struct link *link, struct link_request *request, struct fr
     return result;
 }
 
+/* Queues the command. But a large one is sent from where it is, as far as that works at once. */
+static void append_command(struct link *link, struct bytes command)
+{
+    /* During a batch, `out` may still hold bytes that were sent. */
+    if (TORC_UNLIKELY(command.size >= TRANSPORT_LARGE) && link->state == LINK_OPEN &&
+        link->transport.transfer == NULL) {
+        const size_t of_out = transport_send_now(&link->transport, buf_bytes(&link->out));
+        buf_consume(&link->out, of_out);
+        const size_t of_command =
+            buf_size(&link->out) == 0 ? transport_send_now(&link->transport, command) : 0;
+        command = (struct bytes){command.data + of_command, command.size - of_command};
+        link->sent += of_out + of_command;
+    }
+    buf_append(&link->out, command.data, command.size);
+}
+
 int link_send(struct link *link, struct link_request *request, uint16_t slot, uint8_t flags,
               struct bytes before, struct bytes command)
 {
@@ -247,7 +263,7 @@ int link_send(struct link *link, struct link_request *request, uint16_t slot, ui
     }
     frame_header_encode(&link->out, &frame, before.size + command.size);
     buf_append(&link->out, before.data, before.size);
-    buf_append(&link->out, command.data, command.size);
+    append_command(link, command);
     request->end = link->sent + buf_size(&link->out);
     return TORC_OK;
 }

@@ -127,6 +127,16 @@ static struct request *make_empty_request(struct connection *connection,
     return request;
 }
 
+/* True if the input buffer holds only this command, as a RESP array, and is worth taking over. */
+static inline bool fills_input(const struct connection *connection, const struct prepared *sent)
+{
+    const struct buf *in = &connection->in;
+    const size_t size = sent->request.consumed;
+    return TORC_UNLIKELY(size >= TRANSPORT_LARGE) && size == buf_size(in) &&
+           size >= in->capacity / 2 && !sent->has_id && *buf_head(in) == '*' &&
+           buf_contains(in, sent->argv[0].data);
+}
+
 /* Creates a request for a command that cannot be answered now. NULL if there is no memory. */
 static struct request *make_request(struct connection *connection,
                                     const struct execution *execution)
@@ -140,6 +150,10 @@ static struct request *make_request(struct connection *connection,
         connection_take_request(connection, &request->text);
     } else if (TORC_UNLIKELY(execution->is_rewritten || connection->large_request.size > 0)) {
         large_copy_write(connection, request, execution->argc, execution->argv);
+    } else if (fills_input(connection, execution->sent)) {
+        buf_deinit(&request->text);
+        request->text = connection->in;
+        buf_init(&connection->in);
     } else if (TORC_LIKELY(execution->sent->request.text != NULL && !execution->sent->has_id)) {
         buf_append(&request->text, execution->sent->request.text,
                    execution->sent->request.consumed);

@@ -17,7 +17,7 @@ SIZE = 500_000
 # Around each size from which a value takes another way.
 SIZES = [100, 16_383, 16_384, 65_500, 65_536, 131_072, 262_100, 262_200, SIZE, 524_250, 600_000]
 # The table in node/requests/README.md.
-COPIES = {("GET", "own"): 1, ("SET", "own"): 4, ("GET", "forwarded"): 2, ("SET", "forwarded"): 7}
+COPIES = {("GET", "own"): 1, ("SET", "own"): 0, ("GET", "forwarded"): 1, ("SET", "forwarded"): 0}
 
 
 @pytest.mark.long
@@ -116,6 +116,23 @@ def test_values_stay_whole_among_other_clients(tmp_path, setting):
         for key in [unread, *keys[:9]]:
             first, second = stored_copies(cluster, key)
             assert isinstance(first, bytes) and first == second
+
+
+def test_a_value_that_stays_in_its_receive_buffer_can_be_changed_at_once(cluster):
+    """The node still reads the request, and the replica's stream has not sent the value yet."""
+    (key,), value = keys_of(cluster, cluster[0]), random_bytes(SIZE)
+    longer = value + bytes(4 * SIZE) + b"!"  # at the replica too, a helper takes over for this
+    changes = [(("SETRANGE", key, 0, "!"), b"!" + value[1:]), (("APPEND", key, "!"), value + b"!"),
+               (("BITOP", "NOT", key, key), value.translate(bytes(range(255, -1, -1)))),
+               (("SETRANGE", key, 5 * SIZE, "!"), longer), (("SET", key, "small"), b"small")]
+    script = "redis.call('SET', KEYS[1], ARGV[1]) return redis.call(unpack(ARGV, 2))"
+    for node, (change, changed) in itertools.product(cluster.nodes[:2], changes):
+        with node.raw() as raw:
+            raw.send(encode("SET", key, value) + encode(*change))
+            assert raw.reply() == b"OK" and not isinstance(raw.reply(), Exception)
+            assert stored_copies(cluster, key) == [changed] * 2, change
+            raw.command("EVAL", script, 1, key, value, *change)
+            assert stored_copies(cluster, key) == [changed] * 2, change
 
 
 @pytest.mark.long
