@@ -14,6 +14,7 @@
 #include <string.h>
 
 #define READ_SIZE (128u * 1024)
+#define UNCOUNTED_MAX (128u * 1024) /* of a trunk's output; so much is part of the overhead */
 
 struct trunk_connection {
     struct trunk_connection *next, *previous;
@@ -27,16 +28,34 @@ struct trunk_connection {
         address;          /* of the peer's bus; port 0: this worker opens no channels here */
     uint64_t incarnation; /* of the peer */
     uint64_t asked_ms;    /* since when a greeting is unanswered; monotonic; 0 = none */
+    size_t counted;       /* of trunk.out, in ACCOUNT_OUTGOING */
     bool opened_here;
     bool welcomed; /* channels send nothing until this is set */
 };
 
 static const struct transport_owner trunk_owner;
 
+/* The output is large while it has the rest of a frame that the socket did not take. */
+static void count_unsent(struct trunk_connection *connection)
+{
+    const size_t used = connection->trunk.out.end;
+    const size_t counted = used > UNCOUNTED_MAX ? used - UNCOUNTED_MAX : 0;
+    if (TORC_UNLIKELY(counted != connection->counted)) {
+        struct node *node = connection->all->node;
+        const int64_t change = (int64_t)counted - (int64_t)connection->counted;
+        connection->counted = counted;
+        ledger_enter(node, ACCOUNT_OUTGOING, change);
+        if (change > 0) {
+            ledger_grow(node, (uint64_t)change);
+        }
+    }
+}
+
 static void close_with(struct trunk_connection *connection, struct bytes final_input)
 {
     transport_close(&connection->transport);
     trunk_end(&connection->trunk, final_input);
+    count_unsent(connection);
     LIST_REMOVE(connection->all->first, connection, next, previous);
     buf_deinit(&connection->in);
     buf_deinit(&connection->greeting);
@@ -72,6 +91,7 @@ static void append(struct trunk *trunk, struct bytes data)
     } else {
         count_sent(connection, transport_append(trunk->wire, &trunk->out, data));
     }
+    count_unsent(connection);
 }
 
 static size_t read_for_channel(struct trunk *trunk, char *data, size_t size)
@@ -104,6 +124,7 @@ static bool on_sent(void *context, ssize_t size)
         buf_consume(&connection->greeting, (size_t)size);
     } else if (connection->welcomed) {
         trunk_sent(&connection->trunk, (size_t)size);
+        count_unsent(connection);
     }
     return next_output(connection).size > 0;
 }
