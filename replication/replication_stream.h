@@ -56,8 +56,8 @@ int stream_append(struct stream *stream, const struct op *op, uint64_t *position
  * 0 or TORC_ENOMEM (nothing appended). */
 int stream_append_at(struct stream *stream, struct bytes ops, uint64_t position) TORC_MUST_USE;
 
-/* Returns the next bytes to send, size 0 if there are none. They are whole operations, but a part
- * of the first may have been sent. Borrowed until they are acknowledged or the stream ends. */
+/* Returns the next bytes to send, size 0 if there are none. They may begin and end in the
+ * middle of an operation. Borrowed until they are acknowledged or the stream ends. */
 struct bytes stream_to_send(const struct stream *stream);
 /* Notes that the first `size` of these bytes were sent. */
 void stream_sent(struct stream *stream, size_t size);
