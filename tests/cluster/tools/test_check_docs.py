@@ -77,6 +77,24 @@ def sources(*patterns):
     return re.sub(r'"[\s\\]*"', "", text)
 
 
+def test_the_figures_of_the_readme_are_those_of_the_benchmarks():
+    def measured(heading, label, torc_column):
+        """Valkey's figure without its time in brackets, and Torc's, from the first row with that label."""
+        row = next(row for row in rows("benchmarks.md", heading) if row[0] == label)
+        return [row[1].split(" (")[0], row[torc_column]]
+
+    small, large = "Beside Valkey 9.1 and Redis 8.8", "Large values in a full cache"
+    assert [row[1:3] for row in rows("../README.md", "Beside Valkey")] == [
+        measured(small, "a value of 64 bytes", 3),
+        measured(small, "`GET`, pipeline 16", 3),
+        measured(small, "`GET`, no pipeline", 3),
+        measured(large, "values of 500 000 bytes", 3),
+        measured(large, "values of 500 000 bytes", 4),
+        measured(small, "`GET`", 3),
+        measured(small, "`MULTI` that writes 3 keys", 3),
+    ]
+
+
 def test_the_listed_errors_are_those_of_the_node():
     node = sources("node/**/*.[ch]")
     errors = [error for row in rows("errors.md", "Errors that clients see")
