@@ -36,9 +36,8 @@
 /* The estimate until real replies are seen. */
 #define REPLY_SIZE_EXPECTED CONNECTION_PENDING_BYTES
 
-#define VALUE_HEAD_MAX                                                                             \
-    1024                    /* bytes before a value that can stay in the input: a name and a key   \
-                             */
+/* The most bytes before a value that can stay in the input: a name and a key. */
+#define VALUE_HEAD_MAX 1024
 #define VALUE_TAIL_SIZE 128 /* room for the options after it */
 
 #define RESETS_PERIOD_MS 200 /* see connections_tick */
