@@ -68,7 +68,8 @@ def rows(page, heading):
     """The cells of all tables in a section of a page, without their heads."""
     section = (ROOT / "docs" / page).read_text().split(f"# {heading}\n")[1].split("\n#")[0]
     tables = re.findall(r"(?:^\|.*\n)+", section, re.MULTILINE)
-    return [line[2:-2].split(" | ") for table in tables for line in table.splitlines()[2:]]
+    return [[cell.strip() for cell in re.split(r"(?<= )\|(?= )", line[1:-1])]
+            for table in tables for line in table.splitlines()[2:]]
 
 
 def sources(*patterns):
