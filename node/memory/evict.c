@@ -166,7 +166,11 @@ static enum evict_progress end_fruitless_round(const struct worker *worker, stru
         return EVICT_MORE;
     }
     evictor->last_resorts = LAST_RESORTS_UNSEEN;
-    evictor->is_dry = key_groups_exist(node_groups(worker->node)) || worker->tenancy != NULL;
+    /* All keys of a tenant may be in the slot of one key group, which a long command has locked. */
+    const bool has_groups = key_groups_exist(node_groups(worker->node));
+    if (scope->tenant == NULL || !has_groups || !node_has_busy_slots(worker->node)) {
+        evictor->is_dry = has_groups || worker->tenancy != NULL;
+    }
     return EVICT_NONE;
 }
 
@@ -186,6 +190,11 @@ static enum evict_progress look(struct worker *worker, struct evictor *evictor,
     evictor_jump(evictor, index);
     struct slot *slot = &node->slots[index];
     if (!slot_try_lock(slot)) {
+        /* A key group's slot may have all keys of the tenant, and a worker will soon unlock it. */
+        if (scope->tenant != NULL && !slot_is_busy(slot) &&
+            key_groups_use_slot(node_groups(node), (uint16_t)index, false)) {
+            return EVICT_NEEDLESS;
+        }
         evictor_skip(evictor);
         return EVICT_MORE;
     }

@@ -127,3 +127,7 @@ def test_a_small_tenant_evicts_among_the_many_keys_of_one_slot(new_cluster, rule
         shares.append(node.ask("EXISTS", *pages[:end]) * len(PAGE) / MIB)
     print(f"{min(shares):.2f} to {max(shares):.2f} of the limit")
     assert 0.9 <= min(shares) and max(shares) <= 1.2
+    # The script locks the slot while the tenant is over its limit, so eviction finds no key meanwhile.
+    script = ("for i = 1, 300 do redis.call('set', KEYS[1] .. i, ARGV[1], 'ex', 1000) end "
+              "for i = 1, 3e7 do end")
+    send_well(node, [["EVAL", script, 1, "page:more", PAGE], ["SET", pages[0], PAGE, "EX", 1000]])
