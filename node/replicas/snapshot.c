@@ -23,6 +23,11 @@
 
 #define FLASH_HANGS "the disk of --flash-dir does not answer"
 
+/* The room for values that are read from flash ahead of the reader. */
+#ifndef FLASH_READS_BYTES
+#define FLASH_READS_BYTES (2 * READ_AHEAD_BYTES + FLASH_VALUE_SIZE_MAX)
+#endif
+
 /* ---- the queue and its memory ---- */
 
 bool snapshot_lock(struct node *node, uint64_t cut)
@@ -65,8 +70,7 @@ uint64_t snapshot_room(const struct node *node)
         return data > UNLIMITED_BYTES_MIN ? data : UNLIMITED_BYTES_MIN;
     }
     const int64_t free = ledger_free(node);
-    const uint64_t for_reads =
-        node->flash == NULL ? 0 : 2 * READ_AHEAD_BYTES + FLASH_VALUE_SIZE_MAX;
+    const uint64_t for_reads = node->flash == NULL ? 0 : FLASH_READS_BYTES;
     return limit / 100 * OVERSHOOT_SHARE_PERCENT + for_reads + (uint64_t)(free > 0 ? free : 0);
 }
 

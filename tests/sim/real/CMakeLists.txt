@@ -36,7 +36,8 @@ set_source_files_properties(${top}/node/flash/file.c ${top}/node/flash/reads.c
                             ${top}/node/replicas/refills.c PROPERTIES COMPILE_DEFINITIONS
                             "BUFFER_SIZE=16384u;TAKEN_BYTES_MIN=32768u;WINDOW_BYTES_MIN=32768u")
 set_source_files_properties(${top}/node/replicas/snapshot.c PROPERTIES
-                            COMPILE_DEFINITIONS SNAPSHOT_STEP_BYTES=256u) # so that writes meet its scan
+                            COMPILE_DEFINITIONS # so that writes meet its scan, and its reads fit 4 MiB
+                            "SNAPSHOT_STEP_BYTES=256u;FLASH_READS_BYTES=131072u")
 target_compile_options(torc_sim_node PRIVATE -O1 -g1 -include ${CMAKE_CURRENT_SOURCE_DIR}/atomics.h)
 if(TORC_FUZZ)
   # The fuzzer runs the nodes in a child process, and gets only the counters of edges back.
