@@ -382,6 +382,17 @@ static struct report make_report(const struct session *session)
     return report;
 }
 
+/* Otherwise a run without errors would seem to prove that the values are right. */
+static void warn_if_unverified(const struct report *report)
+{
+    const struct stats *stats = report->stats;
+    if (report->options->verify && !report->options->only_load && stats->verified == 0 &&
+        stats->failed == 0) {
+        complain(stats->reads.misses > 0 ? "--verify has checked no value: all reads have missed"
+                                         : "--verify has checked no value: the run had no reads");
+    }
+}
+
 static int report_all(const struct session *session)
 {
     const struct report report = make_report(session);
@@ -391,6 +402,7 @@ static int report_all(const struct session *session)
     if (output_write(&report) != TORC_OK) {
         return EXIT_USAGE;
     }
+    warn_if_unverified(&report);
     return session->total->failed > 0 ? EXIT_OPERATIONS_FAILED : EXIT_GOOD;
 }
 

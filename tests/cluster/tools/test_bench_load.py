@@ -47,6 +47,13 @@ def test_a_wrong_value_is_found(cluster, bench, reads):
         assert report["errors"] == {"(wrong value)": report["failed"]} and report["failed"] < 40
 
 
+def test_a_run_that_verifies_nothing_warns(bench):
+    assert "checked no value: all reads have missed" in bench("--verify", "--ratio", "0:1", "--no-load")[1]
+    assert "checked no value: the run had no reads" in bench("--verify", "--ratio", "1:0")[1]
+    for words in ["--verify"], ["--verify", "--seconds", 0], ["--ratio", "1:0"]:
+        assert "checked no value" not in bench(*words)[1]
+
+
 def test_values_from_memcached_are_filled_and_verified(new_cluster, tmp_path):
     cluster = new_cluster(1, ["--memcached-port", MEMCACHED_PORT])
     words = ["-s", f"127.0.0.1:{cluster[0].memcached_port}", "--memcached", "--keys", 10, "--requests", 100,
