@@ -7,7 +7,7 @@ import pytest
 import redis
 import ring_tool
 from forwarder import Forwarder
-from torc_cluster import Cluster, Node, parse_nodes, wait_until
+from torc_cluster import Cluster, Node, encode, parse_nodes, wait_until
 
 
 class PublishedNode(Node):
@@ -88,6 +88,34 @@ def test_a_step_whose_reply_is_lost_counts_once(published):
               "return redis.call('INCRBY', KEYS[2], 777)")
     assert client.eval(script, 2, home, far) == 1000777
     assert (client.get(far), len(cuts)) == (b"1000777", 1)
+
+
+def test_a_large_value_is_sent_again_as_it_was_written(published):
+    """The stream breaks within a value that it shares with the store, where the key is edited meanwhile."""
+    keys = (f"resent:{number}" for number in range(100))
+    key = next(key for key in keys if published[0].ask("GET", key, direct=True) is None)
+    value = b"a" * 300_000 + b"cut here" * 25_000
+    cuts = []
+
+    def cut(_, data):
+        if b"cut here" in data:
+            cuts.append(data)
+            raise ConnectionResetError
+
+    published.forwarder.tap = cut
+    with published[0].raw() as writer, published[0].raw() as editor:
+        writer.send(encode("SET", key, value))
+        wait_until(lambda: cuts)
+        editor.send(encode("BITOP", "NOT", key, key))
+        wait_until(lambda: b"cmdstat_bitop" in published[0].ask("INFO", "commandstats"))
+        published.forwarder.tap = lambda *_: None
+        assert [writer.reply(), editor.reply()] == [b"OK", len(value)]
+    copies = []
+    for node in published.nodes:
+        with node.raw(direct=True) as raw:
+            raw.command("READONLY")
+            copies.append(raw.attempt("GET", key))
+    assert copies.count(bytes(255 - byte for byte in value)) == 2
 
 
 @pytest.mark.failover
