@@ -31,7 +31,8 @@ class Day(NamedTuple):
 def allowed_falls() -> dict[str, float]:
     """For each row of the manual: the share by which the keys, and the hit ratio, may fall."""
     manual = (ROOT / "docs" / "memory.md").read_text()
-    return {row: int(percent) / 100 for row, percent in re.findall(r"^\| (.+) \| (\d+) % \|$", manual, re.M)}
+    week = manual.split("\n## An ordinary week\n")[1].split("\n## ")[0]
+    return {row: int(percent) / 100 for row, percent in re.findall(r"^\| (.+) \| (\d+) % \|$", week, re.M)}
 
 
 def check_fall(before: Holdings, after: Holdings, allowed: float) -> None:
