@@ -192,6 +192,7 @@ static void wait_for_disk(struct client *client)
     const struct reply *reply = client_call(client, "WAITAOF 1 0 %u", (unsigned)draw(1, 600));
     if (reply != NULL && reply->count == 2 && reply->items[0].number == 1) {
         last->times.synced = last->times.synced == NEVER ? world_now() : last->times.synced;
+        journals.relies_on_one_disk = reply->items[1].number == 0;
     } else if (promises_mode() >= PERSIST_EVERYSEC) {
         (void)outcome_of(client, reply);
     }

@@ -40,6 +40,7 @@ struct journals {
     size_t count;
     struct witness witnesses[128];
     size_t witness_count;
+    bool relies_on_one_disk; /* the last WAITAOF that succeeded counted no replica */
 };
 
 extern struct journals journals;

@@ -296,9 +296,10 @@ static struct fiber *begin_trouble(struct client *client)
 static void damage_a_file(void)
 {
     struct host *host = host_at(draw_index(scenario.node_count));
-    /* If one node has all slots and the others' disks fail, only its files know of the last cut. */
+    /* If one node has all slots and the others' disks lag, only its files know of the last cut. */
+    const bool others_lag = outages.disk_has_failed || journals.relies_on_one_disk;
     const bool is_sole_witness =
-        outages.disk_has_failed && scenario.copies > 1 &&
+        others_lag && scenario.copies > 1 &&
         (scenario.node_count <= scenario.copies || outages.well_node_count <= scenario.copies);
     if (outages.has_damage && outages.damaged == NULL && !host_runs(host) && !is_sole_witness) {
         outages_crash(host, POWER_FAILS);
