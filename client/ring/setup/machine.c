@@ -16,7 +16,7 @@
 
 static const char *read_port(struct machine *machine, struct bytes text)
 {
-    uint64_t port;
+    uint64_t port = 0;
     if (!text_parse_digits(text, &port) || port < PORT_MIN || port > PORT_MAX) {
         return "the port must be a number from 1024 to 55535";
     }
