@@ -104,7 +104,7 @@ def test_up_secure(dev):
     code, text = dev("up", "--nodes", 2)  # the new node is secure too
     assert code == 0, text
     files = dev.folder / "secure"
-    assert (files / "default.password").read_text().strip() not in text and files.stat().st_mode & 0o077 == 0
+    assert (files / "password").read_text().strip() not in text and files.stat().st_mode & 0o077 == 0
     suggested = text[text.index("Try:") + len("Try:"):text.index("Stop with")]
     done = subprocess.run(["bash", "-ec", suggested], cwd=ROOT, capture_output=True, text=True, check=False)
     assert done.returncode == 0 and done.stdout.startswith("OK\nworld\n"), done
