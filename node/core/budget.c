@@ -1,11 +1,10 @@
 #include "node/core/budget.h"
 
 #include "base/linked_list.h"
+#include "ring/membership/capacity.h"
 
 #include <assert.h>
 
-#define GAP_PERCENT 4      /* of the room for keys */
-#define DATA_SHARE_MIN 8   /* keys get at least 1/8 of --memory, whatever the overhead */
 #define UNDER_SHARE_MAX 16 /* the overhead may be below 0 by 1/16 of --memory */
 #define SINGLE_PERCENT 80  /* of the led slots' share: limit for one request or allocation */
 #define VICTIM_TIMES 4     /* no value is evicted for a need of less than a quarter of its size */
@@ -92,7 +91,7 @@ int64_t budget_taken(const struct budget *budget)
 
 int64_t budget_room_for_keys(int64_t size, int64_t overhead)
 {
-    return larger(size - overhead, size / DATA_SHARE_MIN);
+    return larger(size - overhead, size / CAPACITY_KEYS_SHARE_MIN);
 }
 
 static int64_t room_below(const struct budget *budget, int64_t size)
@@ -103,7 +102,7 @@ static int64_t room_below(const struct budget *budget, int64_t size)
 int64_t budget_target(const struct budget *budget)
 {
     const int64_t room = room_below(budget, budget->limit);
-    return budget->may_evict ? room - room / 100 * GAP_PERCENT : room;
+    return budget->may_evict ? room - room / 100 * CAPACITY_GAP_PERCENT : room;
 }
 
 static int64_t permille(const struct budget *budget, bool may_pass)

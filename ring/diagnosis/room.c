@@ -1,11 +1,9 @@
 #include "ring/diagnosis/room.h"
 
 #include "ring/diagnosis/rules.h"
-#include "ring/membership/capacity.h"
 
 #include <math.h>
 
-#define KEYS_SHARE_MIN 8 /* keys get at least 1/8 of --memory, whatever the overhead */
 /* A node is small if it is full when the cluster has used only this part of its room. */
 #define USABLE_MIN 0.8
 
@@ -17,7 +15,7 @@ static bool has_limit(const struct node_info *info)
 static double room_beside(const struct node_info *info, uint64_t overhead)
 {
     const double limit = has_limit(info) ? (double)info->memory_limit : 0;
-    return fmax(limit - (double)info_or_zero(overhead), limit / KEYS_SHARE_MIN);
+    return fmax(limit - (double)info_or_zero(overhead), limit / CAPACITY_KEYS_SHARE_MIN);
 }
 
 double room_in_memory(const struct node_info *info)

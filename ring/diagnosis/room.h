@@ -5,9 +5,10 @@
 #define TORC_RING_DIAGNOSIS_ROOM_H
 
 #include "ring/diagnosis/summary.h"
+#include "ring/membership/capacity.h"
 
 /* Writes evict down to this part of the room in memory: see node/core/budget.h. */
-#define ROOM_TARGET 0.96
+#define ROOM_TARGET ((100 - CAPACITY_GAP_PERCENT) / 100.0)
 
 /* What the overhead leaves of --memory. 0 if the node has no limit, or has not answered. */
 double room_in_memory(const struct node_info *info);

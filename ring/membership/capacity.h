@@ -36,6 +36,10 @@ struct member_state;
 bool capacity_allows(const struct view *view, const struct member_state *states,
                      const struct view *next, struct shortage *shortage);
 
+/* Keys get at least 1/8 of --memory, whatever the overhead. */
+#define CAPACITY_KEYS_SHARE_MIN 8
+/* The part of its room for keys that a full node leaves unused, so that requests have room. */
+#define CAPACITY_GAP_PERCENT 4
 /* The part of a flash file that a node fills before it evicts. A primary so evicts before its
  * replicas' files are full, and pages whose keys are evicted in order need no collecting. */
 #define CAPACITY_FLASH_PERCENT 85
