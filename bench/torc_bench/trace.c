@@ -216,14 +216,8 @@ static int find_keys(struct trace *trace, const char *path, struct trace_columns
     return result;
 }
 
-int trace_load(struct trace *trace, const char *path, const char *column,
+int trace_load(struct trace *trace, const char *path, struct trace_columns columns,
                char error[TRACE_ERROR_SIZE])
-{
-    return trace_load_columns(trace, path, (struct trace_columns){.key = column}, error);
-}
-
-int trace_load_columns(struct trace *trace, const char *path, struct trace_columns columns,
-                       char error[TRACE_ERROR_SIZE])
 {
     memset(trace, 0, sizeof(*trace));
     int result = read_plain(&trace->text, path, error);

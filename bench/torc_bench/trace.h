@@ -31,15 +31,12 @@ struct trace {
     size_t lines_left_out;  /* of the output of MONITOR */
 };
 
-/* Reads a file, which may be compressed (see base/expander.h). `column` NULL: a key a line, or
- * the output of MONITOR (trace_monitor.h); else CSV (trace_csv.h). 0, or TORC_EIO, TORC_ENOMEM,
- * TORC_ETOOBIG (a key), TORC_EINVAL (no key in it, no trace, no such column), with a sentence in
- * `error`. */
-int trace_load(struct trace *trace, const char *path, const char *column,
+/* Reads a file, which may be compressed (see base/expander.h). With a column of keys it is CSV
+ * (trace_csv.h). Otherwise it has a key on each line, or is the output of MONITOR
+ * (trace_monitor.h). 0, or TORC_EIO, TORC_ENOMEM, TORC_ETOOBIG (a key), TORC_EINVAL (no key in it,
+ * no trace, no such column), with a sentence in `error`. */
+int trace_load(struct trace *trace, const char *path, struct trace_columns columns,
                char error[TRACE_ERROR_SIZE]) TORC_MUST_USE;
-/* The same, and reads the sizes of the values if their column is named. */
-int trace_load_columns(struct trace *trace, const char *path, struct trace_columns columns,
-                       char error[TRACE_ERROR_SIZE]) TORC_MUST_USE;
 /* Gives all requests of a key the largest of their value sizes. 0 or TORC_ENOMEM. */
 int trace_give_keys_one_size(struct trace *trace) TORC_MUST_USE;
 /* Finds the keys in text that was put into trace->text. Empty lines and blanks around keys are left

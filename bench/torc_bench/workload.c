@@ -5,7 +5,7 @@
 #include <assert.h>
 #include <stdio.h>
 
-static_assert(WORKLOAD_ERROR_SIZE >= TRACE_ERROR_SIZE, "trace_load_columns writes into it");
+static_assert(WORKLOAD_ERROR_SIZE >= TRACE_ERROR_SIZE, "trace_load writes into it");
 static_assert(WORKLOAD_ERROR_SIZE >= VALUES_ERROR_SIZE, "values_load writes into it");
 
 /* Writes the complaint; the value is what the caller returns. */
@@ -14,8 +14,7 @@ static_assert(WORKLOAD_ERROR_SIZE >= VALUES_ERROR_SIZE, "values_load writes into
 static int load_trace(struct run *run, char *error)
 {
     const struct bench_options *options = run->options;
-    const int result =
-        trace_load_columns(&run->trace, options->trace_path, options->trace_columns, error);
+    const int result = trace_load(&run->trace, options->trace_path, options->trace_columns, error);
     if (result != TORC_OK) {
         return result;
     }

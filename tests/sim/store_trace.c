@@ -134,7 +134,7 @@ int main(int argc, char **argv)
     }
     struct trace trace;
     char error[TRACE_ERROR_SIZE];
-    if (trace_load(&trace, argv[1], NULL, error) != TORC_OK) {
+    if (trace_load(&trace, argv[1], (struct trace_columns){0}, error) != TORC_OK) {
         fprintf(stderr, "%s\n", error);
         return 1;
     }

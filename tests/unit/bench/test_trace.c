@@ -13,6 +13,11 @@ static void load_text(struct trace *trace, const char *text)
     buf_append_text(&trace->text, text);
 }
 
+static struct trace_columns keys_in(const char *column)
+{
+    return (struct trace_columns){.key = column};
+}
+
 static void expect(const struct trace *trace, size_t index, const char *key)
 {
     ck_assert(bytes_equal(trace_key(trace, index), bytes_of(key)));
@@ -77,7 +82,7 @@ START_TEST(plain_file_is_read)
     char error[TRACE_ERROR_SIZE];
     struct trace trace;
     make_file(path, "", "a\nb\n");
-    ck_assert_int_eq(trace_load(&trace, path, NULL, error), TORC_OK);
+    ck_assert_int_eq(trace_load(&trace, path, keys_in(NULL), error), TORC_OK);
     ck_assert_uint_eq(trace.count, 2);
     expect(&trace, 1, "b");
     trace_deinit(&trace);
@@ -89,7 +94,7 @@ START_TEST(missing_file_is_named)
 {
     char error[TRACE_ERROR_SIZE] = "";
     struct trace trace;
-    ck_assert_int_eq(trace_load(&trace, "/nonexistent/keys", NULL, error), TORC_EIO);
+    ck_assert_int_eq(trace_load(&trace, "/nonexistent/keys", keys_in(NULL), error), TORC_EIO);
     ck_assert_ptr_nonnull(strstr(error, "/nonexistent/keys"));
 }
 END_TEST
@@ -106,7 +111,7 @@ START_TEST(compressed_file_is_expanded)
     (void)snprintf(command, sizeof(command), "%s -c <%s >%s.new && mv %s.new %s", programs[_i],
                    path, path, path, path);
     ck_assert_int_eq(system(command), 0);
-    ck_assert_msg(trace_load(&trace, path, NULL, error) == TORC_OK, "%s", error);
+    ck_assert_msg(trace_load(&trace, path, keys_in(NULL), error) == TORC_OK, "%s", error);
     ck_assert_uint_eq(trace.count, 2);
     expect(&trace, 1, "b");
     trace_deinit(&trace);
@@ -121,7 +126,7 @@ static void expect_refused(const char *suffix, const char *text, const char *col
     char error[TRACE_ERROR_SIZE] = "";
     struct trace trace;
     make_file(path, suffix, text);
-    ck_assert_int_ne(trace_load(&trace, path, column, error), TORC_OK);
+    ck_assert_int_ne(trace_load(&trace, path, keys_in(column), error), TORC_OK);
     ck_assert_msg(strstr(error, reason) != NULL, "%s", error);
     ck_assert_int_eq(unlink(path), 0);
 }
@@ -158,7 +163,7 @@ START_TEST(csv_has_the_keys_in_a_column)
     struct trace trace;
     make_file(path, ".csv", text);
     for (size_t i = 0; i < 2; i++) {
-        ck_assert_msg(trace_load(&trace, path, columns[i], error) == TORC_OK, "%s", error);
+        ck_assert_msg(trace_load(&trace, path, keys_in(columns[i]), error) == TORC_OK, "%s", error);
         ck_assert_uint_eq(trace.count, 3 + i); /* without names the first line has a key */
         expect(&trace, i, "a");
         expect(&trace, 1 + i, "b,\"c\"");
@@ -190,7 +195,8 @@ START_TEST(keys_are_the_same_however_the_file_was_saved)
         char error[TRACE_ERROR_SIZE] = "";
         struct trace trace;
         make_file(path, "", files[i][0]);
-        ck_assert_msg(trace_load(&trace, path, files[i][1], error) == TORC_OK, "%s", error);
+        ck_assert_msg(trace_load(&trace, path, keys_in(files[i][1]), error) == TORC_OK, "%s",
+                      error);
         ck_assert_uint_eq(trace.count, 2);
         expect(&trace, 0, "x");
         expect(&trace, 1, "y");
@@ -224,7 +230,7 @@ START_TEST(output_of_monitor_has_the_keys_that_were_read)
     char error[TRACE_ERROR_SIZE] = "";
     struct trace trace;
     make_file(path, "", files[_i]);
-    ck_assert_msg(trace_load(&trace, path, NULL, error) == TORC_OK, "%s", error);
+    ck_assert_msg(trace_load(&trace, path, keys_in(NULL), error) == TORC_OK, "%s", error);
     ck_assert_uint_eq(trace.count, 4);
     expect(&trace, 0, "a b");
     expect(&trace, 1, "\xc3\xa4\n\"\\");
@@ -266,7 +272,7 @@ START_TEST(odd_keys_are_still_keys)
     char error[TRACE_ERROR_SIZE] = "";
     struct trace trace;
     make_file(path, "", files[_i]);
-    ck_assert_msg(trace_load(&trace, path, NULL, error) == TORC_OK, "%s", error);
+    ck_assert_msg(trace_load(&trace, path, keys_in(NULL), error) == TORC_OK, "%s", error);
     ck_assert_uint_eq(trace.count, 2);
     trace_deinit(&trace);
     ck_assert_int_eq(unlink(path), 0);
