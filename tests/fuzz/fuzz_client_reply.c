@@ -1,7 +1,7 @@
 /*
  * Replies: whatever a peer sends is read or refused, at any split of the bytes alike, and what is
  * read has the shape that its users rely on. Then what a handle makes of it: answers, the command
- * table.
+ * table with its key specifications, and one reply out of those of several nodes.
  */
 #include "base/bytes.h"
 #include "client/rules/command_table.h"
@@ -53,6 +53,45 @@ static void expect_same(const redisReply *a, const redisReply *b)
     }
 }
 
+/* No specification may find a key beyond the arguments, or take the command's name for one. */
+static void find_keys(const struct key_spec *spec)
+{
+    const struct bytes argv[] = {bytes_of("command"),     bytes_of("2"), bytes_of("9"),
+                                 bytes_of(spec->keyword), bytes_of("1"), bytes_of("key")};
+    for (size_t argc = 1; argc <= sizeof(argv) / sizeof(argv[0]); argc++) {
+        const struct key_range range = key_spec_find(spec, argv, argc);
+        assert(range.first > 0);
+        assert(range.end <= argc);
+        assert(range.step > 0);
+    }
+}
+
+static void use_table(const struct command_table *table)
+{
+    const struct bytes name = bytes_of(table->rows[0].name);
+    assert(command_table_find(table, &name, 1) != NULL);
+    for (size_t row = 0; row < table->count; row++) {
+        for (size_t i = 0; i < table->rows[row].spec_count; i++) {
+            find_keys(&table->rows[row].specs[i]);
+        }
+    }
+}
+
+/* Takes the elements of `list` as the replies of so many nodes. No node's error may get lost. */
+static void merge_elements(redisReply *list, enum merge merge)
+{
+    redisReply *merged = NULL;
+    bool has_error = false;
+    while (list->elements > 0) {
+        redisReply *part = list->element[--list->elements];
+        has_error |= part->type == REDIS_REPLY_ERROR;
+        const int result = merge_reply(merge, &merged, part);
+        assert(result == TORC_OK);
+        assert(has_error == (merged->type == REDIS_REPLY_ERROR));
+    }
+    torc_reply_free(merged);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     if (size == 0) {
@@ -74,10 +113,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
             assert(answer.owner.port != 0);
         }
         if (command_table_read(&table, whole.reply) == TORC_OK) {
-            const struct bytes name = {table.rows[0].name, strlen(table.rows[0].name)};
-            assert(command_table_find(&table, &name, 1) != NULL);
+            use_table(&table);
             command_table_deinit(&table);
         }
+        merge_elements(pieces.reply, (enum merge)(size % (MERGE_AND + 1)));
     }
     torc_reply_free(whole.reply);
     torc_reply_free(pieces.reply);
