@@ -5,6 +5,7 @@ import contextlib
 
 import pytest
 
+from bench_tool import run_bench
 from filling import fill, numbered
 from memory_limit import MEGABYTE, MEMORY, wait_resident, watched, writes
 from torc_cluster import encode, key_for, wait_until
@@ -51,6 +52,17 @@ def test_many_clients_write_at_once(new_cluster, size, depth):
             replies = set().union(*in_parallel(len(clients), write))
     assert replies == {str(b"OK")}
     assert max(peaks) <= 1.10
+
+
+def test_many_clients_write_values_that_nodes_send_without_asking(new_cluster, tmp_path):
+    """With the least --memory that docs/memory.md allows for this load."""
+    limit, workers = 128 * MEGABYTE, 8
+    cluster = new_cluster(3, ["--memory", limit, "--threads", workers])
+    for node in cluster.nodes:
+        assert node.ask("DEBUG", "WORKERS", workers) == b"OK"
+    run_bench(cluster, tmp_path, "--clients", 64, "--size", 500_000, "--ratio", "1:0", "--requests", 800)
+    for node in cluster.nodes:
+        assert 0.9 * limit <= node.resident_bytes(peak=True) <= 1.1 * limit
 
 
 @pytest.mark.parametrize("eviction", ["s3fifo", "none"])
