@@ -115,13 +115,19 @@ def test_what_is_the_same_by_both_clocks_is_executed(client, key_at, home, other
 
 
 @pytest.mark.long
-def test_a_slow_script_is_not_taken_for_a_wrong_clock(nodes, key_at):
-    """Each execution uses another slot, so it would never end if its age made it execute again."""
+def test_a_slow_script_is_not_taken_for_a_wrong_clock(new_cluster):
+    """Each execution uses another slot, so it would never end if its age made it execute again.
+
+    The test needs new nodes. The other tests have used slots at a time that is still to come, and such a
+    slot rightly makes the script execute again."""
+    cluster = new_cluster(2, ["--threads", 1])
+    primaries = cluster.primaries()
+    home = key_for(lambda slot: primaries[slot] is cluster[0])
+    far = key_for(lambda slot: primaries[slot] is cluster[1])
     script = """
         redis.call('incr', KEYS[2])
         local name, began = 'slow:' .. redis.call('time')[2], os.clock()
         while os.clock() < began + 2.5 do end
         return redis.call('set', name, 1, 'ex', 30)"""
-    nodes[AHEAD].set_ahead(0)
-    with nodes[RIGHT].raw(limit=30) as raw:
-        assert raw.command("EVAL", script, 2, key_at(RIGHT, "home"), key_at(AHEAD, "far")) == b"OK"
+    with cluster[0].raw(limit=120) as raw:  # os.clock counts CPU time, which passes slowly on a busy machine
+        assert raw.command("EVAL", script, 2, home, far) == b"OK"
