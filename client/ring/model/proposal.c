@@ -148,18 +148,25 @@ static void find_led_shortage(const struct proposal *proposal, const struct prop
     }
 }
 
+void proposal_describe_shortage(const struct shortage *shortage, char out[SHORTAGE_TEXT_SIZE])
+{
+    char bytes[CELL_SIZE];
+    cells_number(bytes, (double)shortage->bytes, 1024);
+    (void)snprintf(out, SHORTAGE_TEXT_SIZE,
+                   "node %s lacks %s bytes of memory for keys that it may not evict; "
+                   "raise --memory, or add nodes",
+                   naming_short_id(&shortage->node).text, bytes);
+}
+
 static int check_copies(const struct proposal *out, const struct proposal_input *input,
                         char error[RING_ERROR_SIZE])
 {
     struct shortage shortage = out->shortage;
     find_led_shortage(out, input, &shortage);
     if (shortage.bytes > 0) {
-        char bytes[CELL_SIZE];
-        cells_number(bytes, (double)shortage.bytes, 1024);
-        (void)snprintf(error, RING_ERROR_SIZE,
-                       "copies: node %s lacks %s bytes of memory for keys that it may not evict; "
-                       "raise --memory, or add nodes",
-                       naming_short_id(&shortage.node).text, bytes);
+        char text[SHORTAGE_TEXT_SIZE];
+        proposal_describe_shortage(&shortage, text);
+        (void)snprintf(error, RING_ERROR_SIZE, "copies: %s", text);
         return TORC_EINVAL;
     }
     return TORC_OK;

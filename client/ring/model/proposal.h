@@ -46,4 +46,8 @@ void proposal_deinit(struct proposal *proposal);
  * COPIES, the tag and the number. Each argument is zero-terminated. *count is their number. */
 void proposal_encode(const struct proposal *proposal, struct buf *out, size_t *count);
 
+#define SHORTAGE_TEXT_SIZE 160
+/* Says which node lacks how much memory, and what to do about it. */
+void proposal_describe_shortage(const struct shortage *shortage, char out[SHORTAGE_TEXT_SIZE]);
+
 #endif

@@ -22,7 +22,7 @@ enum exit_code {
     EXIT_UNREACHABLE = 3,
     EXIT_REFUSED = 4,     /* by the cluster; or the ring is not what was asked for */
     EXIT_UNCONFIRMED = 5, /* by the operator */
-    EXIT_NOT_BEGUN = 6,   /* proposed, and nothing has come of it in time */
+    EXIT_NOT_BEGUN = 6,   /* the change has not begun in time, or does not fit */
     EXIT_WAITS = 7,       /* begun, and cannot proceed until a node is back */
     EXIT_BAD_SOURCE = 8,  /* of an import; nothing is changed */
     EXIT_UNFINISHED = 9, /* an import, export, comparison, deletion or group change has not ended */

@@ -137,6 +137,19 @@ static enum exit_code tell(struct session *session, const struct proposal *propo
     return result == TORC_OK ? outcome->code : session_fail(result);
 }
 
+/* Reports a change that does not fit, without proposing it. The voters check the memory too, but by
+ * the figures in each node's last request for a lease. Those are older than the plan's figures, so
+ * the voters could begin a change that overfills a node. */
+static enum exit_code hold_back(struct session *session, const struct proposal *proposal)
+{
+    char shortage[SHORTAGE_TEXT_SIZE];
+    char reason[SESSION_ANSWER_SIZE];
+    proposal_describe_shortage(&proposal->shortage, shortage);
+    (void)snprintf(reason, sizeof(reason), "not proposed: %s", shortage);
+    const struct outcome outcome = outcome_of(EXIT_NOT_BEGUN, "not begun", reason);
+    return tell(session, proposal, &outcome);
+}
+
 static enum exit_code watch_it(struct session *session, const struct proposal *proposal)
 {
     bool turned_back;
@@ -171,6 +184,9 @@ static enum exit_code change(struct session *session, const struct proposal *pro
         if (result != TORC_OK) {
             return session_fail(result);
         }
+    }
+    if (proposal->shortage.bytes > 0) {
+        return hold_back(session, proposal);
     }
     enum exit_code code = confirm(session, "Make this change?");
     if (code != EXIT_WELL) {

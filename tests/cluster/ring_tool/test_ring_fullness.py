@@ -6,7 +6,7 @@ import pytest
 
 from memory_peak import send, send_well
 from node_figures import counter
-from ring_tool import address, begin, end, run, well
+from ring_tool import NOT_BEGUN, address, begin, end, run, well
 from seeds import generator, random_bytes
 from torc_cluster import pairs, wait_until
 
@@ -129,7 +129,9 @@ def test_without_eviction_the_plan_says_what_is_lacking(new_cluster):
     send(cluster[0], Writer(cluster).commands(20000))
     drain = ("drain", address(cluster[2]))
     wait_until(lambda: "will not begin this change" in well(cluster, "plan", *drain))
-    plan = json.loads(run(cluster, *drain, "--yes", "--json")[1])
+    code, out, error = run(cluster, *drain, "--yes", "--json")
+    assert code == NOT_BEGUN and "not proposed" in error and "lacks" in error, error
+    plan = json.loads(out)
     assert (plan["outcome"], plan["keys_evicted"]) == ("not begun", 0)
 
 

@@ -5,7 +5,7 @@ import subprocess
 from torc_cluster import BUILD, PATIENCE
 
 RING = BUILD / "client" / "torc-ring"
-WELL, PROBLEM, USAGE, UNREACHABLE, REFUSED, UNCONFIRMED = range(6)
+WELL, PROBLEM, USAGE, UNREACHABLE, REFUSED, UNCONFIRMED, NOT_BEGUN = range(7)
 BAD_SOURCE, UNFINISHED = 8, 9
 
 
