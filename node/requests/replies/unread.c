@@ -18,6 +18,10 @@
 /* At 1/2 of --memory, clients are disconnected. */
 #define TOTAL_SHARE_MAX 2
 
+/* Messages are counted whenever a client's output has grown by so much. Counting each one would
+ * make all workers write the same counters. */
+#define UNCOUNTED_BYTES_MAX (16u * 1024)
+
 /* For each reply, the codec of a memcached client keeps a note that may be larger than the reply.
  */
 static size_t size_of(const struct connection *connection)
@@ -156,6 +160,10 @@ bool unread_has_room(struct connection *connection, size_t size)
     const uint64_t hard =
         atomic_load_explicit(&limit_of(connection)->hard_bytes, memory_order_relaxed);
     const size_t unread = buf_size(&connection->out);
+    /* A worker may deliver any number of messages before its next send counts them. */
+    if (unread > stat_read(&connection->session.output_bytes) + UNCOUNTED_BYTES_MAX) {
+        unread_count(connection);
+    }
     if (TORC_UNLIKELY(hard != 0 && unread + size >= hard)) {
         unread_close(connection, "and the next message exceeds client-output-buffer-limit");
     } else if (TORC_UNLIKELY(overfills_node(connection->worker->node, &connection->out, size))) {

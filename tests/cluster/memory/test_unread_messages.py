@@ -25,3 +25,15 @@ def test_many_subscribers_that_do_not_read_stay_within_the_limit(new_cluster):
             send_well(node, [("PUBLISH", "unread", MESSAGE)] * 200 + [("PUBLISH", "read", MESSAGE)] * 10)
             assert [subscribers[0].reply()[2] for _ in range(10)] == [MESSAGE] * 10
         assert_within(node, MEMORY)
+
+
+def test_messages_count_before_the_first_of_them_is_sent(new_cluster):
+    """The worker delivers all messages of a script at once, as it does with those that waited for it."""
+    node = new_cluster(1, ["--memory", MEMORY, "--threads", 1])[0]
+    fill(node, numbered("key:", MEMORY // 2000), b"x" * 2000)
+    with contextlib.ExitStack() as stack:
+        for _ in range(20):
+            stack.enter_context(node.raw()).command("SUBSCRIBE", "unread")
+        script = "for i = 1, 100 do redis.call('PUBLISH', 'unread', ARGV[1]) end"
+        send_well(node, [("EVAL", script, 0, MESSAGE)])
+        assert_within(node, MEMORY)
