@@ -70,10 +70,13 @@ static size_t doubled_bytes(const struct sized_read *read)
 enum room sized_read_reserve(struct sized_read *read, size_t reply_size)
 {
     assert(read->held == 0); /* or it would wait for itself */
+    /* Eviction's bookkeeping counts as led keys, but remains when all other keys are gone. A plan
+     * that asked for those bytes would evict the values of this read. */
+    const size_t spared = read->local_bytes + store_eviction_memory(read->worker->node->store);
     const struct need need = {.account = ACCOUNT_SIZED_READS,
                               .kind = NEED_IN_TURN,
                               .bytes = (int64_t)(reply_size + doubled_bytes(read)),
-                              .spared = (int64_t)read->local_bytes};
+                              .spared = (int64_t)spared};
     return ledger_reserve(read->worker, &read->reserved, &read->waiter, need);
 }
 

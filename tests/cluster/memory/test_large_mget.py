@@ -44,6 +44,17 @@ def test_a_full_cache_answers_within_its_limit(new_cluster, nodes, count, size, 
 
 
 @pytest.mark.long
+def test_a_read_that_needs_the_room_of_all_other_keys_keeps_its_value(new_cluster):
+    """The overhead, the value's block of 28 MiB and the reply take 106 % of the limit."""
+    node, value = new_cluster(1, ["--memory", MEMORY, "--threads", 2])[0], bytes(27 * MIB)
+    node.pin_overhead(47 * MIB)
+    fill(node, numbered("other:", 600), bytes(100_000))
+    send_well(node, [["SET", "wanted", value]])
+    is_whole = send(node, [["MGET", "wanted", "missing"]]) == [[value, None]]
+    assert is_whole and node.ask("EXISTS", "wanted") == 1
+
+
+@pytest.mark.long
 def test_a_node_stops_while_reads_wait_for_room(new_cluster):
     node, keys = new_cluster(1, ["--memory", MEMORY, "--eviction", "none"])[0], numbered("wanted:", 3000)
     fill(node, keys, bytes(10_000))
