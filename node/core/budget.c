@@ -250,6 +250,13 @@ static int64_t owed_to_work(const struct budget *budget, int64_t more)
     return is_promised && keys_cover_lag(budget) ? larger(overhead_lag(budget), 0) : 0;
 }
 
+/* How much of the working memory, and of so many bytes of copies, holds the overhead back even
+ * while work waits for the overhead. */
+static int64_t work_beyond_margin(const struct budget *budget, int64_t copies)
+{
+    return larger(budget->balance[ACCOUNT_WORK] + copies - margin(budget), 0);
+}
+
 /* The overhead moves only as far as all samples of a second agree. So it ignores pages that are
  * about to be returned, and bytes that are counted twice for a moment. */
 int64_t budget_follow_overhead(const struct budget *budget, struct overhead_window *window,
@@ -258,11 +265,12 @@ int64_t budget_follow_overhead(const struct budget *budget, struct overhead_wind
     /* The allocator counts a large value as up to a quarter larger than it is. */
     const int64_t sample = larger(budget->sample, -budget->limit / UNDER_SHARE_MAX);
     /* Requests and replies in transit have about as much again in buffers that nobody counts. */
-    int64_t transit =
-        sum(budget->balance, BELOW(ACCOUNTS) - LOANS - ELASTIC + ONLY(ACCOUNT_COPIES));
-    /* Work that may be waiting for the overhead must not hold it back. */
+    int64_t transit = sum(budget->balance, BELOW(ACCOUNTS) - LOANS - ELASTIC - ONLY(ACCOUNT_WORK));
+    /* Work that may be waiting for the overhead must not hold it back, nor must its copies. */
     if (owed_to_work(budget, 0) > tolerance(budget)) {
-        transit -= budget->balance[ACCOUNT_WORK];
+        transit += work_beyond_margin(budget, budget->balance[ACCOUNT_COPIES]);
+    } else {
+        transit += budget->balance[ACCOUNT_WORK] + budget->balance[ACCOUNT_COPIES];
     }
     const int64_t least = window->least = smaller(window->least, sample - transit);
     /* A backlog may share its values with the keys, and stays for as long as a replica hangs. */
@@ -514,6 +522,28 @@ static bool may_fit_later(const struct budget *budget, int64_t waited_ms)
     return waited_ms < INSIDE_MS || budget->balance[ACCOUNT_EFFECTS] > 0 || budget->has_busy_slots;
 }
 
+/* The size up to which the process may grow for a loan that does not overdraw. */
+static int64_t size_max_for(const struct budget *budget, const struct budget_waiter *waiter)
+{
+    /* A node that cannot evict has no other way to make up for an overhead that has grown. */
+    if (waiter->need.kind != NEED_WORK || !keys_cover_lag(budget)) {
+        return stop(budget);
+    }
+    /* Work gets at once what it is owed within the tolerance. With more the node would be full, and
+     * writes would then evict for working memory. */
+    return ceiling(budget) + smaller(owed_to_work(budget, waiter->more), tolerance(budget));
+}
+
+/* True if the keys will give back memory while this work waits. What the waiters themselves keep in
+ * transit holds the overhead back (see budget_follow_overhead), so that part would never come. */
+static bool gains_by_waiting(const struct pass *pass, const struct budget_waiter *waiter,
+                             int64_t stuck)
+{
+    const struct budget *budget = pass->budget;
+    const int64_t transit = stuck + work_beyond_margin(budget, pass->queues->held[ACCOUNT_COPIES]);
+    return owed_to_work(budget, waiter->more) - smaller(transit, rise(budget)) > tolerance(budget);
+}
+
 /* A loan gets one of four answers. It fits: grant it. It would not fit even alone, and eviction
  * helps: make room. Others will give bytes back: wait. Else it overdraws, or is refused. */
 static enum room_verdict decide_for_loan(struct pass *pass, const struct budget_waiter *waiter,
@@ -532,10 +562,7 @@ static enum room_verdict decide_for_loan(struct pass *pass, const struct budget_
     const int64_t awaited = returning(pass, need) + doubt(pass);
     const int64_t stuck = stuck_buffers(budget, need, waited_ms);
     const int64_t buffers = sum(budget->balance, ELASTIC | ONLY(ACCOUNT_CLIENT_BUFFERS)) - stuck;
-    /* Above the ceiling the node may become full, and writes would then evict for working memory.
-     * A node that cannot evict has no other way to make up for an overhead that has grown. */
-    const int64_t most =
-        need->kind == NEED_WORK && keys_cover_lag(budget) ? ceiling(budget) : stop(budget);
+    const int64_t most = size_max_for(budget, waiter);
     const bool can_fit =
         budget_taken(budget) + waiter->more - awaited - buffers - victims.all <= most;
     const bool overdue =
@@ -549,7 +576,7 @@ static enum room_verdict decide_for_loan(struct pass *pass, const struct budget_
         const bool goes_on = awaited <= tolerance(budget) && (overdraws || size <= most);
         return goes_on ? VERDICT_GRANT : VERDICT_WAIT;
     }
-    if (need->kind == NEED_WORK && owed_to_work(budget, waiter->more) > 0) {
+    if (need->kind == NEED_WORK && gains_by_waiting(pass, waiter, stuck)) {
         return VERDICT_WAIT;
     }
     const bool waits = need->peak > 0 ? may_fit_later(budget, waited_ms) && !victims.are_gone

@@ -558,6 +558,31 @@ START_TEST(the_overhead_rises_beside_work_that_may_wait_for_it)
 }
 END_TEST
 
+/* Tries lags, and copies and client buffers that the waiting request holds itself. */
+START_TEST(work_never_waits_for_an_overhead_that_it_holds_back)
+{
+    const int64_t lags[] = {6 * MB, 15 * MB, 45 * MB};
+    const int64_t copies = _i / 3 == 1 ? 60 * MB : 24 * MB;
+    struct budget_waiter waiter;
+    budget.led = budget.kept;
+    budget.slots.led_permille = 1000;
+    follow_for(100);
+    budget.sample += lags[_i % 3];
+    budget.balance[ACCOUNT_WORK] = 16 * MB;
+    budget.balance[ACCOUNT_COPIES] = copies;
+    budget.balance[ACCOUNT_CLIENT_BUFFERS] = _i / 3 == 2 ? 30 * MB : 0;
+    grow(&waiter, copy(NEED_WORK, copies + 8 * MB), copies);
+    while (plan_at(clock_ms).decided == NULL) {
+        follow_for(100);
+        evict(budget.led - budget_key_limits(&budget).idle);
+        compact();
+    }
+    const bool has_evicted = budget.kept < 799 * MB;
+    ck_assert_uint_lt(clock_ms, has_evicted ? 2500 : 500);
+    ck_assert_int_eq(waiter.verdict, _i / 3 == 0 ? VERDICT_GRANT : VERDICT_REFUSE);
+}
+END_TEST
+
 START_TEST(without_eviction_work_may_pass_the_ceiling_up_to_the_stop)
 {
     struct budget_waiter waiter;
@@ -865,6 +890,7 @@ int main(void)
     tcase_add_loop_test(tests, a_request_that_has_waited_long_outlasts_a_value_that_is_arriving, 0,
                         2);
     tcase_add_test(tests, nothing_is_evicted_for_work);
+    tcase_add_loop_test(tests, work_never_waits_for_an_overhead_that_it_holds_back, 0, 9);
     tcase_add_test(tests, beside_kept_keys_work_may_pass_the_ceiling_too);
     tcase_add_loop_test(tests, without_eviction_work_may_pass_the_ceiling_up_to_the_stop, 0, 2);
     tcase_add_loop_test(tests, the_overhead_rises_beside_work_that_may_wait_for_it, 0, 2);
