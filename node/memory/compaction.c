@@ -60,11 +60,17 @@ bool compaction_step(struct worker *worker)
 
 void compaction_tick(struct worker *worker)
 {
-    const struct node *node = worker->node;
+    struct node *node = worker->node;
     const bool is_urgent = atomic_load_explicit(&node->compact_urgent, memory_order_relaxed);
     const uint64_t until_us =
         clock_monotonic_us() + (uint64_t)MEMORY_SLICE_US * (is_urgent ? 2 : 1);
     while (compaction_step(worker) && clock_monotonic_us() < until_us) {
+    }
+    /* Moved values touch new pages, while their old pages stay resident until a purge. Measuring
+     * purges above the ceiling, and the next look at the process would be too late for that. */
+    if (atomic_load_explicit(&worker->compacting, memory_order_relaxed) &&
+        atomic_load_explicit(&node->compact_pressed, memory_order_relaxed)) {
+        ledger_measure(node);
     }
 }
 
