@@ -134,12 +134,22 @@ static int read_and_unlock(struct step *step, struct slot *slot, struct index_ke
     struct keyspace *keys = keyspace_find_in(slot_keys(slot), schema->database);
     const struct object *object =
         keys == NULL ? NULL : keyspace_find_with_expiry(keys, key->name, hash, &key->expire_at_ms);
-    key->credit =
-        object == NULL ? 0 : index_room_credit(step->index, key->name, object_weight(object));
+    if (object == NULL) {
+        slot_unlock(slot);
+        return TORC_ENOTFOUND;
+    }
+    const size_t size = object_weight(object);
+    if (!index_room_may_read(node, size)) {
+        slot_unlock(slot);
+        /* The room that an earlier try has asked for stays reserved. */
+        step->need = (struct index_need){.growth = step->index->rebuild.awaited};
+        step->room = INDEX_ROOM_LATER;
+        return TORC_ETOOBIG;
+    }
+    key->credit = index_room_credit(step->index, key->name, size);
     step->need.credit = key->credit;
     struct meter meter = {.steps_left = KEY_WORK_STEPS};
-    int result = object == NULL ? TORC_ENOTFOUND
-                                : document_read(document, schema, object, step->now_ms, &meter);
+    int result = document_read(document, schema, object, step->now_ms, &meter);
     if (result != TORC_ETOOBIG || !step->thread->is_helper) {
         slot_unlock(slot);
         return result;

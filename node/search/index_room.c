@@ -12,6 +12,7 @@
 #define WORKING_SHARE                                                                              \
     64 /* of --memory: what a document may take of the margin above WATERMARK_CEILING */
 #define DEFINITIONS_SHARE 4 /* of --memory */
+#define DOCUMENT_FACTOR 8   /* a document of short words takes so many times its key's size */
 
 uint32_t index_room_credit(struct search_index *index, struct bytes key, size_t size)
 {
@@ -33,6 +34,25 @@ bool index_room_for_definitions(const struct node *node)
 {
     const uint64_t limit = ledger_watermark(node, WATERMARK_LIMIT);
     return limit == 0 || atomic_load(&node->search->bare_bytes) < limit / DEFINITIONS_SHARE;
+}
+
+bool index_room_may_read(struct node *node, size_t size)
+{
+    const int64_t limit = (int64_t)ledger_watermark(node, WATERMARK_LIMIT);
+    const int64_t working =
+        DOCUMENT_FACTOR * (int64_t)(size < DOCUMENT_SIZE_MAX ? size : DOCUMENT_SIZE_MAX);
+    if (limit == 0 || working <= limit / WORKING_SHARE || !node_may_evict(node)) {
+        return true;
+    }
+    const struct budget budget = ledger_budget(node);
+    const int64_t beside_keys = budget.sample + budget.unused + budget.freeing;
+    if (beside_keys - budget.overhead <= budget_tolerance(limit)) {
+        return true; /* the counters are right, so a wait would gain nothing */
+    }
+    /* For a document that outgrows the margin, index_room_judge has keys evicted. */
+    const int64_t margin = budget_watermark(limit, WATERMARK_CEILING) - limit;
+    return budget.kept + beside_keys + (working < margin ? working : margin) <=
+           budget_watermark(limit, WATERMARK_STOP);
 }
 
 size_t index_room_bytes(const struct search_index *index, struct index_need need)

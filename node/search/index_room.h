@@ -35,6 +35,10 @@ uint32_t index_room_credit(struct search_index *index, struct bytes key, size_t 
 /* False if the definitions take so much memory that no more should be made. Any thread. */
 bool index_room_for_definitions(const struct node *node);
 
+/* False if a key of this size must not be read yet. index_room_judge trusts the counters, but after
+ * a burst of writes the process is larger than they say, for a few seconds. Any thread. */
+bool index_room_may_read(struct node *node, size_t size);
+
 /* These are for the thread that may change the entries. */
 enum index_room index_room_judge(const struct search_index *index, struct index_need need);
 /* The bytes of the need that must fit below WATERMARK_CEILING. */
