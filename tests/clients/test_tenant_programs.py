@@ -39,7 +39,8 @@ def flood(node, name):
 
 @pytest.mark.failover
 def test_the_recipes_lose_no_session_and_no_job(new_cluster):
-    cluster = new_cluster(3, ["--memory", MEMORY])
+    # The default policy would spare keys as small as sessions in this flood, even without a tenant.
+    cluster = new_cluster(3, ["--memory", MEMORY, "--eviction", "lru"])
     node = cluster[0]
     for each in cluster.nodes:
         each.pin_overhead(MEMORY - FOR_KEYS)
