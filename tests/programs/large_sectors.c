@@ -8,16 +8,17 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-static bool is_misaligned(int fd, const void *data, size_t size, off_t offset)
+static bool is_misaligned(int fd, uintptr_t address, size_t size, off_t offset)
 {
     const char *sector_size = getenv("TORC_TEST_SECTOR_SIZE");
     return sector_size != NULL && (fcntl(fd, F_GETFL) & O_DIRECT) != 0 &&
-           ((uintptr_t)data | size | (size_t)offset) % strtoul(sector_size, NULL, 10) != 0;
+           (address | size | (size_t)offset) % strtoul(sector_size, NULL, 10) != 0;
 }
 
 ssize_t pread(int fd, void *data, size_t size, off_t offset)
 {
-    if (is_misaligned(fd, data, size, offset) && lseek(fd, offset, SEEK_DATA) == offset) {
+    if (is_misaligned(fd, (uintptr_t)data, size, offset) &&
+        lseek(fd, offset, SEEK_DATA) == offset) {
         errno = EINVAL;
         return -1;
     }
@@ -26,7 +27,7 @@ ssize_t pread(int fd, void *data, size_t size, off_t offset)
 
 ssize_t pwrite(int fd, const void *data, size_t size, off_t offset)
 {
-    if (is_misaligned(fd, data, size, offset)) {
+    if (is_misaligned(fd, (uintptr_t)data, size, offset)) {
         errno = EINVAL;
         return -1;
     }
