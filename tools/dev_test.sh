@@ -170,9 +170,13 @@ when_idle() {
     IDLE_JOBS[$name]=$!
 }
 
-# await_build NAME: of when_idle.
+# await_build NAME: of when_idle. A failed build counts as a stage without a result. It does not end the run, which
+# is an hour old by then: Ninja has built all that it could.
 await_build() {
-    wait "${IDLE_JOBS[$1]}" || die "$(cat "build-results/$1.log")"
+    if ! wait "${IDLE_JOBS[$1]}"; then
+        STAGES+=("build-$1")
+        cat "build-results/$1.log"
+    fi
 }
 
 # run_simulations [CTEST ARGUMENTS...]: they have virtual time, so it does not matter how long they wait for a core.
