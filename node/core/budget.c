@@ -454,6 +454,13 @@ static int64_t doubt(const struct pass *pass)
     return pass->review.is_exact ? 0 : rise(pass->budget);
 }
 
+/* The brake: true if a waiter that would take the process to `size` also waits until eviction and
+ * the overhead catch up. */
+static bool must_brake(const struct budget *budget, int64_t size, int64_t waited_ms)
+{
+    return size > stop(budget) && waited_ms < INSIDE_MS;
+}
+
 /* The pool evicts nothing, so a waiter goes on when nobody is left to wait for. */
 static enum room_verdict decide_for_pool(const struct pass *pass,
                                          const struct budget_waiter *waiter, int64_t waited_ms)
@@ -465,9 +472,8 @@ static enum room_verdict decide_for_pool(const struct pass *pass,
     if (size_after(pass, waiter) - ignored <= ceiling(budget)) {
         return VERDICT_GRANT;
     }
-    /* The brake: far above the limit, input also waits until eviction and the overhead catch up. */
     const bool brakes =
-        budget_taken(budget) + waiter->more - ignored > stop(budget) && waited_ms < INSIDE_MS;
+        must_brake(budget, budget_taken(budget) + waiter->more - ignored, waited_ms);
     const int64_t lag = brakes ? larger(rise(budget), loans_excess(budget)) : doubt(pass);
     return returning(pass, &waiter->need) + lag <= tolerance(budget) ? VERDICT_GRANT : VERDICT_WAIT;
 }
@@ -571,6 +577,12 @@ static enum room_verdict decide_for_loan(struct pass *pass, const struct budget_
         return VERDICT_MAKE_ROOM;
     }
     pass->plan.starves |= overdue && sum(budget->balance, UNREAD) > tolerance(budget);
+    /* The counters have room for these bytes, but the process has outgrown its overhead. Either
+     * that growth passes, or keys are evicted for it soon. */
+    if (can_fit && waiter->more > 0 && rise(budget) > tolerance(budget) &&
+        must_brake(budget, budget_taken(budget) + waiter->more, waited_ms)) {
+        return VERDICT_WAIT;
+    }
     const bool overdraws = need->kind >= NEED_IN_TURN;
     if (can_fit || overdraws) {
         const bool goes_on = awaited <= tolerance(budget) && (overdraws || size <= most);

@@ -477,6 +477,37 @@ START_TEST(the_copy_of_an_effect_waits_only_briefly_for_its_primary)
 }
 END_TEST
 
+/* The keys are within their target, but the process is at 106 %, as in a flood after a start. */
+static void let_the_overhead_lag(void)
+{
+    evict(40 * MB);
+    compact();
+    budget.sample += 100 * MB;
+}
+
+START_TEST(a_loan_waits_for_the_overhead_before_it_overdraws_past_the_stop)
+{
+    struct budget_waiter waiter;
+    let_the_overhead_lag();
+    ask(&waiter, copy((enum need_kind)_i, 20 * MB));
+    ck_assert_int_eq(plan_at(0).evict, 0);
+    ck_assert_int_eq(waiter.verdict, VERDICT_WAIT);
+    budget.sample -= 15 * MB;
+    (void)plan_at(10);
+    ck_assert_int_eq(waiter.verdict, VERDICT_GRANT);
+}
+END_TEST
+
+START_TEST(a_loan_overdraws_if_the_overhead_does_not_catch_up)
+{
+    struct budget_waiter waiter;
+    let_the_overhead_lag();
+    ask(&waiter, copy((enum need_kind)_i, 20 * MB));
+    (void)plan_at(3000);
+    ck_assert_int_eq(waiter.verdict, VERDICT_GRANT);
+}
+END_TEST
+
 START_TEST(what_has_evicted_already_waits_for_the_pages_even_if_they_are_too_few)
 {
     struct budget_waiter waiter;
@@ -889,6 +920,10 @@ int main(void)
     tcase_add_test(tests, without_eviction_the_led_slots_take_what_the_copied_ones_leave);
     tcase_add_loop_test(tests, a_request_that_has_waited_long_outlasts_a_value_that_is_arriving, 0,
                         2);
+    tcase_add_loop_test(tests, a_loan_waits_for_the_overhead_before_it_overdraws_past_the_stop,
+                        NEED_IN_TURN, NEED_SOON + 1);
+    tcase_add_loop_test(tests, a_loan_overdraws_if_the_overhead_does_not_catch_up, NEED_IN_TURN,
+                        NEED_SOON + 1);
     tcase_add_test(tests, nothing_is_evicted_for_work);
     tcase_add_loop_test(tests, work_never_waits_for_an_overhead_that_it_holds_back, 0, 9);
     tcase_add_test(tests, beside_kept_keys_work_may_pass_the_ceiling_too);
