@@ -22,6 +22,8 @@
 /* For so long after a command, the worker counts as having clients. */
 #define HAS_CLIENTS_US 50000
 #define RETRY_US 10000 /* for slots that were busy */
+/* A node that stays above its ceiling for longer than this must still get its checkpoint. */
+#define MEMORY_WAIT_US 250000
 
 /* ---- one slot ---- */
 
@@ -142,6 +144,17 @@ static int64_t count_allowance(struct worker *worker, struct checkpoint *part,
                                                : ROUND_BYTES;
 }
 
+/* A slice has at least one whole element of a value, however large, and the log copies it again.
+ * Nothing reserves that memory, so a slice should not begin while the margin is used up. */
+static bool waits_for_memory(const struct node *node, struct checkpoint *part, uint64_t now_us)
+{
+    if (!ledger_is_under_pressure(&node->ledger)) {
+        part->had_memory_us = now_us;
+        return false;
+    }
+    return now_us < part->had_memory_us + MEMORY_WAIT_US;
+}
+
 static void end_round_of_slots(struct worker *worker, struct checkpoint *part, uint64_t now_us)
 {
     if (part->has_skipped) {
@@ -167,12 +180,14 @@ static void go_on(struct worker *worker, struct checkpoint *part)
         part->has_skipped = false;
         part->allowance = 0;
         part->counted_us = now_us;
+        part->had_memory_us = now_us;
         part->effect_bytes = log.effect_bytes;
     }
     const int64_t allowance = count_allowance(worker, part, &log, now_us);
     const int64_t room = (int64_t)checkpoint_room(disk, log.queued);
     const int64_t budget = allowance < room ? allowance : room;
-    if (part->awaited == NULL && (budget == 0 || now_us < part->rest_until_us)) {
+    const bool rests = waits_for_memory(worker->node, part, now_us) || now_us < part->rest_until_us;
+    if (part->awaited == NULL && (budget == 0 || rests)) {
         return;
     }
     int64_t written = 0;
@@ -189,6 +204,7 @@ static void go_on(struct worker *worker, struct checkpoint *part)
             part->slot += worker->node->worker_count;
         }
     }
+    ledger_grow(worker->node, (uint64_t)written);
     part->allowance -= written;
     part->again = part->slot < SLOT_COUNT && part->awaited == NULL;
     if (part->slot >= SLOT_COUNT) {

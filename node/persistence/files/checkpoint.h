@@ -21,6 +21,7 @@ struct checkpoint {
     int64_t allowance; /* bytes that the rate allows now */
     uint64_t counted_us, rest_until_us, has_clients_until_us; /* monotonic clock */
     uint64_t effect_bytes, commands;                          /* as of counted_us */
+    uint64_t had_memory_us; /* when the node was last seen below its ceiling; monotonic clock */
 };
 
 static inline bool disk_is_used(const struct node *node)
