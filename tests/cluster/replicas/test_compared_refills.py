@@ -130,9 +130,13 @@ def test_a_full_cache_evicts_nothing_for_a_node_that_returns(new_cluster):
     ring_tool.well(cluster, "check")
 
 
-@pytest.mark.parametrize("changed, sent", [(200, 200), (5000, 8000)], ids=["compared", "whole"])
+@pytest.mark.parametrize("changed, sent", [(200, 200), (7000, 8000)], ids=["compared", "whole"])
 def test_a_full_cache_needs_no_room_for_a_second_copy_of_a_large_slot(new_cluster, changed, sent):
-    """If the differences do not fit beside the old copy, the node drops that copy."""
+    """If the differences do not fit beside the old copy, the node drops that copy.
+
+    A full node has room for 1600 more keys. If the frozen node was the large slot's primary, the next primary
+    exceeds its share of the memory by half of that slot, so the writes evict 4000 keys. The differences must
+    exceed the sum of both."""
     cluster = new_cluster(3, [*OPTIONS, "--memory", LIMIT, "--eviction", "volatile-lru"])
     for node in cluster.nodes:
         node.pin_overhead(USUAL_OVERHEAD)
@@ -140,7 +144,7 @@ def test_a_full_cache_needs_no_room_for_a_second_copy_of_a_large_slot(new_cluste
     fill(cluster[0], keys)
     send_well(cluster[0], [("SETEX", key, 100_000, SMALL) for key in numbered("", LIMIT // SIZE)])
     with away(cluster) as cost:
-        fill(cluster[0], keys[:changed] * (5000 // changed), NEW)  # more than a history holds
+        fill(cluster[0], keys[:changed] * (7000 // changed), NEW)  # more than a history holds
         count = cluster[0].ask("DBSIZE")
     assert cluster[0].ask("DBSIZE") == count
     assert sent <= cost["keys_sent"] < 2 * sent
