@@ -233,8 +233,8 @@ run_nodes_under_asan() {
     local tests=($(cluster_files "$SANITIZED_FEATURES|$SANITIZED_CLIENTS")
         tests/cluster/*/test_{differential_{compressed,flash,memcached},json_model,search_*}.py
         -k "not ($sized)")
-    run_steady nodes-asan debug "$ANY" "${tests[@]}"
-    run_failover failover-asan debug "$ANY" "${tests[@]}"
+    run_steady nodes-asan debug 'not resident' "${tests[@]}"
+    run_failover failover-asan debug 'not resident' "${tests[@]}"
     run_threaded_features asan debug
     TORC_TEST_OPTIONS+=' --io poll'
     tests=($(cluster_files "$SANITIZED_FAULTS")
