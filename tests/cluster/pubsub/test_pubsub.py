@@ -86,6 +86,10 @@ def test_a_huge_name_closes_only_those_whose_patterns_multiply_it(cluster, is_ev
         busy.send(encode("PUNSUBSCRIBE") + encode("PSUBSCRIBE", *(b"*:%d" % number for number in range(500)),
                                                   *(b"*:done%d:*" % number for number in range(100, 200))))
         messages(busy, 128 + 600)
+        # Under a sanitizer, these searches hold a worker for longer than another node usually waits.
+        _, timeout_ms = cluster[2].ask("CONFIG", "GET", "proxy-timeout-ms")
+        stack.callback(cluster[2].ask, "CONFIG", "SET", "proxy-timeout-ms", timeout_ms)
+        assert cluster[2].ask("CONFIG", "SET", "proxy-timeout-ms", 60000) == b"OK"
         if is_event:
             stack.callback(cluster[0].ask, "CONFIG", "SET", "notify-keyspace-events", "")
             cluster[0].ask("CONFIG", "SET", "notify-keyspace-events", "K$")
