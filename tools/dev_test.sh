@@ -261,7 +261,7 @@ run_nodes_under_tsan() {
     local -x TORC_TEST_PATIENCE=10
     local -x TORC_TEST_OPTIONS='--threads 3 --proxy-timeout-ms 60000'
     JOBS=1 stage nodes-tsan run_pytest tsan -m quick $(cluster_files "$SANITIZED_FEATURES") \
-        -k 'not every_pair_of_kinds' # one client, and minutes under TSan
+        -k 'not every_pair_of_kinds and not a_huge_name' # long work of one thread: minutes under TSan
     JOBS=1 run_threaded_features tsan tsan
     TORC_TEST_OPTIONS='--threads 16 --proxy-timeout-ms 60000'
     JOBS=1 run_steady replication-tsan tsan "$ANY" --gate $(cluster_files 'replication|wait|workers_in_use')
