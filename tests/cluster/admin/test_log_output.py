@@ -30,7 +30,7 @@ def test_a_line_names_its_node_and_json_keeps_a_users_text_in_its_string(new_clu
     # Other threads go on logging during a crash, and these lines of the start may follow the first lease.
     wait_until(lambda: all(words in structured.log() for words in ("has all its copies", "ready: clients")))
     structured.expected_to_end = True
-    structured.signal(signal.SIGBUS)
+    structured.signal(signal.SIGTRAP)  # of SIGSEGV or SIGBUS, a sanitizer would add its own report
     structured.process.wait(timeout=20 * PATIENCE)
     lines = [json.loads(line) for line in structured.log().splitlines()]
     assert {line["node"] for line in lines} == {f"127.0.0.1:{structured.port}"}

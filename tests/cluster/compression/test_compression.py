@@ -132,6 +132,7 @@ def test_small_hashes_are_compressed(new_cluster):
 
 def test_random_values_are_not_tried(new_cluster):
     node = new_cluster(1, AUTO)[0]
+    node.pin_overhead(USUAL_OVERHEAD)  # under a sanitizer it measures none, and these keys would not fill it
     write(node, range(2 * PLAIN_KEYS), lambda number: random.Random(number).randbytes(1500))
     assert figure(node, "evicted_keys") > 0
     assert figure(node, "total_values_incompressible") == figure(node, "compress_dictionaries") == 0

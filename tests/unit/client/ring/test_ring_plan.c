@@ -146,7 +146,9 @@ END_TEST
 START_TEST(nothing_to_do)
 {
     begin(made_view(3, 3, 2, 0));
-    ck_assert_int_eq(propose((struct change_request){.kind = CHANGE_ADD, NODES("02ab")}), TORC_OK);
+    /* The proposal borrows the name, so the request must outlive the assertion's block. */
+    const struct change_request request = {.kind = CHANGE_ADD, NODES("02ab")};
+    ck_assert_int_eq(propose(request), TORC_OK);
     ck_assert_ptr_null(proposal.next);
     ck_assert_str_eq(render((struct look){0}),
                      "add 02ab: nothing to do, its weight is that already\n");
