@@ -13,7 +13,7 @@
 #define WINDOW (2 * SECOND)
 #define WALK_EVERY (100 * MS) /* a look at every key is slow */
 #define OVERHEAD_SHARE 16     /* of the memory of a full node, as system.c models it */
-#define GAP_PERCENT 4         /* as in node/core/budget.c */
+#define GAP_PERCENT 4         /* as in ring/membership/capacity.h */
 #define STUBS_PERCENT 75      /* as in node/flash/space.c */
 #define SPARE_SHARE 16        /* likewise */
 

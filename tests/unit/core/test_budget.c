@@ -879,6 +879,17 @@ START_TEST(a_syncing_node_gets_credit_to_replace_old_copies_of_any_size)
 }
 END_TEST
 
+static void add_tests_of_work(TCase *tests)
+{
+    tcase_add_test(tests, nothing_is_evicted_for_work);
+    tcase_add_loop_test(tests, work_never_waits_for_an_overhead_that_it_holds_back, 0, 9);
+    tcase_add_test(tests, beside_kept_keys_work_may_pass_the_ceiling_too);
+    tcase_add_loop_test(tests, without_eviction_work_may_pass_the_ceiling_up_to_the_stop, 0, 2);
+    tcase_add_loop_test(tests, the_overhead_rises_beside_work_that_may_wait_for_it, 0, 2);
+    tcase_add_test(tests, work_within_the_margin_waits_until_the_overhead_has_caught_up);
+    tcase_add_loop_test(tests, work_does_not_make_the_node_full_while_the_overhead_lags, 0, 2);
+}
+
 int main(void)
 {
     const char *seeds = getenv("TORC_SEEDS");
@@ -924,13 +935,7 @@ int main(void)
                         NEED_IN_TURN, NEED_SOON + 1);
     tcase_add_loop_test(tests, a_loan_overdraws_if_the_overhead_does_not_catch_up, NEED_IN_TURN,
                         NEED_SOON + 1);
-    tcase_add_test(tests, nothing_is_evicted_for_work);
-    tcase_add_loop_test(tests, work_never_waits_for_an_overhead_that_it_holds_back, 0, 9);
-    tcase_add_test(tests, beside_kept_keys_work_may_pass_the_ceiling_too);
-    tcase_add_loop_test(tests, without_eviction_work_may_pass_the_ceiling_up_to_the_stop, 0, 2);
-    tcase_add_loop_test(tests, the_overhead_rises_beside_work_that_may_wait_for_it, 0, 2);
-    tcase_add_test(tests, work_within_the_margin_waits_until_the_overhead_has_caught_up);
-    tcase_add_loop_test(tests, work_does_not_make_the_node_full_while_the_overhead_lags, 0, 2);
+    add_tests_of_work(tests);
     tcase_add_test(tests, writes_do_not_fill_the_margin_or_the_room_of_a_reply);
     tcase_add_test(tests, growing_requests_do_not_wait_long_for_each_other);
     tcase_add_test(tests, full_nodes_do_not_wait_for_the_clients_of_each_other);
