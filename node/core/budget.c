@@ -1,6 +1,7 @@
 #include "node/core/budget.h"
 
 #include "base/linked_list.h"
+#include "node/core/budget_brake.h"
 #include "ring/membership/capacity.h"
 
 #include <assert.h>
@@ -454,13 +455,6 @@ static int64_t doubt(const struct pass *pass)
     return pass->review.is_exact ? 0 : rise(pass->budget);
 }
 
-/* The brake: true if a waiter that would take the process to `size` also waits until eviction and
- * the overhead catch up. */
-static bool must_brake(const struct budget *budget, int64_t size, int64_t waited_ms)
-{
-    return size > stop(budget) && waited_ms < INSIDE_MS;
-}
-
 /* The pool evicts nothing, so a waiter goes on when nobody is left to wait for. */
 static enum room_verdict decide_for_pool(const struct pass *pass,
                                          const struct budget_waiter *waiter, int64_t waited_ms)
@@ -472,10 +466,14 @@ static enum room_verdict decide_for_pool(const struct pass *pass,
     if (size_after(pass, waiter) - ignored <= ceiling(budget)) {
         return VERDICT_GRANT;
     }
-    const bool brakes =
-        must_brake(budget, budget_taken(budget) + waiter->more - ignored, waited_ms);
-    const int64_t lag = brakes ? larger(rise(budget), loans_excess(budget)) : doubt(pass);
-    return returning(pass, &waiter->need) + lag <= tolerance(budget) ? VERDICT_GRANT : VERDICT_WAIT;
+    const int64_t returns = returning(pass, &waiter->need);
+    if (returns + doubt(pass) > tolerance(budget)) {
+        return VERDICT_WAIT;
+    }
+    const struct overdraft overdraft = {.size = budget_taken(budget) + waiter->more - ignored,
+                                        .lag = returns + larger(rise(budget), loans_excess(budget)),
+                                        .waited_ms = waited_ms};
+    return budget_brakes(budget->limit, overdraft) ? VERDICT_WAIT : VERDICT_GRANT;
 }
 
 /* The keys that may be evicted for one loan, in bytes. */
@@ -577,16 +575,15 @@ static enum room_verdict decide_for_loan(struct pass *pass, const struct budget_
         return VERDICT_MAKE_ROOM;
     }
     pass->plan.starves |= overdue && sum(budget->balance, UNREAD) > tolerance(budget);
-    /* The counters have room for these bytes, but the process has outgrown its overhead. Either
-     * that growth passes, or keys are evicted for it soon. */
-    if (can_fit && waiter->more > 0 && rise(budget) > tolerance(budget) &&
-        must_brake(budget, budget_taken(budget) + waiter->more, waited_ms)) {
-        return VERDICT_WAIT;
+    if (need->kind >= NEED_IN_TURN) {
+        const struct overdraft overdraft = {.size = budget_taken(budget) + waiter->more,
+                                            .lag = rise(budget),
+                                            .waited_ms = waited_ms};
+        const bool brakes = can_fit && waiter->more > 0 && budget_brakes(budget->limit, overdraft);
+        return awaited <= tolerance(budget) && !brakes ? VERDICT_GRANT : VERDICT_WAIT;
     }
-    const bool overdraws = need->kind >= NEED_IN_TURN;
-    if (can_fit || overdraws) {
-        const bool goes_on = awaited <= tolerance(budget) && (overdraws || size <= most);
-        return goes_on ? VERDICT_GRANT : VERDICT_WAIT;
+    if (can_fit) {
+        return awaited <= tolerance(budget) && size <= most ? VERDICT_GRANT : VERDICT_WAIT;
     }
     if (need->kind == NEED_WORK && gains_by_waiting(pass, waiter, stuck)) {
         return VERDICT_WAIT;
