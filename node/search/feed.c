@@ -126,7 +126,7 @@ static bool check_document(struct meter *meter, enum meter_need need, uint64_t b
 /* Copies the key's fields into the thread's document, and unlocks the slot. The results are those
  * of document_read. */
 static int read_and_unlock(struct step *step, struct slot *slot, struct index_key *key,
-                           uint64_t hash)
+                           uint64_t hash, bool is_found)
 {
     struct node *node = step->thread->node;
     const struct schema *schema = step->index->schema;
@@ -139,7 +139,9 @@ static int read_and_unlock(struct step *step, struct slot *slot, struct index_ke
         return TORC_ENOTFOUND;
     }
     const size_t size = object_weight(object);
-    if (!index_room_may_read(node, size)) {
+    const struct key_to_read wanted = {.size = size, .is_found = is_found};
+    /* The step's end is near enough to now, and saves reading the clock for each key. */
+    if (!index_room_may_read(node, &step->index->read_wait, wanted, step->end_us / 1000)) {
         slot_unlock(slot);
         /* The room that an earlier try has asked for stays reserved. */
         step->need = (struct index_need){.growth = step->index->rebuild.awaited};
@@ -252,8 +254,8 @@ static bool index_key(struct step *step, struct index_key key, struct mark *mark
         mark->is_read = true;
     }
     step->room = INDEX_ROOM_FREE;
-    int result =
-        read_and_unlock(step, slot, &key, mark != NULL ? mark->by_key.hash : key_hash(name));
+    const uint64_t hash = mark != NULL ? mark->by_key.hash : key_hash(name);
+    int result = read_and_unlock(step, slot, &key, hash, is_found);
     result = result == TORC_OK ? analyze(step, &key) : result;
     if (result == TORC_ENOTFOUND) {
         (void)index_remove(entries, number, name);

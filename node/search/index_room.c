@@ -1,5 +1,6 @@
 #include "node/search/index_room.h"
 
+#include "node/core/budget_brake.h"
 #include "node/core/node.h"
 #include "node/core/worker.h"
 #include "node/search/search_state.h"
@@ -36,23 +37,35 @@ bool index_room_for_definitions(const struct node *node)
     return limit == 0 || atomic_load(&node->search->bare_bytes) < limit / DEFINITIONS_SHARE;
 }
 
-bool index_room_may_read(struct node *node, size_t size)
+bool index_room_may_read(struct node *node, struct read_wait *wait, struct key_to_read key,
+                         uint64_t now_ms)
 {
     const int64_t limit = (int64_t)ledger_watermark(node, WATERMARK_LIMIT);
     const int64_t working =
-        DOCUMENT_FACTOR * (int64_t)(size < DOCUMENT_SIZE_MAX ? size : DOCUMENT_SIZE_MAX);
+        DOCUMENT_FACTOR * (int64_t)(key.size < DOCUMENT_SIZE_MAX ? key.size : DOCUMENT_SIZE_MAX);
     if (limit == 0 || working <= limit / WORKING_SHARE || !node_may_evict(node)) {
         return true;
     }
     const struct budget budget = ledger_budget(node);
     const int64_t beside_keys = budget.sample + budget.unused + budget.freeing;
-    if (beside_keys - budget.overhead <= budget_tolerance(limit)) {
-        return true; /* the counters are right, so a wait would gain nothing */
-    }
     /* For a document that outgrows the margin, index_room_judge has keys evicted. */
     const int64_t margin = budget_watermark(limit, WATERMARK_CEILING) - limit;
-    return budget.kept + beside_keys + (working < margin ? working : margin) <=
-           budget_watermark(limit, WATERMARK_STOP);
+    struct overdraft overdraft = {.size = budget.kept + beside_keys +
+                                          (working < margin ? working : margin),
+                                  .lag = beside_keys - budget.overhead};
+    if (!budget_brakes(limit, overdraft)) {
+        /* Any other key may be smaller than the waiting one, and must not restart its wait. */
+        if (key.is_found) {
+            *wait = (struct read_wait){0};
+        }
+        return true;
+    }
+    if (now_ms >= wait->forget_at_ms) {
+        wait->since_ms = now_ms;
+    }
+    wait->forget_at_ms = now_ms + BRAKE_MS;
+    overdraft.waited_ms = (int64_t)now_ms - (int64_t)wait->since_ms;
+    return !budget_brakes(limit, overdraft);
 }
 
 size_t index_room_bytes(const struct search_index *index, struct index_need need)

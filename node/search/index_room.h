@@ -35,11 +35,18 @@ uint32_t index_room_credit(struct search_index *index, struct bytes key, size_t 
 /* False if the definitions take so much memory that no more should be made. Any thread. */
 bool index_room_for_definitions(const struct node *node);
 
-/* False if a key of this size must not be read yet. index_room_judge trusts the counters, but after
- * a burst of writes the process is larger than they say, for a few seconds. Any thread. */
-bool index_room_may_read(struct node *node, size_t size);
+struct key_to_read {
+    size_t size;
+    bool is_found; /* by the rebuild, which waits for this key */
+};
 
-/* These are for the thread that may change the entries. */
+/* The rest is for the thread that may change the entries. */
+
+/* False if the key must not be read yet. index_room_judge trusts the counters, so a large key also
+ * heeds the brake of core/budget_brake.h. The keys of an index share one `wait`, or a lag that
+ * lasts would hold up queries once for each key. `now_ms` is by the monotonic clock. */
+bool index_room_may_read(struct node *node, struct read_wait *wait, struct key_to_read key,
+                         uint64_t now_ms);
 enum index_room index_room_judge(const struct search_index *index, struct index_need need);
 /* The bytes of the need that must fit below WATERMARK_CEILING. */
 size_t index_room_bytes(const struct search_index *index, struct index_need need);

@@ -58,6 +58,12 @@ struct rebuild {
     size_t awaited;   /* bytes for the first of them, for which keys are being evicted */
 };
 
+/* The wait of large keys for memory: see index_room_may_read. Monotonic clock; zeroed = none. */
+struct read_wait {
+    uint64_t since_ms;
+    uint64_t forget_at_ms; /* unless another key lacks memory before then */
+};
+
 struct search_index {
     /* constant */
     struct search *search;
@@ -74,6 +80,7 @@ struct search_index {
      * A query holds the lock only to check the marks, and to count itself among the readers. */
     struct spinlock lock;
     struct rebuild rebuild;
+    struct read_wait read_wait;
     struct index_compaction compaction;
     bool keys_go_first;         /* in this step of the feed */
     size_t accounted, excess;   /* bytes: see index_room.h */
