@@ -95,13 +95,14 @@ static struct slot *lock_slot(struct step *step, uint16_t number, const struct b
 
 /* ---- one key ---- */
 
-static bool has_room(struct step *step, size_t growth)
+/* `more` is what is about to be allocated beside the thread's document. */
+static bool has_room(struct step *step, struct index_need more)
 {
-    const size_t working = document_memory(&step->own->document);
+    const size_t working = document_memory(&step->own->document) + more.working;
     if (working > step->need.working + UNACCOUNTED_MAX) {
         ledger_grow(step->thread->node, working - step->need.working); /* returns freed pages */
     }
-    step->need.growth = growth;
+    step->need.growth = more.growth;
     step->need.working = working;
     step->room = index_room_judge(step->index, step->need);
     return step->room == INDEX_ROOM_FREE;
@@ -120,7 +121,8 @@ static bool show_progress(struct meter *meter, enum meter_need need, uint64_t by
 static bool check_document(struct meter *meter, enum meter_need need, uint64_t bytes)
 {
     struct step *step = ((struct step_meter *)meter)->step;
-    return step->room == INDEX_ROOM_FREE && has_room(step, 0) && show_progress(meter, need, bytes);
+    return step->room == INDEX_ROOM_FREE && has_room(step, (struct index_need){.working = bytes}) &&
+           show_progress(meter, need, bytes);
 }
 
 /* Copies the key's fields into the thread's document, and unlocks the slot. The results are those
@@ -205,8 +207,8 @@ static int put(struct step *step, const struct index_key *key)
         account(step);
     }
     const size_t bound = index_growth_bound(key, document); /* quick, but too loose to wait for */
-    if (!(bound <= UNACCOUNTED_MAX && has_room(step, bound)) &&
-        !has_room(step, index_growth(entries, key, document))) {
+    if (!(bound <= UNACCOUNTED_MAX && has_room(step, (struct index_need){.growth = bound})) &&
+        !has_room(step, (struct index_need){.growth = index_growth(entries, key, document)})) {
         return TORC_ETOOBIG;
     }
     step->unaccounted += step->need.growth;

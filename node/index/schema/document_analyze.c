@@ -77,11 +77,15 @@ static int add_tags(struct analysis *analysis, struct bytes value)
     }
 }
 
-static void drop_repeated_tags(struct analysis *analysis)
+static int drop_repeated_tags(struct analysis *analysis)
 {
     struct document_field *out = analysis->out;
     if (out->count < 2) {
-        return;
+        return 0;
+    }
+    /* qsort merges in a copy. */
+    if (!meter_reserve(analysis->meter, out->count * sizeof(struct bytes))) {
+        return TORC_ETOOBIG;
     }
     struct bytes *tags = (void *)(buf_head(&analysis->document->items) + out->items_offset);
     qsort(tags, out->count, sizeof(tags[0]), text_order);
@@ -94,6 +98,7 @@ static void drop_repeated_tags(struct analysis *analysis)
     /* The repeats count towards DOCUMENT_ITEMS_MAX, and an entry does not know their number. */
     out->digest = kept < out->count ? NO_DIGEST : out->digest;
     out->count = kept;
+    return 0;
 }
 
 /* ---- words ---- */
@@ -225,7 +230,10 @@ static int analyze_field(struct analysis *analysis)
         }
     }
     if (field->type == FIELD_TAG) {
-        drop_repeated_tags(analysis);
+        const int status = drop_repeated_tags(analysis);
+        if (status != 0) {
+            return status;
+        }
     }
     out->has_sort_value = field->type != FIELD_VECTOR;
     if (field->type == FIELD_VECTOR || field->type == FIELD_NUMERIC) {

@@ -367,6 +367,25 @@ START_TEST(refused_work_can_be_repeated)
 }
 END_TEST
 
+static bool refuse_copy_of_tags(struct meter *meter, enum meter_need need, uint64_t bytes)
+{
+    (void)meter;
+    ck_assert_int_eq(need, METER_MEMORY);
+    ck_assert_uint_ge(bytes, 2000 * sizeof(struct bytes));
+    return false;
+}
+
+START_TEST(sorting_many_tags_asks_for_memory)
+{
+    define("SCHEMA a TAG");
+    append_numbered(&text, "tag", ",", 2000);
+    put_field(keys, "a", buf_bytes(&text), 0);
+    ck_assert_int_eq(read_within(NOW_MS, METER_UNLIMITED), 0);
+    struct meter meter = {.steps_left = INT64_MAX, .check = refuse_copy_of_tags};
+    ck_assert_int_eq(document_analyze(&document, analyzer, &meter), TORC_ETOOBIG);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("document");
@@ -386,6 +405,7 @@ int main(void)
     tcase_add_test(tests, the_vectors_of_a_key_are_limited);
     tcase_add_test(tests, the_steps_of_paths_are_limited);
     tcase_add_test(tests, refused_work_can_be_repeated);
+    tcase_add_test(tests, sorting_many_tags_asks_for_memory);
     suite_add_tcase(suite, tests);
     return run_suite(suite);
 }
