@@ -190,6 +190,10 @@ bool sorting_order(struct sorting *sorting, struct call *call)
                 return false;
             }
         }
+        const size_t memory = partial_sort_memory(sorting->count, sizeof(*items), first + count);
+        if (call_defer_memory(call, memory)) {
+            return false;
+        }
         partial_sort(items, sorting->count, sizeof(*items), first + count,
                      orders[sorting->alpha][sorting->descending]);
     }

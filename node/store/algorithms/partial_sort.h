@@ -8,5 +8,7 @@
  * is at most `count`. Takes O(count * log(wanted)). */
 void partial_sort(void *items, size_t count, size_t size, size_t wanted,
                   int (*compare)(const void *, const void *));
+/* The bytes that partial_sort allocates for a moment. */
+size_t partial_sort_memory(size_t count, size_t size, size_t wanted);
 
 #endif

@@ -188,3 +188,15 @@ def test_many_refused_requests_at_once_cost_no_keys(cache_of, name):
             client.send(encode(*REFUSED[name][0]))
         assert all(str(client.reply()).startswith("OOM") for client in clients)
     assert cache.kept() >= 0.9
+
+
+@pytest.mark.counted
+@pytest.mark.long
+def test_the_memory_of_sorting_counts(cache_of):
+    """The items of the SORT fit, but not together with the copy in which all of them are sorted."""
+    cache = cache_of(0)
+    count = 820_000
+    cache.ask(*[("RPUSH", "list", *[b"2", b"1"] * 5000)] * (count // 10_000))
+    assert cache.ask(("SORT", "list", "LIMIT", 0, 1)) == [b"1"]
+    assert "OOM command not allowed" in str(cache.ask(("SORT", "list", "LIMIT", count - 1, 1)))
+    assert cache.ask(("LLEN", "list")) == count
