@@ -6,6 +6,7 @@
 #include "node/core/worker.h"
 #include "node/index/entries/index.h"
 #include "node/index/entries/index_prefetch.h"
+#include "node/os/allocator.h"
 #include "node/os/clock.h"
 #include "node/requests/execute/write_backlog.h"
 #include "node/search/catalog.h"
@@ -95,12 +96,23 @@ static struct slot *lock_slot(struct step *step, uint16_t number, const struct b
 
 /* ---- one key ---- */
 
+/* Each time a document's buffer grows, it is copied, and its old pages stay resident. The ledger
+ * purges only above the ceiling, which leaves no room for the next copy of a large document. */
+static void purge_if_large(const struct worker *thread, size_t working)
+{
+    const int64_t limit = (int64_t)ledger_watermark(thread->node, WATERMARK_LIMIT);
+    if (thread->is_helper && limit != 0 && (int64_t)working > budget_allowance(limit)) {
+        allocator_purge_fully();
+    }
+}
+
 /* `more` is what is about to be allocated beside the thread's document. */
 static bool has_room(struct step *step, struct index_need more)
 {
     const size_t working = document_memory(&step->own->document) + more.working;
     if (working > step->need.working + UNACCOUNTED_MAX) {
-        ledger_grow(step->thread->node, working - step->need.working); /* returns freed pages */
+        purge_if_large(step->thread, working);
+        ledger_grow(step->thread->node, working - step->need.working);
     }
     step->need.growth = more.growth;
     step->need.working = working;
