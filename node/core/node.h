@@ -334,8 +334,7 @@ static inline size_t node_freeing(const struct node *node)
 static inline unsigned node_next_filled(const struct node *node, unsigned from)
 {
     const unsigned kept = store_next_filled(node->store, from);
-    const unsigned incoming = kept == from ? from : store_next_filled(node->incoming_store, from);
-    return kept < incoming ? kept : incoming;
+    return kept == from ? from : store_next_filled_before(node->incoming_store, from, kept);
 }
 /* Memory of keys and values, without deleted ones that wait to be freed. */
 static inline int64_t node_kept_memory(const struct node *node)

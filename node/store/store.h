@@ -103,6 +103,8 @@ void store_fit_clock(struct store *store, size_t key_count);
 size_t store_eviction_memory(const struct store *store);
 /* The first slot from `from` on that has keys; SLOT_COUNT if there is none. Any thread. */
 unsigned store_next_filled(const struct store *store, unsigned from);
+/* The same among the slots before `end`. Returns `end` if none of them has keys. */
+unsigned store_next_filled_before(const struct store *store, unsigned from, unsigned end);
 /* The slot's keyspace in database 0. */
 struct keyspace *store_keyspace(struct store *store, uint16_t slot);
 /* Bytes used for keys, values and tables, by the allocator's sizes. A single load, cheap enough

@@ -214,15 +214,20 @@ static const struct database *next_database(const struct store *store, unsigned 
     return found;
 }
 
-unsigned store_next_filled(const struct store *store, unsigned from)
+unsigned store_next_filled_before(const struct store *store, unsigned from, unsigned end)
 {
-    unsigned first = SLOT_COUNT;
+    unsigned first = end;
     for (const struct database *at = &store->first; at != NULL;
          at = next_database(store, at->number + 1)) {
         const unsigned slot = next_filled_before(at, from, first);
         first = slot < first ? slot : first;
     }
     return first;
+}
+
+unsigned store_next_filled(const struct store *store, unsigned from)
+{
+    return store_next_filled_before(store, from, SLOT_COUNT);
 }
 
 size_t store_key_count(const struct store *store)

@@ -235,6 +235,9 @@ START_TEST(filled_slots_are_known)
     ck_assert_uint_eq(store_next_filled(store, 0), 63);
     ck_assert_uint_eq(store_next_filled(store, 63), 63);
     ck_assert_uint_eq(store_next_filled(store, 64), SLOT_COUNT - 1);
+    ck_assert_uint_eq(store_next_filled_before(store, 0, 64), 63);
+    ck_assert_uint_eq(store_next_filled_before(store, 0, 62), 62);
+    ck_assert_uint_eq(store_next_filled_before(store, 64, 200), 200);
     ck_assert_uint_eq(store_key_count(store), 2);
     require(delete_number(first, 1));
     keyspace_clear(last);
