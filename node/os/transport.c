@@ -262,7 +262,7 @@ static void close_codec(struct transport_codec *codec, int fd)
     destroy_stack(codec);
 }
 
-#ifdef __SANITIZE_THREAD__
+#ifdef TORC_THREAD_SANITIZER
 /* libev takes a descriptor out of its epoll set only at the next event. By then another thread may
  * own a released one, and close it. libev expects that, but TSan would report a race on the
  * descriptor. So this one call bypasses TSan, which still sees all that Torc does with it. */

@@ -20,7 +20,7 @@
 #define HANG_S 100
 
 /* ThreadSanitizer cannot start a thread in the child of a process that has threads. */
-#ifdef __SANITIZE_THREAD__
+#ifdef TORC_THREAD_SANITIZER
 #define CHILDREN_HAVE_THREADS false
 #else
 #define CHILDREN_HAVE_THREADS true
