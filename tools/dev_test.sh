@@ -200,6 +200,7 @@ threaded_units() {
     echo "client/test_($CLIENT_THREADS)|$others"
 }
 
+# The preset uses clang: gcc 12 has an older runtime of TSan, under which nodes are much slower.
 build_tsan() {
     build tsan torc-node torc-ring torc-bench tests/programs/all client/examples/all
     build_units tsan "$(threaded_units | tr / _)"
@@ -320,7 +321,7 @@ run_both_tiers() {
     export TORC_SEED=${TORC_SEED:-$((RANDOM * 32768 + RANDOM))}
     say "== to repeat this run: TORC_SEED=$TORC_SEED ./dev test --all"
     prepare_quick_tier "${PACKAGES_RELEASED[@]}" "${PACKAGES_SLOW[@]}" "${PACKAGES_PROGRAMS[@]}" \
-        "${PACKAGES_DEPLOY[@]}" "${PACKAGES_GO[@]}"
+        "${PACKAGES_DEPLOY[@]}" "${PACKAGES_GO[@]}" "${PACKAGES_CLANG[@]}"
     need_node_modules
     build release
     when_idle released tools/build_released.sh
