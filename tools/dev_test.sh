@@ -221,12 +221,14 @@ run_sanitized_units() {
 run_threaded_features() {
     run_steady "flash-and-tenants-$1" "$2" "$ANY" --gate "${THREADED_FOLDERS[@]}"
     run_steady "collector-$1" "$2" "$ANY" "$COLLECTOR_TEST"
-    run_steady "threads-$1" "$2" 'not counted' --gate $(cluster_files "$THREADED_FILES")
+    # A sanitizer holds freed memory back, so a node's size says nothing.
+    run_steady "threads-$1" "$2" 'not counted and not peak' --gate $(cluster_files "$THREADED_FILES")
 }
 
 # shellcheck disable=SC2207 # lists of files
 run_nodes_under_asan() {
     local -x TORC_TEST_PATIENCE=3 TORC_TEST_OPTIONS='--stuck-after-ms 20000'
+    local -x ASAN_OPTIONS=verify_asan_link_order=0 # some tests preload a library that imitates a disk or a clock
     # A sanitizer replaces jemalloc, so no node knows its size, or what a request has taken. Some tests depend on that.
     local sized='a_loop_of_commands_ends_when_memory_is_full or past_the_limit_an_error'
     sized+=' or keys_with_their_entries or a_full_cache or share_of_indexed_keys or an_index_that_does_not_fit'

@@ -54,6 +54,7 @@ def test_all_that_is_lost_is_freed(cluster, way):
                "all that was lost is free")
 
 
+@pytest.mark.peak
 def test_what_a_command_over_slots_replaces_is_freed(cluster):
     """The old result is replaced outside any slot, so only the process's size shows a leak."""
     def resident():
