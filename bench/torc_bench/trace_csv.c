@@ -38,7 +38,9 @@ static bool read_field(struct reader *reader, struct buf *out)
         buf_append(out, &byte, 1);
     }
     reader->line_ended = reader->at == reader->end || *reader->at == '\n';
-    reader->at += reader->at < reader->end;
+    if (reader->at != reader->end) {
+        reader->at++;
+    }
     return !quoted;
 }
 
