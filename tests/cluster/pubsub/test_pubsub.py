@@ -71,9 +71,11 @@ def test_a_subscriber_whose_pattern_takes_too_long_is_closed_and_the_others_stay
 def test_a_huge_name_closes_only_those_whose_patterns_multiply_it(cluster, is_event):
     name = b":don" * 250_000  # at each of these places, a pattern nearly matches
     shapes = (b"*:done%d", b"*:done%d:*", b"*:do?[a-f]%d*")
+    # The searches take a worker a second or two, and far longer under a sanitizer or on a busy machine.
+    limit_s = 60
     with contextlib.ExitStack() as stack:
         def listen(patterns):
-            raw = stack.enter_context(cluster[0].raw())
+            raw = stack.enter_context(cluster[0].raw(limit=limit_s))
             raw.send(encode("PSUBSCRIBE", *patterns))
             messages(raw, len(patterns))
             return raw
@@ -86,16 +88,16 @@ def test_a_huge_name_closes_only_those_whose_patterns_multiply_it(cluster, is_ev
         busy.send(encode("PUNSUBSCRIBE") + encode("PSUBSCRIBE", *(b"*:%d" % number for number in range(500)),
                                                   *(b"*:done%d:*" % number for number in range(100, 200))))
         messages(busy, 128 + 600)
-        # Under a sanitizer, these searches hold a worker for longer than another node usually waits.
         _, timeout_ms = cluster[2].ask("CONFIG", "GET", "proxy-timeout-ms")
         stack.callback(cluster[2].ask, "CONFIG", "SET", "proxy-timeout-ms", timeout_ms)
-        assert cluster[2].ask("CONFIG", "SET", "proxy-timeout-ms", 60000) == b"OK"
+        assert cluster[2].ask("CONFIG", "SET", "proxy-timeout-ms", limit_s * 1000) == b"OK"
+        sender = stack.enter_context(cluster[2].raw(limit=limit_s))
         if is_event:
             stack.callback(cluster[0].ask, "CONFIG", "SET", "notify-keyspace-events", "")
             cluster[0].ask("CONFIG", "SET", "notify-keyspace-events", "K$")
-            cluster[2].client().set(name + b":done17", "v")
+            sender.command("SET", name + b":done17", "v")
         else:
-            cluster[2].client().publish(name + b":done17", "m")
+            sender.command("PUBLISH", name + b":done17", "m")
         assert {reply[1] for reply in messages(ordinary[7], 2)} == {shapes[0] % 17, shapes[2] % 17}
         assert costly.rest() == greedy.rest() == b""
         for raw in (*ordinary, busy):
