@@ -80,18 +80,13 @@ static void answer(struct call *call, const struct geo_query *query, struct geo_
     const size_t count =
         query->count > 0 && (uint64_t)query->count < found ? (size_t)query->count : found;
     const bool slow = query->with_point || query->store != 0;
-    if (count > 0 && call_defer(call, slow ? count * GEO_POINT_STEPS : 0)) {
+    if (count > 0 && (call_defer(call, slow ? count * GEO_POINT_STEPS : 0) ||
+                      defer_members(call, query->zset, count, zset_count(query->zset)))) {
         return;
     }
-    if (count > 0 && query->order != GEO_UNSORTED) {
-        if (call_defer_memory(call, partial_sort_memory(found, sizeof(*matches), count))) {
-            return;
-        }
+    if (query->order != GEO_UNSORTED) {
         partial_sort(matches, found, sizeof(*matches), count,
                      query->order == GEO_ASCENDING ? nearest_first : farthest_first);
-    }
-    if (count > 0 && defer_members(call, query->zset, count, zset_count(query->zset))) {
-        return;
     }
     if (query->store == 0) {
         reply_matches(call, query, matches, count);
