@@ -34,6 +34,7 @@ struct content {
     struct buf cached, stored;
     size_t allocated;       /* the file takes so much room, even if it is shorter */
     struct change *changes; /* the oldest first */
+    bool may_differ;        /* a page that counts as clean may differ from the disk */
     bool is_flash;          /* it is in no folder, and flash_disk.c reads and writes it */
 };
 
@@ -156,6 +157,7 @@ static void write_back(struct content *content, uint64_t number, double share)
             apply(&content->stored, change);
         } else {
             apply_partly(&content->stored, change, share);
+            content->may_differ = true;
         }
         content->changes = change->next;
         free(change);
@@ -164,6 +166,10 @@ static void write_back(struct content *content, uint64_t number, double share)
 
 static void drop_clean_pages(struct content *content)
 {
+    if (!content->may_differ) {
+        return; /* a node asks after each sync, and copying the file is slow */
+    }
+    content->may_differ = false;
     resize(&content->cached, 0);
     put(&content->cached, 0, buf_head(&content->stored), buf_size(&content->stored));
     for (const struct change *change = content->changes; change != NULL; change = change->next) {
@@ -351,6 +357,7 @@ bool any_disk_syncs_slowly(void)
 static void flip(struct drive *disk)
 {
     struct buf *const copies[] = {&disk->damaged->stored, &disk->damaged->cached};
+    disk->damaged->may_differ = true;
     for (size_t i = 0; i < COUNT_OF(copies); i++) {
         if (disk->damaged_bit / 8 < buf_size(copies[i])) {
             ((unsigned char *)buf_head(copies[i]))[disk->damaged_bit / 8] ^=
