@@ -52,12 +52,19 @@ bool sorting_parse(struct sorting *sorting, struct call *call)
     return memory_ok(call, !sorting->gets.failed) && store_key_ok(call, sorting->store);
 }
 
+void sorting_drop_items(struct sorting *sorting)
+{
+    free(sorting->items);
+    free(sorting->values);
+    sorting->items = NULL;
+    sorting->values = NULL;
+}
+
 void sorting_deinit(struct sorting *sorting)
 {
     buf_deinit(&sorting->gets);
     buf_deinit(&sorting->key);
-    free(sorting->items);
-    free(sorting->values);
+    sorting_drop_items(sorting);
 }
 
 size_t sorting_window(const struct sorting *sorting, size_t total, size_t *first)

@@ -37,6 +37,8 @@ struct sorting {
 /* Call sorting_deinit also after a failure. */
 bool sorting_parse(struct sorting *sorting, struct call *call) TORC_MUST_USE;
 void sorting_deinit(struct sorting *sorting);
+/* Frees the items and the result early. Their counts stay. */
+void sorting_drop_items(struct sorting *sorting);
 
 static inline size_t sorting_get_count(const struct sorting *sorting)
 {

@@ -470,7 +470,8 @@ static enum plan_state next_of_sort(struct combine *combine, struct plan *plan, 
                         .argc = combine->argc,
                         .keys = scratch_keys(combine->worker, 0),
                         .reply = &writer,
-                        .worker = combine->worker};
+                        .worker = combine->worker,
+                        .may_defer = !combine->worker->is_helper};
     return call.keys == NULL ? plan_steps_or_failure(TORC_ENOMEM, reply)
                              : combine_sort_next(&combine->sort, &call, plan);
 }

@@ -3,7 +3,9 @@
 #include "base/error.h"
 #include "node/commands/command.h"
 #include "node/commands/key_options.h"
+#include "node/core/headroom.h"
 #include "node/core/node.h"
+#include "node/core/worker.h"
 #include "node/resp/element.h"
 #include "node/resp/number.h"
 #include "node/store/types/list/list.h"
@@ -52,7 +54,18 @@ static struct bytes take_value(void *context, struct bytes key, struct bytes fie
                : (struct bytes){NULL, 0};
 }
 
-/* Each function below returns false once the command has its reply. */
+/* As in one slot, the command may use memory in proportion to what it has read: `count` elements,
+ * and the replies of the last round. */
+static void entitle(const struct round *round, size_t count)
+{
+    size_t size = buf_size(&round->sort->elements) + count * sizeof(struct sort_item);
+    for (const struct step *step = plan_steps(round->plan); step != NULL; step = step->next) {
+        size += buf_size(&step->reply);
+    }
+    headroom_entitle(round->call->worker, size);
+}
+
+/* Each function below returns false once the command has its reply, or the meter has stopped it. */
 
 /* Without BY weights, the source key's node sorts and applies LIMIT, so that few elements
  * travel. */
@@ -110,13 +123,14 @@ static bool ask_weights(struct round *round)
     if (!succeeded(round, rest)) {
         return false;
     }
-    buf_append(elements, rest.data, rest.size);
+    buf_append_consuming(elements, rest.data, rest.size);
     plan_clear_steps(round->plan);
     if (elements->failed) {
         call_reply_no_memory(round->call);
         return false;
     }
     const size_t count = (size_t)element_number(buf_bytes(elements), &rest);
+    entitle(round, count);
     if (!sorting_reserve(round->sorting, round->call, count)) {
         return false;
     }
@@ -158,6 +172,9 @@ static bool deliver(struct round *round)
     if (sorting->value_count > 0) {
         list_dump_values(sorting->values, sorting->value_count, dump);
     }
+    /* Nothing counts this memory while the list is stored. */
+    sorting_drop_items(sorting);
+    buf_deinit(&round->sort->elements);
     plan_clear_steps(round->plan);
     const struct write_back write = {.origin = round->call->command,
                                      .key = round->call->argv[sorting->store],
@@ -185,12 +202,32 @@ static bool advance(struct round *round)
     return false;
 }
 
+/* Advances until there are commands to send. */
+static bool advance_metered(struct round *round)
+{
+    struct call *call = round->call;
+    if (call->worker->is_helper) {
+        headroom_open(call->worker, call, 0);
+        call->meter = (struct meter){.check = headroom_check};
+        entitle(round, round->sorting->count);
+    }
+    bool continues = true;
+    while (continues && round->commands == 0) {
+        continues = advance(round);
+    }
+    if (call->worker->is_helper) {
+        (void)headroom_close(call->worker);
+    }
+    return continues;
+}
+
 enum plan_state combine_sort_next(struct combined_sort *sort, struct call *call, struct plan *plan)
 {
     struct round round = {.sort = sort, .sorting = &sort->sorting, .call = call, .plan = plan};
-    bool continues = true;
-    while (continues && round.commands == 0) {
-        continues = advance(&round);
+    const bool continues = advance_metered(&round);
+    if (call_is_deferred(call)) {
+        plan_clear_steps(plan);
+        return call->may_defer ? PLAN_AGAIN_LONG : plan_fail(plan, call->worker->headroom.refusal);
     }
     if (continues && round.error != TORC_OK) {
         call_reply_no_memory(call);
