@@ -56,3 +56,9 @@ unsigned key_access_narrow(unsigned access, const struct command *command, const
     }
     return access & ~(unsigned)KEY_VARIABLE;
 }
+
+bool key_access_may_write(const struct command *command, size_t index)
+{
+    const bool is_first = index == (size_t)command->first_key || command->access_rest == 0;
+    return ((is_first ? command->access : command->access_rest) & KEY_READ_ONLY) == 0;
+}

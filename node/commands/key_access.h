@@ -27,5 +27,7 @@ enum key_access {
 /* Resolves KEY_VARIABLE in `access`: what the command does with these arguments. */
 unsigned key_access_narrow(unsigned access, const struct command *command, const struct bytes *argv,
                            size_t argc);
+/* False if the command only reads the key that has this index among its arguments. */
+bool key_access_may_write(const struct command *command, size_t index);
 
 #endif

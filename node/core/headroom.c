@@ -421,10 +421,11 @@ static bool is_certain(const struct call *call, enum meter_need need)
 }
 
 /* True for a write that a script or a transaction over slots may repeat without end, and then undo.
- * What it stores beyond its arguments is working memory. */
+ * What it stores beyond its entitlement is working memory. A scratch keyspace keeps nothing. */
 static bool stores_for_a_while(const struct call *call)
 {
-    return call->worker->headroom.can_undo && (call->command->flags & COMMAND_DENYOOM) != 0;
+    return call->worker->headroom.can_undo && (call->command->flags & COMMAND_DENYOOM) != 0 &&
+           is_in_led_slot(call);
 }
 
 /* What happens if no room can be made for a loan. */
@@ -567,8 +568,19 @@ static void call_handler(struct call *call)
                                        : run_handler(call);
 }
 
+/* A write that may be repeated gains nothing from the value that it grows. In a transaction over
+ * slots it gains nothing from its sources either: a step does not know what earlier steps have
+ * named, so each would evict keys for the same value again. */
+static int64_t entitling_weight(const struct call *call, struct named_weight weight)
+{
+    if (!stores_for_a_while(call)) {
+        return weight.all;
+    }
+    return call->clock == NULL ? weight.sources : 0;
+}
+
 /* A command may copy the values that it names. A script keeps of that entitlement only as much as
- * the command has returned or removed, so a glance at a large value gains it nothing. */
+ * the command has returned, stored or removed, so a glance at a large value gains it nothing. */
 static void call_entitled(struct call *call)
 {
     struct worker *helper = call->worker;
@@ -577,20 +589,17 @@ static void call_entitled(struct call *call)
         call_handler(call);
         return;
     }
-    const int64_t weight = named_values_add(&work->named, call);
+    const int64_t weight = entitling_weight(call, named_values_add(&work->named, call));
     const int64_t entitled = work->entitled;
     const int64_t held = held_by(work);
     const size_t replied = buf_size(call->reply->out);
     const uint64_t changes = call->changes;
-    const bool stores = stores_for_a_while(call);
-    if (!stores) {
-        entitle(helper, smaller(work->named.weight, work->fetched + weight));
-    }
+    entitle(helper, smaller(work->named.weight, work->fetched + weight));
     call_handler(call);
     if (call->changes > changes && call->inner) {
         named_values_exclude(&work->named, call);
     }
-    if (helper->headroom.can_undo && !stores) {
+    if (helper->headroom.can_undo) {
         const int64_t reply = larger((int64_t)(buf_size(call->reply->out) - replied), 0);
         work->fetched += smaller(REPLY_TIMES * reply + larger(held_by(work) - held, 0), weight);
         work->entitled = entitled;

@@ -2,6 +2,7 @@
 
 #include "node/commands/call.h"
 #include "node/commands/command.h"
+#include "node/commands/key_access.h"
 #include "node/store/types/hash/hash.h"
 #include "node/store/types/list/list.h"
 #include "node/store/types/set/set.h"
@@ -74,13 +75,13 @@ static uint64_t member_count(const struct object *object)
     }
 }
 
-static int64_t visit(struct named_values *values, const struct call *call, bool weighs)
+static struct named_weight visit(struct named_values *values, const struct call *call, bool weighs)
 {
     const struct command *command = call->command;
+    struct named_weight sum = {0};
     if (call->keys == NULL || command->first_key <= 0 || (command->flags & COMMAND_BATCH) != 0) {
-        return 0; /* the commands inside a script or transaction name their own keys */
+        return sum; /* the commands inside a script or transaction name their own keys */
     }
-    int64_t all = 0;
     const size_t end = command_keys_end(command, call->argv, call->argc);
     for (size_t i = (size_t)command->first_key; i < end; i = command_key_next(command, i)) {
         const uint64_t hash = key_hash(call->argv[i]);
@@ -90,12 +91,13 @@ static int64_t visit(struct named_values *values, const struct call *call, bool 
                                    : (int64_t)(VALUE_COPIES * object_weight(object) +
                                                MEMBER_BYTES * (1 + member_count(object)));
         values->weight += object != NULL && insert(values, hash) ? weight : 0;
-        all += weight;
+        sum.all += weight;
+        sum.sources += key_access_may_write(command, i) ? 0 : weight;
     }
-    return all;
+    return sum;
 }
 
-int64_t named_values_add(struct named_values *values, const struct call *call)
+struct named_weight named_values_add(struct named_values *values, const struct call *call)
 {
     return visit(values, call, true);
 }

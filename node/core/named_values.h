@@ -19,10 +19,16 @@ struct named_values {
     int64_t weight; /* the bytes that their copies may take together */
 };
 
+/* The weight of the values that one command names. */
+struct named_weight {
+    int64_t all;
+    int64_t sources; /* the values that it only reads */
+};
+
 void named_values_deinit(struct named_values *values);
 /* Call it before a handler. Adds the values of the call's keys. Returns their weight, also of those
  * that were added before. */
-int64_t named_values_add(struct named_values *values, const struct call *call);
+struct named_weight named_values_add(struct named_values *values, const struct call *call);
 /* Call it after a handler that has written. What the request has made itself gets no weight, or a
  * script could raise its entitlement without end. */
 void named_values_exclude(struct named_values *values, const struct call *call);

@@ -435,13 +435,6 @@ static unsigned written_database(unsigned database, const struct command *comman
     return database;
 }
 
-/* `index` is that of a key among the arguments. */
-static bool may_write_key(const struct command *command, size_t index)
-{
-    const bool is_first = index == (size_t)command->first_key || command->access_rest == 0;
-    return ((is_first ? command->access : command->access_rest) & KEY_READ_ONLY) == 0;
-}
-
 bool tenancy_writes_kept_key(const struct worker *thread, unsigned database,
                              const struct command *command, const struct bytes *argv, size_t argc)
 {
@@ -449,7 +442,7 @@ bool tenancy_writes_kept_key(const struct worker *thread, unsigned database,
     const size_t end = command_keys_end(command, argv, argc);
     database = written_database(database, command, argv, argc);
     for (size_t i = (size_t)command->first_key; i < end; i = command_key_next(command, i)) {
-        if (may_write_key(command, i) && keep_rules_keep(&rules, database, argv[i], false)) {
+        if (key_access_may_write(command, i) && keep_rules_keep(&rules, database, argv[i], false)) {
             return true;
         }
     }
@@ -471,7 +464,7 @@ uint64_t tenancy_written(const struct worker *thread, unsigned database,
     database = written_database(database, command, argv, argc);
     for (size_t i = first; i < end; i = command_key_next(command, i)) {
         const struct tenant *tenant = tenants_find(tenants, database, argv[i]);
-        if (tenant != NULL && tenant->limit != 0 && may_write_key(command, i)) {
+        if (tenant != NULL && tenant->limit != 0 && key_access_may_write(command, i)) {
             written |= UINT64_C(1) << (tenant - tenants->items);
         }
     }
