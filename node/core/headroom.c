@@ -4,6 +4,7 @@
 #include "node/commands/command.h"
 #include "node/commands/common.h"
 #include "node/commands/key_watch.h"
+#include "node/commands/member_memory.h"
 #include "node/core/helpers.h"
 #include "node/core/value_notes.h"
 #include "node/core/worker.h"
@@ -532,15 +533,17 @@ bool headroom_check(struct meter *meter, enum meter_need need, uint64_t bytes)
     return true;
 }
 
+/* The commands inside a script or transaction ask one by one. */
+static bool stores_arguments(const struct call *call)
+{
+    return (call->command->flags & (COMMAND_DENYOOM | COMMAND_BATCH)) == COMMAND_DENYOOM;
+}
+
 /* What the command copies of its arguments: into the store, and into its effect. */
 static uint64_t argument_copies(const struct call *call)
 {
-    const unsigned flags = call->command->flags;
     uint64_t all = 0;
     struct bytes largest = {NULL, 0};
-    if ((flags & COMMAND_DENYOOM) == 0 || (flags & COMMAND_BATCH) != 0) {
-        return 0; /* the commands inside a script or transaction ask one by one */
-    }
     for (size_t i = 1; i < call->argc; i++) {
         all += call->argv[i].size;
         largest = call->argv[i].size > largest.size ? call->argv[i] : largest;
@@ -618,7 +621,9 @@ static void call_with_room(struct call *call)
         work->keys = keyspace_find_in(call->keys, 0);
         work->keys_before = (int64_t)databases_footprint(work->keys);
     }
-    const uint64_t copies = argument_copies(call);
+    const uint64_t members = stores_arguments(call) ? member_memory_of_call(call) : 0;
+    const uint64_t copies = stores_arguments(call) ? argument_copies(call) + members : 0;
+    work->entitled = larger(work->entitled, work->of_request + (int64_t)members);
     work->arguments += (int64_t)copies;
     call->meter = (struct meter){HELPER_STEPS, headroom_check};
     call->copies_values = call->is_sizing = false;

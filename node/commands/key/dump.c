@@ -5,6 +5,7 @@
 #include "node/commands/command.h"
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
+#include "node/commands/member_memory.h"
 #include "node/resp/number.h"
 #include "node/store/item/item.h"
 #include "node/store/rdb/rdb_read.h"
@@ -201,7 +202,9 @@ void restore_command(struct call *call)
         struct bytes value = result == TORC_OK ? buf_bytes(&converted) : call->argv[3];
         /* Once for the store, and once for the effect. */
         const uint64_t more = buf_size(&converted) > expanded ? buf_size(&converted) - expanded : 0;
-        if (!call_defer_copy(call, more * (call->effects != NULL ? 2 : 1))) {
+        /* The translation has used up the room that was made for the members. */
+        const uint64_t members = member_memory_of_dump(buf_bytes(&converted));
+        if (!call_defer_copy(call, more * (call->effects != NULL ? 2 : 1) + members)) {
             restore_value(call, value, expire_at_ms, &options);
         }
     } else if (result == TORC_EUNSUPPORTED) {

@@ -74,19 +74,34 @@ static void store_matches(struct call *call, const struct geo_query *query,
     }
 }
 
+/* As call_defer_copy. A stored result is in the effect too: see store_matches. */
+static bool defer_result(struct call *call, const struct geo_query *query, size_t count)
+{
+    const size_t total = zset_count(query->zset);
+    if (query->store == 0 || call->effects == NULL) {
+        return defer_members(call, query->zset, count, total);
+    }
+    return call_defer_copy(call, 2 * object_members_memory(query->zset, count, total));
+}
+
 static void answer(struct call *call, const struct geo_query *query, struct geo_match *matches,
                    size_t found)
 {
     const size_t count =
         query->count > 0 && (uint64_t)query->count < found ? (size_t)query->count : found;
     const bool slow = query->with_point || query->store != 0;
-    if (count > 0 && (call_defer(call, slow ? count * GEO_POINT_STEPS : 0) ||
-                      defer_members(call, query->zset, count, zset_count(query->zset)))) {
+    if (count > 0 && call_defer(call, slow ? count * GEO_POINT_STEPS : 0)) {
         return;
     }
-    if (query->order != GEO_UNSORTED) {
+    if (count > 0 && query->order != GEO_UNSORTED) {
+        if (call_defer_memory(call, partial_sort_memory(found, sizeof(*matches), count))) {
+            return;
+        }
         partial_sort(matches, found, sizeof(*matches), count,
                      query->order == GEO_ASCENDING ? nearest_first : farthest_first);
+    }
+    if (count > 0 && defer_result(call, query, count)) {
+        return;
     }
     if (query->store == 0) {
         reply_matches(call, query, matches, count);

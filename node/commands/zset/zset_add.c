@@ -67,26 +67,26 @@ static bool add_options_parse(struct call *call, struct add_options *out)
 
 /* What one ZADD needs room for. */
 struct additions {
-    struct zset_entry *entries;
+    union {
+        struct zset_entry *entries;
+        struct bytes *effect; /* its arguments, once the entries are added */
+    };
     bool *taken;
-    struct bytes *effect; /* its arguments */
     size_t count;
 };
 
 /* 0 or TORC_ENOMEM. */
 static int additions_init(struct additions *additions, size_t count)
 {
-    *additions = (struct additions){.entries = calloc(count, sizeof(*additions->entries)),
+    static_assert(sizeof(struct zset_entry) <= 2 * sizeof(struct bytes), "they share one block");
+    *additions = (struct additions){.effect = calloc(2 + 2 * count, sizeof(*additions->effect)),
                                     .taken = calloc(count, sizeof(*additions->taken)),
-                                    .effect = calloc(2 + 2 * count, sizeof(*additions->effect)),
                                     .count = count};
-    bool all = additions->entries != NULL && additions->taken != NULL && additions->effect != NULL;
-    return all ? 0 : TORC_ENOMEM;
+    return additions->effect != NULL && additions->taken != NULL ? 0 : TORC_ENOMEM;
 }
 
 static void additions_deinit(struct additions *additions)
 {
-    free(additions->entries);
     free(additions->taken);
     free(additions->effect);
 }

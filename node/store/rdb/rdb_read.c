@@ -60,16 +60,44 @@ int rdb_to_object(struct bytes dump, struct buf *out)
     return out->failed ? TORC_ENOMEM : result;
 }
 
-uint64_t rdb_expanded_size(struct bytes dump)
+/* Does not verify the checksum. */
+static struct rdb_walk walk_payload(struct bytes dump)
 {
     struct rdb_walk walk = {0};
     if (dump.size < RDB_END_SIZE) {
-        return 0;
+        return walk;
     }
     reader_init(&walk.in, dump);
     const unsigned type = rdb_type_of(read_u8(&walk.in), rdb_version(dump));
     if (rdb_kind_of(type) != RDB_KIND_UNKNOWN) {
         (void)rdb_walk_value(&walk, type);
     }
+    return walk;
+}
+
+uint64_t rdb_expanded_size(struct bytes dump)
+{
+    struct rdb_walk walk = walk_payload(dump);
     return walk.expanded > dump.size && rdb_open(dump, &walk.in) == TORC_OK ? walk.expanded : 0;
+}
+
+static struct dump_members count_own_members(unsigned type, struct reader payload)
+{
+    const bool has_members = type == OBJECT_HASH || type == OBJECT_SET || type == OBJECT_ZSET;
+    const uint32_t count = has_members ? read_u32(&payload) : 0;
+    return (struct dump_members){count <= reader_left(&payload) ? count : 0, type == OBJECT_ZSET};
+}
+
+struct dump_members rdb_count_members(struct bytes dump)
+{
+    struct reader payload;
+    uint8_t type = 0;
+    if (dump_open(dump, &type, &payload) == TORC_OK) {
+        return count_own_members(type & ~(unsigned)DUMP_EXTENDED, payload);
+    }
+    const struct rdb_walk walk = walk_payload(dump);
+    const bool has_members =
+        walk.kind == RDB_KIND_HASH || walk.kind == RDB_KIND_SET || walk.kind == RDB_KIND_ZSET;
+    const bool counts = has_members && !walk.in.failed && rdb_open(dump, &payload) == TORC_OK;
+    return (struct dump_members){counts ? walk.members : 0, walk.kind == RDB_KIND_ZSET};
 }

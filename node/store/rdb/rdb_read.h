@@ -24,4 +24,13 @@ int rdb_to_object(struct bytes dump, struct buf *out) TORC_MUST_USE;
  * own. 0 if that is no more than its own size, or if it is no RDB payload. */
 uint64_t rdb_expanded_size(struct bytes dump);
 
+struct dump_members {
+    uint64_t count;
+    bool are_sorted;
+};
+
+/* The members of a hash, set or sorted set, in a payload of either format. The count is 0 for other
+ * types, for Redis's encodings of small values, and if the checksum is wrong. */
+struct dump_members rdb_count_members(struct bytes dump);
+
 #endif

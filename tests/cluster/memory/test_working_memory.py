@@ -78,6 +78,12 @@ REFUSED = {
     "bits in a script over slots": script(
         "redis.call('SET', '{a}new0', 1) "
         "for i = 1, 2000 do redis.call('SETBIT', 'new' .. i, 480000, 1) end", "{a}"),
+    "copies in a script": script("for i = 0, 400 do redis.call('COPY', KEYS[1], '{a}new' .. i) end", "{a}large"),
+    "copies of copies in a script": script(
+        "redis.call('COPY', KEYS[1], '{a}new0') "
+        "for i = 1, 400 do redis.call('COPY', '{a}new' .. i - 1, '{a}new' .. i) end", "{a}large"),
+    "many columns of a SORT over slots": [("RPUSH", "list", *range(1000)), ("LTRIM", "list", 0, 999),
+                                          ("SORT", "list", "STORE", "{a}new0", *["GET", "#"] * 2000)],
     "a string that doubles": script("local s = 'x' while true do s = s .. s end"),
     "a key that doubles": script("redis.call('SET', '{a}new0', 'x') while true do "
                                  "redis.call('APPEND', '{a}new0', redis.call('GET', '{a}new0')) end", "{a}"),

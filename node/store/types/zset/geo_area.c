@@ -152,12 +152,23 @@ static bool is_over(const struct search *search)
     return search->gave_up || search->left.matches == 0;
 }
 
+/* The buffer of matches is copied when it grows. */
+static bool may_add_match(const struct search *search)
+{
+    return buf_room(search->matches) >= sizeof(struct geo_match) ||
+           meter_reserve(search->left.meter, 2 * buf_size(search->matches));
+}
+
 static void consider(struct search *search, struct zset_entry entry)
 {
     const struct geo_cell cell = geohash_decode(entry.score);
     struct geo_match match = {.entry = entry};
     if (overlap_of(search, cell, 0) != OVERLAP_NONE &&
         geo_area_contains(search->area, geo_cell_centre(cell), &match.distance_m)) {
+        if (!may_add_match(search)) {
+            search->gave_up = true;
+            return;
+        }
         buf_append(search->matches, &match, sizeof(match));
         search->left.matches--;
     }

@@ -1,0 +1,36 @@
+#include "node/commands/member_memory.h"
+
+#include "node/commands/call.h"
+#include "node/commands/command.h"
+#include "node/commands/handlers.h"
+#include "node/store/rdb/rdb_read.h"
+
+#define RESTORE_PAYLOAD 3      /* its index among the arguments */
+#define MEMBER_BYTES 20        /* in the table of a hash or a set */
+#define SORTED_MEMBER_BYTES 56 /* in a table and a tree, or while a payload is sorted */
+
+/* Lists and streams pack their elements, and need little more than the framing of the effect. */
+static uint64_t bytes_per_argument(enum command_group group)
+{
+    switch (group) {
+    case GROUP_HASH: return 16;
+    case GROUP_STRING:
+    case GROUP_SET: return 28;
+    case GROUP_GEO:
+    case GROUP_SORTED_SET: return 56;
+    default: return 8;
+    }
+}
+
+uint64_t member_memory_of_call(const struct call *call)
+{
+    return call->command->handler == restore_command
+               ? member_memory_of_dump(call->argv[RESTORE_PAYLOAD])
+               : call->argc * bytes_per_argument(call->command->group);
+}
+
+uint64_t member_memory_of_dump(struct bytes dump)
+{
+    const struct dump_members members = rdb_count_members(dump);
+    return members.count * (members.are_sorted ? SORTED_MEMBER_BYTES : MEMBER_BYTES);
+}

@@ -1,0 +1,92 @@
+"""Short members take several times their bytes. A full node makes room for that, however they are written."""
+
+import pytest
+
+from filling import fill, numbered
+from memory_peak import LIMIT, assert_within, send, send_well
+
+SOURCE = "{a}source"
+FILLER = b"x" * 10_000
+MEMBER_WORDS = {
+    "RPUSH": lambda i: [i],
+    "SADD": lambda i: [f"m{i}"],
+    "HSET": lambda i: [i, 1],
+    "ZADD": lambda i: [i, f"m{i}"],
+    "GEOADD": lambda i: [i % 300 / 1000, i // 300 / 1000, f"m{i}"],
+}
+LENGTH = {"RPUSH": "LLEN", "SADD": "SCARD", "HSET": "HLEN", "ZADD": "ZCARD", "GEOADD": "ZCARD"}
+# What makes the source, and the words that store it in another key.
+STORES = {
+    "SORT": ("RPUSH", lambda to: [SOURCE, "STORE", to]),
+    "GEOSEARCHSTORE": ("GEOADD", lambda to: [to, SOURCE, "FROMLONLAT", 0, 0, "BYRADIUS", 500, "km", "ASC"]),
+    "ZUNIONSTORE": ("ZADD", lambda to: [to, 1, SOURCE]),
+    "ZRANGESTORE": ("ZADD", lambda to: [to, SOURCE, 0, -1]),
+    "COPY": ("ZADD", lambda to: [SOURCE, to]),
+}
+
+
+def adding(command, numbers):
+    return [command, SOURCE, *[word for number in numbers for word in MEMBER_WORDS[command](number)]]
+
+
+def make_source(node, command, count):
+    send_well(node, [adding(command, range(first, first + 1000)) for first in range(0, count, 1000)])
+
+
+def fill_up(node):
+    """The source stays, because it is read. Returns the number of keys."""
+    for batch in range(10):
+        send_well(node, [("TOUCH", SOURCE)])
+        fill(node, numbered(f"filler:{batch}:", 500), FILLER)
+    return node.ask("DBSIZE")
+
+
+def assert_room_was_made(cluster, keys_before):
+    """No request here needs more than two thirds of the room for keys."""
+    for node in cluster.nodes:
+        assert_within(node)
+    assert cluster[0].ask("DBSIZE") >= keys_before / 3
+
+
+@pytest.fixture
+def pair(new_cluster):
+    """A primary and its replica."""
+    return new_cluster(2, ["--memory", LIMIT, "--threads", 1])
+
+
+@pytest.mark.parametrize("command", MEMBER_WORDS)
+@pytest.mark.resident
+@pytest.mark.peak(cases=["ZADD"])
+def test_one_command_adds_them(pair, command):
+    count = 60_000 if command == "GEOADD" else 100_000
+    keys = fill_up(pair[0])
+    assert send(pair.primary(SOURCE), [adding(command, range(count))]) == [count]
+    assert_room_was_made(pair, keys)
+
+
+@pytest.mark.parametrize("command, count", [("SADD", 300_000), ("HSET", 300_000), ("ZADD", 150_000)])
+@pytest.mark.resident
+@pytest.mark.peak(cases=["ZADD-*"])
+def test_a_dump_restores_them(new_cluster, pair, command, count):
+    origin = new_cluster(1)[0]
+    make_source(origin, command, count)
+    keys = fill_up(pair[0])
+    restore = ("RESTORE", SOURCE, 0, origin.ask("DUMP", SOURCE))
+    assert send(pair[0], [restore, (LENGTH[command], SOURCE)]) == [b"OK", count]
+    assert_room_was_made(pair, keys)
+
+
+@pytest.mark.parametrize("in_script", [False, True], ids=["plain", "script"])
+@pytest.mark.parametrize("destination", ["{a}result", "result"], ids=["near", "far"])
+@pytest.mark.parametrize("command", STORES)
+@pytest.mark.resident
+@pytest.mark.peak(cases=["SORT-far-plain", "SORT-near-script", "ZUNIONSTORE-far-plain"])
+def test_a_command_stores_them_in_another_key(pair, command, destination, in_script):
+    adds, arguments = STORES[command]
+    count = 150_000 if command == "SORT" else 80_000
+    make_source(pair[0], adds, count)
+    keys = fill_up(pair[0])
+    script = ["EVAL", "return redis.call(unpack(ARGV))", 1, SOURCE] if in_script else []
+    send_well(pair[0], [[*script, command, *arguments(destination)]])
+    assert pair[0].ask(LENGTH[adds], destination) == count
+    assert_room_was_made(pair, keys)
