@@ -7,13 +7,15 @@
 
 #define RESTORE_PAYLOAD 3      /* its index among the arguments */
 #define MEMBER_BYTES 20        /* in the table of a hash or a set */
-#define SORTED_MEMBER_BYTES 56 /* in a table and a tree, or while a payload is sorted */
+#define SORTED_MEMBER_BYTES 80 /* in a table and a tree, or while a payload is sorted */
 
-/* Lists and streams pack their elements, and need little more than the framing of the effect. */
-static uint64_t bytes_per_argument(enum command_group group)
+/* Lists pack their elements, and need little more than the framing of the effect. HSETEX and XADD
+ * also collect the arguments of their effect in an array. */
+static uint64_t bytes_per_argument(const struct command *command)
 {
-    switch (group) {
-    case GROUP_HASH: return 16;
+    switch (command->group) {
+    case GROUP_HASH: return command->handler == hsetex_command ? 40 : 16;
+    case GROUP_STREAM: return 20;
     case GROUP_STRING:
     case GROUP_SET: return 28;
     case GROUP_GEO:
@@ -26,7 +28,7 @@ uint64_t member_memory_of_call(const struct call *call)
 {
     return call->command->handler == restore_command
                ? member_memory_of_dump(call->argv[RESTORE_PAYLOAD])
-               : call->argc * bytes_per_argument(call->command->group);
+               : call->argc * bytes_per_argument(call->command);
 }
 
 uint64_t member_memory_of_dump(struct bytes dump)

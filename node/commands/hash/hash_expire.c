@@ -15,6 +15,7 @@
 #include <stdlib.h>
 
 #define STEPS_PER_FIELD 8 /* for call_defer: a small hash rewrites its times for each field */
+#define CHANGE_BYTES 40   /* to change a field: for its new copy, the reply and the effect */
 #define EFFECT_HEAD_MAX 6 /* HSETEX key PXAT time FIELDS count */
 #define EFFECT_FEW 32     /* arguments that need no allocation */
 
@@ -144,6 +145,10 @@ static void change_fields(struct call *call, struct object *object, enum action 
     const struct bytes key = call->argv[1];
     const size_t savepoint = reply_savepoint(call);
     struct effect effect;
+    if (object != NULL && action == ACTION_EXPIRE &&
+        call_defer_copy(call, options->fields.count * CHANGE_BYTES)) {
+        return;
+    }
     if ((values && object != NULL && defer_values(call, object, action, options)) ||
         !effect_begin(call, &effect)) {
         return;

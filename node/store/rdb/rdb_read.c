@@ -81,11 +81,24 @@ uint64_t rdb_expanded_size(struct bytes dump)
     return walk.expanded > dump.size && rdb_open(dump, &walk.in) == TORC_OK ? walk.expanded : 0;
 }
 
+/* The bytes that an empty member takes in a dump. 0 for a type whose members are not counted. */
+static size_t member_size_min(unsigned type)
+{
+    switch (type) {
+    case OBJECT_SET: return 1;
+    case OBJECT_HASH: return 2;
+    case DUMP_TIMED_HASH: return 2 + sizeof(uint64_t);
+    case OBJECT_ZSET: return 1 + sizeof(double);
+    default: return 0;
+    }
+}
+
 static struct dump_members count_own_members(unsigned type, struct reader payload)
 {
-    const bool has_members = type == OBJECT_HASH || type == OBJECT_SET || type == OBJECT_ZSET;
-    const uint32_t count = has_members ? read_u32(&payload) : 0;
-    return (struct dump_members){count <= reader_left(&payload) ? count : 0, type == OBJECT_ZSET};
+    const size_t size = member_size_min(type);
+    const uint64_t count = size > 0 ? read_u32(&payload) : 0;
+    const bool fits = count * size <= reader_left(&payload);
+    return (struct dump_members){fits ? count : 0, type == OBJECT_ZSET};
 }
 
 struct dump_members rdb_count_members(struct bytes dump)
@@ -93,7 +106,7 @@ struct dump_members rdb_count_members(struct bytes dump)
     struct reader payload;
     uint8_t type = 0;
     if (dump_open(dump, &type, &payload) == TORC_OK) {
-        return count_own_members(type & ~(unsigned)DUMP_EXTENDED, payload);
+        return count_own_members(type, payload);
     }
     const struct rdb_walk walk = walk_payload(dump);
     const bool has_members =

@@ -64,6 +64,25 @@ def test_one_command_adds_them(pair, command):
     assert_room_was_made(pair, keys)
 
 
+@pytest.mark.parametrize("is_direct", [True, False], ids=["direct", "proxied"])
+@pytest.mark.parametrize("command", ["HSETEX", "HEXPIRE", "XADD"])
+@pytest.mark.resident
+def test_the_primary_makes_room_for_many_fields(pair, command, is_direct):
+    """The replica is not checked. It parses an effect before it asks for room, and has been seen at 112 %."""
+    count = 170_000 if command == "HSETEX" else 200_000
+    pairs = adding("HSET", range(count))[2:]
+    arguments = {"HSETEX": ["EX", 1000, "FIELDS", count, *pairs],
+                 "HEXPIRE": [1000, "FIELDS", count, *range(count)],
+                 "XADD": ["*", *pairs]}
+    if command == "HEXPIRE":
+        make_source(pair[0], "HSET", count)
+    fill_up(pair[0])
+    entry = next(node for node in pair.nodes if (node is pair.primary(SOURCE)) == is_direct)
+    send_well(entry, [[command, SOURCE, *arguments[command]]])
+    assert pair[0].ask("EXISTS", SOURCE) == 1
+    assert_within(pair.primary(SOURCE))
+
+
 @pytest.mark.parametrize("command, count", [("SADD", 300_000), ("HSET", 300_000), ("ZADD", 150_000)])
 @pytest.mark.resident
 @pytest.mark.peak(cases=["ZADD-*"])
@@ -83,7 +102,7 @@ def test_a_dump_restores_them(new_cluster, pair, command, count):
 @pytest.mark.peak(cases=["SORT-far-plain", "SORT-near-script", "ZUNIONSTORE-far-plain"])
 def test_a_command_stores_them_in_another_key(pair, command, destination, in_script):
     adds, arguments = STORES[command]
-    count = 150_000 if command == "SORT" else 80_000
+    count = 200_000 if command == "SORT" else 80_000
     make_source(pair[0], adds, count)
     keys = fill_up(pair[0])
     script = ["EVAL", "return redis.call(unpack(ARGV))", 1, SOURCE] if in_script else []
