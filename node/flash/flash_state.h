@@ -18,7 +18,8 @@ enum flash_side { SIDE_COPIED, SIDE_LED, FLASH_SIDES };
 struct flash_thread {
     struct flash_search {
         struct evictor evictor;
-        bool has_found; /* a value in the slot that it is looking at */
+        bool has_found;          /* a value in the slot that it is looking at */
+        unsigned passed_in_vain; /* slots, while it waits for those that transactions hold */
     } searches[FLASH_SIDES];
     struct evictor evictor; /* see flash_debt_evictor */
     struct buf used;        /* struct used_key: values to move out when the round ends */

@@ -237,6 +237,7 @@ static unsigned look(struct worker *thread, struct flash_search *search, enum fl
         /* Its values can move when its transaction ends. No key must be evicted meanwhile. */
         if (is_locked && side_of(slot) == side &&
             LOAD(thread->node->flash->barren_size[slot->copy.index]) == 0) {
+            search->passed_in_vain += search->passed_in_vain < SLOT_COUNT ? evictor->fruitless : 0;
             evictor->fruitless = 0;
         }
     }
@@ -268,7 +269,8 @@ static enum append_result take(struct worker *thread, struct evictor *evictor, e
 
 struct moved {
     int64_t bytes;
-    bool has_ended; /* another search would not move more now */
+    bool has_ended;  /* another search would not move more now */
+    bool only_waits; /* a whole round has found nothing outside the slots that transactions hold */
 };
 
 /* Moves values of one side, until `wanted` bytes are freed or the search gives up. */
@@ -304,7 +306,10 @@ static struct moved search(struct worker *thread, enum flash_side side, int64_t 
     if (found_none != LOAD(flash->found_none[side]) && (found_none || found_one)) {
         atomic_store(&flash->found_none[side], found_none);
     }
-    return (struct moved){freed, found_none || result != APPENDED};
+    own->passed_in_vain = found_one ? 0 : own->passed_in_vain;
+    return (struct moved){.bytes = freed,
+                          .has_ended = found_none || result != APPENDED,
+                          .only_waits = own->passed_in_vain >= SLOT_COUNT};
 }
 
 void mover_forget(struct flash *flash, unsigned slot_count)
@@ -316,7 +321,7 @@ void mover_forget(struct flash *flash, unsigned slot_count)
 
 int64_t flash_make_room(struct worker *thread, int64_t wanted, bool is_urgent)
 {
-    struct moved moved = {0, false};
+    struct moved moved = {0};
     for (unsigned left = is_urgent ? URGENT_SEARCHES : 1;
          left > 0 && moved.bytes == 0 && !moved.has_ended; left--) {
         moved = search(thread, SIDE_LED, wanted < ROUND_BYTES ? wanted : ROUND_BYTES);
@@ -356,6 +361,12 @@ static void move_used(struct worker *worker)
     buf_reset(used, WORKER_BUFFER_KEPT);
 }
 
+/* A transaction ends sooner if the worker serves its requests than if it searches on. */
+static bool may_pause(struct moved moved)
+{
+    return moved.has_ended || moved.only_waits;
+}
+
 void flash_step(struct worker *worker)
 {
     struct node *node = worker->node;
@@ -370,13 +381,13 @@ void flash_step(struct worker *worker)
         }
         const struct moved copied = LOAD(node->flash->has_copies) || is_forced
                                         ? search(worker, SIDE_COPIED, wanted)
-                                        : (struct moved){0, true};
+                                        : (struct moved){.has_ended = true};
         /* The last movable values are the hot ones. */
         struct moved led = {.has_ended = LOAD(node->flash->has_few_movable)};
         if (!led.has_ended && copied.bytes < wanted) {
             led = search(worker, SIDE_LED, wanted - copied.bytes);
         }
-        if ((copied.has_ended && led.has_ended) || copied.bytes + led.bytes >= excess ||
+        if ((may_pause(copied) && may_pause(led)) || copied.bytes + led.bytes >= excess ||
             is_forced) {
             return;
         }
