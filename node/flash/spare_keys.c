@@ -136,9 +136,11 @@ int spare_keys_start_file(struct node *node, const struct view *remembered)
 
 /* ---- dropping ---- */
 
+/* A refill relies on old keys only once it has found some that are equal. A slow one must not hold
+ * their memory before that. */
 bool flash_can_drop_spare_keys(const struct slot *slot)
 {
-    return !slot->copy.complete && !slot->copy.receiving && databases_count(slot_keys(slot)) > 0;
+    return !slot->copy.complete && slot->merge == NULL && databases_count(slot_keys(slot)) > 0;
 }
 
 void spare_keys_drop(struct node *node, int64_t wanted)
