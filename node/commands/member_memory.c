@@ -24,11 +24,25 @@ static uint64_t bytes_per_argument(const struct command *command)
     }
 }
 
+/* True for a RESTORE that will answer BUSYKEY. */
+static bool is_key_taken(const struct call *call)
+{
+    for (size_t i = RESTORE_PAYLOAD + 1; i < call->argc; i++) {
+        if (call_argument_is(call, i, "replace")) {
+            return false;
+        }
+    }
+    const struct object *object = keyspace_find(call->keys, call->argv[1], call->hash);
+    return object != NULL &&
+           !object_expired_at(keyspace_expire_at_ms(call->keys, object), call->now_ms);
+}
+
 uint64_t member_memory_of_call(const struct call *call)
 {
-    return call->command->handler == restore_command
-               ? member_memory_of_dump(call->argv[RESTORE_PAYLOAD])
-               : call->argc * bytes_per_argument(call->command);
+    if (call->command->handler == restore_command) {
+        return is_key_taken(call) ? 0 : member_memory_of_dump(call->argv[RESTORE_PAYLOAD]);
+    }
+    return call->argc * bytes_per_argument(call->command);
 }
 
 uint64_t member_memory_of_dump(struct bytes dump)

@@ -95,6 +95,16 @@ def test_a_dump_restores_them(new_cluster, pair, command, count):
     assert_room_was_made(pair, keys)
 
 
+@pytest.mark.counted
+def test_a_dump_whose_key_is_taken_gets_no_room_for_them(new_cluster):
+    node = new_cluster(1, ["--memory", LIMIT, "--threads", 1])[0]
+    make_source(node, "ZADD", 100_000)
+    dump = node.ask("DUMP", SOURCE)
+    keys = fill_up(node)
+    assert str(node.ask("RESTORE", SOURCE, 0, dump)).startswith("BUSYKEY")
+    assert node.ask("DBSIZE") >= 0.9 * keys
+
+
 @pytest.mark.parametrize("in_script", [False, True], ids=["plain", "script"])
 @pytest.mark.parametrize("destination", ["{a}result", "result"], ids=["near", "far"])
 @pytest.mark.parametrize("command", STORES)

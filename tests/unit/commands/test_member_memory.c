@@ -60,8 +60,10 @@ static struct bytes make_dump(const struct kind *kind, uint8_t claimed)
 static uint64_t estimate_call(const char *name, struct bytes last)
 {
     const struct bytes argv[] = {bytes_of(name), BYTES_LITERAL("key"), BYTES_LITERAL("0"), last};
-    const struct call call = {
-        .command = command_find(h.commands, argv[0]), .argv = argv, .argc = 4};
+    const struct call call = {.command = command_find(h.commands, argv[0]),
+                              .argv = argv,
+                              .argc = 4,
+                              .keys = store_keyspace(h.store, 0)};
     return member_memory_of_call(&call);
 }
 
