@@ -65,6 +65,7 @@ static void run_one(struct call *call, const struct bytes *argv, size_t argc)
 /* What a batch has to know before it executes anything. */
 struct survey {
     size_t count, bytes;
+    size_t steps; /* each argument may be a member to write */
     bool needs_coordinator;
     bool clears; /* a command empties the whole slot */
 };
@@ -82,6 +83,7 @@ static bool survey_batch(const struct call *call, struct batch_reader reader, st
     while (batch_next(&reader, &argv, &argc)) {
         const struct command *command = command_find(worker_node(call->worker)->commands, *argv);
         out->count++;
+        out->steps += argc > STEPS_EACH ? argc : STEPS_EACH;
         out->bytes += arguments_size(argv, argc);
         if (command != NULL && command->first_key > 0) {
             out->clears = out->clears || command->handler == torc_clearslot_command;
@@ -187,7 +189,7 @@ void torc_batch_command(struct call *call)
         call->outcome = CALL_NEEDS_SLOTS;
         return;
     }
-    if (call_defer(call, survey.count * STEPS_EACH + 1 + survey.bytes / CALL_STEP_BYTES)) {
+    if (call_defer(call, survey.steps + 1 + survey.bytes / CALL_STEP_BYTES)) {
         return;
     }
     if (watched_changed(call, &reader)) {

@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from placement import keys_of
-from torc_cluster import encode, key_for, slot_of, wait_until
+from torc_cluster import encode, key_for, parse_info, slot_of, wait_until
 
 MEGABYTE = 1 << 20
 MEMBERS = 200_000
@@ -121,3 +121,19 @@ def test_a_long_command_on_small_values_of_several_slots_leaves_the_worker(new_c
     client.mset({"a": "x" * 11_000, "b": "xy" * 5_500})
     assert client.execute_command("LCS", "a", "b", "LEN") == 5_500
     assert client.info("everything")["transactions_restarted"] == 1
+
+
+@pytest.mark.parametrize("commands, is_long", [(2, False), (20, True)])
+def test_a_transaction_leaves_the_worker_if_it_adds_many_members(new_cluster, commands, is_long):
+    node = new_cluster(1, ["--threads", "1"])[0]
+
+    def tasks():
+        return int(parse_info(node.ask("INFO"))["helper_tasks"])
+
+    before = tasks()
+    with node.raw() as raw:
+        raw.command("MULTI")
+        for first in range(0, commands * 1000, 1000):
+            raw.command("SADD", "set", *range(first, first + 1000))
+        assert raw.command("EXEC") == [1000] * commands
+    assert (tasks() > before) == is_long
