@@ -4,6 +4,7 @@ import pytest
 
 from filling import fill, numbered
 from memory_peak import LIMIT, assert_within, send, send_well
+from torc_cluster import USUAL_OVERHEAD
 
 SOURCE = "{a}source"
 FILLER = b"x" * 10_000
@@ -95,9 +96,9 @@ def test_a_dump_restores_them(new_cluster, pair, command, count):
     assert_room_was_made(pair, keys)
 
 
-@pytest.mark.counted
 def test_a_dump_whose_key_is_taken_gets_no_room_for_them(new_cluster):
     node = new_cluster(1, ["--memory", LIMIT, "--threads", 1])[0]
+    node.pin_overhead(USUAL_OVERHEAD)  # otherwise the payload alone may cost a tenth of the keys
     make_source(node, "ZADD", 100_000)
     dump = node.ask("DUMP", SOURCE)
     keys = fill_up(node)
