@@ -295,6 +295,13 @@ int64_t budget_refills_lack(const struct budget *budget)
            tolerance(budget);
 }
 
+bool budget_refills_await_overhead(const struct budget *budget)
+{
+    return budget_refills_lack(budget) <= 0 &&
+           budget->kept + sum(budget->balance, LOANS) >
+               budget_room_for_keys(stop(budget), budget->sample);
+}
+
 /* If clients write faster than the disk, keys are evicted anyway, and the wait would never end. */
 bool budget_paces_refills(const struct budget *budget)
 {

@@ -142,6 +142,9 @@ bool budget_paces_refills(const struct budget *budget);
 int64_t budget_credit(const struct budget *budget);
 /* How many bytes are lacking for the refills in ACCOUNT_REFILLS, once freeing has ended. */
 int64_t budget_refills_lack(const struct budget *budget);
+/* True if the refills seem to fit only because the overhead lags behind the sample. They would take
+ * the node past its stop. */
+bool budget_refills_await_overhead(const struct budget *budget);
 
 /* The least and the greatest sample since `since_ms`. Zeroed at first. */
 struct overhead_window {

@@ -468,9 +468,11 @@ bool ledger_reserve_refill(struct node *node, uint64_t size, bool makes_room)
      * credit for their own slices. */
     struct budget before = budget;
     before.balance[ACCOUNT_REFILLS] -= (int64_t)size;
-    const bool waits = makes_room && budget_paces_refills(&before) &&
-                       (budget_credit(&before) == 0 ||
-                        before.balance[ACCOUNT_REFILLS] >= budget_refill_reserve(budget.limit));
+    const bool awaits_flash =
+        budget_paces_refills(&before) &&
+        (budget_credit(&before) == 0 ||
+         before.balance[ACCOUNT_REFILLS] >= budget_refill_reserve(budget.limit));
+    const bool waits = makes_room && (awaits_flash || budget_refills_await_overhead(&budget));
     if (budget.limit == 0 || (lack + budget.freeing <= 0 && !waits)) {
         STORE(ledger->refusing, 0); /* or the refill would count twice */
         STORE(ledger->refused, 0);

@@ -859,6 +859,20 @@ START_TEST(the_credit_for_moving_slots_heeds_new_overhead)
 }
 END_TEST
 
+/* The first large slots are offered before their senders have a credit. */
+START_TEST(large_slots_wait_for_an_overhead_that_lags)
+{
+    budget.balance[ACCOUNT_REFILLS] = 60 * MB;
+    budget.sample += 10 * MB;
+    ck_assert(!budget_refills_await_overhead(&budget));
+    budget.sample += 20 * MB;
+    ck_assert(budget_refills_await_overhead(&budget));
+    budget.overhead = budget.sample; /* the wait ends, and the node asks for room */
+    ck_assert(!budget_refills_await_overhead(&budget));
+    ck_assert_int_eq(budget_refills_lack(&budget), 30 * MB);
+}
+END_TEST
+
 START_TEST(with_flash_a_slot_has_credit_for_what_it_has_reserved)
 {
     budget.slots.awaited = 100 * MB;
@@ -947,6 +961,7 @@ int main(void)
     tcase_add_loop_test(tests, random_waiters_keep_the_limit_and_all_get_an_answer, 0,
                         seeds != NULL ? (int)strtol(seeds, NULL, 10) : 30);
     tcase_add_test(tests, the_credit_for_moving_slots_heeds_new_overhead);
+    tcase_add_test(tests, large_slots_wait_for_an_overhead_that_lags);
     tcase_add_test(tests, with_flash_a_slot_has_credit_for_what_it_has_reserved);
     tcase_add_test(tests, a_syncing_node_gets_credit_to_replace_old_copies_of_any_size);
     suite_add_tcase(suite, tests);
