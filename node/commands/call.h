@@ -128,7 +128,7 @@ struct call {
     bool may_cross;         /* the outer command is undone after CALL_NEEDS_SLOTS */
     bool changes_databases; /* keys of other databases may have changed too */
     uint8_t admission;      /* enum admission; for COMMAND_BATCH and TRAIT_SELDOM_GROWS */
-    bool lacks_replicas;    /* for COMMAND_SCRIPT: the slot is under --min-replicas-to-write */
+    uint8_t write_refusal;  /* enum write_refusal; a script meets it only if it writes */
     bool may_consume;       /* the arguments are not needed again: see base/consume.h */
     uint8_t attempt;        /* enum call_attempt */
     bool is_uncharged;      /* it changes only second copies of keys, which count for no tenant */

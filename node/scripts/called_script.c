@@ -67,8 +67,8 @@ static const char *find_fault(const struct called_script *called, const struct c
     if ((command->flags & COMMAND_WRITE) != 0 && called->at_replica_port) {
         return CALL_READONLY_ERROR;
     }
-    if ((command->flags & COMMAND_WRITE) != 0 && called->call->lacks_replicas) {
-        return no_replicas_error(worker_node(called->call->worker));
+    if ((command->flags & COMMAND_WRITE) != 0 && called->call->write_refusal != WRITE_ALLOWED) {
+        return write_refusal_error(called->call->write_refusal);
     }
     if ((command->flags & COMMAND_DENYOOM) == 0 || called->has_written ||
         (called->script->flags & SCRIPT_ALLOW_OOM) != 0) {
@@ -175,9 +175,9 @@ static bool refuse(const struct called_script *called)
         reply_error(call->reply, CALL_READONLY_ERROR);
         return true;
     }
-    if (call->lacks_replicas &&
+    if (call->write_refusal != WRITE_ALLOWED &&
         (flags & (SCRIPT_HAS_SHEBANG | SCRIPT_NO_WRITES)) == SCRIPT_HAS_SHEBANG) {
-        reply_error(call->reply, "%s", no_replicas_error(worker_node(call->worker)));
+        reply_error(call->reply, "%s", write_refusal_error(call->write_refusal));
         return true;
     }
     if (script_flags_need_memory(flags) &&

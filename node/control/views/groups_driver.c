@@ -275,7 +275,7 @@ static enum key_groups_failure find_obstacle(struct groups_driver *driver, const
     if (may_lose_votes || disks_refuse_data(node) || waits_for_hanging_disk(node, view)) {
         return GROUPS_NO_DISK;
     }
-    if (node_lacks_replicas(node)) {
+    if (node_flush_refusal(node) != WRITE_ALLOWED) {
         return GROUPS_NO_REPLICAS;
     }
     driver->look_at_ms = now_ms + LOOK_PERIOD_MS;

@@ -320,8 +320,9 @@ static void flush(struct call *call, bool all)
         list_filled_slots(call, all);
         return;
     }
-    if (node_lacks_replicas(worker_node(call->worker))) {
-        reply_error(call->reply, "%s", no_replicas_error(worker_node(call->worker)));
+    const enum write_refusal refusal = node_flush_refusal(worker_node(call->worker));
+    if (refusal != WRITE_ALLOWED) {
+        reply_error(call->reply, "%s", write_refusal_error(refusal));
         return;
     }
     /* Defer at the start: a flush that is deferred halfway would empty some slots twice. But do not

@@ -98,14 +98,12 @@ static __attribute__((noinline)) bool refuse_without_replicas(const struct slot 
         call->outcome = CALL_BACKLOGGED;
         return true;
     }
-    if (!slot_lacks_replicas(worker->node, slot, call->command)) {
+    call->write_refusal = (uint8_t)slot_write_refusal(worker->node, slot, call->command);
+    if (call->write_refusal == WRITE_ALLOWED ||
+        (call->command->flags & (COMMAND_SCRIPT | COMMAND_TOGETHER)) != 0) {
         return false;
     }
-    call->lacks_replicas = true;
-    if ((call->command->flags & (COMMAND_SCRIPT | COMMAND_TOGETHER)) != 0) {
-        return false;
-    }
-    refuse_with_error(call, no_replicas_error(call->worker->node));
+    refuse_with_error(call, write_refusal_error(call->write_refusal));
     return true;
 }
 

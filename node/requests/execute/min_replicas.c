@@ -3,6 +3,7 @@
 #include "node/commands/command.h"
 #include "node/core/peers.h"
 
+#include <assert.h>
 #include <string.h>
 
 static enum disk_takes stricter(enum disk_takes takes, const struct node *node, uint16_t peer)
@@ -34,28 +35,39 @@ static bool adds_data(const struct command *command)
     return (command->flags & COMMAND_DENYOOM) != 0;
 }
 
-const char *no_replicas_error(const struct node *node)
+const char *write_refusal_error(enum write_refusal refusal)
 {
-    const enum disk_takes takes = all_nodes_take(node);
-    return takes == DISK_TAKES_NOTHING ? "MISCONF persist is always, and a node cannot write to "
-                                         "its disk: see torc-ring status"
-           : takes == DISK_TAKES_FLUSHES
-               ? "MISCONF persist is always, and a node's disk is full: make room on it, or flush"
-           : takes == DISK_TAKES_DELETIONS ? "MISCONF persist is always, and a node's disk is "
-                                             "full: make room on it, or delete keys"
-                                           : "NOREPLICAS Not enough good replicas to write.";
+    static const char *const errors[] = {
+        [WRITE_LACKS_REPLICAS] = "NOREPLICAS Not enough good replicas to write.",
+        [WRITE_NEEDS_DELETIONS] =
+            "MISCONF persist is always, and a node's disk is full: make room on it, or delete keys",
+        [WRITE_NEEDS_FLUSH] =
+            "MISCONF persist is always, and a node's disk is full: make room on it, or flush",
+        [WRITE_LACKS_DISK] =
+            "MISCONF persist is always, and a node cannot write to its disk: see torc-ring status",
+    };
+    assert(refusal != WRITE_ALLOWED);
+    return errors[refusal];
 }
 
-bool slot_lacks_replicas(const struct node *node, const struct slot *slot,
-                         const struct command *command)
+enum write_refusal slot_write_refusal(const struct node *node, const struct slot *slot,
+                                      const struct command *command)
 {
+    const enum disk_takes takes =
+        atomic_load_explicit(&node->disk.limits_writes, memory_order_relaxed)
+            ? owners_take(node, slot)
+            : DISK_TAKES_ALL;
+    if (takes >= DISK_TAKES_FLUSHES) {
+        return takes == DISK_TAKES_NOTHING ? WRITE_LACKS_DISK : WRITE_NEEDS_FLUSH;
+    }
+    if (takes == DISK_TAKES_DELETIONS && adds_data(command)) {
+        return WRITE_NEEDS_DELETIONS;
+    }
     /* Stale copies of moved keys are deleted like expired keys, with or without replicas. */
     if (slot_is_under_min_replicas(node, slot) && strcmp(command->name, "torc.group.drop") != 0) {
-        return true;
+        return WRITE_LACKS_REPLICAS;
     }
-    return atomic_load_explicit(&node->disk.limits_writes, memory_order_relaxed) &&
-           owners_take(node, slot) >=
-               (adds_data(command) ? DISK_TAKES_DELETIONS : DISK_TAKES_FLUSHES);
+    return WRITE_ALLOWED;
 }
 
 bool slot_awaits_disk_room(const struct node *node, const struct slot *slot,
@@ -70,18 +82,20 @@ bool disks_refuse_data(const struct node *node)
 }
 
 /* The disks of all nodes count, so that no node flushes its part while another one refuses. */
-bool node_lacks_replicas(struct node *node)
+enum write_refusal node_flush_refusal(struct node *node)
 {
-    bool lacks =
-        atomic_load(&node->disk.limits_writes) && all_nodes_take(node) == DISK_TAKES_NOTHING;
-    if (config_min_replicas(&node->config) == 0) {
-        return lacks;
+    if (atomic_load(&node->disk.limits_writes) && all_nodes_take(node) == DISK_TAKES_NOTHING) {
+        return WRITE_LACKS_DISK;
     }
+    if (config_min_replicas(&node->config) == 0) {
+        return WRITE_ALLOWED;
+    }
+    bool lacks = false;
     for (struct slot *slot = node->slots; slot < node->slots + SLOT_COUNT && !lacks; slot++) {
         if (slot_try_lock(slot)) {
             lacks = slot_leads(slot) && slot_is_under_min_replicas(node, slot);
             slot_unlock(slot);
         }
     }
-    return lacks;
+    return lacks ? WRITE_LACKS_REPLICAS : WRITE_ALLOWED;
 }

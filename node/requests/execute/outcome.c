@@ -4,6 +4,7 @@
 #include "node/commands/held_messages.h"
 #include "node/core/worker.h"
 #include "node/replicas/propagate.h"
+#include "node/requests/execute/min_replicas.h"
 
 bool outcome_answer_again(const struct slot *slot, const struct execution *execution,
                           struct reply_writer *writer)
@@ -112,7 +113,8 @@ void outcome_publish_unchanged(struct slot *slot, const struct execution *execut
     }
     /* A disk that refuses writes must not be asked to log each refusal. So only this copy keeps the
      * outcome, by which a retry cannot pass the client's later writes once the disk works again. */
-    if (call->lacks_replicas && atomic_load(&call->worker->node->disk.limits_writes)) {
+    if (call->write_refusal != WRITE_ALLOWED &&
+        atomic_load(&call->worker->node->disk.limits_writes)) {
         (void)!outcomes_note(&slot->copy.outcomes, execution->request_id, reply);
         return;
     }

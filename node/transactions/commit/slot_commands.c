@@ -280,13 +280,15 @@ static bool run(struct call *call, const struct slot_step *step, uint64_t slot_u
     reply_array(call->reply, has_clock ? 3 : 2);
     reply_integer(call->reply, (int64_t)head->hold);
     const size_t reply_at = buf_size(out);
-    const bool lacks_replicas = (step->command->flags & COMMAND_WRITE) != 0 &&
-                                slot_lacks_replicas(worker->node, slot, step->command);
+    const enum write_refusal write_refusal =
+        (step->command->flags & COMMAND_WRITE) != 0
+            ? slot_write_refusal(worker->node, slot, step->command)
+            : WRITE_ALLOWED;
     const char *refusal = step->is_refused       ? WORKING_MEMORY_ERROR
                           : may_grow(call, step) ? NULL
                                                  : HEADROOM_ERROR;
     const enum call_outcome outcome =
-        step->has_room && refusal == NULL && !lacks_replicas
+        step->has_room && refusal == NULL && write_refusal == WRITE_ALLOWED
             ? execute_within_memory(worker, step, &execution, &clock, &refusal)
             : CALL_REPLIED;
     /* A step at this node's time stands only if the transaction's time gives the same result. */
@@ -294,8 +296,8 @@ static bool run(struct call *call, const struct slot_step *step, uint64_t slot_u
         clock.same_until_us <= head->clock_us) {
         refusal = CLOCK_SKEW_ERROR;
     }
-    if (lacks_replicas) {
-        reply_error(call->reply, "%s", no_replicas_error(worker_node(call->worker)));
+    if (write_refusal != WRITE_ALLOWED) {
+        reply_error(call->reply, "%s", write_refusal_error(write_refusal));
     } else if (!step->has_room) {
         call_reply_no_memory(call);
     } else if (refusal != NULL) {
