@@ -160,17 +160,23 @@ static bool has_new_failure(const struct persistence_driver *driver)
 }
 
 /* `error` is an errno; 0 = the queue was dropped. */
+static const char *failure_text(int error)
+{
+    return error != 0 ? strerror(error)
+                      : "the disk is slower than the writes, or their queue got no memory";
+}
+
+/* `error` is as for failure_text. */
 static void fail(struct persistence_driver *driver, int error, uint64_t now_ms)
 {
     struct log_driver *log = &driver->log;
     if (!log_driver_is_failing(log) || (error != log->error && error != 0)) {
-        log_own_event(
-            &driver->node->log, LOG_EVENT_DATA, LOG_ERROR,
-            "cannot write to %s (--data-dir): %s. %s", driver->node->config.data_dir,
-            error != 0 ? strerror(error)
-                       : "the disk is slower than the writes, or their queue got no memory",
-            mode_of(driver) == PERSIST_ALWAYS ? "This node takes no writes until it can"
-                                              : "This node serves on, and its files fall behind");
+        log_own_event(&driver->node->log, LOG_EVENT_DATA, LOG_ERROR,
+                      "cannot write to %s (--data-dir): %s. %s", driver->node->config.data_dir,
+                      failure_text(error),
+                      mode_of(driver) == PERSIST_ALWAYS
+                          ? "This node takes no writes until it can"
+                          : "This node serves on, and its files fall behind");
         log->error = error;
     }
     /* One failure may come twice: as a broken log, and in the writer's report. */
@@ -610,7 +616,7 @@ bool log_driver_finish(struct persistence_driver *driver)
         } else if (!is_well) {
             log_error(&node->log,
                       "cannot write to %s (--data-dir): %s. The files lack the last writes",
-                      node->config.data_dir, strerror(writer_report(node).error));
+                      node->config.data_dir, failure_text(writer_report(node).error));
         }
     } else if (lacks_stop_flag(driver)) {
         set_whole(driver, WHOLE_BY_STOP, false);

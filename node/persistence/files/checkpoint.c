@@ -1,5 +1,6 @@
 #include "node/persistence/files/checkpoint.h"
 
+#include "base/min_max.h"
 #include "node/core/slots/slot_turns.h"
 #include "node/os/clock.h"
 #include "node/replicas/copy_adapter.h"
@@ -31,24 +32,31 @@ enum slot_progress { SLOT_DONE, SLOT_MORE, SLOT_LATER };
 
 struct log_look {
     bool is_open;
-    uint64_t position, done, queued, effect_bytes;
+    uint64_t position, done, backlog, effect_bytes;
 };
+
+uint64_t checkpoint_backlog(const struct disk_log *log)
+{
+    const uint64_t memory =
+        beyond(log->held, DISK_BATCH_SIZE); /* the last batch is still filling */
+    return memory > log->queued ? memory : log->queued;
+}
 
 static struct log_look look_at_log(struct disk *disk)
 {
     spin_lock(&disk->lock);
     const struct disk_log *log = disk->log;
-    const struct log_look look = {disk_log_is_open(log), log->position, log->done, log->queued,
-                                  log->effect_bytes};
+    const struct log_look look = {disk_log_is_open(log), log->position, log->done,
+                                  checkpoint_backlog(log), log->effect_bytes};
     spin_unlock(&disk->lock);
     return look;
 }
 
-uint64_t checkpoint_room(const struct disk *disk, uint64_t queued)
+uint64_t checkpoint_room(const struct disk *disk, uint64_t backlog)
 {
     const uint64_t half = disk_bound(disk) / 2;
     const uint64_t most = half < CHECKPOINT_QUEUE_BYTES ? half : CHECKPOINT_QUEUE_BYTES;
-    return queued < most ? most - queued : 0;
+    return beyond(most, backlog);
 }
 
 /* Slot lock held. */
@@ -167,6 +175,16 @@ static void end_round_of_slots(struct worker *worker, struct checkpoint *part, u
     part->has_skipped = false;
 }
 
+/* Nearly empty batches can use up the room before their bytes would wake the writer. */
+static int64_t find_room(struct disk *disk, const struct log_look *log)
+{
+    const uint64_t room = checkpoint_room(disk, log->backlog);
+    if (room == 0) {
+        atomic_store_explicit(&disk->wants_kick, true, memory_order_release);
+    }
+    return (int64_t)room;
+}
+
 static void go_on(struct worker *worker, struct checkpoint *part)
 {
     struct disk *disk = &worker->node->disk;
@@ -184,7 +202,7 @@ static void go_on(struct worker *worker, struct checkpoint *part)
         part->effect_bytes = log.effect_bytes;
     }
     const int64_t allowance = count_allowance(worker, part, &log, now_us);
-    const int64_t room = (int64_t)checkpoint_room(disk, log.queued);
+    const int64_t room = find_room(disk, &log);
     const int64_t budget = allowance < room ? allowance : room;
     const bool rests = waits_for_memory(worker->node, part, now_us) || now_us < part->rest_until_us;
     if (part->awaited == NULL && (budget == 0 || rests)) {
@@ -198,7 +216,11 @@ static void go_on(struct worker *worker, struct checkpoint *part)
             break;
         }
         if (progress == SLOT_MORE) {
-            written = (int64_t)(look_at_log(disk).position - log.position);
+            const struct log_look now = look_at_log(disk);
+            written = (int64_t)(now.position - log.position);
+            if (find_room(disk, &now) == 0) {
+                break;
+            }
         } else {
             part->has_skipped = part->has_skipped || progress == SLOT_LATER;
             part->slot += worker->node->worker_count;
@@ -269,7 +291,7 @@ bool checkpoint_at_stop(struct node *node, const struct copy_adapter *adapter)
                 disk_kick(disk);
             }
             for (struct log_look log = look_at_log(disk);
-                 checkpoint_room(disk, log.queued) == 0 && log.is_open; log = look_at_log(disk)) {
+                 checkpoint_room(disk, log.backlog) == 0 && log.is_open; log = look_at_log(disk)) {
                 (void)disk_await(disk, log.done + 1);
             }
         }

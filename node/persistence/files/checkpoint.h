@@ -41,7 +41,10 @@ static inline bool checkpoint_has_work(const struct worker *worker)
 }
 
 /* How much a checkpoint may add to a queue of `queued` bytes. It leaves room for the writes. */
-uint64_t checkpoint_room(const struct disk *disk, uint64_t queued);
+uint64_t checkpoint_room(const struct disk *disk, uint64_t backlog);
+/* The queue's size for checkpoint_room. Its memory counts, not only its bytes: each large value
+ * ends a batch, which may be nearly empty. The disk's lock held. */
+uint64_t checkpoint_backlog(const struct disk_log *log);
 
 /* For each round of a worker's loop: queues its effects, goes on with the checkpoint, and wakes
  * the writer. */

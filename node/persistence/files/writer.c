@@ -68,9 +68,9 @@ static int write_batches(struct writer *writer, uint64_t end)
         written = batch->end;
         const int error = errno;
         spin_lock(&disk->lock);
-        const bool has_paused = checkpoint_room(disk, disk->log->queued) == 0;
+        const bool has_paused = checkpoint_room(disk, checkpoint_backlog(disk->log)) == 0;
         batch = disk_log_give_back(disk->log, batch);
-        const bool resumes = has_paused && checkpoint_room(disk, disk->log->queued) > 0;
+        const bool resumes = has_paused && checkpoint_room(disk, checkpoint_backlog(disk->log)) > 0;
         disk_unlock(disk);
         disk_batch_destroy(batch);
         if (resumes) {

@@ -200,6 +200,18 @@ def test_a_full_node_loads_all_its_keys_with_the_same_limit(new_cluster, size):
     check_full_node(new_cluster, NEW, size)
 
 
+@pytest.mark.recovery
+def test_a_full_node_saves_large_values_of_many_slots(new_cluster):
+    """Each such value takes two batches of the log's queue, whose bound is small on a full node."""
+    cluster = persisting(new_cluster, 1, "snapshot", "--eviction", "none", "--memory", LIMIT)
+    node = cluster[0]
+    fill_up(node, "key", 70_000)
+    count = ok(node, "DBSIZE")
+    assert node.terminate(limit=60) == 0
+    start_all(cluster)
+    assert ok(node, "DBSIZE") == count
+
+
 @pytest.mark.parametrize("policy", ["none", "volatile-lru"])
 def test_a_replica_loads_the_values_that_took_it_past_its_limit(new_cluster, policy):
     """The primaries have room, and all their copies gather at one node, which cannot refuse them."""
