@@ -115,9 +115,8 @@ static void sleep_until_rung(struct client *client)
         const uint64_t began = world_now();
         const struct reply *reply = client_call(client, "BLPOP %s 10", keys);
         /* Each node times its part by its own clock, so the fastest may have ended before the bell.
-         */
-        const bool was_over =
-            reply != NULL && reply->type == REPLY_NIL && rung_at > began + 9 * SECOND;
+         * The reply waits for the slowest, and a last look may then still find the value. */
+        const bool was_over = rung_at > began + 9 * SECOND;
         if (reply != NULL && !was_over && rung_at != NEVER && world_now() > rung_at + WAKE_LIMIT &&
             world_now() > began + WAKE_LIMIT) {
             fail("queues", "%s sleeps beside a value", client->name);
