@@ -1,6 +1,7 @@
 #include "node/core/disk.h"
 
 #include "base/error.h"
+#include "base/min_max.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 
@@ -289,7 +290,13 @@ static uint64_t add(struct disk *disk, const struct op *op, enum disk_cause caus
     if (has_batch && op_size(op) > disk->log->queued_max / 4) {
         disk->log->queued_max += 2 * op_size(op); /* see disk_limit_queue */
     }
+    const uint64_t held = disk->log->held;
     disk_log_add(disk->log, op, cause, &large);
+    /* Several workers may have seen the same room. Each pauses after its slice, so that is no
+     * reason to break the log, and the repair would only meet the same race. */
+    if (cause == DISK_CHECKPOINT) {
+        disk->held_max += beyond(disk->log->held, held);
+    }
     const uint64_t position = disk->log->position;
     unlock_after_adding(disk, cause);
     *is_queued = has_batch && large == NULL;

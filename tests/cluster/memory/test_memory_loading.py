@@ -212,6 +212,16 @@ def test_a_full_node_saves_large_values_of_many_slots(new_cluster):
     assert ok(node, "DBSIZE") == count
 
 
+def test_many_workers_of_a_full_node_save_large_elements(new_cluster):
+    """Each element exceeds the bound of the log's queue, and the workers add theirs at the same time."""
+    node = persisting(new_cluster, 1, "snapshot", "--memory", LIMIT, "--threads", 4)[0]
+    for number in range(40):
+        ok(node, "RPUSH", f"list{number}", b"v" * 1_200_000)
+    for _ in range(3):
+        ok(node, "SET", "changed", 1)
+        assert send(node, [("SAVE",)]) == [b"OK"]
+
+
 @pytest.mark.parametrize("policy", ["none", "volatile-lru"])
 def test_a_replica_loads_the_values_that_took_it_past_its_limit(new_cluster, policy):
     """The primaries have room, and all their copies gather at one node, which cannot refuse them."""
