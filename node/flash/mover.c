@@ -306,7 +306,7 @@ static struct moved search(struct worker *thread, enum flash_side side, int64_t 
     if (found_none != LOAD(flash->found_none[side]) && (found_none || found_one)) {
         atomic_store(&flash->found_none[side], found_none);
     }
-    own->passed_in_vain = found_one ? 0 : own->passed_in_vain;
+    own->passed_in_vain = found_one || found_none ? 0 : own->passed_in_vain;
     return (struct moved){.bytes = freed,
                           .has_ended = found_none || result != APPENDED,
                           .only_waits = own->passed_in_vain >= SLOT_COUNT};
