@@ -258,13 +258,9 @@ static int64_t work_beyond_margin(const struct budget *budget, int64_t copies)
     return larger(budget->balance[ACCOUNT_WORK] + copies - margin(budget), 0);
 }
 
-/* The overhead moves only as far as all samples of a second agree. So it ignores pages that are
- * about to be returned, and bytes that are counted twice for a moment. */
-int64_t budget_follow_overhead(const struct budget *budget, struct overhead_window *window,
-                               uint64_t now_ms)
+/* The part of the sample that may never become overhead. */
+static int64_t transit_of(const struct budget *budget)
 {
-    /* The allocator counts a large value as up to a quarter larger than it is. */
-    const int64_t sample = larger(budget->sample, -budget->limit / UNDER_SHARE_MAX);
     /* Requests and replies in transit have about as much again in buffers that nobody counts. */
     int64_t transit = sum(budget->balance, BELOW(ACCOUNTS) - LOANS - ELASTIC - ONLY(ACCOUNT_WORK));
     /* Work that may be waiting for the overhead must not hold it back, nor must its copies. */
@@ -273,6 +269,17 @@ int64_t budget_follow_overhead(const struct budget *budget, struct overhead_wind
     } else {
         transit += budget->balance[ACCOUNT_WORK] + budget->balance[ACCOUNT_COPIES];
     }
+    return transit;
+}
+
+/* The overhead moves only as far as all samples of a second agree. So it ignores pages that are
+ * about to be returned, and bytes that are counted twice for a moment. */
+int64_t budget_follow_overhead(const struct budget *budget, struct overhead_window *window,
+                               uint64_t now_ms)
+{
+    /* The allocator counts a large value as up to a quarter larger than it is. */
+    const int64_t sample = larger(budget->sample, -budget->limit / UNDER_SHARE_MAX);
+    const int64_t transit = transit_of(budget);
     const int64_t least = window->least = smaller(window->least, sample - transit);
     /* A backlog may share its values with the keys, and stays for as long as a replica hangs. */
     const int64_t unshared = sample + budget->balance[ACCOUNT_BACKLOG];
@@ -299,7 +306,7 @@ bool budget_refills_await_overhead(const struct budget *budget)
 {
     return budget_refills_lack(budget) <= 0 &&
            budget->kept + sum(budget->balance, LOANS) >
-               budget_room_for_keys(stop(budget), budget->sample);
+               budget_room_for_keys(stop(budget), budget->sample - transit_of(budget));
 }
 
 /* If clients write faster than the disk, keys are evicted anyway, and the wait would never end. */

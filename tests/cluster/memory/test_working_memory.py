@@ -78,7 +78,8 @@ REFUSED = {
     "bits in a script over slots": script(
         "redis.call('SET', '{a}new0', 1) "
         "for i = 1, 2000 do redis.call('SETBIT', 'new' .. i, 480000, 1) end", "{a}"),
-    "copies in a script": script("for i = 0, 400 do redis.call('COPY', KEYS[1], '{a}new' .. i) end", "{a}large"),
+    "copies in a script": script(
+        "for i = 0, 400 do redis.call('COPY', KEYS[1], '{a}new' .. i) end", "{a}large"),
     "copies of copies in a script": script(
         "redis.call('COPY', KEYS[1], '{a}new0') "
         "for i = 1, 400 do redis.call('COPY', '{a}new' .. i - 1, '{a}new' .. i) end", "{a}large"),

@@ -867,6 +867,9 @@ START_TEST(large_slots_wait_for_an_overhead_that_lags)
     ck_assert(!budget_refills_await_overhead(&budget));
     budget.sample += 20 * MB;
     ck_assert(budget_refills_await_overhead(&budget));
+    budget.balance[ACCOUNT_CLIENT_BUFFERS] = 20 * MB; /* the overhead would never catch up */
+    ck_assert(!budget_refills_await_overhead(&budget));
+    budget.balance[ACCOUNT_CLIENT_BUFFERS] = 0;
     budget.overhead = budget.sample; /* the wait ends, and the node asks for room */
     ck_assert(!budget_refills_await_overhead(&budget));
     ck_assert_int_eq(budget_refills_lack(&budget), 30 * MB);
