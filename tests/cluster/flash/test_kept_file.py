@@ -1,17 +1,21 @@
 """An orderly stop keeps the flash file, and the next refill sends only what differs."""
 
+import shutil
 import socket
 import stat
+import subprocess
 
 import pytest
 
 import ring_tool
+from data_samples import FLASH_FOLDER, FLASH_KEY_COUNT, FLASH_OPTIONS, expect_cold_keys, write_cold_keys
 from filling import fill, numbered
 from forced_flash import fill_all, flash_dir, flash_options, force, wait_absent
 from memcached_wire import Memcached, found, storing
 from memory_peak import LIMIT, send, send_well
+from persisted import start_all
 from recovery import wait_recovered
-from released import each_of, of_levels
+from released import NEW, each_of, from_level, of_levels
 from seeds import random_bytes
 from torc_cluster import MEMCACHED_PORT, USUAL_OVERHEAD, parse_info, slot_of, wait_until
 from upgrade_steps import upgrade
@@ -84,6 +88,34 @@ def test_a_restart_copies_only_the_keys_that_have_changed(cold):
     assert 0 < keys <= 100 and reads <= 120 and size < held * SIZE / 2
     assert list(files(cold[1])) == ["torc.flash"]
     assert_right(cold, changed | dict.fromkeys(KEYS[50:100]))
+
+
+def unpack(commit, name, folder):
+    """Replaces the folder by that of the sample."""
+    shutil.rmtree(folder)
+    folder.mkdir()
+    subprocess.run(["tar", "-xJf", FLASH_FOLDER / f"{commit[:12]}.tar.xz", "--no-same-owner",
+                    "--strip-components=1", "-C", folder, name], check=True)
+
+
+@pytest.mark.parametrize("commit", from_level(6), ids=lambda commit: commit[:12])
+@pytest.mark.sample
+def test_the_flash_file_of_a_release_is_used(new_cluster, commit):
+    """The file is of use only beside a primary of its cluster that has the same keys: see data_samples.py."""
+    cluster = new_cluster(1, FLASH_OPTIONS)
+    stop(cluster[0])
+    unpack(commit, "state", cluster[0].state_dir)
+    start_all(cluster)
+    node = cluster.add()
+    cluster.wait_formed()
+    stop(node)
+    unpack(commit, "flash", flash_dir(node))
+    write_cold_keys(cluster[0])
+    keys_sent, _, _ = bring_back(node)
+    assert (keys_sent, figure([node], "flash_values")) == (0, FLASH_KEY_COUNT)
+    stop(cluster[0])
+    expect_cold_keys(node)
+    assert figure([node], "flash_failed_reads") == 0
 
 
 def flip(path, share):
@@ -244,6 +276,20 @@ def test_nothing_is_kept_beside_an_older_release(new_cluster, old):
     move_out(cluster)
     stop(cluster[1])
     assert files(cluster[1]) == {}
+
+
+@pytest.mark.long
+@each_of(from_level(6))
+def test_the_file_is_kept_at_every_step_of_an_upgrade(new_cluster, old):
+    """Each version compares its file with the keys of the other version."""
+    cluster = new_cluster(3, [*OPTIONS, "--memory", "256mb", *flash_options()], program=old.node)
+    fill(cluster[0], KEYS, value_of)
+    move_out(cluster)
+    for index, programs in ((0, NEW), (1, NEW), (2, old), (2, NEW)):
+        stop(cluster[index])
+        cluster[index].program = programs.node
+        assert bring_back(cluster[index])[0] == 0
+    assert_right(cluster)
 
 
 @pytest.mark.long

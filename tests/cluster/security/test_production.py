@@ -11,6 +11,7 @@ import pytest
 import redis
 
 from installed_machines import TORC_ID, machines
+from released import each_of, from_level
 from torc_cluster import ROOT, Raw, parse_info, wait_until
 
 INDENTED = re.compile(r"(?<=\n\n)(?: {4}.*\n)+")
@@ -232,6 +233,26 @@ def test_the_page_with_the_suggested_options_and_no_keys(tmp_path):
         site.wait_well()
         wait_until(lambda: site.ask("CONFIG", "GET", "persist")[1] == b"everysec", 30)
         site.shell(BACK_UP + RESTORE)
+
+
+@pytest.mark.failover
+@pytest.mark.upgrade
+@each_of(from_level(6))
+def test_the_folder_that_a_release_has_written_works(tmp_path, old):
+    """Only init is that of the release. Its folder is no stored sample, because certificates expire."""
+    with machines(4, tmp_path) as made:
+        for _ in range(3):
+            made.install()
+        site = Site(made)
+        made.run(loop_in(made.run(INIT.replace("torc-ring", str(old.ring)))))
+        site.wait_well()
+        site.ask("SET", "lost", "saved", user="app")
+        site.shell(BACK_UP)
+        site.ask("DEL", "lost", user="app")
+        site.shell(RESTORE)
+        connect_as_libraries_do(site)
+        add_a_machine(site)
+        renew_the_certificates(site)
 
 
 def test_the_examples_of_the_manual_take_their_server_from_the_environment():

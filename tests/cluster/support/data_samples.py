@@ -10,7 +10,10 @@ and from level 4 on vectors of 16 bits.
 state_files/COMMIT.state is from the last node of a cluster of three.
 backups/COMMIT.rdb is an export of all that everything.py writes, and COMMIT.txt lists its contents.
 From level 5 on, all three have the tenants of released_tenants.py. Those of the state file are in
-state_files/COMMIT.settings."""
+state_files/COMMIT.settings.
+From level 6 on, the state directories have the options of released_settings.py, and the logs have a script
+with a request ID. flash_files/COMMIT.tar.xz has the flash file that a node has kept at its stop, and the
+state directory of the only other node, after the first was removed."""
 
 import itertools
 import pathlib
@@ -20,21 +23,29 @@ import sys
 import tarfile
 
 import everything
+from forced_flash import flash_dir, flash_options, force, wait_absent
+from libtorc import Writer
 from memcached_wire import Memcached
-from persisted import MODES, arguments, contents, fill, kill_all, ok, start_all, stop_all
+from persisted import FAR, MODES, arguments, contents, fill, kill_all, ok, start_all, stop_all
 from recovery import fast_arguments
 from released import released
+from released_settings import set_level_6_settings
 from released_tenants import set_tenants
 from ring_tool import address
-from torc_cluster import MEMCACHED_PORT, Cluster
+from torc_cluster import MEMCACHED_PORT, Cluster, wait_until
 
 FOLDER = pathlib.Path(__file__).parent / "data_files"
 STATE_FOLDER = pathlib.Path(__file__).parent / "state_files"
 BACKUP_FOLDER = pathlib.Path(__file__).parent / "backups"
+FLASH_FOLDER = pathlib.Path(__file__).parent / "flash_files"
 ENDS = {"crash": kill_all, "stop": stop_all}
 PORT = ["--memcached-port", MEMCACHED_PORT]
 # Some are in a checkpoint, and the others only in the log.
 PARTS = ("early", "late")
+FLASH_OPTIONS = ["--lease-ms", 5000, "--threads", 2, "--copies", 2, *flash_options("4mb"), *PORT]
+FLASH_VALUES = {f"cold:{number}": b"%8d" % number * 250 for number in range(100)}
+FLASH_KEY_COUNT = 2 * len(FLASH_VALUES) + 1
+ITEM_VALUE = "item" * 500
 
 
 def vector(number):
@@ -101,6 +112,8 @@ def write_part(node, part, level):
         write_level_3(node, part)
     if level >= 4:
         write_level_4(node, part)
+    if level >= 6:
+        ok(node, *Writer().name("EVAL", "return redis.call('INCR', KEYS[1])", 1, f"once:{part}"))
 
 
 def write_history(cluster, mode, level):
@@ -110,6 +123,8 @@ def write_history(cluster, mode, level):
     if level >= 5:
         set_tenants(node)
         ok(node, "SET", "session:1", "kept")
+    if level >= 6:
+        set_level_6_settings(node)
     ok(node, "RPUSH", "in pieces", *["element" * 20] * 5000)
     ok(node, "CONFIG", "SET", "persist", mode, "timeout", 777)
     ok(node, "ACL", "SETUSER", "reader", "on", ">word", "~*", "+get", "db=0")
@@ -145,6 +160,8 @@ def make_state_file(programs, name):
     with Cluster(3, words, program=programs.node) as cluster:
         if programs.level >= 5:
             set_tenants(cluster[0])
+        if programs.level >= 6:
+            set_level_6_settings(cluster[0])
         for node in cluster.nodes[1:]:
             node.expected_to_end = True
             programs.run_ring(cluster[0], "remove", address(node), "--yes", "--watch")
@@ -166,6 +183,45 @@ def make_backup(programs, name):
         (BACKUP_FOLDER / f"{name}.txt").write_text(repr(everything.contents(cluster[0])))
 
 
+def write_cold_keys(node):
+    """Every field of the list of keys has a value: the database, the expiry and an item's trailer."""
+    with node.raw() as raw:
+        for database, expiry in ((0, ()), (5, ("PXAT", FAR))):
+            raw.command("SELECT", database)
+            for key, value in FLASH_VALUES.items():
+                raw.command("SET", key, value, *expiry)
+    with Memcached(node.memcached_port) as client:
+        assert client.ask(f"ms item {len(ITEM_VALUE)} F77 E1234\r\n{ITEM_VALUE}") == b"HD"
+
+
+def expect_cold_keys(node):
+    with node.raw() as raw:
+        for database, expiry in ((0, -1), (5, FAR)):
+            raw.command("SELECT", database)
+            for key, value in FLASH_VALUES.items():
+                assert (raw.command("GET", key), raw.command("PEXPIRETIME", key)) == (value, expiry)
+    assert ok(node, "GET", "item") == ITEM_VALUE.encode()
+    with Memcached(node.memcached_port) as client:
+        assert client.ask("mg item f c") == b"HD f77 c1234"
+
+
+def make_flash_file(programs, name):
+    with Cluster(2, FLASH_OPTIONS, program=programs.node) as cluster:
+        staying, stopping = cluster.nodes
+        write_cold_keys(staying)
+        force(cluster)
+        wait_absent(cluster, 2 * FLASH_KEY_COUNT * len(ITEM_VALUE))
+        node_id = ok(stopping, "CLUSTER", "MYID")
+        assert stopping.terminate(60) == 0
+        # So that a node with this state sends nothing to the port that the other one had.
+        wait_until(lambda: staying.ask("CLUSTER", "FORGET", node_id) == b"OK")
+        cluster.wait_formed()
+        assert staying.terminate() == 0
+        with tarfile.open(FLASH_FOLDER / f"{name}.tar.xz", "x:xz") as archive:
+            archive.add(staying.state_dir, "state")
+            archive.add(flash_dir(stopping), "flash")
+
+
 if __name__ == "__main__":
-    for make in (make_data_files, make_state_file, make_backup):
+    for make in (make_data_files, make_state_file, make_backup, make_flash_file):
         make(released(sys.argv[1]), sys.argv[1][:12])

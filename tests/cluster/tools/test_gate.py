@@ -52,3 +52,4 @@ def test_the_gate_upgrades_from_the_last_release_and_opens_the_files_of_all(test
     assert releases("sample", "state_file") == COMMITS
     assert releases("sample", "files_of_a_release_are_opened") == from_level(2)
     assert releases("sample", "backup") == from_level(4)
+    assert releases("sample", "flash_file") == from_level(6)

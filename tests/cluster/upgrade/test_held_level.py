@@ -6,6 +6,7 @@ import everything
 from persisted import kill_all, ok, persisting, setting, start, start_all, stop_all, wait_ready
 from recovery import fast_arguments, status
 from released import NEW, each_of, from_level
+from released_settings import LEVEL_6_SETTINGS, set_level_6_settings
 from released_tenants import expect_tenants, set_tenants
 from torc_cluster import FLASH_DIR, parse_info, wait_until
 from upgrade_clients import EXIT_SECONDS
@@ -13,7 +14,6 @@ from upgrade_steps import level, transaction, wait_level
 
 OPTION = "--feature-level-max"
 LAST = NEW.level - 1
-NEW_SETTINGS = [("slow-node-exclude", "no"), ("last-copy-lost", "older"), ("eviction", "hit-density")]
 
 
 def install(node, programs, level_max=None):
@@ -52,17 +52,21 @@ def use_everything(cluster):
         assert transaction(raw, *(("INCR", f"key:{i}") for i in range(8))) == list(range(1, 9))
     ok(node, "EVAL", "for i = 8, 15 do redis.call('INCR', 'key:' .. i) end", 0)
     ok(node, "CONFIG", "SET", "timeout", 777, "compress", "auto", "eviction", "lfu")
-    for name, value in NEW_SETTINGS:
-        assert "all nodes" in str(node.ask("CONFIG", "SET", name, value))
+    has_level_6 = level(node) >= 6
+    for name, value in LEVEL_6_SETTINGS.items():
+        reply = node.ask("CONFIG", "SET", name, value)
+        assert reply == b"OK" if has_level_6 else "all nodes" in str(reply)
     ok(node, "ACL", "SETUSER", "saved", "on", ">word", "~key:*", "+@read")
     ok(node, "ACL", "SAVE")
-    ok(node, "ACL", "SETUSER", "unsaved", "on", ">word", "~*", "+get", "(+debug|settle)")
-    assert "older releases cannot read" in str(node.ask("ACL", "SAVE"))
+    ok(node, "ACL", "SETUSER", "settler", "on", ">word", "~*", "+get", "(+debug|settle)")
+    reply = node.ask("ACL", "SAVE")
+    assert reply == b"OK" if has_level_6 else "older releases cannot read" in str(reply)
 
 
 def state(node):
     expect_tenants(node)
-    options = [setting(node, name) for name in ("timeout", "compress", "eviction")]
+    names = ["timeout", "compress", *(LEVEL_6_SETTINGS if level(node) >= 6 else ["eviction"])]
+    options = [setting(node, name) for name in names]
     return ok(node, "DBSIZE"), everything.contents(node), ok(node, "ACL", "LIST"), options
 
 
@@ -107,7 +111,7 @@ def test_values_on_flash_survive_the_way_back(new_cluster, old):
         assert int(parse_info(node.ask("INFO", "flash"))["flash_values"]) > 0
     count = ok(cluster[0], "DBSIZE")
     restart(cluster.nodes, old)
-    assert not any("keeping the flash file" in node.log() for node in cluster.nodes)
+    assert {"using the flash file" in node.log() for node in cluster.nodes} == {old.level >= 6}
     assert sum(cluster[0].client().get(key) == value for key, value in values.items()) == count
 
 
@@ -122,8 +126,7 @@ def test_a_held_upgrade_is_finished(new_cluster, old):
     restart(cluster.nodes[2:], NEW)
     assert wait_level(cluster, above=LAST) == NEW.level
     assert findings(cluster[0]) == {} and ok(cluster[0], "DBSIZE") == 500
-    for name, value in NEW_SETTINGS:
-        ok(cluster[0], "CONFIG", "SET", name, value)
+    set_level_6_settings(cluster[0])
 
 
 @each_of(from_level(4))
@@ -135,15 +138,17 @@ def test_a_lone_node_goes_back_with_its_files(new_cluster, old):
     assert everything.contents(cluster[0]) == written
 
 
-def test_a_new_cluster_is_held_until_config_set_and_never_falls(new_cluster):
-    cluster = new_cluster(2, [OPTION, LAST, "--threads", 1])
-    assert f"feature level is held at {LAST}" in " ".join(NEW.run_ring(cluster[0], "status").split())
-    assert [row["feature_level_max"] for row in status(cluster[0])["nodes"]] == [LAST, LAST]
+@pytest.mark.parametrize("held", range(5, NEW.level))
+def test_a_new_cluster_is_held_until_config_set_and_never_falls(new_cluster, held):
+    cluster = new_cluster(2, [OPTION, held, "--threads", 1])
+    assert f"feature level is held at {held}" in " ".join(NEW.run_ring(cluster[0], "status").split())
+    assert [row["feature_level_max"] for row in status(cluster[0])["nodes"]] == [held, held]
     assert "whole number" in str(cluster[0].ask("CONFIG", "SET", "feature-level-max", NEW.level + 1))
-    for name, value in NEW_SETTINGS:
-        assert OPTION in str(cluster[0].ask("CONFIG", "SET", name, value))
+    for name, value in LEVEL_6_SETTINGS.items():
+        reply = cluster[0].ask("CONFIG", "SET", name, value)
+        assert reply == b"OK" if held >= 6 else OPTION in str(reply)
     for node in cluster.nodes:
-        assert level(node) == LAST
+        assert level(node) == held
         ok(node, "CONFIG", "SET", "feature-level-max", NEW.level)
     wait_level(cluster, above=LAST)
     late = cluster.add()

@@ -7,10 +7,12 @@ import subprocess
 
 import pytest
 
+from libtorc import Writer
 from memcached_wire import Memcached, storing
-from persisted import MODES, Bank, contents, data_files, fill, kill_all, ok, persisting, start_all
+from persisted import MODES, Bank, contents, data_files, fill, kill_all, ok, persisting, setting, start_all
 from recovery import epoch, fast_arguments, wait_recovered
 from released import LATER, NEW, each_of, from_level
+from released_settings import LEVEL_6_SETTINGS, expect_level_6_settings, set_level_6_settings
 from released_tenants import MEGABYTE, expect_tenants, listed, set_tenants
 from server_dumps import recorded, value_of
 from torc_cluster import MEMCACHED_PORT, PATIENCE, key_for, slot_of, wait_until
@@ -255,6 +257,25 @@ def expect_tenants_work(cluster, step):
                    30, "the node has added up the sizes of all nodes")
 
 
+def expect_level_6_works(cluster, step):
+    """Each node changes options for all nodes, and applies a script once at the primary of any slot."""
+    table = cluster.primaries()
+    before = {name: setting(cluster[0], name) for name in LEVEL_6_SETTINGS}
+    for node in cluster.nodes:
+        set_level_6_settings(node)
+        cluster.settle()
+        for other in cluster.nodes:
+            expect_level_6_settings(other)
+        for name, value in before.items():
+            ok(node, "CONFIG", "SET", name, value)
+    for owner in cluster.nodes:
+        key = key_for(lambda slot: table[slot] is owner, prefix=f"once:{step}:")
+        writer = Writer()
+        for count, first in enumerate(cluster.nodes, 1):
+            request = writer.name("EVAL", COUNT_ALL, 1, key)
+            assert [node.ask(*request) for node in (first, *cluster.nodes)] == [[count]] * 4
+
+
 @each_of(LATER)
 @pytest.mark.upgrade
 def test_features_work_between_any_two_nodes_at_every_step(new_cluster, old):
@@ -268,6 +289,8 @@ def test_features_work_between_any_two_nodes_at_every_step(new_cluster, old):
         set_tenants(cluster[0])
     for node in cluster.nodes:
         upgrade(cluster, node)
+        if old.level >= 6 or node is cluster.nodes[-1]:
+            expect_level_6_works(cluster, node.index)
         if old.level >= 5:
             expect_tenants_work(cluster, node.index)
         if old.level >= 3:
@@ -372,6 +395,8 @@ def test_persistence_and_key_groups_work_at_every_step(new_cluster, old, mode):
     ok(cluster[0], "TORC.GROUP", "ADD", "group0", "KEEP", "PREFIXES", "step0:")
     if old.level >= 5:
         set_tenants(cluster[0])
+    if old.level >= 6:
+        set_level_6_settings(cluster[0])
     written = contents(cluster[0])
     bank = Bank(cluster)
     for step, node in enumerate(cluster.nodes, 1):
@@ -394,6 +419,9 @@ def test_persistence_and_key_groups_work_at_every_step(new_cluster, old, mode):
         if old.level >= 5:
             for each in cluster.nodes:
                 expect_tenants(each)
+        if old.level >= 6:
+            for each in cluster.nodes:
+                expect_level_6_settings(each)
         for name in list(groups)[:step + 1]:
             expect_group(cluster, name, groups[name])
     assert old.run_ring(cluster[0], "check").endswith("\nAll is well.\n")

@@ -11,7 +11,7 @@
 #include <string.h>
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
-#define NEWEST_RELEASED 5
+#define NEWEST_RELEASED 6
 
 static const enum feature features_of_level_1[] = {
     FEATURE_FULL_VIEW,      FEATURE_TLS_PORTS,       FEATURE_LEFT_OUT_NODES,
@@ -78,6 +78,25 @@ static const enum feature features_of_level_4[] = {
 static const enum feature features_of_level_5[] = {
     FEATURE_MATCHES, FEATURE_GATHERING,  FEATURE_PROBES,
     FEATURE_TENANTS, FEATURE_SCAN_PAGES, FEATURE_FLASH,
+};
+
+static const enum feature features_of_level_6[] = {
+    FEATURE_CANCELLED_WRITES, FEATURE_BAD_VOTERS,       FEATURE_HIT_DENSITY,
+    FEATURE_ROOM_FLASH,       FEATURE_OVERDUE_LEAVE,    FEATURE_OPTION_HASHES,
+    FEATURE_CURRENT_COPIES,   FEATURE_LAST_COPY_CHANGE, FEATURE_COMPARED_REFILLS,
+    FEATURE_KEPT_FLASH,       FEATURE_SCRIPTS_ONCE,
+};
+
+static const struct {
+    const enum feature *list;
+    size_t count;
+} features[NEWEST_RELEASED + 1] = {
+    [1] = {features_of_level_1, COUNT(features_of_level_1)},
+    [2] = {features_of_level_2, COUNT(features_of_level_2)},
+    [3] = {features_of_level_3, COUNT(features_of_level_3)},
+    [4] = {features_of_level_4, COUNT(features_of_level_4)},
+    [5] = {features_of_level_5, COUNT(features_of_level_5)},
+    [6] = {features_of_level_6, COUNT(features_of_level_6)},
 };
 
 /* A command that nodes never forward, or forward only after they have asked for a feature, may be
@@ -176,6 +195,7 @@ static const struct {
     {4, "debug|workers ft.drop item.cluster torc.ft.compare torc.ring|copies torc.sizes"},
     {5, "debug|flash-all debug|overhead torc.tenant torc.tenant|help torc.tenant|list"},
     {5, "torc.tenant|remove torc.tenant|set torc.tenant|size torc.tenants"},
+    {6, "debug|settle"},
 };
 
 static bool is_listed(enum feature feature, const enum feature *list, size_t count)
@@ -191,17 +211,11 @@ static bool is_listed(enum feature feature, const enum feature *list, size_t cou
 START_TEST(a_released_level_has_the_features_of_its_release)
 {
     const enum feature feature = (enum feature)_i;
-    const bool is_of_1 = is_listed(feature, features_of_level_1, COUNT(features_of_level_1));
-    const bool is_of_2 = is_listed(feature, features_of_level_2, COUNT(features_of_level_2));
-    const bool is_of_3 = is_listed(feature, features_of_level_3, COUNT(features_of_level_3));
-    const bool is_of_4 = is_listed(feature, features_of_level_4, COUNT(features_of_level_4));
-    const bool is_of_5 = is_listed(feature, features_of_level_5, COUNT(features_of_level_5));
-    ck_assert(!level_has(0, feature));
-    ck_assert(level_has(1, feature) == is_of_1);
-    ck_assert(level_has(2, feature) == (is_of_1 || is_of_2));
-    ck_assert(level_has(3, feature) == (is_of_1 || is_of_2 || is_of_3));
-    ck_assert(level_has(4, feature) == (is_of_1 || is_of_2 || is_of_3 || is_of_4));
-    ck_assert(level_has(5, feature) == (is_of_1 || is_of_2 || is_of_3 || is_of_4 || is_of_5));
+    bool is_released = false;
+    for (uint16_t level = 0; level <= NEWEST_RELEASED; level++) {
+        is_released |= is_listed(feature, features[level].list, features[level].count);
+        ck_assert_msg(level_has(level, feature) == is_released, "level %d has changed", level);
+    }
     ck_assert_msg(level_has(FEATURE_LEVEL, feature), "raise FEATURE_LEVEL");
 }
 END_TEST
