@@ -43,7 +43,7 @@ static const struct command function_subcommands[] = {
 };
 
 static const struct command script_subcommands[] = {
-    {"script|debug", 3, 0, ROUTE_LOCAL, NO_KEY, GROUP_SCRIPTING, script_debug_command,
+    {"script|debug", -3, 0, ROUTE_LOCAL, NO_KEY, GROUP_SCRIPTING, script_debug_command,
      "Refused: Torc has no debugger for scripts.", "3.2.0", "O(1)", .syntax = "(YES | SYNC | NO)",
      .info = NOSCRIPT},
     {"script|exists", -3, 0, ROUTE_ALL_NODES, NO_KEY, GROUP_SCRIPTING, script_exists_command,

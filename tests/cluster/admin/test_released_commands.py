@@ -25,6 +25,8 @@ def test_commands_are_described_as_in_the_release(cluster, new_cluster, old):
             expected[name][CATEGORIES] |= {b"@" + category for category in gained}
         expected[b"torc.recover"][ARITY] = -2  # KEEP-OLDER names a node
         expected[b"ft.info"][FLAGS].remove(b"noscript")
+    if old.level <= 6:
+        expected[b"script|debug"][ARITY] = -3  # it takes an engine, as in Valkey 9.1
     assert {name: found.get(name) for name in expected} == expected
 
     assert now.ask("ACL", "CAT") == before.ask("ACL", "CAT")

@@ -1,17 +1,23 @@
 """A script that its sender believes to run in a debugger changes nothing."""
 
+import pathlib
 import subprocess
 
 import pytest
+
+from other_servers import server_program
 
 WRITE = "return redis.call('incr', 'runs')"
 REFUSED = "it follows SCRIPT DEBUG"
 
 
 @pytest.mark.parametrize("option", ["--ldb", "--ldb-sync-mode"])
-def test_the_dry_run_of_redis_cli(cluster, tmp_path, option):
+@pytest.mark.parametrize("tool", ["redis-cli", pytest.param("valkey-cli", marks=pytest.mark.fetches)])
+def test_the_dry_run_of_a_tool(cluster, tmp_path, tool, option):
+    if tool == "valkey-cli":
+        tool = pathlib.Path(server_program("valkey", "9.1")).with_name(tool)
     (tmp_path / "script").write_text(WRITE)
-    done = subprocess.run(["redis-cli", "-p", str(cluster[0].port), option, "--eval", tmp_path / "script"],
+    done = subprocess.run([tool, "-p", str(cluster[0].port), option, "--eval", tmp_path / "script"],
                           input="", capture_output=True, text=True, timeout=60)
     assert cluster[0].ask("GET", "runs") is None
     assert REFUSED in done.stdout
@@ -28,6 +34,15 @@ def test_only_the_next_script_of_that_connection_is_refused(cluster):
             assert raw.command("EVAL", WRITE, 0) == 2
 
 
+@pytest.mark.parametrize("words", ["yes lua", "SYNC LUA", "yes other", "yes lua more", "step", "no other"])
+def test_every_form_that_is_refused_stops_the_next_script(cluster, words):
+    """valkey-cli 9.1 names the engine."""
+    with cluster[0].raw() as raw:
+        refusal = str(raw.attempt("SCRIPT", "DEBUG", *words.split()))
+        assert REFUSED in str(raw.attempt("EVAL", WRITE, 0))
+        assert "no debugger" in refusal and raw.command("GET", "runs") is None
+
+
 def test_its_transaction_is_discarded(cluster):
     with cluster[0].raw() as raw:
         raw.attempt("SCRIPT", "DEBUG", "YES")
@@ -36,7 +51,7 @@ def test_its_transaction_is_discarded(cluster):
         assert "EXECABORT" in str(raw.attempt("EXEC"))
 
 
-@pytest.mark.parametrize("command", ["SCRIPT DEBUG NO", "RESET"])
+@pytest.mark.parametrize("command", ["SCRIPT DEBUG NO", "SCRIPT DEBUG no LUA", "RESET"])
 def test_a_client_can_take_it_back(cluster, command):
     with cluster[0].raw() as raw:
         raw.attempt("SCRIPT", "DEBUG", "YES")
