@@ -26,20 +26,20 @@ static bool next_database(struct bytes *info, uint64_t *database, uint64_t *keys
     return false;
 }
 
-static uint64_t count_keys(struct bytes info)
+static uint64_t count_keys(struct bytes info, uint64_t first_database)
 {
     uint64_t total = 0;
     for (uint64_t database, keys; next_database(&info, &database, &keys);) {
-        total += keys;
+        total += database >= first_database ? keys : 0;
     }
     return total;
 }
 
-int key_count(struct link *link, uint64_t *out)
+int key_count(struct link *link, uint64_t first_database, uint64_t *out)
 {
     redisReply *info = NULL;
     const int result = link_call(link, &info, "INFO keyspace");
-    *out = result == TORC_OK ? count_keys(reply_bytes(info)) : 0;
+    *out = result == TORC_OK ? count_keys(reply_bytes(info), first_database) : 0;
     torc_reply_free(info);
     return result;
 }
@@ -102,7 +102,7 @@ static int scan_listed(struct link *link, const char *activity, const char *type
         return result;
     }
     struct bytes rest = reply_bytes(info);
-    job_begin(link->job, activity, type == NULL ? count_keys(rest) : 0);
+    job_begin(link->job, activity, type == NULL ? count_keys(rest, 0) : 0);
     for (uint64_t database, keys; result == TORC_OK && next_database(&rest, &database, &keys);) {
         bool exists = false;
         (*listed_count)++;

@@ -21,7 +21,7 @@ int key_scan_source(struct link *link, const char *activity, key_visitor *visit,
 int key_scan_select(struct link *link, uint64_t database, bool *exists) TORC_MUST_USE;
 /* Reads the cursor from a reply to SCAN, HSCAN or SSCAN. False if the reply has another shape. */
 bool key_scan_read_page(const redisReply *reply, uint64_t *cursor);
-/* The number of keys in all databases, according to INFO. */
-int key_count(struct link *link, uint64_t *out) TORC_MUST_USE;
+/* The number of keys in that database and all higher ones, according to INFO. */
+int key_count(struct link *link, uint64_t first_database, uint64_t *out) TORC_MUST_USE;
 
 #endif

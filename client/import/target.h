@@ -73,6 +73,7 @@ int target_check_database(struct target *target, uint64_t database) TORC_MUST_US
 /* Lists the databases that have passed target_check_database, and returns their count. */
 size_t target_databases(const struct target *target, uint16_t out[DATABASES_MAX]);
 int target_count_keys(struct target *target, uint64_t *out) TORC_MUST_USE;
+int target_count_keys_outside_database_0(struct target *target, uint64_t *out) TORC_MUST_USE;
 /* Fails if the cluster would refuse what follows a flush, for example for a lack of permissions.
  * Changes nothing. */
 int target_check_writes(struct target *target) TORC_MUST_USE;

@@ -56,7 +56,13 @@ size_t target_databases(const struct target *target, uint16_t out[DATABASES_MAX]
 int target_count_keys(struct target *target, uint64_t *out)
 {
     const int result = renew_queries(target);
-    return result == TORC_OK ? key_count(&target->queries, out) : result;
+    return result == TORC_OK ? key_count(&target->queries, 0, out) : result;
+}
+
+int target_count_keys_outside_database_0(struct target *target, uint64_t *out)
+{
+    const int result = renew_queries(target);
+    return result == TORC_OK ? key_count(&target->queries, 1, out) : result;
 }
 
 /* A node checks permissions and its own state before it looks at the arguments, so these requests

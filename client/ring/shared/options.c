@@ -637,7 +637,7 @@ static int parse_memory(struct init_request *out, const char *word, char error[R
  * destroyed, and a verb that covers other databases says so. */
 static int follow_url_database(struct ring_options *out, char error[RING_ERROR_SIZE])
 {
-    const struct import_request *import = &out->import;
+    struct import_request *import = &out->import;
     const int of_seeds = url_database(out->seeds);
     const int of_source = import->is_url ? url_database(import->source) : URL_NO_DATABASE;
     if (of_seeds > 0 || of_source > 0) {
@@ -653,12 +653,7 @@ static int follow_url_database(struct ring_options *out, char error[RING_ERROR_S
                        out->database);
         return TORC_EINVAL;
     }
-    if (import->flush || import->replace) {
-        (void)snprintf(error, RING_ERROR_SIZE,
-                       "%s: covers all databases, but a URL names database 0; leave out its /0",
-                       import->flush ? "--flush" : "--replace");
-        return TORC_EINVAL;
-    }
+    import->names_database_0 = true;
     const bool tenant_spans_all = out->tenant.word_count > 0 && out->database < 0;
     if (out->verb == RING_DELETE) {
         out->database = 0;

@@ -88,6 +88,7 @@ struct import_request {
     const char *master_name;       /* if the URL is a sentinel's; NULL = its only master */
     bool replace;
     bool flush;
+    bool names_database_0; /* this URL, or that of the cluster, ends with /0 */
     bool allows_eviction;
     bool follow; /* also with `switches` */
     bool switches;

@@ -46,6 +46,29 @@ static int load(struct import *import, struct pass *pass, size_t index, struct l
 
 /* ---- before anything is written ---- */
 
+/* --flush and --replace cover all databases, but whoever has typed /0 means only that one. */
+static enum exit_code refuse_if_other_databases_have_keys(struct import *import)
+{
+    const struct import_request *request = import->request;
+    uint64_t keys = 0;
+    if (!request->names_database_0 || !(request->flush || request->replace)) {
+        return EXIT_WELL;
+    }
+    if (target_count_keys_outside_database_0(import->transfer.target, &keys) != TORC_OK) {
+        return session_refuse(transfer_fail(&import->transfer, EXIT_UNREACHABLE),
+                              "nothing is changed");
+    }
+    if (keys > 0) {
+        return session_refuse(
+            EXIT_REFUSED,
+            "%s covers all databases, but a URL names database 0, and the cluster "
+            "has %" PRIu64 " keys in other databases, so nothing is changed; to "
+            "cover those keys too, leave out the URL's /0",
+            request->flush ? "--flush" : "--replace", keys);
+    }
+    return EXIT_WELL;
+}
+
 /* Replayed commands must find the same keys as at the source. With other keys in the cluster, INCR
  * could count twice, and FLUSHALL would delete too much. */
 static enum exit_code refuse_if_in_use(struct import *import, uint64_t *keys)
@@ -481,7 +504,7 @@ static enum exit_code confirm_plan(struct import *import, uint64_t *keys)
 }
 
 /* Fetching, checking and asking may have taken hours. Meanwhile a file may have been overwritten,
- * and the nodes may have changed or closed the idle connections. */
+ * clients may have written keys, and the nodes may have changed or closed the idle connections. */
 static enum exit_code check_again(struct import *import)
 {
     struct transfer *transfer = &import->transfer;
@@ -500,7 +523,7 @@ static enum exit_code check_again(struct import *import)
     if (code == EXIT_WELL && target_reopen(transfer->target) != TORC_OK) {
         code = EXIT_UNREACHABLE;
     }
-    return code == EXIT_WELL ? code
+    return code == EXIT_WELL ? refuse_if_other_databases_have_keys(import)
                              : session_refuse(transfer_fail(transfer, code), "nothing is changed");
 }
 
@@ -747,7 +770,10 @@ static enum exit_code run(struct import *import)
 {
     struct transfer *transfer = &import->transfer;
     const struct import_request *request = import->request;
-    enum exit_code code = EXIT_WELL;
+    enum exit_code code = refuse_if_other_databases_have_keys(import);
+    if (code != EXIT_WELL) {
+        return code;
+    }
     if (request->is_url) {
         code = fetch(import);
     } else if (inputs_add_path(&import->inputs, &transfer->job, request->source) != TORC_OK) {
