@@ -91,6 +91,20 @@ static void count_success(struct worker *worker, struct client *client,
     }
 }
 
+/* WATCH has done its job, so this is no failure. But the transaction has not run, so it adds
+ * nothing to the throughput or the latencies. */
+static void count_abort(struct worker *worker, const struct client *client,
+                        const struct operation *operation)
+{
+    worker->stats.aborted++;
+    if (client->busy) {
+        patience_count(worker, operation->start_ns, (struct tally){.in_time = 1});
+    }
+    if (worker->entries != NULL) {
+        worker->entries[operation->entry].aborted++;
+    }
+}
+
 static void count_failure(struct worker *worker, const struct operation *operation,
                           const char *text)
 {
@@ -111,8 +125,10 @@ static void on_reply(struct connection *connection, const struct operation *oper
     struct worker *worker = client->worker;
     client->outstanding--;
     worker->outstanding--;
-    if (TORC_LIKELY(reply->kind != REPLY_ERROR)) {
+    if (TORC_LIKELY(reply->kind != REPLY_ERROR && !operation->aborted)) {
         count_success(worker, client, operation, reply);
+    } else if (reply->kind != REPLY_ERROR) {
+        count_abort(worker, client, operation);
     } else if (!follow_redirect(connection, operation, reply)) {
         count_failure(worker, operation, reply->error);
         /* A server that is cut off from its cluster sends errors, and never MOVED. */

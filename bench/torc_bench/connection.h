@@ -31,6 +31,7 @@ struct operation {
     uint8_t earlier_replies; /* still to come before its last one */
     bool silent;             /* its reply counts for nothing: ASKING */
     bool load;               /* part of the loading */
+    bool aborted;            /* one of its EXECs has answered nil */
 };
 
 struct connection;
@@ -118,6 +119,8 @@ void connection_retry_after(struct connection *connection, double seconds);
 
 /* Notes an operation whose request was appended to connection->out. 0 or TORC_ENOMEM. */
 int connection_push(struct connection *connection, const struct operation *operation) TORC_MUST_USE;
+/* For events.item: sets `aborted` in the operation whose reply is being read. */
+void connection_note_abort(struct connection *connection);
 /* Sends what is in `out` with one write, as soon as it is up. May end in events.down. */
 void connection_flush(struct connection *connection);
 /* True when an operation of that kind and trace hash waits for its reply. */

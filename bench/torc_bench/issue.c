@@ -148,6 +148,7 @@ void issue_again(struct client *client, const struct operation *operation, uint1
     }
     struct operation again = *operation;
     again.attempts++;
+    again.aborted = false;
     if (again.kind == OPERATION_COMMANDS) {
         again.earlier_replies = (uint8_t)(worker->run->mix.entries[again.entry].command_count - 1);
     }

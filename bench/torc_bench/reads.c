@@ -56,16 +56,19 @@ static const char *verify(struct worker *worker, uint64_t key, const struct repl
     return worker->wrong_value;
 }
 
-static const char *take_item_of_commands(struct client *client, const struct operation *operation,
+static const char *take_item_of_commands(struct connection *connection,
+                                         const struct operation *operation,
                                          const struct reply_item *item)
 {
+    struct client *client = connection->owner;
     struct worker *worker = client->worker;
     const struct run *run = worker->run;
     const struct mix_entry *entry = &run->mix.entries[operation->entry];
     const struct mix_command *command =
         &entry->commands[entry->command_count - 1 - operation->earlier_replies];
     if (command->role == MIX_EXEC && item->depth == 0 && item->kind == ITEM_NIL) {
-        return "(aborted): a watched key has changed";
+        connection_note_abort(connection);
+        return NULL;
     }
     const size_t which = mix_key_of_item(entry, command, item);
     if (which == TEMPLATE_NO_KEY || !run->counts_mix_reads) {
@@ -93,7 +96,7 @@ const char *reads_take_item(struct connection *connection, const struct operatio
 {
     struct client *client = connection->owner;
     if (operation->kind == OPERATION_COMMANDS) {
-        return take_item_of_commands(client, operation, item);
+        return take_item_of_commands(connection, operation, item);
     }
     if (operation->kind == OPERATION_GET && item->depth == 0 && item->kind != ITEM_NIL &&
         client->worker->run->options->verify) {

@@ -23,7 +23,8 @@ static inline void reads_count(struct worker *worker, struct read_counts counts)
 void reads_take_miss(struct client *client, uint64_t key);
 /* True if the run needs more of a reply than its kind and size. */
 bool reads_need_items(const struct run *run);
-/* For connection_events.item. Counts the reads of --command, and verifies all reads. */
+/* For connection_events.item. Counts the reads of --command, notes its aborts, and verifies all
+ * reads. */
 const char *reads_take_item(struct connection *connection, const struct operation *operation,
                             const struct reply_item *item);
 

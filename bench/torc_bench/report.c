@@ -221,6 +221,10 @@ void report_print(const struct report *report, FILE *out)
                       report->interrupted ? " (interrupted)" : "");
         (void)fprintf(out, "ops/s       %.0f\n", per_second(operations, report->elapsed_ns));
     }
+    if (stats->aborted > 0) {
+        (void)fprintf(out, "aborted     %" PRIu64 " more, because a watched key had changed\n",
+                      stats->aborted);
+    }
     if (report->options->timeout_ms > 0) {
         const struct tally total = timeline_total(report->timeline);
         (void)fprintf(out, "in time     %" PRIu64 " of %" PRIu64 " sent, with a timeout of %u ms\n",
@@ -250,6 +254,9 @@ void report_progress(const struct stats *interval, uint64_t interval_ns, uint64_
     (void)fprintf(out, "%6.0f s %10.0f ops/s  p50 %.1f us  p99 %.1f us  errors %" PRIu64,
                   (double)elapsed_ns / 1e9, per_second(stats_operations(interval), interval_ns),
                   us(p50), us(p99), interval->failed);
+    if (interval->aborted > 0) {
+        (void)fprintf(out, "  aborted %" PRIu64, interval->aborted);
+    }
     if (interval->reads.hits + interval->reads.misses > 0) {
         (void)fprintf(out, "  hits %.1f %%", 100.0 * stats_hit_ratio(interval));
     }

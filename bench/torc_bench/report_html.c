@@ -140,6 +140,9 @@ static void print_totals(const struct report *report, FILE *out)
     }
     print_total("hits by count", CHART_RATIO, hit_ratio(reads->hits, reads->misses), out);
     print_total("hits by bytes", CHART_RATIO, hit_ratio(reads->hit_bytes, reads->miss_bytes), out);
+    if (stats->aborted > 0) {
+        print_total("aborted by WATCH", CHART_RATE, (double)stats->aborted, out);
+    }
     print_total("errors", CHART_RATE, (double)stats->failed, out);
     (void)fputs("</dl>\n", out);
 }

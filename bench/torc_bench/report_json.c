@@ -142,6 +142,7 @@ static json_t *entry_json(const struct mix_entry *entry, const struct entry_stat
     struct writer writer = writer_begin();
     put(&writer, "commands", writer_end(&commands));
     put_whole(&writer, "weight", entry->weight);
+    put_whole(&writer, "aborted", stats->aborted);
     put_whole(&writer, "failed", stats->failed);
     put(&writer, "latency", latency_json(&stats->latency));
     return writer_end(&writer);
@@ -183,6 +184,7 @@ json_t *report_json(const struct report *report)
     put_whole(&writer, "verified", stats->verified);
     put_whole(&writer, "bytes_in", stats->bytes_in);
     put_whole(&writer, "bytes_out", stats->bytes_out);
+    put_whole(&writer, "aborted", stats->aborted);
     put_whole(&writer, "failed", stats->failed);
     put(&writer, "errors", errors_json(stats));
     put(&writer, "first_error", json_string(stats->first_error));

@@ -77,6 +77,7 @@ void stats_merge(struct stats *into, const struct stats *from)
     read_counts_add(&into->reads, from->reads);
     into->verified += from->verified;
     into->failed += from->failed;
+    into->aborted += from->aborted;
     into->loaded += from->loaded;
     into->warmed += from->warmed;
     into->moved += from->moved;
@@ -96,6 +97,7 @@ void stats_drop_measurements(struct stats *stats)
     }
     stats->reads = (struct read_counts){0};
     stats->verified = 0;
+    stats->aborted = 0;
     stats->behind = 0;
     stats->bytes_in = 0;
     stats->bytes_out = 0;

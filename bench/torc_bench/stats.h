@@ -40,6 +40,7 @@ static inline void read_counts_add(struct read_counts *into, struct read_counts 
 struct entry_stats {
     struct histogram latency;
     uint64_t failed;
+    uint64_t aborted;
 };
 
 struct stats {
@@ -47,6 +48,7 @@ struct stats {
     struct read_counts reads;
     uint64_t verified;   /* values that were checked, and right */
     uint64_t failed;     /* operations answered with an error, lost, or never answered */
+    uint64_t aborted;    /* operations whose EXEC answered nil, because a watched key had changed */
     uint64_t loaded;     /* keys written before the run; counted nowhere else */
     uint64_t warmed;     /* operations of the warm-up; counted nowhere else */
     uint64_t moved;      /* MOVED answers followed */
@@ -63,7 +65,7 @@ struct stats {
 
 void stats_init(struct stats *stats);
 void stats_merge(struct stats *into, const struct stats *from);
-/* For the loading and the warm-up: forgets latencies, reads and traffic. Failures stay. */
+/* For the loading and the warm-up: forgets latencies, reads, aborts and traffic. Failures stay. */
 void stats_drop_measurements(struct stats *stats);
 /* Counts one failed operation. Its kind is the text's first word, or all of it up to ':' when it
  * starts with '('. Bytes that are not printable ASCII become '?'. */

@@ -107,10 +107,33 @@ def test_a_trace_has_sizes(bench, tmp_path, words, hit_bytes, miss_bytes):
 @pytest.mark.parametrize("texts, error", [
     (["MULTI", "SET __key__ x", "INCR __same__", "PING", "EXEC"], "ERR"),
     (["EVAL \"return {1, {redis.error_reply('MINE no')}}\" 0"], "MINE"),
-    (["WATCH __key__", "SET __same__ x", "MULTI", "GET __same__", "EXEC"], "(aborted)")])
+    (["WATCH __key__", "SET __same__ x", "MULTI", "GET __same__", "EXEC", "INCR __same__"], "ERR")])
 def test_a_failure_inside_a_reply_counts(bench, texts, error):
     report, text = bench(*commands(*texts), "--requests", 10, code=1)
-    assert report["errors"] == {error: 10} and report["operations"] == 0, text
+    assert report["errors"] == {error: 10} and report["operations"] == report["aborted"] == 0, text
+
+
+CONFLICT = commands("WATCH __key__", "SET __same__ x", "MULTI", "GET __same__", "EXEC")
+NO_CONFLICT = commands("WATCH __key__", "MULTI", "SET __same__ x", "EXEC")
+
+
+@pytest.mark.parametrize("words", [[], ["--mode", "direct"], ["--pipeline", 4], ["--warmup", 7],
+                                   ["--timeout", 60_000]], ids=lambda words: "".join(map(str, words)))
+def test_conflicts_of_watch_are_counted_apart(bench, words):
+    report, text = bench("--weight", 1, *CONFLICT, "--weight", 1, *NO_CONFLICT, *words)
+    aborted, committed = report["aborted"], report["operations"]
+    assert aborted + committed == 100 and min(aborted, committed) > 0 and report["failed"] == 0, text
+    assert [(entry["aborted"], entry["latency"]["operations"]) for entry in report["mix"]] == [
+        (aborted, 0), (0, committed)]
+    assert f"aborted     {aborted} more" in text
+    assert all(second["in_time"] == second["sent"] for second in report.get("timeline", []))
+
+
+def test_the_conflicts_of_all_threads_are_added_up(bench, tmp_path):
+    report, _ = bench("--weight", 1, *CONFLICT, "--weight", 1, *CONFLICT, "--clients", 4, "--threads", 2,
+                      "--html", tmp_path / "page")
+    assert report["aborted"] == sum(entry["aborted"] for entry in report["mix"]) == 100
+    assert "aborted by WATCH" in (tmp_path / "page").read_text()
 
 
 @pytest.mark.parametrize("texts, loaded", [
