@@ -7,7 +7,7 @@ if(TORC_HARDEN)
   set_directory_properties(PROPERTIES COMPILE_OPTIONS "${options}")
 endif()
 
-# Where the seeds of random simulations and mutations begin. `./dev test --all` draws a new one for each run.
+# Where the seeds of random simulations and mutations begin. `./dev` takes it from the environment.
 # It is in the cache, because Ninja may run CMake again in another environment.
 set(TORC_SEED 1 CACHE STRING "The first seed of random tests")
 set(first_seed ${TORC_SEED})

@@ -77,12 +77,15 @@ def pytest_generate_tests(metafunc):
 
 @pytest.hookimpl(tryfirst=True)  # before -m looks at the marks
 def pytest_collection_modifyitems(config, items):
-    config.collected_tests = list(items)  # for test_gate.py
+    config.collected_tests = list(items)  # for the fixture `tests`
     for item in filter(is_quick, items):
         item.add_marker("quick")
+    outside = [item for item in items if not gate.has(item)]
+    for item in outside:
+        item.add_marker("nightly")
     if config.option.gate:
-        config.hook.pytest_deselected(items=[item for item in items if not gate.has(item)])
-        items[:] = filter(gate.has, items)
+        config.hook.pytest_deselected(items=outside)
+        items[:] = [item for item in items if not item.get_closest_marker("nightly")]
 
 
 @pytest.hookimpl(tryfirst=True)  # before fixtures start clusters
@@ -199,6 +202,15 @@ def useless_sentinel(new_cluster):
 
     torc_cluster.wait_until(has_no_quorum)
     return node.sentinel_port
+
+
+@pytest.fixture
+def tests(request):
+    """All tests of the gate's files, also those that this run has deselected."""
+    config = request.config
+    assert {"clients", "cluster"} <= {path.rstrip("/").rsplit("/", 1)[-1] for path in config.args}, \
+        f"this test looks at all others: run it with ./dev test {request.path.stem}"
+    return config.collected_tests
 
 
 @pytest.fixture

@@ -19,7 +19,24 @@ jobs:
       fail-fast: false
       matrix:
         arguments:
-          - test --all
+          - test --all gate
+          - test --all nodes
+          - test --all failover
+          - test --all data-failover
+          - test --all upgrades
+          - test --all old-upgrades
+          - test --all clients
+          - test --all packages
+          - test --all simulations
+          - test --all scenarios
+          - test --all variants
+          - test --all asan-units
+          - test --all asan-simulations
+          - test --all asan-nodes
+          - test --all asan-threads
+          - test --all tsan-nodes
+          - test --all tsan-threads
+          - hunt --minutes 60
           - fuzz --seconds 300
           - soak --hours 2 --threads 4
           - soak --hours 1 --threads 4 --week

@@ -2,20 +2,9 @@
 
 import re
 
-import pytest
-
 import gate
 from released import COMMITS, from_level
 from torc_cluster import ROOT
-
-
-@pytest.fixture
-def tests(request):
-    """All tests of the gate's files, also those that this run has deselected."""
-    config = request.config
-    assert {"clients", "cluster"} <= {path.rstrip("/").rsplit("/", 1)[-1] for path in config.args}, \
-        "these tests look at all others: run them with ./dev test test_gate"
-    return config.collected_tests
 
 
 def in_gate(tests, kind):
