@@ -207,7 +207,9 @@ def test_the_acl_file_may_go_with_the_upgrade(files, old):
         node = cluster[0]
         rotate(node)
         restart_without(node, "--aclfile")
-        wait_until(lambda: digest(b"first") + digest(b"") in (node.state_dir / "settings.state").read_bytes())
+        # The file's hash cannot be recovered from the single digest of level 5.
+        hashes = digest(b"first") + digest(ADMIN.encode() if old.level >= 6 else b"")
+        wait_until(lambda: hashes in (node.state_dir / "settings.state").read_bytes())
         expect_passwords(node, "second")
         files.password.write_text("third")
         restart_without(node, "--aclfile")
