@@ -476,7 +476,9 @@ static int check_node(struct node *node)
 static int finish(struct node *node, int result, enum sequel *sequel)
 {
     struct control *control = node->control;
-    if (!persistence_finish(node->persistence) && !control->quorum_driver.was_drained) {
+    const bool has_data =
+        persistence_finish(node->persistence) || control->quorum_driver.was_drained;
+    if (control_finish_writes(control) != TORC_OK || !has_data) {
         return TORC_EIO;
     }
     *sequel = control->lone.gave_up ? SEQUEL_NEW_NODE : control->step_down.sequel;

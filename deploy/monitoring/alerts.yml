@@ -93,7 +93,7 @@ groups:
           summary: "A check found copies at {{ $labels.instance }} that differ from their primary."
 
       - alert: TorcDiskFailing
-        expr: max_over_time(torc_disk_failing[2m]) == 1
+        expr: max_over_time(torc_disk_failing[2m]) == 1 or max_over_time(torc_state_directory_failing[2m]) == 1
         for: 3m
         labels: {severity: critical}
         annotations:
@@ -103,6 +103,7 @@ groups:
         expr: >-
           rate(torc_disk_sync_seconds_total[5m]) / rate(torc_disk_syncs_total[5m]) > 0.5
           or torc_disk_busy_seconds > 10
+          or torc_state_directory_write_seconds / 2 >= 0.15
         for: 5m
         labels: {severity: warning}
         annotations:

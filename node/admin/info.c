@@ -519,6 +519,7 @@ static void write_torc(struct buf *out, struct node *node, const struct call *ca
                       find_members_shares_address(&node->control->search));
     twins_write_info(&node->control->twins, out);
     write_torc_view(out, node);
+    state_directory_write_info(&node->control->state_directory, out);
     memcached_write_info(out, node);
     buf_append_format(out,
                       "port:%u\r\n"

@@ -6,8 +6,10 @@
 #include "node/control/slots/takeover_driver.h"
 #include "node/control/slots/view_install.h"
 #include "node/control/thread/control_request.h"
+#include "node/control/thread/file_writer.h"
 #include "node/control/views/member_meta.h"
 #include "node/control/views/settings_driver.h"
+#include "node/control/views/settings_file.h"
 #include "node/core/node.h"
 #include "node/core/peers.h"
 #include "node/core/rest.h"
@@ -38,6 +40,7 @@
 #define HOUSEKEEPING_PERIOD_MS 1000
 #define EXCHANGE_PERIOD_MS 30000 /* full state with a random member: repairs lost datagrams */
 #define EXCHANGE_SOON_MS 3000    /* the second exchange, once others know this node */
+#define LAST_WRITES_MS (2 * FILE_WRITER_HANG_MS) /* the write under way at a stop, and one more */
 
 /* Keeps the thread at its usual tick rate for a while, because it has work or the cluster has
  * trouble. Requests of clients do not call for that. */
@@ -288,6 +291,7 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
         memory_log_tick(&control->memory_log, now_ms);
         history_tick(&control->history, now_ms);
         clock_watch_tick(&control->clock_watch, now_ms);
+        state_directory_tick(&control->state_directory, now_ms);
     }
     if (find_members_refresh(&control->search, now_ms)) {
         gossip_driver_follow_name(&control->gossip, now_ms);
@@ -376,6 +380,36 @@ static void on_name_answered(void *context)
     node_wake_control(control->thread.node);
 }
 
+static void on_written(void *context)
+{
+    node_wake_control(context);
+}
+
+/* Each file has a writer of its own, so that no vote waits behind another file. */
+static bool create_writers(struct control *control)
+{
+    struct control_thread *thread = &control->thread;
+    struct file_writer_options options = {.folder = thread->node->config.state_dir,
+                                          .log = &thread->node->log,
+                                          .ended = on_written,
+                                          .context = thread->node};
+    options.name = STATE_FILE_NAME;
+    options.consequence = "this node does not vote until it can";
+    thread->state_writer = file_writer_create(&options);
+    options.name = SETTINGS_FILE_NAME;
+    options.consequence = "if this node restarts now, it has older settings";
+    thread->settings_writer = file_writer_create(&options);
+    return state_directory_init(&control->state_directory, thread) == TORC_OK &&
+           thread->state_writer != NULL && thread->settings_writer != NULL;
+}
+
+static void destroy_writers(struct control *control)
+{
+    state_directory_deinit(&control->state_directory);
+    file_writer_destroy(control->thread.settings_writer);
+    file_writer_destroy(control->thread.state_writer);
+}
+
 /* Gives each module the modules that it calls. All other fields begin as zero. */
 static void connect_modules(struct control *control)
 {
@@ -434,13 +468,14 @@ struct control *control_create(struct node *node)
     copy_adapter_init(&control->thread.adapter, node, NULL);
     control->thread.loop = ev_loop_new(EVFLAG_AUTO);
     control->takeover = takeover_driver_create(&control->thread);
-    control->settings = settings_driver_create(&control->thread, control->takeover);
+    control->settings = settings_driver_create(&control->thread);
     control->thread.resolver = resolver_create(
         &(struct resolver_options){.ipv4_only = strchr(node->bind.main, ':') == NULL,
                                    .answered = on_name_answered,
                                    .context = control});
     if (control->thread.loop == NULL || control->takeover == NULL || control->settings == NULL ||
-        control->thread.resolver == NULL) {
+        control->thread.resolver == NULL || !create_writers(control)) {
+        destroy_writers(control);
         resolver_destroy(control->thread.resolver);
         settings_driver_destroy(control->settings);
         takeover_driver_destroy(control->takeover);
@@ -512,6 +547,18 @@ static void run_loop(struct control *control)
     gossip_driver_leave(&control->gossip);
 }
 
+/* No voter has a vote for a founder's first view, so only this file can bring that view back. */
+static int write_first_view(struct control *control, const struct node_state *remembered,
+                            const struct view *view)
+{
+    if (remembered->view != NULL && !remembered->view->outline) {
+        return TORC_OK;
+    }
+    struct node_state state = *remembered; /* borrowed */
+    state.view = view;
+    return state_file_write(&control->thread.state_file, &control->thread.node->log, &state);
+}
+
 int control_run(struct control *control, const struct node_state *remembered)
 {
     assert(control_thread_is_current(&control->thread));
@@ -530,8 +577,11 @@ int control_run(struct control *control, const struct node_state *remembered)
                                                                                      : TORC_EIO;
     }
     int result = persistence_suits(control->thread.node, view)
-                     ? gossip_driver_start(&control->gossip, view)
+                     ? write_first_view(control, remembered, view)
                      : TORC_EINVAL;
+    if (result == TORC_OK) {
+        result = gossip_driver_start(&control->gossip, view);
+    }
     if (result == TORC_OK) {
         result = settings_driver_start(control->settings, view);
     }
@@ -549,11 +599,27 @@ int control_run(struct control *control, const struct node_state *remembered)
     return result;
 }
 
+int control_finish_writes(struct control *control)
+{
+    struct control_thread *thread = &control->thread;
+    const uint64_t until_ms = clock_monotonic_ms() + LAST_WRITES_MS;
+    quorum_driver_flush(&control->quorum_driver, until_ms);
+    settings_driver_flush(control->settings, until_ms);
+    if (file_writer_await(thread->state_writer, until_ms) &&
+        file_writer_await(thread->settings_writer, until_ms)) {
+        return TORC_OK;
+    }
+    log_error(&thread->node->log, "the disk of %s (--state-dir) hangs: exiting",
+              thread->node->config.state_dir);
+    return TORC_EIO;
+}
+
 void control_destroy(struct control *control)
 {
     if (control == NULL) {
         return;
     }
+    destroy_writers(control);
     resolver_destroy(control->thread.resolver);
     find_members_stop(&control->search);
     prober_deinit(&control->prober);

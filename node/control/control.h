@@ -26,6 +26,7 @@
 #include "node/control/health/probe_server.h"
 #include "node/control/health/prober.h"
 #include "node/control/health/readiness.h"
+#include "node/control/health/state_directory.h"
 #include "node/control/health/wait_log.h"
 #include "node/control/health/watchdog.h"
 #include "node/control/membership/find_members.h"
@@ -65,6 +66,7 @@ struct control {
     struct history history;
     struct cluster_probe cluster_probe;
     struct clock_watch clock_watch;
+    struct state_directory state_directory;
     struct peer_figures figures;
     struct prober prober;
     struct probe_server probe_server;
@@ -115,5 +117,8 @@ int control_listen(struct control *control) TORC_MUST_USE;
  * only waits to be stopped. `remembered` is the content of the
  * state file. Errors are logged. */
 int control_run(struct control *control, const struct node_state *remembered) TORC_MUST_USE;
+/* After control_run: brings the state file and the settings file up to date. TORC_EIO, logged: a
+ * write hangs. It may end at any later time, so the process must exit, and touch neither file. */
+int control_finish_writes(struct control *control) TORC_MUST_USE;
 
 #endif

@@ -2,7 +2,9 @@
 
 #include <errno.h>
 #include <libgen.h>
+#include <mntent.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -40,4 +42,30 @@ bool folder_is_writable(const char *folder, const char *made, char nearest[PATH_
         return false;
     }
     return access(nearest, W_OK | X_OK) == 0;
+}
+
+const char *folder_file_system(const char *path, char out[FILE_SYSTEM_TEXT_SIZE])
+{
+    char parent[PATH_MAX];
+    char folder[PATH_MAX];
+    snprintf(out, FILE_SYSTEM_TEXT_SIZE, "of an unknown type");
+    snprintf(parent, sizeof(parent), "%s", path);
+    FILE *mounts =
+        realpath(dirname(parent), folder) != NULL ? setmntent("/proc/self/mounts", "re") : NULL;
+    if (mounts == NULL) {
+        return out;
+    }
+    char line[2 * PATH_MAX];
+    struct mntent mount;
+    size_t longest = 0;
+    while (getmntent_r(mounts, &mount, line, sizeof(line)) != NULL) {
+        const size_t size = strlen(mount.mnt_dir);
+        /* Of two mounts at one place, the later hides the earlier. */
+        if (size >= longest && (size == 1 || is_within(folder, mount.mnt_dir))) {
+            longest = size;
+            snprintf(out, FILE_SYSTEM_TEXT_SIZE, "%s at %s", mount.mnt_type, mount.mnt_dir);
+        }
+    }
+    endmntent(mounts);
+    return out;
 }

@@ -11,6 +11,7 @@
 #include "node/requests/client/late_commands.h"
 #include "node/requests/replies/async_reply.h"
 #include "ring/feature_level.h"
+#include "ring/quorum/quorum.h"
 #include "ring/view/naming.h"
 
 #include <stdlib.h>
@@ -256,6 +257,13 @@ static bool waits_until(struct persistence_driver *driver, uint64_t until_ms, ui
     return now_ms < until_ms;
 }
 
+/* The deadline of a request that needs a view. */
+static uint64_t view_deadline_ms(const struct persistence_driver *driver,
+                                 const struct persist_request *request)
+{
+    return request->until_ms + quorum_slack_ms(driver->host.quorum(driver->host.context));
+}
+
 static bool is_out_of_contact(struct persistence_driver *driver, struct persist_request *request,
                               uint64_t now_ms)
 {
@@ -438,7 +446,7 @@ static bool step_mode(struct persistence_driver *driver, struct persist_request 
         request->until_ms = request->until_ms != 0 ? request->until_ms : now_ms + CONTACT_LIMIT_MS;
         persistence_propose(
             driver, (struct persistence_proposal){PROPOSE_PINNED_MODE, request->mode}, now_ms);
-        return now_ms > request->until_ms &&
+        return now_ms > view_deadline_ms(driver, request) &&
                refuse(writer,
                       "UNCERTAIN the mode has not changed in time: most voters cannot be reached");
     }
@@ -481,7 +489,7 @@ static bool step_keep_older(struct persistence_driver *driver, struct persist_re
     request->until_ms = request->until_ms != 0 ? request->until_ms : now_ms + CONTACT_LIMIT_MS;
     persistence_propose(driver, (struct persistence_proposal){PROPOSE_KEEP_OLDER, (uint64_t)index},
                         now_ms);
-    return now_ms > request->until_ms &&
+    return now_ms > view_deadline_ms(driver, request) &&
            refuse(writer, "UNCERTAIN the node is not given up yet: most voters cannot be reached");
 }
 
@@ -489,7 +497,7 @@ static bool step_keep_older(struct persistence_driver *driver, struct persist_re
 static bool step_last_copy_lost(struct persistence_driver *driver, struct persist_request *request,
                                 struct reply_writer *writer, uint64_t now_ms)
 {
-    if (!waits_until(driver, request->until_ms, now_ms)) {
+    if (!waits_until(driver, view_deadline_ms(driver, request), now_ms)) {
         return refuse(
             writer, "UNCERTAIN last-copy-lost may not have changed: some nodes cannot be reached");
     }

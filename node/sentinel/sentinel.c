@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "node/commands/command_errors.h"
+#include "node/control/control.h"
 #include "node/requests/client/client_socket.h"
 #include "node/requests/machine/connection.h"
 #include "node/requests/machine/prepared.h"
@@ -107,8 +108,10 @@ void sentinel_tick(struct worker *worker, uint64_t now_ms)
     sentinel_events_tick(worker, now_ms);
     uint64_t *lapsed_ms = &worker->node->sentinel->lapsed_ms[worker->index];
     *lapsed_ms = !is_cut_off(worker) ? 0 : *lapsed_ms == 0 ? now_ms : *lapsed_ms;
-    /* After a quarter of a lease more, the others have replaced the node. */
-    if (*lapsed_ms == 0 || now_ms < *lapsed_ms + worker->view->lease_ms / 4) {
+    /* After a quarter of a lease more, the others have replaced the node, unless they are still
+     * deciding. While the voters change no node has a lease, and clients had better wait here. */
+    if (*lapsed_ms == 0 || now_ms < *lapsed_ms + worker->view->lease_ms / 4 ||
+        quorum_driver_is_in_touch(&worker->node->control->quorum_driver)) {
         return;
     }
     struct connection *next;

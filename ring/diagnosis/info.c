@@ -49,6 +49,8 @@ static void read_other_field(struct node_info *out, struct bytes line)
         read_text(out->lacking_node, sizeof(out->lacking_node), line);
     } else if (text_take_prefix(&line, "disk_error:")) {
         read_text(out->disk_error, sizeof(out->disk_error), line);
+    } else if (text_take_prefix(&line, "state_dir_error:")) {
+        read_text(out->state_error, sizeof(out->state_error), line);
     } else if (text_take_prefix(&line, "recovery_awaited_node:")) {
         read_text(out->awaited_node, sizeof(out->awaited_node), line);
     } else if (text_take_prefix(&line, "zone:") && line.size <= ZONE_SIZE_MAX) {
@@ -102,6 +104,8 @@ static const struct {
     {"migration_pause_us_p99:", AT(pause_us_p99)},
     {"migration_pause_us_max:", AT(pause_us_max)},
     {"migration_rate_limit:", AT(rate_limit)},
+    {"state_dir_write_ms:", AT(state_write_ms)},
+    {"view_delay_ms:", AT(view_delay_ms)},
     {"persist_age_ms:", AT(persist_age_ms)},
     {"persist_overdue_ms:", AT(overdue_ms)},
     {"disk_bytes:", AT(disk_bytes)},

@@ -16,7 +16,8 @@
 #define INFO_VERSION_SIZE 32
 #define INFO_NAME_SIZE 9
 #define INFO_ERROR_SIZE 25
-#define INFO_TWICE_SIZE 600 /* an id and two addresses */
+#define STATE_WRITE_SLOW_MS 300 /* for the two syncs of a write to the state directory */
+#define INFO_TWICE_SIZE 600     /* an id and two addresses */
 
 struct node_info {
     bool answers;                     /* the reply was valid; other fields may be INFO_UNKNOWN */
@@ -77,6 +78,10 @@ struct node_info {
     uint64_t commands, peer_commands, waited_us, busy_us;
     uint64_t oom_replies; /* never unknown */
     uint64_t denied_logins, limited_commands;
+
+    char state_error[INFO_ERROR_SIZE]; /* why it cannot write to its state directory; "" = it can */
+    uint64_t state_write_ms;
+    uint64_t view_delay_ms; /* for so long a view may wait for disks like this node's */
 
     uint64_t persist_age_ms, overdue_ms; /* as in INFO persistence */
     uint64_t disk_bytes, disk_busy_ms, damaged_files;

@@ -85,10 +85,28 @@ static void is_silent(const struct summary *summary, size_t index, struct findin
     }
 }
 
+static bool views_wait_for_disks(const struct summary *summary)
+{
+    bool waits = false;
+    for (size_t i = 0; i < summary->view->node_count && !waits; i++) {
+        const struct node_info *info = &summary->nodes[i].info;
+        waits = view_is_voter(summary->view, &summary->view->nodes[i].id) &&
+                (info->state_error[0] != '\0' ||
+                 info_or_zero(info->state_write_ms) >= STATE_WRITE_SLOW_MS);
+    }
+    return waits;
+}
+
 static void has_no_lease(const struct summary *summary, size_t index, struct findings *out)
 {
-    if (summary->has_majority && summary_lacks_lease(summary, index)) {
+    if (!summary->has_majority || !summary_lacks_lease(summary, index)) {
+        return;
+    }
+    struct finding *finding =
         findings_add_node(out, summary, index, "has no lease: it serves nothing");
+    if (views_wait_for_disks(summary)) {
+        finding_step(finding, "The voters may be waiting for their state directories. If those are "
+                              "repaired, check its bus port and its network");
     }
 }
 
@@ -131,6 +149,16 @@ static void disk_fails(const struct summary *summary, size_t index, struct findi
     const char *error = summary->nodes[index].info.disk_error;
     if (error[0] != '\0') {
         findings_add_node(out, summary, index, "disk: %s", error);
+    }
+}
+
+/* The cluster serves on, until a failover needs this node's vote. */
+static void state_directory_fails(const struct summary *summary, size_t index, struct findings *out)
+{
+    const char *error = summary->nodes[index].info.state_error;
+    if (error[0] != '\0') {
+        findings_add_node(out, summary, index,
+                          "cannot write to its state directory, so it cannot vote: %s", error);
     }
 }
 
@@ -315,6 +343,19 @@ static void has_bad_disk(const struct summary *summary, size_t index, struct fin
     }
 }
 
+static void state_directory_is_slow(const struct summary *summary, size_t index,
+                                    struct findings *out)
+{
+    const struct node_info *info = &summary->nodes[index].info;
+    if (info->state_error[0] == '\0' && info_or_zero(info->state_write_ms) >= STATE_WRITE_SLOW_MS) {
+        findings_add_node(
+            out, summary, index,
+            "takes %.1f s for a write to its state directory, and a failover may wait "
+            "for two",
+            (double)info->state_write_ms / 1000);
+    }
+}
+
 static void has_failed_flash(const struct summary *summary, size_t index, struct findings *out)
 {
     const struct node_info *info = &summary->nodes[index].info;
@@ -450,6 +491,10 @@ const struct rule fault_rules[] = {
     {"disk-fails", SEVERITY_CRITICAL, .of_node = disk_fails,
      .step = "Free disk space, or replace the disk. The node tries again by itself",
      .of_the_rest = "cannot write to their disks"},
+    {"state-directory-fails", SEVERITY_WARNING, .of_node = state_directory_fails,
+     .step = "Free disk space there, or repair the disk, before another node fails or stops. The "
+             "node tries again by itself",
+     .of_the_rest = "cannot write to their state directories"},
     {"full", SEVERITY_CRITICAL, .of_node = is_full, .step = NODE_FULL_STEP,
      .of_the_rest = "are full"},
     {"flash-failed", SEVERITY_CRITICAL, .of_node = has_failed_flash,
@@ -471,6 +516,9 @@ const struct rule fault_rules[] = {
     {"bad-disk", SEVERITY_WARNING, .of_node = has_bad_disk,
      .step = "Check its disk, and what else uses that disk",
      .of_the_rest = "have trouble with their disks"},
+    {"state-directory-slow", SEVERITY_WARNING, .of_node = state_directory_is_slow,
+     .step = "Check that disk, what else uses it, and the limits of its volume",
+     .of_the_rest = "have slow state directories"},
     {"flash-write-failed", SEVERITY_WARNING, .of_node = cannot_write_flash,
      .step = "Its log has the error. Free disk space or replace the disk, and restart the node",
      .of_the_rest = "cannot write to flash"},

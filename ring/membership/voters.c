@@ -241,6 +241,15 @@ bool voters_choose(struct view *next, const struct view *present)
     return !same;
 }
 
+bool voters_are_same(const struct view *a, const struct view *b)
+{
+    bool same = a->voter_count == b->voter_count;
+    for (size_t i = 0; same && i < a->voter_count; i++) {
+        same = view_is_voter(b, &a->voters[i]);
+    }
+    return same;
+}
+
 static bool most_stay(const struct view *view)
 {
     size_t staying = 0;

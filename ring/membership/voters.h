@@ -25,6 +25,9 @@
  */
 bool voters_choose(struct view *next, const struct view *present);
 
+/* True if both views have the same voters, in any order. */
+bool voters_are_same(const struct view *a, const struct view *b);
+
 /* True if persistence is on, and the cluster stops with the nodes that are leaving: no majority of
  * the voters stays, and no other choice of voters would help. For a sealed view. */
 bool voters_stop_with_leavers(const struct view *view);

@@ -6,19 +6,24 @@
  *   waits 500 ms to be heard, unless it votes alone.
  * - A PREPARE or ACCEPT for a decided epoch is answered with the node's view. Other messages for
  *   another instance, or from or to a non-voter, are ignored.
- * - The proposer has its own vote on disk before it installs the view. It sends the view to every
- *   node that is not down, and to those that the view removes.
+ * - The proposer sends the decided view to every node that is not down, and to those that the view
+ *   removes.
  */
 #include "ring/quorum/agreement.h"
 
 #include <assert.h>
 #include <string.h>
 
-#define REPEAT_MS 60    /* before an unanswered message is sent again */
-#define GIVE_UP_MS 1500 /* before a proposal without a majority is dropped */
-#define STALE_MS 200    /* after which a proposal that waits for promises is made anew */
-#define BACKOFF_MS 40   /* after a refusal, and as much again for each one before, at random */
+#define REPEAT_MS 60  /* between the requests of a proposer that lacks a majority */
+#define STALE_MS 200  /* after which a proposal that waits for promises is made anew */
+#define BACKOFF_MS 40 /* after a refusal, and as much again for each one before, at random */
 #define BACKOFF_STEPS_MAX 8
+/* A proposer that is silent for so long has ended, or waits for its own disk. Each voter of a lower
+ * rank gets as long again to take over. */
+#define ROUND_SILENCE_MS 150
+/* A proposer that keeps asking gets so long for one phase. It may be unable to reach a majority
+ * that a rival does reach. Enough for two writes with syncs of 1 s at some other voter. */
+#define PHASE_PATIENCE_MS 5000
 
 int ballot_compare(const struct ballot *a, const struct ballot *b)
 {
@@ -47,6 +52,10 @@ static void clear_outgoing(struct agreement *agreement)
         view_release(agreement->outgoing[i].message.view);
     }
     agreement->outgoing_count = 0;
+    for (size_t i = 0; i < VOTERS_MAX; i++) {
+        view_release(agreement->held[i].message.view);
+        agreement->held[i] = (struct held_answer){0};
+    }
 }
 
 static void stop_proposing(struct agreement *agreement)
@@ -65,7 +74,7 @@ void agreement_deinit(struct agreement *agreement)
     set_view(&agreement->view, NULL);
 }
 
-void agreement_install(struct agreement *agreement, const struct view *view)
+void agreement_install(struct agreement *agreement, const struct view *view, uint64_t now_ms)
 {
     set_view(&agreement->view, view);
     stop_proposing(agreement);
@@ -77,7 +86,12 @@ void agreement_install(struct agreement *agreement, const struct view *view)
     agreement->highest_number = 0;
     agreement->retry_at_ms = 0;
     agreement->failures = 0;
-    agreement->dirty = true;
+    agreement->disk.newest++;
+    /* Views often follow each other at once. The first vote on the next one then need not wait
+     * behind a write of this one, and its write has this view too. */
+    if (now_ms >= agreement->disk.view_due_ms) {
+        agreement->disk.view_due_ms = now_ms + agreement->disk.took_ms;
+    }
 }
 
 void agreement_restore(struct agreement *agreement, const struct ballot *promised,
@@ -87,6 +101,7 @@ void agreement_restore(struct agreement *agreement, const struct ballot *promise
     agreement->accepted = *accepted;
     set_view(&agreement->accepted_view, accepted_view);
     agreement->highest_number = promised->number;
+    agreement->disk.written = agreement->disk.newest;
 }
 
 static uint64_t instance_of(const struct agreement *agreement)
@@ -127,10 +142,19 @@ static void send(struct agreement *agreement, const struct node_id *to,
 
 /* ---- acceptor ---- */
 
+static void note_vote(struct agreement *agreement)
+{
+    agreement->disk.newest_vote = ++agreement->disk.newest;
+}
+
+static bool has_unwritten_vote(const struct agreement *agreement)
+{
+    return agreement->disk.newest_vote > agreement->disk.written;
+}
+
 /* What this node answers to a PREPARE or an ACCEPT, its own included. */
-static struct agreement_message answer(struct agreement *agreement,
-                                       const struct agreement_message *message, bool may_accept,
-                                       uint64_t now_ms)
+static struct agreement_message vote(struct agreement *agreement,
+                                     const struct agreement_message *message, bool may_accept)
 {
     struct agreement_message reply = {.kind = AGREEMENT_REFUSED,
                                       .instance = message->instance,
@@ -142,7 +166,7 @@ static struct agreement_message answer(struct agreement *agreement,
     if (message->kind == AGREEMENT_PREPARE) {
         if (ballot_compare(&message->ballot, &agreement->promised) > 0) {
             agreement->promised = message->ballot;
-            agreement->dirty = true;
+            note_vote(agreement);
         }
         reply.kind = AGREEMENT_PROMISE;
         reply.other = agreement->accepted;
@@ -155,44 +179,77 @@ static struct agreement_message answer(struct agreement *agreement,
     if (ballot_compare(&message->ballot, &agreement->accepted) != 0) {
         agreement->promised = message->ballot;
         agreement->accepted = message->ballot;
-        if (agreement->accepted_view == NULL) {
-            agreement->accepted_at_ms = now_ms;
-        }
         set_view(&agreement->accepted_view, message->view);
-        agreement->dirty = true;
+        note_vote(agreement);
     }
     reply.kind = AGREEMENT_ACCEPTED;
     return reply;
 }
 
-/* ---- proposer ---- */
-
 static void note_answer(struct agreement *agreement, const struct node_id *from,
                         const struct agreement_message *message, uint64_t now_ms);
 
-/* Sends the message of this phase to every voter that has not answered it; this node answers itself
- * at once. */
+/* Gives an answer to the voter that has asked, which may be this node. */
+static void deliver(struct agreement *agreement, size_t voter,
+                    const struct agreement_message *reply, uint64_t now_ms)
+{
+    const struct node_id *to = &agreement->view->voters[voter];
+    if (node_id_equal(to, &agreement->self)) {
+        note_answer(agreement, to, reply, now_ms);
+    } else {
+        send(agreement, to, reply);
+    }
+}
+
+/* Votes on a request. The answer waits until all votes so far are on disk. */
+static void answer(struct agreement *agreement, size_t voter,
+                   const struct agreement_message *message, bool may_accept, uint64_t now_ms)
+{
+    const struct agreement_message reply = vote(agreement, message, may_accept);
+    if (!has_unwritten_vote(agreement)) {
+        deliver(agreement, voter, &reply, now_ms);
+        return;
+    }
+    struct held_answer *held = &agreement->held[voter];
+    view_release(held->message.view);
+    *held = (struct held_answer){agreement->disk.newest_vote, reply};
+    if (reply.view != NULL) {
+        view_retain(reply.view);
+    }
+}
+
+static void release_answers(struct agreement *agreement, uint64_t now_ms)
+{
+    for (size_t voter = 0; voter < VOTERS_MAX; voter++) {
+        const struct held_answer held = agreement->held[voter];
+        if (held.change != 0 &&
+            (held.change <= agreement->disk.written || agreement->mistakes.answers_early)) {
+            agreement->held[voter] = (struct held_answer){0};
+            deliver(agreement, voter, &held.message, now_ms);
+            view_release(held.message.view);
+        }
+    }
+}
+
+/* ---- proposer ---- */
+
+/* Sends the request of this phase. The voters that have answered get it too, so that they know that
+ * the round goes on. */
 static void ask(struct agreement *agreement, bool may_accept, uint64_t now_ms)
 {
-    struct agreement_message message = {
+    const struct agreement_message message = {
         .kind = agreement->phase == AGREEMENT_PREPARING ? AGREEMENT_PREPARE : AGREEMENT_ACCEPT,
         .instance = instance_of(agreement),
         .ballot = agreement->ballot,
         .view = agreement->phase == AGREEMENT_PREPARING ? NULL : agreement->value};
+    const size_t self = (size_t)voter_index(agreement, &agreement->self);
     agreement->repeat_at_ms = now_ms + REPEAT_MS;
     for (size_t i = 0; i < agreement->view->voter_count; i++) {
-        const struct node_id *voter = &agreement->view->voters[i];
-        if ((agreement->answered >> i & 1) == 0 && !node_id_equal(voter, &agreement->self)) {
-            send(agreement, voter, &message);
+        if (i != self) {
+            send(agreement, &agreement->view->voters[i], &message);
         }
     }
-    int self = voter_index(agreement, &agreement->self);
-    if (self >= 0 && (agreement->answered >> self & 1) == 0) {
-        struct agreement_message own = answer(agreement, &message, may_accept, now_ms);
-        const struct view *view = own.view == NULL ? NULL : view_retain(own.view);
-        note_answer(agreement, &agreement->self, &own, now_ms);
-        view_release(view);
-    }
+    answer(agreement, self, &message, may_accept, now_ms);
 }
 
 static void back_off(struct agreement *agreement, uint64_t now_ms)
@@ -205,14 +262,19 @@ static void back_off(struct agreement *agreement, uint64_t now_ms)
                    (uint64_t)BACKOFF_MS * agreement->failures * agreement->failures);
 }
 
-static void note_promise(struct agreement *agreement, const struct agreement_message *message,
-                         uint64_t now_ms)
+/* This node's own promise counts only once it is on disk. After a restart, the node would otherwise
+ * use the same ballot for another view. */
+static bool ballot_is_durable(const struct agreement *agreement)
 {
-    if (message->view != NULL && ballot_compare(&message->other, &agreement->value_ballot) > 0) {
-        agreement->value_ballot = message->other;
-        set_view(&agreement->value, message->view);
-    }
-    if (!is_majority(agreement, agreement->answered)) {
+    return (agreement->answered >> voter_index(agreement, &agreement->self) & 1) != 0 ||
+           agreement->mistakes.accepts_early;
+}
+
+/* Begins the second phase, if all that it needs is there. */
+static void finish_preparing(struct agreement *agreement, uint64_t now_ms)
+{
+    if (!is_majority(agreement, agreement->answered) || !ballot_is_durable(agreement) ||
+        (agreement->value == NULL && agreement_is_stale(agreement, now_ms))) {
         return;
     }
     if (agreement->value == NULL) {
@@ -226,6 +288,16 @@ static void note_promise(struct agreement *agreement, const struct agreement_mes
     agreement->phase = AGREEMENT_ACCEPTING;
     agreement->answered = 0;
     agreement->repeat_at_ms = now_ms;
+}
+
+static void note_promise(struct agreement *agreement, const struct agreement_message *message,
+                         uint64_t now_ms)
+{
+    if (message->view != NULL && ballot_compare(&message->other, &agreement->value_ballot) > 0) {
+        agreement->value_ballot = message->other;
+        set_view(&agreement->value, message->view);
+    }
+    finish_preparing(agreement, now_ms);
 }
 
 static void note_answer(struct agreement *agreement, const struct node_id *from,
@@ -265,6 +337,27 @@ bool agreement_is_idle(const struct agreement *agreement, uint64_t now_ms)
            now_ms >= agreement->retry_at_ms;
 }
 
+bool agreement_should_wait(const struct agreement *agreement, size_t rank, uint64_t now_ms)
+{
+    if (has_unwritten_vote(agreement)) {
+        return true;
+    }
+    if (agreement->promised.number == 0 ||
+        node_id_equal(&agreement->promised.node, &agreement->self)) {
+        return false;
+    }
+    /* The proposer's vote may have waited behind another write, on a disk like this node's. */
+    const uint64_t write_ms = agreement_write_ms(agreement, now_ms);
+    const uint64_t heard_ms = agreement->rival_heard_ms > agreement->voted_ms
+                                  ? agreement->rival_heard_ms
+                                  : agreement->voted_ms;
+    const bool is_silent = now_ms >= heard_ms + ROUND_SILENCE_MS * (1 + rank) + write_ms;
+    /* The patience grows, or rivals would keep overtaking each other beside a still slower disk. */
+    const uint64_t patience_ms = PHASE_PATIENCE_MS * (1 + (uint64_t)agreement->failures);
+    const bool is_overdue = now_ms >= agreement->voted_ms + patience_ms + 2 * write_ms;
+    return !is_silent && !is_overdue;
+}
+
 void agreement_propose(struct agreement *agreement, const struct view *next, uint64_t now_ms)
 {
     assert(next == NULL || next->epoch == instance_of(agreement));
@@ -277,10 +370,14 @@ void agreement_propose(struct agreement *agreement, const struct view *next, uin
     set_view(&agreement->wanted, next);
     agreement->wanted_ms = now_ms;
     set_view(&agreement->value, NULL);
-    agreement->give_up_at_ms = now_ms + GIVE_UP_MS;
     agreement->phase = AGREEMENT_PREPARING;
     agreement->answered = 0;
     ask(agreement, false, now_ms);
+}
+
+void agreement_withdraw(struct agreement *agreement)
+{
+    stop_proposing(agreement);
 }
 
 bool agreement_is_stale(const struct agreement *agreement, uint64_t now_ms)
@@ -294,6 +391,7 @@ void agreement_renew(struct agreement *agreement, const struct view *next, uint6
     assert(next == NULL || next->epoch == instance_of(agreement));
     set_view(&agreement->wanted, next);
     agreement->wanted_ms = now_ms;
+    finish_preparing(agreement, now_ms);
 }
 
 /* ---- both ---- */
@@ -301,31 +399,87 @@ void agreement_renew(struct agreement *agreement, const struct view *next, uint6
 void agreement_receive(struct agreement *agreement, const struct node_id *from,
                        const struct agreement_message *message, bool may_accept, uint64_t now_ms)
 {
-    if (message->instance != instance_of(agreement) || voter_index(agreement, from) < 0) {
+    const int voter = voter_index(agreement, from);
+    if (message->instance != instance_of(agreement) || voter < 0) {
         return;
     }
     if (message->ballot.number > agreement->highest_number) {
         agreement->highest_number = message->ballot.number;
     }
-    if (message->kind == AGREEMENT_PREPARE || message->kind == AGREEMENT_ACCEPT) {
-        struct agreement_message reply = answer(agreement, message, may_accept, now_ms);
-        send(agreement, from, &reply);
+    if (message->kind != AGREEMENT_PREPARE && message->kind != AGREEMENT_ACCEPT) {
+        note_answer(agreement, from, message, now_ms);
         return;
     }
-    note_answer(agreement, from, message, now_ms);
+    answer(agreement, (size_t)voter, message, may_accept, now_ms);
+    if (ballot_compare(&message->ballot, &agreement->promised) == 0) {
+        agreement->rival_heard_ms = now_ms;
+    }
+    if (agreement->phase != AGREEMENT_IDLE &&
+        ballot_compare(&agreement->promised, &agreement->ballot) > 0) {
+        back_off(agreement, now_ms);
+    }
 }
 
 void agreement_tick(struct agreement *agreement, bool may_accept, uint64_t now_ms)
 {
-    if (agreement->phase == AGREEMENT_IDLE) {
-        return;
-    }
-    if (now_ms >= agreement->give_up_at_ms) {
-        back_off(agreement, now_ms);
-    } else if (now_ms >= agreement->repeat_at_ms) {
+    /* With a majority the proposer waits only for its own disk. Its silence lets a rival go on. */
+    if (agreement->phase != AGREEMENT_IDLE && now_ms >= agreement->repeat_at_ms &&
+        !is_majority(agreement, agreement->answered)) {
         ask(agreement, may_accept, now_ms);
     }
 }
+
+/* ---- the disk ---- */
+
+bool agreement_is_written(const struct agreement *agreement)
+{
+    return agreement->disk.written == agreement->disk.newest;
+}
+
+bool agreement_must_write(const struct agreement *agreement, uint64_t now_ms)
+{
+    return agreement->disk.writing == 0 && !agreement_is_written(agreement) &&
+           (has_unwritten_vote(agreement) || now_ms >= agreement->disk.view_due_ms);
+}
+
+void agreement_begin_write(struct agreement *agreement, uint64_t now_ms)
+{
+    assert(agreement->disk.writing == 0);
+    agreement->disk.writing = agreement->disk.newest;
+    agreement->disk.began_ms = now_ms;
+}
+
+void agreement_end_write(struct agreement *agreement, bool is_durable, uint64_t now_ms)
+{
+    struct agreement_disk *disk = &agreement->disk;
+    const uint64_t change = disk->writing;
+    assert(change != 0);
+    disk->writing = 0;
+    if (!is_durable) {
+        return;
+    }
+    if (has_unwritten_vote(agreement)) {
+        agreement->voted_ms = now_ms;
+    }
+    disk->written = change;
+    disk->took_ms = now_ms - disk->began_ms;
+    if (disk->took_ms > AGREEMENT_WRITE_MS_MAX) {
+        disk->took_ms = AGREEMENT_WRITE_MS_MAX;
+    }
+    release_answers(agreement, now_ms);
+}
+
+uint64_t agreement_write_ms(const struct agreement *agreement, uint64_t now_ms)
+{
+    const struct agreement_disk *disk = &agreement->disk;
+    const uint64_t busy_ms = disk->writing == 0 ? 0 : now_ms - disk->began_ms;
+    if (busy_ms > AGREEMENT_WRITE_MS_MAX) {
+        return AGREEMENT_WRITE_MS_MAX;
+    }
+    return busy_ms > disk->took_ms ? busy_ms : disk->took_ms;
+}
+
+/* ---- results ---- */
 
 bool agreement_take(struct agreement *agreement, struct agreement_outgoing *out)
 {

@@ -5,9 +5,10 @@
  *
  *      propose ─► PREPARE ─► PROMISE × majority ─► ACCEPT ─► ACCEPTED × majority ─► decided
  *
- * `dirty` is set while the acceptor has promised or accepted something that is not on disk. The
- * owner must then write `promised`, `accepted` and `accepted_view` before it sends any message that
- * it takes from here.
+ * Each of the two phases takes one write at the voters. The owner writes `promised`, `accepted`
+ * and `accepted_view` when agreement_must_write says so, and may go on using the agreement during
+ * the write. An answer is held back until a write has its vote. docs/internals/proof.md has the
+ * argument, under "Why a view needs only two writes".
  */
 #ifndef TORC_RING_AGREEMENT_H
 #define TORC_RING_AGREEMENT_H
@@ -52,19 +53,51 @@ struct agreement_outgoing {
     struct agreement_message message;
 };
 
+/* A longer write tells nothing about the next one: the disk has hung, or the process stood still.
+ */
+#define AGREEMENT_WRITE_MS_MAX 5000
+
 enum agreement_phase { AGREEMENT_IDLE, AGREEMENT_PREPARING, AGREEMENT_ACCEPTING };
+
+/* An answer that waits for the disk. */
+struct held_answer {
+    uint64_t change;                  /* that must be on disk first; 0 = there is no answer */
+    struct agreement_message message; /* its view is retained */
+};
+
+/* What is on disk. Each vote and each new view is a change, and they are numbered from 1. */
+struct agreement_disk {
+    uint64_t newest, newest_vote; /* changes */
+    uint64_t writing;             /* the newest change in the write under way; 0 = none is */
+    uint64_t written;             /* the newest change on disk */
+    uint64_t began_ms;            /* of the write under way */
+    uint64_t took_ms;             /* the last write that has succeeded */
+    uint64_t view_due_ms;         /* when a view is written although no vote has followed it */
+};
+
+/* Deliberate mistakes, for the simulator to prove that it sees them. */
+struct agreement_mistakes {
+    bool answers_early; /* the end of a write releases votes that came during that write */
+    bool accepts_early; /* an ACCEPT leaves before the proposer's ballot is on disk */
+};
 
 struct agreement {
     struct node_id self;
     struct prng prng;
+    struct agreement_mistakes mistakes;
     const struct view *view; /* retained; the last one decided */
-    bool dirty;              /* the acceptor's part is not on disk as it is now */
+    struct agreement_disk disk;
 
     /* acceptor: on disk */
     struct ballot promised;
     struct ballot accepted;
     const struct view *accepted_view; /* retained; NULL = none */
-    uint64_t accepted_at_ms;          /* when this node first accepted one; not on disk */
+
+    /* acceptor: not on disk */
+    struct held_answer
+        held[VOTERS_MAX];    /* [voter that has asked]: the answer to its last request */
+    uint64_t voted_ms;       /* when the newest vote reached the disk */
+    uint64_t rival_heard_ms; /* when another voter last asked with `promised` */
 
     /* proposer */
     enum agreement_phase phase;
@@ -74,11 +107,10 @@ struct agreement {
     const struct view *value;   /* retained; the proposed view: `wanted`, or one accepted before */
     struct ballot value_ballot; /* of the latter */
     uint8_t answered;           /* bit v: voter v has promised, or accepted, in this phase */
-    uint64_t repeat_at_ms;      /* when to send again to those that have not answered */
+    uint64_t repeat_at_ms;      /* when to ask the voters again */
     uint64_t wanted_ms;         /* when `wanted` was made */
-    uint64_t give_up_at_ms;
-    uint64_t retry_at_ms; /* no new proposal before */
-    unsigned failures;    /* in a row */
+    uint64_t retry_at_ms;       /* no new proposal before */
+    unsigned failures;          /* in a row */
 
     /* outgoing messages; one that finds no room is sent again later */
     struct agreement_outgoing outgoing[4 * VOTERS_MAX];
@@ -90,32 +122,50 @@ void agreement_init(struct agreement *agreement, const struct node_id *self, uin
 void agreement_deinit(struct agreement *agreement);
 
 /* Installs a decided view: forgets the instances up to its epoch, and begins the next one. */
-void agreement_install(struct agreement *agreement, const struct view *view);
-/* After a restart: gives back what was on disk for the instance after the installed view. Retains
- * the view. */
+void agreement_install(struct agreement *agreement, const struct view *view, uint64_t now_ms);
+/* After a restart: the installed view is on disk, with these votes for the instance after it.
+ * Retains the view. */
 void agreement_restore(struct agreement *agreement, const struct ballot *promised,
                        const struct ballot *accepted, const struct view *accepted_view);
 
 /* Proposes `next`, whose epoch is the present one plus 1; another view may be decided in its place.
- * With `next` NULL it finishes a decision that another voter began. Does nothing unless
- * agreement_is_idle and this node is a voter. */
+ * With `next` NULL it finishes a decision that another voter began. The round has no time limit: it
+ * ends with a decision, or with a higher ballot. Does nothing unless agreement_is_idle and this
+ * node is a voter. */
 void agreement_propose(struct agreement *agreement, const struct view *next, uint64_t now_ms);
-/* True if the proposal has waited for promises for so long that its reasons may be gone. */
+/* Drops this node's round, if it has one. */
+void agreement_withdraw(struct agreement *agreement);
+/* True if the proposal has waited for promises for so long that its reasons may be gone. The round
+ * then goes on only after agreement_renew. */
 bool agreement_is_stale(const struct agreement *agreement, uint64_t now_ms);
 /* Replaces such a proposal, and keeps the promises: no voter has seen its view yet. */
 void agreement_renew(struct agreement *agreement, const struct view *next, uint64_t now_ms);
 /* True if this node may propose: it has no proposal under way, there is no decided view to take,
  * and it does not back off after a failure. */
 bool agreement_is_idle(const struct agreement *agreement, uint64_t now_ms);
+/* True if a new round of this node would only delay the decision: another voter's round is under
+ * way, or this node has a vote that is not on disk yet. `rank`: how many voters go first. */
+bool agreement_should_wait(const struct agreement *agreement, size_t rank, uint64_t now_ms);
 
 /* Handles a message; ignores it if `from` is no voter or it is for another instance. `may_accept`
  * matters for an ACCEPT alone: false if its view takes something from a node whose lease this voter
  * supports. */
 void agreement_receive(struct agreement *agreement, const struct node_id *from,
                        const struct agreement_message *message, bool may_accept, uint64_t now_ms);
-/* Sends again to voters that have not answered, and gives up a proposal after its time.
- * `may_accept`: the same, about the view that this node itself proposes. */
+/* Asks the voters when that is due. `may_accept`: the same, about the view that this node itself
+ * proposes. */
 void agreement_tick(struct agreement *agreement, bool may_accept, uint64_t now_ms);
+
+/* True if a write should begin now. False during a write. */
+bool agreement_must_write(const struct agreement *agreement, uint64_t now_ms);
+/* True if the disk has the view and all votes. */
+bool agreement_is_written(const struct agreement *agreement);
+/* The owner begins to write the view and the votes as they are now. One write at a time. */
+void agreement_begin_write(struct agreement *agreement, uint64_t now_ms);
+/* That write has ended. If it `is_durable`, the answers that have waited for it leave. */
+void agreement_end_write(struct agreement *agreement, bool is_durable, uint64_t now_ms);
+/* How long a write takes at this node, judged by the last one and by the one under way. */
+uint64_t agreement_write_ms(const struct agreement *agreement, uint64_t now_ms);
 
 /* Takes the next message to send. False: there is none. The caller releases its view, if it has
  * one. */

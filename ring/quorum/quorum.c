@@ -3,6 +3,7 @@
 #include "base/codec.h"
 #include "base/error.h"
 #include "ring/feature_level.h"
+#include "ring/membership/voters.h"
 #include "ring/quorum/quorum_internal.h"
 
 #include <assert.h>
@@ -11,10 +12,10 @@
 
 #define LEASE_ASKS 8 /* requests in the time of a lease: some may be lost */
 #define PROPOSAL_PERIOD_MS 200
-/* For whoever began a decision to end it; again for each lower voter. */
-#define FINISH_DELAY_MS 100
-#define WITHHOLD_MS 1000 /* after a refusal; whoever wants the view asks again sooner */
-#define AHEAD_MS 500     /* for which a node is asked for the newer view that it spoke of */
+#define VIEW_WRITES 3        /* two for the votes, which may have to wait behind a third */
+#define WITHHOLD_MS 1000     /* after a refusal; whoever wants the view asks again sooner */
+#define AHEAD_MS 500         /* for which a node is asked for the newer view that it spoke of */
+#define ROUND_FRESH_MS 30000 /* so long the last round tells how long the next one takes */
 #define DURABLE_VERSION 1
 #define DURABLE_VIEW_MAX (4u * 1024 * 1024)
 
@@ -67,8 +68,7 @@ struct quorum_wire quorum_wire_begin(const struct quorum *quorum, enum quorum_ki
 
 void quorum_send(struct quorum *quorum, const struct node_id *to, const struct quorum_wire *wire)
 {
-    /* Only votes promise something; everything else is true whether it is on disk or not. */
-    struct quorum_queue *queue = wire->kind == QUORUM_AGREEMENT ? &quorum->sealed : &quorum->plain;
+    struct quorum_queue *queue = &quorum->outgoing;
     if (queue->count == queue->capacity && !queue_grow(queue)) {
         return; /* as if it had been lost on the way */
     }
@@ -86,8 +86,7 @@ void quorum_send(struct quorum *quorum, const struct node_id *to, const struct q
 
 bool quorum_take(struct quorum *quorum, struct quorum_message *out)
 {
-    return queue_take(&quorum->plain, out) ||
-           (!quorum_must_write(quorum) && queue_take(&quorum->sealed, out));
+    return queue_take(&quorum->outgoing, out);
 }
 
 /* ---- views ---- */
@@ -140,13 +139,17 @@ bool quorum_withholds(const struct quorum *quorum, const struct view_node *node)
     return withheld_for(quorum) != NULL && lease_is_taken(node, withheld_for(quorum));
 }
 
-static bool voters_equal(const struct view *a, const struct view *b)
+bool quorum_has_voted_against(const struct quorum *quorum, const struct view_node *node)
 {
-    bool equal = a->voter_count == b->voter_count;
-    for (size_t i = 0; equal && i < a->voter_count; i++) {
-        equal = view_is_voter(b, &a->voters[i]);
+    const struct view *accepted = quorum->agreement.accepted_view;
+    if (accepted == NULL) {
+        return false;
     }
-    return equal;
+    /* New voters know nothing of this voter's grants, and wait only one lease for them to end. */
+    const bool ends_all =
+        !voters_are_same(quorum->view, accepted) && !quorum->options.break_renew_for_old_voters;
+    return ends_all ||
+           (lease_is_taken(node, accepted) && !quorum->options.break_renew_after_accept);
 }
 
 /* Those who go on as voters have answered when they have. */
@@ -191,15 +194,18 @@ static void install(struct quorum *quorum, const struct view *view)
     /* Others may have granted leases that this voter does not know of, and they are no longer
      * asked.
      */
-    if (view->epoch != before->epoch + 1 || !voters_equal(before, view)) {
+    if (view->epoch != before->epoch + 1 || !voters_are_same(before, view)) {
         supports_grace(&quorum->supports, quorum->now_ms + view->lease_ms);
     }
     keep_answered(quorum, before, view);
+    quorum->round_ms = quorum->round_since_ms == 0 ? 0 : quorum->now_ms - quorum->round_since_ms;
+    quorum->round_since_ms = 0;
+    quorum->installed_ms = quorum->now_ms;
     quorum_peers_keep_members(&quorum->peers, view);
     supports_keep_members(&quorum->supports, view);
     supports_expect(&quorum->supports, view, quorum->now_ms);
     lease_install(&quorum->lease, view);
-    agreement_install(&quorum->agreement, view);
+    agreement_install(&quorum->agreement, view, quorum->now_ms);
     quorum_count_strikes(quorum, before);
     quorum->blamed = (struct node_id){0}; /* accusations count under one epoch */
     view_release(before);
@@ -259,9 +265,6 @@ static void tell_view(struct quorum *quorum, const struct view *before, const st
 
 static void adopt_decided(struct quorum *quorum)
 {
-    if (quorum_must_write(quorum)) {
-        return; /* this node's own vote is part of the majority, and not on disk yet */
-    }
     const struct view *decided = agreement_take_decided(&quorum->agreement);
     if (decided == NULL) {
         return;
@@ -350,13 +353,16 @@ static void handle_agreement(struct quorum *quorum, const struct quorum_wire *wi
     send_agreement(quorum);
 }
 
-/* A decision that somebody began and did not end stands in the way of leases: it is ended here. */
-static void finish_overdue(struct quorum *quorum)
+bool quorum_may_propose(const struct quorum *quorum)
 {
-    const struct agreement *agreement = &quorum->agreement;
-    uint64_t delay_ms = FINISH_DELAY_MS * (1 + quorum_rank(quorum));
-    if (agreement->accepted_view != NULL && agreement_is_idle(agreement, quorum->now_ms) &&
-        quorum->now_ms >= agreement->accepted_at_ms + delay_ms && quorum_may_vote(quorum)) {
+    return quorum_may_vote(quorum) && agreement_is_idle(&quorum->agreement, quorum->now_ms) &&
+           !agreement_should_wait(&quorum->agreement, quorum_rank(quorum), quorum->now_ms);
+}
+
+/* A decision that somebody began and did not end stands in the way of leases: it is ended here. */
+static void finish_abandoned(struct quorum *quorum)
+{
+    if (quorum->agreement.accepted_view != NULL && quorum_may_propose(quorum)) {
         agreement_propose(&quorum->agreement, NULL, quorum->now_ms);
     }
 }
@@ -457,7 +463,7 @@ void quorum_propose_groups(struct quorum *quorum, const struct key_groups *next,
 
 static void repeat_proposal(struct quorum *quorum)
 {
-    if (quorum->now_ms >= quorum->proposal_until_ms) {
+    if (quorum->now_ms >= quorum->proposal_until_ms + quorum_slack_ms(quorum)) {
         quorum->proposal_until_ms = 0;
         ring_proposal_deinit(&quorum->ring);
         return;
@@ -527,7 +533,7 @@ void quorum_tick(struct quorum *quorum, uint64_t now_ms)
     }
     const struct view *value = quorum->agreement.value;
     agreement_tick(&quorum->agreement, value == NULL || accept_or_withhold(quorum, value), now_ms);
-    finish_overdue(quorum);
+    finish_abandoned(quorum);
     send_agreement(quorum);
     adopt_decided(quorum);
 }
@@ -549,6 +555,7 @@ void quorum_set_policy(struct quorum *quorum, struct set_aside_policy policy)
 void quorum_abstain(struct quorum *quorum)
 {
     quorum->vote_at_ms = UINT64_MAX;
+    agreement_withdraw(&quorum->agreement);
 }
 
 uint64_t quorum_lease_until_ms(const struct quorum *quorum)
@@ -570,13 +577,45 @@ const struct quorum_counters *quorum_counters(const struct quorum *quorum)
 
 bool quorum_must_write(const struct quorum *quorum)
 {
-    return quorum->agreement.dirty && !quorum->options.break_promise_not_kept;
+    return agreement_must_write(&quorum->agreement, quorum->now_ms);
 }
 
-void quorum_written(struct quorum *quorum)
+bool quorum_is_written(const struct quorum *quorum)
 {
-    quorum->agreement.dirty = false;
+    return agreement_is_written(&quorum->agreement);
+}
+
+void quorum_begin_write(struct quorum *quorum, struct buf *out, uint64_t now_ms)
+{
+    quorum->now_ms = now_ms;
+    if (quorum->round_since_ms == 0 && quorum->agreement.promised.number != 0) {
+        quorum->round_since_ms = now_ms;
+    }
+    agreement_begin_write(&quorum->agreement, now_ms);
+    quorum_encode(quorum, out);
+}
+
+void quorum_end_write(struct quorum *quorum, bool is_durable, uint64_t now_ms)
+{
+    quorum->now_ms = now_ms;
+    agreement_end_write(&quorum->agreement, is_durable, now_ms);
+    send_agreement(quorum);
     adopt_decided(quorum);
+}
+
+uint64_t quorum_view_delay_ms(const struct quorum *quorum)
+{
+    uint64_t write_ms = agreement_write_ms(&quorum->agreement, quorum->now_ms);
+    /* Other voters' disks may be slower than this one. A round has two writes. */
+    if (quorum->now_ms < quorum->installed_ms + ROUND_FRESH_MS && quorum->round_ms / 2 > write_ms) {
+        write_ms = quorum->round_ms / 2;
+    }
+    return VIEW_WRITES * (write_ms < AGREEMENT_WRITE_MS_MAX ? write_ms : AGREEMENT_WRITE_MS_MAX);
+}
+
+uint64_t quorum_slack_ms(const struct quorum *quorum)
+{
+    return 2 * quorum_view_delay_ms(quorum);
 }
 
 void quorum_encode(const struct quorum *quorum, struct buf *out)
@@ -691,7 +730,9 @@ struct quorum *quorum_create(const struct quorum_options *options, const struct 
     quorum->vote_at_ms =
         durable.size > 0 && view->voter_count > 1 ? now_ms + options->vote_wait_ms : 0;
     agreement_init(&quorum->agreement, &options->self, options->seed);
-    agreement_install(&quorum->agreement, view);
+    quorum->agreement.mistakes = (struct agreement_mistakes){
+        .answers_early = options->break_vote_early, .accepts_early = options->break_reuse_ballot};
+    agreement_install(&quorum->agreement, view, now_ms);
     if (remembered.instance == view->epoch + 1 && !options->break_promise_not_kept) {
         agreement_restore(&quorum->agreement, &remembered.promised, &remembered.accepted,
                           remembered.view);
@@ -713,8 +754,7 @@ void quorum_destroy(struct quorum *quorum)
     agreement_deinit(&quorum->agreement);
     supports_deinit(&quorum->supports);
     quorum_peers_deinit(&quorum->peers);
-    queue_deinit(&quorum->plain);
-    queue_deinit(&quorum->sealed);
+    queue_deinit(&quorum->outgoing);
     view_release(quorum->withheld_for);
     view_release(quorum->proposal);
     view_release(quorum->view);

@@ -4,11 +4,11 @@
  * Pure: messages, facts and the time go in; messages and views come out. One owner: the control
  * thread, or the simulator.
  *
- *      receive, tick, consider ─► [ must write: encode, write, written ] ─► take messages, view
+ *      receive, tick, consider, end_write ─► take messages and the view; begin_write if it must
  *
- * A voter's promises must be on disk before another node hears of them. So while quorum_must_write
- * says so, quorum_take holds back all votes. If the disk fails, no vote leaves, and the others go
- * on without this voter.
+ * A voter's promises must be on disk before another node hears of them. So the quorum holds each
+ * vote back until a write that has it has ended. All else goes on during a write. If the disk fails
+ * or hangs, no vote leaves, and the others go on without this voter.
  */
 #ifndef TORC_RING_QUORUM_H
 #define TORC_RING_QUORUM_H
@@ -41,11 +41,14 @@ struct quorum_options {
      * copied, the others have heard both processes by then, and heed only the later one. */
     uint32_t vote_wait_ms;
     /* Deliberate mistakes, for the simulator to prove that it sees them. */
-    bool break_lease_wait;       /* accepts views without waiting for leases to run out */
-    bool break_promise_not_kept; /* forgets promises and acceptances at a restart: see must_write */
-    bool break_renew_after_accept; /* renews leases under an epoch it has voted to end */
-    bool break_trust_clocks;       /* counts the whole length of a lease: see lease.h */
-    bool break_rise_early;         /* see membership_input */
+    bool break_lease_wait;           /* accepts views without waiting for leases to run out */
+    bool break_promise_not_kept;     /* forgets promises and acceptances at a restart */
+    bool break_vote_early;           /* a vote leaves before its write */
+    bool break_reuse_ballot;         /* an ACCEPT leaves before its ballot is on disk */
+    bool break_renew_after_accept;   /* renews the lease of a node that it has voted to depose */
+    bool break_renew_for_old_voters; /* renews leases after it has accepted other voters */
+    bool break_trust_clocks;         /* counts the whole length of a lease: see lease.h */
+    bool break_rise_early;           /* see membership_input */
 };
 
 struct quorum_message {
@@ -113,8 +116,8 @@ struct quorum_proposal {
     const struct node_id *forget;
     const struct ring_proposal *ring; /* copied */
 };
-/* Repeats this proposal to the voters until a view grants it, or until `until_ms`. It replaces the
- * proposal before. 0, or TORC_ENOMEM (there is no proposal). */
+/* Repeats this proposal to the voters until a view grants it, or until `until_ms` and
+ * quorum_slack_ms. It replaces the proposal before. 0, or TORC_ENOMEM (there is no proposal). */
 int quorum_propose(struct quorum *quorum, const struct quorum_proposal *proposal,
                    uint64_t until_ms) TORC_MUST_USE;
 /* Sends the voters one proposal for the next version of the key groups. The caller repeats the call
@@ -141,21 +144,34 @@ void quorum_encode_end(const struct quorum_run *run, struct buf *out);
  * wait for the next view, so the caller should call quorum_tick and quorum_consider at once. */
 bool quorum_is_urgent(const struct quorum *quorum);
 
-/* True if votes must be written to disk. The caller then calls quorum_encode, writes the bytes and
- * the view of quorum_view together, and calls quorum_written; nothing else may come in between.
- * Otherwise a node might start again with votes that belong to another view. */
+/* True if the caller should begin a write now. False during a write. */
 bool quorum_must_write(const struct quorum *quorum);
+/* True if the disk has the view and all votes. */
+bool quorum_is_written(const struct quorum *quorum);
+/* Appends the votes. Out of memory shows in out->failed. */
 void quorum_encode(const struct quorum *quorum, struct buf *out);
-void quorum_written(struct quorum *quorum);
+/* Like quorum_encode. The caller writes these bytes together with the view that quorum_view gives
+ * now, or a node might start again with votes that belong to another view. One write at a time. */
+void quorum_begin_write(struct quorum *quorum, struct buf *out, uint64_t now_ms);
+/* That write has ended. If it has failed, quorum_must_write is true again. */
+void quorum_end_write(struct quorum *quorum, bool is_durable, uint64_t now_ms);
+/* How long one view may wait for the voters' disks, judged by this node's disk, and by the last
+ * view if this voter has just helped to decide it. At most 15 s. */
+uint64_t quorum_view_delay_ms(const struct quorum *quorum);
+/* What to add to a time limit for a requested view. That may wait for the view that is being
+ * decided, and then for its own. */
+uint64_t quorum_slack_ms(const struct quorum *quorum);
 
 /* Returns the newest decided view that this node knows, borrowed until the next call that is not
  * const. */
 const struct view *quorum_view(const struct quorum *quorum);
-/* Takes the next message to send; the caller owns its bytes. False: there is none, or only votes
- * that must be written first. */
+/* Takes the next message to send; the caller owns its bytes. False: there is none. */
 bool quorum_take(struct quorum *quorum, struct quorum_message *out);
 /* True if another node, *who, knows a newer view than this one. */
 bool quorum_behind(const struct quorum *quorum, struct node_id *who);
+/* True if a majority of the voters answers this node, and none knows a newer view. Such a node is
+ * not cut off even without a lease: the voters are still deciding. */
+bool quorum_is_in_touch(const struct quorum *quorum);
 /* The lack of memory for which this voter has held back a ring change in the last seconds. Zeroed
  * if there is none. */
 struct shortage quorum_shortage(const struct quorum *quorum);

@@ -97,12 +97,14 @@ struct quorum {
     uint64_t synced_since_ms;         /* since when they have */
     uint64_t looked_epoch;            /* the epoch for which membership_input.looked is set */
     uint64_t pending_since_ms;        /* since when another view is called for; 0 = none is */
-    uint64_t died_ms;         /* when a watcher last reported the end of a node; 0 = never */
+    uint64_t round_since_ms; /* since when this voter has votes on the next view; 0 = it has none */
+    uint64_t round_ms;       /* how long it had votes on the present view, */
+    uint64_t installed_ms;   /* until this time */
+    uint64_t died_ms;        /* when a watcher last reported the end of a node; 0 = never */
     struct shortage shortage; /* the last one that held a ring change back */
     uint64_t shortage_ms;     /* when it was computed */
 
-    struct quorum_queue plain;  /* messages that may leave at any time */
-    struct quorum_queue sealed; /* messages that leave only when the votes are on disk */
+    struct quorum_queue outgoing;
     struct quorum_counters counters;
 };
 
@@ -117,10 +119,15 @@ void quorum_note_proposal(struct quorum *quorum, const struct view *view);
 bool quorum_is_voter(const struct quorum *quorum);
 /* The same, and it takes part in votes already: see quorum_options.vote_wait_ms. */
 bool quorum_may_vote(const struct quorum *quorum);
+/* The same, and nothing speaks against beginning a round now. */
+bool quorum_may_propose(const struct quorum *quorum);
 /* True if this voter may accept the view: it takes nothing from a node that the voter supports. */
 bool quorum_may_accept(const struct quorum *quorum, const struct view *next);
 /* True if this voter does not renew the node's lease at present: see `withheld_for`. */
 bool quorum_withholds(const struct quorum *quorum, const struct view_node *node);
+/* True if the view that this voter has accepted forbids a lease for the node under the present
+ * view. See "Why other nodes keep their leases during a decision" in docs/internals/proof.md. */
+bool quorum_has_voted_against(const struct quorum *quorum, const struct view_node *node);
 
 /* Sends a message to all voters but this node. */
 void quorum_send_to_voters(struct quorum *quorum, const struct quorum_wire *wire);

@@ -349,7 +349,7 @@ void quorum_consider(struct quorum *quorum, const struct member_fact *facts, siz
         quorum->pending_since_ms = now_ms;
     }
     bool turn = now_ms >= quorum->pending_since_ms + RANK_DELAY_MS * quorum_rank(quorum);
-    if (turn && seal_proposal(quorum, next)) {
+    if (turn && quorum_may_propose(quorum) && seal_proposal(quorum, next)) {
         agreement_propose(&quorum->agreement, next, now_ms);
     }
     view_release(next);

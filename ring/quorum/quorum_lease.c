@@ -8,8 +8,8 @@
  *
  * - It is a voter by its own view, and that view has the sender at this incarnation.
  * - The sender's epoch is not below its own.
- * - At equal epochs: it has accepted no view for the next one, and the sender is up and not
- *   accused.
+ * - At equal epochs: the sender is up and not accused, and the voter has accepted no view that
+ *   deposes the sender or changes the voters.
  * - In the last second it has not had to refuse a view because it supports the sender.
  */
 #include "base/error.h"
@@ -40,11 +40,26 @@ static size_t list_silent(const struct quorum *quorum, struct node_id out[QUORUM
     return count;
 }
 
-static bool has_answered(const struct quorum *quorum, size_t voter)
+static bool has_answered_within(const struct quorum *quorum, size_t voter, uint64_t length_ms)
 {
     uint64_t answered_ms = quorum->answered_ms[voter];
     return node_id_equal(&quorum->view->voters[voter], &quorum->options.self) ||
-           (answered_ms != 0 && quorum->now_ms < answered_ms + quorum->view->lease_ms);
+           (answered_ms != 0 && quorum->now_ms < answered_ms + length_ms);
+}
+
+static bool has_answered(const struct quorum *quorum, size_t voter)
+{
+    return has_answered_within(quorum, voter, quorum->view->lease_ms);
+}
+
+bool quorum_is_in_touch(const struct quorum *quorum)
+{
+    struct node_id ahead;
+    size_t count = 0;
+    for (size_t i = 0; i < quorum->view->voter_count; i++) {
+        count += has_answered_within(quorum, i, quorum->view->lease_ms / 2);
+    }
+    return count > quorum->view->voter_count / 2 && !quorum_behind(quorum, &ahead);
 }
 
 void quorum_ask_lease(struct quorum *quorum, bool farewell)
@@ -113,15 +128,13 @@ static bool may_support(const struct quorum *quorum, const struct quorum_wire *w
         view->nodes[index].incarnation != wire->incarnation || wire->epoch < view->epoch) {
         return false;
     }
-    if (wire->epoch == view->epoch && quorum->agreement.accepted_view != NULL &&
-        !quorum->options.break_renew_after_accept) {
-        return false; /* support belongs to an epoch, and this voter has voted to end this one */
-    }
-    if (quorum_withholds(quorum, &view->nodes[index])) {
+    const struct view_node *node = &view->nodes[index];
+    if (quorum_withholds(quorum, node)) {
         return false;
     }
     return wire->epoch > view->epoch ||
-           (view->nodes[index].status == NODE_UP && !quorum_is_accused(quorum, &wire->sender));
+           (node->status == NODE_UP && !quorum_is_accused(quorum, &node->id) &&
+            !quorum_has_voted_against(quorum, node));
 }
 
 static void note_peer(struct quorum *quorum, const struct quorum_wire *wire)

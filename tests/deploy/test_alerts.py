@@ -239,6 +239,21 @@ def test_no_rule_fires_for_what_is_harmless(tmp_path):
     evaluate(tmp_path, input_series=series, promql_expr_test=NONE_HAS_FIRED)
 
 
+def test_the_disk_alerts_cover_the_state_directory(tmp_path):
+    failing, seconds = "torc_state_directory_failing", "torc_state_directory_write_seconds"
+    series = (input_series("full", {failing: steady(1)}) + input_series("slow", {seconds: steady(0.4)})
+              + input_series("well", {failing: steady(0), seconds: steady(0.1)}))
+
+    def fires(alert, job, summary):
+        expected = {"exp_labels": {"job": job, **NODE, **RULES[alert]["labels"]},
+                    "exp_annotations": {"summary": summary}}
+        return {"alertname": alert, "eval_time": "6m", "exp_alerts": [expected]}
+
+    evaluate(tmp_path, input_series=series,
+             alert_rule_test=[fires("TorcDiskFailing", "full", "a cannot write to its disk."),
+                              fires("TorcDiskSlow", "slow", "A sync at a takes 200ms.")])
+
+
 def test_a_cluster_without_backups_or_with_a_new_one_has_no_old_backup(tmp_path):
     name = "torc_last_backup_timestamp_seconds"
     series = input_series("never", {name: steady(0)}) + input_series("new", {name: f"60 {20 * 3600}"})

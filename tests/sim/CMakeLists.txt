@@ -106,6 +106,11 @@ add_test(NAME sim/cluster_histories_compared
 add_test(NAME sim/cluster_watchers COMMAND sim_cluster --watchers --seeds ${settings_seeds} --from ${first_seed})
 # And if each ring change names two nodes.
 add_test(NAME sim/cluster_pairs COMMAND sim_cluster --pairs --seeds ${settings_seeds} --from ${first_seed})
+# And if the old voters hear late that they were replaced.
+foreach(voters 3 5)
+  add_test(NAME sim/cluster_voters_${voters}
+           COMMAND sim_cluster --voters ${voters} --seeds ${compare_seeds} --from ${first_seed})
+endforeach()
 # What was answered about the cluster-wide settings holds everywhere, whatever fails.
 add_test(NAME sim/cluster_settings COMMAND sim_cluster --settings --seeds ${settings_seeds} --from ${first_seed})
 # The first settings waited for nodes that a ring change replaced, and the change for the settings.
@@ -118,6 +123,14 @@ if(NOT TORC_SANITIZE)
   #   sim_cluster --table 1500 | awk '/caught/ { print $1, $NF }' > tests/sim/variants.txt
   add_test(NAME sim/cluster_variants
            COMMAND sim_cluster --table 1500 ${CMAKE_CURRENT_SOURCE_DIR}/variants.txt)
+  # The mistakes with votes and leases are seen with three voters, and with five.
+  foreach(variant vote-early ballot-reused renew-for-old-voters)
+    foreach(voters 3 5)
+      set(name sim/cluster_${variant}_${voters})
+      add_test(NAME ${name} COMMAND sim_cluster --variant ${variant} --voters ${voters} --seeds 8 --all)
+      set_tests_properties(${name} PROPERTIES LABELS gate PASS_REGULAR_EXPRESSION "FAILS: .*: with ${voters} voters")
+    endforeach()
+  endforeach()
   set_tests_properties(sim/cluster_variants sim/cluster_compare sim/cluster_histories_compared
                        PROPERTIES LABELS gate)
 endif()

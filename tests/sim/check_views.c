@@ -98,6 +98,7 @@ void check_view(struct cluster *cluster, const struct sim_node *node, const stru
     if (known == NULL) {
         check_level_of_members(cluster, view);
         cluster->views[view->epoch] = view_retain(view);
+        cluster->decided_us[view->epoch] = cluster->network.now_us;
         cluster->newest_epoch =
             view->epoch > cluster->newest_epoch ? view->epoch : cluster->newest_epoch;
         describe_view(cluster, node, view);

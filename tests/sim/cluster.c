@@ -25,6 +25,9 @@ static const char *const variant_names[VARIANT_COUNT] = {
     [VARIANT_LEASE_WAIT] = "lease-wait",
     [VARIANT_PROMISE_NOT_KEPT] = "promise-not-kept",
     [VARIANT_RENEW_AFTER_ACCEPT] = "renew-after-accept",
+    [VARIANT_RENEW_FOR_OLD_VOTERS] = "renew-for-old-voters",
+    [VARIANT_VOTE_EARLY] = "vote-early",
+    [VARIANT_BALLOT_REUSED] = "ballot-reused",
     [VARIANT_TRUST_CLOCKS] = "trust-clocks",
     [VARIANT_SERVE_BEFORE_JOINED] = "serve-before-joined",
     [VARIANT_ATTACH_EARLY] = "attach-early",
@@ -129,6 +132,7 @@ static void draw_setup(struct cluster *cluster)
     setup->keeps_older = network_chance(network, 0.3);
     setup->churn = network_chance(network, 0.6);
     setup->wild = network_chance(network, 0.15);
+    setup->slow_disks = network_chance(network, 0.2);
     setup->drift_ppm = network_chance(network, 0.8) ? CLOCK_DRIFT_PPM : 0;
     setup->drift_extreme = network_chance(network, 0.5);
     setup->step_budget = (size_t)network_random(network, 1, 1500);
@@ -194,6 +198,10 @@ struct cluster *cluster_create(uint64_t seed, enum variant variant,
     cluster->keeps_histories =
         focus->histories || variant == VARIANT_CATCH_UP_DIVERGED || variant == VARIANT_CATCH_UP_GAP;
     draw_setup(cluster);
+    cluster->changes_voters = focus->voters != 0 || variant == VARIANT_RENEW_FOR_OLD_VOTERS;
+    if (cluster->changes_voters) {
+        cluster->setup.nodes = focus->voters == 5 ? 6 : 4; /* with a spare one */
+    }
     cluster_upgrade_draw(cluster);
     cluster->last_port = 10000;
     for (unsigned i = 0; i < cluster->setup.nodes; i++) {

@@ -39,7 +39,10 @@ enum variant {
     VARIANT_NONE,
     VARIANT_LEASE_WAIT,            /* voters accept without waiting for leases */
     VARIANT_PROMISE_NOT_KEPT,      /* voters forget at a restart */
-    VARIANT_RENEW_AFTER_ACCEPT,    /* voters renew leases under an epoch they have voted to end */
+    VARIANT_VOTE_EARLY,            /* a vote leaves before its write */
+    VARIANT_BALLOT_REUSED,         /* an ACCEPT leaves under a ballot that a restart would reuse */
+    VARIANT_RENEW_AFTER_ACCEPT,    /* voters renew the lease of a node they have voted to depose */
+    VARIANT_RENEW_FOR_OLD_VOTERS,  /* voters renew leases while the voters change */
     VARIANT_TRUST_CLOCKS,          /* holders count the whole length of a lease */
     VARIANT_SERVE_BEFORE_JOINED,   /* a primary serves before its replicas are attached */
     VARIANT_ATTACH_EARLY,          /* a refill ends before its last batch */
@@ -85,6 +88,7 @@ struct cluster_setup {
     uint64_t faulty_ms;    /* how long there are faults */
     bool keeps_older;      /* --last-copy-lost older */
     bool churn;            /* nodes join and leave */
+    bool slow_disks;       /* during the faults, a write may take as long as a lease */
     bool wild;             /* more fails at a time than there are copies */
     uint64_t drift_ppm;    /* of each clock, at most */
     bool drift_extreme;    /* of each clock, exactly: too fast or too slow */
@@ -118,6 +122,7 @@ struct cluster_fault {
 /* What a simulated cluster is to show, beside what every one shows. */
 struct cluster_focus {
     bool settings, refusals, histories, watchers, pairs;
+    unsigned voters; /* at the beginning: 3 or 5; 0 = either */
 };
 
 struct cluster {
@@ -139,14 +144,16 @@ struct cluster {
     bool keeps_histories;            /* copies can catch up */
     bool has_watchers;               /* the voters are told of most crashes */
     bool proposes_pairs;             /* a ring change names two nodes */
-    bool refusing;                   /* refills often find no memory */
-    bool comparing;                  /* primaries have their copies compared, all the time */
-    bool replacing;                  /* from now on only the newest release is started */
+    bool changes_voters; /* a voter leaves, and the others hear late of each change of the voters */
+    bool refusing;       /* refills often find no memory */
+    bool comparing;      /* primaries have their copies compared, all the time */
+    bool replacing;      /* from now on only the newest release is started */
     struct prng upgrade_prng;
     int64_t last_value;
 
     /* checkers */
     const struct view *views[CLUSTER_VIEWS_MAX]; /* retained; by epoch */
+    uint64_t decided_us[CLUSTER_VIEWS_MAX];      /* when the first node installed each */
     uint64_t newest_epoch;
     uint64_t lost_us[SLOT_COUNT];              /* when it last came to that; 0 = never */
     uint64_t crashed_us;                       /* when a process last ended without a farewell */
@@ -243,6 +250,10 @@ bool cluster_replace_old(struct cluster *cluster, bool healthy);
 void check_primary(struct cluster *cluster, const struct sim_node *node);
 /* Likewise: its current copies have all that was answered. */
 void check_current(struct cluster *cluster, const struct sim_node *node);
+/* Likewise: it has got no lease that a view, which it does not know yet, has ruled out. */
+void check_lease(struct cluster *cluster, const struct sim_node *node);
+/* A message of the quorum leaves the node: its disk has what the message promises. */
+void check_vote(struct cluster *cluster, const struct sim_node *node, struct bytes message);
 /* A node has installed a view. */
 void check_view(struct cluster *cluster, const struct sim_node *node, const struct view *view);
 /* The same, and: a view was installed for the first time. */

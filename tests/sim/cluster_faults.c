@@ -1,6 +1,7 @@
 /* What goes wrong: several things at once, each for a while, all from the seed. */
 #include "base/codec.h"
 #include "base/error.h"
+#include "ring/membership/voters.h"
 #include "tests/sim/cluster_node.h"
 #include "tests/sim/cluster_settings.h"
 
@@ -62,6 +63,9 @@ static void next_fault(struct cluster *cluster)
 void cluster_faults_begin(struct cluster *cluster)
 {
     cluster->faulty = true;
+    if (cluster->changes_voters) {
+        sim_find(cluster, &cluster->views[1]->voters[0])->leaving = true;
+    }
     next_fault(cluster);
 }
 
@@ -426,6 +430,18 @@ static void await_joining(struct cluster *cluster, uint64_t left)
     }
 }
 
+/* Nothing that the node sends arrives, for so long. */
+static void mute(struct cluster *cluster, uint16_t node, uint64_t delay_us)
+{
+    for (uint16_t other = 0; other < (uint16_t)cluster->node_count; other++) {
+        struct cluster_fault fault = {.kind = FAULT_CUT_ONE_WAY, .a = node, .b = other};
+        if (other != node) {
+            change_links(cluster, &fault, 1);
+            mend_later(cluster, fault, delay_us);
+        }
+    }
+}
+
 /* Ends what kept nodes from being heard, and keeps the first from telling the others at once. */
 static void wake_all(struct cluster *cluster, uint16_t first)
 {
@@ -439,14 +455,7 @@ static void wake_all(struct cluster *cluster, uint16_t first)
                                                            .number = fault->until_us});
         }
     }
-    uint64_t delay_us = network_random(&cluster->network, 5000, 60000);
-    for (uint16_t other = 0; other < (uint16_t)cluster->node_count; other++) {
-        struct cluster_fault fault = {.kind = FAULT_CUT_ONE_WAY, .a = first, .b = other};
-        if (other != first) {
-            change_links(cluster, &fault, 1);
-            mend_later(cluster, fault, delay_us);
-        }
-    }
+    mute(cluster, first, network_random(&cluster->network, 5000, 60000));
 }
 
 void cluster_strike_event(struct cluster *cluster, uint16_t index, uint64_t left)
@@ -481,6 +490,11 @@ void cluster_blackout(struct cluster *cluster)
 
 void cluster_strike(struct cluster *cluster, uint16_t first)
 {
+    const struct view *before = cluster->views[cluster->newest_epoch - 1];
+    if (cluster->changes_voters && cluster->faulty && before != NULL &&
+        !voters_are_same(before, cluster->views[cluster->newest_epoch])) {
+        mute(cluster, first, 500 * (uint64_t)cluster->setup.lease_ms);
+    }
     struct network *network = &cluster->network;
     uint8_t kind = cluster->faulty ? cluster->strike : 0;
     cluster->strike = 0;

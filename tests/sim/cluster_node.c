@@ -17,11 +17,15 @@
 #define FAREWELLS 5 /* a node repeats it until it has an effect */
 #define CLOCK_OFFSET_MAX_MS 1000000
 
+uint64_t sim_clock_ms(const struct sim_node *node, uint64_t true_us)
+{
+    int64_t drift_us = (int64_t)true_us / 1000 * node->clock_drift_ppm / 1000;
+    return node->clock_offset_ms + (true_us + (uint64_t)drift_us) / 1000;
+}
+
 uint64_t sim_now_ms(const struct sim_node *node)
 {
-    uint64_t now_us = node->cluster->network.now_us;
-    int64_t drift_us = (int64_t)now_us / 1000 * node->clock_drift_ppm / 1000;
-    return node->clock_offset_ms + (now_us + (uint64_t)drift_us) / 1000;
+    return sim_clock_ms(node, node->cluster->network.now_us);
 }
 
 bool sim_has_lease(const struct sim_node *node)
@@ -250,17 +254,20 @@ void sim_start(struct sim_node *node)
     node->farewell.epoch = 0;
     memset(node->asking, 0, sizeof(node->asking));
     struct view *view = first_view(node);
-    struct quorum_options options = {.self = node->id,
-                                     .incarnation = node->incarnation,
-                                     .level = node->level,
-                                     .seed = prng_next(&cluster->network.prng),
-                                     .replace_after_ms = cluster->setup.replace_after_ms,
-                                     .break_lease_wait = variant == VARIANT_LEASE_WAIT,
-                                     .break_promise_not_kept = variant == VARIANT_PROMISE_NOT_KEPT,
-                                     .break_renew_after_accept =
-                                         variant == VARIANT_RENEW_AFTER_ACCEPT,
-                                     .break_trust_clocks = variant == VARIANT_TRUST_CLOCKS,
-                                     .break_rise_early = variant == VARIANT_RISE_EARLY};
+    struct quorum_options options = {
+        .self = node->id,
+        .incarnation = node->incarnation,
+        .level = node->level,
+        .seed = prng_next(&cluster->network.prng),
+        .replace_after_ms = cluster->setup.replace_after_ms,
+        .break_lease_wait = variant == VARIANT_LEASE_WAIT,
+        .break_promise_not_kept = variant == VARIANT_PROMISE_NOT_KEPT,
+        .break_renew_after_accept = variant == VARIANT_RENEW_AFTER_ACCEPT,
+        .break_renew_for_old_voters = variant == VARIANT_RENEW_FOR_OLD_VOTERS,
+        .break_vote_early = variant == VARIANT_VOTE_EARLY,
+        .break_reuse_ballot = variant == VARIANT_BALLOT_REUSED,
+        .break_trust_clocks = variant == VARIANT_TRUST_CLOCKS,
+        .break_rise_early = variant == VARIANT_RISE_EARLY};
     node->quorum = quorum_create(&options, view, buf_bytes(&node->disk.durable), sim_now_ms(node));
     if (node->quorum == NULL) {
         abort();
@@ -295,9 +302,20 @@ static void report_death(const struct sim_node *node)
     buf_deinit(&farewell);
 }
 
+static void store_write(struct sim_node *node)
+{
+    buf_reset(&node->disk.durable, SIZE_MAX);
+    buf_reset(&node->disk.view, SIZE_MAX);
+    buf_append(&node->disk.durable, buf_head(&node->writing), buf_size(&node->writing));
+    buf_append(&node->disk.view, buf_head(&node->writing_view), buf_size(&node->writing_view));
+}
+
 void sim_crash(struct sim_node *node)
 {
     struct cluster *cluster = node->cluster;
+    if (node->write_under_way && node->disk_full == 0 && network_chance(&cluster->network, 0.5)) {
+        store_write(node); /* the process has not heard of it */
+    }
     if (cluster->has_watchers && node->quorum != NULL && network_chance(&cluster->network, 0.8)) {
         report_death(node);
     }
@@ -380,6 +398,7 @@ static void send_quorum(struct sim_node *node)
         if (to != NULL && to != node) {
             head.to = to->index;
             if (!message.datagram) {
+                check_vote(node->cluster, node, buf_bytes(&message.bytes));
                 sim_send(node, CHANNEL_CONTROL, &head, buf_bytes(&message.bytes));
             } else if (may_send(node)) {
                 network_datagram(&node->cluster->network,
@@ -392,24 +411,28 @@ static void send_quorum(struct sim_node *node)
 
 /* ---- the disk ---- */
 
-static void encode_state(struct sim_node *node, struct buf *durable, struct buf *view)
+static uint64_t draw_write_us(struct cluster *cluster)
 {
-    buf_reset(durable, SIZE_MAX);
-    buf_reset(view, SIZE_MAX);
-    quorum_encode(node->quorum, durable);
-    view_encode(quorum_view(node->quorum), view);
+    struct network *network = &cluster->network;
+    if (cluster->setup.slow_disks && cluster->faulty) {
+        return network_random(network, 5000, 1000 * (uint64_t)cluster->setup.lease_ms);
+    }
+    return network_chance(network, 0.05) ? network_random(network, 5000, 200000)
+                                         : network_random(network, 100, 4000);
 }
 
 static void begin_write(struct sim_node *node)
 {
     struct network *network = &node->cluster->network;
-    if (node->write_under_way || !quorum_must_write(node->quorum)) {
+    if (!quorum_must_write(node->quorum)) {
         return;
     }
-    encode_state(node, &node->writing, &node->writing_view);
+    buf_reset(&node->writing, SIZE_MAX);
+    buf_reset(&node->writing_view, SIZE_MAX);
+    quorum_begin_write(node->quorum, &node->writing, sim_now_ms(node));
+    view_encode(quorum_view(node->quorum), &node->writing_view);
     node->write_under_way = true;
-    uint64_t delay_us = network_chance(network, 0.05) ? network_random(network, 5000, 200000)
-                                                      : network_random(network, 100, 4000);
+    const uint64_t delay_us = draw_write_us(node->cluster);
     network_push(network, (struct event){.at_us = network->now_us + delay_us,
                                          .kind = EVENT_WRITTEN,
                                          .index = node->index,
@@ -431,21 +454,9 @@ void sim_written_event(struct sim_node *node, uint64_t run)
                                              .number = run});
         return;
     }
-    struct buf durable = {0};
-    struct buf view = {0};
-    buf_reset(&node->disk.durable, SIZE_MAX);
-    buf_reset(&node->disk.view, SIZE_MAX);
-    buf_append(&node->disk.durable, buf_head(&node->writing), buf_size(&node->writing));
-    buf_append(&node->disk.view, buf_head(&node->writing_view), buf_size(&node->writing_view));
-    encode_state(node, &durable, &view);
+    store_write(node);
     node->write_under_way = false;
-    /* What changed meanwhile has to be written as well. */
-    if (bytes_equal(buf_bytes(&durable), buf_bytes(&node->writing)) &&
-        bytes_equal(buf_bytes(&view), buf_bytes(&node->writing_view))) {
-        quorum_written(node->quorum);
-    }
-    buf_deinit(&durable);
-    buf_deinit(&view);
+    quorum_end_write(node->quorum, true, sim_now_ms(node));
     settle(node);
 }
 
@@ -467,6 +478,7 @@ static void settle(struct sim_node *node)
     }
     check_primary(node->cluster, node);
     check_current(node->cluster, node);
+    check_lease(node->cluster, node);
     if (node->dying) {
         sim_crash(node);
     }

@@ -161,6 +161,8 @@ void sim_crash(struct sim_node *node);
 void sim_pause(struct sim_node *node);
 void sim_resume(struct sim_node *node);
 uint64_t sim_now_ms(const struct sim_node *node);
+/* What that clock shows at a true time. */
+uint64_t sim_clock_ms(const struct sim_node *node, uint64_t true_us);
 /* The node asks the voters, for so long. */
 void sim_propose(struct sim_node *node, const struct quorum_proposal *proposal, uint64_t limit_ms);
 bool sim_has_lease(const struct sim_node *node);

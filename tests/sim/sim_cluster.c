@@ -1,7 +1,7 @@
 /*
  * Simulates clusters: sim_cluster [--seed N | --seeds N [--from M]] [--variant NAME] [--verbose]
  * [--all] [--twice] [--compare] [--settings] [--refusals] [--histories] [--watchers]
- * [--pairs] [--table N [FILE]].
+ * [--pairs] [--voters 3|5] [--table N [FILE]].
  *
  * With --compare the copies are compared all the time, as torc-ring check has it done, and no
  * difference may be found. That is a run of its own: what goes over the network is drawn anew.
@@ -17,6 +17,9 @@
  * With --watchers the voters are told of most crashes, as by a node's watcher. The same holds.
  *
  * With --pairs an operator weights, drains or removes two nodes in one change. The same holds.
+ *
+ * With --voters the cluster begins with so many voters and one more node. A voter leaves, and the
+ * first node that knows of a change of the voters cannot tell the others at once. The same holds.
  *
  * --table says for each deliberate mistake which checker catches it first, and at which seed up to
  * N. With a file of lines "variant seed", what an earlier run found, it looks there first: a minute
@@ -66,6 +69,7 @@ struct mode {
 static bool run(uint64_t seed, const struct mode *mode, struct totals *totals, char checker[32],
                 uint64_t *hash)
 {
+    static const char *const voters_options[] = {"", [3] = " --voters 3", [5] = " --voters 5"};
     enum variant variant = mode->variant;
     struct cluster_focus focus = mode->focus;
     focus.settings = focus.settings || variant >= VARIANT_SETTINGS_ANSWERED_EARLY;
@@ -81,13 +85,14 @@ static bool run(uint64_t seed, const struct mode *mode, struct totals *totals, c
     if (!well && !mode->quiet) {
         cluster_print_lines(cluster);
         printf("seed %llu FAILS: %s\n", (unsigned long long)seed, cluster->failure);
-        printf("repeat it with: sim_cluster --seed %llu%s%s%s%s%s%s%s%s\n",
+        printf("repeat it with: sim_cluster --seed %llu%s%s%s%s%s%s%s%s%s\n",
                (unsigned long long)seed, variant == VARIANT_NONE ? "" : " --variant ",
                variant == VARIANT_NONE ? "" : variant_name(variant),
                mode->comparing ? " --compare" : "", mode->focus.settings ? " --settings" : "",
                mode->focus.refusals ? " --refusals" : "",
                mode->focus.histories ? " --histories" : "",
-               mode->focus.watchers ? " --watchers" : "", mode->focus.pairs ? " --pairs" : "");
+               mode->focus.watchers ? " --watchers" : "", mode->focus.pairs ? " --pairs" : "",
+               voters_options[mode->focus.voters]);
     }
     cluster_destroy(cluster);
     return well;
@@ -173,6 +178,8 @@ static bool parse(int argc, char **argv, struct arguments *out)
             out->first = strtoull(argv[++i], NULL, 0);
         } else if (strcmp(argv[i], "--seeds") == 0 && has_value) {
             count = strtoull(argv[++i], NULL, 0);
+        } else if (strcmp(argv[i], "--voters") == 0 && has_value) {
+            out->mode.focus.voters = strcmp(argv[++i], "5") == 0 ? 5 : 3;
         } else if (strcmp(argv[i], "--table") == 0 && has_value) {
             out->table = strtoull(argv[++i], NULL, 0);
             if (i + 1 < argc && argv[i + 1][0] != '-') {
@@ -194,10 +201,10 @@ int main(int argc, char **argv)
     struct totals totals = {0};
     uint64_t failures = 0;
     if (!parse(argc, argv, &arguments)) {
-        fprintf(stderr,
-                "usage: sim_cluster [--seed N | --seeds N [--from M]] [--variant NAME] "
-                "[--verbose] [--all] [--twice] [--compare] [--settings] "
-                "[--refusals] [--histories] [--watchers] [--pairs] [--table SEEDS [FILE]]\n");
+        fprintf(stderr, "usage: sim_cluster [--seed N | --seeds N [--from M]] [--variant NAME] "
+                        "[--verbose] [--all] [--twice] [--compare] [--settings] "
+                        "[--refusals] [--histories] [--watchers] [--pairs] [--voters 3|5] "
+                        "[--table SEEDS [FILE]]\n");
         return 2;
     }
     if (arguments.table > 0) {

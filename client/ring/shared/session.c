@@ -263,10 +263,36 @@ void session_await_view_everywhere(struct session *session)
     }
 }
 
+/* See quorum_slack_ms. */
+static uint64_t slack_ms(struct session *session)
+{
+    struct summary summary;
+    uint64_t longest_ms = 0;
+    if (summary_init(&summary, session_view(session)) != TORC_OK) {
+        return 0;
+    }
+    const bool has_info = session_ask_info(session, &summary) == TORC_OK;
+    for (size_t i = 0; has_info && i < summary.view->node_count; i++) {
+        const uint64_t delay_ms = info_or_zero(summary.nodes[i].info.view_delay_ms);
+        longest_ms = delay_ms > longest_ms ? delay_ms : longest_ms;
+    }
+    summary_deinit(&summary);
+    return 2 * longest_ms;
+}
+
+bool session_wait_is_over(struct session *session, struct view_wait *wait)
+{
+    if (clock_now_ms() >= wait->deadline_ms && !wait->is_extended) {
+        wait->deadline_ms += slack_ms(session);
+        wait->is_extended = true;
+    }
+    return clock_now_ms() >= wait->deadline_ms;
+}
+
 void session_identify(struct session *session, const char *address, struct node_id *out)
 {
     const struct bytes argv[] = {BYTES_LITERAL("CLUSTER"), BYTES_LITERAL("MYID")};
-    const uint64_t deadline_ms = clock_now_ms() + JOIN_TIMEOUT_MS;
+    struct view_wait wait = {.deadline_ms = clock_now_ms() + JOIN_TIMEOUT_MS};
     struct endpoint endpoint;
     redisReply *reply = NULL;
     *out = (struct node_id){{0}};
@@ -279,7 +305,7 @@ void session_identify(struct session *session, const char *address, struct node_
     }
     torc_reply_free(reply);
     while (!node_id_is_zero(out) && view_find(session_view(session), out) < 0 &&
-           clock_now_ms() < deadline_ms && session_refresh(session)) {
+           !session_wait_is_over(session, &wait) && session_refresh(session)) {
         session_sleep(JOIN_POLL_MS);
     }
 }

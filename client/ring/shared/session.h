@@ -48,6 +48,15 @@ bool session_refresh(struct session *session);
 /* Waits a moment until each node that answers has the newest view that any of them has. */
 void session_await_view_everywhere(struct session *session);
 
+/* A wait for a view that was asked for. */
+struct view_wait {
+    uint64_t deadline_ms; /* by clock_now_ms, for nodes with quick disks */
+    bool is_extended;
+};
+/* True if the wait is over. At the first deadline it is extended by as much as the nodes extend a
+ * proposal for their slow disks. */
+bool session_wait_is_over(struct session *session, struct view_wait *wait);
+
 /* These two print a message to standard error, and return the program's exit code. */
 enum exit_code session_fail(int error);
 enum exit_code session_refuse(enum exit_code code, const char *format, ...) TORC_PRINTF(2, 3);

@@ -31,7 +31,7 @@ static enum exit_code send_proposal(struct session *session, const struct view *
 /* Until the change is on its way back, or over. */
 static enum exit_code await_turn(struct session *session, const struct view *before)
 {
-    const uint64_t deadline_ms = clock_now_ms() + TURN_TIMEOUT_MS;
+    struct view_wait wait = {.deadline_ms = clock_now_ms() + TURN_TIMEOUT_MS};
     for (;;) {
         (void)session_refresh(session);
         const struct view *now = session_view(session);
@@ -43,7 +43,7 @@ static enum exit_code await_turn(struct session *session, const struct view *bef
                        ? session_refuse(EXIT_REFUSED, "too late: the change has come to its end")
                        : EXIT_WELL;
         }
-        if (clock_now_ms() >= deadline_ms) {
+        if (session_wait_is_over(session, &wait)) {
             return session_refuse(EXIT_NOT_BEGUN, "asked for, but the cluster has not turned the "
                                                   "change back: are the voters up? (status)");
         }

@@ -67,7 +67,7 @@ static struct outcome explain_delay(struct session *session)
 
 static struct outcome await_beginning(struct session *session, const struct proposal *proposal)
 {
-    const uint64_t deadline_ms = clock_now_ms() + BEGIN_TIMEOUT_MS;
+    struct view_wait wait = {.deadline_ms = clock_now_ms() + BEGIN_TIMEOUT_MS};
     for (;;) {
         const bool answered = session_refresh(session);
         switch (change_look(&proposal->change, proposal->view, session_view(session))) {
@@ -78,7 +78,7 @@ static struct outcome await_beginning(struct session *session, const struct prop
                               "not what was asked for: somebody else's change came first");
         case CHANGE_WAITING: break;
         }
-        if (clock_now_ms() >= deadline_ms) {
+        if (session_wait_is_over(session, &wait)) {
             return answered ? explain_delay(session)
                             : outcome_of(EXIT_UNREACHABLE, "unknown",
                                          "proposed, but no node answers any more");

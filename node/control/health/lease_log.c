@@ -22,6 +22,9 @@ static void warn(const struct lease_log *log, const struct view *view, const str
     } else if (self->trouble.set_aside) {
         /* Its lease ends before it hears of the view that excludes it. */
         snprintf(why, sizeof(why), "it is set aside. It returns by itself when it is well");
+    } else if (self->status == NODE_UP && quorum_is_in_touch(log->thread->quorum)) {
+        snprintf(why, sizeof(why),
+                 "the voters answer, but are deciding a view. If that lasts, check their disks");
     } else {
         snprintf(why, sizeof(why), "%s",
                  self->status == NODE_UP

@@ -23,7 +23,8 @@
 #define CLOSE_LIMIT_MS 1000   /* to wait for clients that do not take their last replies */
 #define TOGETHER_MS 3000      /* for the signal to reach the other nodes, when all stop together */
 #define SAY_PERIOD_MS 5000    /* between lines about what is not handed over */
-#define BAD_NODE_TIMEOUTS 10  /* times --leave-timeout, for last copies beside a bad node */
+#define LONGEST_TIMEOUTS 10   /* times --leave-timeout, beside a bad node or slow disks */
+#define TELL_DELAY_MS_MIN 500 /* a shorter delay fits into the margin of the service manager */
 
 /* True if that node has said goodbye, which the view may not show yet. The caller holds the gossip
  * lock. */
@@ -138,16 +139,18 @@ static bool clients_are_drained(struct leave *leave, uint64_t now_ms)
 
 /* True if this node has had no lease for long. Then there is no majority that could give its slots
  * to others. */
-static bool is_cut_off(const struct node *node, const struct view *view)
+static bool is_cut_off(const struct leave *leave, const struct view *view)
 {
-    return clock_lease_ms() > atomic_load(&node->lease_until_ms) + 2 * (uint64_t)view->lease_ms;
+    /* No lease is granted while a view that changes the voters is being decided. */
+    const uint64_t limit_ms = 2 * (uint64_t)view->lease_ms + quorum_slack_ms(leave->thread->quorum);
+    return clock_lease_ms() > atomic_load(&leave->thread->node->lease_until_ms) + limit_ms;
 }
 
 static void say_goodbye(struct leave *leave, uint64_t now_ms)
 {
     assert(leave->state == LEAVE_HANDING_OVER);
     leave->state = LEAVE_SAID_GOODBYE;
-    leave->until_ms = now_ms + GOODBYE_LIMIT_MS;
+    leave->until_ms = now_ms + GOODBYE_LIMIT_MS + quorum_view_delay_ms(leave->thread->quorum);
     quorum_driver_leave(leave->quorum_driver);
 }
 
@@ -160,8 +163,8 @@ static bool is_done(struct leave *leave, const struct view *view, int self, size
     struct view_progress state = view_progress_look(node);
     /* With persistence the files keep what no other node has, so the node waits for replies and for
      * other owners only as long as a lease lasts. */
-    const bool has_had_time =
-        persistence_is_on(&view->persistence) && now_ms >= leave->began_ms + view->lease_ms;
+    const bool has_had_time = persistence_is_on(&view->persistence) &&
+                              now_ms >= leave->began_ms + leave->views_ms + view->lease_ms;
     if ((up && (!view->nodes[self].leaving || state.unready + state.busy > 0 ||
                 !clients_have_moved(node))) ||
         led > 0 || (count_waiting(node) > 0 && !has_had_time)) {
@@ -243,6 +246,7 @@ static void begin(struct leave *leave, uint64_t now_ms)
     assert(leave->state == LEAVE_NOT_BEGUN);
     leave->state = LEAVE_HANDING_OVER;
     leave->began_ms = now_ms;
+    leave->epoch = quorum_view(leave->thread->quorum)->epoch;
     leave->until_ms = now_ms + (uint64_t)node->config.leave_timeout_s * 1000;
     leave->say_at_ms = now_ms + SAY_PERIOD_MS / 2;
     log_info(&node->log, "leaving: %s",
@@ -251,21 +255,45 @@ static void begin(struct leave *leave, uint64_t now_ms)
     service_manager_stopping(&node->log, node->config.leave_timeout_s);
 }
 
+static uint64_t longest_leave_ms(const struct node *node)
+{
+    return LONGEST_TIMEOUTS * UINT64_C(1000) * node->config.leave_timeout_s;
+}
+
+/* A hand-over takes several views, and each waits for the voters' disks. That time does not count
+ * against --leave-timeout, or slow disks would cost the keys that only this node has. */
+static void allow_for_view(struct leave *leave, const struct view *view, uint64_t now_ms)
+{
+    struct node *node = leave->thread->node;
+    const uint64_t delay_ms = quorum_view_delay_ms(leave->thread->quorum);
+    if (view->epoch == leave->epoch ||
+        leave->until_ms + delay_ms > leave->began_ms + longest_leave_ms(node)) {
+        return;
+    }
+    leave->epoch = view->epoch;
+    leave->views_ms += delay_ms;
+    leave->until_ms += delay_ms;
+    if (delay_ms >= TELL_DELAY_MS_MIN && leave->until_ms > now_ms) {
+        service_manager_stopping(&node->log, (uint32_t)((leave->until_ms - now_ms) / 1000));
+    }
+}
+
 /* The cluster chose to do without that node's copies, and to copy slots takes longer than to hand
  * them over. That choice must not cost keys. */
 static void wait_for_bad_node(struct leave *leave, const struct view *view, uint64_t now_ms)
 {
     struct node *node = leave->thread->node;
     const uint64_t timeout_ms = UINT64_C(1000) * node->config.leave_timeout_s;
-    const uint64_t until_ms = leave->began_ms + BAD_NODE_TIMEOUTS * timeout_ms;
+    const uint64_t until_ms = leave->began_ms + longest_leave_ms(node);
     if (leave->until_ms < until_ms) {
         leave->until_ms = until_ms;
         leave->saves_last_copies = !persistence_is_on(&view->persistence);
         log_info(&node->log, "leaving: this may take longer, because of a bad node");
         service_manager_stopping(&node->log, (uint32_t)((until_ms - now_ms) / 1000));
     }
-    if (now_ms >= leave->began_ms + timeout_ms && !leave->thread->leave_is_overdue &&
-        leave->saves_last_copies && level_has(view->level, FEATURE_OVERDUE_LEAVE)) {
+    if (now_ms >= leave->began_ms + leave->views_ms + timeout_ms &&
+        !leave->thread->leave_is_overdue && leave->saves_last_copies &&
+        level_has(view->level, FEATURE_OVERDUE_LEAVE)) {
         leave->thread->leave_is_overdue = true;
         log_info(&node->log, "leaving: the bad node takes too long. The cluster goes on without "
                              "it, if the healthy nodes can hold its keys");
@@ -286,7 +314,8 @@ static void hand_over(struct leave *leave, const struct view *view, int self, ui
     struct node *node = leave->thread->node;
     assert(leave->state == LEAVE_HANDING_OVER);
     const bool is_together = atomic_load(&leave->thread->stops_together);
-    if (!is_together && !leave->saves_last_copies && is_cut_off(node, view)) {
+    allow_for_view(leave, view, now_ms);
+    if (!is_together && !leave->saves_last_copies && is_cut_off(leave, view)) {
         warn_of_last_copies(node, view, self);
         node_stop(node);
         return;

@@ -37,6 +37,8 @@ struct leave {
     const struct twins *twins;
     enum leave_state state;
     uint64_t began_ms;
+    uint64_t epoch;         /* of the last view that is counted in views_ms */
+    uint64_t views_ms;      /* how long the views since began_ms may have waited for disks */
     uint64_t until_ms;      /* when the present state ends at the latest */
     uint64_t look_at_ms;    /* when to check again */
     uint64_t say_at_ms;     /* when to log again what is not handed over */

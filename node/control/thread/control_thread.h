@@ -15,6 +15,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+struct file_writer;
 struct node;
 struct quorum;
 struct resolver;
@@ -31,6 +32,7 @@ struct control_thread {
     struct transports transports;
     struct links links; /* to the peers */
     struct state_file state_file;
+    struct file_writer *state_writer, *settings_writer; /* owned; each has a thread of its own */
     struct quorum *quorum; /* NULL until the node has joined or founded a cluster */
     struct copy_adapter adapter;
     uint16_t peers_of_view[NODES_MAX]; /* the peer index of each node of the installed view */

@@ -2,6 +2,7 @@
 
 #include "base/codec.h"
 #include "base/error.h"
+#include "base/whole_file.h"
 #include "node/os/folder_access.h"
 #include "node/persistence/files/checked_file.h"
 #include "node/persistence/files/folder.h"
@@ -158,31 +159,49 @@ int state_file_open(struct state_file *file, const char *folder, const struct lo
     return read_or_explain(folder, log, state);
 }
 
-int state_file_write(struct state_file *file, const struct log *log, const struct node_state *state)
+struct buf state_file_encode(const struct node_state *state)
 {
-    struct buf out = {0};
+    struct buf content = {0};
     struct buf view = {0};
     if (state->view != NULL) {
         view_encode(state->view, &view);
     }
-    buf_append(&out, state->id.bytes, NODE_ID_SIZE);
-    write_u64(&out, state->incarnation);
-    write_bytes32(&out, buf_bytes(&view));
-    write_bytes32(&out, buf_bytes(&state->quorum));
-    int result = out.failed || view.failed
-                     ? TORC_ENOMEM
-                     : checked_file_write(file->path, &state_format, buf_bytes(&out));
-    if (result != TORC_OK && !file->failing) {
-        log_error(log,
-                  "cannot write %s: %s; this node does not vote until it can. Make room, or repair "
-                  "the disk",
-                  file->path, result == TORC_ENOMEM ? torc_strerror(result) : strerror(errno));
-    } else if (result == TORC_OK && file->failing) {
-        log_info(log, "%s can be written again", file->path);
-    }
-    file->failing = result != TORC_OK;
-    buf_deinit(&out);
+    buf_append(&content, state->id.bytes, NODE_ID_SIZE);
+    write_u64(&content, state->incarnation);
+    write_bytes32(&content, buf_bytes(&view));
+    write_bytes32(&content, buf_bytes(&state->quorum));
+    content.failed = content.failed || view.failed || state->quorum.failed;
+    const struct buf file = checked_file_encode(&state_format, &content);
+    buf_deinit(&content);
     buf_deinit(&view);
+    return file;
+}
+
+static void explain_failed_write(const char *path, int error, const struct log *log)
+{
+    char file_system[FILE_SYSTEM_TEXT_SIZE];
+    if (error == EINVAL) {
+        log_error(
+            log,
+            "cannot write %s: its file system (%s) cannot sync a file or a folder, so a power "
+            "cut could undo this node's votes. Put --state-dir on a local file system, such "
+            "as ext4 or XFS",
+            path, folder_file_system(path, file_system));
+    } else {
+        log_error(log, "cannot write %s: %s. Make room, or repair the disk", path, strerror(error));
+    }
+}
+
+int state_file_write(const struct state_file *file, const struct log *log,
+                     const struct node_state *state)
+{
+    struct buf bytes = state_file_encode(state);
+    const int result =
+        bytes.failed ? TORC_ENOMEM : whole_file_replace(file->path, buf_bytes(&bytes));
+    if (result != TORC_OK) {
+        explain_failed_write(file->path, result == TORC_ENOMEM ? ENOMEM : errno, log);
+    }
+    buf_deinit(&bytes);
     return result;
 }
 

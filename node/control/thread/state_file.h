@@ -20,8 +20,7 @@
 
 struct state_file {
     char path[STATE_PATH_SIZE];
-    int lock_fd;  /* locked, to keep a second process out of the folder */
-    bool failing; /* the last write failed, and that was logged */
+    int lock_fd; /* locked, to keep a second process out of the folder */
 };
 
 struct node_state {
@@ -44,9 +43,11 @@ int state_file_read(const char *folder, struct node_state *state) TORC_MUST_USE;
 /* Keeps nodes from starting in the folder until the caller closes *fd, and writes nothing. *fd is
  * -1 if the folder has no lock file. TORC_EEXIST: a node runs there. */
 int state_file_keep_out(const char *folder, int *fd) TORC_MUST_USE;
-/* When this returns 0, the state is on disk. TORC_EIO, TORC_ENOMEM: the old file is unchanged. Only
- * the first failure in a row is logged. */
-int state_file_write(struct state_file *file, const struct log *log,
+/* The bytes of the file, which the caller owns. Out of memory shows in `failed`. */
+struct buf state_file_encode(const struct node_state *state);
+/* Waits for the disk, so it is only for a node that takes no part in a cluster yet; see
+ * file_writer.h. When this returns 0, the state is on disk. TORC_EIO, TORC_ENOMEM: logged. */
+int state_file_write(const struct state_file *file, const struct log *log,
                      const struct node_state *state) TORC_MUST_USE;
 /* Renames a file of the state directory to *.former, if the file exists. A failure is logged. */
 bool state_file_put_aside(const char *path, const struct log *log);

@@ -5,6 +5,7 @@
 #include "node/config/group_line.h"
 #include "node/control/health/readiness.h"
 #include "node/control/thread/control_thread.h"
+#include "node/control/thread/file_writer.h"
 #include "node/core/helpers.h"
 #include "node/core/node.h"
 #include "node/core/worker.h"
@@ -158,6 +159,11 @@ static void propose(struct groups_driver *driver, const struct key_groups *next,
     key_groups_release(next);
 }
 
+static bool cannot_vote(const struct groups_driver *driver)
+{
+    return file_writer_error(driver->thread->state_writer) != 0;
+}
+
 static void serve_first(struct groups_driver *driver, const struct key_groups *groups,
                         uint64_t now_ms)
 {
@@ -167,8 +173,9 @@ static void serve_first(struct groups_driver *driver, const struct key_groups *g
     char why[GROUPS_WHY_SIZE];
     const int result = key_groups_begin(groups, &request->proposal,
                                         node_feature_level(driver->thread->node), &next, why);
-    const bool is_late = now_ms > request->posted_ms + BEGIN_LIMIT_MS &&
-                         now_ms > driver->changed_ms + BEGIN_LIMIT_MS;
+    const uint64_t limit_ms = BEGIN_LIMIT_MS + quorum_slack_ms(driver->thread->quorum);
+    const bool is_late =
+        now_ms > request->posted_ms + limit_ms && now_ms > driver->changed_ms + limit_ms;
     if (result == TORC_EEXIST && has_lease) { /* without a lease the view may be outdated */
         answer(driver, NULL, NULL);
     } else if (result == TORC_EINVAL) {
@@ -179,7 +186,7 @@ static void serve_first(struct groups_driver *driver, const struct key_groups *g
         answer(driver, "ERR the change was undone, and no key has moved: ",
                key_groups_failure_text(groups->failure));
     } else if (result == TORC_OK && request->version == 0 && request->reply != NULL &&
-               driver->thread->state_file.failing) {
+               cannot_vote(driver)) {
         answer(driver, "MISCONF no key has moved: ", "this node cannot write its state file");
     } else if (is_late && request->reply == NULL) {
         driver->lines_read = 0; /* start the config file again, after the waiting clients */
@@ -270,8 +277,7 @@ static enum key_groups_failure find_obstacle(struct groups_driver *driver, const
         return GROUPS_PAUSED;
     }
     /* If most voters cannot write their state files, no view can end the change. */
-    const bool may_lose_votes =
-        driver->thread->state_file.failing && view->groups->step == GROUPS_MEASURE;
+    const bool may_lose_votes = cannot_vote(driver) && view->groups->step == GROUPS_MEASURE;
     if (may_lose_votes || disks_refuse_data(node) || waits_for_hanging_disk(node, view)) {
         return GROUPS_NO_DISK;
     }
@@ -292,7 +298,8 @@ static uint64_t save_limit_ms(const struct groups_driver *driver, const struct v
         view->groups->step > GROUPS_MEASURE && level_has(view->level, FEATURE_GROUP_CHECKS);
     return may_write_all_keys && !logs_are_open
                ? SNAPSHOT_LIMIT_MS
-               : disk_limit_ms(view) + (driver->ended_ms - driver->seen_ms);
+               : disk_limit_ms(view) + quorum_view_delay_ms(driver->thread->quorum) +
+                     (driver->ended_ms - driver->seen_ms);
 }
 
 static const struct key_groups *undo(const struct view *view, enum key_groups_failure failure)
@@ -353,7 +360,7 @@ static const struct key_groups *next_version(struct groups_driver *driver, const
 static bool is_stuck(const struct groups_driver *driver, const struct key_groups *groups,
                      uint64_t now_ms)
 {
-    if (driver->thread->state_file.failing) {
+    if (cannot_vote(driver)) {
         return true;
     }
     return groups->step == GROUPS_MEASURE || groups->step == GROUPS_COPY

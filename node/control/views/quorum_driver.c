@@ -7,6 +7,7 @@
 #include "node/control/slots/view_install.h"
 #include "node/control/thread/control_request.h"
 #include "node/control/thread/control_thread.h"
+#include "node/control/thread/file_writer.h"
 #include "node/control/views/member_addresses.h"
 #include "node/control/views/member_meta.h"
 #include "node/control/views/settings_driver.h"
@@ -27,10 +28,10 @@
 
 #define CONSIDER_PERIOD_MS 40
 #define REPORT_PERIOD_MS 10
-#define WRITE_AGAIN_MS 500     /* after a failed write */
 #define INSTALL_AGAIN_MS 2000  /* after a view has found no room */
 #define VOTE_WAIT_MS 500       /* as long as two lease requests take, in case one is lost */
 #define PROPOSAL_LIMIT_MS 5000 /* a proposal that no view has accepted by then is dropped */
+#define IN_TOUCH_MS 300        /* to fetch a new view, and to get a lease under it */
 #define INBOX_MAX 4096         /* messages; further ones are dropped, as if lost on the way */
 
 struct inbox_message {
@@ -63,6 +64,11 @@ int quorum_driver_post(struct quorum_driver *driver, struct bytes message)
     }
     node_wake_control(driver->thread->node);
     return TORC_OK;
+}
+
+bool quorum_driver_is_in_touch(const struct quorum_driver *driver)
+{
+    return clock_lease_ms() < atomic_load(&driver->in_touch_until_ms);
 }
 
 void quorum_driver_propose(struct quorum_driver *driver, bool prefer, const struct node_id *forget)
@@ -266,26 +272,35 @@ void quorum_driver_fetch_view(struct quorum_driver *driver, const struct node_id
 
 /* ---- what must be on disk ---- */
 
-static void write_down(struct quorum_driver *driver)
+static void begin_write(struct quorum_driver *driver)
 {
-    uint64_t now_ms = clock_monotonic_ms();
-    bool wanted = quorum_must_write(driver->thread->quorum) || driver->thread->state_file.failing;
-    if (!wanted || takeover_driver_is_urgent(driver->takeover, now_ms) ||
-        now_ms < driver->write_at_ms) {
+    struct control_thread *thread = driver->thread;
+    struct node_state state = {.id = thread->node->id,
+                               .incarnation = thread->node->incarnation,
+                               .view = quorum_view(thread->quorum)};
+    quorum_begin_write(thread->quorum, &state.quorum, clock_lease_ms());
+    struct buf file = state_file_encode(&state);
+    buf_deinit(&state.quorum);
+    file_writer_begin(thread->state_writer, &file);
+}
+
+static void poll_write(struct quorum_driver *driver)
+{
+    const int result = file_writer_poll(driver->thread->state_writer);
+    if (result != TORC_EAGAIN) {
+        quorum_end_write(driver->thread->quorum, result == TORC_OK, clock_lease_ms());
+    }
+}
+
+void quorum_driver_flush(struct quorum_driver *driver, uint64_t until_ms)
+{
+    struct control_thread *thread = driver->thread;
+    if (thread->quorum == NULL || !file_writer_await(thread->state_writer, until_ms)) {
         return;
     }
-    struct node_state state = {.id = driver->thread->node->id,
-                               .incarnation = driver->thread->node->incarnation,
-                               .view = quorum_view(driver->thread->quorum)};
-    quorum_encode(driver->thread->quorum, &state.quorum);
-    int result = state.quorum.failed ? TORC_ENOMEM
-                                     : state_file_write(&driver->thread->state_file,
-                                                        &driver->thread->node->log, &state);
-    buf_deinit(&state.quorum);
-    if (result == TORC_OK) {
-        quorum_written(driver->thread->quorum);
-    } else {
-        driver->write_at_ms = now_ms + WRITE_AGAIN_MS;
+    poll_write(driver);
+    if (!quorum_is_written(thread->quorum)) {
+        begin_write(driver);
     }
 }
 
@@ -294,15 +309,16 @@ static void settle(struct quorum_driver *driver)
 {
     assert(control_thread_is_current(driver->thread));
     struct node *node = driver->thread->node;
-    if (quorum_view(driver->thread->quorum)->epoch > atomic_load(&node->epoch)) {
-        /* Install the view before it is written to disk: the voters have decided it, and slots wait
-         * for it. */
-        send_messages(driver); /* so that others can install it meanwhile */
-        adopt_view(driver, quorum_view(driver->thread->quorum));
+    send_messages(driver); /* first, so that others can install a new view meanwhile */
+    /* The view need not be on this node's disk: the voters have decided it, and slots wait. */
+    adopt_view(driver, quorum_view(driver->thread->quorum));
+    if (quorum_must_write(driver->thread->quorum) &&
+        file_writer_is_ready(driver->thread->state_writer)) {
+        begin_write(driver);
     }
-    write_down(driver);
-    send_messages(driver);
-    adopt_view(driver, quorum_view(driver->thread->quorum)); /* perhaps just decided */
+    if (quorum_is_in_touch(driver->thread->quorum)) {
+        atomic_store(&driver->in_touch_until_ms, clock_lease_ms() + IN_TOUCH_MS);
+    }
     if (!is_installed(driver)) {
         return;
     }
@@ -451,6 +467,7 @@ void quorum_driver_tick(struct quorum_driver *driver)
     assert(control_thread_is_current(driver->thread));
     assert(driver->thread->quorum != NULL);
     uint64_t now_ms = clock_monotonic_ms();
+    poll_write(driver);
     empty_inbox(driver);
     pass_on_proposals(driver);
     if (now_ms >= driver->report_at_ms && is_installed(driver)) { /* this may look at every slot */
@@ -459,8 +476,6 @@ void quorum_driver_tick(struct quorum_driver *driver)
     }
     quorum_tick(driver->thread->quorum, clock_lease_ms());
     if (now_ms >= driver->consider_at_ms &&
-        /* A voter that cannot write its state file could not accept its own proposal. */
-        !driver->thread->state_file.failing &&
         view_is_voter(quorum_view(driver->thread->quorum), &driver->thread->node->id)) {
         driver->consider_at_ms = now_ms + CONSIDER_PERIOD_MS;
         consider(driver);

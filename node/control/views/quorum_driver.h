@@ -44,8 +44,10 @@ struct quorum_driver {
     size_t inbox_count;
     struct view_proposals proposed;
 
+    /* any thread: until when quorum_is_in_touch counts, by clock_lease_ms */
+    _Atomic uint64_t in_touch_until_ms;
+
     /* control thread; times are monotonic */
-    uint64_t write_at_ms;   /* the state file is not written before */
     uint64_t install_at_ms; /* no view is installed before */
     uint64_t consider_at_ms;
     uint64_t report_at_ms;
@@ -75,7 +77,12 @@ void quorum_driver_consider_soon(struct quorum_driver *driver);
 void quorum_driver_tick(struct quorum_driver *driver);
 /* Tells the voters that this node has stopped serving. */
 void quorum_driver_leave(struct quorum_driver *driver);
+/* After the last tick: waits until that time for a write that is under way, and begins one more if
+ * the state file still lacks something. */
+void quorum_driver_flush(struct quorum_driver *driver, uint64_t until_ms);
 
+/* Any thread. See quorum_is_in_touch. */
+bool quorum_driver_is_in_touch(const struct quorum_driver *driver);
 /* Any thread. Queues a message of the quorum that came over the bus. TORC_ENOMEM,
  * TORC_EOVERLOAD. */
 int quorum_driver_post(struct quorum_driver *driver, struct bytes message) TORC_MUST_USE;

@@ -4,9 +4,9 @@
 #include "base/limits.h"
 #include "node/access/access.h"
 #include "node/config/config_shared.h"
-#include "node/control/slots/takeover_driver.h"
 #include "node/control/thread/control_request.h"
 #include "node/control/thread/control_thread.h"
+#include "node/control/thread/file_writer.h"
 #include "node/control/views/settings_file.h"
 #include "node/core/node.h"
 #include "node/core/peers.h"
@@ -26,14 +26,12 @@
 #include <string.h>
 #include <sys/random.h>
 
-#define WRITE_AGAIN_MS 500
 #define SECRET_AGAIN_MS 500
 #define INBOX_BYTES_MAX (4 * SETTINGS_BYTES_MAX) /* more are treated as lost messages */
 
 struct settings_driver {
     struct control_thread *thread;
     struct node *node;
-    const struct takeover_driver *takeover;
 
     /* any thread */
     struct mailbox messages; /* struct letter */
@@ -46,7 +44,8 @@ struct settings_driver {
     struct config_shared options;
     struct settings_agreement *agreement; /* NULL until the cluster is known */
     struct shared_change *pending;        /* posted, and not answered yet */
-    uint64_t write_at_ms;                 /* after a failed write: when to try again */
+    struct settings_number writing;       /* the set of the last write that has begun */
+    struct settings_number stored;        /* the set in the file */
     uint64_t secret_at_ms;                /* when to propose a secret for fingerprints again */
     uint16_t level;                       /* of the installed view */
     bool syncing;                         /* this node's status in that view */
@@ -278,22 +277,59 @@ static bool awaits_reviews(const struct settings_driver *driver, uint64_t now_ms
     return false;
 }
 
-/* This also confirms to the other nodes that the settings hold here. */
+static bool file_is_behind(const struct settings_driver *driver)
+{
+    const struct settings *settings = settings_agreement_settings(driver->agreement);
+    return settings_number_compare(settings->number, driver->stored) > 0;
+}
+
+static void begin_write(struct settings_driver *driver)
+{
+    const struct settings *settings = settings_agreement_settings(driver->agreement);
+    struct buf file = settings_file_encode(&driver->cluster_id, settings);
+    driver->writing = settings->number;
+    file_writer_begin(driver->thread->settings_writer, &file);
+}
+
+static void poll_write(struct settings_driver *driver)
+{
+    if (file_writer_poll(driver->thread->settings_writer) == TORC_OK) {
+        driver->stored = driver->writing;
+    }
+}
+
 static void write_down(struct settings_driver *driver)
 {
-    uint64_t now_ms = clock_monotonic_ms();
-    bool wanted = settings_agreement_must_write(driver->agreement) || driver->file.failing;
-    if (!wanted || takeover_driver_is_urgent(driver->takeover, now_ms) ||
-        awaits_reviews(driver, now_ms)) {
+    poll_write(driver);
+    if (file_is_behind(driver) && file_writer_is_ready(driver->thread->settings_writer)) {
+        begin_write(driver);
+    }
+}
+
+/* Tells the other nodes that the settings hold here. A disk that fails or hangs must not stop all
+ * changes, so the node then confirms what is not in its file. */
+static void confirm(struct settings_driver *driver)
+{
+    const uint64_t now_ms = clock_monotonic_ms();
+    if (!settings_agreement_must_write(driver->agreement) || awaits_reviews(driver, now_ms)) {
         return;
     }
-    const struct settings *settings = settings_agreement_settings(driver->agreement);
-    if (now_ms >= driver->write_at_ms &&
-        settings_file_write(&driver->file, &driver->node->log, &driver->cluster_id, settings) !=
-            TORC_OK) {
-        driver->write_at_ms = now_ms + WRITE_AGAIN_MS;
+    if (!file_is_behind(driver) || file_writer_error(driver->thread->settings_writer) != 0) {
+        const struct settings *settings = settings_agreement_settings(driver->agreement);
+        settings_agreement_written(driver->agreement, settings->number, now_ms);
     }
-    settings_agreement_written(driver->agreement, settings->number, now_ms);
+}
+
+void settings_driver_flush(struct settings_driver *driver, uint64_t until_ms)
+{
+    if (driver->agreement == NULL ||
+        !file_writer_await(driver->thread->settings_writer, until_ms)) {
+        return;
+    }
+    poll_write(driver);
+    if (file_is_behind(driver)) {
+        begin_write(driver);
+    }
 }
 
 static void send_messages(struct settings_driver *driver)
@@ -352,10 +388,10 @@ static void tell_workers(struct settings_driver *driver)
 /* Does everything that follows from new input of the agreement. */
 static void settle(struct settings_driver *driver)
 {
-    send_messages(driver); /* others can write while this node does */
+    write_down(driver);
     apply(driver);
     tell_access(driver); /* before this node confirms that it has the settings */
-    write_down(driver);
+    confirm(driver);
     send_messages(driver);
     tell_workers(driver);
     end_changes(driver);
@@ -467,14 +503,12 @@ void settings_driver_install(struct settings_driver *driver, const struct view *
 
 /* ---- start and stop ---- */
 
-struct settings_driver *settings_driver_create(struct control_thread *thread,
-                                               const struct takeover_driver *takeover)
+struct settings_driver *settings_driver_create(struct control_thread *thread)
 {
     struct settings_driver *driver = calloc(1, sizeof(*driver));
     if (driver != NULL) {
         driver->thread = thread;
         driver->node = thread->node;
-        driver->takeover = takeover;
         config_shared_init(&driver->options, &thread->node->config);
     }
     return driver;
@@ -521,6 +555,9 @@ int settings_driver_start(struct settings_driver *driver, const struct view *vie
         driver->remembered = NULL;
     }
     driver->cluster_id = view->cluster_id;
+    if (driver->remembered != NULL) {
+        driver->stored = driver->remembered->number;
+    }
     struct settings_options options = {
         .self = node->id, .incarnation = node->incarnation, .cluster_id = view->cluster_id};
     driver->agreement = settings_agreement_create(&options, driver->remembered);

@@ -11,10 +11,10 @@
 #include "ring/view/view.h"
 
 #include <stdbool.h>
+#include <stdint.h>
 
 struct control_thread;
 struct settings_driver;
-struct takeover_driver;
 
 /* What the node knows about its cluster when it starts. */
 struct settings_start {
@@ -27,8 +27,7 @@ struct settings_start {
 int settings_post_message(struct settings_driver *driver, struct bytes message) TORC_MUST_USE;
 
 /* NULL without memory. */
-struct settings_driver *settings_driver_create(struct control_thread *thread,
-                                               const struct takeover_driver *takeover);
+struct settings_driver *settings_driver_create(struct control_thread *thread);
 /* Call it after all workers have been destroyed. */
 void settings_driver_destroy(struct settings_driver *driver);
 /* Before the threads start: reads the file. TORC_E..., logged. */
@@ -41,6 +40,9 @@ int settings_driver_start(struct settings_driver *driver, const struct view *vie
 void settings_driver_install(struct settings_driver *driver, const struct view *view);
 /* Does what is due. Call it at every tick, and whenever the thread is woken. */
 void settings_driver_tick(struct settings_driver *driver);
+/* After the last tick: waits until that time for a write that is under way, and begins one more if
+ * the file still lacks the newest settings. */
+void settings_driver_flush(struct settings_driver *driver, uint64_t until_ms);
 /* Gives an error to every client that still waits. Call it before the workers are destroyed. */
 void settings_driver_stop(struct settings_driver *driver);
 

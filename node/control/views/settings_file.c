@@ -36,7 +36,6 @@ int settings_file_open(struct settings_file *file, const char *folder, const str
 {
     *settings = NULL;
     *cluster_id = (struct node_id){0};
-    file->failing = false;
     snprintf(file->path, sizeof(file->path), "%s/" SETTINGS_FILE_NAME, folder);
     const int result = settings_file_read(folder, cluster_id, settings);
     if (result == TORC_EIO || result == TORC_ENOMEM) {
@@ -51,22 +50,12 @@ int settings_file_open(struct settings_file *file, const char *folder, const str
     return result == TORC_ENOTFOUND ? TORC_OK : result;
 }
 
-int settings_file_write(struct settings_file *file, const struct log *log,
-                        const struct node_id *cluster_id, const struct settings *settings)
+struct buf settings_file_encode(const struct node_id *cluster_id, const struct settings *settings)
 {
     struct buf content = {0};
     buf_append(&content, cluster_id->bytes, NODE_ID_SIZE);
     buf_append(&content, settings->encoded.data, settings->encoded.size);
-    int result = content.failed
-                     ? TORC_ENOMEM
-                     : checked_file_write(file->path, &settings_format, buf_bytes(&content));
-    if (result != TORC_OK && !file->failing) {
-        log_error(log, "cannot write %s: %s; if this node restarts now, it has older settings",
-                  file->path, result == TORC_ENOMEM ? torc_strerror(result) : strerror(errno));
-    } else if (result == TORC_OK && file->failing) {
-        log_info(log, "%s can be written again", file->path);
-    }
-    file->failing = result != TORC_OK;
+    const struct buf file = checked_file_encode(&settings_format, &content);
     buf_deinit(&content);
-    return result;
+    return file;
 }

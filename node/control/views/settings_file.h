@@ -6,11 +6,10 @@
 #define TORC_NODE_CONTROL_VIEWS_SETTINGS_FILE_H
 
 #include "base/attributes.h"
+#include "base/buf.h"
 #include "base/log.h"
 #include "ring/node_id.h"
 #include "ring/settings/settings.h"
-
-#include <stdbool.h>
 
 #define SETTINGS_FILE_NAME "settings.state"
 #define SETTINGS_PATH_SIZE 1200
@@ -20,7 +19,6 @@
 
 struct settings_file {
     char path[SETTINGS_PATH_SIZE];
-    bool failing; /* the last write failed, and that was logged */
 };
 
 /* Reads the settings, and the id of the cluster to which they belong. *settings has one reference,
@@ -31,10 +29,7 @@ int settings_file_open(struct settings_file *file, const char *folder, const str
 /* Only reads the file. The errors are those of checked_file_read, and are not logged. */
 int settings_file_read(const char *folder, struct node_id *cluster_id,
                        struct settings **settings) TORC_MUST_USE;
-/* When this returns 0, the settings are on disk. TORC_EIO, TORC_ENOMEM: the old file is unchanged.
- * Only the first failure in a row is logged. */
-int settings_file_write(struct settings_file *file, const struct log *log,
-                        const struct node_id *cluster_id,
-                        const struct settings *settings) TORC_MUST_USE;
+/* The bytes of the file, which the caller owns. Out of memory shows in `failed`. */
+struct buf settings_file_encode(const struct node_id *cluster_id, const struct settings *settings);
 
 #endif

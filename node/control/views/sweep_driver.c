@@ -96,7 +96,8 @@ static bool has_asked_in_vain(struct sweep_driver *driver, const struct view *vi
         driver->waits_since_ms = now_ms;
     }
     propose(driver, next, now_ms);
-    return now_ms > driver->waits_since_ms + GRANT_LEASES * (uint64_t)view->lease_ms;
+    return now_ms > driver->waits_since_ms + GRANT_LEASES * (uint64_t)view->lease_ms +
+                        quorum_slack_ms(driver->thread->quorum);
 }
 
 /* For a node that is syncing while some slots have no owner up. */

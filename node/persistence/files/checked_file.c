@@ -10,15 +10,22 @@
 #define HEAD_SIZE (sizeof(uint32_t) + sizeof(uint16_t))
 #define CHECKSUM_SIZE sizeof(uint64_t)
 
-int checked_file_write(const char *path, const struct checked_format *format, struct bytes content)
+struct buf checked_file_encode(const struct checked_format *format, const struct buf *content)
 {
-    struct buf out = {0};
+    struct buf out = {.failed = content->failed};
     write_u32(&out, format->magic);
     write_u16(&out, format->version);
-    buf_append(&out, content.data, content.size);
+    buf_append(&out, buf_bytes(content).data, buf_size(content));
     if (!out.failed) {
         write_u64(&out, XXH3_64bits(buf_head(&out), buf_size(&out)));
     }
+    return out;
+}
+
+int checked_file_write(const char *path, const struct checked_format *format,
+                       const struct buf *content)
+{
+    struct buf out = checked_file_encode(format, content);
     int result = out.failed ? TORC_ENOMEM : whole_file_replace(path, buf_bytes(&out));
     int error = errno;
     buf_deinit(&out);

@@ -22,10 +22,13 @@ struct checked_format {
     size_t size_max; /* of the whole file */
 };
 
+/* The bytes of the whole file, which the caller owns. Out of memory shows in `failed`, also if it
+ * was `content` that lacked it. */
+struct buf checked_file_encode(const struct checked_format *format, const struct buf *content);
 /* Writes a temporary file beside `path`, syncs and renames it, and syncs the folder. 0: the file is
  * durable. TORC_EIO (with errno), TORC_ENOMEM: the old file is unchanged. */
 int checked_file_write(const char *path, const struct checked_format *format,
-                       struct bytes content) TORC_MUST_USE;
+                       const struct buf *content) TORC_MUST_USE;
 /* Appends the content to *out. TORC_ENOTFOUND: there is no such file; TORC_EIO (with errno);
  * TORC_ECORRUPT; TORC_EVERSION: another magic or version; TORC_ENOMEM. */
 int checked_file_read(const char *path, const struct checked_format *format,

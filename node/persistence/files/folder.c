@@ -136,9 +136,7 @@ static int write_manifest_in(const char *folder, const struct manifest *manifest
     write_u32(&content, manifest->last);
     write_u64(&content, manifest->synced);
     write_u64(&content, manifest->whole);
-    const int result = content.failed
-                           ? TORC_ENOMEM
-                           : checked_file_write(path, &manifest_format, buf_bytes(&content));
+    const int result = checked_file_write(path, &manifest_format, &content);
     buf_deinit(&content);
     return result;
 }

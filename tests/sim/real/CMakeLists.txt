@@ -62,7 +62,7 @@ target_link_options(sim_real PRIVATE -no-pie) # so that addr2line knows the addr
 # The linker sends calls of each function that is defined with REPLACE to that definition.
 set(replacing abandoned.c bad_nodes.c balancing.c busy_nodes.c command_time.c compared_copies.c
               compression.c disk.c
-              evictions.c flash.c network.c planted.c planted_files.c planted_searches.c signals.c surges.c
+              evictions.c flash.c network.c planted.c planted_files.c planted_searches.c signals.c state_files.c surges.c
               system.c tenant_sizes.c tenants.c threads.c waits.c zone_reads.c)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${replacing})
 foreach(source ${replacing})
@@ -98,8 +98,12 @@ if(NOT TORC_SANITIZE)
   add_test(NAME sim/real_slow_nodes COMMAND sim_real --script bad-nodes --seeds 6 --from 5)
   add_test(NAME sim/real_no_loss_beside_slow COMMAND sim_real --script bad-nodes --seeds 12 --from 31)
   set_tests_properties(sim/real_no_loss_beside_slow PROPERTIES LABELS gate)
+  # The first seeds have each event of slow_disks.c with three nodes, and the others have the other clusters.
+  add_test(NAME sim/real_slow_disks COMMAND sim_real --script slow-disks --seeds 24)
+  add_test(NAME sim/real_slow_disks_varied COMMAND sim_real --script slow-disks --seeds 168 --from 25)
+  set_tests_properties(sim/real_slow_disks PROPERTIES LABELS gate)
   # So many seeds in a row have each fault of diagnoses.c.
-  add_test(NAME sim/real_diagnoses COMMAND sim_real --script diagnosis-of-a-fault --seeds 11 --from ${first_seed})
+  add_test(NAME sim/real_diagnoses COMMAND sim_real --script diagnosis-of-a-fault --seeds 14 --from ${first_seed})
   add_test(NAME sim/real_lost_zones COMMAND sim_real --script diagnosis-of-a-lost-zone --seeds 20 --from ${first_seed})
   set_tests_properties(sim/real_stops_3 sim/real_slow_nodes sim/real_diagnoses sim/real_lost_zones
                        PROPERTIES LABELS gate)

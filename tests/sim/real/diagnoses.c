@@ -9,15 +9,18 @@
 #include "tests/sim/real/healing.h"
 #include "tests/sim/real/losses.h"
 #include "tests/sim/real/scenario.h"
+#include "tests/sim/real/state_files.h"
 
 #include <assert.h>
 #include <stdio.h>
 #include <string.h>
 
-#define FAULTS 11
+#define FAULTS 14
 #define KEYS 600 /* so many that every slot has one */
 #define SETTLE_TIME (10 * LEASE)
 #define STOP_LIMIT (30 * SECOND)
+#define QUIET_TIME (15 * SECOND) /* after it, a node checks its state directory only seldom */
+#define SHOWS_WITHIN (60 * SECOND)
 
 /* ---- as torc-ring does ---- */
 
@@ -139,6 +142,34 @@ static struct host *fill_disk(struct client *client)
     return victim;
 }
 
+/* The cluster is quiet, and has no persistence. */
+static struct host *fill_state_directory(struct client *client)
+{
+    (void)client;
+    fiber_sleep(QUIET_TIME);
+    victim->disk_full = true;
+    fiber_sleep(SHOWS_WITHIN - SETTLE_TIME);
+    return victim;
+}
+
+static struct host *slow_state_directory_down(struct client *client)
+{
+    (void)client;
+    fiber_sleep(QUIET_TIME);
+    disk_delay_syncs(victim, chance(0.5) ? 200 * MS : 2 * SECOND);
+    fiber_sleep(SHOWS_WITHIN - SETTLE_TIME);
+    return victim;
+}
+
+static struct host *hang_state_directory(struct client *client)
+{
+    (void)client;
+    fiber_sleep(QUIET_TIME);
+    state_files_hang(victim, SHOWS_WITHIN + SETTLE_TIME);
+    fiber_sleep(SHOWS_WITHIN - SETTLE_TIME);
+    return victim;
+}
+
 static struct host *stop_all_and_lose_the_last(struct client *client)
 {
     (void)client;
@@ -205,6 +236,9 @@ static const struct fault {
     {cut_off, "down", .says = "but answers"},
     {delay, "trouble", .says = "is slow"},
     {fill_disk, "disk-fails", .persist = PERSIST_EVERYSEC},
+    {fill_state_directory, "state-directory-fails", .says = "No space left"},
+    {slow_state_directory_down, "state-directory-slow", .says = "for a write"},
+    {hang_state_directory, "state-directory-fails", .says = "No answer"},
     {stop_all_and_lose_the_last, "awaited", "another state directory", .persist = PERSIST_EVERYSEC},
     {kill_all_and_start_some, "awaited", "the files of", .persist = PERSIST_EVERYSEC},
     {fill_kept_group, "full", .says = "--keep: jobs"},
@@ -252,6 +286,17 @@ static void check_first(const struct summary *summary, const struct host *blamed
     }
 }
 
+static void expect_no_warning_after(uint64_t time)
+{
+    struct summary summary;
+    fiber_sleep(time);
+    diagnose(other(1), &summary);
+    if (summary.findings.gravest >= SEVERITY_WARNING) {
+        fail("diagnoses", "a fault that has ended is still found: %s",
+             summary.findings.items->text);
+    }
+}
+
 void diagnoses_of_a_fault(struct client *client)
 {
     struct summary summary;
@@ -277,6 +322,12 @@ void diagnoses_of_a_fault(struct client *client)
         faults_set_apart(victim, false);
     } else if (chosen()->make == delay) {
         bad_node_cure(victim);
+    } else if (chosen()->make == fill_state_directory ||
+               chosen()->make == slow_state_directory_down ||
+               chosen()->make == hang_state_directory) {
+        victim->disk_full = false;
+        disk_delay_syncs(victim, 0);
+        expect_no_warning_after(SHOWS_WITHIN);
     } else if (chosen()->make == fill_disk) {
         fiber_sleep(6 * SETTLE_TIME); /* the node tries its disk again only after a pause */
     } else if (chosen()->make == demand_replicas) {

@@ -322,6 +322,11 @@ void disk_delay_syncs(const struct host *host, uint64_t delay)
     disks[host->index].seems_to_fail |= delay > 0;
 }
 
+uint64_t disk_sync_delay(const struct host *host)
+{
+    return disks[host->index].sync_delay;
+}
+
 void disk_note_failing_writer(const struct host *host)
 {
     disks[host->index].seems_to_fail = true;

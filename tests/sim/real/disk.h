@@ -3,7 +3,7 @@
  * lies in the page cache, which outlives the process, until it is synced. At a power cut any of the
  * other sectors may have reached the disk, and any of the changes to a folder.
  *
- * The state directory is simpler: see system.c.
+ * The state directory is simpler: see state_files.h.
  */
 #ifndef TORC_TESTS_SIM_REAL_DISK_H
 #define TORC_TESTS_SIM_REAL_DISK_H
@@ -22,6 +22,7 @@ void disk_misbehave(const struct host *host, enum disk_fault fault, uint64_t tim
 void disk_set_capacity(const struct host *host, uint64_t bytes);
 /* Each sync takes so much longer from now on. A delay also counts as misbehaving. */
 void disk_delay_syncs(const struct host *host, uint64_t delay);
+uint64_t disk_sync_delay(const struct host *host);
 /* The host's writer is frozen or has no memory, which looks like a disk that fails. */
 void disk_note_failing_writer(const struct host *host);
 void disks_await_stalls(void);

@@ -5,6 +5,7 @@
 #include "node/watcher/watcher_send.h"
 #include "tests/sim/real/disk.h"
 #include "tests/sim/real/network.h"
+#include "tests/sim/real/state_files.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -150,6 +151,7 @@ void host_kill(struct host *host, bool power_lost)
     if (power_lost) {
         host->watcher_delay = NEVER;
         disk_lose_power(host);
+        state_files_lose_power(host);
     }
     host_wake_watcher(host);
 }

@@ -131,6 +131,8 @@ enum {
     COPY_UNFILLED,      /* a slot counts a further copy only when that is filled */
     WRITE_PASSES_READ,  /* a request waits for an earlier zone read of its connection */
     READ_PASSES_WRITE,  /* a read behind another request in its slot is no zone read */
+    STATE_UNSYNCED,     /* a file of the state directory is synced before it gets its name */
+    FOLDER_UNSYNCED,    /* the state directory is synced after that */
     NO_WITNESSES,       /* an accuser whom witnesses contradict gives way */
     KEPT_EVICTED,       /* eviction and loads spare the keys of a tenant that never evicts */
     ACTING_COUNTED,     /* in a hand-over, a tenant's keys count only at the new primary */

@@ -20,7 +20,7 @@
 
 #define CLIENTS_MAX 60
 #define STEPS_MAX 400               /* of a client; the histories have room for so many */
-#define WRITE_AGAIN (500 * MS)      /* as in quorum_driver.c */
+#define WRITE_AGAIN (500 * MS)      /* as in file_writer.c */
 #define DISK_PAUSE_MAX (8 * SECOND) /* as in log_driver.c */
 #define STOP_LIMIT (10 * SECOND)
 

@@ -36,6 +36,7 @@
 #include "tests/sim/real/returns.h"
 #include "tests/sim/real/scripts.h"
 #include "tests/sim/real/searches.h"
+#include "tests/sim/real/slow_disks.h"
 #include "tests/sim/real/stops.h"
 #include "tests/sim/real/strays.h"
 #include "tests/sim/real/surges.h"
@@ -259,6 +260,8 @@ const struct script scripts[] = {
     {"stop-long-before-a-loss", full_stops_set_up_three, full_stops_long_before_a_loss},
     {"stop-during-a-vote", full_stops_set_up_three, full_stops_during_a_vote},
     {"older-copies-and-groups", full_stops_set_up_older_groups, full_stops_with_a_changed_group},
+    {"slow-disks", slow_disks_set_up, slow_disks_play},
+    {"settings-before-a-power-cut", slow_disks_set_up_power_cut, slow_disks_before_a_power_cut},
     {"late-write-after-a-loss", losses_set_up_late_write, losses_before_a_late_write},
     {"accept-loss", losses_set_up_damage, losses_after_damage},
     {"damage-and-groups", strays_set_up_damage, strays_after_damage},

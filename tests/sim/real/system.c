@@ -1,12 +1,12 @@
-/* What else a node asks of its machine: clocks, random numbers, memory, files and its log. */
+/* What else a node asks of its machine: clocks, random numbers, memory and its log. */
 #include "base/error.h"
 #include "node/core/node.h"
 #include "node/os/allocator.h"
 #include "node/os/cgroup.h"
 #include "tests/sim/real/disk.h"
 #include "tests/sim/real/host.h"
-#include "tests/sim/real/network.h"
 #include "tests/sim/real/planted.h"
+#include "tests/sim/real/state_files.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -249,87 +249,13 @@ REPLACE(void, cgroup_limits_read, const char *root, struct cgroup_limits *out)
     *out = (struct cgroup_limits){0};
 }
 
-/* ---- files ---- */
+/* ---- the log ---- */
 
-struct file {
-    struct file *next;
-    char path[128];
-    struct buf content;
-};
-
-static struct file *find_file(const char *path)
-{
-    struct file *file = host_self()->files;
-    while (file != NULL && strcmp(file->path, path) != 0) {
-        file = file->next;
-    }
-    return file;
-}
-
-REPLACE(int, whole_file_replace, const char *path, struct bytes data)
-{
-    struct host *host = host_self();
-    fiber_sleep(draw(50, 2 * MS));
-    if (host->disk_full) {
-        host->state_failed_at = world_now();
-        errno = ENOSPC;
-        return TORC_EIO;
-    }
-    struct file *file = find_file(path);
-    if (file == NULL) {
-        file = world_allocate(sizeof(*file));
-        snprintf(file->path, sizeof(file->path), "%s", path);
-        file->next = host->files;
-        host->files = file;
-    }
-    buf_reset(&file->content, 0);
-    world_append(&file->content, data.data, data.size);
-    fiber_sleep(draw(50, 2 * MS)); /* a crash may come before or after the rename */
-    return TORC_OK;
-}
-
-REPLACE(int, whole_file_read, const char *path, size_t size_max, struct buf *out)
-{
-    const struct file *file = find_file(path);
-    if (file == NULL) {
-        errno = ENOENT;
-        return TORC_ENOTFOUND;
-    }
-    assert(buf_size(&file->content) <= size_max);
-    world_append(out, buf_head(&file->content), buf_size(&file->content));
-    return TORC_OK;
-}
-
-/* These make and lock the state directory. */
-REPLACE(int, mkdir, const char *path, mode_t mode)
-{
-    (void)path;
-    (void)mode;
-    return 0;
-}
-
-REPLACE(int, open, const char *path, int flags, ...)
-{
-    (void)flags;
-    assert(strstr(path, "/lock") != NULL);
-    return socket_create(false); /* any descriptor that can be closed */
-}
-
-REPLACE(int, open64, const char *path, int flags, ...)
-{
-    return __wrap_open(path, flags);
-}
-
-REPLACE(int, flock, int fd, int operation)
-{
-    (void)fd;
-    (void)operation;
-    return 0;
-}
-
-/* Only the log is written so. */
 REPLACE(ssize_t, write, int fd, const void *data, size_t size)
 {
+    if (fd != STDERR_FILENO && state_files_write(fd, data, size)) {
+        return (ssize_t)size;
+    }
     assert(fd == STDERR_FILENO && size > LOG_PREFIX_SIZE);
     if (memmem(data, size, "Slots that need it", strlen("Slots that need it")) != NULL) {
         process_self()->has_logged_damage = true;

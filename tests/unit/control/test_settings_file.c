@@ -1,12 +1,12 @@
 #include "node/control/views/settings_file.h"
 
 #include "base/error.h"
+#include "base/whole_file.h"
 
 #include <check.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 static char folder[64];
@@ -40,13 +40,20 @@ static int open_file(struct node_id *id, struct settings **read)
     return settings_file_open(&file, folder, &log_nowhere, id, read);
 }
 
+static void write_file(void)
+{
+    struct buf bytes = settings_file_encode(&cluster_id, settings);
+    ck_assert_int_eq(whole_file_replace(file.path, buf_bytes(&bytes)), TORC_OK);
+    buf_deinit(&bytes);
+}
+
 START_TEST(what_was_written_is_read)
 {
     struct settings *read = NULL;
     struct node_id id;
     ck_assert_int_eq(open_file(&id, &read), TORC_OK);
     ck_assert_ptr_null(read);
-    ck_assert_int_eq(settings_file_write(&file, &log_nowhere, &cluster_id, settings), TORC_OK);
+    write_file();
     ck_assert_int_eq(open_file(&id, &read), TORC_OK);
     ck_assert(node_id_equal(&id, &cluster_id));
     ck_assert(bytes_equal(read->encoded, settings->encoded));
@@ -60,7 +67,7 @@ START_TEST(a_damaged_file_is_refused)
     struct node_id id;
     char bytes[512];
     ck_assert_int_eq(open_file(&id, &read), TORC_OK);
-    ck_assert_int_eq(settings_file_write(&file, &log_nowhere, &cluster_id, settings), TORC_OK);
+    write_file();
     FILE *stream = fopen(file.path, "r+b");
     size_t size = fread(bytes, 1, sizeof(bytes), stream);
     for (size_t i = 0; i < size; i++) {
@@ -78,26 +85,6 @@ START_TEST(a_damaged_file_is_refused)
 }
 END_TEST
 
-START_TEST(a_disk_that_fails_leaves_the_old_file)
-{
-    struct settings *read = NULL;
-    struct node_id id;
-    char in_the_way[1300];
-    ck_assert_int_eq(open_file(&id, &read), TORC_OK);
-    ck_assert_int_eq(settings_file_write(&file, &log_nowhere, &cluster_id, settings), TORC_OK);
-    snprintf(in_the_way, sizeof(in_the_way), "%s.new", file.path);
-    ck_assert_int_eq(mkdir(in_the_way, 0755), 0);
-    ck_assert_int_eq(settings_file_write(&file, &log_nowhere, &cluster_id, settings), TORC_EIO);
-    ck_assert(file.failing);
-    ck_assert_int_eq(rmdir(in_the_way), 0);
-    ck_assert_int_eq(settings_file_write(&file, &log_nowhere, &cluster_id, settings), TORC_OK);
-    ck_assert(!file.failing);
-    ck_assert_int_eq(open_file(&id, &read), TORC_OK);
-    ck_assert_ptr_nonnull(read);
-    settings_release(read);
-}
-END_TEST
-
 int main(void)
 {
     Suite *suite = suite_create("settings_file");
@@ -105,7 +92,6 @@ int main(void)
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, what_was_written_is_read);
     tcase_add_test(tcase, a_damaged_file_is_refused);
-    tcase_add_test(tcase, a_disk_that_fails_leaves_the_old_file);
     suite_add_tcase(suite, tcase);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);

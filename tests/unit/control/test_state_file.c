@@ -459,33 +459,6 @@ START_TEST(test_write_fails)
 }
 END_TEST
 
-/* A voter tries again twice a second for as long as the disk refuses: it says so once, and once
- * that it is over. */
-START_TEST(test_failing_write_is_logged_once)
-{
-    struct fixture fixture;
-    char temporary[200];
-    struct node_state state = {.id = {{1}}, .incarnation = 8};
-    setup(&fixture);
-    ck_assert_int_eq(open_state(&fixture), TORC_ENOTFOUND);
-    snprintf(temporary, sizeof(temporary), "%s.new", fixture.path);
-    for (unsigned round = 0; round < 2; round++) {
-        ck_assert_int_eq(mkdir(temporary, 0700), 0);
-        ck_assert_int_eq(state_file_write(&fixture.file, &fixture.log, &state), TORC_EIO);
-        ck_assert(logged(&fixture, fixture.path));
-        ck_assert_int_eq(state_file_write(&fixture.file, &fixture.log, &state), TORC_EIO);
-        ck_assert_int_eq(state_file_write(&fixture.file, &fixture.log, &state), TORC_EIO);
-        ck_assert(log_is_empty(&fixture));
-        ck_assert_int_eq(rmdir(temporary), 0);
-        ck_assert_int_eq(state_file_write(&fixture.file, &fixture.log, &state), TORC_OK);
-        ck_assert(logged(&fixture, "can be written again"));
-        ck_assert_int_eq(state_file_write(&fixture.file, &fixture.log, &state), TORC_OK);
-        ck_assert(log_is_empty(&fixture));
-    }
-    teardown(&fixture);
-}
-END_TEST
-
 /* A process that was killed while it wrote leaves a part of the new file; nobody reads it. */
 START_TEST(test_left_over_temporary_file)
 {
@@ -524,7 +497,6 @@ int main(void)
     tcase_add_test(tests, test_folder_that_cannot_be_written);
     tcase_add_test(tests, test_folder_under_a_file);
     tcase_add_test(tests, test_write_fails);
-    tcase_add_test(tests, test_failing_write_is_logged_once);
     tcase_add_test(tests, test_left_over_temporary_file);
     tcase_set_timeout(tests, 60);
     suite_add_tcase(suite, tests);

@@ -32,8 +32,11 @@ struct world {
     const struct view *values[VALUES]; /* for the next epoch */
     struct agreement nodes[NODES_USED];
     struct durable disks[NODES_USED];
+    struct durable writing[NODES_USED]; /* the write under way */
+    bool is_slow[NODES_USED];           /* its writes end only by end_write */
     bool may_accept[NODES_USED];
     bool dead[NODES_USED];
+    bool lets_proposals_age;
     size_t count;
     struct flight flights[FLIGHT_MAX];
     size_t flight_count;
@@ -62,7 +65,7 @@ static void start(struct world *world, size_t i)
 {
     struct node_id id = id_of(i);
     agreement_init(&world->nodes[i], &id, world->seed * 100 + i);
-    agreement_install(&world->nodes[i], world->present);
+    agreement_install(&world->nodes[i], world->present, world->now_ms);
     agreement_restore(&world->nodes[i], &world->disks[i].promised, &world->disks[i].accepted,
                       world->disks[i].view);
 }
@@ -110,6 +113,7 @@ static void world_deinit(struct world *world)
     for (size_t i = 0; i < world->count; i++) {
         agreement_deinit(&world->nodes[i]);
         view_release(world->disks[i].view);
+        view_release(world->writing[i].view);
         view_release(world->decided[i]);
     }
     for (size_t i = 0; i < VALUES; i++) {
@@ -118,17 +122,30 @@ static void world_deinit(struct world *world)
     view_release(world->present);
 }
 
+static void end_write(struct world *world, size_t i)
+{
+    if (world->nodes[i].disk.writing != 0) {
+        view_release(world->disks[i].view);
+        world->disks[i] = world->writing[i];
+        world->writing[i] = (struct durable){0};
+        agreement_end_write(&world->nodes[i], true, world->now_ms);
+    }
+}
+
 /* Writes what must be written, then lets out what wants out. */
 static void flush(struct world *world, size_t i)
 {
     struct agreement *node = &world->nodes[i];
     struct agreement_outgoing out;
-    if (node->dirty) {
-        view_release(world->disks[i].view);
-        world->disks[i] =
+    while (agreement_must_write(node, world->now_ms)) {
+        view_release(world->writing[i].view);
+        world->writing[i] =
             (struct durable){node->promised, node->accepted,
                              node->accepted_view == NULL ? NULL : view_retain(node->accepted_view)};
-        node->dirty = false;
+        agreement_begin_write(node, world->now_ms);
+        if (!world->is_slow[i]) {
+            end_write(world, i);
+        }
     }
     while (agreement_take(node, &out)) {
         ck_assert(!node_id_equal(&out.to, &node->self));
@@ -192,12 +209,24 @@ static void deliver_all(struct world *world)
     }
 }
 
-/* Everything arrives, everybody ticks, for so long. */
+/* The write under way ends, and the next one begins if it must. */
+static void write_once(struct world *world, size_t i)
+{
+    end_write(world, i);
+    flush(world, i);
+}
+
+/* Everything arrives, everybody ticks, for so long. Proposers renew their proposals unchanged. */
 static void run(struct world *world, uint64_t length_ms)
 {
     for (uint64_t end = world->now_ms + length_ms; world->now_ms < end; world->now_ms += 5) {
         deliver_all(world);
         for (size_t i = 0; i < world->count; i++) {
+            struct agreement *node = &world->nodes[i];
+            if (!world->dead[i] && !world->lets_proposals_age &&
+                agreement_is_stale(node, world->now_ms)) {
+                agreement_renew(node, node->wanted, world->now_ms);
+            }
             if (!world->dead[i]) {
                 tick(world, i);
             }
@@ -263,14 +292,16 @@ START_TEST(a_proposal_that_waits_for_promises_can_be_replaced)
 {
     struct world world;
     world_init(&world, 3, 1);
-    world.dead[1] = world.dead[2] = true;
+    world.dead[1] = world.dead[2] = world.lets_proposals_age = true;
     propose(&world, 0, world.values[0]);
     ck_assert(!agreement_is_stale(&world.nodes[0], world.now_ms));
     run(&world, 300);
     ck_assert(agreement_is_stale(&world.nodes[0], world.now_ms));
+    world.dead[1] = false;
+    run(&world, 300);
+    ck_assert_ptr_null(world.nodes[1].accepted_view); /* a stale proposal goes no further */
     agreement_renew(&world.nodes[0], _i == 0 ? world.values[1] : NULL, world.now_ms);
     ck_assert(!agreement_is_stale(&world.nodes[0], world.now_ms));
-    world.dead[1] = false;
     run(&world, 300);
     ck_assert_ptr_eq(world.decided[0], _i == 0 ? world.values[1] : NULL);
     world_deinit(&world);
@@ -291,15 +322,10 @@ START_TEST(a_majority_is_enough_and_less_is_not)
     world_init(&world, 5, 1);
     world.dead[4] = world.dead[3] = world.dead[2] = true;
     propose(&world, 0, world.values[1]);
-    run(&world, 1400);
+    run(&world, 20000);
     ck_assert_ptr_null(any_decided(&world));
-    ck_assert(!agreement_is_idle(&world.nodes[0], world.now_ms));
-    run(&world, 200); /* it gives up, and waits a while */
-    ck_assert_int_eq((int)world.nodes[0].phase, AGREEMENT_IDLE);
-    run(&world, 400);
-    ck_assert(agreement_is_idle(&world.nodes[0], world.now_ms));
+    ck_assert_uint_eq(world.nodes[1].promised.number, 1); /* a new ballot would need a new write */
     world.dead[2] = false;
-    propose(&world, 0, world.values[1]);
     run(&world, 100);
     ck_assert_ptr_eq(world.decided[0], world.values[1]);
     world_deinit(&world);
@@ -479,7 +505,7 @@ START_TEST(an_older_ballot_is_refused_also_after_a_restart)
         .kind = AGREEMENT_PREPARE, .instance = 8, .ballot = {5, id_of(2)}};
     struct node_id from = id_of(2);
     agreement_receive(&world.nodes[1], &from, &prepare, true, 0);
-    ck_assert(world.nodes[1].dirty);
+    ck_assert(agreement_must_write(&world.nodes[1], 0));
     flush(&world, 1);
     ck_assert_uint_eq(count_flights(&world, AGREEMENT_PROMISE), 1);
     restart(&world, 1);
@@ -577,13 +603,12 @@ START_TEST(strangers_and_other_instances_are_ignored)
         .kind = AGREEMENT_PREPARE, .instance = 8, .ballot = {5, id_of(2)}};
     struct node_id stranger = id_of(4);
     struct node_id voter = id_of(2);
-    world.nodes[1].dirty = false;
     agreement_receive(&world.nodes[1], &stranger, &prepare, true, 0);
     prepare.instance = 9;
     agreement_receive(&world.nodes[1], &voter, &prepare, true, 0);
     prepare.instance = 7;
     agreement_receive(&world.nodes[1], &voter, &prepare, true, 0);
-    ck_assert(!world.nodes[1].dirty);
+    ck_assert(agreement_is_written(&world.nodes[1]));
     ck_assert_uint_eq(world.nodes[1].outgoing_count, 0);
     world_deinit(&world);
 }
@@ -593,15 +618,100 @@ START_TEST(a_new_view_begins_a_new_instance)
 {
     struct world world;
     accept_at_one(&world);
-    agreement_install(&world.nodes[2], world.values[1]);
+    agreement_install(&world.nodes[2], world.values[1], world.now_ms);
     ck_assert_ptr_null(world.nodes[2].accepted_view);
     ck_assert_uint_eq(world.nodes[2].promised.number, 0);
-    ck_assert(world.nodes[2].dirty);
+    ck_assert(agreement_must_write(&world.nodes[2], world.now_ms));
     struct node_id from = id_of(0);
     struct agreement_message late = {
         .kind = AGREEMENT_ACCEPT, .instance = 8, .ballot = {9, from}, .view = world.values[0]};
     agreement_receive(&world.nodes[2], &from, &late, true, 0);
     ck_assert_ptr_null(world.nodes[2].accepted_view);
+    world_deinit(&world);
+}
+END_TEST
+
+/* ---- slow disks ---- */
+
+static void slow_world_init(struct world *world)
+{
+    world_init(world, 3, 1);
+    memset(world->is_slow, true, sizeof(world->is_slow));
+}
+
+START_TEST(a_vote_that_comes_during_a_write_waits_for_the_next_write)
+{
+    struct world world;
+    slow_world_init(&world);
+    world.dead[0] = world.dead[2] = true;
+    for (size_t i = 0; i < 3; i += 2) {
+        const struct node_id from = id_of(i);
+        const struct agreement_message prepare = {
+            .kind = AGREEMENT_PREPARE, .instance = 8, .ballot = {1, from}};
+        agreement_receive(&world.nodes[1], &from, &prepare, true, 0);
+        flush(&world, 1);
+    }
+    ck_assert_uint_eq(world.flight_count, 0);
+    write_once(&world, 1);
+    ck_assert_uint_eq(world.flight_count, 1);
+    ck_assert_uint_eq(world.flights[0].to, 0);
+    write_once(&world, 1);
+    ck_assert_uint_eq(count_flights(&world, AGREEMENT_PROMISE), 2);
+    world_deinit(&world);
+}
+END_TEST
+
+START_TEST(a_failed_write_releases_no_vote)
+{
+    struct world world;
+    slow_world_init(&world);
+    propose(&world, 0, world.values[0]);
+    deliver_all(&world);
+    agreement_end_write(&world.nodes[1], false, world.now_ms);
+    ck_assert(agreement_must_write(&world.nodes[1], world.now_ms));
+    flush(&world, 1);
+    ck_assert_uint_eq(world.flight_count, 0);
+    write_once(&world, 1);
+    ck_assert_uint_eq(count_flights(&world, AGREEMENT_PROMISE), 1);
+    world_deinit(&world);
+}
+END_TEST
+
+START_TEST(the_proposer_needs_its_own_disk_for_its_ballot_but_not_for_the_decision)
+{
+    struct world world;
+    world_init(&world, 3, 1);
+    world.is_slow[0] = true;
+    propose(&world, 0, world.values[0]);
+    ck_assert_uint_eq(count_flights(&world, AGREEMENT_PREPARE), 2);
+    run(&world, 100);
+    ck_assert_ptr_null(world.nodes[1].accepted_view);
+    write_once(&world, 0);
+    world.dead[2] = true;
+    run(&world, 100);
+    ck_assert_ptr_null(any_decided(&world)); /* its own vote does not count yet */
+    world.dead[2] = false;
+    run(&world, 100);
+    ck_assert_ptr_eq(world.decided[0], world.values[0]);
+    ck_assert_ptr_null(world.disks[0].view);
+    world_deinit(&world);
+}
+END_TEST
+
+START_TEST(a_rival_waits_while_the_proposer_lacks_a_majority_but_not_for_ever)
+{
+    struct world world;
+    world_init(&world, 3, 1);
+    world.is_slow[0] = world.dead[2] = true;
+    propose(&world, 0, world.values[0]);
+    run(&world, 4500);
+    ck_assert(agreement_should_wait(&world.nodes[1], 1, world.now_ms));
+    if (_i == 0) {
+        world.dead[2] = false; /* now the others are a majority */
+    }
+    run(&world, _i == 0 ? 400 : 600);
+    ck_assert(!agreement_should_wait(&world.nodes[1], 1, world.now_ms));
+    ck_assert(agreement_should_wait(&world.nodes[0], 0, world.now_ms));
     world_deinit(&world);
 }
 END_TEST
@@ -619,6 +729,8 @@ static void explore_step(struct world *world, struct prng *prng, size_t proposer
     } else if (choice < 78) {
         size_t proposer = (size_t)prng_below(prng, proposers);
         propose(world, proposer, prng_below(prng, 6) == 0 ? NULL : world->values[proposer]);
+    } else if (choice < 92 && world->is_slow[node] && choice % 2 == 0) {
+        write_once(world, node);
     } else if (choice < 92) {
         world->now_ms += prng_below(prng, 80);
         tick(world, node);
@@ -636,11 +748,18 @@ static void explore(const struct world *like, size_t proposers, uint64_t seed)
     struct prng prng;
     prng_init(&prng, seed);
     world_init_like(&world, like, seed);
+    for (size_t i = 0; i < world.count; i++) {
+        world.is_slow[i] = prng_below(&prng, 3) == 0;
+    }
     for (unsigned step = 0; step < 600; step++) {
         explore_step(&world, &prng, proposers);
     }
     /* Then the network heals, and it must be decided. */
     memset(world.may_accept, true, sizeof(world.may_accept));
+    for (size_t i = 0; i < world.count; i++) {
+        world.is_slow[i] = false;
+        write_once(&world, i);
+    }
     for (unsigned i = 0; i < 100 && any_decided(&world) == NULL; i++) {
         propose(&world, i % proposers, world.values[i % proposers]);
         run(&world, 100);
@@ -692,6 +811,11 @@ int main(void)
     tcase_add_test(tcase, a_refused_proposer_waits_longer_each_time_and_outbids);
     tcase_add_test(tcase, strangers_and_other_instances_are_ignored);
     tcase_add_test(tcase, a_new_view_begins_a_new_instance);
+    tcase_add_test(tcase, a_vote_that_comes_during_a_write_waits_for_the_next_write);
+    tcase_add_test(tcase, a_failed_write_releases_no_vote);
+    tcase_add_test(tcase, the_proposer_needs_its_own_disk_for_its_ballot_but_not_for_the_decision);
+    tcase_add_loop_test(tcase, a_rival_waits_while_the_proposer_lacks_a_majority_but_not_for_ever,
+                        0, 2);
     tcase_add_test(tcase, no_two_views_are_ever_decided);
     suite_add_tcase(suite, tcase);
     SRunner *runner = srunner_create(suite);

@@ -4,6 +4,7 @@
 #include "ring/view/key_groups_sweep.h"
 #include "tests/unit/ring/support/groups_rig.h"
 #include "tests/unit/ring/support/membership_rig.h"
+#include "tests/unit/ring/support/quorum_disk.h"
 
 #include <stdio.h>
 
@@ -294,7 +295,7 @@ static void run(struct quorum *nodes[2], uint64_t *now_ms, uint64_t length_ms)
             ck_assert_int_eq(quorum_set_report(nodes[i], &report), TORC_OK);
             quorum_tick(nodes[i], *now_ms);
             quorum_consider(nodes[i], NULL, 0, *now_ms);
-            quorum_written(nodes[i]);
+            write_at_once(nodes[i], *now_ms);
             for (struct quorum_message message; quorum_take(nodes[i], &message);) {
                 ck_assert_int_eq(quorum_receive(nodes[message.to.bytes[0] - 1],
                                                 buf_bytes(&message.bytes), *now_ms),

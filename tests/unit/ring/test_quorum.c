@@ -116,6 +116,44 @@ START_TEST(nothing_of_a_vote_leaves_before_it_is_on_disk)
 }
 END_TEST
 
+/* Node 0 proposes. Bit n of the loop's index: node n is slow. The third voter is gone, so the view
+ * needs both disks. */
+START_TEST(a_view_takes_two_writes_and_ends_no_other_lease)
+{
+    struct net net;
+    net_init(&net, 4, 3);
+    run(&net, 2 * LEASE);
+    for (size_t i = 0; i < 2; i++) {
+        net.write_ms[i] = (_i >> i & 1) != 0 ? 2 * LEASE : 0;
+    }
+    net.reports[3].leaving = true; /* so that the voters stay the same */
+    net.dead[2] = true;
+    quorum_leave(net.nodes[2], net.now_ms);
+    collect(&net, 2);
+    const uint64_t began_ms = net.now_ms;
+    while (status_of(&net, 0, 2) != NODE_DOWN) {
+        step(&net);
+        ck_assert(has_lease(&net, 0) && has_lease(&net, 1) && has_lease(&net, 3));
+        ck_assert_uint_le(net.now_ms - began_ms, 2 * 2 * LEASE + 20 * STEP_MS);
+    }
+    net_deinit(&net);
+}
+END_TEST
+
+START_TEST(a_proposer_whose_disk_hangs_does_not_stop_the_others)
+{
+    struct net net;
+    net_init(&net, 4, 3);
+    run(&net, 2 * LEASE);
+    net.disk_stuck[0] = true;
+    net.dead[3] = true;
+    run_until_status(&net, 0, 3, NODE_DOWN, 2 * LEASE);
+    net.dead[3] = false;
+    run_until_status(&net, 0, 3, NODE_UP, 2 * LEASE);
+    net_deinit(&net);
+}
+END_TEST
+
 START_TEST(a_vote_survives_a_restart)
 {
     struct net net;
@@ -404,8 +442,9 @@ START_TEST(a_newer_view_is_taken_over_and_an_older_is_not)
 END_TEST
 
 /* Support belongs to an epoch: who has voted to end this one renews none under it. */
-START_TEST(a_voter_renews_nothing_under_an_epoch_it_has_voted_to_end)
+START_TEST(a_voter_that_has_accepted_a_view_renews_only_the_leases_that_it_leaves_alone)
 {
+    enum { HARMLESS, DEPOSES_ANOTHER, DEPOSES_IT, CHANGES_VOTERS };
     struct net net;
     net_init(&net, 4, 3);
     run(&net, 50);
@@ -424,7 +463,14 @@ START_TEST(a_voter_renews_nothing_under_an_epoch_it_has_voted_to_end)
     struct view *next = view_clone(view_of(&net, 1));
     next->epoch++;
     next->nodes[2].leaving = true;
+    if (_i == DEPOSES_ANOTHER || _i == DEPOSES_IT) {
+        next->nodes[_i == DEPOSES_IT ? 3 : 2].status = NODE_DOWN;
+        next->nodes[_i == DEPOSES_IT ? 3 : 2].last_up = 5;
+    } else if (_i == CHANGES_VOTERS) {
+        next->voters[2] = id_of(3);
+    }
     ck_assert_int_eq(view_seal(next), 0);
+    net.now_ms += 2 * LEASE; /* the voter supports nobody any more */
     ck_assert_int_eq(quorum_wire_decode(&wire, request, NULL), TORC_OK);
     wire.kind = QUORUM_AGREEMENT;
     wire.sender = id_of(0);
@@ -433,8 +479,10 @@ START_TEST(a_voter_renews_nothing_under_an_epoch_it_has_voted_to_end)
     struct buf bytes = {0};
     quorum_wire_encode(&wire, &bytes);
     ck_assert_int_eq(quorum_receive(net.nodes[1], buf_bytes(&bytes), net.now_ms), TORC_OK);
+    ck_assert(quorum_must_write(net.nodes[1]));
     ck_assert_int_eq(quorum_receive(net.nodes[1], request, net.now_ms), TORC_OK);
-    ck_assert_uint_eq(quorum_counters(net.nodes[1])->lease_grants, grants + 1);
+    ck_assert_uint_eq(quorum_counters(net.nodes[1])->lease_grants,
+                      grants + 1 + (_i == HARMLESS || _i == DEPOSES_ANOTHER));
     buf_deinit(&bytes);
     buf_deinit(&message.bytes);
     view_release(next);
@@ -647,7 +695,10 @@ int main(void)
     tcase_add_test(tcase, proposals_of_two_nodes_follow_each_other);
     tcase_add_test(tcase, a_farewell_spares_the_wait);
     tcase_add_test(tcase, a_newer_view_is_taken_over_and_an_older_is_not);
-    tcase_add_test(tcase, a_voter_renews_nothing_under_an_epoch_it_has_voted_to_end);
+    tcase_add_loop_test(
+        tcase, a_voter_that_has_accepted_a_view_renews_only_the_leases_that_it_leaves_alone, 0, 4);
+    tcase_add_loop_test(tcase, a_view_takes_two_writes_and_ends_no_other_lease, 1, 4);
+    tcase_add_test(tcase, a_proposer_whose_disk_hangs_does_not_stop_the_others);
     tcase_add_test(tcase, slots_wait_for_those_of_other_nodes);
     tcase_add_test(tcase, a_joiner_is_not_called_silent_before_it_could_speak);
     tcase_add_test(tcase, views_do_not_follow_each_other_without_end);

@@ -2,6 +2,7 @@
 #include "base/error.h"
 #include "ring/quorum/quorum.h"
 #include "ring/quorum/quorum_message.h"
+#include "tests/unit/ring/support/quorum_disk.h"
 
 #include <check.h>
 #include <stdlib.h>
@@ -75,7 +76,7 @@ static int accept(struct quorum *quorum, const struct view *view)
 static void expect_refused(struct view *view)
 {
     struct quorum *quorum = make_quorum();
-    quorum_written(quorum);
+    write_at_once(quorum, NOW_MS);
     ck_assert(!quorum_offer(quorum, view, NOW_MS));
     ck_assert_int_eq(receive(quorum, (struct quorum_wire){.kind = QUORUM_VIEW, .view = view}),
                      TORC_EVERSION);
@@ -106,7 +107,7 @@ START_TEST(a_view_of_the_same_level_is_taken)
 {
     struct quorum *quorum = make_quorum();
     struct view *view = make_view(6, 1);
-    quorum_written(quorum);
+    write_at_once(quorum, NOW_MS);
     ck_assert_int_eq(accept(quorum, view), TORC_OK);
     ck_assert(quorum_offer(quorum, view, NOW_MS));
     ck_assert_uint_eq(quorum_view(quorum)->epoch, 6);

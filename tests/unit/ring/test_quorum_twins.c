@@ -5,6 +5,7 @@
 #include "base/error.h"
 #include "base/prng.h"
 #include "ring/quorum/quorum.h"
+#include "tests/unit/ring/support/quorum_disk.h"
 
 #include <check.h>
 #include <stdlib.h>
@@ -123,9 +124,7 @@ static void check_view(struct net *net, enum process process)
 static void send_all(struct net *net, enum process from)
 {
     struct quorum_message message;
-    if (quorum_must_write(net->quorums[from])) {
-        quorum_written(net->quorums[from]);
-    }
+    write_at_once(net->quorums[from], net->now_ms);
     check_view(net, from);
     while (quorum_take(net->quorums[from], &message)) {
         enum process to = VOTER_3;

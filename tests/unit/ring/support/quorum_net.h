@@ -14,6 +14,7 @@
 #define STEP_MS 10
 #define LEASE 1000
 #define KIND_AT 5 /* of a message */
+#define BODY_AT 50
 
 /* A message arrives at the step after it was sent. */
 struct net {
@@ -23,6 +24,9 @@ struct net {
     bool cut[NODES_USED][NODES_USED];
     bool dead[NODES_USED];
     bool disk_stuck[NODES_USED];
+    uint64_t write_ms[NODES_USED];  /* how long a write takes */
+    struct buf writing[NODES_USED]; /* empty = no write is under way */
+    uint64_t written_at_ms[NODES_USED];
     bool lazy[NODES_USED]; /* does not carry out views */
     struct quorum_report reports[NODES_USED];
     struct member_fact facts[NODES_USED];
@@ -92,6 +96,7 @@ static inline void net_deinit(struct net *net)
     for (size_t i = 0; i < net->count; i++) {
         quorum_destroy(net->nodes[i]);
         buf_deinit(&net->disks[i]);
+        buf_deinit(&net->writing[i]);
     }
 }
 
@@ -109,10 +114,18 @@ static inline int status_of(const struct net *net, size_t observer, size_t i)
 
 static inline void write_disk(struct net *net, size_t i)
 {
-    if (quorum_must_write(net->nodes[i]) && !net->disk_stuck[i]) {
-        buf_reset(&net->disks[i], SIZE_MAX);
-        quorum_encode(net->nodes[i], &net->disks[i]);
-        quorum_written(net->nodes[i]);
+    while (!net->disk_stuck[i]) {
+        if (quorum_must_write(net->nodes[i])) {
+            quorum_begin_write(net->nodes[i], &net->writing[i], net->now_ms);
+            net->written_at_ms[i] = net->now_ms + net->write_ms[i];
+        }
+        if (buf_size(&net->writing[i]) == 0 || net->now_ms < net->written_at_ms[i]) {
+            return;
+        }
+        buf_deinit(&net->disks[i]);
+        net->disks[i] = net->writing[i];
+        net->writing[i] = (struct buf){0};
+        quorum_end_write(net->nodes[i], true, net->now_ms);
     }
 }
 
@@ -122,9 +135,10 @@ static inline void collect(struct net *net, size_t i)
     write_disk(net, i);
     while (quorum_take(net->nodes[i], &message)) {
         size_t to = (size_t)message.to.bytes[0] - 1;
-        /* Nothing of a vote leaves before it is on disk. */
+        /* Nothing of a vote leaves before it is on disk. A PREPARE is no vote. */
         ck_assert(!net->disk_stuck[i] || !quorum_must_write(net->nodes[i]) ||
-                  buf_head(&message.bytes)[KIND_AT] != QUORUM_AGREEMENT);
+                  buf_head(&message.bytes)[KIND_AT] != QUORUM_AGREEMENT ||
+                  buf_head(&message.bytes)[BODY_AT] == AGREEMENT_PREPARE);
         if (to >= net->count || net->cut[i][to] || net->dead[to] || net->flight_count == 2048) {
             buf_deinit(&message.bytes);
             continue;
