@@ -10,6 +10,10 @@ keys whose value is not the number of their acknowledged increments.
 In the first table three nodes hold --megabytes of values. In the second, an
 empty node gets SIGKILL.
 
+In the tables of slow disks, each sync takes --sync-ms longer while a node stops,
+joins or is killed, or an option changes. Clients write 24 keys through the other
+nodes. "Elsewhere" is the longest wait for a key that has no copy at the last node.
+
 In the next tables one machine of three or five turns bad for --bad-seconds, but
 does not die. Clients on a healthy machine send 45 writes of 2 KB and 45 reads a
 second; 10 KB on the narrow link. A request is slow if it fails or takes over 80 ms.
@@ -37,7 +41,7 @@ from collections.abc import Callable
 import harness
 import servers
 from report import Report
-from servers import bad_machines, netns, recovery, torc_cluster
+from servers import bad_machines, netns, recovery, slow_disks, torc_cluster
 
 KEYS = 60
 BEFORE_SECONDS = 0.3  # of writing before the kill
@@ -55,6 +59,9 @@ FAILURES: dict[str, tuple[Fault, str]] = {
     "`kill -9` of the node and its watcher": (torc_cluster.Node.kill, "off"),
     "frozen, or its machine dies": (torc_cluster.Node.pause, "off"),
 }
+# The nodes, the value of --persist, and whether only one node is slow.
+SLOW_CLUSTERS = {"three nodes": (3, "off", False), "five nodes": (5, "off", False),
+                 "three nodes with `everysec`": (3, "everysec", False), "one of three nodes": (3, "off", True)}
 OVERLOAD = ["--rate", 200_000, "--timeout", 250]
 # The words of torc-bench, and whether a node joins.
 CALM_LOADS: dict[str, tuple[servers.Words, bool]] = {
@@ -186,6 +193,28 @@ def measure_size(options: harness.Options, count: int) -> dict[str, float]:
     return {"formed after, s": formed, "an idle node, % of a core": 100 * idle, **figures}
 
 
+def measure_slow_syncs(options: harness.Options, kind: str, event: str, sync_ms: int) -> dict[str, float]:
+    count, persist, only_one = SLOW_CLUSTERS[kind]
+    words = [*servers.cluster_options(), "--lease-ms", options.lease_ms, "--persist", persist]
+    with bad_machines.disks_that_can_be_slow(), torc_cluster.Cluster(count, words) as cluster:
+        time.sleep(options.lease_ms / 1000)  # new voters depose nobody for one lease
+        seen = slow_disks.suffer(cluster, slow_disks.EVENTS[event], sync_ms, only_one)
+        kill_all(cluster)
+    elsewhere = [counter.longest_seconds for counter in seen.counters if not counter.has_copy_at_victim]
+    return {"longest wait, s": max(counter.longest_seconds for counter in seen.counters),
+            "elsewhere, s": max(elsewhere, default=0), "errors": seen.failed + seen.wrong,
+            "leases lost": seen.lost_leases}
+
+
+def measure_slow_disks(options: harness.Options, report: Report) -> None:
+    for kind, sync_ms, event in itertools.product(SLOW_CLUSTERS, options.sync_ms, slow_disks.EVENTS):
+        label = f"{event}, disks of {sync_ms} ms"
+        if report.wants(f"{label}, {kind}"):
+            figures = measure_slow_syncs(options, kind, event, sync_ms)
+            report.table(f"slow disks at {kind}", figures)
+            report.row(label, figures)
+
+
 def suffer(options: harness.Options, name: str, machine: bad_machines.Machine,
            healthy: list[bad_machines.Address], watch: Callable[[], None]) -> tuple[float, set[str]]:
     """Returns the percentage of slow requests, and the keys that were written."""
@@ -277,6 +306,7 @@ def measure(options: harness.Options, report: Report, _: contextlib.ExitStack) -
         figures = measure_size(options, count)
         report.table(f"size, with a lease of {options.lease_ms} ms", figures)
         report.row(f"{count} nodes", figures)
+    measure_slow_disks(options, report)
     measure_bad_machines(options, report)
     report.table(f"false alarms in {options.alarm_seconds:g} s, with a lease of {options.lease_ms} ms",
                  ALARMS)
@@ -296,6 +326,7 @@ if __name__ == "__main__":
     benchmark.size("megabytes", "of values in the first table", 100, 100, 1)
     benchmark.size("rounds", "failovers", 20, 2, 1)
     benchmark.size("seconds", "to settle, and again to measure idle nodes", 10, 3, 0.05, harness.seconds)
+    benchmark.size("sync-ms", "by which slow disks delay each sync", [300, 1000], [300], [50], nargs="+")
     benchmark.size("bad-nodes", "sizes of the cluster with a bad machine", [3, 5], [3], [3], nargs="+")
     benchmark.size("bad-seconds", "for which a machine is bad", 45, 45, 0.3, harness.seconds)
     benchmark.size("alarm-seconds", "in which false alarms are counted", 120, 15, 0.3, harness.seconds)

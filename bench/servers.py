@@ -23,6 +23,7 @@ import bad_machines  # noqa: E402, F401 (found by the line above)
 import counters  # noqa: E402, F401
 import netns  # noqa: E402
 import recovery  # noqa: E402, F401
+import slow_disks  # noqa: E402, F401
 import torc_cluster  # noqa: E402
 
 VALKEY, REDIS = "valkey 9.1", "redis 8.8"
