@@ -23,6 +23,7 @@
 #include "node/os/net.h"
 #include "node/os/signals.h"
 #include "node/os/thread.h"
+#include "node/persistence/disk_credit.h"
 #include "node/persistence/files/checkpoint.h"
 #include "node/pubsub/pubsub.h"
 #include "node/pubsub/pubsub_hooks.h"
@@ -212,6 +213,7 @@ static void set_tick(struct worker *worker)
     const enum compression_pace compression = compression_pace(worker);
     bool busy = worker->waits.held != NULL || compression == COMPRESSION_BUSY ||
                 refills_wanted(worker->refills) || checkpoint_is_wanted(worker) ||
+                (worker->index == 0 && disk_credit_is_wanted(worker->node)) ||
                 awaits_replicas(worker) || worker->bus_held > 0 || worker->corked != NULL ||
                 worker->newcomers != NULL || worker->puts_clients_off || worker->has_full_link ||
                 pubsub_waits(worker) || search_has_work(worker->node) ||
@@ -485,7 +487,7 @@ static void drop_failed_ring(struct worker *worker)
 static void tick_for_node(struct worker *worker, uint64_t now_ms)
 {
     balancer_tick(worker->node);
-    room_request_tick(worker, now_ms);
+    room_request_tick(worker, now_ms, disk_credit_now(worker->node, now_ms));
     replica_room_tick(worker, now_ms);
     snapshot_tick(worker->node, now_ms);
     delayed_flush_tick(worker, now_ms);

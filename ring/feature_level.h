@@ -141,6 +141,8 @@ enum feature {
     FEATURE_KEPT_FLASH,       /* an orderly stop keeps the flash file, with a list of its keys */
     FEATURE_SCRIPTS_ONCE,     /* a script in one slot can have a request ID */
 
+    FEATURE_FILES_BEHIND, /* torc.disk says that the sender's files are behind */
+
     FEATURE_COUNT
 };
 
@@ -260,6 +262,8 @@ static const uint16_t feature_levels[FEATURE_COUNT] = {
     [FEATURE_COMPARED_REFILLS] = 6,
     [FEATURE_KEPT_FLASH] = 6,
     [FEATURE_SCRIPTS_ONCE] = 6,
+
+    [FEATURE_FILES_BEHIND] = 7,
 };
 
 /* True if software, or a cluster, of this level has the feature. For a constant feature this

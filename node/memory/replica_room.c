@@ -12,6 +12,7 @@
 #include "node/os/clock.h"
 #include "node/resp/number.h"
 #include "node/store/keys/databases.h"
+#include "replication/disk/refill_credit.h"
 
 #include <assert.h>
 
@@ -62,6 +63,10 @@ void replica_room_expect_credit(const struct node *node, struct peer *peer, size
     const int64_t limit = (int64_t)ledger_watermark(node, WATERMARK_LIMIT);
     if (node->flash != NULL && limit != 0) {
         set_credit(&peer->room, budget_refill_reserve(limit) / (int64_t)node_count, true);
+    } else if (atomic_load(&node->config.persist) != PERSIST_OFF &&
+               clock_monotonic_ms() >= atomic_load(&peer->room.credit_until_ms)) {
+        set_credit(&peer->room, refill_credit_max(disk_bound(&node->disk)) / (int64_t)node_count,
+                   true);
     }
 }
 

@@ -15,6 +15,9 @@
  * so a primary also has only a *window* of slots on their way to each peer: a part of its credit.
  * A large slot needs no credit once its receiver has reserved the memory. But a receiver with flash
  * reserves only a little, and *paces* such a slot by its credit.
+ *
+ * With persistence the credit is also no more than the receiver's disk can take, with or without
+ * --memory (persistence/disk_credit.h). While the disk is the limit, the receiver paces all slots.
  */
 #ifndef TORC_NODE_MEMORY_REPLICA_ROOM_H
 #define TORC_NODE_MEMORY_REPLICA_ROOM_H
@@ -32,7 +35,8 @@ struct worker;
 #define REPLICA_ROOM_MS 1000 /* a request or a credit holds for so long */
 
 /* For a peer that begins to await slots. Its first credit comes late, and by then one slot from
- * flash could have filled its memory. So a node with flash assumes a small credit. Any thread. */
+ * flash could have filled its memory, or many slots the queue of its log. So a node with flash or
+ * persistence assumes a small credit. Any thread. */
 void replica_room_expect_credit(const struct node *node, struct peer *peer, size_t node_count);
 /* Evicts for a short time; node->evicts_for_replica says whether more is due. Worker 0, at each
  * tick. */

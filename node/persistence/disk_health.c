@@ -12,10 +12,12 @@
 #define FRESH_LEASES 2        /* a condition that is not repeated is forgotten */
 #define SYNC_FRESH_US 1000000 /* an older sync says nothing of the disk */
 #define MEASURE_PERIOD_US 250000
+#define LAG_MS UINT64_C(2000) /* what `everysec` may lose: a longer step of the writer lags */
 
 static bool is_unwell(struct disk_condition condition)
 {
-    return condition.takes != DISK_TAKES_ALL || condition.stalls || condition.is_tight;
+    return condition.takes != DISK_TAKES_ALL || condition.stalls || condition.is_tight ||
+           condition.is_behind;
 }
 
 static bool is_always(const struct persistence_driver *driver)
@@ -70,6 +72,9 @@ static void follow_progress(struct persistence_driver *driver, uint64_t now_ms)
         health->progress_ms = now_ms;
     }
     health->written = written;
+    if (busy_since_ms != 0 && now_ms >= busy_since_ms + LAG_MS) {
+        health->lags_until_ms = now_ms + 2 * LAG_MS; /* until the next step could show the same */
+    }
     const bool hangs = now_ms >= health->progress_ms +
                                      (leases_ms > DISK_PATIENCE_MS ? leases_ms : DISK_PATIENCE_MS);
     if (hangs && !health->hangs) {
@@ -142,6 +147,16 @@ static void follow_room(struct persistence_driver *driver, uint64_t now_ms)
     }
 }
 
+/* Between two snapshots the files are as old as the mode allows. */
+static bool is_behind(const struct persistence_driver *driver, uint64_t now_ms)
+{
+    if (mode_of(driver) <= PERSIST_SNAPSHOT) {
+        return mode_of(driver) == PERSIST_SNAPSHOT && disk_fails(driver);
+    }
+    return disk_fails(driver) || !log_driver_is_established(driver) ||
+           now_ms < driver->health.lags_until_ms;
+}
+
 static struct disk_condition judge(const struct persistence_driver *driver, uint64_t now_ms)
 {
     const struct disk_health *health = &driver->health;
@@ -149,7 +164,8 @@ static struct disk_condition judge(const struct persistence_driver *driver, uint
     const struct disk_room room = log_driver_room(driver);
     struct disk_condition own = {.stalls = is_always(driver) && report->busy_since_ms != 0 &&
                                            now_ms >= report->busy_since_ms + driver->view->lease_ms,
-                                 .is_tight = is_always(driver) && disk_room_is_tight(&room)};
+                                 .is_tight = is_always(driver) && disk_room_is_tight(&room),
+                                 .is_behind = is_behind(driver, now_ms)};
     if (is_always(driver) && (health->hangs || log_driver_is_failing(&driver->log))) {
         own.takes = DISK_TAKES_NOTHING;
     } else if (health->is_short) {
@@ -169,6 +185,9 @@ static void tell(struct persistence_driver *driver)
     write_u8(&message, driver->health.own.takes);
     write_u8(&message, driver->health.own.stalls);
     write_u8(&message, driver->health.own.is_tight);
+    if (level_has(driver->view->level, FEATURE_FILES_BEHIND)) {
+        write_u8(&message, driver->health.own.is_behind);
+    }
     for (size_t i = 0; i < driver->view->node_count; i++) {
         if ((int)i != driver->self && driver->view->nodes[i].status != NODE_DOWN) {
             persistence_send(driver, i, &message);
@@ -185,9 +204,10 @@ void disk_health_receive(struct persistence_driver *driver, size_t sender, struc
     const uint8_t takes = read_u8(&reader);
     const bool stalls = read_u8(&reader) != 0;
     const bool is_tight = read_u8(&reader) != 0;
+    const bool is_behind = reader_left(&reader) > 0 && read_u8(&reader) != 0;
     if (peer != NULL && reader_finish(&reader) == TORC_OK && takes <= DISK_TAKES_NOTHING) {
         driver->health.peers[peer->index].condition =
-            (struct disk_condition){takes, stalls, is_tight};
+            (struct disk_condition){takes, stalls, is_tight, is_behind};
         driver->health.peers[peer->index].heard_ms = clock_monotonic_ms();
     }
 }
@@ -206,6 +226,7 @@ static void publish(struct persistence_driver *driver, uint64_t now_ms)
             now_ms > health->peers[i].heard_ms + FRESH_LEASES * (uint64_t)driver->view->lease_ms) {
             health->peers[i].condition = (struct disk_condition){0};
         }
+        atomic_store(&health->peers[i].is_behind, health->peers[i].condition.is_behind);
         const int index =
             is_unwell(health->peers[i].condition) ? view_find(driver->view, &peer->id) : -1;
         const struct disk_condition condition =
@@ -215,6 +236,7 @@ static void publish(struct persistence_driver *driver, uint64_t now_ms)
         stops_expiry |= condition.takes > DISK_TAKES_DELETIONS || condition.stalls;
     }
     atomic_store(&node->disk.limits_writes, limits_writes);
+    atomic_store(&driver->credit.disk_fails, disk_fails(driver));
     if (atomic_exchange(&node->disk.stops_expiry, stops_expiry) != stops_expiry) {
         pause_follow_expiry(node);
     }
@@ -231,7 +253,8 @@ void disk_health_step(struct persistence_driver *driver, uint64_t now_ms)
     follow_room(driver, now_ms);
     const struct disk_condition own = judge(driver, now_ms);
     const bool is_new = own.takes != health->own.takes || own.stalls != health->own.stalls ||
-                        own.is_tight != health->own.is_tight;
+                        own.is_tight != health->own.is_tight ||
+                        own.is_behind != health->own.is_behind;
     const uint64_t next_ms = now_ms + driver->view->lease_ms / 4;
     health->own = own;
     if ((is_new || (is_unwell(own) && now_ms >= health->tell_at_ms)) &&
@@ -242,7 +265,7 @@ void disk_health_step(struct persistence_driver *driver, uint64_t now_ms)
     publish(driver, now_ms);
     /* A writer that hangs wakes nobody. The other nodes must hear of it before they accuse this
      * node, which they do after two leases. */
-    if (is_always(driver) || atomic_load(&driver->node->disk.limits_writes)) {
+    if (is_always(driver) || own.is_behind || atomic_load(&driver->node->disk.limits_writes)) {
         persistence_step_at(driver, next_ms);
     }
 }

@@ -12,6 +12,9 @@
  * With `always` a node whose disk refuses writes steps down, if that lets its slots take writes
  * again. A node that has the last copy of a slot stays up, and the other nodes do not accuse it of
  * holding up their writes.
+ *
+ * In every mode, the other nodes hear when this node's files are *behind*: they lack keys or writes
+ * that the mode should have saved. Then no node is safe to stop.
  */
 #ifndef TORC_NODE_PERSISTENCE_DISK_HEALTH_H
 #define TORC_NODE_PERSISTENCE_DISK_HEALTH_H
@@ -19,6 +22,7 @@
 #include "base/bytes.h"
 #include "base/limits.h"
 
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -27,24 +31,27 @@ struct persistence_driver;
 
 /* What a node tells the others. Zeroed = all is well. */
 struct disk_condition {
-    uint8_t takes; /* enum disk_takes */
-    bool stalls;   /* with `always`: the node's acknowledgements wait for a slow sync */
-    bool is_tight; /* with `always`: see disk_room.h */
+    uint8_t takes;  /* enum disk_takes */
+    bool stalls;    /* with `always`: the node's acknowledgements wait for a slow sync */
+    bool is_tight;  /* with `always`: see disk_room.h */
+    bool is_behind; /* its files */
 };
 
 /* Times are of the monotonic clock. */
 struct disk_health {
     struct disk_condition own;
-    bool hangs;           /* the writer has made no progress for long */
-    bool is_short;        /* of room */
-    uint64_t written;     /* disk.written at the last step */
-    uint64_t progress_ms; /* when the writer was last seen to make progress */
-    uint64_t crowded_ms;  /* since when a rewrite needs all the room; 0 = it does not */
+    bool hangs;             /* the writer has made no progress for long */
+    bool is_short;          /* of room */
+    uint64_t written;       /* disk.written at the last step */
+    uint64_t progress_ms;   /* when the writer was last seen to make progress */
+    uint64_t crowded_ms;    /* since when a rewrite needs all the room; 0 = it does not */
+    uint64_t lags_until_ms; /* until then the files count as behind, after a long write */
     uint64_t tell_at_ms;
     struct {
         struct disk_condition condition;
         uint64_t heard_ms;
-    } peers[NODES_MAX]; /* by peer index */
+        _Atomic bool is_behind; /* any thread may read this copy */
+    } peers[NODES_MAX];         /* by peer index */
 };
 
 void disk_health_step(struct persistence_driver *driver, uint64_t now_ms);

@@ -223,6 +223,17 @@ static void find_slots(struct persistence_driver *driver)
     atomic_store(&driver->node->disk.left_out_epoch, driver->left_out_epoch);
 }
 
+static bool learns_slots(const struct persistence_driver *driver)
+{
+    bool learns = false;
+    for (uint32_t slot = 0; slot < SLOT_COUNT && !learns; slot++) {
+        uint16_t learners[VIEW_LEARNERS_MAX];
+        learns = view_list_has(learners, view_learners(driver->view, (uint16_t)slot, learners),
+                               driver->self);
+    }
+    return learns;
+}
+
 void persistence_install(struct persistence_driver *driver, const struct view *view)
 {
     struct node *node = driver->node;
@@ -245,9 +256,12 @@ void persistence_install(struct persistence_driver *driver, const struct view *v
     driver->first_epoch = driver->first_epoch != 0 ? driver->first_epoch : view->epoch;
     driver->moved_epoch = view->changing ? view->epoch : driver->moved_epoch;
     driver->propose_at_ms = 0;
+    driver->health.tell_at_ms = 0; /* the view may have a node that has just started */
     if (persistence_is_on(&view->persistence)) {
         find_slots(driver);
     }
+    atomic_store(&driver->credit.is_wanted,
+                 persistence_is_on(&view->persistence) && learns_slots(driver));
     /* If the other nodes have ended before this node came up, a recovery needs its files after all.
      */
     driver->serves = is_up(driver) || view->nodes[self].last_up >= driver->first_epoch ||

@@ -41,6 +41,7 @@ struct persistence_status {
     int error;             /* the errno of that failure; 0 = the disk is too slow */
     bool hangs;            /* the failure is that the disk does not answer */
     bool has_last_copy;    /* this node is the only owner of some slot */
+    bool is_behind;        /* this node's files: see disk_health.h */
     bool is_whole;         /* the promise of --persist always holds at this node */
     bool is_writing;       /* this node writes a checkpoint */
     bool is_saving;        /* a snapshot or a BGSAVE is under way in the cluster */
@@ -49,6 +50,7 @@ struct persistence_status {
     bool files_are_needed; /* see persistence_files_are_needed */
     uint64_t covered_ms;   /* all writes before this time are on disk; wall clock; 0 = none */
     uint64_t saved_ms;     /* LASTSAVE: see cut_progress.saved */
+    uint64_t covered, everywhere; /* counts: see struct cut_progress */
     struct save_history history;
 
     /* this node's disk */
@@ -136,6 +138,9 @@ void persistence_discard(struct persistence_driver *driver);
 
 /* Any thread. */
 void persistence_status(struct node *node, struct persistence_status *out);
+/* Any thread. True if that node, which may be this one, says that its files are behind. Other nodes
+ * say so only with FEATURE_FILES_BEHIND. */
+bool persistence_is_behind(struct node *node, const struct node_id *id);
 /* Any thread. A number that changes while the writer or the loader gets on; 0 = neither is busy. */
 uint64_t persistence_progress(struct node *node);
 /* Any thread, with FEATURE_PERSISTENCE. Changes the cluster's mode, and gives the reply when the

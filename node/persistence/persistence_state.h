@@ -14,6 +14,7 @@
 
 #include "node/core/node.h"
 #include "node/persistence/cuts_driver.h"
+#include "node/persistence/disk_credit.h"
 #include "node/persistence/disk_health.h"
 #include "node/persistence/log_driver.h"
 #include "node/persistence/persistence.h"
@@ -57,6 +58,7 @@ struct persistence_driver {
 
     struct log_driver log;
     struct disk_health health;
+    struct disk_credit credit;
     struct cuts_driver cuts;
     struct recovery_driver recovery;
     struct persist_request *requests; /* clients that wait */

@@ -1,4 +1,5 @@
 /* What INFO, LASTSAVE, the metrics and /readyz learn about persistence. */
+#include "node/core/peers.h"
 #include "node/os/clock.h"
 #include "node/persistence/persistence_state.h"
 
@@ -52,6 +53,7 @@ void persistence_publish(struct persistence_driver *driver)
         .has_last_copy =
             driver->view != NULL && driver->self >= 0 && driver->has_last_copy[driver->self],
         .hangs = driver->health.hangs,
+        .is_behind = driver->health.own.is_behind,
         .is_whole = mode == PERSIST_ALWAYS && log_driver_is_established(driver),
         .is_writing = log_driver_writes_checkpoint(driver),
         .is_saving =
@@ -62,6 +64,8 @@ void persistence_publish(struct persistence_driver *driver)
         .files_are_needed = persistence_files_are_needed(driver),
         .covered_ms = has_cut ? progress->covered_ms : 0,
         .saved_ms = has_cut ? last_save_ms(driver) : 0,
+        .covered = progress->covered,
+        .everywhere = progress->everywhere,
         .failure_count = log->failure_count,
         .generation_count = log->generations.count,
         .damaged_files = recovery->damaged_files,
@@ -94,6 +98,17 @@ void persistence_status(struct node *node, struct persistence_status *out)
     out->busy_ms = report.busy_since_ms == 0 ? 0 : clock_monotonic_ms() - report.busy_since_ms;
     out->queued_bytes = atomic_load(&node->disk.stream->backlog_size);
     out->read_bytes = atomic_load(&driver->recovery.loader.read_bytes);
+}
+
+bool persistence_is_behind(struct node *node, const struct node_id *id)
+{
+    if (node_id_equal(id, &node->id)) {
+        struct persistence_status status;
+        persistence_status(node, &status);
+        return status.is_behind;
+    }
+    const struct peer *peer = peers_find(node->peers, id);
+    return peer != NULL && atomic_load(&node->persistence->health.peers[peer->index].is_behind);
 }
 
 uint64_t persistence_progress(struct node *node)

@@ -205,7 +205,7 @@ static void add_to_window(const struct node *node, const struct copy_member *mem
     }
 }
 
-/* True if the member has memory for a refill. Credits may be delayed; without a current credit, a
+/* True if the member has room for a refill. Credits may be delayed; without a current credit, a
  * member gets slots until it reports that it is full. */
 static bool has_credit(const struct node *node, const struct copy_member *member)
 {
@@ -247,13 +247,19 @@ static bool is_large(const struct worker *worker, const struct slot *slot)
     return host->refill_size(host->context, slot->copy.index) > 0;
 }
 
-/* True if each slice of the member's refill needs credit. Slot lock held. */
+/* True if each slice that the member is sent needs credit. A disk gets all that is sent. But only a
+ * large slot can fill the memory of a node with flash. Slot lock held. */
 static bool is_paced(const struct worker *worker, const struct slot *slot,
                      const struct copy_member *member)
 {
-    return member->stage == MEMBER_REFILLING && !member->owner &&
-           atomic_load(&peers_at(worker->node->peers, member->peer)->room.is_paced) &&
-           is_large(worker, slot);
+    if (member->owner ||
+        !atomic_load(&peers_at(worker->node->peers, member->peer)->room.is_paced)) {
+        return false;
+    }
+    if (slot->copy.is_logged) {
+        return member->stage != MEMBER_WANTED && member->stage != MEMBER_ATTACHED;
+    }
+    return member->stage == MEMBER_REFILLING && is_large(worker, slot);
 }
 
 /* Slot lock held. */
@@ -267,7 +273,7 @@ static bool is_paused(const struct copy *copy)
     return false;
 }
 
-/* Slot lock held. Marks the members whose refill has to wait for memory: see memory/replica_room.h.
+/* Slot lock held. Marks the members whose refill has to wait for credit: see memory/replica_room.h.
  * A moving slot waits until all its receivers have room, or it would use up one receiver's memory
  * without being able to move. An owner never waits, since the slot is not served without it.
  * Returns a bit for each member whose refill may begin. */
@@ -297,8 +303,8 @@ static unsigned find_receivers(const struct worker *worker, struct slot *slot)
 }
 
 /* Slot lock held. Counts the bytes that a step has `sent` against each receiver's credit and
- * window. But a small slot that is sent whole cannot pause, so it costs its full size when it
- * begins. */
+ * window. But a small slot that is sent whole does not pause for memory, so it costs its full size
+ * when it begins. A disk also gets the keys that are only compared. */
 static void charge(const struct worker *worker, const struct slot *slot, unsigned receivers,
                    uint64_t sent)
 {
@@ -314,8 +320,13 @@ static void charge(const struct worker *worker, const struct slot *slot, unsigne
             bytes = size_of(node, slot);
         }
         if (bytes > 0) {
-            atomic_fetch_sub(&peers_at(node->peers, member->peer)->room.credit, (int64_t)bytes);
             add_to_window(node, member, bytes);
+        }
+        if (slot->copy.is_logged && is_paced(worker, slot, member)) {
+            bytes = between(bytes, sent + worker->adapter->walked_bytes, UINT64_MAX);
+        }
+        if (bytes > 0) {
+            atomic_fetch_sub(&peers_at(node->peers, member->peer)->room.credit, (int64_t)bytes);
         }
     }
 }

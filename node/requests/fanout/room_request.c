@@ -6,6 +6,8 @@
 #include "node/resp/number.h"
 
 #define CREDIT_MS 100
+/* The log's queue is small, so a fast disk needs a credit at each tick of a busy worker. */
+#define DISK_CREDIT_MS 5
 
 static void ask_for_room(struct worker *worker)
 {
@@ -31,37 +33,49 @@ static void ask_for_room(struct worker *worker)
     notify_other_nodes(worker, argv, has_flash ? 5 : 4);
 }
 
-/* While this node awaits slots, gives each other node an equal share of its free memory as credit.
- * It does so even if all slots fit, since the credit also widens the senders' windows. */
-static void give_credit(struct worker *worker, uint64_t now_ms)
+/* How many bytes of refills the node's memory can take. INT64_MAX: it needs no credit. */
+static int64_t memory_credit(const struct node *node, const struct budget *budget)
+{
+    const int64_t free = budget_credit(budget);
+    /* A load from the data files counts on all free memory. */
+    return free != INT64_MAX && atomic_load(&node->disk.is_recovering) ? 0 : free;
+}
+
+/* While this node awaits slots, gives each other node an equal share of what its memory and its
+ * disk can take. It does so even if all slots fit, since the credit also widens the senders'
+ * windows. */
+static void give_credit(struct worker *worker, uint64_t now_ms, int64_t of_disk)
 {
     struct node *node = worker->node;
     const struct budget budget = ledger_budget(node);
-    const uint64_t free = (uint64_t)budget_credit(&budget);
-    if (free == INT64_MAX || now_ms < node->memory_watch.credit_at_ms ||
+    const int64_t of_memory = memory_credit(node, &budget);
+    const int64_t credit = of_disk < of_memory ? of_disk : of_memory;
+    if (credit == INT64_MAX || now_ms < node->memory_watch.credit_at_ms ||
         !node_may_use(node, FEATURE_CAPACITY)) {
         return;
     }
-    /* A load from the data files counts on all free memory. */
-    const uint64_t credit = atomic_load(&node->disk.is_recovering) ? 0 : free;
     const size_t nodes = worker_view(worker)->node_count;
     /* Offer only half: the overhead grows with the slots, and some slots are still in transit. */
     const uint64_t parts = 2 * (nodes > 1 ? nodes - 1 : 1);
+    const uint64_t share = ((uint64_t)credit + parts - 1) / parts;
     char id[NODE_ID_TEXT_SIZE];
     char bytes[NUMBER_INT64_SIZE];
     node_id_format(&node->id, id);
     const struct bytes argv[] = {BYTES_LITERAL("torc.room"),
                                  bytes_of(id),
-                                 {bytes, format_uint64(bytes, (credit + parts - 1) / parts)},
+                                 {bytes, format_uint64(bytes, share)},
                                  BYTES_LITERAL("flash")};
-    /* A node with flash reserves little for a large slot, whose values may then fail to move. */
-    const bool paces = budget.has_flash && node_may_use(node, FEATURE_ROOM_FLASH);
-    node->memory_watch.credit_at_ms = now_ms + CREDIT_MS;
+    /* A node with flash reserves little for a large slot, whose values may then fail to move. Nor
+     * can the log's queue reserve anything. But a slot that has reserved all free memory must not
+     * wait for more. */
+    const bool paces =
+        (budget.has_flash || of_disk <= of_memory) && node_may_use(node, FEATURE_ROOM_FLASH);
+    node->memory_watch.credit_at_ms = now_ms + (of_disk == INT64_MAX ? CREDIT_MS : DISK_CREDIT_MS);
     notify_other_nodes(worker, argv, paces ? 4 : 3);
 }
 
-void room_request_tick(struct worker *worker, uint64_t now_ms)
+void room_request_tick(struct worker *worker, uint64_t now_ms, int64_t disk_credit)
 {
     ask_for_room(worker);
-    give_credit(worker, now_ms);
+    give_credit(worker, now_ms, disk_credit);
 }

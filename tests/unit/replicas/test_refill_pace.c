@@ -92,14 +92,36 @@ START_TEST(the_window_slides)
 }
 END_TEST
 
+/* Clients wait for a slot whose owner is not attached. */
+START_TEST(a_disk_paces_each_slice_of_a_learner_but_not_of_an_owner)
+{
+    const unsigned keys = 4 * SLICE_BYTES / KEY_BYTES;
+    begin(2, NODE_UP, NODE_SYNCING);
+    const uint16_t slot = next_lacking(0, JOINER);
+    struct copy *copy = copy_of(slot);
+    fill(slot, keys);
+    copy->is_logged = true;
+    give_credit(1);
+    atomic_store(&peers_at(fake->node.peers, fake_peer(fake, JOINER))->room.is_paced, true);
+    (void)run();
+    ck_assert_uint_gt(keys_sent(), 0);
+    ck_assert_uint_lt(keys_sent(), keys / 2);
+
+    copy->members[find_member(slot, JOINER) - copy->members].owner = true;
+    worker->acks_arrived = true;
+    (void)run();
+    ck_assert_uint_eq(keys_sent(), keys);
+}
+END_TEST
+
 START_TEST(a_node_gives_credit_even_if_all_its_slots_fit)
 {
     begin_join();
     atomic_store(&fake->node.feature_level, FEATURE_LEVEL);
-    room_request_tick(worker, 1);
+    room_request_tick(worker, 1, INT64_MAX);
     ck_assert_uint_eq(fake->node.memory_watch.credit_at_ms, 0);
     fake->node.ledger.slots.awaited = 1;
-    room_request_tick(worker, 1);
+    room_request_tick(worker, 1, INT64_MAX);
     ck_assert_uint_gt(fake->node.memory_watch.credit_at_ms, 0);
     links_close(worker->links);
     requests_abandon(worker); /* the credits */
@@ -116,6 +138,7 @@ int main(void)
     tcase_add_loop_test(tests, a_monitor_and_the_credits_are_no_clients, 0, 2);
     tcase_add_loop_test(tests, any_use_of_keys_and_many_other_commands_are_clients, 0, 5);
     tcase_add_test(tests, the_window_slides);
+    tcase_add_test(tests, a_disk_paces_each_slice_of_a_learner_but_not_of_an_owner);
     tcase_add_test(tests, a_node_gives_credit_even_if_all_its_slots_fit);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);

@@ -1,0 +1,173 @@
+"""A refill waits for the receiver's disk, and no node is safe to stop while some node's files are behind.
+The simulator checks the times: tests/sim/real/narrow_disks.h."""
+
+import shutil
+
+import pytest
+
+from filling import fill, numbered
+from persisted import info, kill_all, ok, persisting, probe, start, start_all
+from recovery import epoch, wait_recovered
+from released import NEW, each_of, of_levels
+from seeds import random_bytes
+from torc_cluster import BUILD, wait_until
+
+pytestmark = pytest.mark.failover
+
+MEGABYTE = 1 << 20
+VALUE = random_bytes(20_000)
+KEY_COUNT = 4000  # 80 MB; a queue of 64 MiB breaks the log
+TAGS = 400  # these slots are too small to have a history
+SLOW = 2 * MEGABYTE  # bytes a second
+FULL = 0
+
+
+@pytest.fixture(autouse=True)
+def narrow_disks(monkeypatch):
+    monkeypatch.setenv("LD_PRELOAD", str(BUILD / "tests" / "programs" / "libnarrow-disk.so"))
+
+
+def limit_disk(node, bandwidth):
+    (node.state_dir / "bandwidth").write_text(str(bandwidth))
+
+
+def free_disk(node):
+    (node.state_dir / "bandwidth").unlink()
+
+
+def figure(node, name):
+    return int(info(node).get(name, 0))
+
+
+def filled(new_cluster, *options, tags=TAGS, **more):
+    """Each of the three nodes has all keys."""
+    cluster = persisting(new_cluster, 3, "everysec", "--copies", 3, *options, **more)
+    keys = [f"{{{number % tags}}}{number}" for number in range(KEY_COUNT)]
+    for first in range(0, KEY_COUNT, 1000):  # or the writes could outrun the real disk
+        fill(cluster[0], keys[first:first + 1000], VALUE)
+        ok(cluster[0], "SAVE")
+    return cluster
+
+
+def restart(node, bandwidth):
+    assert node.terminate(60) == 0
+    limit_disk(node, bandwidth)
+    start([node])
+
+
+def expect_paced_refill(cluster, node):
+    """Clients write while the refill waits. Afterwards that node's files alone have all keys."""
+    failures, written = figure(node, "disk_failures"), figure(node, "disk_written_bytes")
+    added = []
+
+    def has_written_a_while():
+        added.append(f"added:{len(added)}")
+        ok(cluster[0], "SET", added[-1], 1)
+        assert figure(node, "disk_failures") == failures, "the node has dropped its log"
+        assert figure(node, "disk_queued_bytes") < 40 * MEGABYTE
+        return figure(node, "disk_written_bytes") > written + 3 * SLOW
+
+    wait_until(has_written_a_while, 60)
+    assert cluster.info(cluster[0])["cluster_nodes_syncing"] == "1"
+    free_disk(node)
+    wait_until(lambda: probe(cluster[0], "/safe-to-stop")[0] == 200, 60)
+    assert figure(node, "disk_failures") == failures
+    assert ok(cluster[0], "WAITAOF", 1, 2, 0) == [1, 2]
+    kill_all(cluster)
+    for other in cluster.nodes[:2]:
+        shutil.rmtree(other.state_dir / "data")
+    start_all(cluster)
+    assert ok(node, "DBSIZE") == KEY_COUNT + len(added)
+
+
+@pytest.mark.parametrize("tags, options", [(TAGS, []), (1, []), (TAGS, ["--memory", "200mb"])],
+                         ids=["many_slots", "one_slot", "limited_memory"])
+def test_a_refill_waits_for_the_disk(new_cluster, tags, options):
+    cluster = filled(new_cluster, *options, tags=tags)
+    restart(cluster[2], SLOW)
+    expect_paced_refill(cluster, cluster[2])
+
+
+@each_of(of_levels(6))
+def test_an_older_node_refills_at_the_pace_of_the_disk(new_cluster, old):
+    cluster = filled(new_cluster, tags=2, program=old.node)
+    cluster[2].program = NEW.node
+    restart(cluster[2], SLOW)
+    expect_paced_refill(cluster, cluster[2])
+
+
+def test_a_refill_that_keeps_the_keys_waits_for_the_disk(new_cluster):
+    cluster = filled(new_cluster)
+    cluster[2].pause()
+    wait_until(lambda: cluster.info(cluster[0])["cluster_nodes_down"] == "1", 30, "the node is taken out")
+    fill(cluster[0], [f"{{{tag}}}{tag}" for tag in range(TAGS)], "changed")
+    limit_disk(cluster[2], SLOW)
+    cluster[2].resume()
+    expect_paced_refill(cluster, cluster[2])
+
+
+def answers(cluster):
+    return {probe(node, "/safe-to-stop") for node in cluster.running()}
+
+
+def behind(node):
+    name = node.ask("CLUSTER", "MYID").decode()[:8]
+    return 503, f"the files of node {name} (127.0.0.1:{node.port}) are behind\n"
+
+
+@pytest.mark.recovery(cases=["everysec"])
+@pytest.mark.parametrize("mode", ["everysec", "snapshot"])
+def test_no_node_is_safe_to_stop_until_all_files_are_whole(new_cluster, mode):
+    cluster = persisting(new_cluster, 3, mode)
+    node = cluster[2]
+    fill(cluster[0], numbered("old:", 1000))
+    limit_disk(node, FULL)
+    ok(cluster[0], "SAVE")
+    wait_until(lambda: answers(cluster) == {behind(node)}, 30, "all nodes name the node")
+    assert probe(node, "/readyz")[0] == 200
+
+    limit_disk(node, SLOW // 4)
+    ok(cluster[0], "BGSAVE")
+    wait_until(lambda: answers(cluster) == {(200, "safe\n")}, 60, "the files are whole")
+    assert cluster[1].terminate(60) == 0
+    fill(cluster[0], numbered("new:", 300), 1)
+    ok(cluster[0], "SAVE")
+    kill_all(cluster)
+    start_all(cluster)
+    assert ok(node, "DBSIZE") == 1300
+
+
+def test_a_failed_disk_holds_up_no_refill(new_cluster):
+    cluster = filled(new_cluster)
+    before = epoch(cluster, cluster[0])
+    cluster[2].kill()
+    limit_disk(cluster[2], FULL)
+    start([cluster[2]])
+    wait_recovered(cluster, limit=60, after=before)
+    wait_until(lambda: answers(cluster) == {behind(cluster[2])}, 30, "all nodes name the node")
+    free_disk(cluster[2])
+
+
+def test_a_node_that_starts_hears_whose_files_are_behind(new_cluster):
+    cluster = persisting(new_cluster, 3, "everysec")
+    limit_disk(cluster[2], FULL)
+    fill(cluster[0], numbered("key:", 100))
+    cluster[1].kill()
+    start([cluster[1]])
+    wait_until(lambda: probe(cluster[1], "/safe-to-stop") == behind(cluster[2]), 30)
+    free_disk(cluster[2])
+
+
+@each_of(of_levels(6))
+def test_the_files_of_an_older_node_count_too(new_cluster, old):
+    cluster = persisting(new_cluster, 3, "everysec", program=old.node)
+    cluster[0].program = NEW.node
+    assert cluster[0].terminate(60) == 0
+    start([cluster[0]])
+    wait_until(lambda: probe(cluster[0], "/safe-to-stop")[0] == 200, 30)
+    limit_disk(cluster[2], FULL)
+    fill(cluster[0], numbered("key:", 100))
+    unnamed = (503, "the files of some node are behind: see torc-ring status\n")
+    wait_until(lambda: probe(cluster[0], "/safe-to-stop") == unnamed, 30)
+    free_disk(cluster[2])
+    wait_until(lambda: probe(cluster[0], "/safe-to-stop")[0] == 200, 60)
