@@ -12,6 +12,8 @@ target_compile_definitions(torc_sim_node PUBLIC SLOT_BITS=6 PLACEMENT_TOKENS_PER
 target_compile_definitions(torc_sim_node PUBLIC DISK_BATCH_SIZE=1024u DISK_READ_SIZE=4096u
                            DISK_SYNC_BYTES=32768u DISK_ROOM_KEPT=4096u DISK_GENERATION_BYTES_MIN=8192u
                            DISK_RESERVE=32768u CHECKPOINT_SLICE_BYTES=512u CHECKPOINT_QUEUE_BYTES=16384u)
+set_source_files_properties(${top}/replication/disk/refill_credit.c PROPERTIES
+                            COMPILE_DEFINITIONS REFILL_QUEUE_BYTES=524288u) # so that refills wait for disks
 # So that samples take little of a --memory of 4 MiB, and meet their limits.
 file(GLOB usage_sources CONFIGURE_DEPENDS ${top}/node/usage/*.c)
 set_source_files_properties(${usage_sources} PROPERTIES
@@ -112,6 +114,8 @@ if(NOT TORC_SANITIZE)
     add_test(NAME sim/real_scripted_${shard} COMMAND sim_real --scripted --seeds 2 --from ${from})
   endforeach()
   add_test(NAME sim/real_returns COMMAND sim_real --script return-beside-changes --seeds 100 --from ${first_seed})
+  add_test(NAME sim/real_narrow_disks COMMAND sim_real --script refill-to-a-narrow-disk --seeds 6 --from ${first_seed})
+  add_test(NAME sim/real_hopeless_disks COMMAND sim_real --script refill-to-a-hopeless-disk --seeds 3 --from ${first_seed})
   add_test(NAME sim/real_mixed_cache COMMAND sim_real --script mixed-cache --seeds 60 --from ${first_seed})
   add_test(NAME sim/real_lost_sources COMMAND sim_real --script source-lost-in-a-refill --seeds 100 --from ${first_seed})
   # Seeds that once failed, by what they showed.

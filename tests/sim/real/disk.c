@@ -20,6 +20,8 @@
 #define FILES_MAX 256
 #define DESCRIPTORS_MAX 1024
 #define USUAL_ROOM (UINT64_C(1) << 40)
+#define NARROW_QUEUE_BYTES (UINT64_C(2) << 20) /* four times REFILL_QUEUE_BYTES, as it really is   \
+                                                */
 
 /* What is in the page cache and not yet on the disk: whole sectors, or a new size. */
 struct change {
@@ -61,6 +63,7 @@ static struct drive {
     struct folder_change *changes;
     uint64_t change_count; /* of both kinds */
     uint64_t sync_time_max, sync_delay;
+    uint64_t bandwidth; /* bytes a second; 0 = no limit */
 
     uint64_t fault_count;
     uint64_t stalled_until;
@@ -327,6 +330,12 @@ uint64_t disk_sync_delay(const struct host *host)
     return disks[host->index].sync_delay;
 }
 
+void disk_set_bandwidth(const struct host *host, uint64_t bytes)
+{
+    trace("the disk of %s writes %llu bytes a second", host->name, (unsigned long long)bytes);
+    disks[host->index].bandwidth = bytes;
+}
+
 void disk_note_failing_writer(const struct host *host)
 {
     disks[host->index].seems_to_fail = true;
@@ -451,6 +460,9 @@ static uint64_t shorten_queue(struct disk_log *log)
     if (world_now() < disks[host_self()->index].stalled_until && usual != UINT64_MAX &&
         ledger_watermark(host_self()->node, WATERMARK_LIMIT) == 0) {
         log->queued_max = 2 * DISK_BATCH_SIZE;
+    }
+    if (disks[host_self()->index].bandwidth != 0 && usual != UINT64_MAX) {
+        log->queued_max = NARROW_QUEUE_BYTES;
     }
     return usual;
 }
@@ -665,6 +677,9 @@ REPLACE(int, data_file_write, int fd, uint64_t offset, struct bytes data)
             resize(file, offset + data.size); /* for the mark of a stop */
         }
         return flash_disk_write(file, offset, data);
+    }
+    if (own_disk()->bandwidth != 0) {
+        fiber_sleep(data.size * SECOND / own_disk()->bandwidth);
     }
     while (data.size > 0) {
         struct drive *disk = take_time(100);

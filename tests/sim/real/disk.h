@@ -23,6 +23,9 @@ void disk_set_capacity(const struct host *host, uint64_t bytes);
 /* Each sync takes so much longer from now on. A delay also counts as misbehaving. */
 void disk_delay_syncs(const struct host *host, uint64_t delay);
 uint64_t disk_sync_delay(const struct host *host);
+/* The disk writes so many bytes a second from now on; 0 = no limit. With a limit, a queue of 2 MiB
+ * breaks the log. */
+void disk_set_bandwidth(const struct host *host, uint64_t bytes);
 /* The host's writer is frozen or has no memory, which looks like a disk that fails. */
 void disk_note_failing_writer(const struct host *host);
 void disks_await_stalls(void);

@@ -78,6 +78,7 @@ const struct planted_fault planted_faults[] = {
     [LOAD_KEEPS_ALL] = {"load-keeps-all", "lower-limits-with-eviction"},
     [THINNING_UNNOTED] = {"thinning-unnoted", "lower-limits-with-eviction"},
     [THINNED_CHAINED] = {"thinned-chained", "lower-limits-with-eviction"},
+    [DISK_IGNORED] = {"disk-ignored", "refill-to-a-narrow-disk"},
     [STOP_MARK_STAYS] = {"stop-mark-stays", "outage-after-a-late-cut"},
     [DECIDE_EARLY] = {"decide-early", "commits-under-contention"},
     [DECIDE_UNHELD] = {"decide-unheld", "commits-under-contention"},

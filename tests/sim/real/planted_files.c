@@ -11,6 +11,7 @@
 #include "replication/copy_disk.h"
 #include "replication/disk/disk_room.h"
 #include "replication/disk/recovery.h"
+#include "replication/disk/refill_credit.h"
 #include "ring/quorum/lease.h"
 #include "ring/quorum/quorum.h"
 #include "tests/sim/real/host.h"
@@ -31,6 +32,13 @@ REPLACE(void, slot_collect_member_acks, const struct slot *slot, struct ack_set 
     if (!is_planted(CLAIM_EARLY)) {
         __real_slot_collect_member_acks(slot, acks);
     }
+}
+
+int64_t __real_refill_credit_follow(struct refill_credit *credit, const struct queue_look *queue);
+REPLACE(int64_t, refill_credit_follow, struct refill_credit *credit, const struct queue_look *queue)
+{
+    return is_planted(DISK_IGNORED) ? REFILL_CREDIT_UNLIMITED
+                                    : __real_refill_credit_follow(credit, queue);
 }
 
 uint32_t __real_disk_log_needs(const struct disk_log *log, uint64_t cut);

@@ -27,6 +27,7 @@
 #include "tests/sim/real/lower_limits.h"
 #include "tests/sim/real/memory.h"
 #include "tests/sim/real/mixed_cache.h"
+#include "tests/sim/real/narrow_disks.h"
 #include "tests/sim/real/network.h"
 #include "tests/sim/real/once.h"
 #include "tests/sim/real/outages.h"
@@ -326,6 +327,8 @@ const struct script scripts[] = {
     {"disks-filled-by-overwrites", full_disks_set_up_logs, full_disks_of_overwrites},
     {"disk-filled-by-a-snapshot", full_disks_set_up_snapshots, full_disks_of_a_snapshot},
     {"disks-hang-under-waiters", full_disks_set_up_any_mode, full_disks_hang_under_waiters},
+    {"refill-to-a-narrow-disk", narrow_disks_set_up_arrival, narrow_disks_pace_a_refill},
+    {"refill-to-a-hopeless-disk", narrow_disks_set_up, narrow_disks_hold_up_no_refill},
     {"outages", outages_set_up, outages_play},
     {"outages-of-one-node", outages_set_up_one_node, outages_play},
     {"outages-and-modes", outages_set_up_changing_modes, outages_play},
