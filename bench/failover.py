@@ -61,7 +61,8 @@ FAILURES: dict[str, tuple[Fault, str]] = {
 }
 # The nodes, the value of --persist, and whether only one node is slow.
 SLOW_CLUSTERS = {"three nodes": (3, "off", False), "five nodes": (5, "off", False),
-                 "three nodes with `everysec`": (3, "everysec", False), "one of three nodes": (3, "off", True)}
+                 "three nodes with `everysec`": (3, "everysec", False),
+                 "one of three nodes": (3, "off", True)}
 OVERLOAD = ["--rate", 200_000, "--timeout", 250]
 # The words of torc-bench, and whether a node joins.
 CALM_LOADS: dict[str, tuple[servers.Words, bool]] = {

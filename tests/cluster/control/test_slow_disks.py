@@ -44,7 +44,7 @@ def test_torc_ring_waits_for_a_change_that_slow_disks_delay(new_cluster):
     cluster = new_cluster(3)
     with slow_disks.slow_syncs(2100):  # two writes take longer than the tool waits with quick disks
         ring_tool.well(cluster, "drain", ring_tool.address(cluster[2]), "--yes")
-    assert cluster.info(cluster[0])["cluster_ring_changing"] == "1" or cluster[2] not in cluster.primaries().values()
+    wait_until(lambda: cluster[2] not in cluster.primaries().values(), 60, "the node is drained")
 
 
 @pytest.mark.failover
@@ -92,4 +92,5 @@ def test_a_file_system_that_cannot_sync_a_folder_is_named(tmp_path, monkeypatch)
     code, errors = run_node("--state-dir", tmp_path)
     kind = subprocess.check_output(["findmnt", "-nfo", "FSTYPE", "-d", "backward", "-T", tmp_path], text=True)
     assert code == 1
-    assert f"its file system ({kind.strip()} at /" in errors and "Put --state-dir on a local file system" in errors
+    assert f"its file system ({kind.strip()} at /" in errors
+    assert "Put --state-dir on a local file system" in errors
