@@ -147,8 +147,13 @@ static void holds_up_slots(const struct summary *summary, size_t index, struct f
 static void disk_fails(const struct summary *summary, size_t index, struct findings *out)
 {
     const char *error = summary->nodes[index].info.disk_error;
-    if (error[0] != '\0') {
-        findings_add_node(out, summary, index, "disk: %s", error);
+    if (error[0] == '\0') {
+        return;
+    }
+    struct finding *finding = findings_add_node(out, summary, index, "disk: %s", error);
+    if (strcmp(error, "Invalid argument") == 0) {
+        finding_step(finding, "The file system of its --data-dir cannot sync a file or a folder. "
+                              "Put that directory on a local file system, such as ext4 or XFS");
     }
 }
 

@@ -323,6 +323,23 @@ START_TEST(warns_once_of_two_processes_with_one_identity)
 }
 END_TEST
 
+START_TEST(warns_of_state_directories_and_of_file_systems_that_cannot_sync)
+{
+    begin_answered(made_view(3, 4, 2, 0));
+    answer(0, "state_dir_error:Read-only file system\r\nstate_dir_write_ms:900\r\n");
+    answer(1, "state_dir_write_ms:400\r\n");
+    answer(2, "state_dir_write_ms:299\r\n");
+    answer(3, "disk_error:Invalid argument\r\n");
+    const char *shown = render(false);
+    ck_assert_uint_eq(warning_count(), 3);
+    shown_expect(shown, "node 01ab0000 (n1:7001) cannot write to its state directory");
+    shown_expect(shown, "node 02ab0000 (n2:7002) takes 0.4 s for a write");
+    shown_expect(shown, "The file system of its --data-dir");
+    shown_expect_fits(shown);
+    end();
+}
+END_TEST
+
 START_TEST(warns_of_disks_and_of_old_files)
 {
     begin_answered(made_view(3, 4, 2, 0));
@@ -734,6 +751,7 @@ int main(void)
     tcase_add_test(tests, who_answers_for_a_dead_node_is_counted_once);
     tcase_add_test(tests, warns_once_of_two_processes_with_one_identity);
     tcase_add_test(tests, warns_of_disks_and_of_old_files);
+    tcase_add_test(tests, warns_of_state_directories_and_of_file_systems_that_cannot_sync);
     tcase_add_loop_test(tests, says_what_it_would_cost_to_forget_a_node, 0, 2);
     tcase_add_loop_test(tests, advises_on_several_nodes_that_are_down, 0, 2);
     tcase_add_test(tests, warns_of_leases_versions_and_clocks);
