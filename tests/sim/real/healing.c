@@ -1,6 +1,9 @@
 #include "tests/sim/real/healing.h"
 
+#include "node/control/control.h"
+#include "node/core/node.h"
 #include "ring/slot.h"
+#include "tests/sim/pending_view.h"
 #include "tests/sim/real/scenario.h"
 
 #include <stdio.h>
@@ -31,7 +34,10 @@ static long whole_epoch(struct client *client, struct host *host)
                        field(info, "cluster_nodes_down:") == 0 &&
                        field(info, "cluster_ring_changing:") == 0 &&
                        field(info, "cluster_nodes_syncing:") == 0;
-    return whole ? field(info, "cluster_current_epoch:") : -1;
+    /* A view that a fault has begun may be decided only after the fault, if disks delay it. */
+    const bool is_settled =
+        whole && host_runs(host) && quorum_pending_view(host->node->control->thread.quorum) == NULL;
+    return is_settled ? field(info, "cluster_current_epoch:") : -1;
 }
 
 bool healing_succeeds(struct client *client, uint64_t time)

@@ -413,6 +413,10 @@ void slow_disks_before_a_power_cut(struct client *client)
         host_kill(host_at(i), true);
         disk_delay_syncs(host_at(i), 0);
     }
+    for (unsigned i = 0; i < scenario.node_count; i++) {
+        scenario_start_node(host_at(i));
+    }
+    fiber_sleep(10 * LEASE); /* until they can decide a view, they show their last one */
     client_close(client);
     scenario_end_load(client);
     must(client, client_call(client, "CONFIG SET slowlog-log-slower-than 1000000"));
