@@ -262,6 +262,19 @@ static void back_off(struct agreement *agreement, uint64_t now_ms)
                    (uint64_t)BACKOFF_MS * agreement->failures * agreement->failures);
 }
 
+/* A rival that this node knows only from a refusal may be out of its reach, so that it cannot hear
+ * that round go on. It leaves the rival the time for a round. The voters' writes take at most as
+ * long as this node's round has lasted, unless its own disk is slower. */
+static void yield_to_unheard_rival(struct agreement *agreement, uint64_t now_ms)
+{
+    const uint64_t own_ms = agreement_write_ms(agreement, now_ms);
+    const uint64_t lasted_ms = now_ms - agreement->proposed_ms;
+    const uint64_t write_ms = lasted_ms > own_ms ? lasted_ms : own_ms;
+    agreement->retry_at_ms +=
+        AGREEMENT_ROUND_WRITES *
+        (write_ms < AGREEMENT_WRITE_MS_MAX ? write_ms : AGREEMENT_WRITE_MS_MAX);
+}
+
 /* This node's own promise counts only once it is on disk. After a restart, the node would otherwise
  * use the same ballot for another view. */
 static bool ballot_is_durable(const struct agreement *agreement)
@@ -314,6 +327,9 @@ static void note_answer(struct agreement *agreement, const struct node_id *from,
     if (message->kind == AGREEMENT_REFUSED) {
         if (ballot_compare(&message->other, &agreement->ballot) > 0) {
             back_off(agreement, now_ms); /* somebody else is ahead */
+            if (ballot_compare(&message->other, &agreement->promised) > 0) {
+                yield_to_unheard_rival(agreement, now_ms);
+            }
         }
         return; /* else it may not accept yet, and is asked again */
     }
@@ -369,6 +385,7 @@ void agreement_propose(struct agreement *agreement, const struct view *next, uin
     agreement->value_ballot = (struct ballot){0};
     set_view(&agreement->wanted, next);
     agreement->wanted_ms = now_ms;
+    agreement->proposed_ms = now_ms;
     set_view(&agreement->value, NULL);
     agreement->phase = AGREEMENT_PREPARING;
     agreement->answered = 0;

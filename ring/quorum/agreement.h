@@ -53,9 +53,9 @@ struct agreement_outgoing {
     struct agreement_message message;
 };
 
-/* A longer write tells nothing about the next one: the disk has hung, or the process stood still.
- */
+/* A longer write tells nothing about the next one: the disk has hung, or the process paused. */
 #define AGREEMENT_WRITE_MS_MAX 5000
+#define AGREEMENT_ROUND_WRITES 3 /* two for the votes, which may have to wait behind a third */
 
 enum agreement_phase { AGREEMENT_IDLE, AGREEMENT_PREPARING, AGREEMENT_ACCEPTING };
 
@@ -108,6 +108,7 @@ struct agreement {
     struct ballot value_ballot; /* of the latter */
     uint8_t answered;           /* bit v: voter v has promised, or accepted, in this phase */
     uint64_t repeat_at_ms;      /* when to ask the voters again */
+    uint64_t proposed_ms;       /* when the round began */
     uint64_t wanted_ms;         /* when `wanted` was made */
     uint64_t retry_at_ms;       /* no new proposal before */
     unsigned failures;          /* in a row */

@@ -12,7 +12,6 @@
 
 #define LEASE_ASKS 8 /* requests in the time of a lease: some may be lost */
 #define PROPOSAL_PERIOD_MS 200
-#define VIEW_WRITES 3        /* two for the votes, which may have to wait behind a third */
 #define WITHHOLD_MS 1000     /* after a refusal; whoever wants the view asks again sooner */
 #define AHEAD_MS 500         /* for which a node is asked for the newer view that it spoke of */
 #define ROUND_FRESH_MS 30000 /* so long the last round tells how long the next one takes */
@@ -610,7 +609,8 @@ uint64_t quorum_view_delay_ms(const struct quorum *quorum)
     if (quorum->now_ms < quorum->installed_ms + ROUND_FRESH_MS && quorum->round_ms / 2 > write_ms) {
         write_ms = quorum->round_ms / 2;
     }
-    return VIEW_WRITES * (write_ms < AGREEMENT_WRITE_MS_MAX ? write_ms : AGREEMENT_WRITE_MS_MAX);
+    return AGREEMENT_ROUND_WRITES *
+           (write_ms < AGREEMENT_WRITE_MS_MAX ? write_ms : AGREEMENT_WRITE_MS_MAX);
 }
 
 uint64_t quorum_slack_ms(const struct quorum *quorum)

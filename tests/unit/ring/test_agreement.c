@@ -37,6 +37,7 @@ struct world {
     bool may_accept[NODES_USED];
     bool dead[NODES_USED];
     bool lets_proposals_age;
+    bool is_cut_between_0_and_1;
     size_t count;
     struct flight flights[FLIGHT_MAX];
     size_t flight_count;
@@ -175,7 +176,8 @@ static void deliver(struct world *world, size_t at, bool keep)
     if (!keep) {
         drop(world, at);
     }
-    if (!world->dead[flight.to]) {
+    const bool is_cut = world->is_cut_between_0_and_1 && flight.from < 2 && flight.to < 2;
+    if (!world->dead[flight.to] && !is_cut) {
         struct node_id from = id_of(flight.from);
         agreement_receive(&world->nodes[flight.to], &from, &flight.message,
                           world->may_accept[flight.to], world->now_ms);
@@ -716,6 +718,34 @@ START_TEST(a_rival_waits_while_the_proposer_lacks_a_majority_but_not_for_ever)
 }
 END_TEST
 
+/* Voters 0 and 1 cannot reach each other, and both want a view. A write takes 2 s at the slow ones.
+ */
+START_TEST(rivals_that_hear_only_a_third_voter_let_one_round_end)
+{
+    enum { WRITE_MS = 2000, ROUND_MS = AGREEMENT_ROUND_WRITES * WRITE_MS };
+    static const bool slow[][3] = {{true, true, true}, {true, true, false}, {false, false, true}};
+    struct world world;
+    world_init(&world, 3, 1);
+    memcpy(world.is_slow, slow[_i], sizeof(slow[_i]));
+    world.is_cut_between_0_and_1 = true;
+    const uint64_t until_ms = world.now_ms + 2 * (uint64_t)ROUND_MS;
+    while (world.now_ms < until_ms && any_decided(&world) == NULL) {
+        for (size_t i = 0; i < world.count; i++) {
+            const struct agreement *node = &world.nodes[i];
+            if (node->disk.writing != 0 && world.now_ms >= node->disk.began_ms + WRITE_MS) {
+                write_once(&world, i);
+            }
+            if (i < 2 && !agreement_should_wait(node, 0, world.now_ms)) {
+                propose(&world, i, world.values[i]);
+            }
+        }
+        run(&world, 10);
+    }
+    ck_assert_ptr_nonnull(any_decided(&world));
+    world_deinit(&world);
+}
+END_TEST
+
 /* ---- exploration ---- */
 
 static void explore_step(struct world *world, struct prng *prng, size_t proposers)
@@ -816,6 +846,7 @@ int main(void)
     tcase_add_test(tcase, the_proposer_needs_its_own_disk_for_its_ballot_but_not_for_the_decision);
     tcase_add_loop_test(tcase, a_rival_waits_while_the_proposer_lacks_a_majority_but_not_for_ever,
                         0, 2);
+    tcase_add_loop_test(tcase, rivals_that_hear_only_a_third_voter_let_one_round_end, 0, 3);
     tcase_add_test(tcase, no_two_views_are_ever_decided);
     suite_add_tcase(suite, tcase);
     SRunner *runner = srunner_create(suite);
