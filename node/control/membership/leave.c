@@ -137,12 +137,20 @@ static bool clients_are_drained(struct leave *leave, uint64_t now_ms)
            (drained == DRAINED_REQUESTS && now_ms >= leave->answered_ms + CLOSE_LIMIT_MS);
 }
 
+/* How long one view may wait for the voters' disks. A node that does not vote learns that only from
+ * the first view of its hand-over. */
+static uint64_t view_delay_ms(const struct leave *leave)
+{
+    const uint64_t delay_ms = quorum_view_delay_ms(leave->thread->quorum);
+    return delay_ms > leave->first_view_ms ? delay_ms : leave->first_view_ms;
+}
+
 /* True if this node has had no lease for long. Then there is no majority that could give its slots
  * to others. */
 static bool is_cut_off(const struct leave *leave, const struct view *view)
 {
     /* No lease is granted while a view that changes the voters is being decided. */
-    const uint64_t limit_ms = 2 * (uint64_t)view->lease_ms + quorum_slack_ms(leave->thread->quorum);
+    const uint64_t limit_ms = 2 * (view->lease_ms + view_delay_ms(leave));
     return clock_lease_ms() > atomic_load(&leave->thread->node->lease_until_ms) + limit_ms;
 }
 
@@ -150,7 +158,7 @@ static void say_goodbye(struct leave *leave, uint64_t now_ms)
 {
     assert(leave->state == LEAVE_HANDING_OVER);
     leave->state = LEAVE_SAID_GOODBYE;
-    leave->until_ms = now_ms + GOODBYE_LIMIT_MS + quorum_view_delay_ms(leave->thread->quorum);
+    leave->until_ms = now_ms + GOODBYE_LIMIT_MS + view_delay_ms(leave);
     quorum_driver_leave(leave->quorum_driver);
 }
 
@@ -265,12 +273,17 @@ static uint64_t longest_leave_ms(const struct node *node)
 static void allow_for_view(struct leave *leave, const struct view *view, uint64_t now_ms)
 {
     struct node *node = leave->thread->node;
-    const uint64_t delay_ms = quorum_view_delay_ms(leave->thread->quorum);
-    if (view->epoch == leave->epoch ||
-        leave->until_ms + delay_ms > leave->began_ms + longest_leave_ms(node)) {
+    if (view->epoch == leave->epoch) {
         return;
     }
     leave->epoch = view->epoch;
+    if (leave->first_view_ms == 0) {
+        leave->first_view_ms = now_ms - leave->began_ms;
+    }
+    const uint64_t delay_ms = view_delay_ms(leave);
+    if (leave->until_ms + delay_ms > leave->began_ms + longest_leave_ms(node)) {
+        return;
+    }
     leave->views_ms += delay_ms;
     leave->until_ms += delay_ms;
     if (delay_ms >= TELL_DELAY_MS_MIN && leave->until_ms > now_ms) {

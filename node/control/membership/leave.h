@@ -38,6 +38,7 @@ struct leave {
     enum leave_state state;
     uint64_t began_ms;
     uint64_t epoch;         /* of the last view that is counted in views_ms */
+    uint64_t first_view_ms; /* how long after began_ms the next view came; 0 = none has */
     uint64_t views_ms;      /* how long the views since began_ms may have waited for disks */
     uint64_t until_ms;      /* when the present state ends at the latest */
     uint64_t look_at_ms;    /* when to check again */

@@ -1,5 +1,6 @@
 """A slow, full or unsuitable disk under the state directory. The simulator has the times: slow_disks.c."""
 
+import contextlib
 import json
 import subprocess
 
@@ -45,6 +46,24 @@ def test_torc_ring_waits_for_a_change_that_slow_disks_delay(new_cluster):
     with slow_disks.slow_syncs(2100):  # two writes take longer than the tool waits with quick disks
         ring_tool.well(cluster, "drain", ring_tool.address(cluster[2]), "--yes")
     wait_until(lambda: cluster[2] not in cluster.primaries().values(), 60, "the node is drained")
+
+
+@pytest.mark.long
+@pytest.mark.failover
+def test_a_node_that_does_not_vote_hands_its_only_copies_over_beside_slow_voters(new_cluster):
+    cluster = new_cluster(4, ["--copies", 1, "--leave-timeout", 10])  # less than its views take
+    nodes = json.loads(ring_tool.run(cluster, "status", "--json")[1])["nodes"]
+    (spare_id,) = (node["id"] for node in nodes if not node["voter"])
+    (spare,) = (node for node in cluster.nodes if node.ask("CLUSTER", "MYID").decode() == spare_id)
+    voters = [node for node in cluster.nodes if node is not spare]
+    keys = {f"key:{number}": b"value" for number in range(200)}
+    voters[0].client().mset(keys)
+    with contextlib.ExitStack() as stack:
+        for voter in voters:
+            stack.enter_context(slow_disks.slow_syncs(1000, only=voter))
+        assert spare.terminate(limit=100) == 0
+    assert "--leave-timeout has passed" not in spare.log()
+    assert voters[0].client().mget(list(keys)) == list(keys.values())
 
 
 @pytest.mark.failover
