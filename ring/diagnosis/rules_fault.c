@@ -167,6 +167,27 @@ static void state_directory_fails(const struct summary *summary, size_t index, s
     }
 }
 
+/* The voters that answer keep the leases going, but a view also needs their disks. */
+static void lacks_writing_voters(const struct summary *summary, struct findings *out)
+{
+    const struct view *view = summary->view;
+    size_t failing = 0;
+    size_t writing = 0;
+    for (size_t i = 0; i < view->node_count; i++) {
+        if (view_is_voter(view, &view->nodes[i].id) && summary_runs(summary, i)) {
+            const bool fails = summary->nodes[i].info.state_error[0] != '\0';
+            failing += fails;
+            writing += !fails;
+        }
+    }
+    if (summary->has_majority && failing > 0 && 2 * writing <= view->voter_count) {
+        findings_add(out,
+                     "no failover, join or ring change can happen: only %zu of %zu voters answer "
+                     "and can write to their state directories",
+                     writing, (size_t)view->voter_count);
+    }
+}
+
 /* Appends the names of the groups that keep their keys, and that the node leads. */
 static void list_kept_groups(const struct view *view, size_t index, struct buf *out)
 {
@@ -496,6 +517,9 @@ const struct rule fault_rules[] = {
     {"disk-fails", SEVERITY_CRITICAL, .of_node = disk_fails,
      .step = "Free disk space, or replace the disk. The node tries again by itself",
      .of_the_rest = "cannot write to their disks"},
+    {"cannot-vote", SEVERITY_CRITICAL, .of_cluster = lacks_writing_voters,
+     .step = "Free disk space in those directories, or repair the disks. The cluster then goes on "
+             "by itself"},
     {"state-directory-fails", SEVERITY_WARNING, .of_node = state_directory_fails,
      .step = "Free disk space there, or repair the disk, before another node fails or stops. The "
              "node tries again by itself",

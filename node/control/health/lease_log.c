@@ -24,7 +24,7 @@ static void warn(const struct lease_log *log, const struct view *view, const str
         snprintf(why, sizeof(why), "it is set aside. It returns by itself when it is well");
     } else if (self->status == NODE_UP && quorum_is_in_touch(log->thread->quorum)) {
         snprintf(why, sizeof(why),
-                 "the voters answer, but are deciding a view. If that lasts, check their disks");
+                 "the voters answer, but do not renew it. If that lasts, run torc-ring status");
     } else {
         snprintf(why, sizeof(why), "%s",
                  self->status == NODE_UP

@@ -206,7 +206,9 @@ static void look(struct member_search *search, uint64_t now_ms)
     if (is_heard(search) && 2 * missing <= count_others(search)) {
         search->alone_say_ms = now_ms + ALONE_SAY_MS;
     }
-    if (now_ms >= search->alone_say_ms && !twins_is_replaced(search->twins)) {
+    /* A node that stops gives its lease up, and may then wait for slow disks. */
+    if (now_ms >= search->alone_say_ms && !twins_is_replaced(search->twins) &&
+        !atomic_load(&node->leaving)) {
         search->alone_say_ms = now_ms + SAY_PERIOD_MS;
         say_no_majority(search, missing);
     }

@@ -340,6 +340,25 @@ START_TEST(warns_of_state_directories_and_of_file_systems_that_cannot_sync)
 }
 END_TEST
 
+START_TEST(says_when_too_few_voters_can_write_to_decide_a_view)
+{
+    struct view *made = made_view(3, 3, 2, 0);
+    for (made->voter_count = 0; made->voter_count < 3; made->voter_count++) {
+        made->voters[made->voter_count] = made->nodes[made->voter_count].id;
+    }
+    begin_answered(made);
+    answer(0, "state_dir_error:No space left on device\r\n");
+    if (_i == 1) {
+        answer(1, "state_dir_error:No answer\r\n");
+    }
+    const char *shown = render(false);
+    const char *finding = strstr(shown, "no failover, join or ring change can happen: only 1 of 3");
+    ck_assert_int_eq(finding != NULL, _i == 1);
+    shown_expect_fits(shown);
+    end();
+}
+END_TEST
+
 START_TEST(warns_of_disks_and_of_old_files)
 {
     begin_answered(made_view(3, 4, 2, 0));
@@ -751,6 +770,7 @@ int main(void)
     tcase_add_test(tests, who_answers_for_a_dead_node_is_counted_once);
     tcase_add_test(tests, warns_once_of_two_processes_with_one_identity);
     tcase_add_test(tests, warns_of_disks_and_of_old_files);
+    tcase_add_loop_test(tests, says_when_too_few_voters_can_write_to_decide_a_view, 0, 2);
     tcase_add_test(tests, warns_of_state_directories_and_of_file_systems_that_cannot_sync);
     tcase_add_loop_test(tests, says_what_it_would_cost_to_forget_a_node, 0, 2);
     tcase_add_loop_test(tests, advises_on_several_nodes_that_are_down, 0, 2);
