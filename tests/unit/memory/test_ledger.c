@@ -4,6 +4,7 @@
 #include "tests/unit/node/support/fake_node.h"
 
 #include <check.h>
+#include <errno.h>
 
 #define LIMIT (UINT64_C(1) << 30)
 #define HALF (LIMIT / 5) /* two of them exceed the bound of an admission point, which is 30 % */
@@ -16,11 +17,24 @@ struct upload {
     unsigned resumed;
 };
 
+/* The ledger heeds the resident size only if jemalloc is linked, which it tells by this name. */
+int mallctl(const char *name, void *old, size_t *old_size, void *new, size_t new_size);
+int mallctl(const char *name, void *old, size_t *old_size, void *new, size_t new_size)
+{
+    (void)name;
+    (void)old;
+    (void)old_size;
+    (void)new;
+    (void)new_size;
+    return ENOENT;
+}
+
 static void setup(void)
 {
     fake = fake_node_create();
     fake->worker.loop = ev_loop_new(EVFLAG_AUTO);
     atomic_store(&fake->node.config.memory_bytes_max, LIMIT);
+    atomic_store(&fake->node.ledger.is_pinned, true);
 }
 
 static void teardown(void)
@@ -130,6 +144,19 @@ START_TEST(one_of_several_requests_takes_its_part_along)
 }
 END_TEST
 
+START_TEST(a_large_slot_waits_while_the_overhead_lags_behind_the_process)
+{
+    struct node *node = &fake->node;
+    const uint64_t size = LIMIT / 10 * 9;
+    atomic_store(&node->ledger.is_pinned, false);
+    atomic_store(&node->ledger.resident, LIMIT / 5); /* with the slot, that would be 110 % */
+    ck_assert(!ledger_reserve_refill(node, size, true));
+    atomic_store(&node->ledger.resident, LIMIT / 10);
+    ck_assert(ledger_reserve_refill(node, size, true));
+    ledger_enter(node, ACCOUNT_REFILLS, -(int64_t)size);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("ledger");
@@ -140,6 +167,7 @@ int main(void)
     tcase_add_test(tests, a_waiter_that_leaves_gives_back_what_it_was_granted);
     tcase_add_test(tests, waiting_ends_when_the_node_stops);
     tcase_add_test(tests, one_of_several_requests_takes_its_part_along);
+    tcase_add_test(tests, a_large_slot_waits_while_the_overhead_lags_behind_the_process);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);

@@ -151,6 +151,34 @@ START_TEST(of_two_that_leave_the_lower_id_goes_first)
 }
 END_TEST
 
+/* Node 1 was taken down while it stood still. It shares its slots with node 2 alone. */
+START_TEST(one_that_is_down_stays_while_it_has_the_last_copy)
+{
+    const bool is_last = _i == 0;
+    CHANGE_VIEW(&rig, {
+        view->voter_count = 1;
+        view->voters[0] = id_of(3);
+        view->nodes[2].weight_current = view->nodes[2].weight_target = 0;
+        view->nodes[0].status = view->nodes[1].status = NODE_DOWN;
+        view->nodes[0].last_up = is_last ? 9 : 7;
+        view->nodes[1].last_up = 8;
+    });
+    ck_assert(goes_after_answers(10, 10) == !is_last);
+}
+END_TEST
+
+/* Node 3 owns nothing. If it has crashed, node 2 alone is no majority. */
+START_TEST(a_voter_goes_only_if_a_majority_of_the_others_answers)
+{
+    CHANGE_VIEW(&rig, view->nodes[2].weight_current = view->nodes[2].weight_target = 0);
+    for (uint64_t now_ms = 1000; now_ms < 1500; now_ms += 50) {
+        ck_assert(!may_go(now_ms));
+        answer(2, 10, 10, now_ms + 10);
+    }
+    ck_assert(goes_after_answers(10, 10));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("farewell");
@@ -162,6 +190,8 @@ int main(void)
     tcase_add_test(tcase, an_owner_of_an_older_view_may_be_about_to_leave);
     tcase_add_test(tcase, old_answers_do_not_count);
     tcase_add_test(tcase, of_two_that_leave_the_lower_id_goes_first);
+    tcase_add_loop_test(tcase, one_that_is_down_stays_while_it_has_the_last_copy, 0, 2);
+    tcase_add_test(tcase, a_voter_goes_only_if_a_majority_of_the_others_answers);
     suite_add_tcase(suite, tcase);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);

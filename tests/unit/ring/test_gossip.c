@@ -365,6 +365,25 @@ START_TEST(a_silent_member_is_asked_after_suspected_and_dead)
 }
 END_TEST
 
+/* With three pings, all were lost now and then on a network that loses a fifth. */
+START_TEST(a_suspect_gets_six_last_pings)
+{
+    hear(alive(2, 1, 0), 0);
+    hear(ill(GOSSIP_SUSPECT, 2, 1, 0), 0);
+    unsigned pings = 0;
+    for (uint64_t now_ms = 0; member(2)->status == GOSSIP_SUSPECT; now_ms += 10) {
+        struct gossip_message message;
+        ck_assert_uint_lt(now_ms, 60000);
+        tick_until(now_ms);
+        while (sent(&message)) {
+            pings += message.type == GOSSIP_PING && message.sequence != gossip->probe.sequence;
+        }
+    }
+    ck_assert_int_eq(member(2)->status, GOSSIP_DEAD);
+    ck_assert_uint_eq(pings, 6);
+}
+END_TEST
+
 START_TEST(a_process_that_was_stopped_accuses_nobody)
 {
     for (uint8_t i = 2; i < 6; i++) {
@@ -559,6 +578,7 @@ int main(void)
     tcase_add_test(tests, slander_is_denied_at_once);
     tcase_add_test(tests, an_introduced_member_joins_when_it_is_heard_of);
     tcase_add_test(tests, a_silent_member_is_asked_after_suspected_and_dead);
+    tcase_add_test(tests, a_suspect_gets_six_last_pings);
     tcase_add_test(tests, a_process_that_was_stopped_accuses_nobody);
     tcase_add_test(tests, a_relay_pings_answers_and_reports_silence);
     tcase_add_test(tests, a_flood_of_requests_is_bounded);

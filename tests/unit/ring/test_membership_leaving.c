@@ -32,6 +32,39 @@ START_TEST(one_that_left_before_it_knew_a_view_served_nothing_under_it)
 }
 END_TEST
 
+static size_t count_unserved(const struct view *view)
+{
+    size_t count = 0;
+    for (uint32_t slot = 0; slot < SLOT_COUNT; slot++) {
+        uint16_t owners[COPIES_MAX];
+        count += view_owners(view, (uint16_t)slot, owners) == 0;
+    }
+    return count;
+}
+
+/* Node 5 answers node 4 and crashes, and node 4 leaves. Nobody knows whether node 5 has served on
+ * alone, so the slots of these two wait for it. */
+START_TEST(slots_wait_for_the_owner_that_a_leaver_relied_on)
+{
+    struct rig rig;
+    rig_init(&rig, 5);
+    CHANGE_VIEW(&rig, view->nodes[3].leaving = true);
+    rig.states[3].left_epoch = rig.view->epoch;
+    rig.states[3].silent = true;
+    next_of(&rig);
+    rig.states[4].silent = true;
+    const size_t shared = count_unserved(next_of(&rig));
+    ck_assert_uint_gt(shared, 0);
+
+    rig.states[3].heard = true;
+    ck_assert_int_eq((int)next_of(&rig)->nodes[3].status, NODE_SYNCING);
+    ck_assert_uint_eq(count_unserved(rig.view), shared);
+    add_fact(&rig, 5, 11, WEIGHT_UNIT); /* it is back without its keys, and the wait ends */
+    ck_assert_uint_eq(count_unserved(next_of(&rig)), 0);
+    rig_deinit(&rig);
+}
+END_TEST
+
 START_TEST(one_that_left_knowing_the_view_was_up_in_it)
 {
     struct rig rig;
@@ -257,6 +290,7 @@ int main(void)
     Suite *suite = suite_create("membership_leaving");
     TCase *tcase = tcase_create("membership_leaving");
     tcase_add_test(tcase, one_that_left_before_it_knew_a_view_served_nothing_under_it);
+    tcase_add_test(tcase, slots_wait_for_the_owner_that_a_leaver_relied_on);
     tcase_add_test(tcase, one_that_left_knowing_the_view_was_up_in_it);
     tcase_add_test(tcase, with_persistence_a_node_that_could_not_be_drained_is_not_replaced);
     tcase_add_loop_test(tcase, with_persistence_a_death_waits_for_news_of_the_other_nodes, 0, 3);

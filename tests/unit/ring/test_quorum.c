@@ -413,6 +413,48 @@ START_TEST(a_farewell_spares_the_wait)
 }
 END_TEST
 
+START_TEST(a_farewell_names_the_last_view_that_the_node_knew)
+{
+    struct net net;
+    net_init(&net, 4, 3);
+    run(&net, LEASE);
+    for (size_t i = 0; i < 3; i++) {
+        net.cut[i][3] = true;
+    }
+    const struct node_id third = id_of(2);
+    proposal(&net, 0, &(struct quorum_proposal){.prefer = &third});
+    run(&net, 200);
+    ck_assert_uint_eq(view_of(&net, 0)->epoch, 6);
+    ck_assert_uint_eq(view_of(&net, 3)->epoch, 5);
+    quorum_leave(net.nodes[3], net.now_ms);
+    run_until_status(&net, 0, 3, NODE_DOWN, LEASE / 4);
+    ck_assert_uint_eq(view_of(&net, 0)->nodes[3].last_up, 5);
+    net_deinit(&net);
+}
+END_TEST
+
+/* Two voters leave, so the first proposes that the third vote alone. The second is out of reach for
+ * a while. If the third has died, the proposal is made anew before a majority hears of it. */
+START_TEST(a_proposal_that_waited_gives_the_vote_to_no_dead_node)
+{
+    const bool dies = _i == 1;
+    struct net net;
+    net_init(&net, 3, 3);
+    net.reports[1].leaving = true;
+    run(&net, 2 * LEASE);
+    ck_assert(view_of(&net, 0)->nodes[1].leaving);
+    net.cut[0][1] = net.cut[1][0] = true;
+    net.dead[2] = dies;
+    net.reports[0].leaving = true;
+    run(&net, LEASE / 2);
+    net.cut[0][1] = net.cut[1][0] = false;
+    run(&net, LEASE / 4);
+    ck_assert(view_of(&net, 0)->nodes[0].leaving);
+    ck_assert_uint_eq(view_of(&net, 0)->voter_count, dies ? 3 : 1);
+    net_deinit(&net);
+}
+END_TEST
+
 START_TEST(a_newer_view_is_taken_over_and_an_older_is_not)
 {
     struct net net;
@@ -694,6 +736,8 @@ int main(void)
     tcase_add_test(tcase, a_proposal_is_not_granted_again_when_its_ring_returns);
     tcase_add_test(tcase, proposals_of_two_nodes_follow_each_other);
     tcase_add_test(tcase, a_farewell_spares_the_wait);
+    tcase_add_test(tcase, a_farewell_names_the_last_view_that_the_node_knew);
+    tcase_add_loop_test(tcase, a_proposal_that_waited_gives_the_vote_to_no_dead_node, 0, 2);
     tcase_add_test(tcase, a_newer_view_is_taken_over_and_an_older_is_not);
     tcase_add_loop_test(
         tcase, a_voter_that_has_accepted_a_view_renews_only_the_leases_that_it_leaves_alone, 0, 4);

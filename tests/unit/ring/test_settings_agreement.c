@@ -23,6 +23,8 @@ struct net {
     bool disk_stuck[NODES_USED];
     bool cut_off[NODES_USED]; /* from the voters, and knows it */
     enum node_status statuses[NODES_USED];
+    bool lost[NODES_USED];
+    bool replaced[NODES_USED]; /* a ring change gives its share to others */
     uint64_t epoch;
     bool shared;
     struct {
@@ -51,9 +53,11 @@ static struct view *make_view(const struct net *net)
                                  .incarnation = net->incarnations[i],
                                  .host = "host",
                                  .status = net->statuses[i],
+                                 .lost = net->lost[i],
                                  .weight_current = 100,
-                                 .weight_target = 100};
+                                 .weight_target = net->replaced[i] ? 0 : 100};
         ck_assert_int_eq(view_put_node(view, &node), 0);
+        view->changing = view->changing || net->replaced[i];
     }
     for (size_t i = 0; i < net->count && i < 3; i++) {
         view->voters[view->voter_count++] = id_of(i);
@@ -424,6 +428,53 @@ START_TEST(nodes_that_are_new_do_not_begin_with_empty_settings)
 }
 END_TEST
 
+/* The change waits for nodes that wait for the settings, so these must not wait for its end. */
+START_TEST(the_first_settings_wait_for_no_node_that_a_ring_change_replaces)
+{
+    struct net net = {.count = 4,
+                      .epoch = 4,
+                      .shared = true,
+                      .now_ms = 100000,
+                      .statuses = {NODE_UP, NODE_UP, NODE_UP, NODE_DOWN},
+                      .lost = {[3] = true}};
+    for (size_t i = 0; i < 3; i++) {
+        start(&net, i);
+    }
+    install(&net);
+    run(&net, 1000);
+    ck_assert(!settings_agreement_is_current(net.nodes[1])); /* the last node may have a set */
+    net.replaced[3] = true;
+    install(&net);
+    run(&net, 100);
+    ck_assert(settings_agreement_is_current(net.nodes[1]));
+    net_deinit(&net);
+}
+END_TEST
+
+/* The first leader ends before it has made a set. The second would have any set that was answered,
+ * unless a view has had it as down. */
+START_TEST(a_leader_that_was_there_from_the_start_waits_for_no_node_that_is_down)
+{
+    const bool was_down = _i == 1;
+    struct net net = {.count = 3, .shared = true, .now_ms = 100000};
+    for (size_t i = 0; i < 3; i++) {
+        net.statuses[i] = NODE_UP;
+        start(&net, i);
+    }
+    install(&net);
+    stop(&net, 0);
+    net.statuses[1] = was_down ? NODE_DOWN : NODE_UP;
+    install(&net);
+    net.statuses[0] = NODE_DOWN;
+    net.statuses[1] = NODE_UP;
+    install(&net);
+    const uint64_t id = ask_for(&net, 2, "a", "1");
+    run(&net, 1000);
+    ck_assert_int_eq(outcome_of(&net, 2, id), was_down ? SETTINGS_PENDING : SETTINGS_DONE);
+    net_deinit(&net);
+}
+END_TEST
+
 START_TEST(without_a_leader_in_reach_nothing_is_tried)
 {
     struct net net;
@@ -635,6 +686,9 @@ int main(void)
     tcase_add_test(tcase, a_leader_that_was_replaced_completes_nothing);
     tcase_add_test(tcase, after_a_restart_of_all_the_newest_set_is_found);
     tcase_add_test(tcase, nodes_that_are_new_do_not_begin_with_empty_settings);
+    tcase_add_test(tcase, the_first_settings_wait_for_no_node_that_a_ring_change_replaces);
+    tcase_add_loop_test(
+        tcase, a_leader_that_was_there_from_the_start_waits_for_no_node_that_is_down, 0, 2);
     tcase_add_test(tcase, without_a_leader_in_reach_nothing_is_tried);
     tcase_add_test(tcase, what_does_not_fit_is_refused_by_whoever_knows);
     tcase_add_test(tcase, of_changes_that_rest_on_one_set_one_is_made);
