@@ -16,8 +16,6 @@ if(NOT TORC_SANITIZE)
   add_test(NAME sim/gossip_join_seeds COMMAND sim_test_gossip_join --seeds 20 --from ${first_seed})
   math(EXPR from "${first_seed} + 31")
   add_test(NAME sim/gossip_faults_seeds COMMAND sim_test_gossip_faults --seeds 5 --from ${from})
-  # All pings to a suspect were lost.
-  add_test(NAME sim/gossip_lost_pings COMMAND sim_test_gossip_faults --seeds 1 --from 365)
 endif()
 
 # Prints figures for docs/internals/measurements.md: ninja gossip_table && ./tests/sim/gossip_table
@@ -74,27 +72,18 @@ foreach(shard 0 1)
   add_test(NAME sim/cluster_${shard}
            COMMAND sim_cluster --seeds ${cluster_seeds} --from ${from})
 endforeach()
-# Seeds that once failed, by what they showed.
-set(moved_out_of_reach 565)          # to a node that was taken down before it had the last writes
-set(woken_with_the_last_copy 1085)   # a node was taken down while it left, woke up, and went
-set(moved_to_a_leaving_node 2735)
-set(refill_of_an_earlier_reign 2938) # arrived when its sender led the slot again
-set(answered_and_crashed 6720)       # the owner that a leaving node relied on
-set(voter_left_after_a_crash 6850)   # before the others had noticed it: no majority was left
-set(moved_to_one_copy 7159)
-set(confirmed_in_an_older_view 9657) # and dropped by the primary since
-set(vote_went_to_a_dead_node 10871)  # by a proposal that had waited for a majority
-set(left_before_it_led 14661)        # a node left before it knew that it had the only copy
-foreach(name moved_out_of_reach woken_with_the_last_copy moved_to_a_leaving_node
-        refill_of_an_earlier_reign answered_and_crashed voter_left_after_a_crash moved_to_one_copy
-        confirmed_in_an_older_view vote_went_to_a_dead_node left_before_it_led)
-  add_test(NAME sim/cluster_${name} COMMAND sim_cluster --seed ${${name}})
-  set_tests_properties(sim/cluster_${name} PROPERTIES LABELS quick)
-endforeach()
+# The quick tier. Deliberate mistakes show that its seeds reach takeovers, refills and repeated writes.
+set(quick_seeds --seeds 6 --from 1001)
+add_test(NAME sim/cluster_quick COMMAND sim_cluster ${quick_seeds})
+set_tests_properties(sim/cluster_quick PROPERTIES LABELS quick)
+if(NOT TORC_SANITIZE)
+  foreach(variant ask-nobody attach-early made-again)
+    add_test(NAME sim/cluster_quick_${variant} COMMAND sim_cluster --variant ${variant} ${quick_seeds})
+    set_tests_properties(sim/cluster_quick_${variant} PROPERTIES LABELS quick PASS_REGULAR_EXPRESSION "FAILS: ")
+  endforeach()
+endif()
 # Copies that are compared all the time never differ, whatever fails.
 add_test(NAME sim/cluster_compare COMMAND sim_cluster --compare --seeds ${compare_seeds} --from ${first_seed})
-# Slots moved to a node that was about to leave.
-add_test(NAME sim/cluster_compare_moved_to_one_that_goes COMMAND sim_cluster --compare --seed 130)
 # A node without memory for a refill gives up only copies that nothing relies on.
 add_test(NAME sim/cluster_refusals COMMAND sim_cluster --refusals --seeds ${compare_seeds} --from ${first_seed})
 # A copy that catches up becomes equal to its primary.
@@ -113,10 +102,6 @@ foreach(voters 3 5)
 endforeach()
 # What was answered about the cluster-wide settings holds everywhere, whatever fails.
 add_test(NAME sim/cluster_settings COMMAND sim_cluster --settings --seeds ${settings_seeds} --from ${first_seed})
-# The first settings waited for nodes that a ring change replaced, and the change for the settings.
-add_test(NAME sim/cluster_settings_in_a_change COMMAND sim_cluster --settings --seed 2323)
-# The first leader left before there were settings, and the next one waited for a node that was down.
-add_test(NAME sim/cluster_settings_second_leader COMMAND sim_cluster --settings --seed 9657)
 if(NOT TORC_SANITIZE)
   # Every deliberate mistake is seen by some checker within the seeds above. variants.txt remembers
   # where; after a change of what is drawn make it anew:

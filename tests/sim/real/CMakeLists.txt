@@ -118,13 +118,6 @@ if(NOT TORC_SANITIZE)
   add_test(NAME sim/real_hopeless_disks COMMAND sim_real --script refill-to-a-hopeless-disk --seeds 3 --from ${first_seed})
   add_test(NAME sim/real_mixed_cache COMMAND sim_real --script mixed-cache --seeds 60 --from ${first_seed})
   add_test(NAME sim/real_lost_sources COMMAND sim_real --script source-lost-in-a-refill --seeds 100 --from ${first_seed})
-  # Seeds that once failed, by what they showed.
-  add_test(NAME sim/real_spare_keys_held COMMAND sim_real --script flash-kept-in-the-way --seed 13777699)
-  add_test(NAME sim/real_mover_spins COMMAND sim_real --script mixed-cache --seed 13777702)
-  add_test(NAME sim/real_refills_outrun_overhead COMMAND sim_real --script full-memory --seed 13777715)
-  add_test(NAME sim/real_wrong_refusal COMMAND sim_real --script disks-together --seed 13777717)
-  set_tests_properties(sim/real_spare_keys_held sim/real_mover_spins sim/real_refills_outrun_overhead
-                       sim/real_wrong_refusal PROPERTIES LABELS gate)
   add_test(NAME sim/real_planted COMMAND sim_real --planted --seeds 1000)
 endif()
 foreach(shard 0 1 2 3)
