@@ -142,6 +142,7 @@ enum feature {
     FEATURE_SCRIPTS_ONCE,     /* a script in one slot can have a request ID */
 
     FEATURE_FILES_BEHIND, /* torc.disk says that the sender's files are behind */
+    FEATURE_STEP_TTL,     /* the times of a step have the shortest time to live that it has set */
 
     FEATURE_COUNT
 };
@@ -264,6 +265,7 @@ static const uint16_t feature_levels[FEATURE_COUNT] = {
     [FEATURE_SCRIPTS_ONCE] = 6,
 
     [FEATURE_FILES_BEHIND] = 7,
+    [FEATURE_STEP_TTL] = 7,
 };
 
 /* True if software, or a cluster, of this level has the feature. For a constant feature this

@@ -86,6 +86,13 @@ groups:
         annotations:
           summary: "Replica {{ $labels.replica }} is {{ $value | humanize1024 }}B behind {{ $labels.instance }}."
 
+      - alert: TorcClockOff
+        expr: abs(torc_clock_offset_seconds) > 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of {{ $labels.instance }} is {{ $value | humanizeDuration }} off the other nodes'."
+
       - alert: TorcCopiesDiffer
         expr: increase(torc_check_ranges_differing_total[1h]) > 0
         labels: {severity: warning}

@@ -90,6 +90,8 @@ static void write_server(struct buf *out, struct node *node, const struct call *
                       (unsigned long long)call->now_ms * 1000, (unsigned long long)uptime_s,
                       (unsigned long long)uptime_s / 86400, node->worker_count > 1 ? 1 : 0,
                       atomic_load(&node->uses_uring) ? "uring" : "poll", node->config.config_file);
+    buf_append_format(out, "clock_offset_ms:%lld\r\n",
+                      (long long)atomic_load(&node->control->clock_watch.offset_ms));
     char zone[SHOWN_ZONE_SIZE];
     buf_append_format(out, "availability_zone:%s\r\n", shown_zone(&node->config, zone));
     /* `redis-cli --cluster` takes the first "cluster_enabled" anywhere in INFO. With this line it

@@ -12,6 +12,9 @@
 const struct plain_metric plain_metrics[] = {
     /* Server and clients */
     {"uptime_in_seconds", "redis_uptime_in_seconds", GAUGE, "Time since the node started."},
+    {"clock_offset_ms", "torc_clock_offset_seconds", GAUGE,
+     "By how much this node's clock is ahead of the other nodes'; negative if it is behind.",
+     MILLI},
     {"process_id", "redis_process_id", GAUGE, "Process id."},
     {"watcher_process_id", "torc_watcher_process_id", GAUGE,
      "Process id of torc-watcher; 0 if it has died."},

@@ -82,13 +82,22 @@ struct large_value {
 /*
  * The clock of a transaction over several slots, in microseconds of wall time. Its commands all see
  * the time `now_us`, wherever and whenever they are executed. Their results would have been the
- * same at any time before `same_until_us`; transactions/commit/coordinator.h says what that is used
- * for.
+ * same at any time before `same_until_us`, except that expiries which count from now would move.
+ * transactions/commit/coordinator.h says what that is used for.
  */
 struct transaction_clock {
     uint64_t now_us;
     uint64_t same_until_us;
+    uint64_t shortest_ttl_ms; /* of the expiries that count from `now_us`; 0 = there is none */
 };
+
+/* Records an expiry that counts from `now_us`; 0 = none. */
+static inline void transaction_clock_note_ttl(struct transaction_clock *clock, uint64_t ttl_ms)
+{
+    if (ttl_ms != 0 && (clock->shortest_ttl_ms == 0 || ttl_ms < clock->shortest_ttl_ms)) {
+        clock->shortest_ttl_ms = ttl_ms;
+    }
+}
 
 /* Fields that are usually zero stand together, so that few instructions clear them. */
 struct call {
@@ -200,6 +209,16 @@ static inline uint64_t call_time_us(const struct call *call)
     call_needs_clock(call);
     call_depends_on_time(call, call->now_us + 1);
     return call->now_us;
+}
+/* The time from which an expiry of `ttl_ms` counts. A long expiry needs less exact clocks than
+ * other uses of the time, and one that is not positive deletes by any clock. */
+static inline uint64_t call_expiry_base_ms(const struct call *call, int64_t ttl_ms)
+{
+    call_needs_clock(call);
+    if (TORC_UNLIKELY(call->clock != NULL) && ttl_ms > 0) {
+        transaction_clock_note_ttl(call->clock, (uint64_t)ttl_ms);
+    }
+    return call->now_ms;
 }
 /* True if that expiry time has come; 0 = never. */
 static inline bool call_has_expired(const struct call *call, uint64_t expire_at_ms)

@@ -89,6 +89,9 @@ CASES = {
         5, {**NODE, "replica": "b"}, "Replica b is 17MiB behind a.",
         {'torc_replication_lag_bytes{replica="b"}': steady(17 * MIB)},
         [{'torc_replication_lag_bytes{replica="b"}': steady(16 * MIB)}]),
+    "TorcClockOff": Case(
+        2, NODE, "The clock of a is 3s off the other nodes'.", {"torc_clock_offset_seconds": steady(-3)},
+        [{"torc_clock_offset_seconds": steady(0.9)}, {"torc_clock_offset_seconds": "3 3 " + steady(0)}]),
     "TorcCopiesDiffer": Case(
         2, NODE, "A check found copies at a that differ from their primary.",
         {"torc_check_ranges_differing_total": "0 0 " + steady(1)},

@@ -54,8 +54,10 @@ bool field_time_parse(struct call *call, size_t index, struct field_options *out
         return refuse_call(call, "invalid expire time, must be >= 0");
     }
     const uint64_t unit_ms = (out->expiry & (STRING_EX | STRING_EXAT)) != 0 ? 1000 : 1;
-    const uint64_t base_ms = (out->expiry & STRING_EXPIRY_RELATIVE) != 0 ? call_time_ms(call) : 0;
-    out->expire_at_ms = base_ms + (uint64_t)time * unit_ms;
+    out->expire_at_ms = (uint64_t)time * unit_ms;
+    if ((out->expiry & STRING_EXPIRY_RELATIVE) != 0) {
+        out->expire_at_ms += call_expiry_base_ms(call, (int64_t)out->expire_at_ms);
+    }
     if ((uint64_t)time > FIELD_EXPIRY_MS_MAX || out->expire_at_ms > FIELD_EXPIRY_MS_MAX) {
         reply_error(call->reply, "ERR invalid expire time in '%s' command", call->command->name);
         return false;

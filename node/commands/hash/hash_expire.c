@@ -106,8 +106,9 @@ static enum action action_of(const struct call *call, const struct field_options
         return options->expiry == STRING_REMOVE_EXPIRY ? ACTION_PERSIST : ACTION_NONE;
     }
     /* A replica's own clock decides nothing. */
-    return options->expire_at_ms <= (call->applying ? 0 : call_time_ms(call)) ? ACTION_DELETE
-                                                                              : ACTION_EXPIRE;
+    const bool is_past = options->expire_at_ms == 0 ||
+                         (!call->applying && call_has_expired(call, options->expire_at_ms));
+    return is_past ? ACTION_DELETE : ACTION_EXPIRE;
 }
 
 static enum field_status decide(enum action action, const struct field_options *options,

@@ -27,8 +27,10 @@ uint64_t item_expire_at_ms(const struct call *call, int64_t time)
     if (time <= 0) {
         return time == 0 ? 0 : 1;
     }
-    return time <= RELATIVE_TIME_MAX_S ? call_time_ms(call) + (uint64_t)time * 1000
-                                       : (uint64_t)(time < TIME_MAX_S ? time : TIME_MAX_S) * 1000;
+    if (time <= RELATIVE_TIME_MAX_S) {
+        return call_expiry_base_ms(call, time * 1000) + (uint64_t)time * 1000;
+    }
+    return (uint64_t)(time < TIME_MAX_S ? time : TIME_MAX_S) * 1000;
 }
 
 int64_t item_ttl_s(const struct call *call, uint64_t expire_at_ms)

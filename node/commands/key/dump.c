@@ -188,7 +188,7 @@ void restore_command(struct call *call)
                         call->command->name);
             return;
         }
-        expire_at_ms += call_time_ms(call);
+        expire_at_ms += call_expiry_base_ms(call, time);
     }
     /* What is compressed is there once in the portable form, and once more while that is made. */
     const uint64_t expanded = call->applying ? 0 : rdb_expanded_size(call->argv[3]);

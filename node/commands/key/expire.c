@@ -49,9 +49,9 @@ static bool expire_time(struct call *call, bool seconds, bool relative, int64_t 
     if (!call_argument_int64(call, 2, &time)) {
         return false;
     }
-    int64_t base = relative ? (int64_t)call_time_ms(call) : 0;
     if ((seconds && __builtin_mul_overflow(time, 1000, &time)) ||
-        __builtin_add_overflow(time, base, &time)) {
+        (relative &&
+         __builtin_add_overflow(time, (int64_t)call_expiry_base_ms(call, time), &time))) {
         reply_error(call->reply, "ERR invalid expire time in '%s' command", call->command->name);
         return false;
     }

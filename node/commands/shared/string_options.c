@@ -86,7 +86,7 @@ bool string_expiry_parse(struct call *call, size_t index, unsigned flag, uint64_
         reply_error(call->reply, "ERR invalid expire time in '%s' command", call->command->name);
         return false;
     }
-    *out = (uint64_t)time + (relative ? call_time_ms(call) : 0);
+    *out = (uint64_t)time + (relative ? call_expiry_base_ms(call, time) : 0);
     return true;
 }
 

@@ -80,7 +80,7 @@ static bool read_ttl(struct call *call, uint64_t *expire_at_ms)
         reply_error(call->reply, "ERR invalid expire time in 'torc.lock' command");
         return false;
     }
-    *expire_at_ms = call_time_ms(call) + (uint64_t)ttl_ms;
+    *expire_at_ms = call_expiry_base_ms(call, ttl_ms) + (uint64_t)ttl_ms;
     return true;
 }
 

@@ -7,6 +7,7 @@
 #include "node/os/clock.h"
 
 #include <assert.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -35,6 +36,9 @@ static void judge(struct clock_watch *watch)
     assert(watch->waiting == 0);
     int64_t ahead_ms = clock_watch_ahead_ms(watch);
     int64_t off_ms = ahead_ms < 0 ? -ahead_ms : ahead_ms;
+    if (watch->count > 0) {
+        atomic_store(&watch->offset_ms, ahead_ms);
+    }
     if (!watch->off && off_ms > CLOCK_WATCH_OFF_MS) {
         watch->off = true;
         log_warning(
@@ -103,6 +107,9 @@ void clock_watch_tick(struct clock_watch *watch, uint64_t now_ms)
         watch->asked_ms = clock_wall_ms();
         watch->waiting = count;
         watch->count = 0;
+        if (count == 0) {
+            atomic_store(&watch->offset_ms, 0); /* a lone clock differs from no other */
+        }
         for (size_t i = 0; i < count; i++) {
             control_request_send(watch->thread, peers[i], 2, argv, on_time, watch);
         }

@@ -1,7 +1,7 @@
 /*
  * Compares this node's wall clock with those of others, because keys expire by it. Now and then the
- * node asks some members for the time, and logs once if its own clock is off. One owner: the
- * control thread.
+ * node asks some members for the time, and logs once if its own clock is off. INFO shows by how
+ * much. One owner: the control thread.
  */
 #ifndef TORC_NODE_CONTROL_HEALTH_CLOCK_WATCH_H
 #define TORC_NODE_CONTROL_HEALTH_CLOCK_WATCH_H
@@ -23,6 +23,9 @@ struct clock_watch {
     int64_t ahead_ms[CLOCK_WATCH_PEERS]; /* of the other clocks, compared with ours */
     size_t count;
     bool off; /* the clock is off, and a warning was logged */
+
+    /* any thread */
+    _Atomic int64_t offset_ms; /* clock_watch_ahead_ms of the last round that got an answer */
 };
 
 /* Call it about once a second. */

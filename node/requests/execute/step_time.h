@@ -2,6 +2,7 @@
 #ifndef TORC_NODE_REQUESTS_EXECUTE_STEP_TIME_H
 #define TORC_NODE_REQUESTS_EXECUTE_STEP_TIME_H
 
+#include "node/commands/call.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 
@@ -11,6 +12,26 @@
 #define CLOCK_SKEW_ERROR                                                                           \
     "ERR the clocks of two nodes differ by more than 2 s, and this request depends on the time; "  \
     "nothing was executed"
+
+/* An expiry that counts from now may be set while the clocks differ by at most this part of it. A
+ * clock's speed may be wrong by as much: see docs/guarantees.md. */
+#define TTL_PER_CLOCK_SKEW 12
+
+/* True if the expiries that the transaction has set are long enough for two clocks that differ by
+ * `skew_us`. */
+static inline bool step_time_allows_skew(const struct transaction_clock *clock, uint64_t skew_us)
+{
+    return clock->shortest_ttl_ms == 0 ||
+           skew_us / 1000 <= clock->shortest_ttl_ms / TTL_PER_CLOCK_SKEW;
+}
+
+/* The results would have been exactly the same at any time before this, the expiries included. */
+static inline uint64_t step_time_exact_until_us(const struct transaction_clock *clock)
+{
+    const uint64_t next_ms_us = (clock->now_us / 1000 + 1) * 1000;
+    return clock->shortest_ttl_ms != 0 && next_ms_us < clock->same_until_us ? next_ms_us
+                                                                            : clock->same_until_us;
+}
 
 /* The time at which a step executes: that of its transaction, unless that is far ahead of this
  * node's clock. Keys must not expire by such a time. */

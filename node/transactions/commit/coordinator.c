@@ -444,8 +444,15 @@ static void begin_round(struct coordinator *self)
 /* True if a slot may have been used at a time at which the transaction's result would differ. */
 static bool is_outdated(const struct coordinator *self)
 {
-    return self->head.latest_us >= self->clock.same_until_us ||
-           (self->is_read_elsewhere && self->clock.same_until_us != UINT64_MAX);
+    const uint64_t until_us = step_time_exact_until_us(&self->clock);
+    return self->head.latest_us >= until_us || (self->is_read_elsewhere && until_us != UINT64_MAX);
+}
+
+/* True unless a slot's clock is so far ahead that it would give another result. */
+static bool suits_all_clocks(const struct coordinator *self)
+{
+    return self->far_ahead_us < self->clock.same_until_us &&
+           step_time_allows_skew(&self->clock, self->skew_us);
 }
 
 /* Executes all steps again with a new clock, keeping the locks so that no slot's clock overtakes it
@@ -466,7 +473,7 @@ static void execute_again(struct coordinator *self)
 
 static void follow_plan(struct coordinator *self, enum plan_state state, uint64_t now_ms)
 {
-    if (state == PLAN_DONE && self->far_ahead_us >= self->clock.same_until_us) {
+    if (state == PLAN_DONE && !suits_all_clocks(self)) {
         state = plan_fail(self->plan, CLOCK_SKEW_ERROR);
     }
     if (state == PLAN_DONE && is_outdated(self)) {

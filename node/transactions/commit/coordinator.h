@@ -24,8 +24,9 @@
  * Reads at a slot's replicas count as later than any clock: see replication/copy_reads.h.
  *
  * If a slot's primary has a very different clock, the transaction commits only if both clocks give
- * the same result. The node whose clock is behind checks that, since a time from the future cannot
- * be explained by a delay. See CLOCK_SKEW_US_MAX.
+ * the same result, or differ only a little in the expiries that they set. The node whose clock is
+ * behind checks that, since a time from the future cannot be explained by a delay. See
+ * requests/execute/step_time.h.
  *
  * A transaction is *long* if its request or its replies are large, or if a step would occupy a
  * worker for more than about a millisecond (which forces a restart). Helper threads then plan,

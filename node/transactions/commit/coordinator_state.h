@@ -71,6 +71,7 @@ struct coordinator {
     struct transaction_clock clock; /* of this execution of the plan */
     bool is_read_elsewhere;         /* replicas serve reads in one of the locked slots */
     uint64_t far_ahead_us; /* the latest clock of a slot that was far ahead of ours; 0 = none */
+    uint64_t skew_us;      /* the most by which such a clock was ahead, when its reply arrived */
     struct ballot ballot;
     struct session *direct; /* see plan_origin; owned */
     uint64_t epoch;         /* of the view in which this attempt locked the home slot */

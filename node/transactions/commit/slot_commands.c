@@ -254,6 +254,28 @@ static uint64_t slot_time_us(const struct worker *worker, const struct slot_step
     return step->slot->clock_us;
 }
 
+/* A step at this node's time stands only if the transaction's time gives the same result, apart
+ * from expiries that are long enough. */
+static bool suits_both_clocks(const struct transaction_clock *own, uint64_t transaction_us)
+{
+    return own->now_us >= transaction_us ||
+           (own->same_until_us > transaction_us &&
+            step_time_allows_skew(own, transaction_us - own->now_us));
+}
+
+static void append_times(struct call *call, const struct slot_step *step, uint64_t slot_us,
+                         struct transaction_clock clock)
+{
+    if (clock.shortest_ttl_ms != 0 && !node_may_use(call->worker->node, FEATURE_STEP_TTL)) {
+        /* An older coordinator knows only one limit, which must be by its own clock. */
+        clock.now_us = step->head.clock_us;
+        clock.same_until_us = step_time_exact_until_us(&clock);
+        clock.shortest_ttl_ms = 0;
+    }
+    step_times_append(call->reply->out,
+                      &(struct step_times){slot_us, clock.same_until_us, clock.shortest_ttl_ms});
+}
+
 /* Executes the step, and replies. `slot_us`: see step_times. False: the reply is a refusal. */
 static bool run(struct call *call, const struct slot_step *step, uint64_t slot_us)
 {
@@ -291,9 +313,7 @@ static bool run(struct call *call, const struct slot_step *step, uint64_t slot_u
         step->has_room && refusal == NULL && write_refusal == WRITE_ALLOWED
             ? execute_within_memory(worker, step, &execution, &clock, &refusal)
             : CALL_REPLIED;
-    /* A step at this node's time stands only if the transaction's time gives the same result. */
-    if (refusal == NULL && outcome == CALL_REPLIED && clock.now_us < head->clock_us &&
-        clock.same_until_us <= head->clock_us) {
+    if (refusal == NULL && outcome == CALL_REPLIED && !suits_both_clocks(&clock, head->clock_us)) {
         refusal = CLOCK_SKEW_ERROR;
     }
     if (write_refusal != WRITE_ALLOWED) {
@@ -319,7 +339,7 @@ static bool run(struct call *call, const struct slot_step *step, uint64_t slot_u
         slot_us = slot->clock_us;
     }
     if (has_clock) {
-        step_times_append(out, &(struct step_times){slot_us, clock.same_until_us});
+        append_times(call, step, slot_us, clock);
     }
     return true;
 }

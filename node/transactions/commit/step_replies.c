@@ -36,6 +36,16 @@ static void take_refusal(struct coordinator *self, struct step *step, int64_t wh
     step->goes_alone = true; /* only then does it wait at its slot */
 }
 
+static void note_far_ahead(struct coordinator *self, uint64_t slot_us, uint64_t skew_us)
+{
+    if (slot_us > self->far_ahead_us) {
+        self->far_ahead_us = slot_us;
+    }
+    if (skew_us > self->skew_us) {
+        self->skew_us = skew_us;
+    }
+}
+
 /* Takes the times from the end of a step's reply. */
 static void take_times(struct coordinator *self, struct buf *reply)
 {
@@ -51,14 +61,14 @@ static void take_times(struct coordinator *self, struct buf *reply)
         const uint64_t now_us = clock_wall_us();
         const uint64_t slot_us = times.slot_us < now_us ? times.slot_us : now_us;
         self->head.latest_us = slot_us > self->head.latest_us ? slot_us : self->head.latest_us;
-        if (times.slot_us != SLOT_READ_ELSEWHERE && times.slot_us > now_us + CLOCK_SKEW_US_MAX &&
-            times.slot_us > self->far_ahead_us) {
-            self->far_ahead_us = times.slot_us;
+        if (times.slot_us != SLOT_READ_ELSEWHERE && times.slot_us > now_us + CLOCK_SKEW_US_MAX) {
+            note_far_ahead(self, times.slot_us, times.slot_us - now_us);
         }
     }
     if (times.same_until_us < self->clock.same_until_us) {
         self->clock.same_until_us = times.same_until_us;
     }
+    transaction_clock_note_ttl(&self->clock, times.shortest_ttl_ms);
 }
 
 /* True if the round's replies exceed --memory, or if the plan would refuse them anyway: see

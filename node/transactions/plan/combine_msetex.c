@@ -50,7 +50,12 @@ static int add_sets(const struct call *call, const struct msetex_options *option
     char time[NUMBER_INT64_SIZE];
     struct bytes argv[5] = {BYTES_LITERAL("set")};
     size_t argc = 3;
-    if (options->expire_at_ms != 0) {
+    if ((options->flags & STRING_EXPIRY_RELATIVE) != 0) {
+        /* It stays relative, so that each slot checks the transaction's clock against its own. */
+        argv[argc++] = BYTES_LITERAL("px");
+        argv[argc++] =
+            (struct bytes){time, format_uint64(time, options->expire_at_ms - call->now_ms)};
+    } else if (options->expire_at_ms != 0) {
         argv[argc++] = BYTES_LITERAL("pxat");
         argv[argc++] = (struct bytes){time, format_uint64(time, options->expire_at_ms)};
     } else if ((options->flags & STRING_KEEP_EXPIRY) != 0) {

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #define TIMES_PREFIX "$16\r\n"
+#define TIMES_WITH_TTL_PREFIX "$24\r\n"
 #define RECALLS_BIT 0x80u /* in the byte of the lock mode */
 #define MAY_FREE_BIT 0x40u
 #define RESULT_SIZE 5 /* of an encoded step_result */
@@ -53,24 +54,42 @@ int transaction_head_decode(struct bytes encoded, struct transaction_head *out)
 
 void step_times_append(struct buf *reply, const struct step_times *times)
 {
-    buf_append_text(reply, TIMES_PREFIX);
+    const bool has_ttl = times->shortest_ttl_ms != 0;
+    buf_append_text(reply, has_ttl ? TIMES_WITH_TTL_PREFIX : TIMES_PREFIX);
     write_u64(reply, times->slot_us);
     write_u64(reply, times->same_until_us);
+    if (has_ttl) {
+        write_u64(reply, times->shortest_ttl_ms);
+    }
     buf_append_text(reply, "\r\n");
 }
 
+/* If the reply ends with a bulk string of `count` u64, takes it off, and lets the reader read it.
+ */
+static bool take_numbers(struct buf *reply, struct bytes prefix, size_t count,
+                         struct reader *reader)
+{
+    const size_t size = prefix.size + count * sizeof(uint64_t) + 2;
+    if (buf_size(reply) < size || memcmp(buf_tail(reply) - size, prefix.data, prefix.size) != 0) {
+        return false;
+    }
+    reply->end -= size;
+    reader_init(reader, (struct bytes){buf_tail(reply) + prefix.size, count * sizeof(uint64_t)});
+    return true;
+}
+
+/* The short form is tried first. Before it stands a client's value, which may look like the long
+ * form's prefix. The long form has the high bytes of a time where the short prefix would be. */
 int step_times_take(struct buf *reply, struct step_times *out)
 {
-    const struct bytes prefix = BYTES_LITERAL(TIMES_PREFIX);
-    const size_t size = prefix.size + 2 * sizeof(uint64_t) + 2;
-    if (buf_size(reply) < size || memcmp(buf_tail(reply) - size, prefix.data, prefix.size) != 0) {
+    struct reader reader;
+    if (!take_numbers(reply, BYTES_LITERAL(TIMES_PREFIX), 2, &reader) &&
+        !take_numbers(reply, BYTES_LITERAL(TIMES_WITH_TTL_PREFIX), 3, &reader)) {
         return TORC_ECORRUPT;
     }
-    struct reader reader;
-    reply->end -= size;
-    reader_init(&reader, (struct bytes){buf_tail(reply) + prefix.size, size - prefix.size});
     out->slot_us = read_u64(&reader);
     out->same_until_us = read_u64(&reader);
+    out->shortest_ttl_ms = reader_left(&reader) > 0 ? read_u64(&reader) : 0;
     return TORC_OK;
 }
 

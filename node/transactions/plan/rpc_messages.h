@@ -33,7 +33,8 @@ struct transaction_head {
 /* The times that a step appends to its reply, if its head has a clock. */
 struct step_times {
     uint64_t slot_us; /* the slot's clock when the step locked it; 0 = it was locked already */
-    uint64_t same_until_us; /* see transaction_clock */
+    uint64_t same_until_us;   /* see transaction_clock */
+    uint64_t shortest_ttl_ms; /* likewise; anything but 0 needs FEATURE_STEP_TTL */
 };
 
 /* A value of `slot_us`: the slot's replicas serve reads, so the time of its last use is unknown. */

@@ -1,4 +1,4 @@
-"""A machine whose clock is wrong is named in its own log: keys expire by that clock.
+"""A machine whose clock is wrong is named in its own log and metric: keys expire by that clock.
 So do the keys of TLS tickets."""
 
 import os
@@ -7,6 +7,7 @@ import time
 
 import pytest
 
+from http_port import scrape
 from secure_cluster import Keys, TlsCluster, connect, security
 from torc_cluster import BUILD, wait_until
 
@@ -28,6 +29,8 @@ def test_a_wrong_clock_is_logged_where_it_is(new_cluster, ahead_ms, said):
     shown = float(line.split(WRONG)[1].split()[0])
     assert 4.5 < shown < 5.5 and said.split(" s ")[1] in line
     assert all(WRONG not in other.log() for other in (cluster[0], cluster[2]))
+    offsets = [scrape(each).value("torc_clock_offset_seconds") for each in cluster.nodes]
+    assert offsets == pytest.approx([0, ahead_ms / 1000, 0], abs=0.5)
 
 
 def test_the_key_of_a_ticket_lasts_into_the_next_hour_only(tmp_path):
