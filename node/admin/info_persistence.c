@@ -50,8 +50,7 @@ static void write_saves(struct buf *out, struct node *node, const struct persist
     write_number(out, "rdb_changes_since_last_save",
                  beyond(NODE_STAT(node, changes), status->history.saved_changes));
     write_number(out, "rdb_bgsave_in_progress", status->is_saving);
-    write_number(out, "rdb_last_save_time",
-                 (status->saved_ms != 0 ? status->saved_ms : node->started_ms) / 1000);
+    write_number(out, "rdb_last_save_time", status->saved_ms / 1000);
     buf_append_format(out, "rdb_last_bgsave_status:%s\r\n", status->save_has_failed ? "err" : "ok");
     write_seconds(out, "rdb_last_bgsave_time_sec", "rdb_current_bgsave_time_sec",
                   &status->history.saves, now_ms);

@@ -49,9 +49,11 @@ struct persistence_status {
     bool save_has_failed;  /* the last cut could not become durable */
     bool files_are_needed; /* see persistence_files_are_needed */
     uint64_t covered_ms;   /* all writes before this time are on disk; wall clock; 0 = none */
-    uint64_t saved_ms;     /* LASTSAVE: see cut_progress.saved */
+    uint64_t saved_ms;     /* LASTSAVE; the node's start if nothing was saved */
     uint64_t covered, everywhere; /* counts: see struct cut_progress */
     struct save_history history;
+
+    struct cut_time covered_time, saved_time; /* give covered_ms and saved_ms; zeroed = none */
 
     /* this node's disk */
     uint64_t file_bytes, queued_bytes, written_bytes;

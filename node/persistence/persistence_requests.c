@@ -130,11 +130,9 @@ void bgrewriteaof_command(struct call *call)
 
 void lastsave_command(struct call *call)
 {
-    struct node *node = worker_node(call->worker);
     struct persistence_status status;
-    persistence_status(node, &status);
-    reply_integer(call->reply,
-                  (int64_t)((status.saved_ms != 0 ? status.saved_ms : node->started_ms) / 1000));
+    persistence_status(worker_node(call->worker), &status);
+    reply_integer(call->reply, (int64_t)(status.saved_ms / 1000));
 }
 
 static void reply_counts(struct reply_writer *writer, int64_t local, int64_t replicas)

@@ -17,7 +17,7 @@ static void follow_history(struct persistence_driver *driver, struct persistence
     struct save_history *history = &driver->history;
     const uint64_t wall_ms = clock_wall_ms();
     persistence_count_changes(driver);
-    history->saved_changes = status->saved_ms != 0 ? history->saved_changes : 0;
+    history->saved_changes = status->saved_time.wall_ms != 0 ? history->saved_changes : 0;
     stopwatch_follow(&history->saves, status->is_saving, wall_ms);
     stopwatch_follow(
         &history->rewrites,
@@ -25,12 +25,19 @@ static void follow_history(struct persistence_driver *driver, struct persistence
     status->history = *history;
 }
 
-/* LASTSAVE speaks of all slots. So it stands still while cuts leave some slots out. */
-static uint64_t last_save_ms(const struct persistence_driver *driver)
+static void follow_times(const struct persistence_driver *driver, struct persistence_status *status)
 {
     const struct cut_progress *progress = &driver->cuts.progress;
-    const bool stands = driver->status.saved_ms != 0 && of_all_slots(driver, progress->saved) == 0;
-    return stands ? driver->status.saved_ms : progress->saved_ms;
+    const uint64_t now_ms = clock_monotonic_ms();
+    status->covered_time = driver->status.covered_time;
+    status->saved_time = driver->status.saved_time;
+    cut_time_follow(&status->covered_time,
+                    (struct cut_time){progress->covered, progress->covered_ms, now_ms});
+    /* LASTSAVE speaks of all slots. So it stands still while cuts leave some slots out. */
+    if (status->saved_time.wall_ms == 0 || of_all_slots(driver, progress->saved) != 0) {
+        cut_time_follow(&status->saved_time,
+                        (struct cut_time){progress->saved, progress->saved_ms, now_ms});
+    }
 }
 
 void persistence_publish(struct persistence_driver *driver)
@@ -62,8 +69,6 @@ void persistence_publish(struct persistence_driver *driver)
         .save_has_failed =
             (is_on && progress->failed > progress->covered) || disk_health_blocks_slots(driver),
         .files_are_needed = persistence_files_are_needed(driver),
-        .covered_ms = has_cut ? progress->covered_ms : 0,
-        .saved_ms = has_cut ? last_save_ms(driver) : 0,
         .covered = progress->covered,
         .everywhere = progress->everywhere,
         .failure_count = log->failure_count,
@@ -74,19 +79,34 @@ void persistence_publish(struct persistence_driver *driver)
         .total_bytes = recovery->total_bytes,
         .waiting_slots = recovery->waiting_slots,
         .awaited = recovery->awaited};
+    if (has_cut) {
+        follow_times(driver, &status);
+    }
     follow_history(driver, &status);
     pthread_mutex_lock(&driver->status_lock);
     driver->status = status;
     pthread_mutex_unlock(&driver->status_lock);
 }
 
-/* The figures of the writer and the loader change without an event, so they are read here. */
+static void show_times(const struct node *node, struct persistence_status *status)
+{
+    const struct clock_pair now = {clock_wall_ms(), clock_monotonic_ms()};
+    const struct cut_time start = {.wall_ms = node->started_ms,
+                                   .heard_ms = node->started_monotonic_ms};
+    status->covered_ms = cut_time_shown_ms(&status->covered_time, now);
+    status->saved_ms =
+        cut_time_shown_ms(status->saved_time.wall_ms != 0 ? &status->saved_time : &start, now);
+}
+
+/* The clock, and the figures of the writer and the loader, change without an event, so they are
+ * read here. */
 void persistence_status(struct node *node, struct persistence_status *out)
 {
     struct persistence_driver *driver = node->persistence;
     pthread_mutex_lock(&driver->status_lock);
     *out = driver->status;
     pthread_mutex_unlock(&driver->status_lock);
+    show_times(node, out);
     if (!atomic_load(&node->disk.is_used)) {
         return;
     }

@@ -28,6 +28,9 @@ void cut_progress_merge(struct cut_progress *progress, const struct cut_progress
     for (size_t i = 0; i < PROGRESS_NUMBERS; i++) {
         ours.numbers[i] = theirs.numbers[i] > ours.numbers[i] ? theirs.numbers[i] : ours.numbers[i];
     }
+    ours.progress.covered_ms =
+        other->covered > progress->covered ? other->covered_ms : progress->covered_ms;
+    ours.progress.saved_ms = other->saved > progress->saved ? other->saved_ms : progress->saved_ms;
     *progress = ours.progress;
 }
 

@@ -30,7 +30,7 @@
 #define CUT_PERIOD_MS 500
 
 /* What is saved and what is asked for, in the whole cluster. Every message carries it. The fields
- * are counts unless their name says otherwise, and only grow; 0 = none. */
+ * are counts, which only grow, unless their name says otherwise; 0 = none. */
 struct cut_progress {
     uint64_t durable; /* the newest cut that is on disk for every slot that is served */
     uint64_t covered; /* all writes below it are on disk; above `durable` in an idle cluster */
@@ -45,7 +45,7 @@ struct cut_progress {
     uint64_t movable;    /* new owners of moving slots have synced what they got below this count */
 };
 
-/* Keeps the higher value of each field. */
+/* Keeps the higher of each count. A time goes with its count, since a clock may be set back. */
 void cut_progress_merge(struct cut_progress *progress, const struct cut_progress *other);
 
 enum cut_message_kind {

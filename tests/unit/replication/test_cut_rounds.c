@@ -258,6 +258,20 @@ START_TEST(a_message_comes_back_and_no_part_of_it_passes)
 }
 END_TEST
 
+START_TEST(a_time_goes_with_its_count)
+{
+    const struct cut_progress ahead = {
+        .covered = 5, .covered_ms = 9000, .saved = 5, .saved_ms = 9000};
+    const struct cut_progress corrected = {
+        .covered = 7, .covered_ms = 200, .saved = 6, .saved_ms = 100};
+    struct cut_progress merged = ahead;
+    cut_progress_merge(&merged, &corrected);
+    ck_assert_mem_eq(&merged, &corrected, sizeof(merged));
+    cut_progress_merge(&merged, &ahead);
+    ck_assert_mem_eq(&merged, &corrected, sizeof(merged));
+}
+END_TEST
+
 static void answer_poll(struct cut_poll *poll, const struct cut_message *asked, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
@@ -325,6 +339,7 @@ int main(void)
     tcase_add_test(tests, slots_do_not_move_from_good_disks_to_one_that_fails);
     tcase_add_test(tests, slots_move_away_from_disks_that_fail);
     tcase_add_test(tests, a_message_comes_back_and_no_part_of_it_passes);
+    tcase_add_test(tests, a_time_goes_with_its_count);
     tcase_add_test(tests, a_poll_ends_with_all_answers_to_a_later_question);
     tcase_add_test(tests, a_poll_begins_again_under_a_new_view);
     suite_add_tcase(suite, tests);
