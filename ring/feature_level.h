@@ -141,8 +141,9 @@ enum feature {
     FEATURE_KEPT_FLASH,       /* an orderly stop keeps the flash file, with a list of its keys */
     FEATURE_SCRIPTS_ONCE,     /* a script in one slot can have a request ID */
 
-    FEATURE_FILES_BEHIND, /* torc.disk says that the sender's files are behind */
-    FEATURE_STEP_TTL,     /* the times of a step have the shortest time to live that it has set */
+    FEATURE_FILES_BEHIND,  /* torc.disk says that the sender's files are behind */
+    FEATURE_STEP_TTL,      /* the times of a step have the shortest time to live that it has set */
+    FEATURE_FILES_RECHECK, /* torc.disk asks whether damaged files are back, before ACCEPT-LOSS */
 
     FEATURE_COUNT
 };
@@ -266,6 +267,7 @@ static const uint16_t feature_levels[FEATURE_COUNT] = {
 
     [FEATURE_FILES_BEHIND] = 7,
     [FEATURE_STEP_TTL] = 7,
+    [FEATURE_FILES_RECHECK] = 7,
 };
 
 /* True if software, or a cluster, of this level has the feature. For a constant feature this

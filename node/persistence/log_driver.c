@@ -207,6 +207,7 @@ static bool may_open(const struct persistence_driver *driver, uint64_t now_ms)
 {
     const struct disk_room room = log_driver_room(driver);
     return now_ms >= driver->log.retry_at_ms &&
+           !recovery_driver_awaits_folder(driver, driver->view) &&
            (!driver->log.keeps_room || disk_room_is_mendable(&room) ||
             mode_of(driver) == PERSIST_SNAPSHOT ||
             (mode_of(driver) == PERSIST_ALWAYS && leaves_slots_out(driver)));
@@ -560,7 +561,9 @@ void log_driver_follow_mode(struct persistence_driver *driver, const struct view
     }
     /* Before the slots get the view, so that the log gets the first refill and what is loaded. */
     if (log->state == LOG_CLOSED && changes && persistence_is_on(next)) {
-        try_to_open(driver);
+        if (!recovery_driver_awaits_folder(driver, view)) {
+            try_to_open(driver);
+        }
         log_driver_order(driver); /* starts the writer */
     }
     set_awaited(driver, next->mode == PERSIST_ALWAYS);

@@ -79,6 +79,8 @@ static void take_messages(struct persistence_driver *driver, bool drops)
             cuts_driver_receive(driver, (size_t)sender, content);
         } else if (is_on && kind == MESSAGE_CONDITION) {
             disk_health_receive(driver, (size_t)sender, content);
+        } else if (is_on && (kind == MESSAGE_RECHECK || kind == MESSAGE_RECHECKED)) {
+            recheck_driver_receive(driver, (size_t)sender, kind, content);
         } else if (is_on) {
             recovery_driver_receive(driver, (size_t)sender, kind, content);
         }
@@ -175,6 +177,7 @@ static void step(struct persistence_driver *driver)
     if (is_member && atomic_load(&driver->node->disk.is_used)) {
         log_driver_step(driver, now_ms);
         disk_health_step(driver, now_ms);
+        recheck_driver_step(driver);
         recovery_driver_step(driver, now_ms);
         cuts_driver_step(driver, now_ms);
     }
@@ -400,6 +403,9 @@ int persistence_open(struct persistence_driver *driver)
     driver->log.orders.on_epoch = driver->log.report.manifest.on_epoch;
     driver->recovery.loader.manifest = driver->log.report.manifest;
     driver->recovery.total_bytes = driver->log.report.file_bytes;
+    driver->recovery.lacks_all_files =
+        driver->log.report.file_bytes == 0 &&
+        driver->log.report.manifest.first <= driver->log.report.manifest.last;
     return result;
 }
 

@@ -52,7 +52,7 @@ struct persist_request {
     int64_t local, replicas; /* REQUEST_WAIT */
     uint64_t until_ms;       /* REQUEST_WAIT: the timeout; else see CONTACT_LIMIT_MS */
 
-    uint64_t poll;  /* see cuts_driver_has_polled */
+    uint64_t poll;  /* see cuts_driver_has_polled and recheck_driver_ask */
     uint64_t count; /* no write before the request has a higher count; 0 = not known yet */
     bool has_asked_for_cut;
     uint64_t cut_until_ms;          /* see awaits_last_cut */
@@ -463,6 +463,33 @@ static bool step_mode(struct persistence_driver *driver, struct persist_request 
     return await_cut(driver, request, now->has_cut ? reached : 0, writer, now_ms);
 }
 
+static bool step_accept_loss(struct persistence_driver *driver, struct persist_request *request,
+                             struct reply_writer *writer, uint64_t now_ms)
+{
+    if (driver->recovery.stage != RECOVERY_STUCK) {
+        return refuse(
+            writer, "ERR this node has no slots that wait for the operator: see torc-ring status");
+    }
+    if (request->until_ms == 0) {
+        request->until_ms = now_ms + CONTACT_LIMIT_MS;
+    }
+    const enum recheck_result result = recheck_driver_ask(driver, &request->poll, now_ms);
+    if (result == RECHECK_UNDER_WAY) {
+        return !waits_until(driver, request->until_ms, now_ms) &&
+               refuse(writer, "TRYAGAIN nothing was given up: some node has not checked its "
+                              "damaged files in time. See torc-ring status");
+    }
+    if (result == RECHECK_FILES_ARE_BACK) {
+        reply_error(writer,
+                    "ERR nothing was given up: data files of %s are back. Restart that node, so "
+                    "that it reads them",
+                    driver->recheck.found_at.text);
+        return true;
+    }
+    recovery_driver_accept_loss(driver);
+    return say(writer, "OK");
+}
+
 /* Replies once a view has given the node up. */
 static bool step_keep_older(struct persistence_driver *driver, struct persist_request *request,
                             struct reply_writer *writer, uint64_t now_ms)
@@ -544,19 +571,14 @@ static bool step(struct persistence_driver *driver, struct persist_request *requ
     if (request->kind == REQUEST_KEEP_OLDER) {
         return step_keep_older(driver, request, writer, now_ms);
     }
-    if (request->kind != REQUEST_ACCEPT_LOSS) {
-        if (!knows_count(driver, request, now_ms)) {
-            return is_out_of_contact(driver, request, now_ms) && refuse(writer, NO_CONTACT_ERROR);
-        }
-        return request->kind == REQUEST_SAVE ? step_save(driver, request, writer, now_ms)
-                                             : step_background(driver, request, writer);
+    if (request->kind == REQUEST_ACCEPT_LOSS) {
+        return step_accept_loss(driver, request, writer, now_ms);
     }
-    if (driver->recovery.stage != RECOVERY_STUCK) {
-        return refuse(
-            writer, "ERR this node has no slots that wait for the operator: see torc-ring status");
+    if (!knows_count(driver, request, now_ms)) {
+        return is_out_of_contact(driver, request, now_ms) && refuse(writer, NO_CONTACT_ERROR);
     }
-    recovery_driver_accept_loss(driver);
-    return say(writer, "OK");
+    return request->kind == REQUEST_SAVE ? step_save(driver, request, writer, now_ms)
+                                         : step_background(driver, request, writer);
 }
 
 static void take_posted(struct persistence_driver *driver)

@@ -18,6 +18,7 @@
 #include "node/persistence/disk_health.h"
 #include "node/persistence/log_driver.h"
 #include "node/persistence/persistence.h"
+#include "node/persistence/recheck_driver.h"
 #include "node/persistence/recovery_driver.h"
 
 #include <assert.h>
@@ -61,6 +62,7 @@ struct persistence_driver {
     struct disk_credit credit;
     struct cuts_driver cuts;
     struct recovery_driver recovery;
+    struct recheck_driver recheck;
     struct persist_request *requests; /* clients that wait */
     struct save_history history;
     uint64_t bgsave_count; /* the count of the last BGSAVE at this node */
@@ -71,7 +73,9 @@ enum disk_message_kind {
     MESSAGE_CUT = 1,
     MESSAGE_ASK = 2,
     MESSAGE_HOLDINGS = 3,
-    MESSAGE_CONDITION = 4
+    MESSAGE_CONDITION = 4,
+    MESSAGE_RECHECK = 5,
+    MESSAGE_RECHECKED = 6
 };
 
 static inline bool is_control_thread(const struct persistence_driver *driver)

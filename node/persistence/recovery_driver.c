@@ -43,6 +43,28 @@ static bool has_files(const struct persistence_driver *driver)
            found->first <= found->last;
 }
 
+bool recovery_driver_rules_out_damage(const struct persistence_driver *driver)
+{
+    return !has_files(driver) || (knows_files(&driver->recovery) &&
+                                  buf_size(&driver->recovery.loader.index->damages) == 0);
+}
+
+bool recovery_driver_may_recheck(const struct recovery_driver *recovery)
+{
+    return !uses_loader(recovery->stage) && knows_files(recovery);
+}
+
+bool recovery_driver_awaits_folder(const struct persistence_driver *driver, const struct view *view)
+{
+    const struct recovery_driver *recovery = &driver->recovery;
+    bool awaits = recovery->lacks_all_files && !recovery->accepts_loss && !driver->serves &&
+                  recovery->loader.manifest.on_epoch == view->persistence.on_epoch;
+    for (uint32_t slot = 0; slot < SLOT_COUNT && awaits; slot++) {
+        awaits = !view_slot_is_served(view, (uint16_t)slot);
+    }
+    return awaits;
+}
+
 /* Fills in what this node holds. False: a slot is busy, and the requester has to ask again. */
 static bool find_own(struct persistence_driver *driver)
 {
@@ -209,7 +231,7 @@ static void say_damage(struct persistence_driver *driver)
         log_error(&driver->node->log,
                   "%s %s, from byte %llu on. Slots that need it come from other nodes, if those "
                   "have them",
-                  path, segment_error_text(damages[i].error),
+                  path, file_trouble(damages[i].error, driver->recovery.loader.cause).text,
                   (unsigned long long)disk_place_offset(damages[i].place));
         orders->damaged_first =
             i == 0 || segment < orders->damaged_first ? segment : orders->damaged_first;
@@ -365,6 +387,10 @@ static void follow_plan(struct persistence_driver *driver, uint64_t now_ms)
             let_takeover_go_on(driver);
         }
     }
+    if (driver->recovery.stage == RECOVERY_NONE && driver->recovery.lacks_all_files) {
+        driver->recovery.lacks_all_files = false; /* no slot needs them, so the log may open */
+        persistence_step_at(driver, now_ms);
+    }
     if (driver->recovery.stage >= RECOVERY_WAITING && now_ms >= driver->recovery.say_at_ms) {
         driver->recovery.say_at_ms = now_ms + SAY_WAITING_MS;
         say_waiting(driver);
@@ -462,6 +488,9 @@ static void scan_when_due(struct persistence_driver *driver, uint64_t now_ms)
 void recovery_driver_step(struct persistence_driver *driver, uint64_t now_ms)
 {
     struct recovery_driver *recovery = &driver->recovery;
+    if (driver->recheck.is_looking) {
+        return; /* it has the loader */
+    }
     if (uses_loader(recovery->stage) && follow_loader(driver, now_ms)) {
         return;
     }

@@ -25,6 +25,7 @@ struct recovery_driver {
     struct loader loader;
     bool has_plan;             /* loader.plan is for this view, and nothing was loaded since */
     bool accepts_loss;         /* TORC.RECOVER ACCEPT-LOSS */
+    bool lacks_all_files;      /* see recovery_driver_awaits_folder */
     struct slot_set salvaged;  /* see persistence_salvaged */
     uint64_t salvaged_epoch;   /* of the last load of such slots; 0 = there are none */
     bool writes_thinned;       /* LOADING: the loader is done, and its checkpoint is not */
@@ -47,5 +48,14 @@ void recovery_driver_receive(struct persistence_driver *driver, size_t sender, u
                              struct bytes content);
 void recovery_driver_step(struct persistence_driver *driver, uint64_t now_ms);
 void recovery_driver_accept_loss(struct persistence_driver *driver);
+/* True if this node's files do not count, or the scan has found no damage in them. */
+bool recovery_driver_rules_out_damage(const struct persistence_driver *driver);
+/* True if the scan is over, and the recovery does not use the loader now. */
+bool recovery_driver_may_recheck(const struct recovery_driver *recovery);
+/* True while the log must stay closed under `view`. The node has started without any of its files,
+ * and no slot is served. If its disk is not mounted yet, the mount would hide a new segment, and
+ * the next start would take that for damage. */
+bool recovery_driver_awaits_folder(const struct persistence_driver *driver,
+                                   const struct view *view);
 
 #endif

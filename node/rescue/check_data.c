@@ -14,7 +14,7 @@
 
 struct check {
     struct stopped_node node;
-    bool is_damaged, is_foreign, is_later, has_lost_state;
+    bool is_damaged, is_foreign, is_later, is_forbidden, has_lost_state;
     struct slot_set held, lost;
     struct disk_target targets[SLOT_COUNT];
     uint64_t keys, writes;
@@ -26,9 +26,9 @@ static void report_state(struct check *check)
 {
     const struct stopped_node *node = &check->node;
     const bool has_files = node->owner.number != 0;
-    const char *trouble = node->state_error == TORC_OK
-                              ? "belongs to another node than the data files"
-                              : stopped_node_trouble(node->state_error);
+    const struct file_trouble found = stopped_node_trouble(node->state_error, node->state_cause);
+    const char *trouble =
+        node->state_error == TORC_OK ? "belongs to another node than the data files" : found.text;
     if (node->state_error == TORC_OK &&
         (!has_files || node_id_equal(&node->state.id, &node->owner.node_id))) {
         printf("%s/" STATE_FILE_NAME " is sound\n", node->state_dir);
@@ -44,12 +44,15 @@ static void report_state(struct check *check)
 static void report_state_dir(struct check *check)
 {
     const struct stopped_node *node = &check->node;
+    check->is_forbidden = file_is_forbidden(node->state_error, node->state_cause) ||
+                          file_is_forbidden(node->settings_error, node->settings_cause) ||
+                          file_is_forbidden(node->manifest_error, node->manifest_cause);
     report_state(check);
     if (node->settings_error == TORC_OK) {
         printf("%s/" SETTINGS_FILE_NAME " is sound\n", node->state_dir);
     } else if (node->settings_error != TORC_ENOTFOUND) {
         printf("%s/" SETTINGS_FILE_NAME " %s%s\n", node->state_dir,
-               stopped_node_trouble(node->settings_error),
+               stopped_node_trouble(node->settings_error, node->settings_cause).text,
                node->settings_error == TORC_ECORRUPT ? ". " SETTINGS_LOST_REMEDY "." : "");
         check->is_later = check->is_later || node->settings_error == TORC_EVERSION;
         check->is_damaged = true;
@@ -59,7 +62,8 @@ static void report_state_dir(struct check *check)
                node->state_dir);
         check->is_damaged = true;
     } else if (node->manifest_error != TORC_OK && node->manifest_error != TORC_ENOTFOUND) {
-        printf("%s/manifest %s. %s.\n", node->state_dir, segment_error_text(node->manifest_error),
+        printf("%s/manifest %s. %s.\n", node->state_dir,
+               file_trouble(node->manifest_error, node->manifest_cause).text,
                manifest_remedy(node->manifest_error));
         check->is_damaged = true;
     }
@@ -75,6 +79,7 @@ static void report_file(struct check *check, uint32_t segment)
     buf_deinit(&line);
     check->is_foreign = check->is_foreign || error == TORC_EEXIST;
     check->is_later = check->is_later || error == TORC_EVERSION;
+    check->is_forbidden = check->is_forbidden || file_is_forbidden(error, check->node.files.cause);
     check->is_damaged = check->is_damaged || error != TORC_OK;
 }
 
@@ -150,7 +155,10 @@ static void report_contents(const struct check *check)
 
 static void report_remedy(const struct check *check)
 {
-    if (check->is_foreign) {
+    if (check->is_forbidden) {
+        puts("\nThis user may not read all files. Give them to the user that runs the node, and "
+             "check them as that user.");
+    } else if (check->is_foreign) {
         puts("\nThe node will not start. Move the files of the other node away.");
     } else if (check->is_later) {
         puts("\nThe node will not start. Install the version that has written these files.");
@@ -186,7 +194,7 @@ static enum check_outcome run(struct check *check)
         stopped_node_say_unreadable(node, SAYS, result);
         return CHECK_IMPOSSIBLE;
     }
-    if (!check->is_foreign && !check->is_later) {
+    if (!check->is_foreign && !check->is_later && !check->is_forbidden) {
         report_contents(check);
     }
     report_remedy(check);

@@ -115,9 +115,12 @@ bool stopped_node_open(struct stopped_node *node, const char *prefix)
 {
     if (node->state_dir[0] != '\0') {
         node->state_error = state_file_read(node->state_dir, &node->state);
+        node->state_cause = errno;
         node->settings_error =
             settings_file_read(node->state_dir, &node->settings_cluster, &node->settings);
+        node->settings_cause = errno;
         node->manifest_error = manifest_read(node->state_dir, &node->manifest);
+        node->manifest_cause = errno;
     }
     if (!find_segments(node, prefix)) {
         return false;
@@ -158,6 +161,7 @@ int stopped_node_describe_file(struct stopped_node *node, uint32_t segment, stru
     size_t count;
     const struct disk_damage *damages = disk_index_damages(node->index, &count);
     segment_path(node->data_dir, segment, path);
+    node->files.cause = EIO; /* of a file that can be opened, and fails further on */
     if (read_header(node, segment, &reader) &&
         !node_id_equal(&reader.header.node_id, &node->owner.node_id)) {
         buf_append_format(out, "%s belongs to another node, %s", path,
@@ -168,7 +172,7 @@ int stopped_node_describe_file(struct stopped_node *node, uint32_t segment, stru
         if (disk_place_segment(damage->place) != segment) {
             continue;
         }
-        buf_append_format(out, "%s %s", path, segment_error_text(damage->error));
+        buf_append_format(out, "%s %s", path, file_trouble(damage->error, node->files.cause).text);
         if (damage->error == TORC_ECORRUPT) {
             buf_append_format(out, ", from byte %" PRIu64 " on", disk_place_offset(damage->place));
         }
@@ -178,7 +182,8 @@ int stopped_node_describe_file(struct stopped_node *node, uint32_t segment, stru
     return TORC_OK;
 }
 
-const char *stopped_node_trouble(int error)
+struct file_trouble stopped_node_trouble(int error, int cause)
 {
-    return error == TORC_ECORRUPT ? "is damaged" : segment_error_text(error);
+    return error == TORC_ECORRUPT ? (struct file_trouble){"is damaged"}
+                                  : file_trouble(error, cause);
 }

@@ -21,6 +21,7 @@ struct stopped_node {
 
     /* By stopped_node_open. The errors are those of checked_file_read. */
     int state_error, settings_error, manifest_error;
+    int state_cause, settings_cause, manifest_cause; /* the errno of TORC_EIO */
     struct node_state state;
     struct settings *settings; /* retained; NULL = none */
     struct node_id settings_cluster;
@@ -48,9 +49,10 @@ static inline bool stopped_node_has_files(const struct stopped_node *node)
     return node->manifest.first <= node->manifest.last;
 }
 /* After the scan: appends the path of a data file and its condition. Returns 0 if the file is
- * sound, TORC_EEXIST if it is another node's, and otherwise an error of segment_reader_next. */
+ * sound, TORC_EEXIST if it is another node's, and otherwise an error of segment_reader_next.
+ * files.cause then has the errno of TORC_EIO. */
 int stopped_node_describe_file(struct stopped_node *node, uint32_t segment, struct buf *out);
 /* What is wrong with a small file, for an error of checked_file_read: "is missing" ... */
-const char *stopped_node_trouble(int error);
+struct file_trouble stopped_node_trouble(int error, int cause);
 
 #endif

@@ -37,16 +37,16 @@ static bool follows_whole_copy(const struct op *op)
 
 /* ---- building it ---- */
 
-static void add_damage(struct disk_index *index, uint64_t place, int error)
+static void add_damage(struct disk_index *index, struct disk_damage damage)
 {
     size_t count;
     const struct disk_damage *known = disk_index_damages(index, &count);
     for (size_t i = 0; i < count; i++) {
-        if (disk_place_segment(known[i].place) == disk_place_segment(place)) {
+        if (disk_place_segment(known[i].place) == disk_place_segment(damage.place)) {
             return;
         }
     }
-    buf_append(&index->damages, &(struct disk_damage){place, error}, sizeof(struct disk_damage));
+    buf_append(&index->damages, &damage, sizeof(damage));
 }
 
 /* The manifest or a RESUME refers to `place`, so a segment that ends before it is damaged. */
@@ -57,7 +57,8 @@ static void expect(struct disk_index *index, uint64_t place)
     if (segment >= index->first &&
         segment - index->first < buf_size(&index->ends) / sizeof(*ends) &&
         ends[segment - index->first] < place) {
-        add_damage(index, ends[segment - index->first], TORC_ECORRUPT);
+        add_damage(index, (struct disk_damage){.place = ends[segment - index->first],
+                                               .error = TORC_ECORRUPT});
     }
 }
 
@@ -167,7 +168,11 @@ int disk_index_create(const struct disk_source *source, uint32_t first, uint32_t
         result = scan_segment(index, &reader, source, segment);
         buf_append(&index->ends, &index->end, sizeof(index->end));
         if (segment_error_is_damage(result)) {
-            add_damage(index, index->end, result);
+            const uint64_t offset = disk_place_offset(index->end);
+            add_damage(index, (struct disk_damage){.place = index->end,
+                                                   .error = result,
+                                                   .has_good_checksum =
+                                                       offset != 0 && reader.offset > offset});
             result = TORC_OK;
         }
     }
@@ -224,6 +229,25 @@ const struct disk_damage *disk_index_damages(const struct disk_index *index, siz
 {
     *count = buf_size(&index->damages) / sizeof(struct disk_damage);
     return (const void *)buf_head(&index->damages);
+}
+
+int disk_damage_recheck(const struct disk_damage *damage, const struct disk_source *source,
+                        bool *is_gone)
+{
+    const uint64_t offset = disk_place_offset(damage->place);
+    struct segment_reader reader = {.only_checks = true};
+    int result = segment_reader_open(&reader, source, disk_place_segment(damage->place));
+    *is_gone = false;
+    if (offset == 0) {
+        *is_gone = damage->error == TORC_ENOTFOUND ? result != TORC_ENOTFOUND : result == TORC_OK;
+    } else if (result == TORC_OK && !damage->has_good_checksum) {
+        struct read_batch batch;
+        segment_reader_skip(&reader, offset - reader.offset);
+        result = segment_reader_next(&reader, &batch);
+        *is_gone = result == TORC_OK && batch.kind != 0;
+    }
+    segment_reader_deinit(&reader);
+    return segment_error_is_damage(result) ? TORC_OK : result;
 }
 
 /* The first damage in [from, to); `to` if there is none. */

@@ -30,8 +30,9 @@ struct placed_claim {
 };
 
 struct disk_damage {
-    uint64_t place; /* nothing is known from here to the end of that segment */
-    int error;      /* see segment_reader_next */
+    uint64_t place;         /* nothing is known from here to the end of that segment */
+    int error;              /* see segment_reader_next */
+    bool has_good_checksum; /* the batch at `place` is as it was written, but makes no sense */
 };
 
 struct disk_index {
@@ -65,6 +66,10 @@ void disk_index_assume_cut(struct disk_index *index, uint64_t cut);
 
 /* Borrowed. */
 const struct disk_damage *disk_index_damages(const struct disk_index *index, size_t *count);
+/* Reads the place of the damage again. *is_gone: a new index would get further, because a missing
+ * file is there now, or a damaged one can be read on. TORC_ENOMEM, TORC_ECLOSED. */
+int disk_damage_recheck(const struct disk_damage *damage, const struct disk_source *source,
+                        bool *is_gone) TORC_MUST_USE;
 
 /* The target that has everything in the files. */
 struct disk_target disk_index_all(const struct disk_index *index);

@@ -71,15 +71,34 @@ int segment_retire(const char *folder, uint32_t segment, bool keeps)
     return keeps ? data_file_rename(path, aside) : data_file_remove(path);
 }
 
-const char *segment_error_text(int error)
+struct file_trouble file_trouble(int error, int cause)
 {
-    return error == TORC_ENOTFOUND  ? "is missing"
-           : error == TORC_EIO      ? "cannot be read"
-           : error == TORC_EVERSION ? "was written by a later version of Torc"
-                                    : "is damaged or cut short";
+    struct file_trouble trouble;
+    if (error == TORC_EIO) {
+        snprintf(trouble.text, sizeof(trouble.text), "cannot be read (%s)", strerror(cause));
+        return trouble;
+    }
+    snprintf(trouble.text, sizeof(trouble.text), "%s",
+             error == TORC_ENOTFOUND  ? "is missing"
+             : error == TORC_EVERSION ? "was written by a later version of Torc"
+                                      : "is damaged or cut short");
+    return trouble;
+}
+
+bool file_is_forbidden(int error, int cause)
+{
+    return error == TORC_EIO && (cause == EACCES || cause == EPERM);
 }
 
 /* ---- reading them ---- */
+
+static int note_cause(struct folder_source *files, int result)
+{
+    if (result == TORC_EIO) {
+        files->cause = errno;
+    }
+    return result;
+}
 
 static int open_segment(void *context, uint32_t segment, uint64_t *size)
 {
@@ -87,9 +106,10 @@ static int open_segment(void *context, uint32_t segment, uint64_t *size)
     char path[SEGMENT_PATH_SIZE];
     folder_source_deinit(files);
     segment_path(files->folder, segment, path);
-    const int result = data_file_open(path, &files->fd, size);
+    const int result = note_cause(files, data_file_open(path, &files->fd, size));
     files->fd = result == TORC_OK ? files->fd : -1;
-    if (result == TORC_OK && files->sync_error != 0 && data_file_sync(files->fd) != TORC_OK) {
+    if (result == TORC_OK && files->sync_error != 0 &&
+        note_cause(files, data_file_sync(files->fd)) != TORC_OK) {
         /* The kernel may now take unwritten pages for clean, and let the next sync succeed. */
         data_file_uncache(files->fd);
         return files->sync_error;
@@ -99,9 +119,9 @@ static int open_segment(void *context, uint32_t segment, uint64_t *size)
 
 static int read_segment(void *context, uint64_t offset, char *out, size_t size)
 {
-    const struct folder_source *files = context;
+    struct folder_source *files = context;
     return files->goes_on == NULL || files->goes_on(files->context, size)
-               ? data_file_read(files->fd, offset, out, size)
+               ? note_cause(files, data_file_read(files->fd, offset, out, size))
                : TORC_ECLOSED;
 }
 
@@ -217,10 +237,12 @@ int folder_clear(const struct config *config, const char *former, unsigned *coun
 
 /* ---- at the start ---- */
 
-/* Ignores damage, which the loader reports if the files are needed. Sets *on_epoch if the header
- * can be read. */
-static int check_owner(const struct config *config, const struct node_id *node,
-                       const struct log *log, uint32_t segment, uint64_t *on_epoch)
+/* Ignores damage, which the loader reports if the files are needed. A file that the node may not
+ * read would pass for damaged, and its keys could be given up. Sets *on_epoch if the header can be
+ * read. */
+static int check_segment(const struct config *config, const struct node_id *node,
+                         const struct log *log, const struct manifest *manifest, uint32_t segment,
+                         uint64_t *on_epoch)
 {
     char path[SEGMENT_PATH_SIZE];
     struct folder_source files;
@@ -230,10 +252,17 @@ static int check_owner(const struct config *config, const struct node_id *node,
     segment_reader_deinit(&reader);
     folder_source_deinit(&files);
     segment_path(config->data_dir, segment, path);
+    const struct file_trouble trouble = file_trouble(result, files.cause);
     if (result == TORC_EVERSION) {
-        log_error(log, "%s %s: install that version, or move the file away", path,
-                  segment_error_text(result));
+        log_error(log, "%s %s: install that version, or move the file away", path, trouble.text);
         return result;
+    }
+    if (file_is_forbidden(result, files.cause) && segment >= manifest->first) {
+        log_error(log, "%s %s. Give it to the user that runs the node", path, trouble.text);
+        return result;
+    }
+    if (result == TORC_EIO) {
+        log_warning(log, "%s %s", path, trouble.text);
     }
     if (!node_id_is_zero(&reader.header.node_id) && !node_id_equal(&reader.header.node_id, node)) {
         log_error(log,
@@ -254,7 +283,7 @@ int folder_examine(const struct config *config, const struct node_id *node, cons
     const int listed = manifest_read(config->state_dir, manifest);
     if (listed != TORC_OK && listed != TORC_ENOTFOUND) {
         log_error(log, "%s/manifest, the list of the data files, %s. %s", config->state_dir,
-                  segment_error_text(listed), manifest_remedy(listed));
+                  file_trouble(listed, errno).text, manifest_remedy(listed));
         return listed;
     }
     if (folder_list(config->data_dir, &first, &last) != TORC_OK) {
@@ -272,7 +301,7 @@ int folder_examine(const struct config *config, const struct node_id *node, cons
     }
     uint64_t on_epoch = manifest->on_epoch;
     for (uint32_t segment = first; segment <= last; segment++) {
-        const int result = check_owner(config, node, log, segment, &on_epoch);
+        const int result = check_segment(config, node, log, manifest, segment, &on_epoch);
         if (result != TORC_OK) {
             return result;
         }

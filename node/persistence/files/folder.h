@@ -60,8 +60,15 @@ uint64_t segment_size(const char *folder, uint32_t segment);
 /* Removes the segment, or with `keeps` gives it a name that ends in ".damaged". TORC_EIO, with
  * errno. */
 int segment_retire(const char *folder, uint32_t segment, bool keeps) TORC_MUST_USE;
-/* What is wrong with a file, for an error of segment_reader_next: "is missing", "is damaged" ... */
-const char *segment_error_text(int error);
+/* Returned by value, so that `file_trouble(...).text` can be an argument of printf. */
+struct file_trouble {
+    char text[96];
+};
+/* What is wrong with a file, for an error of segment_reader_next: "is missing", "is damaged" ...
+ * `cause` is the errno of TORC_EIO. */
+struct file_trouble file_trouble(int error, int cause);
+/* True for a file that is probably intact, but that this user may not read. */
+bool file_is_forbidden(int error, int cause);
 
 /* Replaces the manifest, durably. TORC_EIO, with errno; TORC_ENOMEM. */
 int manifest_write(const struct config *config, const struct manifest *manifest) TORC_MUST_USE;
@@ -71,7 +78,7 @@ int manifest_read(const char *state_dir, struct manifest *manifest) TORC_MUST_US
 const char *manifest_remedy(int error);
 /* At the start: finds the node's files. *oldest is the lowest segment that may be there; segments
  * before manifest->first are left over. Refuses files of another node or a later version, and
- * logs why. */
+ * files that it may not read, and logs why. */
 int folder_examine(const struct config *config, const struct node_id *node, const struct log *log,
                    struct manifest *manifest, uint32_t *oldest) TORC_MUST_USE;
 
@@ -85,6 +92,7 @@ struct folder_source {
     struct disk_source source;
     const char *folder;
     int fd;
+    int cause; /* the errno of the last TORC_EIO */
     /* Unless this is 0, each file is synced first, since a killed process may have left data in the
      * page cache. It is the result if that fails. */
     int sync_error;

@@ -10,7 +10,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-/* A scan or a load, while it runs. */
+/* A scan, a recheck or a load, while it runs. */
 struct job {
     struct loader *loader;
     struct worker *helper;
@@ -46,12 +46,37 @@ static void scan(struct task *task, struct worker *helper, bool stopping)
     loader->result = stopping ? TORC_ECLOSED
                               : disk_index_create(&files.source, manifest->first, manifest->last,
                                                   manifest->synced, &loader->index);
+    loader->cause = files.cause;
     if (loader->result == TORC_OK && manifest_cut(manifest) != 0) {
         disk_index_assume_cut(loader->index, manifest_cut(manifest));
     }
     if (loader->result == TORC_OK) {
         holdings_read_index(&loader->files, loader->index);
         ledger_enter(loader->node, ACCOUNT_LOADING, (int64_t)disk_index_memory(loader->index));
+    }
+    folder_source_deinit(&files);
+}
+
+static void recheck(struct task *task, struct worker *helper, bool stopping)
+{
+    struct loader *loader = (struct loader *)task;
+    struct job job = {.loader = loader, .helper = helper};
+    struct folder_source files;
+    size_t count;
+    const struct disk_damage *damages = disk_index_damages(loader->index, &count);
+    folder_source_init(&files, loader->node->config.data_dir);
+    files.goes_on = before_read;
+    files.context = &job;
+    files.sync_error = TORC_EIO; /* as it would be for the scan after a restart */
+    loader->result = stopping ? TORC_ECLOSED : TORC_OK;
+    loader->returned_segment = 0;
+    for (size_t i = 0; i < count && loader->result == TORC_OK; i++) {
+        bool is_gone;
+        loader->result = disk_damage_recheck(&damages[i], &files.source, &is_gone);
+        if (loader->result == TORC_OK && is_gone) {
+            loader->returned_segment = disk_place_segment(damages[i].place);
+            break;
+        }
     }
     folder_source_deinit(&files);
 }
@@ -237,4 +262,10 @@ void loader_begin_scan(struct loader *loader)
 void loader_begin_load(struct loader *loader)
 {
     begin(loader, load_slots);
+}
+
+void loader_begin_recheck(struct loader *loader)
+{
+    assert(loader->index != NULL);
+    begin(loader, recheck);
 }

@@ -1,8 +1,9 @@
 /*
  * Reads the files that earlier runs of the node have left. A *scan* learns what they hold, and a
- * *load* fills slots by a plan (replication/disk/recovery.h, load.h). A helper thread does both,
- * and the control thread is woken at the end. The control thread owns the loader, and changes
- * nothing in it while loader_is_busy.
+ * *load* fills slots by a plan (replication/disk/recovery.h, load.h). A *recheck* looks whether
+ * the damage that the scan has found is still there. A helper thread does all three, and the
+ * control thread is woken at the end. The control thread owns the loader, and changes nothing in it
+ * while loader_is_busy.
  */
 #ifndef TORC_NODE_PERSISTENCE_FILES_LOADER_H
 #define TORC_NODE_PERSISTENCE_FILES_LOADER_H
@@ -31,6 +32,7 @@ struct loader {
     /* results */
     int result;                      /* TORC_ETOOBIG: the keys do not fit --memory */
     struct disk_index *index;        /* owned; NULL = the files were not read */
+    int cause;                       /* the errno of the last file that the scan could not read */
     struct holdings files;           /* what the files can give */
     struct slot_set loaded, emptied; /* by the last load: from the files, or without any keys */
     uint64_t whole_cut;              /* see manifest_cut */
@@ -38,11 +40,13 @@ struct loader {
     /* Slots of which the last load has evicted keys. They need a checkpoint before any effect. */
     struct slot_set thinned;
     uint64_t evicted_keys;
-    uint64_t needed_bytes; /* with TORC_ETOOBIG: a --memory that is enough; 0 = not known */
+    uint64_t needed_bytes;     /* with TORC_ETOOBIG: a --memory that is enough; 0 = not known */
+    uint32_t returned_segment; /* of the last recheck: its damage is gone; 0 = none */
 };
 
 void loader_begin_scan(struct loader *loader);
 void loader_begin_load(struct loader *loader);
+void loader_begin_recheck(struct loader *loader);
 static inline bool loader_is_busy(const struct loader *loader)
 {
     return atomic_load(&loader->is_busy);

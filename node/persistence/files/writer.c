@@ -196,7 +196,7 @@ static int read_back(struct writer *writer)
         char path[SEGMENT_PATH_SIZE];
         segment_path(writer_folder(writer), back->segment, path);
         log_error(&writer->node->log, "%s %s, although this node has written it: check the disk",
-                  path, segment_error_text(result));
+                  path, file_trouble(result, back->files.cause).text);
         writer->unsound = back->segment;
     }
     errno = result == TORC_ENOMEM ? ENOMEM : EIO;

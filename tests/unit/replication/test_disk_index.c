@@ -255,6 +255,54 @@ START_TEST(a_good_checksum_does_not_excuse_its_content)
 }
 END_TEST
 
+static bool damage_is_gone(void)
+{
+    const struct disk_source source = memory_source(&files);
+    size_t count = 0;
+    const struct disk_damage *damages = disk_index_damages(indexed, &count);
+    bool is_gone;
+    ck_assert_uint_eq(count, 1);
+    ck_assert_int_eq(disk_damage_recheck(damages, &source, &is_gone), 0);
+    return is_gone;
+}
+
+START_TEST(damage_is_gone_when_its_place_can_be_read)
+{
+    add_whole(0, 1, "A");
+    const uint64_t places[] = {disk_place(1, 20), add(OP_EFFECT, 0, 1, "a")};
+    memory_sync(&files);
+    for (size_t i = 0; i < 2; i++) {
+        memory_flip(&files, places[i]);
+        read_from(1, 0);
+        ck_assert(!damage_is_gone());
+        memory_flip(&files, places[i]);
+        ck_assert(damage_is_gone());
+    }
+}
+END_TEST
+
+START_TEST(a_missing_file_is_back_even_if_it_cannot_be_read)
+{
+    files.missing[1] = true;
+    read_from(1, 0);
+    ck_assert(!damage_is_gone());
+    files.missing[1] = false;
+    files.read_result = TORC_EIO;
+    ck_assert(damage_is_gone());
+    read_from(1, 0);
+    ck_assert(!damage_is_gone());
+}
+END_TEST
+
+START_TEST(a_batch_that_makes_no_sense_stays_damage)
+{
+    memory_add_batch(&files, BATCH_OPS, BYTES_LITERAL("no operation"));
+    add_whole(0, 1, "A");
+    read_from(1, 0);
+    ck_assert(!damage_is_gone());
+}
+END_TEST
+
 START_TEST(the_claim_of_the_durable_cut_outlasts_many_later_ones)
 {
     add_whole(0, 1, "A");
@@ -295,6 +343,9 @@ int main(void)
     tcase_add_test(tests, a_torn_end_is_damage_only_if_somebody_has_relied_on_it);
     tcase_add_test(tests, a_missing_file_is_damage);
     tcase_add_test(tests, a_good_checksum_does_not_excuse_its_content);
+    tcase_add_test(tests, damage_is_gone_when_its_place_can_be_read);
+    tcase_add_test(tests, a_missing_file_is_back_even_if_it_cannot_be_read);
+    tcase_add_test(tests, a_batch_that_makes_no_sense_stays_damage);
     tcase_add_test(tests, the_claim_of_the_durable_cut_outlasts_many_later_ones);
     tcase_add_test(tests, a_read_that_is_ended_is_no_damage);
     suite_add_tcase(suite, tests);
