@@ -336,5 +336,8 @@ const struct command cluster_rows[] = {
     {"torc.view", -1, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER, torc_view_command,
      "Returns the view of the cluster.", "7.0.0", O_N_NODES, .syntax = "[LEVEL level:int | EPOCH]",
      .traits = TRAIT_DIAGNOSTIC, .categories = ACL_CONNECTION},
+    {"torc.wait", 2, COMMAND_INTERNAL, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER, torc_wait_command,
+     "Waits until the replicas of a node have all that it has sent.", "0.7.0", "O(1)", NULL,
+     .level = 7},
     {0},
 };

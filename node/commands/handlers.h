@@ -476,6 +476,7 @@
     X(torc_twins)                                                                                  \
     X(torc_take)                                                                                   \
     X(torc_view)                                                                                   \
+    X(torc_wait)                                                                                   \
     X(unsubscribe)                                                                                 \
     X(wait)
 

@@ -278,6 +278,7 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
     removal_tick(&control->removal, now_ms);
     leave_tick(&control->leave, now_ms);
     watcher_driver_tick(&control->watcher, now_ms);
+    acks_survey_tick(&control->acks_survey, now_ms);
     if (now_ms >= control->catch_up_at_ms) {
         control->catch_up_at_ms = now_ms + CATCH_UP_PERIOD_MS;
         catch_up(control);
@@ -424,6 +425,7 @@ static void connect_modules(struct control *control)
     control->memory_log = (struct memory_log){.thread = thread};
     control->history.thread = thread;
     control->clock_watch = (struct clock_watch){.thread = thread};
+    control->acks_survey = (struct acks_survey){.thread = thread};
     control->probe_server = (struct probe_server){
         .thread = thread, .watchdog = &control->watchdog, .probes = &control->prober.probes};
     control->groups = (struct groups_driver){.thread = thread, .readiness = &control->readiness};

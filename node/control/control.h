@@ -16,6 +16,7 @@
 #define TORC_NODE_CONTROL_CONTROL_H
 
 #include "base/attributes.h"
+#include "node/control/health/acks_survey.h"
 #include "node/control/health/clock_watch.h"
 #include "node/control/health/cluster_probe.h"
 #include "node/control/health/crash_notice.h"
@@ -67,6 +68,7 @@ struct control {
     struct cluster_probe cluster_probe;
     struct clock_watch clock_watch;
     struct state_directory state_directory;
+    struct acks_survey acks_survey;
     struct peer_figures figures;
     struct prober prober;
     struct probe_server probe_server;

@@ -20,6 +20,7 @@
 #include "node/core/stats/worker_stats.h"
 #include "node/core/strays.h"
 #include "node/core/totals.h"
+#include "node/core/write_safety.h"
 #include "node/os/clock.h"
 #include "node/os/mailbox.h"
 #include "node/store/eviction/evictor.h"
@@ -269,9 +270,10 @@ struct node {
     _Atomic uint64_t term_epoch;   /* of the view that began the term */
     _Atomic uint64_t outage_epoch; /* view->outage_epoch; stored before any slot has that view */
     _Atomic uint64_t outage_ms;    /* when the node learned of that outage; monotonic clock */
-    _Atomic bool leaving;          /* the node hands its slots over, then stops */
-    _Atomic bool draining;         /* the last step of leaving: see requests/client/drain.h */
-    _Atomic int forwarding;        /* enum forwarding; only the control thread writes it */
+    struct write_safety write_safety;
+    _Atomic bool leaving;   /* the node hands its slots over, then stops */
+    _Atomic bool draining;  /* the last step of leaving: see requests/client/drain.h */
+    _Atomic int forwarding; /* enum forwarding; only the control thread writes it */
 };
 
 /* A slot's keys are in one of the two stores, so figures of the node are sums of both. Any

@@ -161,6 +161,8 @@ static void clear(struct peer *peer)
     peer->opened_ms = peer->incarnation = peer->zone = 0;
     peer->asked_epoch = peer->crashed_request = 0;
     peer->is_in_other_zone = false;
+    peer->acks_incarnation = 0;
+    peer->has_acks_in_sync = false;
     peer->disk_takes = 0;
     struct replica_room *room = &peer->room;
     room->request = room->until_ms = room->credit_until_ms = room->refused_ms = 0;

@@ -80,6 +80,10 @@ struct peer {
     uint64_t used_ms;            /* control thread: the last sweep that found it in use */
     uint64_t round;              /* control thread: of `peers`, when it was forgotten */
 
+    /* control thread: see control/health/acks_survey.h */
+    uint64_t acks_incarnation; /* the last one that has told its --acks; 0 = none */
+    bool has_acks_in_sync;
+
     /* lock */
     pthread_mutex_t lock;
     struct gossip_address address; /* of its bus; port 0 = not known yet */
@@ -134,6 +138,13 @@ struct peer *peers_at(struct peers *peers, uint16_t index);
 static inline bool peer_is_known(const struct peer *peer)
 {
     return atomic_load_explicit(&peer->state, memory_order_acquire) == PEER_KNOWN;
+}
+
+/* Control thread. True if that run of the peer is known to answer a write only after its
+ * replicas. */
+static inline bool peer_awaits_replicas(const struct peer *peer, uint64_t incarnation)
+{
+    return peer->acks_incarnation == incarnation && peer->has_acks_in_sync;
 }
 
 /* Any thread. A retained peer keeps its entry and its index. */

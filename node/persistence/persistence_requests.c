@@ -50,7 +50,8 @@ struct persist_request {
     struct node_id node;     /* REQUEST_KEEP_OLDER */
     bool keeps_older;        /* REQUEST_LAST_COPY_LOST */
     int64_t local, replicas; /* REQUEST_WAIT */
-    uint64_t until_ms;       /* REQUEST_WAIT: the timeout; else see CONTACT_LIMIT_MS */
+    struct session_writes writes; /* REQUEST_WAIT: a copy of the client's */
+    uint64_t until_ms;            /* REQUEST_WAIT: the timeout; else see CONTACT_LIMIT_MS */
 
     uint64_t poll;  /* see cuts_driver_has_polled and recheck_driver_ask */
     uint64_t count; /* no write before the request has a higher count; 0 = not known yet */
@@ -142,6 +143,17 @@ static void reply_counts(struct reply_writer *writer, int64_t local, int64_t rep
     reply_integer(writer, replicas);
 }
 
+/* False: the caller must reply that no copy counts. */
+static bool post_wait(struct call *call, struct persist_request wanted)
+{
+    if (call->inner ||
+        session_writes_report_loss(&call->session->writes, worker_node(call->worker))) {
+        return false;
+    }
+    wanted.writes = call->session->writes;
+    return post(call, wanted);
+}
+
 void waitaof_command(struct call *call)
 {
     struct persist_request request = {.kind = REQUEST_WAIT};
@@ -164,7 +176,7 @@ void waitaof_command(struct call *call)
         reply_error(call->reply,
                     "ERR WAITAOF cannot be used when %s is set but appendonly is disabled.",
                     request.local > 0 ? "numlocal" : "numreplicas");
-    } else if (!has_log || !post(call, request)) {
+    } else if (!has_log || !post_wait(call, request)) {
         reply_counts(call->reply, 0, 0);
     }
 }
@@ -344,17 +356,6 @@ static bool step_background(struct persistence_driver *driver,
     return say(writer, rewrites ? REWRITE_STARTED : "Background saving started");
 }
 
-static int64_t count_replicas(const struct view *view)
-{
-    size_t least = COPIES_MAX;
-    for (uint32_t slot = 0; slot < SLOT_COUNT; slot++) {
-        uint16_t owners[COPIES_MAX];
-        const size_t count = view_owners(view, (uint16_t)slot, owners);
-        least = count < least ? count : least;
-    }
-    return least == 0 ? 0 : (int64_t)least - 1;
-}
-
 /* Has the writer check that this node's files still exist. True while the result is awaited. */
 static bool awaits_file_check(struct persistence_driver *driver, struct persist_request *request,
                               uint64_t now_ms)
@@ -374,10 +375,15 @@ static bool step_wait(struct persistence_driver *driver, struct persist_request 
                       struct reply_writer *writer, uint64_t now_ms)
 {
     const struct cut_progress *progress = &driver->cuts.progress;
+    const struct write_safety *safety = &driver->node->write_safety;
+    if (write_safety_may_have_lost(driver->node, &request->writes)) {
+        reply_counts(writer, 0, 0);
+        return true;
+    }
     const bool has_time = waits_until(driver, request->until_ms, now_ms);
     /* With `always` each write was synced before its reply, but its file may be gone since. */
     const bool syncs_each_write =
-        mode_of(driver) == PERSIST_ALWAYS && driver->node->config.acks != ACKS_PRIMARY &&
+        mode_of(driver) == PERSIST_ALWAYS && atomic_load(&safety->early_nodes) == 0 &&
         progress->everywhere >= persistence_first_count(driver->view->persistence.mode_epoch);
     if (syncs_each_write && awaits_file_check(driver, request, now_ms)) {
         return false;
@@ -387,12 +393,13 @@ static bool step_wait(struct persistence_driver *driver, struct persist_request 
     const bool has_log = mode_of(driver) > PERSIST_SNAPSHOT;
     const bool is_known = !was_synced && has_log && knows_count(driver, request, now_ms);
     const bool everywhere =
-        was_synced || (is_known && of_all_slots(driver, progress->everywhere) > request->count);
+        write_safety_is_current(driver->node, driver->view->epoch) && /* or fewer may be left */
+        (was_synced || (is_known && of_all_slots(driver, progress->everywhere) > request->count));
     const bool local =
         everywhere || (is_known && of_all_slots(driver, progress->covered) > request->count);
     if (everywhere || !has_time || !has_log ||
         (request->replicas == 0 && (local || request->local == 0))) {
-        reply_counts(writer, local, everywhere ? count_replicas(driver->view) : 0);
+        reply_counts(writer, local, everywhere ? atomic_load(&safety->replicas) : 0);
         return true;
     }
     if (is_known && !request->has_asked_for_cut) {

@@ -240,6 +240,7 @@ static void begin(struct call *call, const struct schema *schema)
     } else if ((self->drop = definition_change_begin(call, CHANGE_DROP)) == NULL) {
         request_destroy(request);
     } else {
+        session_writes_note_anywhere(&call->session->writes, call->worker);
         ask_all_nodes(request, schema);
         return;
     }

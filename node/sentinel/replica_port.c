@@ -97,8 +97,10 @@ void replica_port_write_role(struct buf *out, const struct call *call)
                           offset, offset);
     } else {
         struct instances replicas = replicas_of(call, view);
-        buf_append_format(out, "role:master\r\nconnected_slaves:%zu\r\n",
-                          instances_count(replicas));
+        /* Clients such as Redisson pass this number to WAIT, so it is not that of the ports. */
+        const unsigned count =
+            instances_count(replicas) == 0 ? 0 : atomic_load(&replicas.node->write_safety.replicas);
+        buf_append_format(out, "role:master\r\nconnected_slaves:%u\r\n", count);
         for (size_t i = 0; instances_next(&replicas); i++) {
             buf_append_format(out, "slave%zu:ip=%s,port=%u,state=online,offset=%llu,lag=0\r\n", i,
                               replicas.at.host, replicas.at.port, offset);

@@ -262,6 +262,7 @@ bool view_install(struct node *node, const struct copy_adapter *adapter, const s
         .demoted = is_demoted(node, node->view, view, self),
         .like = node->view != NULL && view_is_like(node->view, view) ? node->view : NULL,
     };
+    write_safety_follow_view(node, view, peers, installed.demoted);
     if (installed.demoted) {
         atomic_store(&node->term_epoch, view->epoch);
         atomic_fetch_add(&node->term, 1); /* what was executed before must not be answered */
@@ -343,6 +344,7 @@ struct view_progress view_progress_look_at(struct node *node, uint64_t slots[SLO
             }
             state.unready += !copy_is_ready(&slot->copy);
             state.unserved += slot->copy.role == COPY_PRIMARY && !slot_leads(slot);
+            state.acting += slot->copy.acting;
             slots[i] &= ~((uint64_t)(slot->copy.role == COPY_NONE) << bit);
             slot_unlock(slot);
         }

@@ -37,6 +37,7 @@ void view_install_finish(struct node *node, const struct copy_adapter *adapter,
 struct view_progress {
     size_t unready;  /* slots that it does not yet serve as primary or follow as replica */
     size_t unserved; /* slots that it does not yet serve as primary */
+    size_t acting;   /* slots that it still serves, although they have a new primary */
     size_t busy;     /* slots that a long command holds, whose state is unknown */
 };
 struct view_progress view_progress_look(struct node *node);

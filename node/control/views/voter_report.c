@@ -60,6 +60,9 @@ static void look(struct voter_report *report, uint64_t now_ms)
     struct view_progress state = view_progress_look_at(node, report->watched);
     report->look_at_ms = now_ms + rest_after(began_us);
     atomic_store(&node->unserved_slots, state.unserved);
+    if (state.acting + state.busy == 0) {
+        atomic_store(&node->write_safety.yielded_epoch, epoch);
+    }
     if (complete && state.unready > 0) {
         report->complete_epoch = 0; /* a replica has lost its place in a stream */
         for (unsigned i = 0; i < node->worker_count; i++) {

@@ -8,6 +8,7 @@
 
 #include "base/limits.h"
 #include "node/core/sessions/noted_keys.h"
+#include "node/core/sessions/session_writes.h"
 #include "ring/interest/interest.h"
 #include "ring/node_id.h"
 
@@ -97,17 +98,18 @@ struct session {
     /* worker that owns it */
     int protocol; /* 2 or 3 */
     enum session_reply_mode reply_mode;
-    bool close_after_reply;  /* after QUIT or a protocol error: see session_end */
-    bool halted;             /* execute none of its input: it is closing or blocked */
-    uint8_t pipeline_order;  /* enum pipeline_order: see session_order_is_strict */
-    bool anonymous;          /* it has yet to log in, and may send only a little */
-    bool counts_nodes;       /* it has sent CLUSTER NODES, so DBSIZE is per node: dispatch.c */
-    struct login *login;     /* see access/login.h; NULL for other nodes */
-    struct monitor *monitor; /* see observe/monitor.c; NULL = not a monitor */
-    struct export *export;   /* see export/export.h; NULL = no export is running for it */
-    uint64_t queued_slots;   /* bit slot % 64 for each request since its queue was empty */
-    uint8_t export_options;  /* set by REPLCONF */
-    struct tracker *tracker; /* see tracking.h; NULL = no tracking */
+    bool close_after_reply; /* after QUIT or a protocol error: see session_end */
+    bool halted;            /* execute none of its input: it is closing or blocked */
+    uint8_t pipeline_order; /* enum pipeline_order: see session_order_is_strict */
+    bool anonymous;         /* it has yet to log in, and may send only a little */
+    bool counts_nodes;      /* it has sent CLUSTER NODES, so DBSIZE is per node: dispatch.c */
+    struct session_writes writes;
+    struct login *login;             /* see access/login.h; NULL for other nodes */
+    struct monitor *monitor;         /* see observe/monitor.c; NULL = not a monitor */
+    struct export *export;           /* see export/export.h; NULL = no export is running for it */
+    uint64_t queued_slots;           /* bit slot % 64 for each request since its queue was empty */
+    uint8_t export_options;          /* set by REPLCONF */
+    struct tracker *tracker;         /* see tracking.h; NULL = no tracking */
     struct transaction *transaction; /* see transaction.h; NULL = nothing is watched or queued */
     struct subscription *subscribed[LISTEN_KINDS];   /* see pubsub/subscriptions.h */
     unsigned searching_patterns;                     /* see pubsub/subscriptions.c */

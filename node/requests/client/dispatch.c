@@ -701,6 +701,12 @@ static void carry_out_rewrite(struct connection *connection, const struct execut
     large_copy_finish(connection, rewrite);
 }
 
+static inline bool may_write(const struct command *command)
+{
+    return (command->flags & COMMAND_READONLY) == 0 &&
+           (command->flags & (COMMAND_WRITE | COMMAND_BATCH)) != 0;
+}
+
 /* `plain`: the session has no modes. */
 static inline __attribute__((always_inline)) void carry_out_valid(struct connection *connection,
                                                                   const struct prepared *prepared,
@@ -717,6 +723,9 @@ static inline __attribute__((always_inline)) void carry_out_valid(struct connect
         execution->request_id = &request_id;
     }
     atomic_store_explicit(&session->last_command, prepared->command, memory_order_relaxed);
+    if (may_write(prepared->command)) {
+        session_writes_note(&session->writes, connection->worker);
+    }
     if (TORC_LIKELY(!prepared->has_id) || !try_former_slot(connection, execution)) {
         carry_out(connection, execution);
     }

@@ -331,6 +331,11 @@ static bool coordinate(struct request *request)
     if (TORC_UNLIKELY(request->is_direct) && requester_is_peer(request->requester)) {
         return fail(request, "TRYAGAIN the slot is changing its primary; nothing was executed");
     }
+    /* A transaction waits for all replicas, but the pop of a blocking command does not. */
+    if (request->blocked != NULL && request->connection != NULL &&
+        (request->command->flags & COMMAND_WRITE) != 0) {
+        session_writes_note_anywhere(&request->connection->session.writes, request->worker);
+    }
     request_wait(request, WAIT_TRANSACTION);
     if (request->worker->node->coordinate(request)) {
         return false;
@@ -1105,8 +1110,7 @@ static bool is_overdue(struct request *waiting, uint64_t now_ms)
         return false;
     }
     const uint64_t heard = ack_set_heard(&waiting->answer.acks);
-    if (waiting->times_out_as_zero || heard == waiting->heard ||
-        ack_set_state(&waiting->answer.acks, 0) != ACKS_PENDING) {
+    if (heard == waiting->heard || ack_set_state(&waiting->answer.acks, 0) != ACKS_PENDING) {
         return true;
     }
     waiting->heard = heard;
@@ -1123,11 +1127,7 @@ static void expire_unacknowledged(struct worker *worker, uint64_t now_ms)
             continue;
         }
         request_wake(at, WAIT_REPLICAS);
-        if (at->times_out_as_zero) {
-            buf_reset(&at->answer.bytes, 0);
-            buf_append_text(&at->answer.bytes, ":0\r\n");
-        }
-        advance_if(at, commit(at, at->times_out_as_zero ? ACKS_DONE : ACKS_FAILED));
+        advance_if(at, commit(at, ACKS_FAILED));
     }
 }
 

@@ -169,6 +169,16 @@ static uint8_t write_head(struct request *request, const struct link *link, stru
     return flags;
 }
 
+/* Notes for WAIT where the client has sent a write. `whole` is the request in the client's queue.
+ */
+static inline void note_write(const struct request *whole, const struct command *command,
+                              const struct peer *peer)
+{
+    if ((command->flags & COMMAND_WRITE) != 0 && whole->connection != NULL) {
+        whole->connection->session.writes.peers |= node_set_of_peer(peer->index);
+    }
+}
+
 /* `table`: NULL unless it is a bundle. */
 static inline bool send_to(struct request *request, const struct bundle_table *table,
                            struct peer *peer)
@@ -184,6 +194,7 @@ static inline bool send_to(struct request *request, const struct bundle_table *t
     request->link_request.deadline_ms = request->deadline_ms;
     request->link_request.client = (uint16_t)(request->client % CLIENT_NUMBERS);
     request->target_sent = peer->index;
+    note_write(request->parent != NULL ? request->parent : request, request->command, peer);
     const uint8_t flags = write_head(request, link, before);
     if (table != NULL) {
         request->link_request.bundled = (uint8_t)table->count;

@@ -169,18 +169,17 @@ struct request {
     uint8_t loads;                  /* attempts that have begun to read from flash */
     bool deferred;                  /* waits for earlier requests of its connection: see order.h */
     bool paused;                    /* its client counts as held by CLIENT PAUSE WRITE */
-    bool crosses;           /* a script or a blocking command whose keys are in several slots */
-    bool is_direct;         /* came through the direct port */
-    bool silent;            /* the client wants no reply (CLIENT REPLY) */
-    bool times_out_as_zero; /* for WAIT: a timeout replies 0 instead of an error */
-    bool tracked;           /* the client caches what it reads: see tracking.h */
-    bool no_touch;          /* CLIENT NO-TOUCH */
-    bool is_routed;         /* all keys are known to be in `slot`, and no key group is changing */
-    bool is_node_part;      /* one node's part of a command on all nodes: see gather.h */
-    bool errors_counted;    /* INFO already has the transient errors of its reply */
-    bool is_incomplete;     /* an EXEC whose reply is not complete yet: see late_commands.h */
-    bool ends_input;        /* the last in the queue after a read from the client: see cork.h */
-    bool has_rare;          /* `rare` may not be empty */
+    bool crosses;        /* a script or a blocking command whose keys are in several slots */
+    bool is_direct;      /* came through the direct port */
+    bool silent;         /* the client wants no reply (CLIENT REPLY) */
+    bool tracked;        /* the client caches what it reads: see tracking.h */
+    bool no_touch;       /* CLIENT NO-TOUCH */
+    bool is_routed;      /* all keys are known to be in `slot`, and no key group is changing */
+    bool is_node_part;   /* one node's part of a command on all nodes: see gather.h */
+    bool errors_counted; /* INFO already has the transient errors of its reply */
+    bool is_incomplete;  /* an EXEC whose reply is not complete yet: see late_commands.h */
+    bool ends_input;     /* the last in the queue after a read from the client: see cork.h */
+    bool has_rare;       /* `rare` may not be empty */
     _Atomic bool is_abandoned; /* any thread: see abandon.h */
 
     /* forwarding to another node: see forward.h */

@@ -286,8 +286,9 @@ static void note_wait(const struct request *request)
     struct overload *overload = &request->worker->overload;
     const uint64_t began_us = request->began_ms * 1000;
     const struct buf *reply = &request->answer.bytes;
-    if (request->blocked == NULL && !request->times_out_as_zero &&
-        (buf_size(reply) == 0 || *buf_head(reply) != '-')) {
+    const bool blocks =
+        request->command != NULL && (request->command->flags & COMMAND_BLOCKING) != 0;
+    if (!blocks && (buf_size(reply) == 0 || *buf_head(reply) != '-')) {
         overload_note_reply(overload,
                             began_us < overload->now_us ? overload->now_us - began_us : 0);
     }

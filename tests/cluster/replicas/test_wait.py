@@ -1,5 +1,6 @@
 """WAIT in both modes of --acks, and READONLY on the direct port."""
 
+import contextlib
 import pathlib
 import socket
 import time
@@ -7,7 +8,8 @@ import time
 import pytest
 import redis
 
-from recovery import fast_arguments, wait_recovered
+from recovery import epoch, fast_arguments, wait_recovered
+from released import NEW, each_of, of_levels
 from torc_cluster import Cluster, encode, key_for, slot_of, wait_until
 
 # Long enough that a node that is stopped for a moment is not taken for down meanwhile.
@@ -31,6 +33,14 @@ def nothing_comes(raw, seconds=0.15):
         return not raw.buffer
     finally:
         raw.socket.settimeout(LONG_MS / 1000)
+
+
+def requests(raw, *commands):
+    """Sends them at once, and returns the last reply."""
+    raw.send(b"".join(encode(*words) for words in commands))
+    replies = [raw.reply() for _ in commands]
+    assert not any(isinstance(reply, Exception) for reply in replies), replies
+    return replies[-1]
 
 
 class Three:
@@ -107,10 +117,18 @@ def strict(clusters):
 @pytest.mark.parametrize("direct", [False, True], ids=["client", "direct"])
 def test_wait_counts_the_replicas(three, direct):
     with three.primary.raw(direct=direct) as raw:
-        for wanted in (0, 1, 2, 5):
+        for wanted in (1, 2, 5):
             assert raw.command("SET", three.key, wanted) == b"OK"
             assert raw.command("WAIT", wanted, 3_600_000) == 1  # a slot has no more replicas to wait for
         assert raw.command("WAIT", 1, 0) == 1
+        assert raw.command("WAIT", 0, 0) == 1
+
+
+def test_wait_at_another_node_does_not_wait_for_replicas_that_do_not_exist(three):
+    with three.other.raw() as raw:
+        for timeout in (0, 2**63 - 1):
+            assert raw.command("SET", three.key, 1) == b"OK"
+            assert raw.command("WAIT", 2, timeout) == 1
 
 
 def test_wait_errors(three):
@@ -125,11 +143,14 @@ def test_wait_errors(three):
         assert raw.command("PING") == b"PONG"
 
 
-def test_wait_times_out_while_the_replica_is_stopped(lax):
-    with lax.primary.raw(limit=LONG_MS / 1000) as raw:
+@pytest.mark.parametrize("node, direct", [("primary", False), ("primary", True), ("other", False)])
+def test_wait_times_out_while_the_replica_is_stopped(lax, node, direct):
+    with getattr(lax, node).raw(direct, limit=LONG_MS / 1000) as raw:
         with Stopped(lax.replica):
             assert raw.command("SET", lax.key, 2) == b"OK"
-            assert raw.command("WAIT", 0, SHORT_MS) == 1, "that many are wanted already"
+            assert raw.command("WAIT", 0, 0) == 0
+            assert requests(raw, ("MULTI",), ("WAIT", 1, 0), ("EXEC",)) == [0]
+            assert raw.command("EVAL", "return redis.call('WAIT', 1, 0)", 0) == 0
             began = time.monotonic()
             assert raw.command("WAIT", 1, SHORT_MS) == 0
             assert (SHORT_MS - 1) / 1000 <= time.monotonic() - began, "a node counts whole ones"
@@ -167,6 +188,176 @@ def test_wait_in_sync_has_nothing_to_wait_for(strict):
             assert another.command("WAIT", 1, LONG_MS) == 1
             assert nothing_comes(raw), "the write is not answered before the replica has it"
         assert [raw.reply(), raw.reply(), raw.reply()] == [b"OK", 1, b"PONG"]
+
+
+def neighbour(three):
+    """A key with the same primary in another slot."""
+    primaries = three.cluster.primaries()
+    return key_for(lambda slot: primaries[slot] is three.primary and slot != slot_of(three.key), "near")
+
+
+WRITES = {
+    "MSET": lambda key, near: [("MSET", near, 1, key, 1)],
+    "MULTI": lambda key, near: [("MULTI",), ("SET", key, 1), ("EXEC",)],
+    "EVAL": lambda key, near: [("EVAL", "return redis.call('SET', KEYS[1], 1)", 1, key)],
+    "BLPOP": lambda key, near: [("BLPOP", "{%s}list" % key, 0)],
+    "BLPOP over slots": lambda key, near: [("BLPOP", "{%s}list" % key, "{%s}none" % near, 0)],
+}
+
+
+@pytest.mark.parametrize("kind", WRITES)
+def test_every_kind_of_write_counts(lax, kind):
+    commands = WRITES[kind](lax.key, neighbour(lax))
+    with lax.other.raw(limit=LONG_MS / 1000) as raw:
+        assert requests(raw, ("RPUSH", "{%s}list" % lax.key, 1), ("WAIT", 1, LONG_MS)) == 1
+        with Stopped(lax.replica):
+            assert requests(raw, *commands, ("WAIT", 1, 50)) == 0
+        assert raw.command("WAIT", 1, LONG_MS) == 1
+
+
+def test_wait_asks_only_the_nodes_that_took_writes(lax):
+    with lax.other.raw(limit=LONG_MS / 1000) as raw:
+        assert requests(raw, ("SET", lax.key, 1), ("WAIT", 1, LONG_MS)) == 1
+        assert raw.command("GET", lax.key) == b"1"
+        lax.cluster.settle()
+        with Stopped(lax.primary):
+            assert raw.command("WAIT", 1, 0) == 1
+
+
+def test_wait_in_sync_asks_no_node(strict):
+    with strict.other.raw(limit=LONG_MS / 1000) as raw:
+        assert raw.command("SET", strict.key, 1) == b"OK"
+        with Stopped(strict.primary):
+            assert raw.command("WAIT", 2, 0) == 1
+
+
+def test_the_wait_shows_at_both_nodes_and_ends_with_its_client(lax):
+    def shown(node):
+        return node.ask("DEBUG", "REQUESTS").decode()
+
+    for node in (lax.other, lax.primary):
+        assert node.ask("CONFIG", "SET", "proxy-timeout-ms", SHORT_MS) == b"OK"
+    try:
+        with Stopped(lax.replica):
+            with lax.other.raw() as raw:
+                assert raw.command("SET", lax.key, 1) == b"OK"
+                raw.send(encode("WAIT", 1, 0))
+                wait_until(lambda: "cmd=wait" in shown(lax.other) and "wait=replicas" in shown(lax.primary))
+                assert nothing_comes(raw, 3 * SHORT_MS / 1000), "it outlasts --proxy-timeout-ms"
+            wait_until(lambda: shown(lax.other) == shown(lax.primary) == "")
+    finally:
+        for node in (lax.other, lax.primary):
+            assert node.ask("CONFIG", "SET", "proxy-timeout-ms", LONG_MS) == b"OK"
+
+
+def beside_one_lax_node(cluster, program=NEW.node):
+    """Adds a third node, with --acks primary, and returns the nodes of a key that it leads."""
+    cluster.program = program
+    added = cluster.add("--acks", "primary")
+    cluster.wait_formed()
+    primaries = cluster.primaries()
+    return Three(cluster, key_for(lambda slot: primaries[slot] is added))
+
+
+def test_the_acks_of_the_primary_count(new_cluster):
+    three = beside_one_lax_node(new_cluster(2, [*fast_arguments(), "--persist", "always"]))
+    with three.other.raw(limit=LONG_MS / 1000) as raw:
+        with Stopped(three.replica):
+            assert requests(raw, ("SET", three.key, 2), ("WAIT", 1, 50)) == 0
+            assert raw.command("WAITAOF", 0, 1, SHORT_MS)[1] == 0
+        assert raw.command("WAIT", 1, LONG_MS) == 1
+        assert raw.command("WAITAOF", 1, 1, LONG_MS) == [1, 1]
+
+
+@each_of(of_levels(6))
+def test_beside_an_older_node_only_writes_that_waited_for_replicas_count(new_cluster, old):
+    cluster = new_cluster(1, fast_arguments(), program=old.node)
+    cluster.program = NEW.node
+    new = cluster.add()
+    key = beside_one_lax_node(cluster, old.node).key
+    primaries = cluster.primaries()
+    with new.raw() as raw:
+        for node in (cluster[0], new):
+            own = key_for(lambda slot: primaries[slot] is node)
+            assert requests(raw, ("SET", own, 1), ("WAIT", 2, 0)) == 1
+        assert requests(raw, ("SET", key, 1), ("WAIT", 1, 0)) == 0
+
+
+@pytest.mark.failover
+@pytest.mark.parametrize("node", ["primary", "other"])
+def test_a_replica_that_is_given_up_during_the_wait_does_not_count(new_cluster, node):
+    three = Three(new_cluster(3, [*fast_arguments(lease_ms=1000), "--acks", "primary"]))
+    with getattr(three, node).raw(limit=30) as raw, Stopped(three.replica):
+        assert requests(raw, ("SET", three.key, 2), ("WAIT", 1, 0)) == 0
+
+
+def crash_and_recover(cluster, node, meanwhile=lambda: None):
+    before = epoch(cluster, node)
+    node.kill_process()
+    meanwhile()
+    node.start().wait_answers()
+    wait_recovered(cluster, after=before)
+
+
+@pytest.mark.failover
+@pytest.mark.promise(6)
+def test_wait_gives_0_after_a_failover_that_may_have_lost_a_write(new_cluster):
+    three = Three(new_cluster(3, [*fast_arguments(lease_ms=2000), "--acks", "primary"]))
+    primaries = three.cluster.primaries()
+    elsewhere = key_for(lambda slot: primaries[slot] is three.replica)
+    with contextlib.ExitStack() as stack:
+        at_once, late, flusher, confirmed, unrelated = (
+            stack.enter_context(three.other.raw()) for _ in range(5))
+        assert flusher.command("FLUSHALL") == b"OK"
+        assert requests(confirmed, ("SET", three.key, 1), ("WAIT", 1, 0)) == 1
+        assert unrelated.command("SET", elsewhere, 1) == b"OK"
+        assert at_once.command("SET", three.key, 2) == late.command("SET", three.key, 3) == b"OK"
+
+        def wait_at_once():
+            assert at_once.command("WAIT", 1, 0) == 0
+
+        crash_and_recover(three.cluster, three.primary, wait_at_once)
+        assert confirmed.command("WAIT", 1, 0) == unrelated.command("WAIT", 1, 0) == 1
+        for raw in (at_once, late, flusher):
+            assert [raw.command("WAIT", 1, 0) for _ in range(2)] == [0, 0]
+            assert requests(raw, ("SET", three.key, 4), ("WAIT", 1, 0)) == 1, "the loss was reported"
+
+
+@pytest.mark.failover
+@pytest.mark.parametrize("acks, count", [("in-sync", 1), ("primary", 0)])
+def test_a_failover_loses_writes_only_with_acks_primary(new_cluster, acks, count):
+    three = Three(new_cluster(3, [*fast_arguments(lease_ms=2000), "--acks", acks, "--persist", "everysec"]))
+    with three.other.raw(limit=30) as raw, three.other.raw(limit=30) as syncer:
+        assert raw.command("SET", three.key, 2) == syncer.command("SET", three.key, 3) == b"OK"
+        crash_and_recover(three.cluster, three.primary)
+        assert raw.command("WAIT", 1, 0) == count
+        assert syncer.command("WAITAOF", 1, 1, 0) == [count, count]
+
+
+@pytest.mark.failover
+def test_wait_gives_0_after_all_copies_of_a_slot_were_lost(new_cluster):
+    cluster = new_cluster(3, fast_arguments(lease_ms=2000))
+    three = Three(cluster)
+    with three.other.raw() as raw:
+        assert requests(raw, ("SET", three.key, 2), ("WAIT", 1, 0)) == 1
+        before = epoch(cluster, three.other)
+        for node in (three.primary, three.replica):
+            node.kill()
+        for node in (three.primary, three.replica):
+            node.start()
+        wait_recovered(cluster, after=before)
+        assert raw.command("GET", three.key) is None
+        assert raw.command("WAIT", 1, 0) == 0
+
+
+@pytest.mark.failover
+def test_a_node_that_joins_loses_no_write(new_cluster):
+    cluster = new_cluster(2, [*fast_arguments(lease_ms=2000), "--acks", "primary"])
+    with cluster[0].raw() as raw:
+        assert raw.command("MSET", *(word for key in range(20) for word in (key, 1))) == b"OK"
+        cluster.add()
+        cluster.wait_formed()
+        assert raw.command("WAIT", 1, 0) == 1
 
 
 # ---- READONLY ----

@@ -141,7 +141,8 @@ def test_the_master_and_the_sentinels_list_the_ports(nodes, real, control_progra
     ports = [node.replica_port for node in nodes.nodes]
     assert sorted(int(port) for _, port, _ in nodes[0].ask("ROLE")[2]) == ports
     info = parse_info(nodes[0].ask("INFO", "replication"))
-    assert info["connected_slaves"] == "3"
+    assert info["connected_slaves"] == "1", "Redisson sends WAIT with it, and wants that many"
+    assert nodes[0].ask("WAIT", 1, 0) == 1
     assert sorted(info[f"slave{i}"].split(",offset")[0] for i in range(3)) == [
         f"ip=127.0.0.1,port={port},state=online" for port in ports]
     assert fields(ask(nodes[0].sentinel_port, "SENTINEL", "MASTER", "any"))["num-slaves"] == "3"
@@ -255,6 +256,9 @@ def test_clients_hear_of_a_replica_that_goes_and_comes(new_cluster):
         wait_listed(cluster)
         # redis-py fails unless all ranges of a primary have equally many replicas.
         wait_until(lambda: cluster.info(other)["cluster_nodes_down"] == "1")
+        info = parse_info(other.ask("INFO", "replication"))
+        assert (info["connected_slaves"], other.ask("WAIT", 0, 0)) == ("0", 0)
+        assert "slave1" in info
         rows = other.ask("CLUSTER", "SLOTS")
         assert {len(row) for row in rows} == {4}
         assert {row[3][1] for row in rows} == {cluster[1].replica_port, cluster[2].replica_port}

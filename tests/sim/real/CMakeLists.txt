@@ -65,7 +65,7 @@ target_link_options(sim_real PRIVATE -no-pie) # so that addr2line knows the addr
 set(replacing abandoned.c bad_nodes.c balancing.c busy_nodes.c command_time.c compared_copies.c
               compression.c disk.c
               evictions.c flash.c network.c planted.c planted_files.c planted_searches.c signals.c state_files.c surges.c
-              system.c tenant_sizes.c tenants.c threads.c waits.c zone_reads.c)
+              system.c tenant_sizes.c tenants.c threads.c wait_counts.c waits.c zone_reads.c)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${replacing})
 foreach(source ${replacing})
   file(STRINGS ${source} lines REGEX "^REPLACE\\(")
@@ -118,6 +118,7 @@ if(NOT TORC_SANITIZE)
   add_test(NAME sim/real_hopeless_disks COMMAND sim_real --script refill-to-a-hopeless-disk --seeds 3 --from ${first_seed})
   add_test(NAME sim/real_mixed_cache COMMAND sim_real --script mixed-cache --seeds 60 --from ${first_seed})
   add_test(NAME sim/real_lost_sources COMMAND sim_real --script source-lost-in-a-refill --seeds 100 --from ${first_seed})
+  add_test(NAME sim/real_wait_counts COMMAND sim_real --script wait-with-acks-primary --seeds 100 --from ${first_seed})
   add_test(NAME sim/real_planted COMMAND sim_real --planted --seeds 1000)
 endif()
 foreach(shard 0 1 2 3)

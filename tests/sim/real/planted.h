@@ -130,6 +130,9 @@ enum {
     STAGE_OVERTAKES,    /* an effect stays behind those of its slot in other workers' stages */
     ALL_ADMITTED,       /* a worker that is behind admits few newcomers */
     COPY_UNFILLED,      /* a slot counts a further copy only when that is filled */
+    PEER_UNAWAITED,     /* WAIT waits at the nodes that have taken the connection's writes */
+    FAILOVER_FORGOTTEN, /* WAIT gives 0 if a failover may have lost one of those writes */
+    OLD_VIEW_COUNTS,    /* WAIT does not count by a view that a peer has left behind */
     WRITE_PASSES_READ,  /* a request waits for an earlier zone read of its connection */
     READ_PASSES_WRITE,  /* a read behind another request in its slot is no zone read */
     STATE_UNSYNCED,     /* a file of the state directory is synced before it gets its name */

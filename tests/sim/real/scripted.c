@@ -46,6 +46,7 @@
 #include "tests/sim/real/time_limits.h"
 #include "tests/sim/real/trials.h"
 #include "tests/sim/real/turns.h"
+#include "tests/sim/real/wait_counts.h"
 #include "tests/sim/real/waits.h"
 #include "tests/sim/real/watchers.h"
 #include "tests/sim/real/zone_reads.h"
@@ -292,6 +293,8 @@ const struct script scripts[] = {
     {"zone-reads-under-faults", zone_reads_set_up_faults, NULL},
     {"zone-read-at-a-silent-replica", zone_reads_set_up_long_lease,
      zone_reads_leave_a_silent_replica},
+    {"wait-with-acks-primary", wait_counts_set_up_acks_primary, wait_counts_through_failovers},
+    {"wait-with-acks-in-sync", wait_counts_set_up_acks_in_sync, wait_counts_through_failovers},
     {"copies-under-faults", copies_set_up_faults, NULL},
     {"copies-before-two-losses", copies_set_up_five_nodes, copies_before_two_losses},
     {"busy-with-preempted-scripts", busy_set_up, busy_with_preempted_scripts},

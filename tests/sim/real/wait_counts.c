@@ -1,0 +1,293 @@
+#include "tests/sim/real/wait_counts.h"
+
+#include "node/commands/call.h"
+#include "node/core/worker.h"
+#include "node/store/keys/databases.h"
+#include "tests/sim/real/faults.h"
+#include "tests/sim/real/healing.h"
+#include "tests/sim/real/network.h"
+#include "tests/sim/real/planted.h"
+#include "tests/sim/real/scenario.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define WRITERS 6
+#define FAULT_COUNT 3
+#define FLUSHED_DATABASE 1 /* plus the index of the writer */
+#define LEAVE_LIMIT (30 * SECOND)
+
+/* What a write has done to a key that no other write touches afterwards. */
+struct change {
+    char key[16];
+    uint16_t database;
+    bool exists;
+    bool is_prepared; /* a replica may keep it apart until the transaction's commit arrives */
+};
+
+static struct {
+    unsigned last_key;
+    unsigned ends;      /* of processes */
+    unsigned restarts;  /* after them, once the cluster is whole again */
+    struct buf counted; /* struct change each, for which WAIT has given a count */
+} run;
+
+/* ---- the planted faults ---- */
+
+bool __real_session_writes_report_loss(struct session_writes *writes, const struct node *node);
+REPLACE(bool, session_writes_report_loss, struct session_writes *writes, const struct node *node)
+{
+    return !is_planted(FAILOVER_FORGOTTEN) && __real_session_writes_report_loss(writes, node);
+}
+
+bool __real_write_safety_is_current(const struct node *node, uint64_t epoch);
+REPLACE(bool, write_safety_is_current, const struct node *node, uint64_t epoch)
+{
+    return is_planted(OLD_VIEW_COUNTS) || __real_write_safety_is_current(node, epoch);
+}
+
+void __real_torc_wait_command(struct call *call);
+REPLACE(void, torc_wait_command, struct call *call)
+{
+    __real_torc_wait_command(call);
+    if (is_planted(PEER_UNAWAITED) && call->session != &call->worker->peer_session) {
+        ack_set_deinit(&call->answer->acks);
+    }
+}
+
+/* ---- the check ---- */
+
+static bool has_change(const struct host *host, const struct change *change)
+{
+    if (!host_runs(host) || host->node == NULL || host->node->view == NULL) {
+        return false;
+    }
+    const struct bytes key = bytes_of(change->key);
+    struct slot *slot = &host->node->slots[slot_of_key(key)];
+    if (!slot_try_lock(slot)) {
+        return true; /* it may */
+    }
+    struct keyspace *keys = keyspace_find_in(slot_keys(slot), change->database);
+    const bool exists = keys != NULL && keyspace_find(keys, key, key_hash(key)) != NULL;
+    const bool has = slot->copy.complete && exists == change->exists;
+    slot_unlock(slot);
+    return has;
+}
+
+/* `ended`: so many processes may have ended after they had the change. */
+static void check_copies(const struct change *change, int64_t replicas, unsigned ended)
+{
+    unsigned copies = 0;
+    for (unsigned i = 0; i < scenario.node_count; i++) {
+        copies += has_change(host_at(i), change);
+    }
+    if (!change->is_prepared && copies + (ended > 0) < replicas + 1) {
+        fail("wait", "WAIT gives %d, but %u copies have the write of %s", (int)replicas, copies,
+             change->key);
+    }
+}
+
+static void check_survivors(struct client *client)
+{
+    const struct change *changes = (const void *)buf_head(&run.counted);
+    const size_t count = buf_size(&run.counted) / sizeof(*changes);
+    if (count == 0) {
+        fail("wait", "WAIT has never given a count");
+    }
+    for (size_t i = 0; i < count; i++) {
+        must(client, client_call(client, "SELECT %u", changes[i].database));
+        if (must(client, client_call(client, "EXISTS %s", changes[i].key))->number !=
+            changes[i].exists) {
+            fail("wait", "WAIT has counted the write of %s, and it is lost", changes[i].key);
+        }
+    }
+    must(client, client_call(client, "SELECT 0"));
+}
+
+/* ---- the writers ---- */
+
+static struct change new_key(void)
+{
+    struct change change = {.exists = true};
+    snprintf(change.key, sizeof(change.key), "w%u", ++run.last_key);
+    return change;
+}
+
+static bool is_done(struct client *client)
+{
+    return outcome_of(client, client_read(client)) == OUTCOME_DONE;
+}
+
+/* These write changes[0], and perhaps changes[1]. False: the client does not know that it has. */
+
+static bool write_by_set(struct client *client, struct change changes[2])
+{
+    client_queue(client, "SET %s 1", changes[0].key);
+    return is_done(client);
+}
+
+static bool write_by_mset(struct client *client, struct change changes[2])
+{
+    changes[1] = new_key();
+    client_queue(client, "MSET %s 1 %s 1", changes[0].key, changes[1].key);
+    return is_done(client);
+}
+
+static bool write_by_script(struct client *client, struct change changes[2])
+{
+    client_queue(client, "EVAL `return redis.call('SET', KEYS[1], 1)` 1 %s", changes[0].key);
+    return is_done(client);
+}
+
+static bool write_by_transaction(struct client *client, struct change changes[2])
+{
+    const size_t count = draw(1, 2);
+    changes[1] = count == 2 ? new_key() : changes[1];
+    client_queue(client, "MULTI");
+    for (size_t i = 0; i < count; i++) {
+        client_queue(client, "SET %s 1", changes[i].key);
+        changes[i].is_prepared = count == 2;
+    }
+    client_queue(client, "EXEC");
+    return outcome_of(client, client_read_exec(client, count)) == OUTCOME_DONE;
+}
+
+/* So that only the next write makes WAIT ask other nodes. */
+static bool confirm(struct client *client)
+{
+    const struct reply *reply = client_call(client, "WAIT 9 %u", (unsigned)(LEASE / MS));
+    return reply != NULL && reply->number > 0;
+}
+
+static bool write_by_pop(struct client *client, struct change changes[2])
+{
+    client_queue(client, "RPUSH %s 1", changes[0].key);
+    if (!is_done(client) || !confirm(client)) {
+        return false;
+    }
+    changes[0].exists = false;
+    const struct reply *reply =
+        client_call(client, "BLPOP %s%s 0.1", chance(0.5) ? "empty " : "", changes[0].key);
+    return outcome_of(client, reply) == OUTCOME_DONE && reply->count == 2;
+}
+
+static bool write_by_flush(struct client *client, struct change changes[2])
+{
+    changes[0].database = (uint16_t)(FLUSHED_DATABASE + (uintptr_t)client->context);
+    changes[0].exists = false;
+    client_queue(client, "SELECT %u", changes[0].database);
+    bool has_flushed = is_done(client) && write_by_set(client, changes) && confirm(client);
+    if (has_flushed) {
+        client_queue(client, "FLUSHDB");
+        has_flushed = is_done(client);
+    }
+    client_queue(client, "SELECT 0");
+    if (!is_done(client)) {
+        client_close(client);
+    }
+    return has_flushed;
+}
+
+static void write_and_wait(struct client *client)
+{
+    static bool (*const ways[])(struct client *, struct change[2]) = {
+        write_by_set,         write_by_set, write_by_mset, write_by_script,
+        write_by_transaction, write_by_pop, write_by_flush};
+    static const uint64_t pauses[] = {0, 0, 0, 0, LEASE / 8, 6 * LEASE};
+    const unsigned restarts = run.restarts;
+    struct change changes[2] = {new_key()};
+    if (!ways[draw_index(COUNT_OF(ways))](client, changes) || client->fd == 0) {
+        return;
+    }
+    const uint64_t pause = pauses[draw_index(COUNT_OF(pauses))];
+    if (pause > 0) {
+        fiber_sleep(draw(0, pause));
+    }
+    const struct reply *reply = client_call(client, "WAIT %u %u", (unsigned)draw(0, 2),
+                                            chance(0.3) ? 0 : (unsigned)draw(1, 3 * LEASE / MS));
+    if (reply != NULL && reply->type != REPLY_NUMBER) {
+        fail("wait", "WAIT replies: %s", reply->text);
+    }
+    for (size_t i = 0; reply != NULL && reply->number > 0 && i < 2; i++) {
+        if (changes[i].key[0] != '\0') {
+            check_copies(&changes[i], reply->number, run.ends - restarts);
+            world_append(&run.counted, &changes[i], sizeof(changes[i]));
+        }
+    }
+}
+
+/* ---- the faults ---- */
+
+static void set_delays_from(const struct host *host, uint64_t delay_max)
+{
+    for (unsigned i = 0; i < scenario.node_count; i++) {
+        network_route(host, host_at(i))->delay = chance(0.5) ? draw(0, delay_max) : 0;
+    }
+}
+
+static void end_and_restart(struct host *host)
+{
+    run.ends++;
+    if (chance(0.75)) {
+        host_kill(host, chance(0.3));
+    } else {
+        host_ask_to_stop(host);
+        faults_await_stop(host, LEAVE_LIMIT);
+    }
+    fiber_sleep(draw(MS, 2 * LEASE));
+    scenario_start_node(host);
+}
+
+/* Node 0 stays, because the others join through it. */
+static void make_fault(struct client *client)
+{
+    struct host *host = host_at((unsigned)draw(1, scenario.node_count - 1));
+    set_delays_from(host, LEASE / 8);
+    fiber_sleep(draw(LEASE / 2, LEASE));
+    if (chance(0.4) && client_connect_to(client, scenario_any_host())) {
+        (void)client_call(client, "CLUSTER FAILOVER"); /* refused if it leads all its slots */
+        fiber_sleep(draw(0, LEASE / 4));
+    }
+    if (chance(0.6)) {
+        end_and_restart(host);
+    } else {
+        faults_set_apart(host, true);
+        fiber_sleep(draw(LEASE, 3 * LEASE));
+        faults_set_apart(host, false);
+    }
+    set_delays_from(host, 0);
+    fiber_sleep(LEASE);
+    healing_await(client);
+    run.restarts = run.ends;
+}
+
+void wait_counts_set_up_acks_in_sync(void)
+{
+    scenario = (struct scenario){
+        .node_count = (unsigned)draw(3, 5), .copies = (unsigned)draw(2, 3), .pause_max = LEASE / 6};
+}
+
+void wait_counts_set_up_acks_primary(void)
+{
+    wait_counts_set_up_acks_in_sync();
+    APPEND(scenario.options, "--acks primary ");
+}
+
+void wait_counts_through_failovers(struct client *client)
+{
+    for (uintptr_t i = 0; i < WRITERS; i++) {
+        scenario_add_client("writer", write_and_wait)->context = (void *)i;
+    }
+    for (unsigned i = 0; i < FAULT_COUNT; i++) {
+        make_fault(client);
+    }
+    scenario_end_load(client);
+    check_survivors(client);
+    for (unsigned i = 0; i < scenario.node_count; i++) {
+        client_connect_to(client, host_at(i));
+        must(client, client_call(client, "MSET a 1 b 1 c 1"));
+        if (must(client, client_call(client, "WAIT 9 0"))->number != scenario.copies - 1) {
+            fail("wait", "WAIT does not count all replicas of a cluster that is well");
+        }
+    }
+}
