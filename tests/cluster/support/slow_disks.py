@@ -91,10 +91,11 @@ EVENTS: dict[str, Event] = {"a stop": stop, "a join": join, "`CONFIG SET`": set_
 
 def make_counters(cluster: Cluster, victim: Node) -> list[Counter]:
     survivors = [node for node in cluster.nodes if node is not victim]
-    slots = {slot for first, last, *owners in victim.ask("CLUSTER", "SLOTS")
-             if any(owner[1] == victim.direct_port for owner in owners) for slot in range(first, last + 1)}
     keys = [f"counter:{number}" for number in range(KEYS)]
-    return [Counter(key, survivors[number % len(survivors)], slot_of(key) in slots)
+    for key in keys:
+        victim.ask("SET", key, 0)
+    return [Counter(key, survivors[number % len(survivors)],
+                    has_copy_at_victim=victim.ask("CLUSTER", "COUNTKEYSINSLOT", slot_of(key)) > 0)
             for number, key in enumerate(keys)]
 
 
