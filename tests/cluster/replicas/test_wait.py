@@ -8,6 +8,7 @@ import time
 import pytest
 import redis
 
+from libtorc_driver import Driver
 from recovery import epoch, fast_arguments, wait_recovered
 from released import NEW, each_of, of_levels
 from torc_cluster import Cluster, encode, key_for, slot_of, wait_until
@@ -129,6 +130,12 @@ def test_wait_at_another_node_does_not_wait_for_replicas_that_do_not_exist(three
         for timeout in (0, 2**63 - 1):
             assert raw.command("SET", three.key, 1) == b"OK"
             assert raw.command("WAIT", 2, timeout) == 1
+
+
+def test_libtorc_waits_at_each_primary(three):
+    with Driver(three.other.port) as driver:
+        assert driver.command("SET", three.key, 1) == b"OK"
+        assert driver.command("WAIT", 1, LONG_MS) == 1
 
 
 def test_wait_errors(three):
