@@ -4,6 +4,8 @@
 A large folder is split into rooms, which are in such an order too. In the folders of WITHOUT_CYCLES so are
 the modules (a header and its source). The linker checks the order of folders for calls: see
 cmake/layer.cmake.
+
+It also checks that only one file calls the handlers of commands.
 """
 import graphlib
 import re
@@ -54,6 +56,10 @@ ROOMS = {
 WITHOUT_CYCLES = ["node/control", "node/requests"]
 
 INCLUDE = re.compile(r'^\s*#\s*include\s*"([^"]+)"')
+
+# Other files may only compare a command's handler.
+HANDLER_CALLER = "node/core/handler_call.h"
+HANDLER_USE = re.compile(r"(?:->|\.)handler\b(?!\s*[!=]=)")
 
 
 def allowed_in_order(order: list[str]) -> dict[str, set[str]]:
@@ -114,9 +120,23 @@ def include_cycle(root: Path, folder: str) -> list[str]:
     return []
 
 
+def wrong_handler_calls(root: Path) -> list[str]:
+    """A line for each place in node/ that calls a command's handler, or takes it to call it later."""
+    wrong = []
+    for path in sorted((root / "node").rglob("*.[ch]")):
+        name = path.relative_to(root)
+        if name == Path(HANDLER_CALLER):
+            continue
+        text = path.read_text(encoding="utf-8")
+        for match in HANDLER_USE.finditer(text):
+            number = text.count("\n", 0, match.start()) + 1
+            wrong.append(f"{name}:{number}: only {HANDLER_CALLER} may call a handler")
+    return wrong
+
+
 def main() -> int:
     """Prints what is wrong; 1 if anything is."""
-    wrong = wrong_includes(ROOT, ORDER, ROOMS)
+    wrong = wrong_includes(ROOT, ORDER, ROOMS) + wrong_handler_calls(ROOT)
     for folder in WITHOUT_CYCLES:
         wrong += include_cycle(ROOT, folder)
     for line in wrong:

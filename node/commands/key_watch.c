@@ -102,13 +102,13 @@ void key_watch_catch_up(const struct call *call, struct bytes key)
 
 /* ---- calling ---- */
 
-void key_watch_call(struct call *call)
+void key_watch_call(struct call *call, void (*run)(struct call *call))
 {
     const struct command *command = call->command;
     const struct key_events *outer = call->events;
     /* Scripts and batches are not watched: each command within them is. */
     if (command->first_key == 0 || (command->flags & COMMAND_BATCH) != 0) {
-        command->handler(call);
+        run(call);
         return;
     }
     struct key_watch watch = {0};
@@ -119,7 +119,7 @@ void key_watch_call(struct call *call)
         !key_event_is_always_new(call)) {
         find_absent(call, &watch);
     }
-    command->handler(call);
+    run(call);
     call->events = &events; /* the handler may have turned events off */
     if (!call_is_deferred(call)) {
         report_misses(call);

@@ -14,8 +14,8 @@ static inline bool key_watch_is_wanted(const struct key_events *events)
     return TORC_UNLIKELY(events != NULL) && (events->classes & (EVENT_NEW | EVENT_MISS)) != 0;
 }
 
-/* Calls the command's handler. Use this only if key_watch_is_wanted. */
-void key_watch_call(struct call *call);
+/* Calls `run`, which is the command's handler. Use this only if key_watch_is_wanted. */
+void key_watch_call(struct call *call, void (*run)(struct call *call));
 /* Call this before adding another event for the key. Adds the misses so far, and `new` if the
  * command has created the key. */
 void key_watch_catch_up(const struct call *call, struct bytes key);

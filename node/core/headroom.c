@@ -3,10 +3,8 @@
 #include "node/commands/call.h"
 #include "node/commands/command.h"
 #include "node/commands/common.h"
-#include "node/commands/key_watch.h"
 #include "node/commands/member_memory.h"
 #include "node/core/helpers.h"
-#include "node/core/value_notes.h"
 #include "node/core/worker.h"
 #include "node/os/allocator.h"
 #include "node/os/clock.h"
@@ -555,22 +553,6 @@ static uint64_t argument_copies(const struct call *call)
     return stored + (call->effects != NULL ? sent : 0);
 }
 
-static void run_handler(struct call *call)
-{
-    if (key_watch_is_wanted(call->events)) {
-        key_watch_call(call);
-    } else {
-        call->command->handler(call);
-    }
-}
-
-static void call_handler(struct call *call)
-{
-    const struct node *node = call->worker->node;
-    TORC_UNLIKELY(node->flash != NULL) ? node->call_with_values(call, run_handler)
-                                       : run_handler(call);
-}
-
 /* A write that may be repeated gains nothing from the value that it grows. In a transaction over
  * slots it gains nothing from its sources either: a step does not know what earlier steps have
  * named, so each would evict keys for the same value again. */
@@ -584,12 +566,12 @@ static int64_t entitling_weight(const struct call *call, struct named_weight wei
 
 /* A command may copy the values that it names. A script keeps of that entitlement only as much as
  * the command has returned, stored or removed, so a glance at a large value gains it nothing. */
-static void call_entitled(struct call *call)
+static void call_entitled(struct call *call, command_handler *run)
 {
     struct worker *helper = call->worker;
     struct work_memory *work = &helper->headroom.work;
     if (limit_of(helper) == 0 || call->applying || (call->command->flags & COMMAND_BATCH) != 0) {
-        call_handler(call);
+        run(call);
         return;
     }
     const int64_t weight = entitling_weight(call, named_values_add(&work->named, call));
@@ -598,7 +580,7 @@ static void call_entitled(struct call *call)
     const size_t replied = buf_size(call->reply->out);
     const uint64_t changes = call->changes;
     entitle(helper, smaller(work->named.weight, work->fetched + weight));
-    call_handler(call);
+    run(call);
     if (call->changes > changes && call->inner) {
         named_values_exclude(&work->named, call);
     }
@@ -610,7 +592,7 @@ static void call_entitled(struct call *call)
     }
 }
 
-static void call_with_room(struct call *call)
+static void call_with_room(struct call *call, command_handler *run)
 {
     struct work_memory *work = &call->worker->headroom.work;
     const bool enters_slot = work->keys == NULL && is_in_led_slot(call);
@@ -632,7 +614,7 @@ static void call_with_room(struct call *call)
     if (copies == 0 || !call_defer_copy(call, copies) ||
         (call->is_sizing && (int64_t)copies <= small_size(call->worker))) {
         call->outcome = CALL_REPLIED;
-        call_entitled(call);
+        call_entitled(call, run);
     }
     work->keys = enters_slot ? NULL : work->keys;
 }
@@ -653,24 +635,24 @@ static bool admit_sized(struct call *call)
     return helper->headroom.refusal == NULL && refuse_unless(helper, fits, HEADROOM_ERROR);
 }
 
-static void call_outermost(struct call *call, size_t savepoint)
+static void call_outermost(struct call *call, command_handler *run, size_t savepoint)
 {
     struct work_memory *work = &call->worker->headroom.work;
     const uint64_t hits = call->hits;
     const uint64_t misses = call->misses;
     headroom_open(call->worker, call, 0);
-    call_with_room(call);
+    call_with_room(call, run);
     while (work->is_sizing && call->outcome == CALL_TAKES_LONG && admit_sized(call)) {
         reply_drop(call->reply, savepoint);
         call->outcome = CALL_REPLIED;
         call->hits = hits;
         call->misses = misses;
-        call_with_room(call);
+        call_with_room(call, run);
     }
     (void)headroom_close(call->worker);
 }
 
-static void call_on_helper(struct call *call)
+void headroom_call(struct call *call, void (*run)(struct call *call))
 {
     struct worker *helper = call->worker;
     struct large_value *outer = call->large;
@@ -679,9 +661,9 @@ static void call_on_helper(struct call *call)
     const uint64_t changes = call->changes;
     call->large = outer != NULL ? outer : &own;
     if (!helper->headroom.work.is_open) {
-        call_outermost(call, savepoint);
+        call_outermost(call, run, savepoint);
     } else {
-        call_with_room(call);
+        call_with_room(call, run);
     }
     if (call->changes > changes) {
         settle(helper); /* the copy counts as a stored value now */
@@ -706,26 +688,4 @@ void headroom_protect_value(const struct call *call)
         atomic_store(&ledger->spared_slot, keyspace_slot(call->keys));
         atomic_store(&ledger->spared_until_ms, clock_monotonic_ms() + NEWEST_SPARED_MS);
     }
-}
-
-void headroom_call(struct call *call)
-{
-    struct worker *thread = call->worker;
-    if (thread == NULL) {
-        run_handler(call);
-        return;
-    }
-    const struct command *outer = activity_enter(&thread->activity, call->command, NULL);
-    const bool notes_values = thread->notes_values;
-    const struct value_reads reads =
-        notes_values ? value_notes_begin_call() : (struct value_reads){0};
-    if (TORC_UNLIKELY(thread->is_helper) && !(thread->headroom.loads && call->may_defer)) {
-        call_on_helper(call);
-    } else {
-        call_handler(call);
-    }
-    if (notes_values) {
-        value_notes_end_call(call, reads);
-    }
-    activity_leave(&thread->activity, outer);
 }

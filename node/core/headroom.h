@@ -75,9 +75,9 @@ struct headroom {
 
 /* The check of the meter of a call that has a worker. */
 bool headroom_check(struct meter *meter, enum meter_need need, uint64_t bytes);
-/* Calls the handler. On a helper, the reply is an error if the meter has stopped it. With
- * compression, the call's values are noted: see value_notes.h. */
-void headroom_call(struct call *call);
+/* Calls `run` on a helper, and counts the memory that it takes. The reply is an error if the meter
+ * has stopped the call. Only for handler_call.h. */
+void headroom_call(struct call *call, void (*run)(struct call *call));
 
 /* ---- work on a helper that is no call ---- */
 

@@ -269,9 +269,6 @@ static void note_for_undo(struct node *node, const struct tenant *tenant, uint16
 static void apply_for_call(const struct call *call, const struct tenant *tenant,
                            const struct keyspace *keys, struct tenant_charge charge)
 {
-    if (call->is_uncharged) {
-        return;
-    }
     if (keyspace_is_journaled(keys)) {
         note_for_undo(call->worker->node, tenant, keyspace_slot(keys), charge);
     }
@@ -402,14 +399,15 @@ static void weigh_keys(const struct call *call, struct keyspace *keys, int sign,
     }
 }
 
-void tenancy_call_mixed(struct call *call, void (*run)(struct call *call))
+void tenancy_call_mixed(struct call *call, bool counts_reads, void (*run)(struct call *call))
 {
     struct tenancy_thread *own = call->worker->tenancy;
     const uint64_t reads = call->hits + call->misses;
     struct keyspace *keys = call->keys;
     weigh_keys(call, keys, -1, false);
     run(call);
-    weigh_keys(call, keys, 1, call->hits + call->misses > reads && call->outcome == CALL_REPLIED);
+    const bool has_read = call->hits + call->misses > reads && call->outcome == CALL_REPLIED;
+    weigh_keys(call, keys, 1, counts_reads && has_read);
     for (size_t i = 0; i < own->tenants->count; i++) {
         const struct tenant *tenant = &own->tenants->items[i];
         struct tenant_charge *charge = &own->tallies[tenant->id].mixed;

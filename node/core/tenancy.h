@@ -157,10 +157,12 @@ static inline void tenancy_count(struct worker *thread, const struct tenant *ten
     stat_add(&thread->tenancy->tallies[tenant->id].counters[counter], amount);
 }
 
-/* For tenancy_call. Keys of several tenants are weighed one by one, since RENAME may move a value
- * between two of them. So are the keys of a slot that the census has passed in part. */
+/* True if what the call changes can be charged at once, to the tenant of its first key. Keys of
+ * several tenants are weighed one by one, since RENAME may move a value between two of them. So are
+ * the keys of a slot that the census has passed in part. */
 bool tenancy_has_one_charge(const struct call *call, const struct tenant *tenant);
-void tenancy_call_mixed(struct call *call, void (*run)(struct call *call));
+/* Calls `run`, and charges each key's change to its own tenant. Only for handler_call.h. */
+void tenancy_call_mixed(struct call *call, bool counts_reads, void (*run)(struct call *call));
 
 /* The bytes of the call's keys that are only on flash. The slot's own count would not do: it
  * includes the stubs in an undo journal. */
@@ -172,52 +174,6 @@ static inline size_t tenancy_weigh(const struct call *call, struct keyspace *key
 {
     const bool has_flash = call->worker->node->flash != NULL;
     return (TORC_UNLIKELY(has_flash) ? tenancy_absent(call, keys) : 0) + tenancy_memory(keys);
-}
-
-/* Calls `run`, which calls the handler. Charges what it changes to the tenants of the call's keys,
- * and counts their hits and misses. call->worker->tenancy is not NULL, and `database` is that of
- * call->keys. Only an inner call has hits or misses already. Slot lock held. Always inlined, so
- * that `run` is too. */
-static inline __attribute__((always_inline)) void
-tenancy_call(struct call *call, unsigned database, bool is_inner, void (*run)(struct call *call))
-{
-    const struct command *command = call->command;
-    struct worker *thread = call->worker;
-    const struct tenant *tenant = NULL;
-    /* The commands inside a script or a transaction come here themselves. */
-    if (command->first_key > 0 &&
-        (command->flags & (COMMAND_BATCH | COMMAND_ANY_KEY | COMMAND_TOGETHER)) == 0) {
-        tenant = tenants_find(thread->tenancy->tenants, database, call->argv[command->first_key]);
-        if (TORC_UNLIKELY(command->last_key != command->first_key) &&
-            !tenancy_has_one_charge(call, tenant)) {
-            tenancy_call_mixed(call, run);
-            return;
-        }
-    }
-    if (tenant == NULL) {
-        run(call);
-        return;
-    }
-    _Atomic uint64_t *counters = thread->tenancy->tallies[tenant->id].counters;
-    const uint64_t hits = is_inner ? call->hits : 0;
-    const uint64_t misses = is_inner ? call->misses : 0;
-    if ((command->flags & COMMAND_READONLY) != 0) {
-        run(call); /* the census finds out if it has deleted an expired key */
-    } else {
-        struct keyspace *keys = call->keys; /* MOVE goes on in another database */
-        const size_t before = tenancy_weigh(call, keys);
-        run(call);
-        const int64_t grown = (int64_t)(tenancy_weigh(call, keys) - before);
-        if (grown != 0) {
-            tenancy_charge_call(call, tenant, keys, grown);
-        }
-    }
-    if (call->hits != hits && call->outcome == CALL_REPLIED) {
-        stat_add(&counters[TENANT_HITS], call->hits - hits);
-    }
-    if (call->misses != misses && call->outcome == CALL_REPLIED) {
-        stat_add(&counters[TENANT_MISSES], call->misses - misses);
-    }
 }
 
 /* ---- limits ---- */

@@ -195,10 +195,10 @@ struct worker {
     struct node *node;
     unsigned index;
     bool is_helper;   /* see helpers.h */
-    bool wraps_calls; /* all calls are timed and use headroom_call; set by worker_begin */
+    bool wraps_calls; /* all calls are timed and use handler_call; set by worker_begin */
     /* Set by worker_begin. They are not in the state of their features, because each call tests
      * them. */
-    bool hooks_calls;  /* all calls use headroom_call: for flash, or because it `notes_values` */
+    bool hooks_calls;  /* all calls use handler_call: for flash, or because it `notes_values` */
     bool notes_values; /* see value_notes.h */
     uint64_t bit;      /* this worker's bit in replica_stream.waiting */
     pthread_t thread;

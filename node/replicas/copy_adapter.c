@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "node/commands/call.h"
 #include "node/commands/command.h"
+#include "node/core/handler_call.h"
 #include "node/core/headroom.h"
 #include "node/core/hooks/key_listener.h"
 #include "node/core/node.h"
@@ -297,7 +298,7 @@ static bool apply_command(void *context, const struct bytes *argv, size_t argc)
         call.hash = key_hash(argv[command->first_key]);
     }
     if (meter_spend(&call.meter, 1)) {
-        headroom_call(&call);
+        handler_call(&call, adapter->settles ? RUN_COMMIT : RUN_EFFECT);
     }
     application->steps_left = call.meter.steps_left;
     if (TORC_UNLIKELY(adapter->settles) && worker->is_helper && command->first_key > 0) {

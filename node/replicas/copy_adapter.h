@@ -16,7 +16,8 @@ struct worker;
 struct copy_adapter {
     struct node *node;
     struct worker *worker; /* NULL: the control thread's adapter, which applies no effects */
-    /* Is committing a transaction at the primary: only then do effects raise events. */
+    /* Is committing a transaction at the primary: only then do effects raise events, and count for
+     * tenants. */
     bool settles;
     bool may_defer;          /* a long effect may be left to a helper */
     bool deferred;           /* an effect was not applied, or only in part, because it takes long */

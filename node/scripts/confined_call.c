@@ -64,17 +64,16 @@ static bool function_is_confined(struct worker *worker, struct bytes name)
 bool script_is_confined(struct worker *worker, const struct command *command,
                         const struct bytes *argv, size_t argc)
 {
-    command_handler *const handler = command->handler;
     bool is_confined = false;
     if (argc < 2) {
         return false;
     }
-    if (handler == evalsha_command || handler == evalsha_ro_command) {
+    if (command->handler == evalsha_command || command->handler == evalsha_ro_command) {
         return named_script_is_confined(worker, argv[1], &is_confined) && is_confined;
     }
-    if (handler == eval_command || handler == eval_ro_command) {
+    if (command->handler == eval_command || command->handler == eval_ro_command) {
         return text_is_confined(worker, argv[1]);
     }
-    return (handler == fcall_command || handler == fcall_ro_command) &&
+    return (command->handler == fcall_command || command->handler == fcall_ro_command) &&
            function_is_confined(worker, argv[1]);
 }

@@ -23,13 +23,13 @@ static bool may_be_slow(const struct worker *worker, const struct command *comma
            (worker->is_helper || unbounded || slow_us < CALL_UNDEFERRED_US_MAX);
 }
 
-static void call_and_time(struct worker *worker, struct call *call)
+static void call_and_time(struct worker *worker, struct call *call, enum run_mode mode)
 {
     const struct node *node = worker->node;
     struct command_stats *stats = &worker->command_stats;
     const size_t before = buf_size(call->reply->out);
     uint64_t started_ns = clock_monotonic_ns();
-    headroom_call(call);
+    handler_call(call, mode);
     if (call_is_deferred(call) || (call->must_wait != NULL && *call->must_wait)) {
         return;
     }
@@ -65,7 +65,7 @@ static void guard_misses(struct worker *worker, const struct call *call)
 
 /* A command that keeps overrunning gets short attempts, which still serve its calls on small keys.
  * Scripts are told apart by their text, in scripts/run_script.c. */
-static void attempt(struct worker *worker, struct call *call)
+static void attempt(struct worker *worker, struct call *call, enum run_mode mode)
 {
     const uint16_t number = call->command->number;
     const bool is_short = overruns_expect(&worker->overruns, number);
@@ -73,7 +73,7 @@ static void attempt(struct worker *worker, struct call *call)
         call->meter.steps_left = SHORT_ATTEMPT_STEPS;
         call->overrun = SHORT_ATTEMPT_STEPS - CALL_METER_STEPS; /* the worker's limit is the same */
     }
-    call_and_time(worker, call);
+    call_and_time(worker, call, mode);
     const bool is_long = call->outcome == CALL_TAKES_LONG;
     if (is_short) {
         command_stats_time_next(&worker->command_stats, number);
@@ -82,9 +82,13 @@ static void attempt(struct worker *worker, struct call *call)
     }
 }
 
-void call_observed(struct worker *worker, struct call *call)
+void call_observed(struct worker *worker, struct call *call, enum run_mode mode)
 {
     const bool may_overrun = call->may_defer && (call->command->flags & COMMAND_SCRIPT) == 0;
-    may_overrun ? attempt(worker, call) : call_and_time(worker, call);
+    if (may_overrun) {
+        attempt(worker, call, mode);
+    } else {
+        call_and_time(worker, call, mode);
+    }
     guard_misses(worker, call);
 }

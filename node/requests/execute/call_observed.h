@@ -6,9 +6,8 @@
 #ifndef TORC_NODE_REQUESTS_EXECUTE_CALL_OBSERVED_H
 #define TORC_NODE_REQUESTS_EXECUTE_CALL_OBSERVED_H
 
-struct call;
-struct worker;
+#include "node/core/handler_call.h"
 
-void call_observed(struct worker *worker, struct call *call);
+void call_observed(struct worker *worker, struct call *call, enum run_mode mode);
 
 #endif

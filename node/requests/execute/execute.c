@@ -9,6 +9,7 @@
 #include "base/error.h"
 #include "node/commands/common.h"
 #include "node/commands/held_messages.h"
+#include "node/core/handler_call.h"
 #include "node/core/hooks/key_listener.h"
 #include "node/core/sessions/session.h"
 #include "node/core/slots/held_events.h"
@@ -33,22 +34,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-static inline __attribute__((always_inline)) void call_handler(struct worker *worker,
-                                                               struct call *call)
+static inline __attribute__((always_inline)) void
+call_and_observe(struct worker *worker, struct call *call, enum run_mode mode, unsigned database)
 {
     if (TORC_UNLIKELY(command_stats_due(&worker->command_stats, call->command) ||
                       worker->wraps_calls)) {
-        call_observed(worker, call);
-    } else if (TORC_UNLIKELY(worker->hooks_calls)) {
-        headroom_call(call);
+        call_observed(worker, call, mode);
     } else {
-        call->command->handler(call);
+        handler_call_inline(worker, call, mode, database);
     }
-}
-
-static inline __attribute__((always_inline)) void call_own_handler(struct call *call)
-{
-    call_handler(call->worker, call);
 }
 
 /* Moves the messages that the command has published into its answer. */
@@ -364,17 +358,7 @@ static void note_effects(struct worker *worker, struct slot *slot, const struct 
     buf_reset(&worker->effects, WORKER_BUFFER_KEPT);
 }
 
-/* ---- the only path to a handler in a slot ---- */
-
-/* Who executes, and why. */
-enum run_mode {
-    RUN_REQUEST, /* a worker, for a new or held request */
-    RUN_LONG,    /* a helper, for such a request */
-    RUN_WAITER,  /* for a blocked command, inside the command that added its value */
-    RUN_STEP,    /* for the transaction that has locked the slot, which publishes at its end */
-    RUN_STALE,   /* a possibly stale read at a replica, after READONLY */
-    RUN_REPLICA, /* a linearizable read at a replica: see replica_read.h */
-};
+/* ---- a command in its slot ---- */
 
 struct run {
     enum run_mode mode;
@@ -424,6 +408,9 @@ prepare_call(struct worker *worker, struct call *call, struct run run, struct la
         call->under_pressure = ledger_is_under_pressure(&worker->node->ledger);
         call->may_defer = !worker->is_helper && run.waiter == NULL;
         break;
+    case RUN_INNER:
+    case RUN_COMMIT:
+    case RUN_EFFECT: assert(false && "only requests come here"); break;
     }
 }
 
@@ -505,9 +492,9 @@ static inline __attribute__((always_inline)) void end_call(struct slot *slot,
 }
 
 /*
- * Every command on keys reaches its handler through here, under the slot's lock. In order: lease
- * guard, handler, effects, listeners, acknowledgements, counters. Always inlined, so that a caller
- * with a constant mode pays nothing for the other modes.
+ * Executes a request or a transaction's step, under the slot's lock. In order: lease guard, checks,
+ * handler, effects, listeners, acknowledgements, counters. Always inlined, so that a caller with a
+ * constant mode pays nothing for the other modes.
  */
 static inline __attribute__((always_inline)) enum call_outcome
 run_in_slot(struct worker *worker, struct slot *slot, const struct execution *execution,
@@ -541,11 +528,7 @@ run_in_slot(struct worker *worker, struct slot *slot, const struct execution *ex
         return CALL_REPLIED;
     }
     if (!snapshot_is_on(worker->node) || snapshot_admits(slot, &call)) {
-        if (TORC_UNLIKELY(worker->tenancy != NULL)) {
-            tenancy_call(&call, execution->database, false, call_own_handler);
-        } else {
-            call_handler(worker, &call);
-        }
+        call_and_observe(worker, &call, run.mode, execution->database);
     }
     if (run.must_wait != NULL) {
         assert(call.changes == 0);
@@ -796,7 +779,8 @@ enum call_outcome execute_for_client(struct worker *worker, const struct executi
     }
     size_t before = buf_size(&execution->answer->bytes);
     const struct command *outer = activity_enter(&worker->activity, execution->command, execution);
-    call_handler(worker, &call);
+    call_and_observe(worker, &call, worker->is_helper ? RUN_LONG : RUN_REQUEST,
+                     execution->database);
     activity_leave(&worker->activity, outer);
     if (TORC_UNLIKELY(call_is_deferred(&call))) {
         assert(!worker->is_helper);

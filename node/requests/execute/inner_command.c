@@ -1,8 +1,7 @@
 #include "node/requests/execute/inner_command.h"
 
-#include "node/core/headroom.h"
+#include "node/core/handler_call.h"
 #include "node/core/slot.h"
-#include "node/core/tenancy.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/replicas/snapshot.h"
@@ -52,10 +51,7 @@ void inner_command_run(struct call *call, const struct command *command, const s
     const size_t savepoint = buf_size(reply->out);
     reply->meter = call_meter(&one);
     if (call->worker == NULL || !snapshot_is_on(call->worker->node) || !snapshot_defers(&one)) {
-        const bool has_tenants = call->worker != NULL && call->worker->tenancy != NULL &&
-                                 call->keys != NULL && !call->applying;
-        has_tenants ? tenancy_call(&one, keyspace_number(one.keys), true, headroom_call)
-                    : headroom_call(&one);
+        handler_call(&one, RUN_INNER);
     }
     reply->meter = outer;
     if (reply->dropped > 0) {

@@ -4,6 +4,7 @@
 #include "node/commands/call.h"
 #include "node/commands/command.h"
 #include "node/commands/held_messages.h"
+#include "node/core/handler_call.h"
 #include "node/core/slot.h"
 #include "node/core/worker.h"
 #include "node/resp/element.h"
@@ -191,7 +192,7 @@ static void execute(struct script_steps *script)
     shared->database = script->origin.database;
     shared->state = CROSS_ENDED; /* in case the handler refuses the script */
     thread->scripts->cross_script = shared;
-    script->call.command->handler(&script->call);
+    handler_call_without_keys(&script->call);
     thread->scripts->cross_script = NULL;
 }
 

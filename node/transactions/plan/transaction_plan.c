@@ -7,6 +7,7 @@
 #include "node/commands/command.h"
 #include "node/commands/handlers.h"
 #include "node/commands/held_messages.h"
+#include "node/core/handler_call.h"
 #include "node/core/worker.h"
 #include "node/requests/commands/database.h"
 #include "node/requests/execute/inner_command.h"
@@ -633,7 +634,7 @@ static void execute_keyless(struct plan *plan, const struct item *item)
                         .inner = true};
     call_set_clock(&call, plan->origin.clock);
     const size_t before = buf_size(&worker->messages);
-    item->command->handler(&call);
+    handler_call_without_keys(&call);
     messages_move(&worker->messages, before, &plan->messages);
 }
 

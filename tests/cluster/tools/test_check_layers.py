@@ -46,6 +46,15 @@ def test_rooms_have_an_order(tmp_path):
         "house/b.c:1: house/ may not include house/attic/c.h"]
 
 
+def test_only_one_file_calls_handlers(tmp_path):
+    write(tmp_path, "node/core/handler_call.h", "call->command->handler(call);\n")
+    write(tmp_path, "node/a.c", "return command->handler == get_command || row.handler\n    != NULL;\n")
+    assert check_layers.wrong_handler_calls(tmp_path) == []
+    write(tmp_path, "node/b/b.h", "command->handler(call);\n\nrun = row.handler;\n")
+    assert check_layers.wrong_handler_calls(tmp_path) == [
+        f"node/b/b.h:{line}: only node/core/handler_call.h may call a handler" for line in (1, 3)]
+
+
 def test_a_cycle_of_modules(tmp_path):
     write(tmp_path, "one/a.c", '#include "one/a.h"\n#include "one/b.h"\n')
     write(tmp_path, "one/b.c", '#include "one/b.h"\n#include "other/a.h"\n')

@@ -167,6 +167,7 @@ const struct planted_fault planted_faults[] = {
     [ACTING_COUNTED] = {"acting-counted", "tenant-size-through-restarts"},
     [DOUBLES_COUNTED] = {"doubles-counted", "tenant-size-through-group-changes"},
     [UNDONE_CHARGED] = {"undone-charged", "tenant-size-beside-undone-writes"},
+    [COMMIT_UNCHARGED] = {"commit-uncharged", "tenant-size-beside-commits"},
     [REPORTS_UNHEARD] = {"reports-unheard", "tenants-beside-a-flood"},
     [STUBS_EVICTED] = {"stubs-evicted", "flash-beside-a-flood"},
     [SPARES_COMPLETE] = {"spares-complete", "flash-kept-without-a-copy"},

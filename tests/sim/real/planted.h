@@ -142,6 +142,7 @@ enum {
     ACTING_COUNTED,     /* in a hand-over, a tenant's keys count only at the new primary */
     DOUBLES_COUNTED,    /* a key that a group moves counts once for its tenant */
     UNDONE_CHARGED,     /* an undo takes its charges to tenants back */
+    COMMIT_UNCHARGED,   /* a commit is charged to its tenant */
     REPORTS_UNHEARD,    /* a tenant's limit holds for the sum of all nodes */
     CHECKSUM_IGNORED,   /* a record on flash counts only if its checksum is right */
     LIVE_PAGE_REUSED,   /* a page on flash is reused only when no stub points to it */

@@ -349,6 +349,7 @@ const struct script scripts[] = {
     {"tenant-size-through-restarts", tenant_sizes_set_up, tenant_sizes_through_restarts},
     {"tenant-size-through-group-changes", tenant_sizes_set_up, tenant_sizes_through_group_changes},
     {"tenant-size-beside-undone-writes", tenant_sizes_set_up, tenant_sizes_beside_undone_writes},
+    {"tenant-size-beside-commits", tenant_sizes_set_up, tenant_sizes_beside_commits},
     {"tenant-size-at-a-halved-limit", tenant_sizes_set_up, tenant_sizes_at_a_halved_limit},
     {"mixed-cache", mixed_cache_set_up, NULL},
     {"tenants-at-a-lower-limit", lower_limits_set_up_tenants, lower_limits_with_eviction},

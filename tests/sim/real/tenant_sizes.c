@@ -1,5 +1,6 @@
 #include "tests/sim/real/tenant_sizes.h"
 
+#include "node/core/handler_call.h"
 #include "node/core/tenancy.h"
 #include "node/tenants/census.h"
 #include "tests/sim/real/evictions.h"
@@ -35,6 +36,13 @@ void __real_tenancy_end_journal(struct node *node, uint16_t slot, bool is_undone
 REPLACE(void, tenancy_end_journal, struct node *node, uint16_t slot, bool is_undone)
 {
     __real_tenancy_end_journal(node, slot, is_undone && !is_planted(UNDONE_CHARGED));
+}
+
+void __real_handler_call(struct call *call, enum run_mode mode);
+REPLACE(void, handler_call, struct call *call, enum run_mode mode)
+{
+    __real_handler_call(call,
+                        mode == RUN_COMMIT && is_planted(COMMIT_UNCHARGED) ? RUN_EFFECT : mode);
 }
 
 void tenant_sizes_set_up(void)
@@ -140,6 +148,22 @@ void tenant_sizes_beside_undone_writes(struct client *client)
     for (unsigned i = 0; i < 40; i++) {
         must(client, client_call(client, "SUNIONSTORE pages:a pages:set pages:none"));
         must(client, client_call(client, "COPY pages:set pages:a REPLACE"));
+    }
+    end_without_evictions(client);
+}
+
+/* The job is not in the home slot, so its deletion is undone at the vote, and made at the commit.
+ */
+void tenant_sizes_beside_commits(struct client *client)
+{
+    begin(client);
+    for (unsigned i = 0; i < 80; i++) {
+        must(client, client_call(client, "SET pages:job #8000"));
+        client_queue(client, "MULTI");
+        client_queue(client, "INCR done");
+        client_queue(client, "DEL pages:job");
+        client_queue(client, "EXEC");
+        must(client, client_read_exec(client, 2));
     }
     end_without_evictions(client);
 }

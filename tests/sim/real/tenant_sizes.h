@@ -10,6 +10,7 @@ void tenant_sizes_set_up(void);
 void tenant_sizes_through_restarts(struct client *client);
 void tenant_sizes_through_group_changes(struct client *client);
 void tenant_sizes_beside_undone_writes(struct client *client);
+void tenant_sizes_beside_commits(struct client *client);
 
 /* A limit that is halved stays 90 % used. */
 void tenant_sizes_at_a_halved_limit(struct client *client);
