@@ -55,8 +55,8 @@ add_room(admin torc_tenants torc_memcached_port torc_sentinel torc_pubsub torc_s
 # GET and SET pass through these files.
 set(hot_sources
   commands/call.c commands/common.c commands/string/string_get.c commands/string/string_set.c
-  core/handler_call.c core/headroom.c
-  core/slots/prefetch.c core/tenancy.c replicas/copy_adapter.c requests/machine/advance.c requests/client/dispatch.c requests/execute/execute.c
+  core/handler_call.c core/headroom.c core/slots/prefetch.c core/tenancy.c replicas/copy_adapter.c
+  requests/machine/advance.c requests/client/dispatch.c requests/execute/execute.c
   requests/machine/forward.c requests/machine/request.c store/keys/keyspace.c store/table/object.c usage/sampling.c)
 # A canary in each function that takes the address of a local variable would cost them 3 %. Here only
 # functions with an array of characters get one.

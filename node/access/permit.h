@@ -6,15 +6,8 @@
 #define TORC_NODE_ACCESS_PERMIT_H
 
 #include "node/access/user.h"
+#include "node/commands/invocation.h"
 #include "node/resp/reply.h"
-
-/* A command or subcommand that clients know, with its arguments. */
-struct invocation {
-    const struct command *command;
-    const struct bytes *argv;
-    size_t argc;
-    uint16_t database; /* that is selected when it runs */
-};
 
 /* If all selectors refuse, the reason that is last in this enum is reported. */
 enum denial {

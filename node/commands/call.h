@@ -51,6 +51,7 @@ enum call_outcome {
     CALL_BACKLOGGED,   /* the handler was not called: see requests/execute/write_backlog.h */
     CALL_REWRITTEN, /* another command is executed in its place: see requests/execute/rewrite.h */
     CALL_REPLIES_LATER, /* see requests/replies/async_reply.h */
+    CALL_REFUSED,       /* a script in an EXEC is refused: undo the EXEC. See `write_refusal` */
 };
 
 /* How a client's command without keys continues. The outcome says which field is set. */
@@ -134,7 +135,7 @@ struct call {
     bool copies_values;     /* on a helper: the reply only copies what call_defer_copy announced */
     bool is_sizing;         /* see call_defer_copy */
     bool inner;             /* part of another command: see requests/execute/inner_command.h */
-    bool may_cross;         /* the outer command is undone after CALL_NEEDS_SLOTS */
+    bool may_cross;         /* the outer command is undone: CALL_NEEDS_SLOTS, CALL_REFUSED */
     bool changes_databases; /* keys of other databases may have changed too */
     uint8_t admission;      /* enum admission; for COMMAND_BATCH and TRAIT_SELDOM_GROWS */
     uint8_t write_refusal;  /* enum write_refusal; a script meets it only if it writes */

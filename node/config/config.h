@@ -196,7 +196,7 @@ static inline uint16_t config_main_port(const struct config *config)
     return config->port != 0 ? config->port : config->tls_port;
 }
 
-/* The replicas that a write needs: see requests/execute/min_replicas.h. As in Redis,
+/* The replicas that a write needs: see requests/execute/write_checks.h. As in Redis,
  * min-replicas-max-lag 0 turns that check off. */
 static inline uint32_t config_min_replicas(const struct config *config)
 {

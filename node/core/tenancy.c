@@ -509,45 +509,22 @@ const char *tenancy_refuse(struct worker *thread, const struct tenant *tenant)
     struct tenancy_thread *own = thread->tenancy;
     tenancy_count(thread, tenant, TENANT_REFUSALS, 1);
     tenancy_want_census(thread->node);
-    snprintf(own->refusal, sizeof(own->refusal),
-             "OOM command not allowed when used memory > the limit of the tenant '%s'.",
-             tenant->name);
+    snprintf(own->refusal, sizeof(own->refusal), TENANT_ERROR_PREFIX "'%s'.", tenant->name);
     return own->refusal;
 }
 
 const struct tenant *tenancy_find_full(const struct worker *thread, unsigned database,
                                        const struct command *command, const struct bytes *argv,
-                                       size_t argc)
+                                       size_t argc, uint64_t passed)
 {
     uint64_t written = tenancy_written(thread, database, command, argv, argc);
     for (; written != 0; written &= written - 1) {
         const struct tenant *tenant = &thread->tenancy->tenants->items[__builtin_ctzll(written)];
-        if (!tenancy_admits(thread, tenant,
+        if ((passed & UINT64_C(1) << tenant->id) == 0 &&
+            !tenancy_admits(thread, tenant,
                             tenancy_added(thread, tenant, database, command, argv, argc))) {
             return tenant;
         }
     }
     return NULL;
-}
-
-const char *tenancy_refusal(struct worker *thread, unsigned database, const struct command *command,
-                            const struct bytes *argv, size_t argc)
-{
-    const struct tenant *full = tenancy_find_full(thread, database, command, argv, argc);
-    return full == NULL ? NULL : tenancy_refuse(thread, full);
-}
-
-const char *tenancy_judge(struct call *call)
-{
-    const struct command *command = call->command;
-    const unsigned flags = command->flags & (COMMAND_DENYOOM | COMMAND_BATCH | COMMAND_TOGETHER);
-    const struct tenant *full = flags != COMMAND_DENYOOM
-                                    ? NULL
-                                    : tenancy_find_full(call->worker, keyspace_number(call->keys),
-                                                        command, call->argv, call->argc);
-    if (full != NULL && command_has(command, TRAIT_SELDOM_GROWS)) {
-        call->admission = ADMITS_NONE;
-        return NULL;
-    }
-    return full == NULL ? NULL : tenancy_refuse(call->worker, full);
 }

@@ -15,6 +15,7 @@
 #include "ring/settings/tenants.h"
 
 #define TENANCY_KEY_BYTES 12 /* about what a key takes in its table */
+#define TENANT_ERROR_PREFIX "OOM command not allowed when used memory > the limit of the tenant "
 
 /* Of the tenant with one id. Any thread. */
 struct tenant_account {
@@ -43,6 +44,7 @@ struct tenancy_thread {
         struct tenant_charge mixed; /* during tenancy_call_mixed; else zero */
         struct evictor *evictor;    /* NULL until needed */
     } tallies[TENANTS_MAX];
+    const struct tenant *found_full; /* by the last write_check */
     char refusal[128];
 };
 
@@ -210,17 +212,10 @@ int64_t tenancy_added(const struct worker *thread, const struct tenant *tenant, 
 bool tenancy_admits(const struct worker *thread, const struct tenant *tenant, int64_t added);
 /* Counts a refusal, and returns its error, which is borrowed until the thread's next one. */
 const char *tenancy_refuse(struct worker *thread, const struct tenant *tenant) TORC_MUST_USE;
-/* The first tenant that does not admit the command; or NULL. */
+/* The first tenant that does not admit the command; or NULL. `passed` has a bit for the id of each
+ * tenant that is not asked. */
 const struct tenant *tenancy_find_full(const struct worker *thread, unsigned database,
                                        const struct command *command, const struct bytes *argv,
-                                       size_t argc);
-/* For a command that adds data: the OOM error, if one of its keys belongs to a tenant that is at
- * its limit and cannot evict; otherwise NULL. Counts the refusal, so the caller must reply with it.
- * The error is borrowed until the thread's next call. */
-const char *tenancy_refusal(struct worker *thread, unsigned database, const struct command *command,
-                            const struct bytes *argv, size_t argc) TORC_MUST_USE;
-/* The same for a client's write in its slot. A script, an EXEC or a touch judges itself, as on a
- * full node. */
-const char *tenancy_judge(struct call *call) TORC_MUST_USE;
+                                       size_t argc, uint64_t passed);
 
 #endif

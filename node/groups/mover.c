@@ -2,6 +2,7 @@
 
 #include "node/core/worker.h"
 #include "node/os/clock.h"
+#include "node/requests/execute/write_checks.h"
 #include "node/requests/machine/advance.h"
 #include "node/requests/machine/join.h"
 #include "node/requests/machine/request.h"
@@ -125,7 +126,7 @@ static void take_reply(void *owner, struct request *child)
     const struct bytes reply = buf_bytes(&child->answer.bytes);
     if (reply.size == 0 || *reply.data == '-') {
         lane->failed = true;
-        self->lacks_memory = self->lacks_memory || bytes_begin_with(reply, BYTES_LITERAL("-OOM "));
+        self->lacks_memory = self->lacks_memory || write_refusal_is_oom(write_refusal_of(reply));
     } else if (lane->state == LANE_FINDING) {
         lane->found = child->answer.bytes;
         buf_init(&child->answer.bytes);

@@ -297,16 +297,6 @@ enum admission memory_admit(struct worker *worker, uint16_t slot, const struct b
     return admit_within_limits(worker, slot, argv, argc, reserved);
 }
 
-bool memory_refuses(const struct worker *thread, enum admission admission, unsigned database,
-                    const struct command *command, const struct bytes *argv, size_t argc)
-{
-    if (admission != ADMITS_EVICTABLE) {
-        return admission == ADMITS_NONE;
-    }
-    return command->first_key <= 0 ||
-           tenancy_writes_kept_key(thread, database, command, argv, argc);
-}
-
 /* Evicts down to the limit, and what the ledger's plan asks for. True if more is to be evicted. */
 static bool evict_for_a_while(struct worker *worker)
 {

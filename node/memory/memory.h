@@ -25,10 +25,6 @@ struct worker;
  * request, or 0. No slot lock may be held. */
 enum admission memory_admit(struct worker *worker, uint16_t slot, const struct bytes *argv,
                             size_t argc, uint64_t reserved) TORC_MUST_USE;
-/* True if that admission does not cover the keys that a command names. Ask it for each command that
- * adds data, also in a script or a transaction. Any thread. */
-bool memory_refuses(const struct worker *thread, enum admission admission, unsigned database,
-                    const struct command *command, const struct bytes *argv, size_t argc);
 /* True while keys and values (led, copied, and waiting to be freed) exceed what --memory leaves for
  * them. Any thread. */
 bool memory_is_short(const struct node *node);

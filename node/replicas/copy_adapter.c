@@ -8,8 +8,8 @@
 #include "node/core/hooks/key_listener.h"
 #include "node/core/node.h"
 #include "node/core/peers.h"
+#include "node/core/savepoint.h"
 #include "node/core/slots/held_events.h"
-#include "node/core/tenancy.h"
 #include "node/core/value_notes.h"
 #include "node/core/worker.h"
 #include "node/flash/flash.h"
@@ -196,8 +196,7 @@ static void data_journal_end(void *context, uint16_t index, bool undo)
     const struct copy_adapter *adapter = context;
     struct slot *slot = slot_of(context, index);
     struct prepared_effects prepared;
-    undo ? keyspace_journal_undo(slot_keys(slot)) : keyspace_journal_end(slot_keys(slot));
-    tenancy_end_journal(adapter->node, index, undo);
+    savepoint_end_journal(adapter->node, slot_keys(slot), undo);
     headroom_end_steps(adapter->node, slot);
     if (undo && !transactions_prepared(slot->copy.transactions, &prepared)) {
         held_events_drop(slot); /* after a vote, the events must wait for the decision */

@@ -3,12 +3,10 @@
 #include "base/limits.h"
 #include "node/commands/describe/command_info.h"
 #include "node/core/scripts/script_state.h"
-#include "node/core/tenancy.h"
 #include "node/core/worker.h"
-#include "node/memory/memory.h"
 #include "node/requests/execute/inner_command.h"
-#include "node/requests/execute/min_replicas.h"
 #include "node/resp/number.h"
+#include "node/scripts/script_flags.h"
 #include "node/scripts/script_worker.h"
 #include "node/store/keys/databases.h"
 
@@ -43,7 +41,7 @@ static bool may_be_called(const struct call *call, const struct command *command
 
 /* The error if the script may not execute the command; otherwise NULL. */
 static const char *find_fault(const struct called_script *called, const struct command *command,
-                              const struct bytes *argv, size_t argc)
+                              size_t argc)
 {
     if (command == NULL) {
         return "ERR Unknown Redis command called from script";
@@ -67,27 +65,7 @@ static const char *find_fault(const struct called_script *called, const struct c
     if ((command->flags & COMMAND_WRITE) != 0 && called->at_replica_port) {
         return CALL_READONLY_ERROR;
     }
-    if ((command->flags & COMMAND_WRITE) != 0 && called->call->write_refusal != WRITE_ALLOWED) {
-        return write_refusal_error(called->call->write_refusal);
-    }
-    if ((command->flags & COMMAND_DENYOOM) == 0 || called->has_written ||
-        (called->script->flags & SCRIPT_ALLOW_OOM) != 0) {
-        return NULL;
-    }
-    if (called_script_lacks_memory(called, command, argv, argc)) {
-        return NO_MEMORY_ERROR;
-    }
-    return tenancy_is_tight(called->call->worker)
-               ? tenancy_refusal(called->call->worker, called->database, command, argv, argc)
-               : NULL;
-}
-
-bool called_script_lacks_memory(const struct called_script *called, const struct command *command,
-                                const struct bytes *argv, size_t argc)
-{
-    const struct call *call = called->call;
-    return call->admission != ADMITS_ALL && (called->script->flags & SCRIPT_ALLOW_OOM) == 0 &&
-           memory_refuses(call->worker, call->admission, called->database, command, argv, argc);
+    return NULL;
 }
 
 const struct command *called_script_command(const struct called_script *called,
@@ -95,13 +73,33 @@ const struct command *called_script_command(const struct called_script *called,
                                             struct reply_writer *reply)
 {
     const struct command *command = find_command(called, argv, argc);
-    const char *fault = find_fault(called, command, argv, argc);
+    const char *fault = find_fault(called, command, argc);
     if (fault != NULL) {
         reply_error(reply, "%s", fault);
         call_tally_refused(called->tally, command, buf_bytes(reply->out));
         return NULL;
     }
     return command;
+}
+
+enum write_refusal called_script_check_write(const struct called_script *called,
+                                             const struct invocation *request)
+{
+    return write_check(called->call->worker, &called->limits, request, request->command->flags);
+}
+
+void called_script_refuse(const struct called_script *called, const struct invocation *request,
+                          enum write_refusal refusal, struct reply_writer *reply)
+{
+    reply_error(reply, "%s", write_refusal_error(called->call->worker, refusal));
+    call_tally_refused(called->tally, request->command, buf_bytes(reply->out));
+}
+
+void called_script_note_write(struct called_script *called, const struct invocation *request)
+{
+    write_limits_follow_script(called->call->worker, &called->limits, request,
+                               !called->has_written);
+    called->has_written = true;
 }
 
 void called_script_run(struct called_script *called, struct call_tally *tally,
@@ -170,29 +168,18 @@ static bool refuse(const struct called_script *called)
         reply_error(call->reply, "ERR Can not run script on cluster, 'no-cluster' flag is set.");
         return true;
     }
-    if (called->at_replica_port &&
-        (flags & (SCRIPT_HAS_SHEBANG | SCRIPT_NO_WRITES)) == SCRIPT_HAS_SHEBANG) {
+    const unsigned as_command = script_flags_as_command(flags);
+    if (called->at_replica_port && (as_command & COMMAND_WRITE) != 0) {
         reply_error(call->reply, CALL_READONLY_ERROR);
         return true;
     }
-    if (call->write_refusal != WRITE_ALLOWED &&
-        (flags & (SCRIPT_HAS_SHEBANG | SCRIPT_NO_WRITES)) == SCRIPT_HAS_SHEBANG) {
-        reply_error(call->reply, "%s", write_refusal_error(call->write_refusal));
-        return true;
+    const struct invocation script = {call->command, call->argv, call->argc, called->database};
+    const enum write_refusal refusal =
+        write_check(call->worker, &called->limits, &script, as_command);
+    if (refusal != WRITE_ALLOWED) {
+        reply_error(call->reply, "%s", write_refusal_error(call->worker, refusal));
     }
-    if (script_flags_need_memory(flags) &&
-        called_script_lacks_memory(called, call->command, call->argv, call->argc)) {
-        call_reply_no_memory(call);
-        return true;
-    }
-    const char *error =
-        tenancy_is_tight(call->worker) && script_flags_need_memory(flags)
-            ? tenancy_refusal(call->worker, called->database, call->command, call->argv, call->argc)
-            : NULL;
-    if (error != NULL) {
-        reply_error(call->reply, "%s", error);
-    }
-    return error != NULL;
+    return refusal != WRITE_ALLOWED;
 }
 
 struct engine_limits script_limits(const struct worker *thread)
@@ -244,6 +231,11 @@ enum load_result called_script_init(struct called_script *called, struct call *c
     }
     called->readonly =
         request->readonly || call->from_replica || (called->script->flags & SCRIPT_NO_WRITES) != 0;
+    called->limits =
+        (struct write_limits){.admission = call->admission, .of_slot = call->write_refusal};
+    if ((called->script->flags & SCRIPT_ALLOW_OOM) != 0) {
+        write_limits_allow_oom(&called->limits);
+    }
     return refuse(called) ? LOAD_REFUSED : LOAD_READY;
 }
 

@@ -8,6 +8,7 @@
 
 #include "node/commands/call.h"
 #include "node/core/scripts/script_run.h"
+#include "node/requests/execute/write_checks.h"
 #include "node/scripts/engine.h"
 #include "node/scripts/script_access.h"
 
@@ -42,6 +43,7 @@ struct called_script {
     bool readonly;
     bool at_replica_port; /* the client uses the replica port, of this node or another */
     bool has_written;
+    struct write_limits limits;
 };
 
 enum load_result {
@@ -68,14 +70,20 @@ struct script_command called_script_describe(const struct called_script *called,
  * of the slot can get BUSY. Returns NULL on a worker. */
 struct script_run *called_script_show(const struct called_script *called, uint16_t slot);
 
-/* For a command that adds data. True if the node has no memory for its keys. */
-bool called_script_lacks_memory(const struct called_script *called, const struct command *command,
-                                const struct bytes *argv, size_t argc);
 /* Looks up a command that the script calls. NULL: scripts may not call it here, whoever the user
  * is, and an error was replied. */
 const struct command *called_script_command(const struct called_script *called,
                                             const struct bytes *argv, size_t argc,
                                             struct reply_writer *reply) TORC_MUST_USE;
+/* Why the script may not execute this command now, if it may not. Until the script has written, the
+ * refusal is the command's error: see called_script_refuse. Afterwards the caller must undo the
+ * whole script, which must not fail halfway. */
+enum write_refusal called_script_check_write(const struct called_script *called,
+                                             const struct invocation *request) TORC_MUST_USE;
+void called_script_refuse(const struct called_script *called, const struct invocation *request,
+                          enum write_refusal refusal, struct reply_writer *reply);
+/* Call it before a command with COMMAND_WRITE is executed. */
+void called_script_note_write(struct called_script *called, const struct invocation *request);
 /* Executes a command here, in the database that the script has selected, and tracks that
  * selection. See inner_command_run_tallied. */
 void called_script_run(struct called_script *called, struct call_tally *tally,

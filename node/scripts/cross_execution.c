@@ -26,6 +26,7 @@ enum stop {
     STOP_KILLED,
     STOP_NODE_STOPS,
     STOP_TOO_LARGE, /* see FOOTPRINT_MAX */
+    STOP_REFUSED,   /* a write after its first one: see called_script_check_write */
 };
 
 struct cross_execution {
@@ -38,6 +39,7 @@ struct cross_execution {
     uint64_t held, largest_read;   /* bytes, from one helper to the next: see core/headroom.h */
     struct open_function function; /* for FUNCTION STATS; registered only for a function */
     enum stop stop;
+    enum write_refusal refusal; /* with STOP_REFUSED */
     enum engine_result result;
 };
 
@@ -189,6 +191,32 @@ static void call_here(struct cross_execution *self, const struct invocation *req
     check_footprint(self);
 }
 
+/* False: it has replied, or the script has to end. */
+static bool check_write(struct cross_execution *self, const struct invocation *request,
+                        struct reply_writer *reply)
+{
+    enum write_refusal refusal = called_script_check_write(&self->called, request);
+    /* The script may have come here only because of a guessed reply, or because it has not met an
+     * error yet. So the commands before this one are executed first. */
+    if (refusal != WRITE_ALLOWED && self->called.has_written &&
+        self->script->calls.round_count > 0) {
+        if (!suspend(self, CROSS_WANTS_ROUND)) {
+            return false;
+        }
+        refusal = called_script_check_write(&self->called, request);
+    }
+    if (refusal == WRITE_ALLOWED) {
+        return true;
+    }
+    if (!self->called.has_written) {
+        called_script_refuse(&self->called, request, refusal, reply);
+    } else {
+        self->stop = STOP_REFUSED;
+        self->refusal = refusal;
+    }
+    return false;
+}
+
 static void call_command(void *context, const struct bytes *argv, size_t argc,
                          struct reply_writer *reply)
 {
@@ -206,8 +234,13 @@ static void call_command(void *context, const struct bytes *argv, size_t argc,
                            reply);
         return;
     }
+    if (!check_write(self, &request, reply)) {
+        return;
+    }
+    if ((command->flags & COMMAND_WRITE) != 0) {
+        called_script_note_write(&self->called, &request);
+    }
     called_script_show_command(&self->called, &request);
-    self->called.has_written = self->called.has_written || (command->flags & COMMAND_WRITE) != 0;
     if (command->first_key == 0 && command_scope(command) != SCOPE_ALL_NODES) {
         call_here(self, &request, reply);
         return;
@@ -275,6 +308,8 @@ static enum cross_state end_unfinished(const struct cross_execution *self)
     } else if (self->stop == STOP_ABANDONED || calls->misled || calls->has_guessed) {
         calls->misled = calls->misled || self->stop != STOP_ABANDONED;
         return CROSS_ENDED;
+    } else if (self->stop == STOP_REFUSED) {
+        reply_error(reply, "%s", write_refusal_error(thread_of(self), self->refusal));
     } else if (self->stop == STOP_TOO_LARGE) {
         reply_error(reply, FOOTPRINT_ERROR);
     } else {

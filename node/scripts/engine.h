@@ -40,13 +40,6 @@ enum script_flag {
     SCRIPT_HAS_SHEBANG = 1 << 5,
 };
 
-/* True if a script with these flags does not start at a node that is out of memory. */
-static inline bool script_flags_need_memory(unsigned flags)
-{
-    return (flags & (SCRIPT_HAS_SHEBANG | SCRIPT_ALLOW_OOM | SCRIPT_NO_WRITES)) ==
-           SCRIPT_HAS_SHEBANG;
-}
-
 /* The flag of that name; 0 = there is none. */
 unsigned script_flag_of(struct bytes name);
 const char *script_flag_name(unsigned flag);

@@ -1,9 +1,8 @@
 #include "node/scripts/run_script.h"
 
-#include "base/error.h"
 #include "base/limits.h"
 #include "node/commands/command.h"
-#include "node/core/tenancy.h"
+#include "node/core/savepoint.h"
 #include "node/core/worker.h"
 #include "node/os/time_slice.h"
 #include "node/requests/execute/inner_command.h"
@@ -34,14 +33,13 @@ struct execution_of_script {
     bool wants_group;        /* has used a key of a key group, which cluster clients cannot route */
     uint16_t slot;           /* SLOT_COUNT = none */
     struct time_slice slice; /* on a worker */
-    bool journaled;          /* changes can be undone, back to `before` */
-    struct call before;      /* the call when the journal began */
-    size_t effects_before;   /* size of the effects at that time */
-    unsigned quick_commands; /* executed since the clock was read */
-    bool was_quick;          /* the command that was just executed */
-    bool wants_key;          /* has no slot, and has asked for the key in own->wanted */
-    bool crosses;            /* needs another slot, and will restart as a transaction */
-    bool began_by_adding;    /* its first write has added data, though kept keys fill the node */
+    struct savepoint savepoint;
+    bool is_undone;
+    enum write_refusal refusal; /* of a write after its first one, which ends the script */
+    unsigned quick_commands;    /* executed since the clock was read */
+    bool was_quick;             /* the command that was just executed */
+    bool wants_key;             /* has no slot, and has asked for the key in own->wanted */
+    bool crosses;               /* needs another slot, and will restart as a transaction */
     bool killed, stopping, too_long;
     uint64_t first_footprint; /* on a helper: at the start */
 };
@@ -116,59 +114,42 @@ static bool check_keys(struct execution_of_script *execution, const struct comma
     return true;
 }
 
-/* On a node that admits only evictable keys, a script may write one of them, and then add to a kept
- * key. It must not fail halfway, so it restarts as a transaction, which is refused as a whole.
- * False: it has replied. */
-static bool check_memory(struct execution_of_script *execution, const struct invocation *request,
-                         struct reply_writer *reply)
+/* False: it has replied, or the script has to end. */
+static bool check_write(struct execution_of_script *execution, const struct invocation *request,
+                        struct reply_writer *reply)
 {
-    const struct called_script *called = &execution->called;
-    if (execution->call->admission != ADMITS_EVICTABLE ||
-        (request->command->flags & COMMAND_DENYOOM) == 0) {
+    const enum write_refusal refusal = called_script_check_write(&execution->called, request);
+    if (refusal == WRITE_ALLOWED) {
         return true;
     }
-    execution->began_by_adding |= !called->has_written;
-    if (execution->began_by_adding && may_begin_again(execution->call) &&
-        called_script_lacks_memory(called, request->command, request->argv, request->argc)) {
+    if (!execution->called.has_written) {
+        called_script_refuse(&execution->called, request, refusal, reply);
+    } else if (refusal == WRITE_FILLS_NODE && may_begin_again(execution->call)) {
+        /* The node has room only for evictable keys. Over several slots, such a script is refused
+         * at its first write. It restarts as a transaction, so that the reply is the same. */
         execution->crosses = true;
-        reply_error(reply, NO_MEMORY_ERROR);
-        return false;
+    } else {
+        execution->refusal = refusal;
     }
-    return true;
+    return false;
 }
 
-/* Starts the undo journal before the first write. False: there is no memory. */
-static bool begin_journal(struct execution_of_script *execution)
+/* Call it before each write. False: there is no memory to undo it. */
+static bool begin_write(struct execution_of_script *execution, const struct invocation *request)
 {
     struct call *call = execution->call;
-    execution->called.has_written = true;
+    called_script_note_write(&execution->called, request);
     if (execution->run != NULL) {
         atomic_store(&execution->run->has_written, true);
     }
-    if (execution->journaled || call->inner) {
-        return true; /* the outer command has a journal */
-    }
-    if (keyspace_journal_begin(call->keys) != TORC_OK) {
-        return false;
-    }
-    execution->journaled = true;
-    execution->before = *call;
-    execution->effects_before = call->effects == NULL ? 0 : buf_size(call->effects);
-    return true;
+    /* An outer command has a savepoint of its own. */
+    return call->inner || savepoint_begin_writes(&execution->savepoint, call);
 }
 
 static void roll_back(struct execution_of_script *execution)
 {
-    struct call *call = execution->call;
-    if (execution->journaled) {
-        keyspace_journal_undo(call->keys);
-        tenancy_end_journal(call->worker->node, keyspace_slot(call->keys), true);
-        *call = execution->before;
-        if (call->effects != NULL) {
-            call->effects->end = call->effects->start + execution->effects_before;
-        }
-        execution->journaled = false;
-    }
+    savepoint_undo(&execution->savepoint, execution->call);
+    execution->is_undone = true;
 }
 
 static bool make_room(void *context, size_t size)
@@ -190,12 +171,12 @@ static void call_command(void *context, const struct bytes *argv, size_t argc,
         called_script_deny(&execution->called, &request, true, reply);
         return;
     }
-    if (!check_keys(execution, command, argv, argc, reply) ||
-        !check_memory(execution, &request, reply)) {
+    if (!check_write(execution, &request, reply) ||
+        !check_keys(execution, command, argv, argc, reply)) {
         return;
     }
-    if (command->first_key > 0 && (command->flags & COMMAND_WRITE) != 0 &&
-        !begin_journal(execution)) {
+    if ((command->flags & COMMAND_WRITE) != 0 && command->first_key > 0 &&
+        !begin_write(execution, &request)) {
         reply_error(reply, "ERR out of memory");
         return;
     }
@@ -237,7 +218,7 @@ static bool must_stop(void *context)
     struct execution_of_script *execution = context;
     const struct node *node = execution->call->worker->node;
     if (call_is_deferred(execution->call) || execution->wants_key || execution->crosses ||
-        execution->call->worker->headroom.refusal != NULL) {
+        execution->refusal != WRITE_ALLOWED || execution->call->worker->headroom.refusal != NULL) {
         return true;
     }
     if (execution->was_quick) { /* reading the clock would cost as much as the command */
@@ -269,6 +250,20 @@ static uint16_t slot_of(const struct call *call)
     return (uint16_t)((const struct slot *)slot - call->worker->node->slots);
 }
 
+/* The refusal is the reply to the whole request: to the script, or to the EXEC that contains it. */
+static enum script_result end_refused(struct execution_of_script *execution)
+{
+    struct call *call = execution->call;
+    roll_back(execution);
+    if (call->inner && call->may_cross) {
+        call->write_refusal = (uint8_t)execution->refusal;
+        call->outcome = CALL_REFUSED;
+    } else {
+        reply_error(call->reply, "%s", write_refusal_error(call->worker, execution->refusal));
+    }
+    return SCRIPT_REPLIED;
+}
+
 static enum script_result end_unfinished(struct execution_of_script *execution,
                                          enum engine_result result)
 {
@@ -280,7 +275,11 @@ static enum script_result end_unfinished(struct execution_of_script *execution,
         reply_error(call->reply, "%s", call->worker->headroom.refusal);
         return SCRIPT_REPLIED;
     }
+    if (execution->refusal != WRITE_ALLOWED) {
+        return end_refused(execution);
+    }
     if (execution->wants_key) {
+        roll_back(execution);
         return SCRIPT_NEEDS_KEY;
     }
     if (execution->crosses) {
@@ -296,6 +295,7 @@ static enum script_result end_unfinished(struct execution_of_script *execution,
         return SCRIPT_DEFERRED;
     }
     if (call->keys == NULL && execution->run == NULL) {
+        roll_back(execution);
         return SCRIPT_TOO_LONG;
     }
     if (execution->stopping) {
@@ -333,29 +333,20 @@ static enum script_result run(struct execution_of_script *execution, struct byte
     if (!briefly) {
         execution->first_footprint = footprint(call);
     }
-    const struct messages_savepoint messages = worker_save_messages(call->worker);
+    savepoint_init(&execution->savepoint, call);
     const size_t reply_at = buf_size(call->reply->out);
     const enum engine_result result =
         engine_run(own->engine, execution->called.script, &arguments, &host, call->reply);
-    bool is_undone = false;
     if (result == ENGINE_REPLIED) {
         call_tally_end_script(execution->called.tally, call_reply_from(call, reply_at));
     } else {
         outcome = end_unfinished(execution, result);
         *key = buf_bytes(&own->wanted);
-        is_undone = outcome != SCRIPT_REPLIED || execution->stopping ||
-                    call->worker->headroom.refusal != NULL;
     }
-    if (is_undone) {
-        worker_cut_messages(call->worker, messages);
-    }
-    inner_commands_settle(call, !is_undone);
+    savepoint_keep(&execution->savepoint);
+    inner_commands_settle(call, !execution->is_undone);
     if (engine_memory(own->engine) > LIBRARIES_MEMORY_MAX) {
         library_set_unload(&own->libraries, own->engine);
-    }
-    if (execution->journaled) {
-        keyspace_journal_end(call->keys);
-        tenancy_end_journal(call->worker->node, keyspace_slot(call->keys), false);
     }
     if (execution->run != NULL) {
         script_run_end(execution->run);

@@ -44,7 +44,16 @@ const struct command *script_read_only_form(struct worker *worker, const struct 
                : command;
 }
 
-bool script_needs_memory(struct worker *worker, const struct command *command, struct bytes script)
+unsigned script_flags_as_command(unsigned flags)
 {
-    return script_flags_need_memory(flags_of(worker, command, script));
+    if ((flags & (SCRIPT_HAS_SHEBANG | SCRIPT_NO_WRITES)) != SCRIPT_HAS_SHEBANG) {
+        return 0;
+    }
+    return (flags & SCRIPT_ALLOW_OOM) != 0 ? COMMAND_WRITE : COMMAND_WRITE | COMMAND_DENYOOM;
+}
+
+unsigned script_command_flags(struct worker *worker, const struct command *command,
+                              struct bytes script)
+{
+    return script_flags_as_command(flags_of(worker, command, script));
 }

@@ -14,7 +14,11 @@ struct worker;
  * PAUSE WRITE. Otherwise the command itself. */
 const struct command *script_read_only_form(struct worker *worker, const struct command *command,
                                             struct bytes script);
-/* True if a node that is out of memory refuses to start the script. */
-bool script_needs_memory(struct worker *worker, const struct command *command, struct bytes script);
+/* The flags of a command that is checked as a script with these flags is at its start:
+ * COMMAND_WRITE and COMMAND_DENYOOM. A script without a `#!lua` line has neither. */
+unsigned script_flags_as_command(unsigned flags);
+/* The same for the script that a command names. */
+unsigned script_command_flags(struct worker *worker, const struct command *command,
+                              struct bytes script);
 
 #endif

@@ -18,7 +18,7 @@ int scripts_create(struct node *node)
     _Static_assert(sizeof(scripts->runs) >= HELPERS_MAX * sizeof(*scripts->runs), "one a helper");
     scripts->is_confined = script_is_confined;
     scripts->read_only_form = script_read_only_form;
-    scripts->needs_memory = script_needs_memory;
+    scripts->command_flags = script_command_flags;
     scripts->cache = script_cache_create();
     node->scripts = scripts;
     return scripts->cache == NULL ? TORC_ENOMEM : TORC_OK;

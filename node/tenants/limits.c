@@ -91,7 +91,7 @@ void tenants_make_room(struct worker *thread, unsigned database, const struct co
                                 : tenancy_written(thread, database, command, argv, argc);
     /* One tenant does not evict for a command that another refuses. */
     if (!is_batch && (written & (written - 1)) != 0) {
-        const struct tenant *full = tenancy_find_full(thread, database, command, argv, argc);
+        const struct tenant *full = tenancy_find_full(thread, database, command, argv, argc, 0);
         written = full == NULL ? written : UINT64_C(1) << (full - tenants->items);
     }
     for (; written != 0; written &= written - 1) {

@@ -11,7 +11,7 @@
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/persistence/persistence.h"
-#include "node/requests/execute/min_replicas.h"
+#include "node/requests/execute/write_checks.h"
 #include "node/requests/machine/advance.h"
 #include "node/requests/machine/forward.h"
 #include "node/requests/machine/pause.h"
@@ -281,7 +281,7 @@ static enum key_groups_failure find_obstacle(struct groups_driver *driver, const
     if (may_lose_votes || disks_refuse_data(node) || waits_for_hanging_disk(node, view)) {
         return GROUPS_NO_DISK;
     }
-    if (node_flush_refusal(node) != WRITE_ALLOWED) {
+    if (write_check_flush(node) != WRITE_ALLOWED) {
         return GROUPS_NO_REPLICAS;
     }
     driver->look_at_ms = now_ms + LOOK_PERIOD_MS;

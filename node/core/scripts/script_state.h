@@ -22,8 +22,9 @@ struct script_state {
      * FCALL. Otherwise the command itself. `script` is its first argument. */
     const struct command *(*read_only_form)(struct worker *worker, const struct command *command,
                                             struct bytes script);
-    /* True if the script's flags say that a node that is out of memory refuses to start it. */
-    bool (*needs_memory)(struct worker *worker, const struct command *command, struct bytes script);
+    /* COMMAND_WRITE and COMMAND_DENYOOM, as far as the script's own flags amount to them. */
+    unsigned (*command_flags)(struct worker *worker, const struct command *command,
+                              struct bytes script);
 
     /* these have their own locks */
     struct script_cache *cache;

@@ -12,8 +12,8 @@
 #include "node/replicas/snapshot.h"
 #include "node/requests/commands/setting_removal.h"
 #include "node/requests/commands/shared_change.h"
-#include "node/requests/execute/min_replicas.h"
 #include "node/requests/execute/slot_visit.h"
+#include "node/requests/execute/write_checks.h"
 #include "node/resp/number.h"
 #include "node/store/keys/databases.h"
 #include "node/usage/usage.h"
@@ -320,9 +320,9 @@ static void flush(struct call *call, bool all)
         list_filled_slots(call, all);
         return;
     }
-    const enum write_refusal refusal = node_flush_refusal(worker_node(call->worker));
+    const enum write_refusal refusal = write_check_flush(worker_node(call->worker));
     if (refusal != WRITE_ALLOWED) {
-        reply_error(call->reply, "%s", write_refusal_error(refusal));
+        reply_error(call->reply, "%s", write_refusal_error(call->worker, refusal));
         return;
     }
     /* Defer at the start: a flush that is deferred halfway would empty some slots twice. But do not

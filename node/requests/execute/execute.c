@@ -1,10 +1,4 @@
 #include "node/requests/execute/execute.h"
-#include "node/core/tenancy.h"
-#include "node/requests/execute/call_acks.h"
-#include "node/requests/execute/call_counts.h"
-#include "node/requests/execute/call_lending.h"
-#include "node/requests/execute/call_observed.h"
-#include "node/requests/execute/write_backlog.h"
 
 #include "base/error.h"
 #include "node/commands/common.h"
@@ -14,18 +8,21 @@
 #include "node/core/sessions/session.h"
 #include "node/core/slots/held_events.h"
 #include "node/core/worker.h"
-#include "node/memory/memory.h"
 #include "node/replicas/copy_adapter.h"
 #include "node/replicas/propagate.h"
 #include "node/replicas/snapshot.h"
+#include "node/requests/execute/call_acks.h"
+#include "node/requests/execute/call_counts.h"
+#include "node/requests/execute/call_lending.h"
+#include "node/requests/execute/call_observed.h"
 #include "node/requests/execute/fingerprint.h"
 #include "node/requests/execute/key_check.h"
 #include "node/requests/execute/key_uses.h"
 #include "node/requests/execute/locked_read.h"
-#include "node/requests/execute/min_replicas.h"
 #include "node/requests/execute/outcome.h"
 #include "node/requests/execute/read_keys.h"
 #include "node/requests/execute/replica_read.h"
+#include "node/requests/execute/write_checks.h"
 #include "node/store/keys/databases.h"
 #include "node/usage/sampling.h"
 #include "replication/copy_transaction.h"
@@ -74,85 +71,20 @@ bool execute_answer_again(struct node *node, const struct slot *slot,
     return execution->request_id != NULL && answer_known(node, slot, execution, &writer);
 }
 
-/* A refused EXEC gets the same error prefix as in Redis. */
-static __attribute__((noinline)) void refuse_with_error(struct call *call, const char *error)
-{
-    const bool is_exec = (call->command->flags &
-                          (COMMAND_BATCH | COMMAND_SCRIPT | COMMAND_TOGETHER)) == COMMAND_BATCH;
-    reply_error(call->reply, "%s%s", is_exec ? EXEC_ABORTED : "", error);
-}
-
-/* True if it has replied, or the write must wait. Scripts, and the slots of a transaction over
- * slots, decide later. */
-static __attribute__((noinline)) bool refuse_without_replicas(const struct slot *slot,
-                                                              struct call *call)
-{
-    const struct worker *worker = call->worker;
-    if (!worker->is_helper && slot_awaits_disk_room(worker->node, slot, call->command)) {
-        call->outcome = CALL_BACKLOGGED;
-        return true;
-    }
-    call->write_refusal = (uint8_t)slot_write_refusal(worker->node, slot, call->command);
-    if (call->write_refusal == WRITE_ALLOWED ||
-        (call->command->flags & (COMMAND_SCRIPT | COMMAND_TOGETHER)) != 0) {
-        return false;
-    }
-    refuse_with_error(call, write_refusal_error(call->write_refusal));
-    return true;
-}
-
-/* True if it has replied, or the write must wait. A helper's write has waited at its worker. */
-static __attribute__((noinline)) bool stop_for_backlog(const struct slot *slot, struct call *call)
-{
-    struct node *node = call->worker->node;
-    const enum backlog_verdict verdict = backlog_judge(node, slot);
-    if (verdict == BACKLOG_REFUSES) {
-        reply_error(call->reply, REPLICA_BEHIND_ERROR, slot->copy.index);
-    } else if (!call->worker->is_helper && backlog_holds_call(node, verdict, call)) {
-        call->outcome = CALL_BACKLOGGED;
-    }
-    return verdict == BACKLOG_REFUSES || call->outcome == CALL_BACKLOGGED;
-}
-
-/* True if it has replied. A script, an EXEC or a touch decides itself. */
-static __attribute__((noinline)) bool refuse_without_memory(struct call *call,
-                                                            enum admission admission)
-{
-    const struct command *command = call->command;
-    const bool is_batch = (command->flags & COMMAND_BATCH) != 0;
-    if (!is_batch && !memory_refuses(call->worker, admission, keyspace_number(call->keys), command,
-                                     call->argv, call->argc)) {
-        return false;
-    }
-    if (is_batch || command_has(command, TRAIT_SELDOM_GROWS)) {
-        call->admission = (uint8_t)admission;
-        return false;
-    }
-    refuse_with_error(call, NO_MEMORY_ERROR);
-    return true;
-}
-
 /* True if the write cannot be applied now. It has then replied with an error, or set the outcome
  * CALL_BACKLOGGED. Slot lock held. */
-static inline __attribute__((always_inline)) bool
-refuse_write(const struct slot *slot, struct call *call, enum admission admission)
+static __attribute__((noinline)) bool refuse_write(const struct slot *slot, struct call *call,
+                                                   enum admission admission)
 {
-    if (TORC_UNLIKELY(admission != ADMITS_ALL) && refuse_without_memory(call, admission)) {
-        return true;
+    const enum write_refusal refusal = write_check_request(slot, call, admission);
+    if (refusal == WRITE_WAITS) {
+        call->outcome = CALL_BACKLOGGED;
+    } else if (refusal == WRITE_OUTRUNS_REPLICA) {
+        reply_error(call->reply, REPLICA_BEHIND_ERROR, slot->copy.index);
+    } else if (refusal != WRITE_ALLOWED) {
+        reply_error(call->reply, "%s", write_refusal_error(call->worker, refusal));
     }
-    if ((call->command->flags & COMMAND_WRITE) == 0) {
-        return false;
-    }
-    const char *error = tenancy_is_tight(call->worker) ? tenancy_judge(call) : NULL;
-    if (TORC_UNLIKELY(error != NULL)) {
-        refuse_with_error(call, error);
-        return true;
-    }
-    if (TORC_UNLIKELY(backlog_is_long(call->worker->node, slot)) && stop_for_backlog(slot, call)) {
-        return true;
-    }
-    return TORC_UNLIKELY(slot_may_lack_replicas(call->worker->node, slot)) &&
-           refuse_without_replicas(slot, call);
+    return refusal != WRITE_ALLOWED;
 }
 
 static void stop_without_memory(struct worker *worker)
@@ -328,18 +260,6 @@ static bool enter_database(struct call *call, uint16_t database)
     return call->keys != NULL;
 }
 
-/* Evicts for a command that adds data. */
-static inline enum admission make_room(struct worker *worker, const struct execution *execution)
-{
-    if ((execution->command->flags & COMMAND_DENYOOM) == 0) {
-        return ADMITS_ALL;
-    }
-    tenancy_make_room(worker, execution->database, execution->command, execution->argv,
-                      execution->argc);
-    const uint64_t reserved = execution->intake != NULL ? execution->intake->bytes : 0;
-    return memory_admit(worker, execution->slot, execution->argv, execution->argc, reserved);
-}
-
 /* Notes in the slot what the call has changed. */
 static void note_effects(struct worker *worker, struct slot *slot, const struct call *call)
 {
@@ -439,7 +359,8 @@ static inline __attribute__((always_inline)) bool may_call(struct slot *slot,
             return false;
         }
     }
-    const bool refused = is_new && refuse_write(slot, call, run.admission);
+    const bool refused = is_new && TORC_UNLIKELY(write_needs_check(slot, call, run.admission)) &&
+                         refuse_write(slot, call, run.admission);
     if (TORC_UNLIKELY(refused) && execution->request_id != NULL && call->outcome == CALL_REPLIED) {
         outcome_publish_unchanged(slot, execution, call, before);
     }
@@ -635,9 +556,8 @@ static enum executed place_of_large(const struct worker *worker, struct slot *sl
                         !fingerprint_any_banned(worker->node);
     if (((slot_serves(slot) || queues) && worker->has_lease) ||
         replica_may_read_stale(slot, execution)) {
-        const bool writes = (execution->command->flags & COMMAND_WRITE) != 0;
-        return writes && backlog_holds(backlog_judge(worker->node, slot)) ? EXECUTE_BACKLOGGED
-                                                                          : EXECUTE_BY_HELPER;
+        return write_awaits_backlog(worker->node, slot, execution->command) ? EXECUTE_BACKLOGGED
+                                                                            : EXECUTE_BY_HELPER;
     }
     if (slot_leads(slot)) { /* the test saves touching the field's cache line */
         slot->wanted = true;
@@ -701,7 +621,7 @@ lock_and_run(struct worker *worker, const struct execution *execution, struct ru
     struct slot *slot = &worker->node->slots[execution->slot];
     const struct command *outer = activity_enter(&worker->activity, execution->command, execution);
     enum executed executed = EXECUTE_LATER;
-    run.admission = make_room(worker, execution);
+    run.admission = write_make_room(worker, execution);
     if (TORC_LIKELY(slot_try_lock(slot))) {
         if (is_long) {
             slot_is_long(slot);

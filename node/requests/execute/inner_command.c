@@ -72,6 +72,7 @@ void inner_command_run(struct call *call, const struct command *command, const s
     call->expired = one.expired;
     call->expired_fields = one.expired_fields;
     call->outcome = one.outcome;
+    call->write_refusal = one.write_refusal;
     call->log = one.log;
     call->keys = one.keys; /* SELECT may have changed it */
     call->changes_databases = one.changes_databases;

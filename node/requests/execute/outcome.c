@@ -4,7 +4,7 @@
 #include "node/commands/held_messages.h"
 #include "node/core/worker.h"
 #include "node/replicas/propagate.h"
-#include "node/requests/execute/min_replicas.h"
+#include "node/requests/execute/write_checks.h"
 
 bool outcome_answer_again(const struct slot *slot, const struct execution *execution,
                           struct reply_writer *writer)

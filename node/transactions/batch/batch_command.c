@@ -1,14 +1,14 @@
-#include "base/error.h"
 #include "node/commands/call.h"
+#include "node/commands/common.h"
 #include "node/commands/handlers.h"
-#include "node/core/tenancy.h"
+#include "node/core/savepoint.h"
 #include "node/core/worker.h"
 #include "node/requests/execute/inner_command.h"
 #include "node/requests/execute/key_check.h"
 #include "node/resp/request_text.h"
 #include "node/store/keys/databases.h"
 #include "node/transactions/batch/batch.h"
-#include "node/transactions/batch/full_node.h"
+#include "node/transactions/batch/batch_checks.h"
 
 #define STEPS_EACH 8 /* the overhead of one command */
 
@@ -95,8 +95,8 @@ static bool survey_batch(const struct call *call, struct batch_reader reader, st
     return !reader.failed;
 }
 
-/* Executes all commands. False: one of them takes long, needs another slot, or has no room; or they
- * were only sized (core/headroom.h). */
+/* Executes all commands. False: one of them takes long, needs another slot, has no room or is
+ * refused; or they were only sized (core/headroom.h). */
 static bool run_all(struct call *call, struct batch_reader *reader)
 {
     const struct headroom *headroom = &call->worker->headroom;
@@ -104,62 +104,63 @@ static bool run_all(struct call *call, struct batch_reader *reader)
     size_t argc;
     while (batch_next(reader, &argv, &argc)) {
         run_one(call, argv, argc);
-        if (headroom->work.is_sizing && call->outcome == CALL_TAKES_LONG) {
-            call->outcome = CALL_REPLIED;
+        if (headroom->work.is_sizing &&
+            (call->outcome == CALL_TAKES_LONG || call->outcome == CALL_REFUSED)) {
+            call->outcome = CALL_REPLIED; /* the batch runs again when it has been sized */
         }
-        if (call_is_deferred(call) || headroom->refusal != NULL) {
+        if (call->outcome != CALL_REPLIED || headroom->refusal != NULL) {
             return false;
         }
     }
     return !headroom->work.is_sizing;
 }
 
-/* Any command may turn out to take long or to need too much, so all of them must be undoable. */
-static void run_with_journal(struct call *call, struct batch_reader *reader, size_t count)
+/* A refused EXEC gets the same error prefix as in Redis. */
+static void reply_refusal(struct call *call, enum write_refusal refusal)
 {
-    const size_t effects = call->effects == NULL ? 0 : buf_size(call->effects);
-    const struct messages_savepoint messages = worker_save_messages(call->worker);
-    const struct call before = *call;
-    /* A call with `must_wait` writes nothing. */
-    const bool has_journal = call->keys != NULL && call->must_wait == NULL;
-    if (has_journal && keyspace_journal_begin(call->keys) != TORC_OK) {
+    reply_error(call->reply, EXEC_ABORTED "%s", write_refusal_error(call->worker, refusal));
+}
+
+/* Any command may turn out to take long or to need too much, so all of them must be undoable.
+ * False: they were undone. */
+static bool run_with_savepoint(struct call *call, struct batch_reader *reader, size_t count)
+{
+    const size_t reply_at = reply_savepoint(call);
+    struct savepoint savepoint;
+    savepoint_init(&savepoint, call);
+    if (!savepoint_begin_writes(&savepoint, call)) {
         reply_error(call->reply, EXEC_ABORTED "ERR out of memory");
-        return;
+        return false;
     }
     call->may_cross = call->keys != NULL;
     reply_array(call->reply, count);
-    const bool is_done = run_all(call, reader);
-    if (has_journal) {
-        is_done ? keyspace_journal_end(call->keys) : keyspace_journal_undo(call->keys);
-        tenancy_end_journal(call->worker->node, keyspace_slot(call->keys), !is_done);
+    if (run_all(call, reader)) {
+        savepoint_keep(&savepoint);
+        return true;
     }
-    if (!is_done) {
-        worker_cut_messages(call->worker, messages);
-        if (call->effects != NULL) {
-            call->effects->end = call->effects->start + effects;
-        }
-        if (call->large != NULL) {
-            call->large->effect = (struct bytes){NULL, 0};
-            call->large->effect_at = 0;
-        }
-        const enum call_outcome outcome = call_outcome_of_undo(call);
-        *call = before;
+    const bool is_refused = call->outcome == CALL_REFUSED;
+    const enum write_refusal refusal = call->write_refusal;
+    const enum call_outcome outcome = call_outcome_of_undo(call);
+    savepoint_undo(&savepoint, call);
+    if (is_refused) {
+        reply_drop(call->reply, reply_at);
+        reply_refusal(call, refusal);
+    } else {
         call->outcome = outcome;
     }
+    return false;
 }
 
-/* The OOM error for the whole batch; or NULL. */
-static const char *find_refusal(const struct call *call)
+/* A step of a transaction over several slots was checked before it came here. */
+static enum write_refusal check_writes(const struct call *call)
 {
-    if (call->admission != ADMITS_ALL &&
-        full_node_refuses(call->worker, call->admission, keyspace_number(call->keys), call->argv,
-                          call->argc)) {
-        return NO_MEMORY_ERROR;
+    if (call->keys == NULL || call->clock != NULL || call->applying) {
+        return WRITE_ALLOWED;
     }
-    return call->keys == NULL || call->clock != NULL || call->applying
-               ? NULL
-               : full_tenant_refusal(call->worker, keyspace_number(call->keys), call->argv,
-                                     call->argc);
+    const struct write_limits limits = {.admission = call->admission,
+                                        .of_slot = call->write_refusal};
+    return batch_check_writes(call->worker, &limits, (uint16_t)keyspace_number(call->keys),
+                              call->argv, call->argc);
 }
 
 void torc_batch_command(struct call *call)
@@ -172,9 +173,9 @@ void torc_batch_command(struct call *call)
         reply_error(call->reply, "ERR malformed batch");
         return;
     }
-    const char *refusal = find_refusal(call);
-    if (refusal != NULL) {
-        reply_error(call->reply, EXEC_ABORTED "%s", refusal);
+    const enum write_refusal refusal = check_writes(call);
+    if (refusal != WRITE_ALLOWED) {
+        reply_refusal(call, refusal);
         return;
     }
     if (survey.clears && key_groups_double_keys(node_groups(call->worker->node))) {
@@ -197,12 +198,13 @@ void torc_batch_command(struct call *call)
         return;
     }
     struct keyspace *keys = call->keys;
+    bool is_done;
     if (call->inner || call->clock != NULL) {
         reply_array(call->reply, survey.count);
-        (void)run_all(call, &reader); /* the transaction's journal can undo it */
+        is_done = run_all(call, &reader); /* the transaction's journal can undo it */
     } else {
-        run_with_journal(call, &reader, survey.count);
+        is_done = run_with_savepoint(call, &reader, survey.count);
     }
-    inner_commands_settle(call, !call_is_deferred(call));
+    inner_commands_settle(call, is_done);
     call->keys = keys; /* the client's node applies SELECT: see exec_command */
 }

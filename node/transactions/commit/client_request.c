@@ -1,9 +1,16 @@
-/* What a coordinator reads from the client's request: its plan, its scripts, and whether a node
- * that is out of memory refuses it. */
+/*
+ * What a coordinator reads from the client's request: its plan, its scripts, and whether it is
+ * refused.
+ *
+ * The reply must be the same as if all keys were in one slot. But the coordinator knows only the
+ * tenants, its own node and the home slot. Any other node or slot refuses a step. The coordinator
+ * then undoes the transaction, and checks the request as if all slots had that limit. If it passes,
+ * it begins again. Its scripts then meet the limit themselves, and no step is refused for it.
+ */
 #include "node/commands/handlers.h"
 #include "node/memory/memory.h"
 #include "node/transactions/batch/batch.h"
-#include "node/transactions/batch/full_node.h"
+#include "node/transactions/batch/batch_checks.h"
 #include "node/transactions/batch/only_reads.h"
 #include "node/transactions/commit/coordinator_state.h"
 #include "node/transactions/plan/probe.h"
@@ -48,6 +55,7 @@ void client_request_parse(struct coordinator *self)
         .protocol = request->protocol,
         .direct = self->direct,
         .flushed = &self->flushed,
+        .limits = &self->limits,
         .is_large = self->is_long,
         .caution = misses_have_events(self->worker->node) ? CAUTION_AWAITS_ALL : CAUTION_NONE,
         .clock = &self->clock};
@@ -62,33 +70,59 @@ void client_request_parse(struct coordinator *self)
     self->only_reads = arguments_only_read(self->worker->node->commands, self->argv, self->argc);
     const struct command *command = command_find(self->worker->node->commands, *self->argv);
     if (self->plan != NULL && command != NULL) {
-        self->may_grow = (command->flags & COMMAND_DENYOOM) != 0;
+        self->command = command;
         self->scripts.watch.kinds = command->handler == torc_batch_command
                                         ? script_kinds_of_batch(self)
                                         : script_kind_of(command);
     }
 }
 
-bool client_request_survives_full_node(struct coordinator *self)
+/* Adds the cause to the transaction's limits. False: it is no limit, or they have one of its kind.
+ */
+static bool add_limit(struct coordinator *self, enum write_refusal cause)
 {
-    if (self->is_full || full_node_refuses(self->worker, ADMITS_NONE, self->request->database,
-                                           self->argv, self->argc)) {
-        return false;
+    if (cause == WRITE_FILLS_NODE && self->limits.admission == ADMITS_ALL) {
+        self->limits.admission = ADMITS_NONE;
+        return true;
     }
-    self->is_full = true;
-    plan_set_full(self->plan);
-    return true;
+    if (write_refusal_is_of_slot(cause) && self->limits.of_slot == WRITE_ALLOWED) {
+        self->limits.of_slot = cause;
+        return true;
+    }
+    return false;
+}
+
+static enum write_refusal check(struct coordinator *self)
+{
+    return batch_check_writes(self->worker, &self->limits, self->request->database, self->argv,
+                              self->argc);
+}
+
+/* The home slot stores the decision, so it must take writes even if its keys are only read. */
+void client_request_note_home(struct coordinator *self)
+{
+    if (self->command != NULL) {
+        (void)add_limit(self, write_check_slot(self->worker->node, home_of(self), self->command));
+    }
+}
+
+/* The values of a large request may be for other nodes, so only its steps make room. */
+static bool finds_node_full(struct coordinator *self)
+{
+    return self->command != NULL && (self->command->flags & COMMAND_DENYOOM) != 0 &&
+           !self->is_long && memory_admit(self->worker, self->head.slot, NULL, 0, 0) == ADMITS_NONE;
 }
 
 const char *client_request_refusal(struct coordinator *self)
 {
-    const char *error = self->may_grow ? full_tenant_refusal(self->worker, self->request->database,
-                                                             self->argv, self->argc)
-                                       : NULL;
-    /* The values of a large request may be for other nodes, so only its steps are judged. */
-    return error != NULL || !self->may_grow || self->is_full || self->is_long ||
-                   memory_admit(self->worker, self->head.slot, NULL, 0, 0) != ADMITS_NONE ||
-                   client_request_survives_full_node(self)
-               ? error
-               : NO_MEMORY_ERROR;
+    enum write_refusal refusal = check(self); /* first, so that a refused request evicts nothing */
+    if (refusal == WRITE_ALLOWED && finds_node_full(self) && add_limit(self, WRITE_FILLS_NODE)) {
+        refusal = check(self);
+    }
+    return refusal == WRITE_ALLOWED ? NULL : write_refusal_error(self->worker, refusal);
+}
+
+bool client_request_survives(struct coordinator *self, enum write_refusal refusal)
+{
+    return add_limit(self, refusal) && check(self) == WRITE_ALLOWED;
 }

@@ -319,6 +319,7 @@ static enum hold_result lock_home(struct coordinator *self, uint64_t now_ms)
         self->votes_last = self->votes_last || (self->is_queued && !request.follows);
         self->head.age = request.age;
         self->follows = request.follows;
+        client_request_note_home(self);
         self->is_read_elsewhere = slot_is_read_elsewhere(home_of(self), &self->head);
     }
     self->is_queued = result == HOLD_WAITS || (self->is_queued && result == HOLD_REFUSED);
@@ -481,8 +482,7 @@ static void follow_plan(struct coordinator *self, enum plan_state state, uint64_
         return;
     }
     if (state == PLAN_FAILED &&
-        bytes_equal(buf_bytes(plan_reply(self->plan)), BYTES_LITERAL("-" NO_MEMORY_ERROR "\r\n")) &&
-        client_request_survives_full_node(self)) {
+        client_request_survives(self, write_refusal_of(buf_bytes(plan_reply(self->plan))))) {
         state = PLAN_AGAIN;
     }
     open_script_follow(self, state);

@@ -11,6 +11,7 @@
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/requests/execute/execute.h"
+#include "node/requests/execute/write_checks.h"
 #include "node/requests/machine/join.h"
 #include "node/requests/machine/request.h"
 #include "node/transactions/commit/open_scripts.h"
@@ -64,6 +65,8 @@ struct coordinator {
     struct argument_list arguments; /* of the request */
     const struct bytes *argv;       /* the client's command or batch, within `arguments` */
     size_t argc;
+    const struct command *command; /* of `argv`; NULL if it is unknown */
+    struct write_limits limits;    /* see client_request.c */
     struct plan *plan;
     struct start_ticket start;
     struct crossing_sample *sample; /* usually NULL */
@@ -88,8 +91,6 @@ struct coordinator {
     bool votes_last;  /* request votes only after the last steps have replied */
     bool needs_holds; /* needs exclusive locks, even if it only reads */
     bool only_reads;  /* so it ends if its request is abandoned */
-    bool may_grow;    /* the client's request may add data */
-    bool is_full;     /* a node is out of memory, and the request runs anyway: see full_node.h */
     bool is_queued;   /* waits in the lock queue of the home slot */
     bool follows;     /* see struct lock_request */
     uint64_t looks;   /* worker->looks when the home slot was last checked */
@@ -208,12 +209,14 @@ static inline void coordinator_leave(struct worker *thread, struct outer_activit
 /* Sets `argv` and `plan`. Leaves `plan` NULL if the request is invalid, or if there is no memory.
  */
 void client_request_parse(struct coordinator *self);
+/* Call it whenever the home slot is granted. Slot lock held. */
+void client_request_note_home(struct coordinator *self);
 /* Call it once the home slot is locked, because a retried write must get its earlier reply instead
- * of OOM. Returns the error if this node is out of memory or a tenant is full; else NULL. */
+ * of a refusal. Returns the error if the whole request is refused; else NULL. */
 const char *client_request_refusal(struct coordinator *self) TORC_MUST_USE;
-/* Call it when a node has refused a step for lack of memory. True: the request may begin again, and
- * its steps will not be refused. */
-bool client_request_survives_full_node(struct coordinator *self) TORC_MUST_USE;
+/* Call it with the cause for which the plan has failed. True: the request may begin again, and will
+ * not fail for that cause a second time. */
+bool client_request_survives(struct coordinator *self, enum write_refusal refusal) TORC_MUST_USE;
 
 /* The head to send with the step's request. */
 struct transaction_head step_head(const struct coordinator *self, const struct step *step);

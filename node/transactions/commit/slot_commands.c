@@ -10,29 +10,25 @@
 #include "node/core/slots/held_events.h"
 #include "node/core/slots/long_hold.h"
 #include "node/core/slots/slot_turns.h"
-#include "node/core/tenancy.h"
 #include "node/core/worker.h"
-#include "node/memory/memory.h"
 #include "node/os/clock.h"
 #include "node/replicas/copy_adapter.h"
 #include "node/replicas/effect_commands.h"
 #include "node/replicas/propagate.h"
 #include "node/requests/execute/execute.h"
 #include "node/requests/execute/key_check.h"
-#include "node/requests/execute/min_replicas.h"
 #include "node/requests/execute/replica_read.h"
 #include "node/requests/execute/step_time.h"
-#include "node/requests/execute/write_backlog.h"
+#include "node/requests/execute/write_checks.h"
 #include "node/resp/request_text.h"
 #include "node/store/keys/databases.h"
-#include "node/transactions/batch/full_node.h"
+#include "node/transactions/batch/batch_checks.h"
 #include "node/transactions/commit/coordinator.h"
 #include "node/transactions/commit/slot_steps.h"
 #include "node/transactions/plan/rpc_messages.h"
 #include "ring/slot.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #define MALFORMED "ERR malformed request of a transaction"
 /* Bytes of effects in one slot before memory is checked. */
@@ -151,7 +147,7 @@ struct slot_step {
     size_t argc;
     bool is_first;   /* the transaction has executed nothing in the slot yet */
     bool is_refused; /* an earlier step has found no memory, so the transaction fails */
-    bool has_room;   /* the node is not out of memory for the command */
+    enum admission admission;
 };
 
 /* How far a step has got with its slot's lock. The other values are those of enum step_refusal. */
@@ -160,17 +156,6 @@ enum { STEP_LOCKED = -1, STEP_QUEUED = -2 };
 static uint64_t short_name(const struct slot_step *step)
 {
     return step->head.name.run ^ step->head.name.number;
-}
-
-/* For a step that adds data. False: the node is out of memory for it. */
-static bool make_room(const struct call *call, const struct slot_step *step)
-{
-    const enum admission admission =
-        memory_admit(call->worker, step->head.slot, step->argv, step->argc, 0);
-    if (admission != ADMITS_EVICTABLE) {
-        return admission == ADMITS_ALL;
-    }
-    return !full_node_refuses(call->worker, admission, call->database, step->argv, step->argc);
 }
 
 /* Completes a step that has its head and its arguments, and evicts for it. False after an error was
@@ -192,11 +177,12 @@ static bool open_step(struct call *call, struct slot_step *step)
     /* After a refusal, the other steps are still on their way, and must add nothing. */
     step->is_refused = atomic_load_explicit(&node->ledger.refused_transaction,
                                             memory_order_relaxed) == short_name(step);
-    if ((command->flags & COMMAND_DENYOOM) != 0) {
-        tenancy_make_room(call->worker, call->database, command, step->argv, step->argc);
-    }
-    step->has_room =
-        (command->flags & COMMAND_DENYOOM) == 0 || step->is_refused || make_room(call, step);
+    const struct execution execution = {.command = command,
+                                        .argv = step->argv,
+                                        .argc = step->argc,
+                                        .slot = step->head.slot,
+                                        .database = call->database};
+    step->admission = step->is_refused ? ADMITS_ALL : write_make_room(call->worker, &execution);
     return true;
 }
 
@@ -209,6 +195,26 @@ static bool may_grow(const struct call *call, const struct slot_step *step)
            !copy_pending_effects(&step->slot->copy, &pending) ||
            pending.effects.size < UNWATCHED_EFFECTS_MAX ||
            !headroom_is_used_up(call->worker->node, 2 * arguments_size(step->argv, step->argc));
+}
+
+/* The error if the step may not begin; else NULL. Each node knows the sizes of the tenants, so the
+ * coordinator has asked those. Slot lock held. */
+static const char *find_refusal(const struct call *call, const struct slot_step *step)
+{
+    struct worker *worker = call->worker;
+    const struct write_limits limits = {
+        .admission = step->admission,
+        .of_slot = write_check_slot(worker->node, step->slot, step->command),
+        .passed_tenants = ALL_TENANTS};
+    const enum write_refusal refusal =
+        batch_check_writes(worker, &limits, call->database, step->argv, step->argc);
+    if (refusal != WRITE_ALLOWED) {
+        return write_refusal_error(worker, refusal);
+    }
+    if (step->is_refused) {
+        return WORKING_MEMORY_ERROR;
+    }
+    return may_grow(call, step) ? NULL : HEADROOM_ERROR;
 }
 
 /* Executes the step's command. Sets *refusal if the transaction must fail for lack of memory. */
@@ -235,8 +241,7 @@ static enum call_outcome execute_within_memory(struct worker *worker, const stru
                    ? worker->headroom.refusal
                    : WORKING_MEMORY_ERROR;
     /* The later steps would then answer OOM, which is wrong after a failed read from flash. */
-    if (*refusal != NULL && strcmp(*refusal, FLASH_LOST_ERROR) != 0 &&
-        strcmp(*refusal, FLASH_FAILED_ERROR) != 0) {
+    if (*refusal != NULL && write_refusal_is_oom(write_refusal_of(bytes_of(*refusal)))) {
         atomic_store(&worker->node->ledger.refused_transaction, short_name(step));
     }
     return outcome;
@@ -302,25 +307,14 @@ static bool run(struct call *call, const struct slot_step *step, uint64_t slot_u
     reply_array(call->reply, has_clock ? 3 : 2);
     reply_integer(call->reply, (int64_t)head->hold);
     const size_t reply_at = buf_size(out);
-    const enum write_refusal write_refusal =
-        (step->command->flags & COMMAND_WRITE) != 0
-            ? slot_write_refusal(worker->node, slot, step->command)
-            : WRITE_ALLOWED;
-    const char *refusal = step->is_refused       ? WORKING_MEMORY_ERROR
-                          : may_grow(call, step) ? NULL
-                                                 : HEADROOM_ERROR;
+    const char *refusal = find_refusal(call, step);
     const enum call_outcome outcome =
-        step->has_room && refusal == NULL && write_refusal == WRITE_ALLOWED
-            ? execute_within_memory(worker, step, &execution, &clock, &refusal)
-            : CALL_REPLIED;
+        refusal == NULL ? execute_within_memory(worker, step, &execution, &clock, &refusal)
+                        : CALL_REPLIED;
     if (refusal == NULL && outcome == CALL_REPLIED && !suits_both_clocks(&clock, head->clock_us)) {
         refusal = CLOCK_SKEW_ERROR;
     }
-    if (write_refusal != WRITE_ALLOWED) {
-        reply_error(call->reply, "%s", write_refusal_error(write_refusal));
-    } else if (!step->has_room) {
-        call_reply_no_memory(call);
-    } else if (refusal != NULL) {
+    if (refusal != NULL) {
         /* An error in place of the step's replies aborts the transaction. */
         out->end = out->start + reply_at;
         reply_error(call->reply, "%s", refusal);
@@ -355,8 +349,7 @@ static int lock_step(struct call *call, struct slot_step *step, bool has_voted)
 {
     struct slot *slot = step->slot;
     struct transaction_head *head = &step->head;
-    if ((step->command->flags & COMMAND_WRITE) != 0 && slot_leads(slot) &&
-        backlog_holds(backlog_judge(call->worker->node, slot))) {
+    if (slot_leads(slot) && write_awaits_backlog(call->worker->node, slot, step->command)) {
         return STEP_WAITS;
     }
     const bool is_retry = call->attempt != ATTEMPT_FIRST;

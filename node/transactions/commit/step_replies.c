@@ -78,7 +78,7 @@ static bool is_too_large(const struct coordinator *self, const struct step *step
     struct node *node = self->worker->node;
     const size_t bytes = self->round.bytes;
     if (headroom_reply_is_too_large(node, bytes) ||
-        bytes_begin_with(buf_bytes(&step->reply), BYTES_LITERAL("-OOM "))) {
+        write_refusal_is_oom(write_refusal_of(buf_bytes(&step->reply)))) {
         return true;
     }
     if (!self->round.is_sizing || plan_copies(self->plan) == 0) {

@@ -8,6 +8,7 @@
 #include "node/core/worker.h"
 #include "node/requests/commands/copy_options.h"
 #include "node/requests/execute/inner_command.h"
+#include "node/requests/execute/write_checks.h"
 #include "node/requests/machine/keys_by_slot.h"
 #include "node/resp/element.h"
 #include "node/resp/number.h"
@@ -659,17 +660,13 @@ static enum plan_state next_of_fetch(struct combine *combine, struct plan *plan,
  * because the other commands may have succeeded: a pop without its push would lose the value. */
 static bool round_lacked_memory(const struct plan *plan)
 {
-    static const struct bytes errors[] = {BYTES_LITERAL("-OOM "),
-                                          BYTES_LITERAL("-ERR out of memory")};
     for (const struct step *step = plan_steps(plan); step != NULL; step = step->next) {
         struct bytes left = step->left;
         for (size_t size; (size = element_size(left)) > 0;
              left = (struct bytes){left.data + size, left.size - size}) {
-            for (size_t i = 0; i < sizeof(errors) / sizeof(*errors); i++) {
-                if (size >= errors[i].size &&
-                    memcmp(left.data, errors[i].data, errors[i].size) == 0) {
-                    return true;
-                }
+            if (write_refusal_is_oom(write_refusal_of(left)) ||
+                bytes_begin_with(left, BYTES_LITERAL("-ERR out of memory"))) {
+                return true;
             }
         }
     }

@@ -7,6 +7,7 @@
 #include "node/core/handler_call.h"
 #include "node/core/slot.h"
 #include "node/core/worker.h"
+#include "node/requests/execute/write_checks.h"
 #include "node/resp/element.h"
 #include "node/resp/reply.h"
 #include "node/scripts/cross_script.h"
@@ -182,7 +183,8 @@ static void execute(struct script_steps *script)
                                  .argc = script->argc,
                                  .reply = &script->writer,
                                  .inner = true,
-                                 .admission = script->origin.is_full ? ADMITS_NONE : ADMITS_ALL};
+                                 .admission = (uint8_t)script->origin.limits->admission,
+                                 .write_refusal = (uint8_t)script->origin.limits->of_slot};
     move_to(script, thread);
     call_set_clock(&script->call, script->origin.clock);
     buf_reset(&script->reply, WORKER_BUFFER_KEPT);

@@ -12,6 +12,7 @@
 #include "node/requests/commands/database.h"
 #include "node/requests/execute/inner_command.h"
 #include "node/requests/execute/read_keys.h"
+#include "node/requests/execute/write_checks.h"
 #include "node/requests/fanout/reply_merge.h"
 #include "node/requests/machine/keys_by_slot.h"
 #include "node/resp/element.h"
@@ -219,16 +220,10 @@ enum plan_state plan_fail(struct plan *plan, const char *error)
     return PLAN_FAILED;
 }
 
-void plan_set_full(struct plan *plan)
-{
-    plan->origin.is_full = true;
-}
-
 void plan_explain_failure(struct plan *plan)
 {
     const struct bytes error = buf_bytes(&plan->reply);
-    if (plan->is_batch && (bytes_begin_with(error, BYTES_LITERAL("-OOM ")) ||
-                           bytes_begin_with(error, BYTES_LITERAL("-NOREPLICAS ")))) {
+    if (plan->is_batch && write_refusal_of(error) != WRITE_ALLOWED) {
         struct buf reply = {0};
         buf_append_text(&reply, "-" EXEC_ABORTED);
         buf_append(&reply, error.data + 1, error.size - 1);
@@ -311,7 +306,8 @@ int plan_add_borrowing(struct plan *plan, const struct command *command, const s
 static bool finish_steps(struct plan *plan)
 {
     for (struct step *step = plan->steps; step != NULL; step = step->next) {
-        if (plan->origin.is_full) { /* the request was accepted, so no node may refuse a part */
+        /* The request was accepted in spite of a full node, so no node may refuse a part. */
+        if (plan->origin.limits->admission == ADMITS_NONE) {
             step->batch.flags &= ~(unsigned)COMMAND_DENYOOM;
         }
         step->argv = step_batch_arguments(&step->batch, &plan->arena, &step->argc);

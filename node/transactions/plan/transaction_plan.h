@@ -28,6 +28,7 @@ struct transaction_clock;
 struct read_keys;
 struct session;
 struct worker;
+struct write_limits;
 
 struct step {
     struct step *next;
@@ -70,9 +71,9 @@ struct plan_origin {
     struct read_keys *reads;         /* collects the keys that are read; may be NULL */
     struct session *direct;  /* stands in for a client of the direct port; NULL for other clients */
     struct flushed *flushed; /* notes FLUSHALL and FLUSHDB; may be NULL */
+    const struct write_limits *limits; /* borrowed; they change only at a restart */
     enum script_caution caution;
     bool is_large; /* the request is large, so workers run only the light rounds of scripts */
-    bool is_full;  /* one of the transaction's nodes is out of memory: see full_node.h */
 };
 /* The session of the commands that the plan executes itself. */
 struct session *plan_session(const struct plan_origin *origin);
@@ -108,8 +109,6 @@ bool plan_is_light(const struct plan *plan);
 bool plan_has_written_much(const struct plan *plan);
 /* Estimates how many copies of its values the rest of the plan will make. */
 unsigned plan_copies(const struct plan *plan);
-/* Sets plan_origin.is_full. Call it before the first round, or call plan_restart next. */
-void plan_set_full(struct plan *plan);
 /* Makes this error the reply. Returns PLAN_FAILED. */
 enum plan_state plan_fail(struct plan *plan, const char *error);
 struct step *plan_steps(const struct plan *plan);
@@ -119,7 +118,7 @@ bool plan_is_last_round(const struct plan *plan);
 uint16_t plan_database(const struct plan *plan);
 /* The reply to the client. The caller may take the buffer over. */
 struct buf *plan_reply(struct plan *plan);
-/* After PLAN_FAILED: if a slot has refused an EXEC, rewrites the error as Redis's EXECABORT. */
+/* After PLAN_FAILED: if a write of an EXEC was refused, rewrites the error as Redis's EXECABORT. */
 void plan_explain_failure(struct plan *plan);
 /* The pub/sub messages to publish after the commit: see commands/held_messages.h. */
 struct buf *plan_messages(struct plan *plan);

@@ -336,10 +336,11 @@ enum outcome outcome_of(const struct client *client, const struct reply *reply)
         return OUTCOME_UNKNOWN;
     }
     for (size_t i = 0; i < reply->count; i++) {
-        /* As in Redis, a script that gets OOM in a MULTI does not stop the other commands. */
-        const bool script_is_refused = scenario.memory_is_limited &&
-                                       begins(&reply->items[i], "OOM") &&
-                                       strstr(reply->items[i].text, "script:") != NULL;
+        /* As in Redis, a script that is refused in a MULTI does not stop the other commands. */
+        const struct reply *item = &reply->items[i];
+        const bool script_is_refused = ((scenario.memory_is_limited && begins(item, "OOM")) ||
+                                        (begins(item, "MISCONF") && disks_have_misbehaved())) &&
+                                       strstr(item->text, "script:") != NULL;
         if (script_is_refused || an_allocation_may_have_failed(&reply->items[i])) {
             return OUTCOME_PARTIAL;
         }

@@ -327,39 +327,25 @@ REPLACE(void, maintenance_delete, struct worker *worker, struct slot *slot, stru
     __real_maintenance_delete(worker, slot, keys, object, why);
 }
 
-/* `error` has the tenant's name in quotes; NULL = nothing was refused. Returns it. */
-static const char *check_refusal(const struct worker *thread, const char *error)
+static void check_refusal(const struct worker *thread, const struct tenant *tenant)
 {
-    if (error == NULL || trusts_causes) {
-        return error;
-    }
-    const struct tenants *tenants = thread->tenancy->tenants;
-    const char *name = strchr(error, '\'') + 1;
-    const struct tenant *tenant = tenants_named(tenants, (struct bytes){name, strcspn(name, "'")});
     const struct gauge *gauge = &tenant_gauges[tenant->id];
     if (!was_reached(gauge)) {
-        measure_tenants(tenants);
+        measure_tenants(thread->tenancy->tenants);
     }
     if (!was_reached(gauge)) {
         fail("evictions", "%s refuses a write to the tenant %s, which has %ld %% of its limit",
              host_self()->name, tenant->name, (long)gauge->percent);
     }
-    return error;
 }
 
-const char *__real_tenancy_judge(struct call *call);
-REPLACE(const char *, tenancy_judge, struct call *call)
+const char *__real_tenancy_refuse(struct worker *thread, const struct tenant *tenant);
+REPLACE(const char *, tenancy_refuse, struct worker *thread, const struct tenant *tenant)
 {
-    return check_refusal(call->worker, __real_tenancy_judge(call));
-}
-
-const char *__real_tenancy_refusal(struct worker *thread, unsigned database,
-                                   const struct command *command, const struct bytes *argv,
-                                   size_t argc);
-REPLACE(const char *, tenancy_refusal, struct worker *thread, unsigned database,
-        const struct command *command, const struct bytes *argv, size_t argc)
-{
-    return check_refusal(thread, __real_tenancy_refusal(thread, database, command, argv, argc));
+    if (!trusts_causes) {
+        check_refusal(thread, tenant);
+    }
+    return __real_tenancy_refuse(thread, tenant);
 }
 
 const char *evictions_draw_policy(void)

@@ -1,6 +1,9 @@
 #include "tests/sim/real/mixed_cache.h"
 
 #include "tests/sim/real/evictions.h"
+#include "tests/sim/real/tenants.h"
+
+#include <stdio.h>
 
 #define DATABASES 16
 #define TENANT_LIMIT (512 * 1024)
@@ -49,6 +52,20 @@ static void queue_request(struct client *client)
     }
 }
 
+/* Transactions and scripts for the tenants with limits. Without faults, the sums by which the nodes
+ * decide are fresh, so the tenant that never evicts must stay near its limit. */
+static void send_to_tenant(struct client *client)
+{
+    char key[32];
+    snprintf(key, sizeof(key), "mixed:%s:%u", chance(0.5) ? "kept" : "page", written_keys++);
+    (void)outcome_of(client,
+                     tenants_count_and_write(client, key, (unsigned)draw(10, VALUE_SIZE_MAX)));
+    if (scenario.is_calm && chance(0.05) && evictions_tenant_percent("kept") > 150) {
+        fail("memory", "the kept keys have %ld %% of their tenant's limit",
+             (long)evictions_tenant_percent("kept"));
+    }
+}
+
 static void send_batch(struct client *client)
 {
     for (unsigned i = 0; i < BATCH; i++) {
@@ -56,6 +73,9 @@ static void send_batch(struct client *client)
     }
     for (unsigned i = 0; i < BATCH; i++) {
         (void)outcome_of(client, client_read(client));
+    }
+    if (client->fd != 0) {
+        send_to_tenant(client);
     }
 }
 

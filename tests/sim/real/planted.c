@@ -168,6 +168,7 @@ const struct planted_fault planted_faults[] = {
     [DOUBLES_COUNTED] = {"doubles-counted", "tenant-size-through-group-changes"},
     [UNDONE_CHARGED] = {"undone-charged", "tenant-size-beside-undone-writes"},
     [COMMIT_UNCHARGED] = {"commit-uncharged", "tenant-size-beside-commits"},
+    [SCRIPT_UNCHECKED] = {"script-unchecked", "tenants-beside-a-flood"},
     [REPORTS_UNHEARD] = {"reports-unheard", "tenants-beside-a-flood"},
     [STUBS_EVICTED] = {"stubs-evicted", "flash-beside-a-flood"},
     [SPARES_COMPLETE] = {"spares-complete", "flash-kept-without-a-copy"},

@@ -143,6 +143,7 @@ enum {
     DOUBLES_COUNTED,    /* a key that a group moves counts once for its tenant */
     UNDONE_CHARGED,     /* an undo takes its charges to tenants back */
     COMMIT_UNCHARGED,   /* a commit is charged to its tenant */
+    SCRIPT_UNCHECKED,   /* each tenant is asked at a script's first write to it */
     REPORTS_UNHEARD,    /* a tenant's limit holds for the sum of all nodes */
     CHECKSUM_IGNORED,   /* a record on flash counts only if its checksum is right */
     LIVE_PAGE_REUSED,   /* a page on flash is reused only when no stub points to it */

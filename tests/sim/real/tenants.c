@@ -1,6 +1,7 @@
 #include "tests/sim/real/tenants.h"
 
 #include "node/commands/call.h"
+#include "node/requests/execute/write_checks.h"
 #include "ring/settings/tenants.h"
 #include "tests/sim/real/healing.h"
 #include "tests/sim/real/planted.h"
@@ -27,6 +28,37 @@ void __real_torc_tenants_command(struct call *call);
 REPLACE(void, torc_tenants_command, struct call *call)
 {
     is_planted(REPORTS_UNHEARD) ? reply_ok(call->reply) : __real_torc_tenants_command(call);
+}
+
+void __real_write_limits_follow_script(const struct worker *thread, struct write_limits *limits,
+                                       const struct invocation *write, bool is_first);
+REPLACE(void, write_limits_follow_script, const struct worker *thread, struct write_limits *limits,
+        const struct invocation *write, bool is_first)
+{
+    __real_write_limits_follow_script(thread, limits, write, is_first);
+    if (is_planted(SCRIPT_UNCHECKED)) {
+        write_limits_allow_oom(limits);
+    }
+}
+
+const struct reply *tenants_count_and_write(struct client *client, const char *key, unsigned size)
+{
+    static const char script[] = "EVAL `redis.call('incr', KEYS[1]) "
+                                 "return redis.call('set', KEYS[2], ARGV[1])` 2";
+    char counter[64];
+    snprintf(counter, sizeof(counter), "mixed:count:{%s}", chance(0.5) ? key : "elsewhere");
+    if (chance(0.4)) {
+        return client_call(client, "%s %s %s #%u", script, counter, key, size);
+    }
+    client_queue(client, "MULTI");
+    client_queue(client, "INCR %s", counter);
+    if (chance(0.5)) {
+        client_queue(client, "%s %s %s #%u", script, counter, key, size);
+    } else {
+        client_queue(client, "SET %s #%u", key, size);
+    }
+    client_queue(client, "EXEC");
+    return client_read_exec(client, 2);
 }
 
 void tenants_set_up(void)
@@ -70,6 +102,11 @@ void tenants_beside_a_flood(struct client *client)
     check_size(client, "page:");
     while (!write_value(client, "session:", sessions) && sessions < FLOOD) {
         sessions++;
+    }
+    for (unsigned i = 0; i < SESSIONS; i++) {
+        char key[32];
+        snprintf(key, sizeof(key), "session:counted%u", i);
+        (void)tenants_count_and_write(client, key, VALUE_SIZE);
     }
     check_size(client, "session:");
     struct host *victim = host_at((unsigned)draw(1, 2));

@@ -4,6 +4,10 @@
 
 #include "tests/sim/real/client.h"
 
+/* Increments a counter and then sets the key: in a script, a MULTI or both, and in one slot or two.
+ * Returns the reply. */
+const struct reply *tenants_count_and_write(struct client *client, const char *key, unsigned size);
+
 void tenants_set_up(void);
 /* No kept key is lost, and the limits hold before and after the failover. */
 void tenants_beside_a_flood(struct client *client);

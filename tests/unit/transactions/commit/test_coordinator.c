@@ -2,6 +2,7 @@
  * never answers. */
 #include "base/error.h"
 #include "node/os/clock.h"
+#include "node/requests/execute/write_checks.h"
 #include "node/requests/machine/advance.h"
 #include "node/requests/machine/request.h"
 #include "node/requests/machine/requester.h"
@@ -151,8 +152,11 @@ START_TEST(a_move_is_undone_if_its_push_has_no_memory)
     const struct bytes argv[] = {BYTES_LITERAL("RPOPLPUSH"), bytes_of(own_key),
                                  bytes_of(remote_key)};
     struct transaction_clock clock = {.now_us = clock_wall_us(), .same_until_us = UINT64_MAX};
-    const struct plan_origin origin = {
-        .worker = worker, .home = slot_of_key(argv[1]), .protocol = 2, .clock = &clock};
+    const struct plan_origin origin = {.worker = worker,
+                                       .home = slot_of_key(argv[1]),
+                                       .protocol = 2,
+                                       .clock = &clock,
+                                       .limits = &(struct write_limits){0}};
     struct plan *plan = transaction_plan_create(&origin, argv, 3);
     ck_assert_int_eq(plan_next(plan, worker), PLAN_STEPS);
     ck_assert_int_eq(answer_round(plan, "*1\r\n$1\r\nv\r\n", "*1\r\n+none\r\n"), PLAN_STEPS);

@@ -1,5 +1,5 @@
 /* Why a write is refused: at a node that is put together in memory. */
-#include "node/requests/execute/min_replicas.h"
+#include "node/requests/execute/write_checks.h"
 
 #include "node/requests/execute/execute.h"
 #include "node/scripts/script_worker.h"
@@ -80,8 +80,8 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("min_replicas");
-    TCase *tests = tcase_create("min_replicas");
+    Suite *suite = suite_create("write_checks");
+    TCase *tests = tcase_create("write_checks");
     tcase_set_timeout(tests, 60);
     tcase_add_loop_test(tests,
                         a_script_hears_of_the_disk_that_refused_it_although_that_has_recovered, 0,
