@@ -98,19 +98,25 @@ def compare(options: harness.Options, report: Report, name: str) -> None:
         report.row(f"{name}: {figure}", means | {"ratio": means["Torc"] / means[release]})
 
 
+def callgrind(function: str) -> list[str]:
+    """Counts the instructions within a function of a node, from one TIME to the next."""
+    return ["valgrind", "--tool=callgrind", "--fair-sched=yes", f"--toggle-collect={function}",
+            "--dump-before=time_command", "--callgrind-out-file=counts"]
+
+
 def restart_under_callgrind(node: servers.Server) -> None:
     """The node must have the options PATIENT."""
     node.process.terminate()
     node.process.wait()
-    node.words = ["valgrind", "--tool=callgrind", "--fair-sched=yes", "--toggle-collect=client_batch_run",
-                  "--dump-before=time_command", "--callgrind-out-file=counts", *node.words]
+    node.words = [*callgrind("client_batch_run"), *node.words]
     node.start()
     torc_cluster.wait_until(lambda: node.command("DBSIZE") == 0, 60)
 
 
 def count_request(node: servers.Server, name: str, prefix: str, requests: int,
-                  size: int = servers.VALUE_SIZE) -> float:
-    """The instructions of a GET or SET, at a node under callgrind."""
+                  size: int = servers.VALUE_SIZE, replica: servers.Server | None = None) -> float:
+    """The instructions of a GET or SET, at a node under callgrind: that which is asked, or its replica."""
+    counted = replica or node
     value = ["v" * size] if name == "SET" else []
     batch = b"".join(torc_cluster.encode(name, f"{prefix}{i:04}", *value) for i in range(64))
     with node.connect() as raw:
@@ -118,8 +124,8 @@ def count_request(node: servers.Server, name: str, prefix: str, requests: int,
             for _ in range(repeats):
                 raw.send(batch)
                 assert not any(isinstance(raw.reply(), Exception) for _ in range(64))
-            raw.command("TIME")
-    newest = max(node.folder.glob("counts.*"), key=lambda path: int(path.suffix[1:]))
+            counted.command("TIME")
+    newest = max(counted.folder.glob("counts.*"), key=lambda path: int(path.suffix[1:]))
     total = re.search(r"^totals: (\d+)", newest.read_text(), re.M)
     assert total is not None
     return int(total[1]) / (requests // 64 * 64)
@@ -138,7 +144,9 @@ def count_instructions(groups: str, requests: int, tenants: str = "") -> dict[st
         assert len(node.command("TORC.GROUP", "LIST")) == len(groups)
         if tenants:
             torc_cluster.wait_until(lambda: len(node.command("TORC.TENANT", "LIST")) == len(tenants), 60)
-        return {label: count_request(node, *request, requests) for label, request in REQUESTS.items()}
+        # The node times each call that seems slow, as some do under callgrind. That only adds instructions.
+        return {label: min(count_request(node, *request, requests) for _ in range(8))
+                for label, request in REQUESTS.items()}
 
 
 def measure(options: harness.Options, report: Report, _: contextlib.ExitStack) -> None:

@@ -3,7 +3,7 @@
 
 Three nodes keep two copies. Sessions and a small cache share them with pages of ten times their
 memory, and one node dies halfway. The cost of eviction is the CPU time of a SET at one full node.
-Instructions are those that parse and execute a request.
+Instructions are those that parse and execute a request, or that receive and apply its effect.
 """
 
 import contextlib
@@ -79,6 +79,31 @@ def eviction_cost(room: int, policy: str, kept: str) -> float:
             return (node.cpu_ns() - before) / 1000 / (keys // 2)
 
 
+def count_at_replica(requests: int, tenants: str) -> float:
+    """The instructions for the effect of a SET."""
+    options = (*queues.PATIENT, "--lease-ms", 60000)
+    program = (*queues.callgrind("stream_receive"), torc_cluster.NODE)
+    with servers.start_torc(*options, cores=servers.ALL_CORES) as primary, \
+            servers.start_torc(*options, "--join", f"{servers.LOOPBACK}:{primary.port}",
+                               cores=servers.ALL_CORES, program=program) as replica, \
+            primary.connect() as raw:
+        torc_cluster.wait_until(lambda: replica.command("DBSIZE") == 0, 120)
+        for name in tenants:
+            set_tenant(raw, f"{name} PREFIX {name}-queue: LIMIT 1gb")
+        torc_cluster.wait_until(lambda: is_formed(primary) and is_formed(replica), 300)
+        own_id = raw.command("CLUSTER", "MYID")
+        led = [range(first, last + 1) for first, last, leader, *_ in raw.command("CLUSTER", "SLOTS")
+               if leader[2] == own_id]
+        tag = torc_cluster.key_for(lambda slot: any(slot in each for each in led))
+        return queues.count_request(primary, "SET", f"k-queue:{{{tag}}}", requests, replica=replica)
+
+
+def is_formed(node: servers.Server) -> bool:
+    shown = torc_cluster.parse_info(node.command("CLUSTER", "INFO"))
+    return bool(shown["cluster_size"] == "2" and shown["cluster_nodes_syncing"] == "0" and
+                node.info("torc")["changing"] == "0")
+
+
 def measure(options: harness.Options, report: Report, _: contextlib.ExitStack) -> None:
     room = options.megabytes << 20
     if report.wants("flood"):
@@ -94,7 +119,9 @@ def measure(options: harness.Options, report: Report, _: contextlib.ExitStack) -
     if report.wants("instructions"):
         report.table("instructions", ["no tenant", f"{len(queues.GROUPS)} tenants", "ratio"])
         without, shared = (queues.count_instructions("", 6400, names) for names in ("", queues.GROUPS))
-        for label in queues.REQUESTS:
+        for counts, names in ((without, ""), (shared, queues.GROUPS)):
+            counts["`SET` of a key in a group, at a replica"] = count_at_replica(6400, names)
+        for label in without:
             figures = (without[label], shared[label], shared[label] / without[label])
             report.row(label.replace("in a group", "of a tenant"), dict(zip(report.columns, figures)))
 
