@@ -258,10 +258,12 @@ def test_a_refusal_that_follows_from_a_wrong_guess_is_not_final(new_cluster):
     for _ in range(10):
         assert ok(node, "EVAL", script, 3, "count", "gate", "free") == b"pushed"
     assert "tenant 'jobs'" in str(node.ask("EVAL", script, 3, "count", "gate", "job:queue"))
-    assert "not an integer" in str(node.ask("EVAL", script, 3, "text", "gate", "job:queue"))
     ok(node, "SET", "gate", "shut")
     assert ok(node, "EVAL", script, 3, "count", "gate", "job:queue") == b"closed"
     assert ok(node, "GET", "count") == b"11"
+    # A script does not wait for a reply that it ignores. Here that reply is an error, which ends the script.
+    script = "redis.call('INCR', KEYS[1]) return redis.call('RPUSH', KEYS[2], 1)"
+    assert "not an integer" in str(node.ask("EVAL", script, 2, "text", "job:queue"))
 
 
 @pytest.mark.parametrize("limit", ["64mb", "64kb"])
