@@ -46,7 +46,7 @@ static struct patient {
 static void *freeze_repeatedly(void *argument)
 {
     const struct patient *patient = argument;
-    const uint64_t lease = scenario.lease != 0 ? scenario.lease : LEASE;
+    const uint64_t lease = scenario_lease();
     const bool is_starved = patient->defect == DEFECT_STARVED;
     while (patient->defect != DEFECT_NONE) {
         faults_pause(patient->host, is_starved ? 190 * MS : lease * 3 / 2);

@@ -1,7 +1,9 @@
 #include "tests/sim/real/client.h"
 
+#include "node/commands/call.h"
 #include "node/resp/reply.h"
-#include "tests/sim/real/disk.h"
+#include "tests/sim/real/causes.h"
+#include "tests/sim/real/evictions.h"
 #include "tests/sim/real/network.h"
 #include "tests/sim/real/scenario.h"
 
@@ -17,6 +19,7 @@
 #define REQUEST_SIZE_MAX 4096
 #define READ_SIZE (64u * 1024)
 #define TRACED_SIZE_MAX 300
+#define REQUEST_COPIES 3 /* that a node reserves: see large_request.c */
 
 /* ---- requests ---- */
 
@@ -69,6 +72,13 @@ void client_queue(struct client *client, const char *format, ...)
         at += quoted && *at == '`';
     }
     trace("%s -> %s:%s", client->name, client->host->name, shown);
+    if (client->asking.awaited == 0) {
+        client->asking = (struct asking){.began = world_now()};
+    }
+    client->asking.awaited++;
+    if (buf_size(&body) > client->asking.size_max) {
+        client->asking.size_max = buf_size(&body);
+    }
     buf_append_format(&client->out, "*%u\r\n", count);
     buf_append(&client->out, buf_head(&body), buf_size(&body));
     buf_deinit(&body);
@@ -135,6 +145,14 @@ static void trace_reply(const struct client *client, size_t size)
     trace("%s <- %s", client->name, shown);
 }
 
+static void set_asking(struct reply *reply, const struct asking *asking)
+{
+    reply->asking = *asking;
+    for (size_t i = 0; i < reply->count; i++) {
+        set_asking(&reply->items[i], asking);
+    }
+}
+
 /* The next reply that has arrived, after the pushes before it; or NULL. */
 static const struct reply *take_reply(struct client *client)
 {
@@ -147,6 +165,9 @@ static const struct reply *take_reply(struct client *client)
         }
         buf_consume(in, size);
         if (reply->type != REPLY_PUSH) {
+            client->asking.host = client->host;
+            set_asking(reply, &client->asking);
+            client->asking.awaited -= client->asking.awaited > 0;
             return reply;
         }
         if (client->on_push == NULL) {
@@ -263,6 +284,7 @@ void client_close(struct client *client)
         socket_close(client->fd);
     }
     client->fd = 0;
+    client->asking.awaited = 0;
     buf_reset(&client->in, 0);
     buf_reset(&client->out, 0);
 }
@@ -319,15 +341,91 @@ bool client_connect(struct client *client)
 
 /* ---- outcomes ---- */
 
-static bool begins(const struct reply *reply, const char *prefix)
+static bool begins(const char *text, const char *prefix)
 {
-    return strncmp(reply->text, prefix, strlen(prefix)) == 0;
+    return strncmp(text, prefix, strlen(prefix)) == 0;
 }
 
-static bool an_allocation_may_have_failed(const struct reply *reply)
+static bool is_explained(enum symptom symptom, const struct asking *asking)
 {
-    return scenario.allocations_fail &&
-           (begins(reply, "OOM") || strstr(reply->text, "memory") != NULL);
+    return causes_explain(symptom, asking->host, asking->began);
+}
+
+static bool an_allocation_may_have_failed(const char *error, const struct asking *asking)
+{
+    return (begins(error, "OOM") || strstr(error, "memory") != NULL) &&
+           is_explained(SYMPTOM_NO_MEMORY, asking);
+}
+
+static bool oom_has_cause(const char *error, const struct asking *asking)
+{
+    /* Runs with flash have a limit, under which a large request that stalls is refused. */
+    if (scenario.flash != FLASH_NONE && strstr(error, "a request of this size") != NULL &&
+        is_explained(SYMPTOM_TRYAGAIN, asking)) {
+        return true;
+    }
+    return strstr(error, "the tenant") != NULL
+               ? evictions_tenant_was_full(asking->began)
+               : evictions_node_was_full(asking->began, REQUEST_COPIES * asking->size_max);
+}
+
+/* 0 if the error is none that a fault causes. */
+static enum symptom symptom_of(const char *error)
+{
+    static const struct {
+        const char *code;
+        enum symptom symptom;
+    } codes[] = {{"CLUSTERDOWN", SYMPTOM_CLUSTERDOWN}, {"LOADING", SYMPTOM_CLUSTERDOWN},
+                 {"TRYAGAIN", SYMPTOM_TRYAGAIN},       {"BUSY", SYMPTOM_TRYAGAIN},
+                 {"UNCERTAIN", SYMPTOM_UNCERTAIN},     {"CRASHED", SYMPTOM_UNCERTAIN},
+                 {"MISCONF", SYMPTOM_MISCONF}};
+    for (size_t i = 0; i < COUNT_OF(codes); i++) {
+        if (begins(error, codes[i].code)) {
+            return codes[i].symptom;
+        }
+    }
+    return 0;
+}
+
+static bool has_cause(const char *error, const struct asking *asking)
+{
+    if (asking->host == NULL) {
+        return !scenario.is_calm; /* no node has sent it: the client has given up */
+    }
+    if (begins(error, EXEC_ABORTED)) {
+        return has_cause(error + strlen(EXEC_ABORTED), asking);
+    }
+    if (begins(error, "EXECABORT")) {
+        return true; /* client_read_exec judges the error of the queued command */
+    }
+    if (an_allocation_may_have_failed(error, asking)) {
+        return true;
+    }
+    if (begins(error, "OOM")) {
+        return oom_has_cause(error, asking);
+    }
+    if (begins(error, "ERR the value cannot be read")) {
+        return scenario.flash == FLASH_FORCED;
+    }
+    if (begins(error, "LOADING") && scenario.persist == PERSIST_OFF) {
+        return false;
+    }
+    return !scenario.is_calm && is_explained(symptom_of(error), asking);
+}
+
+static void demand_cause(const struct client *client, const char *error,
+                         const struct asking *asking)
+{
+    if (!has_cause(error, asking)) {
+        fail("errors", "%s gets, for a request of %.3f ms and without a cause: %s", client->name,
+             (double)asking->began / MS, error);
+    }
+}
+
+/* As in Redis, a script that is refused keeps its earlier effects, and does not stop a MULTI. */
+static bool is_refusal_in_script(const char *error)
+{
+    return (begins(error, "OOM") || begins(error, "MISCONF")) && strstr(error, "script:") != NULL;
 }
 
 enum outcome outcome_of(const struct client *client, const struct reply *reply)
@@ -336,47 +434,26 @@ enum outcome outcome_of(const struct client *client, const struct reply *reply)
         return OUTCOME_UNKNOWN;
     }
     for (size_t i = 0; i < reply->count; i++) {
-        /* As in Redis, a script that is refused in a MULTI does not stop the other commands. */
         const struct reply *item = &reply->items[i];
-        const bool script_is_refused = ((scenario.memory_is_limited && begins(item, "OOM")) ||
-                                        (begins(item, "MISCONF") && disks_have_misbehaved())) &&
-                                       strstr(item->text, "script:") != NULL;
-        if (script_is_refused || an_allocation_may_have_failed(&reply->items[i])) {
-            return OUTCOME_PARTIAL;
+        if (item->type != REPLY_FAILURE) {
+            continue;
         }
-        if (reply->items[i].type == REPLY_FAILURE) {
-            fail("errors", "%s gets, within a reply: %s", client->name, reply->items[i].text);
+        if (!is_refusal_in_script(item->text) &&
+            !an_allocation_may_have_failed(item->text, &item->asking)) {
+            fail("errors", "%s gets, within a reply: %s", client->name, item->text);
         }
+        demand_cause(client, item->text, &item->asking);
+        return OUTCOME_PARTIAL;
     }
     if (reply->type != REPLY_FAILURE) {
         return OUTCOME_DONE;
     }
-    if (an_allocation_may_have_failed(reply)) {
+    demand_cause(client, reply->text, &reply->asking);
+    if (an_allocation_may_have_failed(reply->text, &reply->asking) ||
+        (begins(reply->text, "MISCONF") && is_refusal_in_script(reply->text))) {
         return OUTCOME_PARTIAL;
     }
-    if (begins(reply, "EXECABORT") || (begins(reply, "OOM") && scenario.memory_is_limited)) {
-        return OUTCOME_REFUSED;
-    }
-    if (begins(reply, "MISCONF") && disks_have_misbehaved()) {
-        return strstr(reply->text, "script:") != NULL ? OUTCOME_PARTIAL : OUTCOME_REFUSED;
-    }
-    /* Runs with flash have a limit, under which a large request that stalls is refused. */
-    if (scenario.flash != FLASH_NONE && !scenario.is_calm &&
-        strstr(reply->text, "a request of this size") != NULL) {
-        return OUTCOME_REFUSED;
-    }
-    if (scenario.flash == FLASH_FORCED && begins(reply, "ERR the value cannot be read")) {
-        return OUTCOME_REFUSED;
-    }
-    if (!scenario.is_calm && (begins(reply, "UNCERTAIN") || begins(reply, "CRASHED"))) {
-        return OUTCOME_UNKNOWN;
-    }
-    if (scenario.is_calm ||
-        !(begins(reply, "CLUSTERDOWN") || begins(reply, "TRYAGAIN") || begins(reply, "BUSY") ||
-          (begins(reply, "LOADING") && scenario.persist != PERSIST_OFF))) {
-        fail("errors", "%s gets: %s", client->name, reply->text);
-    }
-    return OUTCOME_REFUSED;
+    return symptom_of(reply->text) == SYMPTOM_UNCERTAIN ? OUTCOME_UNKNOWN : OUTCOME_REFUSED;
 }
 
 const struct reply *client_read_exec(struct client *client, size_t count)
@@ -385,11 +462,14 @@ const struct reply *client_read_exec(struct client *client, size_t count)
     for (size_t i = 0; i <= count; i++) {
         const struct reply *reply = client_read(client);
         /* UNCERTAIN replaces all replies that wait together, whatever they were. */
-        if (reply == NULL || reply->type != REPLY_FAILURE || begins(reply, "UNCERTAIN")) {
+        if (reply == NULL || reply->type != REPLY_FAILURE || begins(reply->text, "UNCERTAIN")) {
             continue;
         }
         refused = true;
-        if (i == 0 && outcome_of(client, reply) == OUTCOME_PARTIAL) {
+        if (i > 0 && begins(reply->text, "ERR ")) {
+            continue; /* clients send wrong commands on purpose */
+        }
+        if (outcome_of(client, reply) == OUTCOME_PARTIAL && i == 0) {
             client_close(client); /* without MULTI, the commands run one by one */
             return reply;
         }

@@ -9,6 +9,14 @@
 
 enum reply_type { REPLY_NIL, REPLY_TEXT, REPLY_NUMBER, REPLY_FAILURE, REPLY_LIST, REPLY_PUSH };
 
+/* The requests that a client has sent since it last had all its replies. */
+struct asking {
+    const struct host *host;
+    uint64_t began;
+    size_t size_max;  /* of one request */
+    unsigned awaited; /* replies */
+};
+
 /* Maps and sets are lists. */
 struct reply {
     enum reply_type type;
@@ -17,6 +25,7 @@ struct reply {
     int64_t number;   /* also of a text that begins with one; otherwise 0 */
     size_t count;
     struct reply *items;
+    struct asking asking; /* when the reply came */
 };
 
 /* What became of a request. */
@@ -45,6 +54,7 @@ struct client {
     bool may_be_closed; /* by its node, also without a fault */
     uint64_t deadline;  /* at which it gives up connecting or reading, and closes; 0 = none */
     struct buf in, out;
+    struct asking asking;
     struct bytes caret; /* see client_queue */
     void (*on_push)(struct client *client, const struct reply *push);
     void *context;
@@ -73,7 +83,7 @@ const struct reply *client_read_within(struct client *client, uint64_t time);
 /* Handles pushes for so long, or until the connection is lost. */
 void client_listen(struct client *client, uint64_t time);
 
-/* Fails the run on an error that the scenario does not explain. `reply` may be NULL. */
+/* Fails the run on an error without a cause: see causes.h. `reply` may be NULL. */
 enum outcome outcome_of(const struct client *client, const struct reply *reply);
 /* Reads the replies of MULTI, of `count` commands and of EXEC. Returns the last one. */
 const struct reply *client_read_exec(struct client *client, size_t count);

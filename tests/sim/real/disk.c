@@ -6,6 +6,7 @@
 #include "node/os/data_file.h"
 #include "node/persistence/files/segment_room.h"
 #include "replication/disk/disk_log.h"
+#include "tests/sim/real/causes.h"
 #include "tests/sim/real/flash_disk.h"
 #include "tests/sim/real/scenario.h"
 
@@ -253,6 +254,9 @@ static uint64_t used_of(const struct drive *disk)
 
 static uint64_t room_of(const struct drive *disk)
 {
+    if (disk->capacity != USUAL_ROOM) { /* a node refuses writes long before it has no room */
+        causes_note_disk(host_at((unsigned)(disk - disks)), 0);
+    }
     const uint64_t capacity = disk->limit < disk->capacity ? disk->limit : disk->capacity;
     const uint64_t used = used_of(disk);
     return capacity > used ? capacity - used : 0;
@@ -305,6 +309,7 @@ void disk_misbehave(const struct host *host, enum disk_fault fault, uint64_t tim
     static const char *const names[] = {"stalls", "is full", "fails writes", "fails syncs"};
     struct drive *disk = &disks[host->index];
     trace("fault: the disk of %s %s for %.0f ms", host->name, names[fault], (double)time / MS);
+    causes_note_disk(host, time);
     host_at(host->index)->may_fail = host->may_end; /* it may be stopping */
     switch (fault) {
     case DISK_STALLS: disk->stalled_until = world_now() + time; break;
@@ -336,8 +341,9 @@ void disk_set_bandwidth(const struct host *host, uint64_t bytes)
     disks[host->index].bandwidth = bytes;
 }
 
-void disk_note_failing_writer(const struct host *host)
+void disk_note_failing_writer(const struct host *host, uint64_t time)
 {
+    causes_note_disk(host, time);
     disks[host->index].seems_to_fail = true;
 }
 
@@ -372,6 +378,7 @@ static void flip(struct drive *disk)
 {
     struct buf *const copies[] = {&disk->damaged->stored, &disk->damaged->cached};
     disk->damaged->may_differ = true;
+    causes_note_damage(host_at((unsigned)(disk - disks)));
     for (size_t i = 0; i < COUNT_OF(copies); i++) {
         if (disk->damaged_bit / 8 < buf_size(copies[i])) {
             ((unsigned char *)buf_head(copies[i]))[disk->damaged_bit / 8] ^=
@@ -448,6 +455,8 @@ void disk_remove_files(const struct host *host, bool all)
         apply_to_folder(&disk->stored, &change);
     }
     disk->fault_count++;
+    causes_note_disk(host, 0);
+    causes_note_damage(host);
 }
 
 /* ---- what the node calls ---- */
@@ -503,6 +512,9 @@ static struct drive *take_time(uint64_t time_max)
 static struct drive *take_sync_time(void)
 {
     if (own_disk()->sync_delay > 0) {
+        if (scenario.persist == PERSIST_ALWAYS) { /* each write waits for it */
+            causes_note_disk(host_self(), own_disk()->sync_delay);
+        }
         fiber_sleep(own_disk()->sync_delay);
     }
     return take_time(own_disk()->sync_time_max);

@@ -23,11 +23,10 @@ void disk_set_capacity(const struct host *host, uint64_t bytes);
 /* Each sync takes so much longer from now on. A delay also counts as misbehaving. */
 void disk_delay_syncs(const struct host *host, uint64_t delay);
 uint64_t disk_sync_delay(const struct host *host);
-/* The disk writes so many bytes a second from now on; 0 = no limit. With a limit, a queue of 2 MiB
- * breaks the log. */
+/* The disk writes so many bytes a second from now on; 0 = no limit. That is no fault. */
 void disk_set_bandwidth(const struct host *host, uint64_t bytes);
-/* The host's writer is frozen or has no memory, which looks like a disk that fails. */
-void disk_note_failing_writer(const struct host *host);
+/* The host's writer is frozen or has no memory for so long, which looks like a disk that fails. */
+void disk_note_failing_writer(const struct host *host, uint64_t time);
 void disks_await_stalls(void);
 bool disks_have_misbehaved(void);
 /* Such a disk writes about 4 MB a second, so a load without pauses leaves it seconds behind. */

@@ -233,6 +233,39 @@ int64_t evictions_tenant_percent(const char *name)
     return tenant_gauges[tenants_named(tenants, bytes_of(name))->id].percent;
 }
 
+static bool would_reach(const struct gauge *gauge, uint64_t more, int64_t limit)
+{
+    return limit > 0 && gauge->percent + 100 * (int64_t)more / limit >= REACHED_PERCENT;
+}
+
+static bool was_full_at(unsigned host, uint64_t since, uint64_t more)
+{
+    const struct watched *at = &watched[host];
+    measure_memory(host);
+    return since < at->whole.reached_until || since < at->led_with_loans.reached_until ||
+           (node_at(host) != NULL &&
+            (would_reach(&at->whole, more, room_at(host)) ||
+             would_reach(&at->led_with_loans, more, led_share(node_at(host), room_at(host)))));
+}
+
+bool evictions_node_was_full(uint64_t since, uint64_t more)
+{
+    bool was_full = trusts_causes;
+    for (unsigned host = 0; host < NODE_HOSTS && !was_full; host++) {
+        was_full = was_full_at(host, since, more);
+    }
+    return was_full;
+}
+
+bool evictions_tenant_was_full(uint64_t since)
+{
+    bool was_full = trusts_causes;
+    for (size_t id = 0; id < TENANTS_MAX; id++) {
+        was_full = was_full || since < tenant_gauges[id].reached_until;
+    }
+    return was_full;
+}
+
 /* A node decides here what it evicts later, and what it asks its primaries for. */
 struct room_plan __real_ledger_plan(struct node *node, bool is_stuck);
 REPLACE(struct room_plan, ledger_plan, struct node *node, bool is_stuck)

@@ -6,6 +6,7 @@
 #ifndef TORC_TESTS_SIM_REAL_EVICTIONS_H
 #define TORC_TESTS_SIM_REAL_EVICTIONS_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 /* For runs whose requests may falsify a node's memory, or take most of a tenant's limit at once. */
@@ -14,6 +15,10 @@ void evictions_trust_causes(void);
 uint64_t evictions_count(void);
 /* How much of its limit the tenant's keys take now. */
 int64_t evictions_tenant_percent(const char *name);
+/* True if some node, or some tenant, was near its limit at that time or later. A node counts with
+ * `more` bytes that a request needs. */
+bool evictions_node_was_full(uint64_t since, uint64_t more);
+bool evictions_tenant_was_full(uint64_t since);
 /* A value for --eviction that keeps the keys which were used lately. */
 const char *evictions_draw_policy(void);
 

@@ -31,10 +31,11 @@ static size_t chain_count;
 static bool has_big;
 static unsigned export_count;
 
-/* A transaction that meets an error keeps what it has written before, as in Redis. */
+/* A transaction whose allocation fails keeps what it has written before. --memory refuses it as a
+ * whole, and evicts no account, since accounts have no expiry. */
 static bool transactions_are_whole(void)
 {
-    return !scenario.memory_is_limited && !scenario.allocations_fail;
+    return !scenario.allocations_fail;
 }
 
 /* ---- writers ---- */
@@ -256,7 +257,7 @@ static void check(struct client *client)
 
 static void start(struct client *client)
 {
-    has_big = transactions_are_whole() && chance(0.3);
+    has_big = transactions_are_whole() && !scenario.memory_is_limited && chance(0.3);
     if (has_big) {
         client_connect(client);
         (void)must(client, client_call(client, "SET export:big #%d", BIG_SIZE));

@@ -135,7 +135,7 @@ static void stall_thread(struct host *host)
     const uint64_t time = duration() + (chance(0.3) ? STUCK_AFTER : 0);
     trace("fault: it is %s, for %.0f ms", chosen->name, (double)time / MS);
     if (scenario.persist == PERSIST_ALWAYS) {
-        disk_note_failing_writer(host);
+        disk_note_failing_writer(host, time);
     }
     fiber_freeze(chosen, time);
     fiber_sleep(time);

@@ -1,5 +1,7 @@
 #include "tests/sim/real/fiber.h"
 
+#include "tests/sim/real/causes.h"
+
 #include <assert.h>
 #include <errno.h>
 #include <sys/mman.h>
@@ -208,6 +210,7 @@ void fiber_freeze(struct fiber *fiber, uint64_t time)
 {
     const uint64_t until = world_now() + time;
     struct process *process = fiber->process;
+    causes_note(CAUSE_FREEZE, process->host, time);
     fiber->frozen_until = until > fiber->frozen_until ? until : fiber->frozen_until;
     process->frozen_until = until > process->frozen_until ? until : process->frozen_until;
 }

@@ -1,6 +1,7 @@
 #include "tests/sim/real/flash_disk.h"
 
 #include "base/error.h"
+#include "tests/sim/real/causes.h"
 #include "tests/sim/real/scenario.h"
 
 #include <assert.h>
@@ -31,13 +32,19 @@ static struct flash_faults *take_time(const struct buf *file, uint64_t offset, s
     struct device *device = &devices[host_self()->index];
     assert(offset % SECTOR == 0 && data.size % SECTOR == 0 && (uintptr_t)data.data % SECTOR == 0);
     assert(offset + data.size <= buf_size(file));
+    if (device->faults.delay > 0) {
+        causes_note(CAUSE_FLASH, host_self(), device->faults.delay);
+    }
     fiber_sleep(draw(20, device->time_max) + device->faults.delay);
     if (scenario.flash == FLASH_TINY && !scenario.is_calm && scenario.phase == PHASE_LOAD &&
         !scenario.is_setting_up && chance(SLOW_SHARE)) {
         trace("fault: a transfer of the flash file is slow at %s", host_self()->name);
-        fiber_sleep(draw(10 * MS, PROXY_TIMEOUT));
+        const uint64_t time = draw(10 * MS, PROXY_TIMEOUT);
+        causes_note(CAUSE_FLASH, host_self(), time);
+        fiber_sleep(time);
     }
     while (world_now() < device->faults.stalled_until) {
+        causes_note(CAUSE_FLASH, host_self(), STALL_STEP);
         fiber_sleep(STALL_STEP);
     }
     return &device->faults;
@@ -46,6 +53,7 @@ static struct flash_faults *take_time(const struct buf *file, uint64_t offset, s
 static int failure(const char *transfer)
 {
     trace("fault: a %s of the flash file fails at %s", transfer, host_self()->name);
+    causes_note(CAUSE_FLASH, host_self(), 0);
     errno = EIO;
     return TORC_EIO;
 }
@@ -61,6 +69,7 @@ int flash_disk_read(const struct buf *file, uint64_t offset, char *out, size_t s
     }
     if (bad != NULL && faults->corrupts_reads) {
         trace("fault: a read of the flash file is corrupt at %s", host_self()->name);
+        causes_note(CAUSE_FLASH, host_self(), 0);
         for (size_t i = 0; i < (text_size > 0 ? 1 : size); i++) {
             bad[i] ^= 1;
         }
@@ -76,6 +85,7 @@ int flash_disk_write(struct buf *file, uint64_t offset, struct bytes data)
     }
     if (faults->lost_writes > 0) {
         trace("fault: a write of the flash file is lost at %s", host_self()->name);
+        causes_note(CAUSE_FLASH, host_self(), 0);
         faults->lost_writes--;
     } else {
         memcpy(buf_head(file) + offset, data.data, data.size);

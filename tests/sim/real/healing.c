@@ -4,6 +4,7 @@
 #include "node/core/node.h"
 #include "ring/slot.h"
 #include "tests/sim/pending_view.h"
+#include "tests/sim/real/causes.h"
 #include "tests/sim/real/scenario.h"
 
 #include <stdio.h>
@@ -56,6 +57,7 @@ bool healing_succeeds(struct client *client, uint64_t time)
             epoch = i == 0 || own == epoch ? own : -1;
         }
         if (epoch >= 0 && epoch == before) {
+            causes_note_healing();
             return true;
         }
         before = epoch;

@@ -3,6 +3,7 @@
 #include "node/core/node.h"
 #include "node/process.h"
 #include "node/watcher/watcher_send.h"
+#include "tests/sim/real/causes.h"
 #include "tests/sim/real/disk.h"
 #include "tests/sim/real/network.h"
 #include "tests/sim/real/state_files.h"
@@ -54,6 +55,8 @@ uint64_t host_wall_ns(const struct host *host)
 
 /* ---- the process ---- */
 
+static void end_process(struct host *host, bool power_lost);
+
 static void *run_node(void *argument)
 {
     struct host *host = host_self();
@@ -70,7 +73,7 @@ static void *run_node(void *argument)
         fail("crash", "%s has ended with exit code %d", host->name, code);
     }
     trace("%s has ended", host->name);
-    host_kill(host, false);
+    end_process(host, false);
     return NULL;
 }
 
@@ -81,7 +84,8 @@ void host_start(struct host *host, const char *options)
     snprintf(line, COMMAND_LINE_SIZE, "torc-node --bind %s --port %d --io poll %s", host->address,
              CLIENT_PORT, options);
     trace("%s starts: %s", host->name, line);
-    host->is_off = host->may_end = host->may_fail = host->disk_full = false;
+    causes_note_absence(host);
+    host->is_off = host->may_end = host->may_fail = host->was_killed = host->disk_full = false;
     host->node = world_allocate(sizeof(*host->node));
     host->process = world_allocate(sizeof(*host->process));
     host->process->host = host;
@@ -142,9 +146,10 @@ void host_end_control_thread(struct host *host)
     fiber_freeze(oldest, 3600 * SECOND);
 }
 
-void host_kill(struct host *host, bool power_lost)
+static void end_process(struct host *host, bool power_lost)
 {
     host->process->ended = true;
+    causes_note_absence(host);
     host->is_off = power_lost;
     kill_watcher(host); /* of an earlier run, because its socket is closed too */
     network_close_all(host, power_lost);
@@ -154,4 +159,10 @@ void host_kill(struct host *host, bool power_lost)
         state_files_lose_power(host);
     }
     host_wake_watcher(host);
+}
+
+void host_kill(struct host *host, bool power_lost)
+{
+    host->was_killed = host->was_killed || host_runs(host);
+    end_process(host, power_lost);
 }

@@ -38,6 +38,7 @@ struct host {
         watcher_delay; /* from the end of the node to the farewell; NEVER = it has no watcher */
     bool may_end;      /* its process was told to stop */
     bool may_fail;     /* to do that in order */
+    bool was_killed;   /* or has crashed */
 };
 
 void hosts_init(uint64_t wall_skew_max);

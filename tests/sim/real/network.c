@@ -1,5 +1,8 @@
 #include "tests/sim/real/network.h"
 
+#include "base/min_max.h"
+#include "tests/sim/real/causes.h"
+
 #include <arpa/inet.h>
 #include <assert.h>
 #include <errno.h>
@@ -78,14 +81,27 @@ struct route *network_route(const struct host *from, const struct host *to)
     return &network.routes[from->index][to->index];
 }
 
+/* A fault of the network lasts until the last packet that has met it arrives. */
+static void note_fault(const struct host *from, const struct host *to)
+{
+    const struct route *route = network_route(from, to);
+    if (route->cuts > 0 || route->delay > 0 || route->loss > 0 || route->size_max != 0 ||
+        route->bottleneck != NULL) {
+        const uint64_t free_at = route->bottleneck == NULL ? 0 : route->bottleneck->free_at;
+        causes_note(CAUSE_NETWORK, from, route->delay + beyond(free_at, world_now()));
+    }
+}
+
 static bool passes(const struct host *from, const struct host *to)
 {
     const struct route *route = network_route(from, to);
+    note_fault(from, to);
     return route->cuts == 0 && !to->is_off && (route->loss == 0 || !chance(route->loss));
 }
 
 static uint64_t latency(const struct host *from, const struct host *to)
 {
+    note_fault(from, to);
     return draw(20, network.latency_max) + network_route(from, to)->delay;
 }
 
@@ -413,6 +429,7 @@ void network_reset_one(const struct host *host, const struct host *other)
         }
     }
     if (chosen != NULL) {
+        causes_note(CAUSE_NETWORK, host, 0);
         reset(chosen, ECONNRESET);
         world_after(draw(0, 50 * MS), reset, chosen->peer, ECONNRESET);
     }

@@ -20,8 +20,6 @@
 
 #define CLIENTS_MAX 60
 #define STEPS_MAX 400               /* of a client; the histories have room for so many */
-#define WRITE_AGAIN (500 * MS)      /* as in file_writer.c */
-#define DISK_PAUSE_MAX (8 * SECOND) /* as in log_driver.c */
 #define STOP_LIMIT (10 * SECOND)
 
 struct scenario scenario;
@@ -42,6 +40,11 @@ static struct actor {
 } actors[CLIENTS_MAX];
 static size_t actor_count;
 static unsigned threads_max; /* of this run, if the seed chooses */
+
+uint64_t scenario_lease(void)
+{
+    return scenario.lease != 0 ? scenario.lease : LEASE;
+}
 
 /* ---- clients ---- */
 
@@ -197,7 +200,7 @@ static void choose(void)
 static void form_cluster(struct client *client)
 {
     APPEND(scenario.options, "--copies %u --lease-ms %u --proxy-timeout-ms %u", scenario.copies,
-           (unsigned)((scenario.lease != 0 ? scenario.lease : LEASE) / MS),
+           (unsigned)(scenario_lease() / MS),
            (unsigned)(PROXY_TIMEOUT / MS));
     APPEND(scenario.options, " --replica-reads yes --stuck-after-ms %u",
            (unsigned)(STUCK_AFTER / MS));

@@ -13,6 +13,8 @@
 #define STUCK_AFTER SECOND
 #define MEMORY_LIMIT (4L << 20) /* of each node, if it has one */
 #define PROXY_TIMEOUT (1500 * MS)
+#define WRITE_AGAIN (500 * MS)      /* as in file_writer.c */
+#define DISK_PAUSE_MAX (8 * SECOND) /* as in log_driver.c */
 
 enum phase {
     PHASE_FORMING,
@@ -64,6 +66,8 @@ struct scenario {
 };
 
 extern struct scenario scenario;
+
+uint64_t scenario_lease(void);
 
 struct workload {
     const char *name;

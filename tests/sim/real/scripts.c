@@ -33,10 +33,11 @@
     "local sum for i = 1, #ARGV, 3 do sum = way[ARGV[i]](ARGV[i + 1], ARGV[i + 2]) end "           \
     "return sum or 0`"
 
-/* A script that gets an error keeps what it has written before, as in Redis. */
+/* A script whose allocation fails keeps what it has written before. --memory refuses only a first
+ * write, and evicts no account, since accounts have no expiry. */
 static bool sum_is_kept(void)
 {
-    return !scenario.memory_is_limited && !scenario.allocations_fail;
+    return !scenario.allocations_fail;
 }
 
 static const char *choose_way(void)

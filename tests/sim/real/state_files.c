@@ -1,6 +1,7 @@
 #include "tests/sim/real/state_files.h"
 
 #include "base/error.h"
+#include "tests/sim/real/causes.h"
 #include "tests/sim/real/disk.h"
 #include "tests/sim/real/network.h"
 #include "tests/sim/real/planted.h"
@@ -107,6 +108,7 @@ REPLACE(int, open, const char *path, int flags, ...)
     assert(creates || (flags & O_DIRECTORY) != 0 || strstr(path, "/lock") != NULL);
     if (creates && host->disk_full) {
         host->state_failed_at = world_now();
+        causes_note(CAUSE_STATE_DIRECTORY, host, 0);
         errno = ENOSPC;
         return -1;
     }
@@ -142,6 +144,7 @@ static void take_sync_time(const struct host *host)
 {
     fiber_sleep(draw(50, 2 * MS) + disk_sync_delay(host));
     while (world_now() < hangs_until[host->index]) {
+        causes_note(CAUSE_STATE_DIRECTORY, host, 50 * MS);
         fiber_sleep(50 * MS);
     }
 }

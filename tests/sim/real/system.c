@@ -3,6 +3,7 @@
 #include "node/core/node.h"
 #include "node/os/allocator.h"
 #include "node/os/cgroup.h"
+#include "tests/sim/real/causes.h"
 #include "tests/sim/real/disk.h"
 #include "tests/sim/real/host.h"
 #include "tests/sim/real/planted.h"
@@ -93,6 +94,7 @@ static bool allocation_fails(void)
         host_crash_here();
     }
     process->lacked_memory = true;
+    causes_note(CAUSE_ALLOCATION, process->host, 0);
     trace("%s: an allocation fails", process->host->name);
     if (world_is_tracing()) {
         print_stack();
@@ -259,10 +261,13 @@ REPLACE(ssize_t, write, int fd, const void *data, size_t size)
     assert(fd == STDERR_FILENO && size > LOG_PREFIX_SIZE);
     if (memmem(data, size, "Slots that need it", strlen("Slots that need it")) != NULL) {
         process_self()->has_logged_damage = true;
+        if (disks_have_misbehaved()) { /* a failed write shows only at the next start */
+            causes_note_damage(host_self());
+        }
     }
     if (memmem(data, size, "cannot write to", strlen("cannot write to")) != NULL &&
         process_self()->lacked_memory) {
-        disk_note_failing_writer(host_self());
+        disk_note_failing_writer(host_self(), 0);
     }
     trace("%s logs %.*s", host_self()->name, (int)(size - LOG_PREFIX_SIZE - 1),
           (const char *)data + LOG_PREFIX_SIZE);

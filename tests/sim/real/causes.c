@@ -1,0 +1,151 @@
+#include "tests/sim/real/causes.h"
+
+#include "tests/sim/real/disk.h"
+#include "tests/sim/real/scenario.h"
+
+#define UNAVAILABLE (SYMPTOM_CLUSTERDOWN | SYMPTOM_TRYAGAIN | SYMPTOM_UNCERTAIN)
+
+/* A failover that began in the fault's last moment takes one lease. The node that it has taken out
+ * returns within another, and gets its slots back within a third. Each step is one view. */
+#define RECOVERY_LEASES 3
+#define SYNCS_OF_A_VIEW 4 /* two writes of the state file, with two syncs each */
+
+/* How long a node may wait before it tries again. */
+#define RESEND_PAUSE (1600 * MS) /* TCP, after it has backed off: see network.c */
+#define SUPPORT_PAUSE SECOND     /* a voter that had to refuse a view: see quorum_lease.c */
+#define DISK_RETRY (DISK_PAUSE_MAX + SECOND) /* and a node looks for room once a second */
+
+/* A fault explains its symptoms until its pause and the recovery have passed after its end. */
+static const struct rule {
+    unsigned anywhere, at_its_host; /* symptoms */
+    uint64_t pause;
+    bool delays_recovery; /* from other faults, which needs votes and files */
+} rules[CAUSES] = {
+    [CAUSE_NODE_AWAY] = {UNAVAILABLE, .pause = SUPPORT_PAUSE},
+    [CAUSE_PLANNED_CHANGE] = {.at_its_host = UNAVAILABLE},
+    [CAUSE_NETWORK] = {UNAVAILABLE, .pause = RESEND_PAUSE},
+    [CAUSE_FREEZE] = {UNAVAILABLE, .pause = SUPPORT_PAUSE},
+    [CAUSE_ALLOCATION] = {UNAVAILABLE | SYMPTOM_NO_MEMORY, .pause = SUPPORT_PAUSE},
+    /* SAVE fails, and writes wait at a node with --memory. */
+    [CAUSE_DISK] = {SYMPTOM_MISCONF | SYMPTOM_TRYAGAIN, .pause = DISK_RETRY,
+                    .delays_recovery = true},
+    [CAUSE_AWAITED_DISK] = {SYMPTOM_MISCONF | UNAVAILABLE, .pause = DISK_RETRY,
+                            .delays_recovery = true},
+    [CAUSE_DAMAGE] = {SYMPTOM_MISCONF | UNAVAILABLE},
+    /* Changes of settings and of key groups need votes. */
+    [CAUSE_STATE_DIRECTORY] = {SYMPTOM_TRYAGAIN | SYMPTOM_UNCERTAIN, .pause = WRITE_AGAIN,
+                               .delays_recovery = true},
+    /* A write waits for a replica that must read the old value. */
+    [CAUSE_FLASH] = {SYMPTOM_TRYAGAIN | SYMPTOM_UNCERTAIN},
+};
+
+/* When the last such fault has ended, or will end, with its pause; 0 = there was none. */
+static uint64_t ends[CAUSES][HOSTS];
+static uint64_t delayed_until;     /* the latest end of a fault that delays recovery */
+static const struct host *damaged; /* NULL = none is */
+
+static uint64_t later(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
+static uint64_t recovery_time(void)
+{
+    uint64_t sync_time = 0;
+    for (unsigned i = 0; i < NODE_HOSTS; i++) {
+        sync_time = later(sync_time, disk_sync_delay(host_at(i)));
+    }
+    return RECOVERY_LEASES * (scenario_lease() + SYNCS_OF_A_VIEW * sync_time);
+}
+
+static bool is_recent(uint64_t end, uint64_t time)
+{
+    return end != 0 && time <= end + recovery_time();
+}
+
+static void delay_recoveries(void)
+{
+    for (enum cause cause = 0; cause < CAUSES; cause++) {
+        for (uint64_t *end = ends[cause]; end < ends[cause] + HOSTS; end++) {
+            if (!rules[cause].delays_recovery && is_recent(*end, world_now())) {
+                *end = later(*end, delayed_until);
+            }
+        }
+    }
+}
+
+void causes_note(enum cause cause, const struct host *host, uint64_t time)
+{
+    if (scenario.phase == PHASE_FORMING) {
+        return;
+    }
+    const uint64_t end = world_now() + time + rules[cause].pause;
+    ends[cause][host->index] = later(ends[cause][host->index], end);
+    if (rules[cause].delays_recovery) {
+        delayed_until = later(delayed_until, end);
+    }
+    if (delayed_until > world_now()) {
+        delay_recoveries();
+    }
+}
+
+void causes_note_disk(const struct host *host, uint64_t time)
+{
+    causes_note(scenario.persist == PERSIST_ALWAYS ? CAUSE_AWAITED_DISK : CAUSE_DISK, host, time);
+}
+
+void causes_note_damage(const struct host *host)
+{
+    damaged = host;
+}
+
+void causes_note_healing(void)
+{
+    if (damaged != NULL) {
+        causes_note(CAUSE_DAMAGE, damaged, 0);
+    }
+    damaged = NULL;
+}
+
+static bool is_away(const struct host *host)
+{
+    return host->process != NULL && (!host_runs(host) || host->may_end);
+}
+
+/* True if the other nodes have all slots, and a majority of the votes. */
+static bool can_be_spared(const struct host *host)
+{
+    bool can = scenario.copies > 1 && scenario.node_count > 2;
+    for (unsigned i = 0; i < NODE_HOSTS; i++) {
+        can = can && (host_at(i) == host || !is_away(host_at(i)));
+    }
+    return can;
+}
+
+void causes_note_absence(const struct host *host)
+{
+    const bool is_planned =
+        host->process == NULL || (host->may_end && !host->was_killed && can_be_spared(host));
+    causes_note(is_planned ? CAUSE_PLANNED_CHANGE : CAUSE_NODE_AWAY, host, 0);
+}
+
+bool causes_explain(enum symptom symptom, const struct host *host, uint64_t asked_at)
+{
+    for (unsigned i = 0; i < NODE_HOSTS; i++) {
+        if (is_away(host_at(i))) {
+            causes_note_absence(host_at(i));
+        }
+    }
+    if (damaged != NULL) {
+        causes_note(CAUSE_DAMAGE, damaged, 0);
+    }
+    bool is_explained = scenario.phase == PHASE_FORMING && (symptom & UNAVAILABLE) != 0;
+    for (enum cause cause = 0; cause < CAUSES; cause++) {
+        for (unsigned i = 0; i < HOSTS; i++) {
+            const unsigned symptoms =
+                rules[cause].anywhere | (host_at(i) == host ? rules[cause].at_its_host : 0);
+            is_explained |= (symptoms & symptom) != 0 && is_recent(ends[cause][i], asked_at);
+        }
+    }
+    return is_explained;
+}
