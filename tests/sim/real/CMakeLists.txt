@@ -12,8 +12,9 @@ target_compile_definitions(torc_sim_node PUBLIC SLOT_BITS=6 PLACEMENT_TOKENS_PER
 target_compile_definitions(torc_sim_node PUBLIC DISK_BATCH_SIZE=1024u DISK_READ_SIZE=4096u
                            DISK_SYNC_BYTES=32768u DISK_ROOM_KEPT=4096u DISK_GENERATION_BYTES_MIN=8192u
                            DISK_RESERVE=32768u CHECKPOINT_SLICE_BYTES=512u CHECKPOINT_QUEUE_BYTES=16384u)
-set_source_files_properties(${top}/replication/disk/refill_credit.c PROPERTIES
-                            COMPILE_DEFINITIONS REFILL_QUEUE_BYTES=524288u) # so that refills wait for disks
+# So that refills wait for disks, and would break the log otherwise. Both are 1/32 of the real sizes.
+set_source_files_properties(${top}/replication/disk/refill_credit.c ${top}/node/core/disk.c PROPERTIES
+                            COMPILE_DEFINITIONS "REFILL_QUEUE_BYTES=524288u;DISK_QUEUE_BYTES_MAX=2097152u")
 # So that samples take little of a --memory of 4 MiB, and meet their limits.
 file(GLOB usage_sources CONFIGURE_DEPENDS ${top}/node/usage/*.c)
 set_source_files_properties(${usage_sources} PROPERTIES

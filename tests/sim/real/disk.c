@@ -21,8 +21,6 @@
 #define FILES_MAX 256
 #define DESCRIPTORS_MAX 1024
 #define USUAL_ROOM (UINT64_C(1) << 40)
-#define NARROW_QUEUE_BYTES (UINT64_C(2) << 20) /* four times REFILL_QUEUE_BYTES, as it really is   \
-                                                */
 
 /* What is in the page cache and not yet on the disk: whole sectors, or a new size. */
 struct change {
@@ -469,9 +467,6 @@ static uint64_t shorten_queue(struct disk_log *log)
     if (world_now() < disks[host_self()->index].stalled_until && usual != UINT64_MAX &&
         ledger_watermark(host_self()->node, WATERMARK_LIMIT) == 0) {
         log->queued_max = 2 * DISK_BATCH_SIZE;
-    }
-    if (disks[host_self()->index].bandwidth != 0 && usual != UINT64_MAX) {
-        log->queued_max = NARROW_QUEUE_BYTES;
     }
     return usual;
 }
