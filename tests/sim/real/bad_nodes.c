@@ -5,6 +5,7 @@
 #include "ring/membership/probes.h"
 #include "tests/sim/real/disk.h"
 #include "tests/sim/real/faults.h"
+#include "tests/sim/real/machines.h"
 #include "tests/sim/real/network.h"
 #include "tests/sim/real/scenario.h"
 
@@ -117,7 +118,8 @@ void bad_node_happen(const struct host *host, bool is_alone)
     const bool is_long = chance(LONG_SHARE);
     fiber_sleep(draw(LEASE, 8 * LEASE) + (is_long ? (SLOW_AFTER_MS + 2000) * MS : 0));
     bad_node_cure(host);
-    fiber_sleep(is_long ? BAD_NODE_FADE_TIME : LEASE); /* a view may still come for it */
+    /* A view may still come for it. */
+    fiber_sleep((is_long ? BAD_NODE_FADE_TIME : LEASE) + machines_view_delay());
     if (is_alone) {
         bad_nodes_check_end();
     }

@@ -1,11 +1,12 @@
 /* Clients with CLIENT TRACKING, which keep what they read of the lists until it is invalidated. */
 #include "tests/sim/real/lists.h"
+#include "tests/sim/real/machines.h"
 
 #include <string.h>
 
 /* How long after a write's reply its invalidation may come. */
 #define STALE_WHEN_CALM (100 * MS)
-#define STALE_UNDER_FAULTS (5 * SECOND)
+#define STALE_UNDER_FAULTS machines_stretch(5 * SECOND)
 #define SPLIT_TIME_MAX (20 * MS) /* between the parts into which the network cuts one send */
 #define READS_MAX 300
 

@@ -1,6 +1,7 @@
 #include "tests/sim/real/causes.h"
 
 #include "tests/sim/real/disk.h"
+#include "tests/sim/real/machines.h"
 #include "tests/sim/real/scenario.h"
 
 #define UNAVAILABLE (SYMPTOM_CLUSTERDOWN | SYMPTOM_TRYAGAIN | SYMPTOM_UNCERTAIN)
@@ -8,7 +9,6 @@
 /* A failover that began in the fault's last moment takes one lease. The node that it has taken out
  * returns within another, and gets its slots back within a third. Each step is one view. */
 #define RECOVERY_LEASES 3
-#define SYNCS_OF_A_VIEW 4 /* two writes of the state file, with two syncs each */
 
 /* How long a node may wait before it tries again. */
 #define RESEND_PAUSE (1600 * MS) /* TCP, after it has backed off: see network.c */

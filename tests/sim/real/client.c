@@ -4,6 +4,7 @@
 #include "node/resp/reply.h"
 #include "tests/sim/real/causes.h"
 #include "tests/sim/real/evictions.h"
+#include "tests/sim/real/machines.h"
 #include "tests/sim/real/network.h"
 #include "tests/sim/real/scenario.h"
 
@@ -14,7 +15,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define REPLY_LIMIT (15 * SECOND) /* longer than all faults of a run and the healing after them */
+/* Longer than all faults of a run and the healing after them. */
+#define REPLY_LIMIT machines_stretch(15 * SECOND)
 #define CONNECT_LIMIT (100 * MS)
 #define REQUEST_SIZE_MAX 4096
 #define READ_SIZE (64u * 1024)

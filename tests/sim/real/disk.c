@@ -8,6 +8,8 @@
 #include "replication/disk/disk_log.h"
 #include "tests/sim/real/causes.h"
 #include "tests/sim/real/flash_disk.h"
+#include "tests/sim/real/log_queues.h"
+#include "tests/sim/real/machines.h"
 #include "tests/sim/real/scenario.h"
 
 #include <assert.h>
@@ -330,7 +332,7 @@ void disk_delay_syncs(const struct host *host, uint64_t delay)
 
 uint64_t disk_sync_delay(const struct host *host)
 {
-    return disks[host->index].sync_delay;
+    return disks[host->index].sync_delay + machines_sync_time(host);
 }
 
 void disk_set_bandwidth(const struct host *host, uint64_t bytes)
@@ -476,6 +478,7 @@ void __real_disk_log_add(struct disk_log *log, const struct op *op, enum disk_ca
 REPLACE(void, disk_log_add, struct disk_log *log, const struct op *op, enum disk_cause cause,
         struct disk_batch **large)
 {
+    log_queues_note_op(log, op, cause);
     const uint64_t usual = shorten_queue(log);
     __real_disk_log_add(log, op, cause, large);
     log->queued_max = usual;
@@ -484,6 +487,7 @@ REPLACE(void, disk_log_add, struct disk_log *log, const struct op *op, enum disk
 void __real_disk_log_add_effects(struct disk_log *log, struct bytes effects);
 REPLACE(void, disk_log_add_effects, struct disk_log *log, struct bytes effects)
 {
+    log_queues_note_effects(log, effects.size);
     const uint64_t usual = shorten_queue(log);
     __real_disk_log_add_effects(log, effects);
     log->queued_max = usual;
@@ -506,11 +510,11 @@ static struct drive *take_time(uint64_t time_max)
 
 static struct drive *take_sync_time(void)
 {
-    if (own_disk()->sync_delay > 0) {
-        if (scenario.persist == PERSIST_ALWAYS) { /* each write waits for it */
-            causes_note_disk(host_self(), own_disk()->sync_delay);
-        }
-        fiber_sleep(own_disk()->sync_delay);
+    if (own_disk()->sync_delay > 0 && scenario.persist == PERSIST_ALWAYS) {
+        causes_note_disk(host_self(), own_disk()->sync_delay); /* each write waits for it */
+    }
+    if (disk_sync_delay(host_self()) > 0) {
+        fiber_sleep(disk_sync_delay(host_self()));
     }
     return take_time(own_disk()->sync_time_max);
 }

@@ -8,6 +8,7 @@
 #include "tests/sim/real/bad_nodes.h"
 #include "tests/sim/real/disk.h"
 #include "tests/sim/real/full_disks.h"
+#include "tests/sim/real/machines.h"
 #include "tests/sim/real/network.h"
 #include "tests/sim/real/scenario.h"
 
@@ -25,7 +26,7 @@ static bool a_node_may_die; /* at any moment, so no other fault begins */
 /* Often shorter than a lease, often long enough for a failover. */
 static uint64_t duration(void)
 {
-    return chance(0.4) ? draw(MS, LEASE) : draw(LEASE, 3 * LEASE);
+    return machines_stretch(chance(0.4) ? draw(MS, LEASE) : draw(LEASE, 3 * LEASE));
 }
 
 static struct host *other_than(const struct host *host)
@@ -37,7 +38,8 @@ static struct host *other_than(const struct host *host)
  * accepted during an earlier fault may still take a node out. */
 static bool may_lose_a_node(void)
 {
-    bool whole = under_way == 1 && (last_ended == 0 || world_now() > last_ended + LEASE);
+    bool whole = under_way == 1 &&
+                 (last_ended == 0 || world_now() > last_ended + LEASE + machines_view_delay());
     for (unsigned i = 0; i < scenario.node_count && whole; i++) {
         const struct view *view = host_runs(host_at(i)) ? host_at(i)->node->view : NULL;
         whole = view != NULL && view->node_count == scenario.node_count &&
@@ -77,7 +79,7 @@ void faults_await_stop(const struct host *host, uint64_t limit)
 static void stop_in_order(struct host *host)
 {
     host_ask_to_stop(host);
-    faults_await_stop(host, LEAVE_LIMIT);
+    faults_await_stop(host, machines_stretch(LEAVE_LIMIT));
     fiber_sleep(draw(MS, LEASE));
     scenario_start_node(host);
 }
@@ -93,7 +95,7 @@ static void black_out(struct host *host)
     }
     for (unsigned i = 0; i < scenario.node_count; i++) {
         if (in_order) {
-            faults_await_stop(host_at(i), LEAVE_LIMIT);
+            faults_await_stop(host_at(i), machines_stretch(LEAVE_LIMIT));
         }
         host_kill(host_at(i), true);
     }
@@ -395,6 +397,17 @@ static const struct fault {
               {"bad node", turn_bad, 5, false},
               {"connections are reset", reset_connections, 3, false}};
 
+/* These need views and refills, which are what a slow disk delays. */
+static const struct fault *choose_refill(void)
+{
+    const struct fault *chosen = NULL;
+    do {
+        chosen = &faults[draw_index(COUNT_OF(faults))];
+    } while (chosen->happen != crash && chosen->happen != stop_in_order &&
+             (chosen->happen != join || scenario.node_count == NODE_HOSTS));
+    return chosen;
+}
+
 static void *let_one_happen(void *argument)
 {
     (void)argument;
@@ -418,6 +431,9 @@ static void *let_one_happen(void *argument)
                                                end_beside_slow_node, 0, true};
         prefers_slow_neighbour = false; /* once, because it takes long */
         chosen = &preferred;
+    }
+    if (machines_are_ordinary() && last_ended == 0 && may_lose_a_node()) {
+        chosen = choose_refill();
     }
     struct host *host = scenario_any_host();
     trace("fault: %s, at %s", chosen->name, host->name);
@@ -444,9 +460,10 @@ void faults_disturb(struct host *host)
 void faults_happen(void)
 {
     struct fiber *fibers[FAULTS_MAX];
-    const size_t count = draw(1, FAULTS_MAX);
+    /* On ordinary machines a fault takes long, and a second one explains most errors. */
+    const size_t count = draw(1, machines_are_ordinary() ? 2 : FAULTS_MAX);
     for (size_t i = 0; i < count; i++) {
-        fiber_sleep(i == 0 ? draw(5 * MS, 100 * MS) : draw(0, 3 * LEASE));
+        fiber_sleep(i == 0 ? draw(5 * MS, 100 * MS) : machines_stretch(draw(0, 3 * LEASE)));
         do {
             scenario_await_burst();
         } while (a_node_may_die);
@@ -456,5 +473,5 @@ void faults_happen(void)
     for (size_t i = 0; i < count; i++) {
         fiber_join(fibers[i]);
     }
-    fiber_sleep(draw(0, LEASE));
+    fiber_sleep(draw(0, LEASE) + machines_view_delay());
 }

@@ -5,13 +5,14 @@
 #include "ring/slot.h"
 #include "tests/sim/pending_view.h"
 #include "tests/sim/real/causes.h"
+#include "tests/sim/real/machines.h"
 #include "tests/sim/real/scenario.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define HEALING_LIMIT (15 * SECOND)
+#define HEALING_LIMIT machines_stretch(15 * SECOND)
 #define LOOK_EVERY (50 * MS)
 
 static long field(const struct reply *info, const char *name)

@@ -137,6 +137,7 @@ enum {
     READ_PASSES_WRITE,  /* a read behind another request in its slot is no zone read */
     STATE_UNSYNCED,     /* a file of the state directory is synced before it gets its name */
     FOLDER_UNSYNCED,    /* the state directory is synced after that */
+    STATE_AWAITED,      /* the control thread goes on while the state file is written */
     NO_WITNESSES,       /* an accuser whom witnesses contradict gives way */
     KEPT_EVICTED,       /* eviction and loads spare the keys of a tenant that never evicts */
     ACTING_COUNTED,     /* in a hand-over, a tenant's keys count only at the new primary */
@@ -156,7 +157,7 @@ enum {
 
 struct planted_fault {
     const char *name;   /* NULL ends the list */
-    const char *script; /* which must fail */
+    const char *script; /* which must fail; NULL = the random runs */
 };
 
 extern const struct planted_fault planted_faults[];

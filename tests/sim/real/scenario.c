@@ -9,17 +9,19 @@
 #include "tests/sim/real/groups.h"
 #include "tests/sim/real/healing.h"
 #include "tests/sim/real/items.h"
+#include "tests/sim/real/machines.h"
 #include "tests/sim/real/mixed_cache.h"
 #include "tests/sim/real/network.h"
 #include "tests/sim/real/scripted.h"
 #include "tests/sim/real/searches.h"
+#include "tests/sim/real/visitors.h"
 
 #include <assert.h>
 #include <stdio.h>
 #include <string.h>
 
 #define CLIENTS_MAX 60
-#define STEPS_MAX 400               /* of a client; the histories have room for so many */
+#define STEPS_MAX 400 /* of a client; the histories have room for so many */
 #define STOP_LIMIT (10 * SECOND)
 
 struct scenario scenario;
@@ -30,7 +32,8 @@ static const struct workload *const workloads[] = {
     &large_workload,    &pipelines_workload, &all_keys_workload, &scripts_workload,
     &exports_workload,  &many_keys_workload, &filters_workload,  &documents_workload,
     &searches_workload, &memory_workload,    &direct_workload,   &sentinel_workload,
-    &once_workload,     &items_workload,     &flash_workload,    &mixed_cache_workload};
+    &once_workload,     &items_workload,     &flash_workload,    &mixed_cache_workload,
+    &visitors_workload};
 
 static struct actor {
     struct client client;
@@ -166,7 +169,7 @@ static void stop_nodes(struct client *client)
             (void)client_call(client, "SHUTDOWN NOW");
         }
         for (uint64_t began = world_now(); host_runs(host); fiber_sleep(MS)) {
-            if (world_now() > began + STOP_LIMIT) {
+            if (world_now() > began + machines_stretch(STOP_LIMIT)) {
                 fail("healing", "%s does not stop", host->name);
             }
         }
@@ -199,11 +202,12 @@ static void choose(void)
 
 static void form_cluster(struct client *client)
 {
-    APPEND(scenario.options, "--copies %u --lease-ms %u --proxy-timeout-ms %u", scenario.copies,
-           (unsigned)(scenario_lease() / MS),
-           (unsigned)(PROXY_TIMEOUT / MS));
-    APPEND(scenario.options, " --replica-reads yes --stuck-after-ms %u",
-           (unsigned)(STUCK_AFTER / MS));
+    APPEND(scenario.options, "--copies %u --replica-reads yes", scenario.copies);
+    if (!machines_are_ordinary()) {
+        APPEND(scenario.options, " --lease-ms %u --proxy-timeout-ms %u --stuck-after-ms %u",
+               (unsigned)(scenario_lease() / MS), (unsigned)(PROXY_TIMEOUT / MS),
+               (unsigned)(STUCK_AFTER / MS));
+    }
     if (scenario.memory_is_limited) {
         APPEND(scenario.options, " --memory %ld --eviction %s", MEMORY_LIMIT,
                scenario.eviction != NULL ? scenario.eviction
@@ -271,6 +275,9 @@ void scenario_end_load(struct client *client)
     }
     disks_await_stalls(); /* one that goes on may still cause a failover */
     await_votes();
+    if (machines_are_ordinary()) {
+        fiber_sleep(machines_view_delay());
+    }
     if (scenario.persist == PERSIST_ALWAYS && disks_have_misbehaved()) {
         await_disks(client);
     }
@@ -291,6 +298,18 @@ void scenario_end_load(struct client *client)
     client_connect(client);
 }
 
+static bool choose_workload(const struct workload *workload)
+{
+    if (workload == &flash_workload) {
+        return scenario.flash != FLASH_NONE;
+    }
+    if (workload == &visitors_workload) {
+        return visitors_are_chosen();
+    }
+    return chance(workload->share) ||
+           (scenario.disks_fail_together && workload == &exports_workload);
+}
+
 static void work(struct client *client)
 {
     bool chosen[COUNT_OF(workloads)];
@@ -299,16 +318,14 @@ static void work(struct client *client)
     }
     scenario.is_setting_up = true;
     for (size_t i = 0; i < COUNT_OF(workloads); i++) {
-        chosen[i] = workloads[i] == &flash_workload
-                        ? scenario.flash != FLASH_NONE
-                        : chance(workloads[i]->share) ||
-                              (scenario.disks_fail_together && workloads[i] == &exports_workload);
+        chosen[i] = choose_workload(workloads[i]);
         if (chosen[i]) {
             trace("workload: %s", workloads[i]->name);
             workloads[i]->start(client);
         }
     }
     scenario.is_setting_up = false;
+    machines_slow_down(client);
     if (scenario.has_groups) {
         groups_start();
     }
@@ -339,11 +356,14 @@ static void *direct(void *argument)
     if (script != NULL) {
         script->set_up();
     } else {
+        machines_choose();
+        visitors_choose();
         if (scenario.memory_is_limited && chance(0.25)) {
             mixed_cache_set_up();
         }
         scenario.has_sentinels = !scenario.allocations_fail && chance(0.2);
-        scenario.has_groups = chance(0.1);
+        /* Keys that move to a group wait for several views, so slow syncs rightly fail requests. */
+        scenario.has_groups = chance(0.1) && !machines_have_slow_syncs();
         scenario.zones = chance(0.3) ? 2 : 0;
         /* The memory workload computes how many keys fit from one number of copies. */
         scenario.changes_copies = !scenario.memory_is_limited && chance(0.15);

@@ -24,7 +24,8 @@ static const char usage[] =
     "  --script NAME    play one of them\n"
     "  --input FILE     play an input of the fuzzer of the whole node\n"
     "  --planted        check that each planted fault fails one of these seeds; with\n"
-    "                   --script, only those whose scenarios have NAME in their names\n"
+    "                   --script, only those whose scenarios have NAME in their names,\n"
+    "                   or with --script random those that random runs must catch\n"
     "  --compress-all   compress every value in all runs, not only in some\n"
     "  --flash-all      move every string to flash in all runs, not only in some\n"
     "  --twice          run each seed twice, and check that it repeats exactly\n"
@@ -104,11 +105,12 @@ static unsigned run_planted(const struct options *options)
 {
     unsigned missed = 0;
     for (const struct planted_fault *fault = planted_faults; fault->name != NULL; fault++) {
-        const struct script *script = scripts;
-        while (strcmp(script->name, fault->script) != 0) {
+        const struct script *script = fault->script == NULL ? NULL : scripts;
+        while (script != NULL && strcmp(script->name, fault->script) != 0) {
             script++;
         }
-        if (options->script != NULL && strstr(script->name, options->script) == NULL) {
+        const char *name = script == NULL ? "random" : script->name;
+        if (options->script != NULL && strstr(name, options->script) == NULL) {
             continue;
         }
         plant(fault);

@@ -1,6 +1,7 @@
 #include "tests/sim/real/state_files.h"
 
 #include "base/error.h"
+#include "node/control/thread/file_writer.h"
 #include "tests/sim/real/causes.h"
 #include "tests/sim/real/disk.h"
 #include "tests/sim/real/network.h"
@@ -85,6 +86,15 @@ void state_files_hang(const struct host *host, uint64_t time)
 }
 
 /* ---- what the node calls ---- */
+
+void __real_file_writer_begin(struct file_writer *writer, struct buf *content);
+REPLACE(void, file_writer_begin, struct file_writer *writer, struct buf *content)
+{
+    __real_file_writer_begin(writer, content);
+    while (is_planted(STATE_AWAITED) && !file_writer_await(writer, 0)) {
+        fiber_sleep(MS);
+    }
+}
 
 REPLACE(int, mkdir, const char *path, mode_t mode)
 {
