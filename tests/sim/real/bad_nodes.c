@@ -3,6 +3,7 @@
 #include "node/control/slots/view_install.h"
 #include "node/core/node.h"
 #include "ring/membership/probes.h"
+#include "tests/sim/real/causes.h"
 #include "tests/sim/real/disk.h"
 #include "tests/sim/real/faults.h"
 #include "tests/sim/real/machines.h"
@@ -174,6 +175,7 @@ static void follow_node(const struct host *host, const struct view_node *node)
               host->name, node->status, node->trouble.kind,
               node->trouble.set_aside ? ", and is set aside" : "");
     }
+    causes_note_exclusion(host, node->trouble.set_aside && node->status != NODE_UP);
     standing->namings += node->trouble.kind != TROUBLE_NONE && before->trouble.kind == TROUBLE_NONE;
     standing->asides += is_set_aside;
     standing->exclusions += is_excluded;

@@ -1,5 +1,7 @@
 #include "tests/sim/real/causes.h"
 
+#include "base/min_max.h"
+#include "tests/sim/real/bad_nodes.h"
 #include "tests/sim/real/disk.h"
 #include "tests/sim/real/machines.h"
 #include "tests/sim/real/scenario.h"
@@ -25,6 +27,7 @@ static const struct rule {
     [CAUSE_PLANNED_CHANGE] = {.at_its_host = UNAVAILABLE},
     [CAUSE_NETWORK] = {UNAVAILABLE, .pause = RESEND_PAUSE},
     [CAUSE_FREEZE] = {UNAVAILABLE, .pause = SUPPORT_PAUSE},
+    [CAUSE_EXCLUSION] = {.at_its_host = UNAVAILABLE},
     [CAUSE_ALLOCATION] = {UNAVAILABLE | SYMPTOM_NO_MEMORY, .pause = SUPPORT_PAUSE},
     /* SAVE fails, and writes wait at a node with --memory. */
     [CAUSE_DISK] = {SYMPTOM_MISCONF | SYMPTOM_TRYAGAIN, .pause = DISK_RETRY,
@@ -42,6 +45,7 @@ static const struct rule {
 /* When the last such fault has ended, or will end, with its pause; 0 = there was none. */
 static uint64_t ends[CAUSES][HOSTS];
 static uint64_t delayed_until;     /* the latest end of a fault that delays recovery */
+static bool excluded[NODE_HOSTS];  /* for a fault */
 static const struct host *damaged; /* NULL = none is */
 
 static uint64_t later(uint64_t a, uint64_t b)
@@ -94,6 +98,13 @@ void causes_note_disk(const struct host *host, uint64_t time)
     causes_note(scenario.persist == PERSIST_ALWAYS ? CAUSE_AWAITED_DISK : CAUSE_DISK, host, time);
 }
 
+void causes_note_exclusion(const struct host *host, bool is_excluded)
+{
+    const uint64_t probed_at = beyond(world_now(), BAD_NODE_FADE_TIME);
+    const bool has_cause = causes_explain(SYMPTOM_CLUSTERDOWN, host, probed_at);
+    excluded[host->index] = is_excluded && has_cause;
+}
+
 void causes_note_damage(const struct host *host)
 {
     damaged = host;
@@ -129,16 +140,25 @@ void causes_note_absence(const struct host *host)
     causes_note(is_planned ? CAUSE_PLANNED_CHANGE : CAUSE_NODE_AWAY, host, 0);
 }
 
-bool causes_explain(enum symptom symptom, const struct host *host, uint64_t asked_at)
+/* These faults have no known end. */
+static void note_lasting_faults(void)
 {
     for (unsigned i = 0; i < NODE_HOSTS; i++) {
         if (is_away(host_at(i))) {
             causes_note_absence(host_at(i));
         }
+        if (excluded[i]) {
+            causes_note(CAUSE_EXCLUSION, host_at(i), 0);
+        }
     }
     if (damaged != NULL) {
         causes_note(CAUSE_DAMAGE, damaged, 0);
     }
+}
+
+bool causes_explain(enum symptom symptom, const struct host *host, uint64_t asked_at)
+{
+    note_lasting_faults();
     bool is_explained = scenario.phase == PHASE_FORMING && (symptom & UNAVAILABLE) != 0;
     for (enum cause cause = 0; cause < CAUSES; cause++) {
         for (unsigned i = 0; i < HOSTS; i++) {

@@ -14,6 +14,7 @@ enum cause {
     CAUSE_PLANNED_CHANGE,  /* one node stops in order, or starts */
     CAUSE_NETWORK,         /* between nodes: a cut, a reset, loss, delay or a narrow link */
     CAUSE_FREEZE,          /* of a thread or a process */
+    CAUSE_EXCLUSION,       /* of a node that another fault has made bad */
     CAUSE_ALLOCATION,      /* it has failed */
     CAUSE_DISK,            /* with the data files: it stalls, fails or is full */
     CAUSE_AWAITED_DISK,    /* the same with --persist always */
@@ -38,6 +39,8 @@ void causes_note(enum cause cause, const struct host *host, uint64_t time);
 void causes_note_disk(const struct host *host, uint64_t time);
 /* Call it when the host's process has ended, and before the next one starts. */
 void causes_note_absence(const struct host *host);
+/* Call it at each view. An excluded node returns only when it has been well for a while. */
+void causes_note_exclusion(const struct host *host, bool is_excluded);
 /* The damage lasts until causes_note_healing says that the cluster is whole. */
 void causes_note_damage(const struct host *host);
 void causes_note_healing(void);
