@@ -334,16 +334,6 @@ static void begin_waiting(struct call *call, uint64_t timeout_ms)
 
 /* ---- the command ---- */
 
-/* A script may run at any node, which does not know what the client has written. */
-static unsigned count_for_script(const struct node *node)
-{
-    const uint64_t epoch = atomic_load(&node->epoch);
-    const unsigned count = atomic_load(&node->write_safety.replicas);
-    const bool is_true =
-        atomic_load(&node->write_safety.early_nodes) == 0 && write_safety_is_current(node, epoch);
-    return is_true ? count : 0;
-}
-
 void wait_command(struct call *call)
 {
     int64_t wanted = 0;
@@ -360,8 +350,10 @@ void wait_command(struct call *call)
                                             : "ERR timeout is negative");
         return;
     }
+    /* No replica has a script's writes yet, and its node does not know the client's other writes.
+     */
     if (call->inner || call->sequel == NULL) {
-        reply_integer(call->reply, count_for_script(call->worker->node));
+        reply_integer(call->reply, 0);
         return;
     }
     const struct verdict verdict = judge(call->worker, call->session, (struct findings){0});

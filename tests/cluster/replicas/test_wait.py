@@ -150,6 +150,13 @@ def test_wait_errors(three):
         assert raw.command("PING") == b"PONG"
 
 
+def test_a_script_counts_no_replica_since_none_has_its_write_yet(strict):
+    script = "redis.call('SET', KEYS[1], 2) return redis.call('WAIT', 1, 0)"
+    with strict.primary.raw() as raw:
+        assert raw.command("EVAL", script, 1, strict.key) == 0
+        assert raw.command("WAIT", 1, LONG_MS) == 1
+
+
 @pytest.mark.parametrize("node, direct", [("primary", False), ("primary", True), ("other", False)])
 def test_wait_times_out_while_the_replica_is_stopped(lax, node, direct):
     with getattr(lax, node).raw(direct, limit=LONG_MS / 1000) as raw:
