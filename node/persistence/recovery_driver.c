@@ -57,12 +57,16 @@ bool recovery_driver_may_recheck(const struct recovery_driver *recovery)
 bool recovery_driver_awaits_folder(const struct persistence_driver *driver, const struct view *view)
 {
     const struct recovery_driver *recovery = &driver->recovery;
-    bool awaits = recovery->lacks_all_files && !recovery->accepts_loss && !driver->serves &&
-                  recovery->loader.manifest.on_epoch == view->persistence.on_epoch;
-    for (uint32_t slot = 0; slot < SLOT_COUNT && awaits; slot++) {
-        awaits = !view_slot_is_served(view, (uint16_t)slot);
+    if (!recovery->lacks_all_files || recovery->accepts_loss || driver->serves ||
+        recovery->loader.manifest.on_epoch != view->persistence.on_epoch) {
+        return false;
     }
-    return awaits;
+    for (uint32_t slot = 0; slot < SLOT_COUNT; slot++) {
+        if (!view_slot_is_served(view, (uint16_t)slot)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* Fills in what this node holds. False: a slot is busy, and the requester has to ask again. */

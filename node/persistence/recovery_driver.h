@@ -53,8 +53,8 @@ bool recovery_driver_rules_out_damage(const struct persistence_driver *driver);
 /* True if the scan is over, and the recovery does not use the loader now. */
 bool recovery_driver_may_recheck(const struct recovery_driver *recovery);
 /* True while the log must stay closed under `view`. The node has started without any of its files,
- * and no slot is served. If its disk is not mounted yet, the mount would hide a new segment, and
- * the next start would take that for damage. */
+ * and some slot is not served. If its disk is not mounted yet, the mount would hide a new segment,
+ * and the next start would take that for damage. */
 bool recovery_driver_awaits_folder(const struct persistence_driver *driver,
                                    const struct view *view);
 

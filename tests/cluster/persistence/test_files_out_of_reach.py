@@ -6,8 +6,8 @@ import subprocess
 
 import pytest
 
-from persisted import (MODES, contents, data_files, fill, info, kill_all, ok, persisting, start, start_all,
-                       stop_all, wait_ready)
+from persisted import (MODES, contents, data_files, fill, info, is_ready, kill_all, ok, persisting, start,
+                       start_all, stop_all, wait_ready)
 from torc_cluster import NODE, PATIENCE, wait_until
 
 pytestmark = pytest.mark.failover
@@ -67,6 +67,33 @@ def test_disks_that_are_mounted_late_lose_nothing(new_cluster, mode, end):
     wait_ready(cluster)
     assert contents(cluster[0]) == written
     assert [info(node)["disk_damaged_files"] for node in cluster.nodes] == ["0"] * 3
+
+
+@pytest.mark.parametrize("mode", MODES)
+@pytest.mark.recovery(cases=["everysec"])
+def test_a_restart_is_enough_after_a_late_mount_while_the_other_nodes_serve(new_cluster, mode):
+    def end_two(cluster):
+        for node in cluster.nodes[3:]:
+            node.pause()  # so that neither takes the other's slots over
+        for node in cluster.nodes[3:]:
+            node.kill()
+
+    cluster, written = ended(new_cluster, 5, mode, end_two)
+    late = cluster.nodes[3:]
+    for node in late:
+        unmount(node)
+    start(late)
+    wait_stuck(late)
+    for node in late:
+        mount(node)
+    refusal(late[0])
+    for node in late:
+        node.terminate()
+    start(late)
+    wait_until(lambda: all(is_ready(node) for node in late), 30, "the late nodes have their copies")
+    wait_until(cluster.formed, 30, "all nodes serve")
+    assert contents(cluster[0]) == written
+    assert [info(node)["disk_damaged_files"] for node in cluster.nodes] == ["0"] * 5
 
 
 def flipped(sound):
