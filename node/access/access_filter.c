@@ -104,6 +104,14 @@ static uint16_t next_database(const struct session *session)
     return session_in_multi(session) ? session->queued_database : atomic_load(&session->database);
 }
 
+/* A tool with --ldb ignores this refusal as well: see scripts/script_debug.h. */
+static void note_refusal(struct session *session, const struct invocation *request)
+{
+    if (strcmp(request->command->name, "script|debug") == 0) {
+        session->wants_debugger = !bytes_equal_nocase(request->argv[2], "no");
+    }
+}
+
 static enum filtered before(struct connection *connection, const struct prepared *prepared,
                             struct reply_writer *writer)
 {
@@ -125,6 +133,9 @@ static enum filtered before(struct connection *connection, const struct prepared
         passes = (login->state == LOGIN_CONFIRMED || check_provisional(login, command, writer)) &&
                  check_rules(login, &request, false, writer) &&
                  check_limits(login, &request, writer);
+        if (!passes) {
+            note_refusal(session, &request);
+        }
     }
     return passes ? FILTER_PASS : FILTER_ANSWERED;
 }

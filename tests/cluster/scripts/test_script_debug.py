@@ -57,3 +57,18 @@ def test_a_client_can_take_it_back(cluster, command):
         raw.attempt("SCRIPT", "DEBUG", "YES")
         raw.command(*command.split())
         assert raw.command("EVAL", WRITE, 0) == 1
+
+
+def test_a_user_who_may_not_debug_changes_no_keys_either(new_cluster, tmp_path):
+    node = new_cluster(1)[0]
+    node.ask("ACL", "SETUSER", "app", "on", ">secret", "~*", "+@all", "-script")
+    (tmp_path / "script").write_text(WRITE)
+    done = subprocess.run(["redis-cli", "-p", str(node.port), "--user", "app", "--pass", "secret", "--ldb",
+                           "--eval", tmp_path / "script"],
+                          input="", capture_output=True, text=True, timeout=60)
+    assert node.ask("GET", "runs") is None
+    assert REFUSED in done.stdout
+    with node.raw() as raw:
+        raw.command("AUTH", "app", "secret")
+        assert "NOPERM" in str(raw.attempt("SCRIPT", "DEBUG", "NO"))
+        assert raw.command("EVAL", WRITE, 0) == 1
