@@ -32,7 +32,7 @@
 #define KEYLESS_COMMANDS 64
 
 /* The window for one peer, which its streams share. Each may exceed its part by one slot. */
-#define WINDOW_SHARE 16 /* of the peer's credit, if it gives one */
+#define WINDOW_SHARE 16 /* of the credit that the peer's memory gives */
 #ifndef WINDOW_BYTES_MIN
 #define WINDOW_BYTES_MIN (512u * 1024)
 #endif
@@ -171,7 +171,11 @@ static uint64_t window_size(const struct node *node, uint16_t peer)
 {
     const struct replica_room *room = &peers_at(node->peers, peer)->room;
     const bool is_current = clock_monotonic_ms() < atomic_load(&room->credit_until_ms);
-    const int64_t share = is_current ? atomic_load(&room->credit) / WINDOW_SHARE : 0;
+    /* A disk's credit is a small part of its queue already, and of the free memory. */
+    const bool is_of_disk =
+        atomic_load(&room->is_paced) && atomic_load(&node->config.persist) != PERSIST_OFF;
+    const int64_t credit = is_current ? atomic_load(&room->credit) : 0;
+    const int64_t share = is_of_disk ? credit : credit / WINDOW_SHARE;
     const uint64_t window = share > WINDOW_BYTES_MIN ? (uint64_t)share : WINDOW_BYTES_MIN;
     /* The first credit comes late. If this node has a limit, its peers are likely to have one. */
     const bool has_limit = is_current || ledger_watermark(node, WATERMARK_LIMIT) != 0;

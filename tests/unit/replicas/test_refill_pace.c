@@ -48,6 +48,13 @@ static void give_credit(int64_t bytes)
     atomic_store(&room->credit_until_ms, UINT64_MAX);
 }
 
+static void give_disk_credit(int64_t bytes)
+{
+    give_credit(bytes);
+    atomic_store(&fake->node.config.persist, PERSIST_EVERYSEC);
+    atomic_store(&peers_at(fake->node.peers, fake_peer(fake, JOINER))->room.is_paced, true);
+}
+
 START_TEST(without_credit_the_window_is_small)
 {
     begin_join();
@@ -101,8 +108,7 @@ START_TEST(a_disk_paces_each_slice_of_a_learner_but_not_of_an_owner)
     struct copy *copy = copy_of(slot);
     fill(slot, keys);
     copy->is_logged = true;
-    give_credit(1);
-    atomic_store(&peers_at(fake->node.peers, fake_peer(fake, JOINER))->room.is_paced, true);
+    give_disk_credit(1);
     (void)run();
     ck_assert_uint_gt(keys_sent(), 0);
     ck_assert_uint_lt(keys_sent(), keys / 2);
@@ -111,6 +117,16 @@ START_TEST(a_disk_paces_each_slice_of_a_learner_but_not_of_an_owner)
     worker->acks_arrived = true;
     (void)run();
     ck_assert_uint_eq(keys_sent(), keys);
+}
+END_TEST
+
+/* Memory has a small window because its credit is large. The credit of a disk is small itself. */
+START_TEST(the_credit_of_a_disk_may_all_be_under_way)
+{
+    begin_join();
+    give_disk_credit(4 * BACKLOG_MAX);
+    (void)run();
+    ck_assert_uint_ge(keys_sent() * FILLED_BYTES / KEYS, BACKLOG_MAX);
 }
 END_TEST
 
@@ -139,6 +155,7 @@ int main(void)
     tcase_add_loop_test(tests, any_use_of_keys_and_many_other_commands_are_clients, 0, 5);
     tcase_add_test(tests, the_window_slides);
     tcase_add_test(tests, a_disk_paces_each_slice_of_a_learner_but_not_of_an_owner);
+    tcase_add_test(tests, the_credit_of_a_disk_may_all_be_under_way);
     tcase_add_test(tests, a_node_gives_credit_even_if_all_its_slots_fit);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
