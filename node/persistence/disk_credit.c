@@ -25,5 +25,6 @@ int64_t disk_credit_now(struct node *node, uint64_t now_ms)
                                      .end = disk->log->end};
     spin_unlock(&disk->lock);
     const int64_t credit = refill_credit_follow(&own->credit, &queue);
-    return is_open && !atomic_load(&own->disk_fails) ? credit : REFILL_CREDIT_UNLIMITED;
+    const bool paces = is_open && !atomic_load(&own->disk_fails) && !atomic_load(&own->slots_wait);
+    return paces ? credit : REFILL_CREDIT_UNLIMITED;
 }

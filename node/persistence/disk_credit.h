@@ -4,7 +4,8 @@
  * senders no more credit than that (requests/fanout/room_request.h).
  *
  * The node never stops reading a stream for a refill's sake, because the writes of clients are in
- * the same stream. A disk that fails or hangs limits no refill.
+ * the same stream. A disk that fails or hangs limits no refill. Nor does any disk while slots are
+ * offline until the refills end.
  */
 #ifndef TORC_NODE_PERSISTENCE_DISK_CREDIT_H
 #define TORC_NODE_PERSISTENCE_DISK_CREDIT_H
@@ -19,6 +20,7 @@ struct disk_credit {
     /* The control thread writes these. */
     _Atomic bool is_wanted; /* persistence is on, and this node is a learner of some slot */
     _Atomic bool disk_fails;
+    _Atomic bool slots_wait; /* some slots are not served until this node has all its copies */
 
     struct refill_credit credit; /* worker 0 */
 };

@@ -226,6 +226,18 @@ static void find_slots(struct persistence_driver *driver)
     atomic_store(&driver->node->disk.left_out_epoch, driver->left_out_epoch);
 }
 
+/* A node that is syncing serves the slots that it leads only once it has all its other slots. */
+static bool leads_unserved_slots(const struct persistence_driver *driver)
+{
+    bool leads = false;
+    for (uint32_t slot = 0; slot < SLOT_COUNT && leaves_slots_out(driver) && !leads; slot++) {
+        uint16_t owners[COPIES_MAX];
+        leads = view_owners(driver->view, (uint16_t)slot, owners) > 0 &&
+                owners[0] == driver->self && !view_slot_is_served(driver->view, (uint16_t)slot);
+    }
+    return leads;
+}
+
 static bool learns_slots(const struct persistence_driver *driver)
 {
     bool learns = false;
@@ -263,6 +275,7 @@ void persistence_install(struct persistence_driver *driver, const struct view *v
     if (persistence_is_on(&view->persistence)) {
         find_slots(driver);
     }
+    atomic_store(&driver->credit.slots_wait, leads_unserved_slots(driver));
     atomic_store(&driver->credit.is_wanted,
                  persistence_is_on(&view->persistence) && learns_slots(driver));
     /* If the other nodes have ended before this node came up, a recovery needs its files after all.

@@ -6,11 +6,11 @@ import shutil
 import pytest
 
 from filling import fill, numbered
-from persisted import info, kill_all, ok, persisting, probe, start, start_all
+from persisted import info, is_ready, kill_all, ok, persisting, probe, start, start_all
 from recovery import epoch, wait_recovered
 from released import NEW, each_of, of_levels
 from seeds import random_bytes
-from torc_cluster import BUILD, wait_until
+from torc_cluster import BUILD, slot_of, wait_until
 
 pytestmark = pytest.mark.failover
 
@@ -104,6 +104,29 @@ def test_a_refill_that_keeps_the_keys_waits_for_the_disk(new_cluster):
     limit_disk(cluster[2], SLOW)
     cluster[2].resume()
     expect_paced_refill(cluster, cluster[2])
+
+
+def test_a_node_with_last_copies_does_not_wait_for_its_disk(new_cluster):
+    """It serves those slots only once it has all its other slots too."""
+    cluster = persisting(new_cluster, 5, "everysec", "--copies", 2)
+    node, partner = cluster[3], cluster[4]
+    small = numbered("key:", 300)
+    fill(cluster[0], small, "kept")
+
+    def key_at(*nodes):
+        return next(key for key in small if all(each.ask("CLUSTER", "COUNTKEYSINSLOT", slot_of(key))
+                                                for each in nodes))
+
+    last, other = key_at(node, partner), key_at(node, cluster[0])
+    for first in range(0, 6000, 1000):  # 120 MB
+        fill(cluster[0], [f"{{{other}}}{number}" for number in range(first, first + 1000)], VALUE)
+        ok(cluster[0], "SAVE")
+    assert partner.terminate(60) == 0
+    restart(node, SLOW // 2)
+    wait_until(lambda: is_ready(node), 30, "the node serves")
+    free_disk(node)
+    assert ok(node, "GET", last) == b"kept"
+    assert ok(node, "DBSIZE") == len(small) + 6000
 
 
 def answers(cluster):
