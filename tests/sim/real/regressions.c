@@ -181,14 +181,16 @@ void lose_a_large_reply(struct client *client)
 }
 
 /* A transaction over slots that is refused leaves no outcome. So its earlier attempt at a former
- * leader may yet be made, as it once was after the client had been told of the refusal. */
+ * leader may yet be made, as it once was after the client had been told of the refusal. A script
+ * ends with a decision even if its write is refused, so it may tell of the refusal. */
 void refuse_a_second_attempt(struct client *client)
 {
     lead_all_slots(client, host_at(1));
     client_connect_to(client, host_at(0));
     must(client, client_call(client, "CONFIG SET min-replicas-to-write 3"));
+    const bool is_script = !chance(0.5);
     const char *request =
-        chance(0.5) ? "MSETNX a 1 b 1" : "EVAL `redis.call('mset', 'a', 1, 'b', 1)` 2 a b";
+        is_script ? "EVAL `redis.call('mset', 'a', 1, 'b', 1)` 2 a b" : "MSETNX a 1 b 1";
     const struct reply *first = client_call(client, "%s", request);
     if (first == NULL || strncmp(first->text, "NOREPLICAS", strlen("NOREPLICAS")) != 0) {
         fail("errors", "a first attempt is not refused");
@@ -196,12 +198,17 @@ void refuse_a_second_attempt(struct client *client)
     client_queue(client, "%s", request);
     client_send(client);
     faults_pause(host_at(1), 3 * LEASE);
-    if (outcome_of(client, client_read(client)) != OUTCOME_UNKNOWN) {
+    const struct reply *second = client_read(client);
+    const bool is_refused = is_script && second != NULL && strcmp(second->text, first->text) == 0;
+    if (!is_refused && outcome_of(client, second) != OUTCOME_UNKNOWN) {
         fail("errors", "a second attempt speaks for the first");
     }
     healing_await(client);
     must(client, client_call(client, "CONFIG SET min-replicas-to-write 0"));
     scenario_end_load(client);
+    if (is_refused && must(client, client_call(client, "EXISTS a b"))->number != 0) {
+        fail("errors", "a script that was refused has written");
+    }
 }
 
 /* A replica reports a skipped effect at once, but its acknowledgements wait for its disk. The
