@@ -99,23 +99,32 @@ struct bytes outcome_of_write(const struct node *node, const struct request_id *
     return storage->failed ? (struct bytes){NULL, 0} : buf_bytes(storage);
 }
 
+bool outcome_keep_refusal(const struct node *node, struct slot *slot,
+                          const struct request_id *request_id, struct bytes reply,
+                          bool slot_refuses)
+{
+    /* After such an error a client retries with the same request ID. A node does not retry. */
+    if ((request_id->origin & REQUEST_ID_OF_CLIENT) != 0 && reply_says_unexecuted(reply)) {
+        return true;
+    }
+    /* A disk that refuses writes must not be asked to log each refusal. So only this copy keeps the
+     * outcome, by which a retry cannot pass the client's later writes once the disk works again. */
+    if (slot_refuses && atomic_load(&node->disk.limits_writes)) {
+        (void)!outcomes_note(&slot->copy.outcomes, request_id, reply);
+        return true;
+    }
+    return false;
+}
+
 void outcome_publish_unchanged(struct slot *slot, const struct execution *execution,
                                const struct call *call, size_t before)
 {
     const unsigned flags = execution->command->flags;
     struct bytes reply = call_reply_from(call, before);
-    /* After such an error a client retries with the same request ID. A node does not retry. */
-    const bool is_retried =
-        (execution->request_id->origin & REQUEST_ID_OF_CLIENT) != 0 && reply_says_unexecuted(reply);
     /* No later command can overtake a blocking one. */
-    if (is_retried || (flags & COMMAND_BLOCKING) != 0) {
-        return;
-    }
-    /* A disk that refuses writes must not be asked to log each refusal. So only this copy keeps the
-     * outcome, by which a retry cannot pass the client's later writes once the disk works again. */
-    if (call->write_refusal != WRITE_ALLOWED &&
-        atomic_load(&call->worker->node->disk.limits_writes)) {
-        (void)!outcomes_note(&slot->copy.outcomes, execution->request_id, reply);
+    if ((flags & COMMAND_BLOCKING) != 0 ||
+        outcome_keep_refusal(call->worker->node, slot, execution->request_id, reply,
+                             call->write_refusal != WRITE_ALLOWED)) {
         return;
     }
     struct buf storage = {0};

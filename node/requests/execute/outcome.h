@@ -22,6 +22,11 @@ bool outcome_refuse_if_lost(const struct node *node, const struct execution *exe
 /* For the reply of a transaction over slots that was undone. It leaves no outcome, so an earlier
  * attempt may still commit. The error of a retry is therefore changed to UNCERTAIN. */
 void outcome_doubt_failure(struct buf *out, bool is_repeated);
+/* For a write that has changed nothing. True: its outcome must not be published, and this copy has
+ * kept as much of it as a retry needs. `slot_refuses`: see write_check_slot. Slot lock held. */
+bool outcome_keep_refusal(const struct node *node, struct slot *slot,
+                          const struct request_id *request_id, struct bytes reply,
+                          bool slot_refuses);
 /* Records the outcome of a write that has changed nothing. `before` is the offset of its reply. */
 void outcome_publish_unchanged(struct slot *slot, const struct execution *execution,
                                const struct call *call, size_t before);

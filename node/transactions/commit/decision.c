@@ -148,6 +148,19 @@ void decision_ask_early_votes(struct coordinator *self, const struct step *last,
     }
 }
 
+/* A script that gets a slot's refusal from its writes still ends with a decision. */
+static void record_unchanged(struct coordinator *self, struct worker *thread,
+                             const struct decision *decision)
+{
+    struct slot *slot = home_of(self);
+    const bool slot_refuses = self->command != NULL &&
+                              write_check_slot(thread->node, slot, self->command) != WRITE_ALLOWED;
+    if (!outcome_keep_refusal(thread->node, slot, decision->request_id,
+                              buf_bytes(plan_reply(self->plan)), slot_refuses)) {
+        slot_publish_unchanged(thread, slot, decision->request_id, decision->reply);
+    }
+}
+
 void decision_make(struct coordinator *self, struct worker *thread)
 {
     struct slot *slot = home_of(self);
@@ -178,7 +191,7 @@ void decision_make(struct coordinator *self, struct worker *thread)
         !prepared->failed && !straddles && slot_decide(thread, slot, &self->head, &decision);
     self->lost = !self->decided;
     if (self->decided && slot->copy.sequence == sequence && decision.request_id != NULL) {
-        slot_publish_unchanged(thread, slot, decision.request_id, outcome);
+        record_unchanged(self, thread, &decision);
     }
     buf_deinit(&storage);
     if (self->decided) {

@@ -199,6 +199,20 @@ def test_a_failed_disk_that_the_coordinator_does_not_know_of(new_cluster):
     assert_equal({case: in_two[case] for case in cases}, in_one_slot)
 
 
+def test_a_failed_disk_is_not_asked_to_log_the_refusal_of_a_script(new_cluster):
+    """A forwarded request has an ID, and so has one of libtorc. The slot of the first key keeps the reply."""
+    cluster = persisting(new_cluster, 2, "always", "--copies", 1)
+    healthy, failing = cluster.nodes
+    other, *_, first = keys_of(cluster, healthy, *[failing] * 5)
+    script = "redis.call('INCR', KEYS[1]) return redis.call('INCR', KEYS[2])"
+    once = ("TORC.ONCE", "5" * 32, 1, 1, 0, "EVAL", script, 2, first, other)
+    with failed_disk(cluster, failing), healthy.raw(limit=30) as raw:
+        assert str(raw.attempt("EVAL", script, 2, first, other)).startswith("MISCONF")
+        assert str(raw.attempt(*once)).startswith("MISCONF")
+        assert raw.attempt("GET", first) is None
+    wait_until(lambda: healthy.ask(*once) == 1, 10, what="the retry is executed")
+
+
 @pytest.fixture
 def small_disk(tmp_path):
     disk = SmallDisk(tmp_path / "disk", "64m")
