@@ -85,7 +85,10 @@ const struct command *called_script_command(const struct called_script *called,
 enum write_refusal called_script_check_write(const struct called_script *called,
                                              const struct invocation *request)
 {
-    return write_check(called->call->worker, &called->limits, request, request->command->flags);
+    struct worker *thread = called->call->worker;
+    return called->has_written
+               ? write_check_later(thread, &called->limits, request)
+               : write_check(thread, &called->limits, request, request->command->flags);
 }
 
 void called_script_refuse(const struct called_script *called, const struct invocation *request,

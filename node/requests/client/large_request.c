@@ -7,6 +7,7 @@
 #include "node/core/tenancy.h"
 #include "node/memory/memory.h"
 #include "node/os/clock.h"
+#include "node/requests/execute/write_checks.h"
 #include "node/requests/machine/connection.h"
 #include "node/requests/replies/refuse.h"
 #include "node/requests/replies/replies.h"
@@ -144,10 +145,7 @@ static const struct tenant *find_full_tenant(const struct connection *connection
     const int64_t added = step == 1                           ? (int64_t)parser->offset + bulk
                           : parser->parsed.count < key + step ? bulk
                                                               : 0;
-    const struct tenant *tenant =
-        tenants_find(worker->tenancy->tenants, connection->session.database, head->argv[key]);
-    return tenant == NULL || tenant->limit == 0 || tenancy_admits(worker, tenant, added) ? NULL
-                                                                                         : tenant;
+    return write_check_arriving(worker, connection->session.database, head->argv[key], added);
 }
 
 /* True if the request should be refused at once, so that no node evicts for its buffers. That needs

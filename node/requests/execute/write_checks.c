@@ -89,12 +89,33 @@ enum write_refusal write_check(struct worker *thread, const struct write_limits 
     return WRITE_ALLOWED;
 }
 
+const struct tenant *write_check_arriving(const struct worker *thread, unsigned database,
+                                          struct bytes key, int64_t added)
+{
+    const struct tenant *tenant = tenants_find(thread->tenancy->tenants, database, key);
+    return tenant == NULL || tenant->limit == 0 || tenancy_admits(thread, tenant, added) ? NULL
+                                                                                         : tenant;
+}
+
 /* ---- the writes of a script ---- */
 
 void write_limits_allow_oom(struct write_limits *limits)
 {
     limits->admission = ADMITS_ALL;
     limits->passed_tenants = ALL_TENANTS;
+}
+
+/* Many queues pop a job with LMOVE or RPOPLPUSH. That adds nothing to the tenant of the source. */
+enum write_refusal write_check_later(struct worker *thread, const struct write_limits *limits,
+                                     const struct invocation *write)
+{
+    struct write_limits own = *limits;
+    if (thread->tenancy != NULL && command_moves_value(write->command)) {
+        const struct tenant *source =
+            tenants_find(thread->tenancy->tenants, write->database, write->argv[1]);
+        own.passed_tenants |= source == NULL ? 0 : UINT64_C(1) << source->id;
+    }
+    return write_check(thread, &own, write, write->command->flags);
 }
 
 /* A script that pops a job must be able to go on and mark it, or a full queue could never be

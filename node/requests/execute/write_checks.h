@@ -75,6 +75,11 @@ static inline enum admission write_make_room(struct worker *thread,
     return memory_admit(thread, execution->slot, execution->argv, execution->argc, reserved);
 }
 
+/* For a large request that is still arriving: the tenant that will refuse so many more bytes for
+ * the key; or NULL. */
+const struct tenant *write_check_arriving(const struct worker *thread, unsigned database,
+                                          struct bytes key, int64_t added);
+
 /* ---- the checks ---- */
 
 #define ALL_TENANTS UINT64_MAX
@@ -102,6 +107,9 @@ static inline bool write_limits_may_refuse(const struct worker *thread,
 
 /* From now on neither a full node nor a full tenant refuses the script. */
 void write_limits_allow_oom(struct write_limits *limits);
+/* As write_check, for a command of a script that has written before. */
+enum write_refusal write_check_later(struct worker *thread, const struct write_limits *limits,
+                                     const struct invocation *write) TORC_MUST_USE;
 /* Call it for each write that a script executes. `is_first`: the script has made none before. */
 void write_limits_follow_script(const struct worker *thread, struct write_limits *limits,
                                 const struct invocation *write, bool is_first);

@@ -16,7 +16,7 @@ from memory_limit import MEGABYTE
 from multi_exec import exchange
 from other_servers import server_program, serving
 from persisted import info, ok, persisting
-from placement import keys_of
+from placement import keys_of, led_by
 from torc_cluster import encode, key_for, parse_info, wait_until
 
 # `count` and `other` are in the first slot. `queue` and `mark` are in the second, and belong to the tenant.
@@ -241,7 +241,7 @@ def fill_tenant(cluster):
     ok(cluster[0], "SET", "job:filler", JOB * 200)
     set_tenant(cluster, "64kb")
     for node in cluster.nodes:
-        await_error(node, "tenant 'jobs'", "job:probe")
+        await_error(node, "tenant 'jobs'", led_by(cluster, node, "job:probe"))
 
 
 def test_a_full_tenant(new_cluster):
@@ -259,6 +259,27 @@ def test_a_full_tenant(new_cluster):
         assert results["deletes, adds", form] == ([1, 3], [None, 1, 3, 0]), form
     # Before the script has written, the refusal is an ordinary error.
     assert results["adds", "pcall"] == ([refusal, 2], [b"2", 1, 2, 0])
+
+
+@pytest.mark.parametrize("pop", ["'RPOPLPUSH', KEYS[2], KEYS[3]",
+                                 "'LMOVE', KEYS[2], KEYS[3], 'LEFT', 'LEFT'"])
+def test_a_script_that_counts_can_move_jobs_out_of_a_full_queue(new_cluster, pop):
+    cluster = new_cluster(1, ["--threads", 1])
+    node = cluster[0]
+    ok(node, "RPUSH", "job:queue{a}", *["job"] * 4)
+    ok(node, "RPUSH", "free{a}", "job")
+    fill_tenant(cluster)
+    script = f"""redis.call('INCR', KEYS[1])
+        local job = redis.call({pop})
+        redis.call('HSET', KEYS[4], job, 'taken')
+        return job"""
+    for count, active in itertools.product(("count{a}", "count{b}"), ("job:active{a}", "active{a}")):
+        assert ok(node, "EVAL", script, 4, count, "job:queue{a}", active, "job:marks{a}") == b"job"
+    assert ok(node, "LLEN", "job:queue{a}") == 0
+    for count in ("count{a}", "count{b}"):  # a move into the tenant adds data
+        reply = node.ask("EVAL", script, 4, count, "free{a}", "job:queue{a}", "marks{a}")
+        assert "tenant 'jobs'" in str(reply)
+        assert ok(node, "GET", count) == b"2"
 
 
 def test_a_refusal_that_follows_from_a_wrong_guess_is_not_final(new_cluster):
