@@ -289,7 +289,8 @@ static enum key_groups_failure find_obstacle(struct groups_driver *driver, const
 }
 
 /* How long the step may wait for its cut. After GROUPS_MEASURE the logs are open, so a cut has to
- * sync only what the step has written. */
+ * sync only what the step has written. But first a disk may have to begin or end a checkpoint,
+ * which takes several syncs. */
 static uint64_t save_limit_ms(const struct groups_driver *driver, const struct view *view)
 {
     const bool may_write_all_keys =
@@ -298,7 +299,7 @@ static uint64_t save_limit_ms(const struct groups_driver *driver, const struct v
         view->groups->step > GROUPS_MEASURE && level_has(view->level, FEATURE_GROUP_CHECKS);
     return may_write_all_keys && !logs_are_open
                ? SNAPSHOT_LIMIT_MS
-               : disk_limit_ms(view) + quorum_view_delay_ms(driver->thread->quorum) +
+               : disk_limit_ms(view) + quorum_slack_ms(driver->thread->quorum) +
                      (driver->ended_ms - driver->seen_ms);
 }
 
