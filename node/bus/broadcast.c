@@ -15,6 +15,7 @@ static bool is_in_scope(const struct view_node *member, enum broadcast_scope sco
 {
     switch (scope) {
     case TO_ALL_UP:
+    case TO_PRIMARIES:
     case TO_OTHERS_UP: return member->status == NODE_UP;
     case TO_OTHERS_ALIVE: return member->status != NODE_DOWN;
     case TO_OTHERS: return true;
@@ -22,19 +23,38 @@ static bool is_in_scope(const struct view_node *member, enum broadcast_scope sco
     return false;
 }
 
+static bool has_this_node(enum broadcast_scope scope)
+{
+    return scope == TO_ALL_UP || scope == TO_PRIMARIES;
+}
+
+/* Such a node soon says goodbye, and then answers nothing. On slow disks, the view that takes it
+ * down comes later than requests wait. */
+static bool has_handed_over(const struct view *view, size_t index)
+{
+    bool has = view->nodes[index].leaving;
+    uint16_t owners[COPIES_MAX];
+    for (uint16_t slot = 0; slot < SLOT_COUNT && has; slot++) {
+        has = view_owners(view, slot, owners) == 0 || owners[0] != index;
+    }
+    return has;
+}
+
 bool recipients_next(struct recipients *recipients)
 {
     const struct view *view = recipients->view;
     const enum broadcast_scope scope = recipients->scope;
     while (view != NULL && recipients->next < view->node_count) {
-        const struct view_node *member = &view->nodes[recipients->next++];
-        if (!is_in_scope(member, scope)) {
+        const size_t index = recipients->next++;
+        const struct view_node *member = &view->nodes[index];
+        const bool is_self = node_id_equal(&member->id, &recipients->node->id);
+        if (!is_in_scope(member, scope) ||
+            (scope == TO_PRIMARIES && !is_self && has_handed_over(view, index))) {
             continue;
         }
-        const bool is_self = node_id_equal(&member->id, &recipients->node->id);
         recipients->id = &member->id;
         recipients->peer = is_self ? NULL : peers_get(recipients->node->peers, &member->id);
-        if (recipients->peer != NULL || scope == TO_ALL_UP) {
+        if (recipients->peer != NULL || has_this_node(scope)) {
             return true;
         }
     }
@@ -116,7 +136,7 @@ void broadcast_remove(struct recipient *recipient)
 void broadcast_follow_view(struct broadcast *broadcast, const struct view *view,
                            enum broadcast_scope scope)
 {
-    assert(scope != TO_ALL_UP);
+    assert(!has_this_node(scope));
     if (view == NULL || view->epoch == broadcast->epoch) {
         return;
     }

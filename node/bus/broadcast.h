@@ -28,6 +28,7 @@ struct links;
 
 enum broadcast_scope {
     TO_ALL_UP,       /* the nodes that serve slots, this one too */
+    TO_PRIMARIES,    /* the same, without other nodes that are leaving and lead no slot any more */
     TO_OTHERS_UP,    /* the nodes that serve slots, without this one */
     TO_OTHERS_ALIVE, /* also nodes that are syncing: they have clients too */
     TO_OTHERS,       /* also nodes that are down in the view */
@@ -41,7 +42,8 @@ struct recipients {
     size_t next;
     /* the present node */
     const struct node_id *id;
-    struct peer *peer; /* NULL only with TO_ALL_UP: it is this node, or there is no memory */
+    struct peer
+        *peer; /* NULL only in a scope with this node: it is this one, or memory is lacking */
 };
 
 /* Moves to the first node, or to the next. False: there is none. */

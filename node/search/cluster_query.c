@@ -369,7 +369,7 @@ static void begin_round(struct cluster_query *query, enum stage stage)
         query->failed_rounds > 0 && query->only_slot == SLOT_COUNT && !coverage_is_whole(view);
     struct buf head = {0};
     write_head(query, &head);
-    struct recipients nodes = {.node = worker->node, .view = view, .scope = TO_ALL_UP};
+    struct recipients nodes = {.node = worker->node, .view = view, .scope = TO_PRIMARIES};
     while (!is_hopeless && recipients_next(&nodes)) {
         if (is_asked(query, &nodes) &&
             (nodes.peer != NULL || node_id_equal(nodes.id, &worker->node->id))) {

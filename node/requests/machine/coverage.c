@@ -15,6 +15,11 @@ static bool coverage_is_needed(const struct command *command)
     return coverage_needs_one_view(command) && (command->flags & COMMAND_INTERNAL) == 0;
 }
 
+bool coverage_needs_only_keys(const struct command *command)
+{
+    return coverage_is_needed(command) && (command->flags & COMMAND_WRITE) == 0;
+}
+
 bool coverage_is_whole(const struct view *view)
 {
     bool all_are_up = true;

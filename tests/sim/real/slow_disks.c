@@ -35,6 +35,9 @@ static unsigned founders;   /* nodes before the event */
 static uint64_t sync_time;
 static bool is_loading;
 static bool was_lease_lost;
+static struct fiber *lister; /* NULL = the event has none */
+static unsigned failed_lists;
+static uint64_t longest_list;
 
 /* ---- the load ---- */
 
@@ -62,6 +65,33 @@ static void *count_on(void *argument)
     }
     client_close(&counter->client);
     return NULL;
+}
+
+/* These commands ask all nodes. */
+static void *list_keys(void *argument)
+{
+    struct client client = {.name = "lister", .is_steady = true};
+    for (bool in_multi = false; is_loading; in_multi = !in_multi) {
+        client.deadline = world_now() + PATIENCE;
+        client_connect_to(&client, survivor(0));
+        if (in_multi) {
+            client_queue(&client, "MULTI");
+            client_queue(&client, "KEYS key:*");
+            client_queue(&client, "EXEC");
+        }
+        const uint64_t began = world_now();
+        const struct reply *reply =
+            in_multi ? client_read_exec(&client, 1) : client_call(&client, "KEYS key:*");
+        if (outcome_of(&client, reply) != OUTCOME_DONE) {
+            failed_lists++;
+        } else if ((in_multi ? reply->items : reply)->count != KEYS) {
+            fail("slow disks", "KEYS misses some keys");
+        }
+        longest_list = world_now() - began > longest_list ? world_now() - began : longest_list;
+        fiber_sleep(WRITE_EVERY);
+    }
+    client_close(&client);
+    return argument;
 }
 
 static void *watch_leases(void *argument)
@@ -106,6 +136,9 @@ static void end_load(void)
     is_loading = false;
     for (unsigned i = 0; i < COUNTERS; i++) {
         fiber_join(counters[i].fiber);
+    }
+    if (lister != NULL) {
+        fiber_join(lister);
     }
 }
 
@@ -326,6 +359,10 @@ static void check_promise(enum promise promise)
     if (was_lease_lost && promise >= FAILS_OVER) {
         fail("slow disks", "a healthy node has lost its lease");
     }
+    if (failed_lists > 0 || (longest_list > SECOND && promise == KEEPS_LEASES)) {
+        fail("slow disks", "KEYS has failed %u times, and waited up to %.0f ms", failed_lists,
+             (double)longest_list / MS);
+    }
     for (const struct counter *counter = counters; counter < counters + COUNTERS; counter++) {
         const uint64_t limit = counter->has_copy_at_victim ? failover_limit : NO_PAUSE;
         trace("%s: %ld increments, %ld failed; the longest wait was %.0f ms", counter->key,
@@ -379,6 +416,9 @@ void slow_disks_play(struct client *client)
     must(client, client_call(client, "CONFIG SET proxy-timeout-ms 5000"));
     fiber_sleep(2 * DEFAULT_LEASE); /* until the new voters know all leases */
     start_load(client);
+    if (event->promise == FAILS_NONE || event->promise == KEEPS_LEASES) {
+        lister = fiber_start(NULL, "lister", list_keys, NULL);
+    }
     trace("%s, with syncs of %.0f ms", event->name, (double)sync_time / MS);
     delay_syncs(sync_time);
     /* A node may or may not have found its disk slow by then. */
