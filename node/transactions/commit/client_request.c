@@ -98,11 +98,17 @@ static enum write_refusal check(struct coordinator *self)
                               self->argc);
 }
 
-/* The home slot stores the decision, so it must take writes even if its keys are only read. */
+/* The home slot stores the decision, so it must take writes even if its keys are only read. A disk
+ * that takes deletions takes a decision too, and refuses only a step that adds data. */
 void client_request_note_home(struct coordinator *self)
 {
-    if (self->command != NULL) {
-        (void)add_limit(self, write_check_slot(self->worker->node, home_of(self), self->command));
+    if (self->command == NULL) {
+        return;
+    }
+    const enum write_refusal refusal =
+        write_check_slot(self->worker->node, home_of(self), self->command);
+    if (refusal != WRITE_NEEDS_DELETIONS) {
+        (void)add_limit(self, refusal);
     }
 }
 

@@ -213,6 +213,25 @@ def test_a_failed_disk_is_not_asked_to_log_the_refusal_of_a_script(new_cluster):
     wait_until(lambda: healthy.ask(*once) == 1, 10, what="the retry is executed")
 
 
+def read_and_write(read, written):
+    """Requests whose first key is only read. Each sets the other key, which must not exist, to its value."""
+    script = "return redis.call('SET', KEYS[2], redis.call('GET', KEYS[1]))"
+    return [in_multi(("GET", read), ("SET", written, 1)), [("COPY", read, written)],
+            [("EVAL", script, 2, read, written)], [("EVAL", "#!lua\n" + script, 2, read, written)]]
+
+
+def test_a_failed_disk_refuses_to_store_the_decision_of_a_transaction(new_cluster):
+    """Otherwise the client would wait for UNCERTAIN, and the other slot would stay locked."""
+    cluster = persisting(new_cluster, 2, "always", "--copies", 1)
+    healthy, failing = cluster.nodes
+    written, *_, read = keys_of(cluster, healthy, *[failing] * 5)
+    ok(healthy, "SET", read, 1)
+    with failed_disk(cluster, failing), healthy.raw(limit=30) as raw:
+        for commands in read_and_write(read, written):
+            assert "MISCONF" in str(exchange(raw, commands)[-1]), commands
+            assert raw.attempt("GET", written) is None
+
+
 @pytest.fixture
 def small_disk(tmp_path):
     disk = SmallDisk(tmp_path / "disk", "64m")
@@ -225,11 +244,33 @@ def test_a_full_disk_takes_only_deletions(small_disk, new_cluster):
     with two_tables(cluster) as tables:
         small_disk.fill()
         await_error(cluster[0], "or delete keys")
-        results = codes(run_both(tables))
+        results, in_two = (table.run() for table in tables)
+    # Over two slots, a script learns of the full disk only from a slot to which it adds data.
+    for form in ("#!lua", "function", "function in MULTI"):
+        for request in ("reads", "deletes"):
+            assert "MISCONF" in results.pop((request, form))[0] and "MISCONF" not in in_two.pop((request, form))[0]
+    assert_equal(in_two, results)
+    results = codes(results)
     for form in ("MULTI", "script", "pcall", "allow-oom"):
         assert results["deletes", form] == [[1, JOB.encode()], [None, 1, 1, 0]]
     for form in ("script", "pcall", "allow-oom"):
         assert results["pops, marks", form] == ["MISCONF", UNCHANGED]
+
+
+def test_a_full_disk_stores_the_decision_of_a_transaction_that_only_reads_its_keys(small_disk, new_cluster):
+    cluster = persisting(new_cluster, 1, "always", "--copies", 1, room=2)
+    healthy, full = cluster[0], cluster.add("--data-dir", small_disk.folder)
+    cluster.wait_formed()
+    written, read = keys_of(cluster, healthy, full)
+    ok(healthy, "SET", read, 1)
+    small_disk.fill()
+    await_error(full, "or delete keys", led_by(cluster, full, "probe"))
+    with healthy.raw(limit=30) as raw:
+        for commands in read_and_write(read, written):
+            reply = exchange(raw, commands)[-1]
+            assert raw.command("GETDEL", written) == b"1", reply
+        assert "MISCONF" in exchange(raw, in_multi(("INCR", read), ("SET", written, 1)))[-1]
+        assert raw.command("MGET", read, written) == [b"1", None]
 
 
 def set_tenant(cluster, limit):
