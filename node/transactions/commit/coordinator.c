@@ -472,6 +472,18 @@ static void execute_again(struct coordinator *self)
     begin_execution(self, true);
 }
 
+/* Fails with the plan's error. No slot has counted a refused write, so that is done here. */
+static void fail_with_plan(struct coordinator *self)
+{
+    const bool is_refused = write_refusal_of(buf_bytes(plan_reply(self->plan))) != WRITE_ALLOWED;
+    plan_explain_failure(self->plan);
+    if (is_refused) {
+        worker_count_errors(self->worker, buf_bytes(plan_reply(self->plan)), 1);
+    }
+    take_plan_reply(self);
+    fail(self);
+}
+
 static void follow_plan(struct coordinator *self, enum plan_state state, uint64_t now_ms)
 {
     if (state == PLAN_DONE && !suits_all_clocks(self)) {
@@ -491,11 +503,7 @@ static void follow_plan(struct coordinator *self, enum plan_state state, uint64_
     case PLAN_LONG: self->plans_on_helper = true; break;
     case PLAN_AGAIN_LONG: self->is_long = self->lost = true; break;
     case PLAN_AGAIN: self->lost = true; break;
-    case PLAN_FAILED:
-        plan_explain_failure(self->plan);
-        take_plan_reply(self);
-        fail(self);
-        break;
+    case PLAN_FAILED: fail_with_plan(self); break;
     case PLAN_DONE:
         self->next_ms = now_ms + AGAIN_MS; /* if the home slot is busy */
         if (decision_fix_home(self)) {

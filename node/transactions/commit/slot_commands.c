@@ -318,6 +318,9 @@ static bool run(struct call *call, const struct slot_step *step, uint64_t slot_u
         /* An error in place of the step's replies aborts the transaction. */
         out->end = out->start + reply_at;
         reply_error(call->reply, "%s", refusal);
+        if (write_refusal_of(bytes_of(refusal)) != WRITE_ALLOWED) {
+            call->reply->errors--; /* the coordinator counts it, if the client gets it */
+        }
     } else if (outcome != CALL_REPLIED) {
         slot_release(worker, slot, &head->name);
         out->end = out->start + before;

@@ -7,9 +7,11 @@ import json
 import pathlib
 import resource
 import shutil
+from collections import Counter
 
 import pytest
 
+import node_figures
 from disks import SmallDisk
 from filling import fill, numbered
 from memory_limit import MEGABYTE
@@ -248,7 +250,8 @@ def test_a_full_disk_takes_only_deletions(small_disk, new_cluster):
     # Over two slots, a script learns of the full disk only from a slot to which it adds data.
     for form in ("#!lua", "function", "function in MULTI"):
         for request in ("reads", "deletes"):
-            assert "MISCONF" in results.pop((request, form))[0] and "MISCONF" not in in_two.pop((request, form))[0]
+            assert "MISCONF" in results.pop((request, form))[0]
+            assert "MISCONF" not in in_two.pop((request, form))[0]
     assert_equal(in_two, results)
     results = codes(results)
     for form in ("MULTI", "script", "pcall", "allow-oom"):
@@ -321,6 +324,40 @@ def test_a_script_that_counts_can_move_jobs_out_of_a_full_queue(new_cluster, pop
         reply = node.ask("EVAL", script, 4, count, "free{a}", "job:queue{a}", "marks{a}")
         assert "tenant 'jobs'" in str(reply)
         assert ok(node, "GET", count) == b"2"
+
+
+def errors_counted(cluster, commands):
+    """The sums over all nodes."""
+    node_figures.reset(cluster)
+    with cluster[0].raw(limit=30) as raw:
+        exchange(raw, commands)
+    return sum((Counter(node_figures.errors(node)) for node in cluster.nodes), Counter())
+
+
+def counting_requests(count, queue):
+    script = ("EVAL", "redis.call('INCR', KEYS[1]) redis.call('RPUSH', KEYS[2], 1)", 2, count, queue)
+    return [[script], in_multi(script), in_multi(("INCR", count), ("RPUSH", queue, 1)),
+            [("MSETNX", count, 1, queue, 1)]]
+
+
+def test_the_refusal_of_a_tenant_counts_as_one_error(new_cluster):
+    """The alert on refused writes reads that counter."""
+    cluster = new_cluster(2)
+    fill_tenant(cluster)
+    here, there = keys_of(cluster, *cluster.nodes)
+    for tag in (here, there):
+        for commands in counting_requests(f"count{{{tag}}}", f"job:queue{{{there}}}"):
+            assert errors_counted(cluster, commands) == {"OOM": 1}, commands
+
+
+def test_the_refusal_of_a_step_counts_as_in_one_slot(new_cluster):
+    cluster = persisting(new_cluster, 2, "always", "--copies", 1)
+    here, *_, there = keys_of(cluster, cluster[0], *[cluster[1]] * 5)
+    with failed_disk(cluster, cluster[1]):
+        in_one_slot, in_two = ([errors_counted(cluster, commands)
+                                for commands in counting_requests(f"count{{{tag}}}", f"queue{{{there}}}")]
+                               for tag in (there, here))
+    assert in_two == in_one_slot and all(in_two)
 
 
 def test_a_refusal_that_follows_from_a_wrong_guess_is_not_final(new_cluster):
