@@ -23,23 +23,26 @@ static const struct rule {
     uint64_t pause;
     bool delays_recovery; /* from other faults, which needs votes and files */
 } rules[CAUSES] = {
-    [CAUSE_NODE_AWAY] = {UNAVAILABLE, .pause = SUPPORT_PAUSE},
+    [CAUSE_NODE_AWAY] = {.anywhere = UNAVAILABLE, .pause = SUPPORT_PAUSE},
     [CAUSE_PLANNED_CHANGE] = {.at_its_host = UNAVAILABLE},
-    [CAUSE_NETWORK] = {UNAVAILABLE, .pause = RESEND_PAUSE},
-    [CAUSE_FREEZE] = {UNAVAILABLE, .pause = SUPPORT_PAUSE},
+    [CAUSE_NETWORK] = {.anywhere = UNAVAILABLE, .pause = RESEND_PAUSE},
+    [CAUSE_FREEZE] = {.anywhere = UNAVAILABLE, .pause = SUPPORT_PAUSE},
     [CAUSE_EXCLUSION] = {.at_its_host = UNAVAILABLE},
-    [CAUSE_ALLOCATION] = {UNAVAILABLE | SYMPTOM_NO_MEMORY, .pause = SUPPORT_PAUSE},
+    [CAUSE_ALLOCATION] = {.anywhere = UNAVAILABLE | SYMPTOM_NO_MEMORY, .pause = SUPPORT_PAUSE},
     /* SAVE fails, and writes wait at a node with --memory. */
-    [CAUSE_DISK] = {SYMPTOM_MISCONF | SYMPTOM_TRYAGAIN, .pause = DISK_RETRY,
+    [CAUSE_DISK] = {.anywhere = SYMPTOM_MISCONF | SYMPTOM_TRYAGAIN,
+                    .pause = DISK_RETRY,
                     .delays_recovery = true},
-    [CAUSE_AWAITED_DISK] = {SYMPTOM_MISCONF | UNAVAILABLE, .pause = DISK_RETRY,
+    [CAUSE_AWAITED_DISK] = {.anywhere = SYMPTOM_MISCONF | UNAVAILABLE,
+                            .pause = DISK_RETRY,
                             .delays_recovery = true},
-    [CAUSE_DAMAGE] = {SYMPTOM_MISCONF | UNAVAILABLE},
+    [CAUSE_DAMAGE] = {.anywhere = SYMPTOM_MISCONF | UNAVAILABLE},
     /* Changes of settings and of key groups need votes. */
-    [CAUSE_STATE_DIRECTORY] = {SYMPTOM_TRYAGAIN | SYMPTOM_UNCERTAIN, .pause = WRITE_AGAIN,
+    [CAUSE_STATE_DIRECTORY] = {.anywhere = SYMPTOM_TRYAGAIN | SYMPTOM_UNCERTAIN,
+                               .pause = WRITE_AGAIN,
                                .delays_recovery = true},
     /* A write waits for a replica that must read the old value. */
-    [CAUSE_FLASH] = {SYMPTOM_TRYAGAIN | SYMPTOM_UNCERTAIN},
+    [CAUSE_FLASH] = {.anywhere = SYMPTOM_TRYAGAIN | SYMPTOM_UNCERTAIN},
 };
 
 /* When the last such fault has ended, or will end, with its pause; 0 = there was none. */
