@@ -43,6 +43,9 @@ static const struct rule {
                                .delays_recovery = true},
     /* A write waits for a replica that must read the old value. */
     [CAUSE_FLASH] = {.anywhere = SYMPTOM_TRYAGAIN | SYMPTOM_UNCERTAIN},
+    /* A forwarded request times out in the primary's queue. */
+    [CAUSE_OVERLOAD] = {.anywhere = UNAVAILABLE},
+    [CAUSE_LONG_SCRIPT] = {.anywhere = SYMPTOM_TRYAGAIN},
 };
 
 /* When the last such fault has ended, or will end, with its pause; 0 = there was none. */

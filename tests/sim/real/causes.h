@@ -21,6 +21,8 @@ enum cause {
     CAUSE_DAMAGE,          /* of data files: their slots wait for an operator */
     CAUSE_STATE_DIRECTORY, /* it hangs or is full */
     CAUSE_FLASH,           /* a transfer fails or is slow */
+    CAUSE_OVERLOAD,        /* the clients offer more than the nodes can execute */
+    CAUSE_LONG_SCRIPT,     /* it holds its slot */
     CAUSES
 };
 

@@ -2,6 +2,7 @@
 
 #include "node/core/node.h"
 #include "tests/sim/real/bad_nodes.h"
+#include "tests/sim/real/causes.h"
 #include "tests/sim/real/crowd.h"
 #include "tests/sim/real/disk.h"
 #include "tests/sim/real/faults.h"
@@ -598,6 +599,7 @@ static void overload(struct client *client)
     }
     scenario.command_time = trial->command_time;
     load.per_second *= 2;
+    causes_note(CAUSE_OVERLOAD, bad, NOTICE_TIME);
     load.count = load.slow_count = 0;
     fiber_sleep(NOTICE_TIME);
     scenario.command_time = 0;
@@ -609,11 +611,14 @@ static void overload(struct client *client)
 
 static void run_long_script(struct client *client)
 {
+    const unsigned calls = 2000;
     scenario.command_time = trial->command_time;
     client_connect_to(client, bad);
-    must(client,
-         client_call(client, "EVAL `redis.call('incr', KEYS[1]) "
-                             "for i = 1, 2000 do redis.call('strlen', KEYS[1]) end` 1 long"));
+    causes_note(CAUSE_LONG_SCRIPT, bad, calls * trial->command_time);
+    must(client, client_call(client,
+                             "EVAL `redis.call('incr', KEYS[1]) "
+                             "for i = 1, %u do redis.call('strlen', KEYS[1]) end` 1 long",
+                             calls));
     scenario.command_time = 0;
     expect_nobody_named();
 }
