@@ -110,8 +110,15 @@ prepare_nodes() {
     FAILOVER_JOBS=$((CORES < 8 ? CORES : 8))
 }
 
+# Some of the gate's tests run it.
+build_last_release() {
+    need_packages "${PACKAGES_RELEASED[@]}"
+    tools/build_released.sh "$(releases | tail -n 1)"
+}
+
 part_nodes() {
     prepare_nodes "${PACKAGES_SLOW[@]}"
+    build_last_release
     run_steady nodes release nightly -k "not ($(of_releases $(releases)))" tests/cluster
     run_with_many_workers 'not (quick or promise)'
 }
@@ -217,12 +224,6 @@ part_asan_simulations() {
 
 # ---------------------------------------------------------------------------------- real nodes under sanitizers
 
-# Some of the gate's tests run it.
-build_last_release() {
-    need_packages "${PACKAGES_RELEASED[@]}"
-    tools/build_released.sh "$(releases | tail -n 1)"
-}
-
 prepare_asan() {
     need_for_nodes "${PACKAGES_GATE[@]}"
     build_programs debug
@@ -248,13 +249,14 @@ run_threaded_features() {
 }
 
 # run_sanitized_libtorc SANITIZER PRESET: only the programs that use libtorc have the sanitizer, not the nodes.
+# Earlier releases are left out: each would cost a build.
 run_sanitized_libtorc() {
     need_for_nodes "${PACKAGES_GATE[@]}"
     build_programs release
     build "$2" tests/programs/all client/examples/all
-    build_last_release
     TORC_CLIENT_BUILD=$ROOT/$(build_dir "$2") JOBS=$FAILOVER_JOBS \
-        stage "libtorc-$1" run_pytest release "${SANITIZED_LIBTORC[@]}"
+        stage "libtorc-$1" run_pytest release "${SANITIZED_LIBTORC[@]}" \
+        -k "not ($(of_releases $(releases | head -n -1)))"
 }
 
 part_asan_nodes() {
@@ -283,6 +285,7 @@ part_asan_threads() {
 
 part_tsan_nodes() {
     prepare_tsan
+    build_last_release
     run_steady nodes-tsan tsan quick $(unthreaded $(cluster_files "$SANITIZED_FEATURES")) \
         -k 'not every_pair_of_kinds and not a_huge_name' # long work of one thread: minutes under TSan
     TORC_TEST_OPTIONS='--threads 16 --proxy-timeout-ms 60000'

@@ -27,6 +27,7 @@ record() {
 }
 run_pytest() { record pytest "$@"; }
 run_ctest() { record ctest "$@"; }
+tools/build_released.sh() { printf '%s\n' "${@/#/${RESULTS##*/} }" >>"$NOTES/releases"; }
 totals() { :; }
 digest() { say same; }
 """
@@ -41,12 +42,17 @@ class Stage:
 
 
 @pytest.fixture(scope="module")
-def plan(tmp_path_factory):
+def notes(tmp_path_factory):
     checkout = Checkout(tmp_path_factory.mktemp("plan"), RECORDERS)
     (checkout.root / "tests").symlink_to(ROOT / "tests")
     status, lines = checkout.run("./dev test --all")
     assert status == 0, lines
-    return [Stage(line) for line in checkout.take_note("stages")]
+    return {name: checkout.take_note(name) for name in ("stages", "releases")}
+
+
+@pytest.fixture
+def plan(notes):
+    return [Stage(line) for line in notes["stages"]]
 
 
 def chosen_by_ctest(arguments):
@@ -111,6 +117,15 @@ def test_each_python_test_runs_once(plan, tests, request):
     tests = [*tests, *(test for path in others for test in stand_ins(request.session, path))]
     check_once(plan, "pytest", lambda arguments: chosen_by_pytest(arguments, tests),
                [test.nodeid for test in tests], [ORDINARY])
+
+
+def test_a_part_builds_just_the_releases_that_its_tests_run(notes, plan, tests):
+    """Otherwise a test builds the release itself, beside tests that need the cores."""
+    commits = {test.nodeid: gate.parameter(test, "old") for test in tests}
+    upgrades = [test for test in tests if commits[test.nodeid] in COMMITS]
+    needed = {f"{stage.part} {commits[name]}" for stage in plan if stage.runner == "pytest"
+              for name in chosen_by_pytest(stage.arguments, upgrades)}
+    assert set(notes["releases"]) == needed
 
 
 def test_each_test_of_ctest_runs_once_and_once_under_asan(plan):
