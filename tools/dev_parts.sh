@@ -29,8 +29,9 @@ digest() {
 take_digest() {
     command -v git >/dev/null || need_packages git
     git rev-parse HEAD >/dev/null || die "the gate and --all need a git clone"
-    SETTINGS=$(env | sed -nE '/^TORC_(DEBUG_LEVEL|DEV_[A-Z]+|TEST_JOBS|TEST_PATIENCE)=/d; /^(TORC_|PYTEST_ADDOPTS)/p' |
-        LC_ALL=C sort | paste -sd ' ')
+    local counted='TORC_|PYTEST_ADDOPTS|CK_(RUN|INCLUDE|EXCLUDE)_|[A-Z]+SAN_OPTIONS'
+    local harmless='TORC_(DEBUG_LEVEL|DEV_[A-Z]+|TEST_JOBS|TEST_PATIENCE)='
+    SETTINGS=$(env | sed -nE "/^$harmless/d; /^($counted)/p" | LC_ALL=C sort | paste -sd ' ')
     DIGEST=$(digest)
 }
 

@@ -147,6 +147,14 @@ def test_a_commit_a_build_and_other_runs_leave_the_results_alone(parts):
     assert (status, lines[-1]) == (0, first) and parts.take_note("seeds") == []
 
 
+@pytest.mark.parametrize("name", ["CK_RUN_CASE", "ASAN_OPTIONS", "PYTEST_ADDOPTS"])
+def test_a_run_with_fewer_checks_does_not_count_for_an_ordinary_one(parts, name):
+    weakened = parts.run("./dev test --all two", **{name: "less"})
+    assert ending(weakened) == (0, line_of(parts, "two", "passed", f", {name}=less"))
+    assert ending(parts.run("./dev test --all two")) == (0, line_of(parts, "two", "passed"))
+    assert parts.take_note("ran") == ["d", "d"]
+
+
 def test_a_stage_during_which_files_change_does_not_count(parts):
     (parts.notes / "b").write_text("say more >>docs/page.md; passes")
     assert ending(parts.run("./dev test --all one")) == (1, line_of(parts, "one", "no result"))
