@@ -401,6 +401,17 @@ def test_more_databases_or_an_older_release(new_cluster, section, old):
     assert contents(new[0]) == written and ok(new[0], "SELECT", 31) == b"OK"
 
 
+def test_a_clock_is_wrong(new_cluster, section):
+    cluster = new_cluster(3)
+    page = section("A clock is wrong", cluster)
+    node = cluster[0]
+    assert node.terminate() == 0
+    shifted = BUILD / "tests" / "programs" / "libshifted-clock.so"
+    node.runner = ("env", f"LD_PRELOAD={shifted}", "TORC_TEST_CLOCK_MS=5000")
+    node.start().wait_for_log("the clock of this machine is", 20)
+    assert 4500 < int(re.search(r"clock_offset_ms:(\d+)", page.step())[1]) < 5500
+
+
 def test_two_clusters_become_one(new_cluster, section):
     stray, written = filled(new_cluster, 1, "everysec")
     cluster = new_cluster(1, arguments(None))
