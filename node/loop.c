@@ -133,11 +133,20 @@ static void close_abandoned(struct worker *worker)
     }
 }
 
+static void give_credit(struct worker *worker, uint64_t now_ms)
+{
+    room_request_tick(worker, now_ms, disk_credit_now(worker->node, now_ms));
+}
+
 static void retry_held(struct worker *worker)
 {
     if (atomic_load(&worker->view_came) && atomic_exchange(&worker->view_came, false)) {
         worker_begin(worker);
         worker_follow_view(worker);
+        /* The view may begin refills, and until the first credit nothing holds them back. */
+        if (worker->index == 0 && disk_credit_is_wanted(worker->node)) {
+            give_credit(worker, clock_monotonic_ms());
+        }
         group_steps_tick(worker, clock_monotonic_ms());
         requests_tick(worker, clock_monotonic_ms());
         bus_connections_tick(worker, clock_monotonic_ms());
@@ -487,7 +496,7 @@ static void drop_failed_ring(struct worker *worker)
 static void tick_for_node(struct worker *worker, uint64_t now_ms)
 {
     balancer_tick(worker->node);
-    room_request_tick(worker, now_ms, disk_credit_now(worker->node, now_ms));
+    give_credit(worker, now_ms);
     replica_room_tick(worker, now_ms);
     snapshot_tick(worker->node, now_ms);
     delayed_flush_tick(worker, now_ms);
