@@ -176,6 +176,10 @@ static void evict_excess(struct worker *worker, struct peer *peer)
            clock_monotonic_us() < until_us) {
         done = evict_some(worker, &room->evictor, &scope, room->excess - bytes);
         bytes += done.bytes;
+        /* The search had to skip a slot, and its transaction may need this worker to end. */
+        if (done.bytes == 0 && room->evictor.doubtful_rounds > 0) {
+            break;
+        }
     }
     if (done.found_none) {
         room->has_failed = true;
