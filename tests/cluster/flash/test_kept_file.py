@@ -179,6 +179,7 @@ def test_no_client_sees_spare_keys_and_without_another_copy_they_go(cold):
     cold[0].kill()
     cold[2].kill()
     cold[1].start().wait_answers()
+    wait_until(lambda: "has not joined" not in str(cold[1].ask("CLUSTER", "COUNTKEYSINSLOT", 0)))
     assert figure([cold[1]], "flash_values") == held
     for key in KEYS[:20]:
         assert cold[1].ask("CLUSTER", "COUNTKEYSINSLOT", slot_of(key)) == 0
