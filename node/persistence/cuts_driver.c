@@ -136,6 +136,9 @@ void cuts_driver_receive(struct persistence_driver *driver, size_t sender, struc
         (message.cut == part->asked.cut && message.kind > part->asked.kind)) {
         cuts_advance(&driver->node->cuts, message.cut);
         driver->snapshot_runs = message.logs;
+        if (message.logs && mode_of(driver) == PERSIST_SNAPSHOT) {
+            log_driver_note_snapshot(&driver->log);
+        }
         begin_part(driver, &message);
     } else if (part->step == STEP_ANSWERED) {
         send_answer(driver);

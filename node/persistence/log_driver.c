@@ -108,11 +108,23 @@ void log_driver_order(struct persistence_driver *driver)
 
 /* ---- opening and closing the log ---- */
 
+/* A snapshot does not wait for a node whose disk has failed. So that node writes its keys at its
+ * own pace, and then asks for another snapshot. */
+static bool lacks_snapshot(const struct log_driver *log)
+{
+    return log->has_lost_files || log->owes_snapshot;
+}
+
+void log_driver_note_snapshot(struct log_driver *log)
+{
+    log->owes_snapshot = log->owes_snapshot || log_driver_is_failing(log);
+}
+
 static bool wants_log(const struct persistence_driver *driver)
 {
     return mode_of(driver) > PERSIST_SNAPSHOT ||
            (mode_of(driver) == PERSIST_SNAPSHOT &&
-            (driver->snapshot_runs || driver->log.has_lost_files));
+            (driver->snapshot_runs || lacks_snapshot(&driver->log)));
 }
 
 /* The number of the next segment is known only while the writer is idle. A busy writer wakes this
@@ -185,6 +197,7 @@ static void fail(struct persistence_driver *driver, int error, uint64_t now_ms)
     close_log(driver, disk_log_break); /* the log may have been opened since the writer failed */
     log->failure_count += !is_pausing;
     log->has_lost_files = log->has_lost_files || log->report.loss_count != log->losses_seen;
+    log->owes_snapshot = false;
     log->errors_seen = log->report.error_count;
     log->losses_seen = log->report.loss_count;
     log->retry_ms = log->retry_ms == 0 ? RETRY_MS_MIN : (is_pausing ? 1 : 2) * log->retry_ms;
@@ -217,6 +230,7 @@ void log_driver_note_claim(struct log_driver *log)
 {
     log->retry_ms = 0;
     log->has_lost_files = log->has_lost_files && log_driver_is_failing(log);
+    log->owes_snapshot = log->owes_snapshot && log_driver_is_failing(log);
 }
 
 static void follow_first_checkpoint(struct persistence_driver *driver)
@@ -263,8 +277,8 @@ static void follow_log(struct persistence_driver *driver, uint64_t now_ms)
         log_own_event(&node->log, LOG_EVENT_DATA, LOG_INFO, "the files in %s follow the keys again",
                       node->config.data_dir);
         enter(driver, LOG_CURRENT);
-        if (log->has_lost_files) {
-            cuts_driver_want(driver, cuts_now(&node->cuts), false); /* replaces the lost snapshot */
+        if (lacks_snapshot(log)) {
+            cuts_driver_want(driver, cuts_now(&node->cuts), false);
         }
     }
     if (now_ms < log->retry_at_ms) {

@@ -57,6 +57,7 @@ struct log_driver {
     /* failures */
     int error;           /* the errno that was last logged; 0 = the disk is too slow */
     bool has_lost_files; /* segments were removed, and no cut has been claimed since */
+    bool owes_snapshot;  /* one was begun since the last failure, and no cut has been claimed */
     bool keeps_room;     /* LOG_FAILED: see log_driver_keep_room */
     uint64_t failure_count;
     uint64_t errors_seen, losses_seen; /* of the counts in `report` */
@@ -79,6 +80,8 @@ void log_driver_step(struct persistence_driver *driver, uint64_t now_ms);
 void log_driver_order(struct persistence_driver *driver);
 /* A claim of this node has been synced, so the disk works. */
 void log_driver_note_claim(struct log_driver *log);
+/* The leader is taking a snapshot. */
+void log_driver_note_snapshot(struct log_driver *log);
 /* True if the files have all that the mode promises of this node, apart from syncs under way. */
 bool log_driver_is_established(const struct persistence_driver *driver);
 /* True if the files no longer keep the node from reporting that it has applied its view. That view
