@@ -238,6 +238,9 @@ static void follow_first_checkpoint(struct persistence_driver *driver)
     const enum log_state state = driver->log.state;
     if ((state == LOG_FILLING || state == LOG_REPAIRING) && checkpoint_is_done(driver->node)) {
         enter(driver, state == LOG_FILLING ? LOG_CURRENT : LOG_CONFIRMING);
+        if (state == LOG_REPAIRING) {
+            driver->log.repaired_at = disk_position(&driver->node->disk);
+        }
     }
 }
 
@@ -561,6 +564,7 @@ void log_driver_follow_mode(struct persistence_driver *driver, const struct view
         close_log(driver, disk_log_reset);
         log->orders.cluster_id = view->cluster_id;
         log->orders.on_epoch = next->on_epoch;
+        log->repaired_at = 0;
         driver->cuts.synced = driver->cuts.unsynced = (struct own_claim){0};
         log->generations.rewrite = log->generations.rewritten =
             persistence_first_count(view->epoch) - 1;

@@ -60,6 +60,7 @@ struct log_driver {
     bool owes_snapshot;  /* one was begun since the last failure, and no cut has been claimed */
     bool keeps_room;     /* LOG_FAILED: see log_driver_keep_room */
     uint64_t failure_count;
+    uint64_t repaired_at; /* the log's position when the last repair had queued all keys */
     uint64_t errors_seen, losses_seen; /* of the counts in `report` */
     uint64_t retry_ms, retry_at_ms;
 };

@@ -149,9 +149,10 @@ def test_no_node_is_safe_to_stop_until_all_files_are_whole(new_cluster, mode):
     wait_until(lambda: answers(cluster) == {behind(node)}, 30, "all nodes name the node")
     assert probe(node, "/readyz")[0] == 200
 
-    limit_disk(node, SLOW // 200)  # the other nodes end their snapshots long before this one
+    limit_disk(node, SLOW // 4)  # the other nodes end their snapshots seconds before this one
     ok(cluster[0], "BGSAVE")
     wait_until(lambda: answers(cluster) == {(200, "safe\n")}, 60, "the files are whole")
+    assert figure(node, "disk_queued_bytes") < MEGABYTE // 4, "the keys are still in the queue"
     free_disk(node)
     assert cluster[1].terminate(60) == 0
     fill(cluster[0], numbered("new:", 300), 1)
