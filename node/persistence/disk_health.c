@@ -150,13 +150,11 @@ static void follow_room(struct persistence_driver *driver, uint64_t now_ms)
 /* Between two snapshots the files are as old as the mode allows. */
 static bool is_behind(const struct persistence_driver *driver, uint64_t now_ms)
 {
-    const bool lacks_keys =
-        disk_fails(driver) || driver->log.report.synced < driver->log.repaired_at;
     if (mode_of(driver) <= PERSIST_SNAPSHOT) {
-        return mode_of(driver) == PERSIST_SNAPSHOT && lacks_keys;
+        return mode_of(driver) == PERSIST_SNAPSHOT && disk_fails(driver);
     }
-    return lacks_keys || !log_driver_is_established(driver) ||
-           now_ms < driver->health.lags_until_ms;
+    return disk_fails(driver) || driver->log.state != LOG_CURRENT ||
+           !log_driver_is_established(driver) || now_ms < driver->health.lags_until_ms;
 }
 
 static struct disk_condition judge(const struct persistence_driver *driver, uint64_t now_ms)

@@ -54,7 +54,8 @@ static bool may_follow(enum log_state state, enum log_state next)
     case LOG_CLOSED: return state != LOG_REPAIRING && state != LOG_CONFIRMING;
     case LOG_OPENED: return state == LOG_CLOSED;
     case LOG_FILLING: return state == LOG_OPENED;
-    case LOG_CURRENT: return state == LOG_FILLING || state == LOG_CONFIRMING;
+    case LOG_SYNCING: return state == LOG_FILLING;
+    case LOG_CURRENT: return state == LOG_SYNCING || state == LOG_CONFIRMING;
     case LOG_FAILED: return true;
     case LOG_REPAIRING: return state == LOG_FAILED;
     case LOG_CONFIRMING: return state == LOG_REPAIRING;
@@ -74,7 +75,7 @@ static void enter(struct persistence_driver *driver, enum log_state next)
 
 static bool has_all_slots(const struct log_driver *log)
 {
-    return log->state == LOG_CURRENT || log->state == LOG_CONFIRMING;
+    return log_driver_syncs_checkpoint(log) || log->state == LOG_CURRENT;
 }
 
 static bool holds_acks(struct disk *disk)
@@ -237,11 +238,14 @@ static void follow_first_checkpoint(struct persistence_driver *driver)
 {
     const enum log_state state = driver->log.state;
     if ((state == LOG_FILLING || state == LOG_REPAIRING) && checkpoint_is_done(driver->node)) {
-        enter(driver, state == LOG_FILLING ? LOG_CURRENT : LOG_CONFIRMING);
-        if (state == LOG_REPAIRING) {
-            driver->log.repaired_at = disk_position(&driver->node->disk);
-        }
+        driver->log.filled_at = disk_position(&driver->node->disk);
+        enter(driver, state == LOG_FILLING ? LOG_SYNCING : LOG_CONFIRMING);
     }
+}
+
+static bool has_synced_first_checkpoint(const struct log_driver *log)
+{
+    return log->report.synced_opening == log->opening && log->report.synced >= log->filled_at;
 }
 
 /* The checkpoint that begins now serves every BGREWRITEAOF so far. */
@@ -275,7 +279,9 @@ static void follow_log(struct persistence_driver *driver, uint64_t now_ms)
         enter(driver, LOG_FILLING);
     } else if (log->state == LOG_FAILED && mode_of(driver) == PERSIST_OFF) {
         enter(driver, LOG_CLOSED);
-    } else if (log->state == LOG_CONFIRMING && log->report.synced_opening == log->opening &&
+    } else if (log->state == LOG_SYNCING && has_synced_first_checkpoint(log)) {
+        enter(driver, LOG_CURRENT);
+    } else if (log->state == LOG_CONFIRMING && has_synced_first_checkpoint(log) &&
                log_driver_is_established(driver)) {
         log_own_event(&node->log, LOG_EVENT_DATA, LOG_INFO, "the files in %s follow the keys again",
                       node->config.data_dir);
@@ -564,7 +570,6 @@ void log_driver_follow_mode(struct persistence_driver *driver, const struct view
         close_log(driver, disk_log_reset);
         log->orders.cluster_id = view->cluster_id;
         log->orders.on_epoch = next->on_epoch;
-        log->repaired_at = 0;
         driver->cuts.synced = driver->cuts.unsynced = (struct own_claim){0};
         log->generations.rewrite = log->generations.rewritten =
             persistence_first_count(view->epoch) - 1;

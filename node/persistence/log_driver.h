@@ -4,13 +4,13 @@
  * checkpoint and the log after it. Control thread.
  *
  *                the mode         the view is         the checkpoint
- *                wants a log      installed           is written
- *      CLOSED ─────────► OPENED ─────────► FILLING ─────────► CURRENT
- *        ▲                                                       ▲
- *        │ persist off                                           │ synced
- *        │                                                       │
- *      FAILED ─────────────────► REPAIRING ─────────────────► CONFIRMING
- *                after a pause              the checkpoint is written
+ *                wants a log      installed           is queued
+ *      CLOSED ─────────► OPENED ─────────► FILLING ─────────► SYNCING ──────┐
+ *        ▲                                                                  ▼  the checkpoint
+ *        │ persist off                                                   CURRENT   is synced
+ *        │                                                                  ▲
+ *      FAILED ─────────────────► REPAIRING ─────────────────► CONFIRMING ───┘
+ *                after a pause              the checkpoint is queued
  *
  * An error of the writer, or a queue that is too long, leads to FAILED from every state. When the
  * mode wants no log any more, as between two snapshots, each row returns to its first state.
@@ -28,10 +28,11 @@ enum log_state {
     LOG_CLOSED,     /* nothing is logged: persistence is off, or no snapshot is under way */
     LOG_OPENED,     /* the log is open, but the slots may not have heard of the mode yet */
     LOG_FILLING,    /* the workers write the first checkpoint */
-    LOG_CURRENT,    /* the log has a full copy of every slot, and every effect since */
+    LOG_SYNCING,    /* the log has a full copy of every slot, and every effect since */
+    LOG_CURRENT,    /* and those copies are on the disk */
     LOG_FAILED,     /* the log is closed, and the files fall behind */
     LOG_REPAIRING,  /* as LOG_FILLING, but the disk still counts as failing */
-    LOG_CONFIRMING, /* as LOG_CURRENT, but the disk counts as failing until a sync has succeeded */
+    LOG_CONFIRMING, /* as LOG_SYNCING, but the disk still counts as failing */
 };
 
 struct generations {
@@ -48,7 +49,8 @@ struct generations {
 
 struct log_driver {
     enum log_state state;
-    uint32_t opening; /* of the log: see disk_log.h */
+    uint32_t opening;   /* of the log: see disk_log.h */
+    uint64_t filled_at; /* the log's position when its first checkpoint was queued */
     struct writer_orders orders;
     struct writer_report report; /* as of the last event */
     uint64_t sync_at_ms;         /* monotonic clock, as all times here */
@@ -60,7 +62,6 @@ struct log_driver {
     bool owes_snapshot;  /* one was begun since the last failure, and no cut has been claimed */
     bool keeps_room;     /* LOG_FAILED: see log_driver_keep_room */
     uint64_t failure_count;
-    uint64_t repaired_at; /* the log's position when the last repair had queued all keys */
     uint64_t errors_seen, losses_seen; /* of the counts in `report` */
     uint64_t retry_ms, retry_at_ms;
 };
@@ -68,6 +69,11 @@ struct log_driver {
 static inline bool log_driver_is_open(const struct log_driver *log)
 {
     return log->state != LOG_CLOSED && log->state != LOG_FAILED;
+}
+/* True if the first checkpoint is queued, but not yet on the disk. */
+static inline bool log_driver_syncs_checkpoint(const struct log_driver *log)
+{
+    return log->state == LOG_SYNCING || log->state == LOG_CONFIRMING;
 }
 static inline bool log_driver_is_failing(const struct log_driver *log)
 {

@@ -62,7 +62,7 @@ void persistence_publish(struct persistence_driver *driver)
         .hangs = driver->health.hangs,
         .is_behind = driver->health.own.is_behind,
         .is_whole = mode == PERSIST_ALWAYS && log_driver_is_established(driver),
-        .is_writing = log_driver_writes_checkpoint(driver),
+        .is_writing = log_driver_writes_checkpoint(driver) || log_driver_syncs_checkpoint(log),
         .is_saving =
             is_on && awaited != 0 && awaited >= progress->saved && awaited >= progress->failed,
         .is_rewriting = is_on && progress->rewrite > progress->rewritten,

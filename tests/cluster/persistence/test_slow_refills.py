@@ -2,6 +2,7 @@
 The simulator checks the times: tests/sim/real/narrow_disks.h."""
 
 import shutil
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -160,6 +161,23 @@ def test_no_node_is_safe_to_stop_until_all_files_are_whole(new_cluster, mode):
     kill_all(cluster)
     start_all(cluster)
     assert ok(node, "DBSIZE") == 1300
+
+
+@pytest.mark.recovery(cases=["everysec"])
+@pytest.mark.parametrize("mode", ["everysec", "always"])
+def test_no_node_is_safe_to_stop_until_the_first_files_are_written(new_cluster, mode):
+    cluster = new_cluster(3)
+    node = cluster[2]
+    fill(cluster[0], numbered("old:", 1000))
+    limit_disk(node, SLOW // 4)
+    with ThreadPoolExecutor(1) as pool:
+        change = pool.submit(ok, cluster[0], "CONFIG", "SET", "persist", mode)  # it may wait for the files
+        wait_until(lambda: figure(node, "disk_queued_bytes") > MEGABYTE // 4, 30, "the node has queued its keys")
+        wait_until(lambda: behind(node)[1] not in probe(node, "/safe-to-stop")[1], 60, "its files are whole")
+        assert figure(node, "disk_queued_bytes") < MEGABYTE // 4, "the keys are still in the queue"
+        change.result()
+    wait_until(lambda: answers(cluster) == {(200, "safe\n")}, 30)
+    free_disk(node)
 
 
 def test_a_failed_disk_holds_up_no_refill(new_cluster):
