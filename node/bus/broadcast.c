@@ -30,12 +30,11 @@ static bool has_this_node(enum broadcast_scope scope)
 
 /* Such a node soon says goodbye, and then answers nothing. On slow disks, the view that takes it
  * down comes later than requests wait. */
-static bool has_handed_over(const struct view *view, size_t index)
+static bool has_handed_over(const struct view *view, const struct view_node *member)
 {
-    bool has = view->nodes[index].leaving;
-    uint16_t owners[COPIES_MAX];
+    bool has = member->leaving;
     for (uint16_t slot = 0; slot < SLOT_COUNT && has; slot++) {
-        has = view_owners(view, slot, owners) == 0 || owners[0] != index;
+        has = !view_is_primary(view, slot, &member->id);
     }
     return has;
 }
@@ -49,7 +48,7 @@ bool recipients_next(struct recipients *recipients)
         const struct view_node *member = &view->nodes[index];
         const bool is_self = node_id_equal(&member->id, &recipients->node->id);
         if (!is_in_scope(member, scope) ||
-            (scope == TO_PRIMARIES && !is_self && has_handed_over(view, index))) {
+            (scope == TO_PRIMARIES && !is_self && has_handed_over(view, member))) {
             continue;
         }
         recipients->id = &member->id;

@@ -42,8 +42,8 @@ struct recipients {
     size_t next;
     /* the present node */
     const struct node_id *id;
-    struct peer
-        *peer; /* NULL only in a scope with this node: it is this one, or memory is lacking */
+    /* NULL only in a scope with this node: it is this one, or memory is lacking. */
+    struct peer *peer;
 };
 
 /* Moves to the first node, or to the next. False: there is none. */
