@@ -107,7 +107,9 @@ void causes_note_disk(const struct host *host, uint64_t time)
 void causes_note_exclusion(const struct host *host, bool is_excluded)
 {
     const uint64_t probed_at = beyond(world_now(), BAD_NODE_FADE_TIME);
-    const bool has_cause = causes_explain(SYMPTOM_CLUSTERDOWN, host, probed_at);
+    /* Probes also measure the flash file. */
+    const bool has_cause = causes_explain(SYMPTOM_CLUSTERDOWN, host, probed_at) ||
+                           is_recent(ends[CAUSE_FLASH][host->index], probed_at);
     excluded[host->index] = is_excluded && has_cause;
 }
 

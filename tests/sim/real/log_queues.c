@@ -51,13 +51,15 @@ static void note(const struct disk_log *log, size_t urgent_size)
         return;
     }
     queue->urgent += urgent_size;
+    const bool overflows = log->queued > log->queued_max;
     if (urgent_size >= OUTRUN_BYTES || is_outrun(queue, log)) {
         queue->outrun_at = world_now();
-        if (machines_have_slowed_down()) {
+        /* Bursts often outrun a fast disk for a moment, and that explains no error. */
+        if (machines_have_slowed_down() || overflows) {
             causes_note_disk(host_self(), 0);
         }
     }
-    if (log->queued > log->queued_max && refills_must_wait(queue)) {
+    if (overflows && refills_must_wait(queue)) {
         fail("disks", "a refill outruns the disk of %s, and breaks its log", host_self()->name);
     }
 }

@@ -14,6 +14,8 @@
 #define LASTING_EVERY 8 /* and one without an expiry */
 #define TENANT_EVERY 4  /* or one in the tenant */
 #define BATCH 25
+#define BATCH_PAUSE                                                                                \
+    (10 * MS) /* or the writes could overflow the log's queue, which has 2 MiB here */
 #define LOOK_EVERY (5 * MS)
 #define EXIT_LIMIT (30 * SECOND)
 
@@ -107,11 +109,16 @@ static bool is_protected(unsigned key)
     return is_kept(key) || (lower.is_volatile && key % LASTING_EVERY == 0);
 }
 
-static void run_queued(struct client *client, unsigned count)
+/* If `key` ends a batch, runs the queued commands: so many for each key. */
+static void run_batch(struct client *client, unsigned key, unsigned commands)
 {
-    for (unsigned i = 0; i < count; i++) {
+    if ((key + 1) % BATCH != 0) {
+        return;
+    }
+    for (unsigned i = 0; i < commands * BATCH; i++) {
         must(client, client_read(client));
     }
+    fiber_sleep(BATCH_PAUSE);
 }
 
 /* Each key is made under another name, and gets its name and its second part much later. */
@@ -124,7 +131,7 @@ static void write_keys(struct client *client)
              : client_call(client, "TORC.GROUP ADD kept KEEP PREFIXES kept:"));
     for (unsigned key = 0; key < KEYS; key++) {
         client_queue(client, "SET %sold{%u} #%d EX 9000", prefix_of(key), key, VALUE_SIZE);
-        run_queued(client, (key + 1) % BATCH == 0 ? BATCH : 0);
+        run_batch(client, key, 1);
     }
     for (unsigned key = 0; key < KEYS; key++) {
         const char *prefix = prefix_of(key);
@@ -132,7 +139,7 @@ static void write_keys(struct client *client)
         client_queue(client, "APPEND %snew{%u} #%d", prefix, key, VALUE_SIZE);
         client_queue(client, "%s %snew{%u}", key % LASTING_EVERY == 0 ? "PERSIST" : "TTL", prefix,
                      key);
-        run_queued(client, (key + 1) % BATCH == 0 ? 3 * BATCH : 0);
+        run_batch(client, key, 3);
     }
     must(client, client_call(client, "SAVE"));
 }
@@ -170,7 +177,8 @@ void lower_limits_with_plain_keys(struct client *client)
 {
     client_connect_to(client, host_at(0));
     for (unsigned i = 0; i < 2 * KEYS; i++) {
-        must(client, client_call(client, "SET filler:%u #4000", i));
+        client_queue(client, "SET filler:%u #4000", i);
+        run_batch(client, i, 1);
     }
     must(client, client_call(client, "SAVE"));
     watch_nodes();
