@@ -172,8 +172,8 @@ def test_no_node_is_safe_to_stop_until_the_first_files_are_written(new_cluster, 
     limit_disk(node, SLOW // 4)
     with ThreadPoolExecutor(1) as pool:
         change = pool.submit(ok, cluster[0], "CONFIG", "SET", "persist", mode)  # it may wait for the files
-        wait_until(lambda: figure(node, "disk_queued_bytes") > MEGABYTE // 4, 30, "the node has queued its keys")
-        wait_until(lambda: behind(node)[1] not in probe(node, "/safe-to-stop")[1], 60, "its files are whole")
+        wait_until(lambda: figure(node, "disk_queued_bytes") > MEGABYTE // 4, 30, "the keys are queued")
+        wait_until(lambda: behind(node)[1] not in probe(node, "/safe-to-stop")[1], 60, "the files are whole")
         assert figure(node, "disk_queued_bytes") < MEGABYTE // 4, "the keys are still in the queue"
         change.result()
     wait_until(lambda: answers(cluster) == {(200, "safe\n")}, 30)
