@@ -17,7 +17,6 @@ int64_t disk_credit_now(struct node *node, uint64_t now_ms)
     struct disk_credit *own = &node->persistence->credit;
     struct disk *disk = &node->disk;
     spin_lock(&disk->lock);
-    const bool is_open = disk_log_is_open(disk->log);
     const struct queue_look queue = {.now_ms = now_ms,
                                      .size = checkpoint_backlog(disk->log),
                                      .bound = disk_bound(disk),
@@ -25,6 +24,7 @@ int64_t disk_credit_now(struct node *node, uint64_t now_ms)
                                      .end = disk->log->end};
     spin_unlock(&disk->lock);
     const int64_t credit = refill_credit_follow(&own->credit, &queue);
-    const bool paces = is_open && !atomic_load(&own->disk_fails) && !atomic_load(&own->slots_wait);
+    /* A closed log paces too: it may open before the slots arrive, as at a node that joins. */
+    const bool paces = !atomic_load(&own->disk_fails) && !atomic_load(&own->slots_wait);
     return paces ? credit : REFILL_CREDIT_UNLIMITED;
 }
