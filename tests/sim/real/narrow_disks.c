@@ -45,8 +45,10 @@ static void fill(struct client *client)
     client_connect_to(client, host_at(0));
     for (unsigned i = 0; i < KEYS; i++) {
         must(client, client_call(client, "SET %skey:%u #%d", tag, i, VALUE_SIZE));
+        if ((i + 1) % (KEYS / 4) == 0) { /* or the writes could overflow the log's queue */
+            must(client, client_call(client, "SAVE"));
+        }
     }
-    must(client, client_call(client, "SAVE"));
 }
 
 static void await_down(void)
