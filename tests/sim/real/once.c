@@ -150,7 +150,10 @@ void once_overtaken_by_a_retry(struct client *client)
     client_close(&first);
     const struct reply *reply =
         client_call(&retry, "TORC.ONCE %032x 1 1 1 %s late:0 #%u", 1u, push, size);
-    (void)outcome_of(&retry, reply);
+    /* A write that is itself a retry may be refused during a move, without any fault. */
+    if (reply == NULL || strstr(reply->text, "keys are moving") == NULL) {
+        (void)outcome_of(&retry, reply);
+    }
     client_close(&retry);
     must(client, client_read(client));
     scenario_end_load(client);
