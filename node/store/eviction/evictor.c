@@ -54,12 +54,21 @@ void evictor_begin(struct evictor *evictor, enum eviction_policy policy)
     }
 }
 
+/* Many overdue keys may still be in use. Only one of those is taken for each eviction, so that no
+ * write has to wait for them all. */
+static bool takes_overdue(const struct evictor *evictor, const struct eviction *eviction)
+{
+    const unsigned count = evictor->best_count[1];
+    return count > 0 && !evictor->has_renewed &&
+           stamp_is_overdue(eviction, evictor->best[1][count - 1].stamp);
+}
+
 /* Which queue has to give way: 0 the small one, 1 the main one. */
 static unsigned wanted_queue(const struct evictor *evictor, const struct eviction *eviction)
 {
+    const int64_t share = atomic_load_explicit(&eviction->small_share, memory_order_relaxed);
     return evictor->policy == EVICTION_S3FIFO &&
-           evictor->small_seen <=
-               (int64_t)atomic_load_explicit(&eviction->small_share, memory_order_relaxed);
+           (evictor->small_seen <= share || takes_overdue(evictor, eviction));
 }
 
 bool evictor_has_candidates(const struct evictor *evictor)
@@ -392,8 +401,10 @@ uint32_t evictor_judge(struct evictor *evictor, struct eviction *eviction)
         const uint32_t hits = stamp_hits(stamp);
         const bool is_main = (stamp & STAMP_MAIN) != 0;
         if (is_main ? hits > 0 : hits >= HITS_PROMOTING) {
+            evictor->has_renewed = evictor->has_renewed || is_main;
             return stamp_of(STAMP_MAIN, is_main ? hits - 1 : 0, eviction_clock(eviction));
         }
+        evictor->has_renewed = false;
         if (!evictor->keeps_keys) {
             eviction_remember(eviction, stamp, evictor->chosen.hash);
         }

@@ -58,6 +58,7 @@ struct evictor {
     int64_t small_seen;    /* recent share of the small queue among the bytes seen, in 2^-32 */
     int64_t window_bytes;  /* of the keys over which that share is counted */
     uint32_t evicted;      /* keys evicted since the last evictor_due */
+    bool has_renewed;      /* the main queue has kept a chosen key since the last eviction */
     unsigned best_count[2];
     /* Of the small queue, or of all keys; and of the main queue. The most urgent one is last. */
     struct evictor_candidate best[2][EVICTOR_BEST];

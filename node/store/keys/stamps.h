@@ -12,11 +12,14 @@
  *      any other, none   time of the last access: 24, in seconds (194 days)
  *
  * S3-FIFO (Yang, Zhang, Qiu, Yue, Rashmi: FIFO queues are all you need for cache eviction, SOSP
- * 2023) is changed in three ways. First, there are no linked queues. An object's time says where it
+ * 2023) is changed in four ways. First, there are no linked queues. An object's time says where it
  * is in its queue, and the oldest of a sample counts as the last in the queue. Second, the small
  * queue does not have a fixed tenth of the bytes. Its share grows when a key comes back that was
  * evicted from it, and shrinks when a key comes back that was evicted from the main queue, as in
- * ARC (Megiddo and Modha, FAST 2003). Third, a large key leaves the small queue sooner.
+ * ARC (Megiddo and Modha, FAST 2003). Third, a large key leaves the small queue sooner. Fourth, the
+ * main queue moves on even if no key enters it, or keys that nobody reads would stay for ever. A
+ * key is *overdue* there after some *turnovers*: the time in which as many keys are evicted as
+ * there are.
  *
  * hit-density is hyperbolic caching (Blankstein, Sen, Freedman, USENIX ATC 2017), with the time
  * since a key's last access in place of the time since its creation. A key is worth
@@ -55,8 +58,12 @@ struct eviction {
     _Atomic uint32_t share_step;  /* by how much each key that comes back changes the share */
     _Atomic uint32_t small_share; /* largest part of the bytes in the small queue, in 2^-32 */
     _Atomic uint32_t key_count;   /* at the last eviction_resize */
-    _Atomic uint64_t now_ms;      /* STAMP_START_MS plus the time of store_set_time */
-    struct ghosts small;          /* keys evicted from the small queue */
+    /* A turnover is measured in laps, from a sample of the evicted keys. */
+    _Atomic uint32_t lap_began;     /* the clock */
+    _Atomic uint32_t lap_evictions; /* keys */
+    _Atomic uint32_t overdue_ticks; /* the age; above all ages until a lap has ended */
+    _Atomic uint64_t now_ms;        /* STAMP_START_MS plus the time of store_set_time */
+    struct ghosts small;            /* keys evicted from the small queue */
     struct ghosts main;
 };
 
@@ -107,6 +114,13 @@ static inline uint64_t eviction_now_ms(const struct eviction *eviction)
 static inline uint32_t stamp_age_ticks(const struct eviction *eviction, uint32_t stamp)
 {
     return (eviction_clock(eviction) - stamp) & STAMP_TIME;
+}
+
+/* For a stamp of the main queue. */
+static inline bool stamp_is_overdue(const struct eviction *eviction, uint32_t stamp)
+{
+    return stamp_age_ticks(eviction, stamp) >
+           atomic_load_explicit(&eviction->overdue_ticks, memory_order_relaxed);
 }
 
 /* eviction_touch with STAMP_QUEUES, for a key that is not new. */

@@ -154,29 +154,95 @@ START_TEST(the_soonest_to_expire_goes_first)
 }
 END_TEST
 
-/* Keys that are used again and again stay while ten times as many pass by. */
-START_TEST(what_is_used_survives_a_scan)
+#define CACHE_KEYS 1000u /* of the next tests; as many new keys make a turnover */
+#define NEW_KEYS_FROM 100000u
+
+/* With the numbers from 0. Eviction moves them to the main queue. */
+static void fill_with_used_keys(void)
 {
     store_set_eviction(store, EVICTION_S3FIFO, true);
-    for (unsigned i = 0; i < 1000; i++) {
+    for (unsigned i = 0; i < CACHE_KEYS; i++) {
         add(i, 0);
         use(i);
         use(i);
     }
-    for (unsigned i = 0; i < 10000; i++) {
-        add(100000 + i, 0);
-        (void)evict(EVICTION_S3FIFO);
-        if (i % 10 == 0) {
-            use(i / 10);
-        }
-    }
+}
+
+static unsigned count_used_keys(void)
+{
     unsigned left = 0;
-    for (unsigned i = 0; i < 1000; i++) {
+    for (unsigned i = 0; i < CACHE_KEYS; i++) {
         left += find_number(keys_of(i), i) != NULL;
     }
-    ck_assert_uint_gt(left, 850);
-    ck_assert_uint_eq(store_key_count(store), 1000);
+    return left;
+}
+
+static void displace_a_key(unsigned step)
+{
+    add(NEW_KEYS_FROM + step, 0);
+    ck_assert_uint_ne(evict(EVICTION_S3FIFO), UINT64_MAX);
+}
+
+/* Each key is read once in 2.5 turnovers. In the second run, twenty keys come and go without any
+ * eviction for each key of the scan, as locks do. */
+START_TEST(what_is_used_survives_a_scan)
+{
+    const unsigned short_lived = _i == 0 ? 0 : 20;
+    fill_with_used_keys();
+    for (unsigned i = 0; i < 10 * CACHE_KEYS; i++) {
+        displace_a_key(i);
+        if (i % 5 < 2) {
+            use((i / 5 * 2 + i % 5) % CACHE_KEYS);
+        }
+        for (unsigned lock = CACHE_KEYS; lock < CACHE_KEYS + short_lived; lock++) {
+            add(lock, 0);
+            require(delete_number(keys_of(lock), lock));
+        }
+    }
+    ck_assert_uint_gt(count_used_keys(), 850);
+    ck_assert_uint_eq(store_key_count(store), CACHE_KEYS);
     ck_assert_uint_gt(store_eviction_memory(store), 0);
+}
+END_TEST
+
+/* New keys are read only once, and later than the small queue would keep them. So none of them
+ * enters the main queue. */
+START_TEST(abandoned_keys_give_way)
+{
+    const unsigned read_after = CACHE_KEYS * 15 / 100;
+    unsigned found = 0;
+    fill_with_used_keys();
+    for (unsigned i = 0; i < 5 * CACHE_KEYS; i++) {
+        displace_a_key(i);
+        const uint64_t read = NEW_KEYS_FROM + i - read_after;
+        found += i >= 4 * CACHE_KEYS && find_number(keys_of(read), read) != NULL;
+        use(read);
+    }
+    ck_assert_uint_ge(found, CACHE_KEYS * 9 / 10);
+    ck_assert_uint_le(count_used_keys(), CACHE_KEYS / 10);
+}
+END_TEST
+
+/* All keys of the main queue become overdue together, and all are in use. */
+START_TEST(no_eviction_waits_for_all_overdue_keys)
+{
+    unsigned most_renewed = 0;
+    uint32_t stamps[CACHE_KEYS] = {0};
+    fill_with_used_keys();
+    for (unsigned step = 0; step < 4 * CACHE_KEYS; step++) {
+        displace_a_key(step);
+        unsigned renewed = 0;
+        for (unsigned i = 0; i < CACHE_KEYS && step >= 5 * CACHE_KEYS / 2; i++) {
+            use(i);
+            const struct object *object = find_number(keys_of(i), i);
+            const uint32_t time = object == NULL ? 0 : object_stamp(object) & STAMP_TIME;
+            renewed += stamps[i] != 0 && time != stamps[i];
+            stamps[i] = time;
+        }
+        most_renewed = renewed > most_renewed ? renewed : most_renewed;
+    }
+    ck_assert_uint_gt(most_renewed, 0);
+    ck_assert_uint_lt(most_renewed, 20);
 }
 END_TEST
 
@@ -416,7 +482,9 @@ int main(void)
     tcase_add_test(tests, any_goes_at_random);
     tcase_add_loop_test(tests, only_keys_with_an_expiry_go, 0, 4);
     tcase_add_test(tests, the_soonest_to_expire_goes_first);
-    tcase_add_test(tests, what_is_used_survives_a_scan);
+    tcase_add_loop_test(tests, what_is_used_survives_a_scan, 0, 2);
+    tcase_add_test(tests, abandoned_keys_give_way);
+    tcase_add_test(tests, no_eviction_waits_for_all_overdue_keys);
     tcase_add_test(tests, large_values_in_the_main_queue_leave_room_for_new_keys);
     tcase_add_test(tests, who_comes_back_is_remembered);
     tcase_add_loop_test(tests, what_was_never_accessed_is_as_new, 0, 3);
