@@ -67,6 +67,7 @@ static bool evict(struct worker *thread, const struct tenant *tenant, int64_t ad
             return false;
         }
         evictor_init(*evictor, prng_next(&thread->prng));
+        (*evictor)->ignores_turnover = true;
     }
     const struct evict_scope scope = {.cause = EVICTED_FOR_TENANT,
                                       .replica = COPY_PEER_NONE,

@@ -31,7 +31,7 @@ struct refill_credit {
 
 /* The credit of an empty queue with that bound. */
 int64_t refill_credit_max(uint64_t bound);
-/* The credit in bytes now. Call it regularly while the log is open. */
+/* The credit in bytes now. Call it regularly. */
 int64_t refill_credit_follow(struct refill_credit *credit, const struct queue_look *queue);
 
 #endif

@@ -59,7 +59,7 @@ void evictor_begin(struct evictor *evictor, enum eviction_policy policy)
 static bool takes_overdue(const struct evictor *evictor, const struct eviction *eviction)
 {
     const unsigned count = evictor->best_count[1];
-    return count > 0 && !evictor->has_renewed &&
+    return count > 0 && !evictor->has_renewed && !evictor->ignores_turnover &&
            stamp_is_overdue(eviction, evictor->best[1][count - 1].stamp);
 }
 
@@ -407,6 +407,9 @@ uint32_t evictor_judge(struct evictor *evictor, struct eviction *eviction)
         evictor->has_renewed = false;
         if (!evictor->keeps_keys) {
             eviction_remember(eviction, stamp, evictor->chosen.hash);
+        }
+        if (!evictor->keeps_keys && !evictor->ignores_turnover) {
+            eviction_count_turnover(eviction, evictor->chosen.hash);
         }
     } else if (evictor->policy == EVICTION_HIT_DENSITY) {
         eviction_advance(eviction, evictor->chosen.hash);

@@ -70,6 +70,9 @@ struct evictor {
     /* Set by a caller that only moves the chosen value elsewhere, so the key is not remembered as
      * evicted. */
     bool keeps_keys;
+    /* Set by a caller that evicts from only a part of the keys, such as a tenant's. That part turns
+     * over at its own pace. So its evictions make no key overdue, and it takes no key for that. */
+    bool ignores_turnover;
     /* A whole round found only spared keys, and no evictable key was seen since. */
     bool is_dry;
     /* For the caller: so many more rounds may find nothing only because it has skipped a slot. */

@@ -1,6 +1,5 @@
 #include "node/store/keys/stamps.h"
 
-#include "base/min_max.h"
 #include "node/store/keys/store_thread.h"
 
 #define CLOCK_TICKS 4096u /* while as many keys come as there are: fine enough for any order */
@@ -16,9 +15,7 @@
  * its limits. */
 #define GHOSTS_SMALL 90u
 #define GHOSTS_MAIN 25u
-#define OVERDUE_TURNOVERS 3u /* with two, one of our traces has nearly 3 % more misses */
-#define LAPS 8u              /* of a turnover */
-#define FINE_SHIFT 6u        /* 64 ms */
+#define FINE_SHIFT 6u /* 64 ms */
 #define MINUTE_MS 60000u
 #define FREQUENCY_FACTOR 10u /* Redis's lfu-log-factor */
 #define FREQUENCY_MAX 255u
@@ -38,7 +35,11 @@ void eviction_init(struct eviction *eviction)
     atomic_init(&eviction->key_count, 0);
     atomic_init(&eviction->lap_began, 0);
     atomic_init(&eviction->lap_evictions, 0);
-    atomic_init(&eviction->overdue_ticks, STAMP_TIME);
+    atomic_init(&eviction->lap_count, 0);
+    for (size_t i = 0; i < OVERDUE_LAPS; i++) {
+        atomic_init(&eviction->lap_ticks[i], STAMP_TIME); /* so that no key is overdue yet */
+    }
+    atomic_init(&eviction->ticks_of_laps, OVERDUE_LAPS * STAMP_TIME);
     atomic_init(&eviction->now_ms, STAMP_START_MS);
     ghosts_init(&eviction->small);
     ghosts_init(&eviction->main);
@@ -281,29 +282,31 @@ uint64_t stamp_age_ms(const struct eviction *eviction, uint32_t stamp, uint64_t 
                                                  : (uint64_t)age * 1000;
 }
 
-/* The clock counts new keys, and many of them may be deleted or expire before they displace any
- * other. So the ticks of a turnover are measured. This evicted key stands for `keys` keys. */
-static void measure_turnover(struct eviction *eviction, uint32_t keys)
+/* Of all threads that see the end of a lap, only one gets here. */
+static void end_lap(struct eviction *eviction)
 {
+    const uint32_t clock = eviction_clock(eviction);
+    const uint32_t ticks = (clock - atomic_exchange(&eviction->lap_began, clock)) & STAMP_TIME;
+    const uint32_t lap = atomic_fetch_add(&eviction->lap_count, 1) % OVERDUE_LAPS;
+    const uint32_t oldest = atomic_exchange(&eviction->lap_ticks[lap], ticks);
+    atomic_fetch_add(&eviction->ticks_of_laps, ticks - oldest);
+}
+
+void eviction_count_turnover(struct eviction *eviction, uint64_t hash)
+{
+    const uint32_t mask = atomic_load_explicit(&eviction->clock_mask, memory_order_relaxed);
     const uint32_t all = atomic_load_explicit(&eviction->key_count, memory_order_relaxed);
-    const uint32_t evicted = atomic_fetch_add(&eviction->lap_evictions, keys);
-    if (evicted == 0) {
-        atomic_store(&eviction->lap_began, eviction_clock(eviction));
-    } else if (all != 0 && evicted >= all / LAPS) {
-        const uint64_t lap_ticks = stamp_age_ticks(eviction, atomic_load(&eviction->lap_began));
-        const uint32_t measured = (uint32_t)min_u64(lap_ticks * all / evicted, STAMP_TIME);
-        /* Evictions without new keys, as for a lower limit, make no key older. */
-        const uint32_t turnover = max_u32(measured, all / keys);
-        atomic_store(&eviction->overdue_ticks, OVERDUE_TURNOVERS * turnover);
-        atomic_store(&eviction->lap_evictions, 0);
+    if ((hash & mask) != 0 || all == 0) {
+        return;
+    }
+    uint32_t evicted = atomic_fetch_add(&eviction->lap_evictions, mask + 1) + mask + 1;
+    if (evicted >= all / TURNOVER_LAPS &&
+        atomic_compare_exchange_strong(&eviction->lap_evictions, &evicted, 0)) {
+        end_lap(eviction);
     }
 }
 
 void eviction_remember(struct eviction *eviction, uint32_t stamp, uint64_t hash)
 {
     ghosts_add((stamp & STAMP_MAIN) != 0 ? &eviction->main : &eviction->small, hash);
-    const uint32_t mask = atomic_load_explicit(&eviction->clock_mask, memory_order_relaxed);
-    if ((hash & mask) == 0) {
-        measure_turnover(eviction, mask + 1);
-    }
 }

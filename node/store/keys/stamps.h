@@ -44,6 +44,8 @@
 #define STAMP_HITS_MAX 3u
 #define STAMP_TIME 0x1fffffu /* of the queues' clock; never 0 */
 #define HITS_PROMOTING 2u    /* hits that move an object from the small queue to the main queue */
+#define TURNOVER_LAPS 8u
+#define OVERDUE_LAPS 24u /* with two turnovers, one of our traces has nearly 3 % more misses */
 #define DENSITY_HITS_MAX 7u
 #define FREQUENCY_NEW 5u /* the count of a new key, as in Redis */
 /* So that RESTORE can date an access back to before the machine has started. */
@@ -58,13 +60,16 @@ struct eviction {
     _Atomic uint32_t share_step;  /* by how much each key that comes back changes the share */
     _Atomic uint32_t small_share; /* largest part of the bytes in the small queue, in 2^-32 */
     _Atomic uint32_t key_count;   /* at the last eviction_resize */
-    /* A turnover is measured in laps, from a sample of the evicted keys. */
-    _Atomic uint32_t lap_began;     /* the clock */
-    _Atomic uint32_t lap_evictions; /* keys */
-    _Atomic uint32_t overdue_ticks; /* the age; above all ages until a lap has ended */
-    _Atomic uint64_t now_ms;        /* STAMP_START_MS plus the time of store_set_time */
-    struct ghosts small;            /* keys evicted from the small queue */
+    _Atomic uint64_t now_ms;      /* STAMP_START_MS plus the time of store_set_time */
+    struct ghosts small;          /* keys evicted from the small queue */
     struct ghosts main;
+    /* The clock counts new keys, and many of those may be deleted or expire before they displace
+     * any other. So the ticks of a turnover are measured, in *laps*. */
+    _Atomic uint32_t lap_began;     /* the clock */
+    _Atomic uint32_t lap_evictions; /* keys, estimated from a sample */
+    _Atomic uint32_t lap_count;
+    _Atomic uint32_t lap_ticks[OVERDUE_LAPS]; /* of the last laps; a ring */
+    _Atomic uint32_t ticks_of_laps;           /* their sum */
 };
 
 static inline uint32_t object_stamp(const struct object *object)
@@ -119,8 +124,10 @@ static inline uint32_t stamp_age_ticks(const struct eviction *eviction, uint32_t
 /* For a stamp of the main queue. */
 static inline bool stamp_is_overdue(const struct eviction *eviction, uint32_t stamp)
 {
+    const uint32_t lap_began = atomic_load_explicit(&eviction->lap_began, memory_order_relaxed);
     return stamp_age_ticks(eviction, stamp) >
-           atomic_load_explicit(&eviction->overdue_ticks, memory_order_relaxed);
+           stamp_age_ticks(eviction, lap_began) +
+               atomic_load_explicit(&eviction->ticks_of_laps, memory_order_relaxed);
 }
 
 /* eviction_touch with STAMP_QUEUES, for a key that is not new. */
@@ -162,6 +169,8 @@ uint64_t stamp_age_ms(const struct eviction *eviction, uint32_t stamp, uint64_t 
 uint32_t stamp_of_time(const struct eviction *eviction, uint64_t then_ms);
 /* Remembers that a key was evicted, from the queue that its stamp names. */
 void eviction_remember(struct eviction *eviction, uint32_t stamp, uint64_t hash);
+/* Counts an evicted key towards the turnover. */
+void eviction_count_turnover(struct eviction *eviction, uint64_t hash);
 /* The logarithmic count of hits, after its decay. */
 unsigned stamp_frequency(uint32_t stamp, uint64_t now_ms);
 /* The stamp for that count. */

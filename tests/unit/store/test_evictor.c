@@ -223,6 +223,32 @@ START_TEST(abandoned_keys_give_way)
 }
 END_TEST
 
+/* Much has come and gone since the keys were used, but the node has evicted few keys: the others
+ * were locks, or were evicted for a tenant's limit. */
+START_TEST(only_the_evictions_of_the_node_make_keys_overdue)
+{
+    unsigned step = 0;
+    fill_with_used_keys();
+    while (step < CACHE_KEYS / 2) {
+        displace_a_key(step++);
+    }
+    evictor.ignores_turnover = true;
+    for (unsigned i = 0; i < 10 * CACHE_KEYS; i++) {
+        if (_i == 0) {
+            add(CACHE_KEYS, 0);
+            require(delete_number(keys_of(CACHE_KEYS), CACHE_KEYS));
+        } else {
+            displace_a_key(step++);
+        }
+    }
+    evictor.ignores_turnover = false;
+    for (unsigned i = 0; i < 2 * CACHE_KEYS; i++) {
+        displace_a_key(step++);
+    }
+    ck_assert_uint_gt(count_used_keys(), 850);
+}
+END_TEST
+
 /* All keys of the main queue become overdue together, and all are in use. */
 START_TEST(no_eviction_waits_for_all_overdue_keys)
 {
@@ -484,6 +510,7 @@ int main(void)
     tcase_add_test(tests, the_soonest_to_expire_goes_first);
     tcase_add_loop_test(tests, what_is_used_survives_a_scan, 0, 2);
     tcase_add_test(tests, abandoned_keys_give_way);
+    tcase_add_loop_test(tests, only_the_evictions_of_the_node_make_keys_overdue, 0, 2);
     tcase_add_test(tests, no_eviction_waits_for_all_overdue_keys);
     tcase_add_test(tests, large_values_in_the_main_queue_leave_room_for_new_keys);
     tcase_add_test(tests, who_comes_back_is_remembered);
