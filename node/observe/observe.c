@@ -10,6 +10,11 @@
 
 #include <stdlib.h>
 
+static bool is_of_client(const struct session *session)
+{
+    return session != NULL && session->access != ACCESS_BUS && *session->address != 0;
+}
+
 /* `label` identifies the client if `session` is not the client's own. */
 static void add_entry(struct node *node, enum command_log_type type, const struct session *session,
                       struct bytes label, const struct buf *words, uint64_t amount)
@@ -18,7 +23,7 @@ static void add_entry(struct node *node, enum command_log_type type, const struc
         return;
     }
     struct command_log *log = &node->observe->logs[type];
-    const bool known = session != NULL && session->access != ACCESS_BUS && *session->address != 0;
+    const bool known = is_of_client(session);
     struct logged_command entry = {.words = buf_bytes(words),
                                    .at_us = clock_wall_us(),
                                    .amount = amount,
@@ -39,12 +44,20 @@ static void log_command(struct node *node, enum command_log_type type,
     add_entry(node, type, session, (struct bytes){NULL, 0}, words, amount);
 }
 
+/* Nodes send INFO to each other, for example to compare clocks. Such a command, which uses no key,
+ * has a label if it is forwarded for a client. */
+static bool is_asked_by_node(const struct call *call)
+{
+    return (call->command->flags & COMMAND_LOADING) != 0 && !is_of_client(call->session) &&
+           call->worker->activity.client_label.size == 0;
+}
+
 static void note_slow_call(const struct call *call, uint64_t time_us)
 {
     struct node *node = call->worker->node;
     struct shown_command shown;
     /* A command such as EVAL only turns into another one, which is timed itself. */
-    if (call->outcome == CALL_REWRITTEN ||
+    if (call->outcome == CALL_REWRITTEN || is_asked_by_node(call) ||
         !shown_command_init(&shown, call->command, call->argv, call->argc)) {
         return;
     }

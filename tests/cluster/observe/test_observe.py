@@ -1,5 +1,6 @@
 """SLOWLOG, LATENCY, MONITOR, and the other commands with which operators look at a cluster."""
 
+import itertools
 import re
 
 import pytest
@@ -134,6 +135,23 @@ def test_commands_are_shown_as_in_redis(observed, redis_server):
     assert seen[0] == seen[1]
     observed[0].ask("CONFIG", "SET", "requirepass", "hunter2", "no-such-option", 1)
     assert logged(observed[0], b"CONFIG")[-1][3][2:4] == [b"requirepass", b"(redacted)"]
+
+
+def test_the_slow_log_leaves_out_what_nodes_ask_each_other(new_cluster):
+    """A new member sends INFO to the others, to compare clocks."""
+    cluster = new_cluster(1, ["--slowlog-log-slower-than", 0, "--slowlog-max-len", 100000])
+    cluster.add()
+    with cluster[0].raw() as raw:
+        raw.command("CONFIG", "RESETSTAT")
+        own_calls = itertools.count()
+
+        def was_asked():
+            calls = re.search(rb"cmdstat_info:calls=(\d+)", raw.command("INFO", "commandstats"))
+            return int(calls[1] if calls else 0) > next(own_calls)
+
+        wait_until(was_asked, 20)
+        clients = {entry[4].decode() for entry in raw.command("SLOWLOG", "GET", -1)}
+        assert address_of(raw) in clients and "?:0" not in clients
 
 
 def take_log(node, log):
