@@ -13,6 +13,7 @@ struct index_backlog {
      * `crowded_indexes` is not 0. Constant. */
     bool (*holds_write)(struct node *node, const struct call *call);
     _Atomic uint32_t crowded_indexes; /* those that are too far behind the writes */
+    _Atomic uint64_t admitted_ms;     /* when such an index last caught up; monotonic clock */
 };
 
 /* NULL in a test's node without search. */

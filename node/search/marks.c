@@ -5,6 +5,7 @@
 #include "node/commands/call.h"
 #include "node/core/worker.h"
 #include "node/memory/evict.h"
+#include "node/os/clock.h"
 #include "node/requests/execute/write_backlog.h"
 #include "node/search/search_state.h"
 #include "node/store/keys/databases.h"
@@ -552,6 +553,7 @@ void marks_end_batch(struct search_index *index, struct mark_batch *batch)
     const bool admits_again = end_crowds_locked(index, count_max / 2);
     spin_unlock(&index->search->lock);
     if (admits_again) {
+        atomic_store(&index->search->backlog.admitted_ms, clock_monotonic_ms());
         workers_look_again(index->search->node);
     }
 }

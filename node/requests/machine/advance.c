@@ -1207,6 +1207,22 @@ static bool reroute_after_move(struct request *request)
     return true;
 }
 
+/* A search index that lags admits writes in batches, so the last of a long pipeline waits for many
+ * batches. Its timeout starts anew with each. */
+static void renew_behind_index(struct request *request)
+{
+    struct node *node = request->worker->node;
+    struct slot *slot = &node->slots[request->slot];
+    const struct index_backlog *backlog = node_index_backlog(node);
+    const uint64_t admitted_ms = backlog == NULL ? 0 : atomic_load(&backlog->admitted_ms);
+    const uint64_t deadline_ms = admitted_ms + request_timeout_ms(request->worker);
+    const bool waits_for_flash = request->awaited.slot_plus_one != 0;
+    if (admitted_ms != 0 && deadline_ms > request->deadline_ms && !waits_for_flash &&
+        backlog_of(node, slot) == BACKLOG_ADMITS && is_served(node, slot)) {
+        request->deadline_ms = deadline_ms;
+    }
+}
+
 /* Fails a held request if it has waited long enough. */
 static bool check_deadline(struct request *request, uint64_t now_ms)
 {
@@ -1218,6 +1234,9 @@ static bool check_deadline(struct request *request, uint64_t now_ms)
             /* The timeout starts only when the long command ends, or when the transactions or the
              * peer stall. */
             request->deadline_ms = now_ms + request_timeout_ms(request->worker);
+        }
+        if (request->blocked == NULL) {
+            renew_behind_index(request);
         }
         const struct script_run *run = find_endless_script(node, request->slot, now_ms);
         if (TORC_UNLIKELY(run != NULL)) {

@@ -345,7 +345,7 @@ def test_an_index_follows_its_keys_into_a_key_group(new_cluster):
 
 
 def test_writes_wait_for_an_index_that_is_behind(new_cluster):
-    node = new_cluster(1, ["--proxy-timeout-ms", 60_000])[0]  # the last write waits for all others
+    node = new_cluster(1)[0]
     ok(node, "FT.CREATE", "shop", *vector_schema("HNSW"))
     assert found(node) == []
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
