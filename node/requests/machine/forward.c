@@ -10,8 +10,10 @@
 #include "node/requests/execute/fingerprint.h"
 #include "node/requests/machine/blocking.h"
 #include "node/requests/machine/connection.h"
+#include "node/requests/machine/overtaking.h"
 #include "node/requests/machine/requester.h"
 #include "node/requests/machine/zone_read.h"
+#include "ring/membership/trouble.h"
 
 #include <string.h>
 #include <xxhash.h>
@@ -243,6 +245,15 @@ bool forward_waits_in_line(const struct request *request)
            window_moves(&link->window, worker->overload.now_us) && !link->window.was_empty;
 }
 
+/* An overtaken read cannot be sent again. Its peer has executed it, and still replies after it has
+ * handed the slot over. `index` is the peer's in the worker's view, or -1. */
+static bool awaits_overtaken_reply(const struct request *request, uint16_t slot, int index)
+{
+    const struct view_node *peer = index < 0 ? NULL : &request->worker->view->nodes[index];
+    return peer != NULL && peer->status == NODE_UP && !trouble_is_excluded(peer) &&
+           read_is_overtaken(request->parent != NULL ? request->parent : request, slot);
+}
+
 bool forward_is_misplaced(const struct request *request, uint16_t slot)
 {
     const struct worker *worker = request->worker;
@@ -254,7 +265,8 @@ bool forward_is_misplaced(const struct request *request, uint16_t slot)
         return !view_list_has(owners, count, view_find(view, peer)) ||
                zone_replica_is_silent(worker, request->target_sent);
     }
-    return count > 0 && !node_id_equal(&view->nodes[owners[0]].id, peer);
+    return count > 0 && !node_id_equal(&view->nodes[owners[0]].id, peer) &&
+           !awaits_overtaken_reply(request, slot, view_find(view, peer));
 }
 
 /* ---- taking the response ---- */

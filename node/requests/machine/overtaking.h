@@ -2,9 +2,9 @@
  * Keeps a client from seeing values go back in time when a forwarded read is retried.
  *
  * A peer executes a client's reads of a slot in order, but the replies may arrive in another order:
- * a large reply travels in parts, and a reply for which there was no memory never arrives. A read
- * whose reply is lost is normally executed again. If a later read of the slot has already been
- * answered, the earlier read fails instead.
+ * a reply waits until the replicas have its values, a large reply travels in parts, and a reply for
+ * which there was no memory never arrives. A read whose reply is lost is normally executed again.
+ * If a later read of the slot has already been answered, the earlier read fails instead.
  *
  * `whole` is a request in a client's queue. `slot` is the slot of that request, or of one of its
  * parts. One thread: the connection's worker.

@@ -5,11 +5,13 @@ later one passes it."""
 import contextlib
 import hashlib
 import select
+import signal
 
 import pytest
 
 from differential import Wire, seeded
-from torc_cluster import encode, key_for, wait_until
+from node_figures import command_figures
+from torc_cluster import encode, key_for, slot_of, wait_until
 
 CONFINED = "return redis.call('set', KEYS[1], 1)"
 UNDECLARED = "return redis.call('set', ARGV[1], 1)"
@@ -256,3 +258,29 @@ def test_a_strict_pipeline_goes_through_the_states_of_one_redis(cluster, redis_s
             for _ in range(10):
                 assert snapshot(observer) in states[first:first + 51], f"{where}: from command {first} on"
             assert [sender.reply() for _ in range(50)] == expected[first:first + 50], where
+
+
+def test_a_read_that_a_later_one_has_passed_survives_an_orderly_stop(new_cluster):
+    """The first read waits until the frozen replica has its value, and the second is answered. The first
+    cannot be retried then, so its node must wait for the reply of the primary that stops."""
+    cluster = new_cluster(3, ["--threads", 1])
+    written, untouched = "{tag}written", "{tag}untouched"
+    primary = cluster.primary(written)
+    assert primary.ask("SET", untouched, "old") == b"OK"
+    cluster.wait_copied([untouched])
+    entry, replica = sorted((node for node in cluster.nodes if node is not primary),
+                            key=lambda node: node.ask("CLUSTER", "COUNTKEYSINSLOT", slot_of(written)))
+    with entry.raw() as reader, primary.raw() as writer:
+        assert reader.command("GET", untouched) == b"old"  # a connection's first read is sent alone
+        replica.pause()
+        writer.send(encode("SET", written, "new"))
+        wait_until(lambda: b"wait=replicas" in primary.ask("DEBUG", "REQUESTS"))
+        reader.send(encode("GET", written) + encode("GET", untouched))
+        wait_until(lambda: command_figures(primary)["get"]["calls"] == 3)
+        wait_until(lambda: entry.ask("DEBUG", "REQUESTS").count(b"wait=peer") == 1)
+        primary.expected_to_end = True
+        primary.signal(signal.SIGTERM)
+        wait_until(lambda: cluster.primaries(entry)[slot_of(written)] is replica)
+        replica.resume()
+        assert [reader.reply(), reader.reply()] == [b"new", b"old"]
+    assert primary.process.wait(timeout=30) == 0
