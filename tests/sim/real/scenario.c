@@ -1,5 +1,6 @@
 #include "tests/sim/real/scenario.h"
 
+#include "node/core/node.h"
 #include "tests/sim/real/balancing.h"
 #include "tests/sim/real/compression.h"
 #include "tests/sim/real/copies.h"
@@ -159,6 +160,21 @@ void scenario_start_node(struct host *host)
     host_start(host, options);
 }
 
+/* A node may take as long as its disk needs for the last snapshot. */
+static void await_end(const struct host *host)
+{
+    uint64_t written = 0;
+    for (uint64_t since = world_now(); host_runs(host); fiber_sleep(MS)) {
+        if (atomic_load(&host->node->disk.written) != written) {
+            written = atomic_load(&host->node->disk.written);
+            since = world_now();
+        }
+        if (world_now() > since + machines_stretch(STOP_LIMIT)) {
+            fail("healing", "%s does not stop", host->name);
+        }
+    }
+}
+
 static void stop_nodes(struct client *client)
 {
     scenario.is_calm = false; /* connections end now */
@@ -168,11 +184,7 @@ static void stop_nodes(struct client *client)
         if (client_connect_to(client, host)) {
             (void)client_call(client, "SHUTDOWN NOW");
         }
-        for (uint64_t began = world_now(); host_runs(host); fiber_sleep(MS)) {
-            if (world_now() > began + machines_stretch(STOP_LIMIT)) {
-                fail("healing", "%s does not stop", host->name);
-            }
-        }
+        await_end(host);
     }
 }
 
