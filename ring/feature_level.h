@@ -145,6 +145,7 @@ enum feature {
     FEATURE_STEP_TTL,      /* the times of a step have the shortest time to live that it has set */
     FEATURE_FILES_RECHECK, /* torc.disk asks whether damaged files are back, before ACCEPT-LOSS */
     FEATURE_WAIT_AT_PEERS, /* torc.wait; the count of cuts follows the epoch in every mode */
+    FEATURE_BORROWING,     /* primary slots borrow memory; a group's removal evicts to fit */
 
     FEATURE_COUNT
 };
@@ -270,6 +271,7 @@ static const uint16_t feature_levels[FEATURE_COUNT] = {
     [FEATURE_STEP_TTL] = 7,
     [FEATURE_FILES_RECHECK] = 7,
     [FEATURE_WAIT_AT_PEERS] = 7,
+    [FEATURE_BORROWING] = 7,
 };
 
 /* True if software, or a cluster, of this level has the feature. For a constant feature this

@@ -11,6 +11,8 @@
 #define VICTIM_TIMES 4     /* no value is evicted for a need of less than a quarter of its size */
 #define UNCOUNTED_TIMES 3  /* a request over several slots has copies that no account shows */
 
+#define KEPT_ERROR_SHARE 32 /* the count of keys that may not be evicted may be too low by 1/32 */
+
 #define OVERHEAD_MS 1000
 #define BURST_MS 20    /* less than the shortest lease: many clients may share the connection */
 #define BUFFERS_MS 250 /* a request that waits for no slot is answered much sooner */
@@ -150,7 +152,67 @@ static int64_t overhead_lag(const struct budget *budget)
     return rise(budget) + keys_excess(budget);
 }
 
-/* A node is full if its keys exceed the limit, or if the accounts need their room. */
+/* ---- borrowing ---- */
+
+bool budget_fills_share(int64_t unevictable, int64_t share)
+{
+    return unevictable > share - share / KEPT_ERROR_SHARE;
+}
+
+/* The part of their share that the copied slots do not use. */
+static int64_t unused_by_copies(const struct budget *budget)
+{
+    return larger(-copied_excess(budget, budget_target(budget), false), 0);
+}
+
+/* What led keys of any kind may borrow. Such keys may never be given back, so they leave room for
+ * the slots that are to come. */
+static int64_t borrowed_for_good(const struct budget *budget)
+{
+    return larger(unused_by_copies(budget) - budget->slots.awaited - budget->slots.missing, 0);
+}
+
+/* The size up to which the led slots may borrow for keys that can be evicted; 0 = they may not.
+ * Only a count tells which keys those are. So until the next count the led slots grow by no more
+ * than the keys that cannot be evicted have left of the share. */
+static int64_t borrowing_max(const struct budget *budget)
+{
+    const struct slot_counts *slots = &budget->slots;
+    const int64_t share = led_share(budget, room_below(budget, budget->limit));
+    if (!budget->may_evict || !budget->may_borrow ||
+        budget_fills_share(slots->unevictable_led, share)) {
+        return 0;
+    }
+    return slots->led + larger(share - slots->unevictable_led - slots->unsorted, 0);
+}
+
+/* The led slots' share of `room`, and what they may borrow. */
+static int64_t share_with_borrowed(const struct budget *budget, int64_t room)
+{
+    const int64_t share = led_share(budget, room);
+    return larger(share, smaller(share + unused_by_copies(budget), borrowing_max(budget)));
+}
+
+/* What the led slots have borrowed, and would evict for the copied slots. */
+static int64_t borrowed_now(const struct budget *budget)
+{
+    const int64_t share = led_share(budget, room_below(budget, budget->limit));
+    return larger(smaller(budget->led, borrowing_max(budget)) - share, 0);
+}
+
+int64_t budget_led_permille(const struct budget *budget)
+{
+    const struct slot_counts *slots = &budget->slots;
+    const int64_t all = budget->kept - slots->protected_led - slots->protected_copied;
+    const int64_t led = budget->led - slots->protected_led;
+    const bool borrows = borrowing_max(budget) > 0 && all > 0;
+    return larger(slots->led_permille, borrows ? smaller(led * 1000 / all, 1000) : 0);
+}
+
+/* ---- the limits of keys ---- */
+
+/* A node is full if its keys exceed the limit, or if the accounts need their room. Other primaries
+ * evict for a full node, so borrowed memory does not count while the node can give it back. */
 static int64_t full_size(const struct budget *budget)
 {
     const struct slot_counts *slots = &budget->slots;
@@ -158,38 +220,57 @@ static int64_t full_size(const struct budget *budget)
         slots->gains_slots || slots->keys_move || slots->awaited + slots->missing > 0;
     /* Without eviction no key can be taken back, so new overhead counts at once. */
     const int64_t early = budget->may_evict ? 0 : smaller(rise(budget), margin(budget));
-    const int64_t size = awaits_keys ? ceiling(budget) : budget->limit + tolerance(budget) - early;
+    const int64_t usual = budget->limit + tolerance(budget) - early + borrowed_now(budget);
+    const int64_t size = awaits_keys ? ceiling(budget) : smaller(usual, ceiling(budget));
     const int64_t all_else = settled(budget) - budget->kept;
     return smaller(room_below(budget, size),
                    budget_room_for_keys(ceiling(budget) + tolerance(budget), all_else));
 }
 
+/* With flash, or while moving keys exist twice, keys of any kind borrow. */
+static int64_t borrowed_by_all(const struct budget *budget)
+{
+    return budget->slots.keys_move || budget->has_flash ? borrowed_for_good(budget) : 0;
+}
+
+static int64_t write_limit(const struct budget *budget)
+{
+    const int64_t target = budget_target(budget);
+    if (budget->may_evict) {
+        return larger(led_share(budget, target) + borrowed_by_all(budget),
+                      share_with_borrowed(budget, target));
+    }
+    /* Shares only divide the evictions. But a key group must leave room for its own move. */
+    const int64_t borrowed =
+        budget->slots.leads_group ? borrowed_by_all(budget) : borrowed_for_good(budget);
+    return led_share(budget, target) + borrowed - sum(budget->balance, LOANS);
+}
+
+/* What the accounts leave of the target. Those that size themselves by the free memory take a
+ * little more than is free, and must not make the node full. */
+static int64_t free_limit(const struct budget *budget)
+{
+    const int64_t pool = sum(budget->balance, BELOW(ACCOUNTS) - LOANS - ELASTIC);
+    const int64_t unplanned = larger(pool + rise(budget) - budget_allowance(budget->limit), 0);
+    return budget_target(budget) - sum(budget->balance, LOANS) - unplanned;
+}
+
 struct key_limits budget_key_limits(const struct budget *budget)
 {
     if (budget->limit == 0) {
-        return (struct key_limits){INT64_MAX, INT64_MAX, INT64_MAX,
+        return (struct key_limits){INT64_MAX, INT64_MAX, INT64_MAX, INT64_MAX,
                                    INT64_MAX, INT64_MAX, INT64_MAX};
     }
-    const struct slot_counts *slots = &budget->slots;
-    assert(slots->led_permille <= 1000);
-    const int64_t target = budget_target(budget);
-    const int64_t loans = sum(budget->balance, LOANS);
-    const int64_t pool = sum(budget->balance, BELOW(ACCOUNTS) - LOANS - ELASTIC);
-    /* The elastic accounts take what is free and a little more, and must not make the node full. */
-    const int64_t unplanned = larger(pool + rise(budget) - budget_allowance(budget->limit), 0);
-    const int64_t share = led_share(budget, room_below(budget, budget->limit));
-    /* Shares divide the evictions. Without those, with flash, or while moving keys exist twice, the
-     * led slots may take what the copied slots neither use nor await. But a key group must leave
-     * room for its own move. */
-    const int64_t spare =
-        larger(-copied_excess(budget, target, false) - slots->awaited - slots->missing, 0);
-    const int64_t borrowed = slots->keys_move || budget->has_flash ? spare : 0;
-    const int64_t unevicted = (slots->leads_group ? borrowed : spare) - loans;
-    return (struct key_limits){.led = led_share(budget, target) +
-                                      (budget->may_evict ? borrowed : unevicted),
-                               .share = share + borrowed,
-                               .idle = larger(share, budget->led - keys_excess(budget)),
-                               .all = target - loans - unplanned,
+    assert(budget->slots.led_permille <= 1000);
+    const int64_t room = room_below(budget, budget->limit);
+    const int64_t share = led_share(budget, room) + borrowed_by_all(budget);
+    const int64_t idle = larger(led_share(budget, room), budget->led - keys_excess(budget));
+    const int64_t wanted = budget->led_wanted > 0 ? budget->led_wanted : INT64_MAX;
+    return (struct key_limits){.led = smaller(write_limit(budget), wanted),
+                               .gap_end = larger(share, share_with_borrowed(budget, room)),
+                               .share = share,
+                               .idle = smaller(idle, wanted),
+                               .all = free_limit(budget),
                                .full = full_size(budget),
                                .indexed = room_below(budget, ceiling(budget))};
 }

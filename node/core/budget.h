@@ -6,9 +6,10 @@
  *   │ overhead │ copied slots │ led slots │ gap │ margin │      │        │
  *   0                                  target  LIMIT  CEILING  STOP   PROMISE
  *
- * This node is the primary of its *led* slots, and a replica of its *copied* slots. They share what
- * the *overhead* leaves, by their numbers. Writes evict down to the *target*, so a full cache keeps
- * a *gap* free. All else that is large is in an *account*, and lives in the gap and the margin.
+ * This node is the primary of its *led* slots, and a replica of its *copied* slots. Each kind has a
+ * *share* of what the *overhead* leaves, by the number of its slots. The led slots *borrow* what
+ * the copied slots do not use. Writes evict down to the *target*, so a full cache keeps a *gap*
+ * free. All else that is large is in an *account*, and lives in the gap and the margin.
  * Keys are evicted for a *loan* that does not fit there, but never for the *pool*.
  */
 #ifndef TORC_NODE_CORE_BUDGET_H
@@ -64,6 +65,9 @@ struct slot_counts {
     int64_t missing;                         /* own slots that a syncing node lacks; an estimate */
     int64_t protected_led, protected_copied; /* slots of key groups that keep their keys */
     int64_t unevictable;                     /* all that the policy may not evict; an estimate */
+    int64_t unevictable_led;                 /* the part of that in led slots */
+    int64_t unsorted;                        /* new keys, not yet known to be evictable */
+    int64_t led;                             /* the led slots, when they were counted */
     bool has_moved_slots; /* slots have moved away, and the next view would drop them */
     bool gains_slots;     /* slots are to move or sync here, and may have arrived already */
     bool leads_group;     /* one of the led slots belongs to a key group */
@@ -83,7 +87,9 @@ struct budget {
     int64_t newest_large; /* the large value that was stored last; 0 = none */
     int64_t refused;      /* a refill that the node needs, and has refused for lack of room */
     int64_t full_bytes;   /* the least `kept` since the node became full; 0 = it is not full */
+    int64_t led_wanted;   /* the led slots must shrink to this, for a group's move; 0 = no need */
     bool may_evict;       /* the policy allows it */
+    bool may_borrow;      /* the cluster's feature level allows it */
     bool has_flash;       /* the values of copied slots leave the memory first */
     bool copies_wait_for_flash; /* the file has room for them, but takes them only slowly */
     bool may_ask;               /* other nodes can be asked to evict */
@@ -115,13 +121,19 @@ static inline int64_t budget_refill_reserve(int64_t limit)
 /* Limits in bytes of keys and values, worked out ahead so that a write only compares. */
 struct key_limits {
     int64_t led;     /* a write evicts the led slots down to here; without eviction it gets OOM */
-    int64_t share;   /* led keys that may not be evicted fill the gap, up to here */
+    int64_t gap_end; /* writes that find no victim fill the gap, up to here */
+    int64_t share;   /* the most for led keys that may not be evicted */
     int64_t idle;    /* the node evicts the led slots down to here even if nobody writes */
     int64_t all;     /* below this, all slots leave memory free */
     int64_t full;    /* with more in all slots, the node is full: see memory/replica_room.h */
     int64_t indexed; /* indexes grow until all slots take so much; they follow their keys late */
 };
 struct key_limits budget_key_limits(const struct budget *budget);
+/* True if so many bytes of led keys that may not be evicted fill key_limits.share. */
+bool budget_fills_share(int64_t unevictable, int64_t share);
+/* The part of the memory for keys that the led slots get in a full node: their share, or more if
+ * they borrow. */
+int64_t budget_led_permille(const struct budget *budget);
 /* What the overhead leaves of `size` for keys and values. They always get some room. */
 int64_t budget_room_for_keys(int64_t size, int64_t overhead);
 /* The same, less the gap. */

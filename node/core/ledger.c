@@ -50,7 +50,9 @@ static struct budget budget_locked(const struct node *node)
                             .newest_large = (int64_t)LOAD(ledger->newest_large),
                             .refused = LOAD(ledger->refused),
                             .full_bytes = LOAD(ledger->full_bytes),
+                            .led_wanted = LOAD(ledger->led_wanted),
                             .may_evict = node_may_evict(node),
+                            .may_borrow = node_may_use(node, FEATURE_BORROWING),
                             .has_flash = node->flash != NULL,
                             .copies_wait_for_flash = LOAD(ledger->copies_wait_for_flash),
                             .may_ask = node_may_use(node, FEATURE_ROOM),
@@ -205,6 +207,7 @@ static struct room_plan review_locked(struct node *node, struct review review,
     const int64_t uncommitted = budget.limit == 0 ? 0 : LOAD(ledger->uncommitted);
     STORE(ledger->wanted, plan.wanted);
     STORE(ledger->share_max, limits.share + uncommitted);
+    STORE(ledger->gap_end, limits.gap_end + uncommitted);
     STORE(ledger->led_max, limits.led + uncommitted);
     STORE(ledger->idle_max, limits.idle + uncommitted);
     STORE(ledger->all_max, limits.all + uncommitted);

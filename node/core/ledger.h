@@ -79,7 +79,7 @@ struct ledger {
         plan_is_due; /* the process has grown beyond WATERMARK_CEILING since the last plan */
 
     /* The last decisions: see struct key_limits and struct room_plan. */
-    _Atomic int64_t led_max, share_max, idle_max, all_max, full_max, indexed_max;
+    _Atomic int64_t led_max, gap_end, share_max, idle_max, all_max, full_max, indexed_max;
     _Atomic int64_t wanted, victim_max;
     _Atomic int64_t planned_max; /* the plan evicts the led slots down to here; INT64_MAX = none */
     _Atomic bool evicts_large;   /* a worker is evicting a large value: see memory/evict.c */
@@ -100,6 +100,7 @@ struct ledger {
      * previous. The sender keeps asking. */
     _Atomic int64_t refusing, refused;
     _Atomic int64_t full_bytes; /* see struct budget */
+    _Atomic int64_t led_wanted; /* likewise; set by groups/room_check.c */
     _Atomic int32_t full_count; /* this node if it is full, and each stream to a full replica */
 
     _Atomic bool copies_wait_for_flash; /* see struct budget */

@@ -3,6 +3,8 @@
 #include "node/bus/broadcast.h"
 #include "node/core/peers.h"
 #include "node/core/worker.h"
+#include "node/memory/memory.h"
+#include "node/os/clock.h"
 #include "node/requests/machine/advance.h"
 #include "node/requests/machine/join.h"
 #include "node/requests/machine/request.h"
@@ -12,8 +14,10 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#define FAILED_TIMEOUTS 3 /* request timeouts, for which a failed check is repeated */
-#define HEAD_WORDS 3      /* TORC.GROUP SIZE name */
+#define FAILED_TIMEOUTS 3     /* request timeouts, for which a failed check is repeated */
+#define HEAD_WORDS 3          /* TORC.GROUP SIZE name */
+#define EVICTION_ROUNDS_MAX 8 /* one is enough, unless other keys are evicted instead */
+#define EVICTION_STALL_MS 1000
 
 struct room_check {
     struct join join; /* a child's `part` is 1 if its node would get keys */
@@ -21,6 +25,12 @@ struct room_check {
     uint64_t bytes;   /* of the moving keys, on all nodes */
     uint64_t room;    /* of the owner that has the least */
     bool failed;
+
+    /* see evict_first */
+    bool evicts;
+    unsigned rounds;     /* of eviction that have ended */
+    int64_t led_memory;  /* the least size of the led slots in this round */
+    uint64_t evicted_ms; /* when they last shrank */
 };
 
 static void take_reply(void *owner, struct request *child)
@@ -40,15 +50,45 @@ static void take_reply(void *owner, struct request *child)
     self->room = child->part == 1 && size.room < self->room ? size.room : self->room;
 }
 
+/* True if the keys of a group that is removed are now evicted, until the rest fits. Flash would
+ * only take their values, which the move reads back. */
+static bool evict_first(const struct room_check *self)
+{
+    struct node *node = self->join.worker->node;
+    if (!key_groups_moving(self->join.worker->groups.now)->in_force || node->flash != NULL ||
+        !node_may_use(node, FEATURE_BORROWING) || !node_may_evict(node) ||
+        self->rounds == EVICTION_ROUNDS_MAX) {
+        return false;
+    }
+    const uint64_t excess =
+        group_bytes_to_evict(self->bytes, self->room, memory_capacity(node).unevictable_bytes);
+    if (excess == 0) {
+        return false;
+    }
+    log_info(&node->log, "key group '%s': evicting %llu of its %llu bytes, so that the rest fits",
+             key_groups_moving(self->join.worker->groups.now)->name, (unsigned long long)excess,
+             (unsigned long long)self->bytes);
+    const double left = 1 - (double)excess / (double)self->bytes;
+    atomic_store(&node->ledger.led_wanted, (int64_t)(left * (double)node_led_memory(node)) + 1);
+    ledger_review(node);
+    return true;
+}
+
 static void judge(void *owner)
 {
-    const struct room_check *self = owner;
+    struct room_check *self = owner;
     struct worker *worker = self->join.worker;
     const struct key_groups *groups = worker->groups.now;
     if (self->failed || self->epoch != worker->view_epoch) {
         return; /* the next tick asks again */
     }
     assert(groups->step == GROUPS_MEASURE); /* the groups change only with the view */
+    if (evict_first(self)) {
+        self->evicts = true;
+        self->evicted_ms = clock_monotonic_ms();
+        self->led_memory = node_led_memory(worker->node);
+        return;
+    }
     if (self->bytes > self->room) {
         log_warning(&worker->node->log,
                     "the change of key group '%s' is refused: its keys have %llu bytes, and the "
@@ -65,6 +105,8 @@ static void ask_nodes(struct room_check *self)
     assert(self->join.worker->groups.now->step == GROUPS_MEASURE);
     struct worker *worker = self->join.worker;
     struct node *node = worker->node;
+    self->bytes = 0;
+    self->room = GROUP_ROOM_UNLIMITED;
     const struct group_prefix *group = key_groups_moving(worker->groups.now);
     struct bytes words[HEAD_WORDS + GROUP_PREFIXES_MAX] = {
         BYTES_LITERAL("torc.group"), BYTES_LITERAL("size"), bytes_of(group->name)};
@@ -98,6 +140,25 @@ void room_check_destroy(struct worker *worker)
         join_cancel(&self->join);
         free(self);
         worker->groups.room_check = NULL;
+        atomic_store(&worker->node->ledger.led_wanted, 0);
+    }
+}
+
+/* Measures again when enough is evicted, or when nothing more is. The limit stays, so that writes
+ * do not fill the group again. */
+static void follow_eviction(struct room_check *self, uint64_t now_ms)
+{
+    const struct node *node = self->join.worker->node;
+    const int64_t led = node_led_memory(node);
+    if (led < self->led_memory) {
+        self->led_memory = led;
+        self->evicted_ms = now_ms;
+    }
+    if (led <= atomic_load(&node->ledger.led_wanted) ||
+        now_ms > self->evicted_ms + EVICTION_STALL_MS) {
+        self->evicts = false;
+        self->rounds++;
+        ask_nodes(self);
     }
 }
 
@@ -106,6 +167,10 @@ void room_check_tick(struct worker *worker, uint64_t now_ms)
     assert(worker->index == 0);
     const struct key_groups *groups = worker->groups.now;
     struct room_check *self = worker->groups.room_check;
+    if (self != NULL && self->epoch == worker->view_epoch && self->evicts) {
+        follow_eviction(self, now_ms);
+        return;
+    }
     if (self != NULL && self->epoch == worker->view_epoch &&
         (!self->failed || self->join.children != NULL)) {
         return;
@@ -124,8 +189,7 @@ void room_check_tick(struct worker *worker, uint64_t now_ms)
     if (self != NULL) {
         *self = (struct room_check){
             .join = {.worker = worker, .owner = self, .take_reply = take_reply, .done = judge},
-            .epoch = worker->view_epoch,
-            .room = GROUP_ROOM_UNLIMITED};
+            .epoch = worker->view_epoch};
         ask_nodes(self);
     }
 }

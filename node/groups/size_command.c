@@ -7,10 +7,13 @@
 #include "base/error.h"
 #include "base/min_max.h"
 #include "node/commands/handlers.h"
+#include "node/core/tenancy.h"
 #include "node/core/worker.h"
 #include "node/memory/memory.h"
 #include "node/requests/execute/slot_visit.h"
 #include "node/store/keys/databases.h"
+
+#include <math.h>
 
 #define KEYS_BATCH 1000 /* visited while holding a slot's lock */
 
@@ -23,6 +26,7 @@ struct survey {
     size_t held_slots;
     uint64_t held_bytes;    /* of the moving keys, at this node's replicas too */
     uint64_t lasting_bytes; /* in the target slot, and in led slots of KEEP groups */
+    uint64_t group_memory;  /* of the group's slot, with its tables */
 };
 
 static void visit(void *context, const struct object *object)
@@ -57,6 +61,9 @@ static void survey_slot(struct call *call, struct survey *survey, uint16_t index
              (survey->leads && key_groups_use_slot(node_groups(node), index, true)))) {
             survey->lasting_bytes += databases_memory(slot_keys(slot));
         }
+        if (cursor == 0 && is_held && index == key_groups_moving(survey->planned)->slot) {
+            survey->group_memory = databases_memory(slot_keys(slot));
+        }
         uint64_t place = 0;
         struct keyspace *keys = is_held ? databases_at(slot_keys(slot), cursor, &place) : NULL;
         cursor =
@@ -67,28 +74,60 @@ static void survey_slot(struct call *call, struct survey *survey, uint16_t index
     } while (cursor != 0);
 }
 
-/* During the move the node keeps the old copies, and cannot evict them. For good, the slots that a
- * node leads get only a share of its memory, and the remainder is for replicas. A replica of the
- * target slot needs the same share, because it may become the primary. */
+static bool is_removal(const struct survey *survey)
+{
+    return key_groups_moving(survey->planned)->in_force;
+}
+
+/* How many bytes of keys may move, if this node gets `part` of them. During the move it keeps the
+ * old copies, and cannot evict them. */
+static uint64_t room_for_move(const struct survey *survey, const struct capacity *capacity,
+                              uint64_t kept, double part)
+{
+    const uint64_t free = beyond(capacity->bytes_max, capacity->unevictable_bytes);
+    const uint64_t evictable = beyond(kept, capacity->unevictable_bytes);
+    if (!is_removal(survey) || survey->held_bytes == 0) {
+        return (uint64_t)((double)beyond(free, min_u64(survey->held_bytes, evictable)) / part);
+    }
+    /* This node has all keys of a group that is removed. If some are evicted first, the old copies
+     * shrink too. A new copy needs its place in a table, and is not compressed. */
+    const double old_copies = (double)min_u64(survey->group_memory, evictable);
+    const double new_copies = part * fmax((double)survey->group_memory, (double)survey->held_bytes);
+    return (uint64_t)((double)survey->held_bytes * (double)free / (old_copies + new_copies));
+}
+
+/* Keys that may not be evicted borrow nothing, so for good they must fit into the led slots' share.
+ * A replica of the target slot needs the same share, because it may become the primary. */
+static uint64_t room_for_good(struct node *node, const struct survey *survey,
+                              const struct capacity *capacity, const struct budget *budget)
+{
+    const bool is_kept = key_groups_use_slot(survey->planned, survey->target, true) ||
+                         (!is_removal(survey) && key_groups_moving(survey->planned)->keep);
+    const bool borrows = budget->may_borrow && !is_kept;
+    if (borrows && node_evictable(node) == EVICT_ANY && !tenancy_keeps_keys(node)) {
+        return GROUP_ROOM_UNLIMITED;
+    }
+    const uint64_t led = (uint64_t)budget->slots.led_permille;
+    const uint64_t even = (uint64_t)budget->slots.even_permille;
+    const uint64_t lasting = borrows ? min_u64(survey->lasting_bytes, capacity->unevictable_bytes)
+                                     : survey->lasting_bytes;
+    return beyond(capacity->bytes_max / 1000 * (led > 0 ? led : even), lasting);
+}
+
 static uint64_t room_of(struct node *node, const struct survey *survey)
 {
     const struct capacity capacity = memory_capacity(node);
-    if (capacity.bytes_max == 0 ||
-        (survey->target == GROUPS_OWN_SLOTS && survey->held_slots == 0)) {
+    const bool spreads = survey->target == GROUPS_OWN_SLOTS;
+    if (capacity.bytes_max == 0 || (spreads && survey->held_slots == 0)) {
         return GROUP_ROOM_UNLIMITED;
     }
     const struct budget budget = ledger_budget(node);
     const uint64_t kept = budget.kept > 0 ? (uint64_t)budget.kept : 0;
-    const uint64_t staying = capacity.unevictable_bytes + survey->held_bytes;
-    const uint64_t free = beyond(capacity.bytes_max, staying < kept ? staying : kept);
-    if (survey->target == GROUPS_OWN_SLOTS) {
-        return free / survey->held_slots * SLOT_COUNT;
+    if (spreads) {
+        return room_for_move(survey, &capacity, kept, (double)survey->held_slots / SLOT_COUNT);
     }
-    const uint64_t led = (uint64_t)budget.slots.led_permille;
-    const uint64_t even = (uint64_t)budget.slots.even_permille;
-    const uint64_t share =
-        beyond(capacity.bytes_max / 1000 * (led > 0 ? led : even), survey->lasting_bytes);
-    return share < free ? share : free;
+    return min_u64(room_for_move(survey, &capacity, kept, 1),
+                   room_for_good(node, survey, &capacity, &budget));
 }
 
 /* Sets *planned to the groups at the first step of the change. False: `why` has the reason. */

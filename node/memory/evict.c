@@ -335,7 +335,8 @@ static enum evict_progress take(struct worker *worker, struct evictor *evictor,
         victim == NULL ? EVICT_MORE : remove_victim(worker, scope, slot, keys, victim, bytes);
     slot_unlock(slot);
     if (evictor_due(evictor, node->store)) {
-        const uint64_t led = (uint64_t)ledger_budget(node).slots.led_permille;
+        const struct budget budget = ledger_budget(node);
+        const uint64_t led = (uint64_t)budget_led_permille(&budget);
         store_fit_eviction(node->store, node_key_count(node) * led / 1000);
     }
     return progress;
@@ -350,7 +351,7 @@ bool evict_holds_writes(const struct node *node)
 {
     return evict_should_wait(node) &&
            node_led_memory(node) >
-               atomic_load_explicit(&node->ledger.share_max, memory_order_relaxed);
+               atomic_load_explicit(&node->ledger.gap_end, memory_order_relaxed);
 }
 
 struct eviction evict_some(struct worker *worker, struct evictor *evictor,

@@ -20,8 +20,6 @@
 #define ASK_AGAIN_MS 150 /* primaries are asked again when their deletions have arrived */
 #define SPARED_LOOKS 4   /* between two purges: the overhead needs two samples a second */
 
-#define KEPT_ERROR_SHARE 32 /* the count of kept keys may be too low by 1/32 */
-
 /* With less --memory, the allowed overshoot is too small for the buffers of threads and peers. */
 #define MEMORY_BYTES_LEAST (64u * 1024 * 1024)
 
@@ -116,19 +114,10 @@ struct capacity memory_capacity(struct node *node)
 uint64_t memory_unevictable_percent(struct node *node)
 {
     const struct budget budget = ledger_budget(node);
-    const struct slot_counts *slots = &budget.slots;
     const int64_t most =
-        node_may_evict(node) ? LOAD(node->ledger.share_max) : LOAD(node->ledger.led_max);
-    if (budget.limit == 0 || most <= 0 || budget.kept <= 0) {
-        return 0;
-    }
-    /* What the policy spares outside of key groups is spread evenly over the slots. */
-    const int64_t spared = slots->unevictable - slots->protected_led - slots->protected_copied;
-    const double led = !node_may_evict(node)
-                           ? (double)budget.led
-                           : (double)slots->protected_led +
-                                 (double)spared * (double)budget.led / (double)budget.kept;
-    return led <= 0 ? 0 : (uint64_t)(100 * led / (double)most);
+        budget.may_evict ? LOAD(node->ledger.share_max) : LOAD(node->ledger.led_max);
+    const int64_t led = budget.may_evict ? budget.slots.unevictable_led : budget.led;
+    return budget.limit == 0 || most <= 0 || led <= 0 ? 0 : (uint64_t)(100 * led / most);
 }
 
 /* ---- evicting ---- */
@@ -197,8 +186,7 @@ static bool holds_large(struct node *node, uint64_t size)
 static bool kept_keys_fill_share(struct node *node)
 {
     const struct slot_counts slots = ledger_budget(node).slots;
-    const int64_t share = LOAD(node->ledger.share_max);
-    return slots.protected_led > share - share / KEPT_ERROR_SHARE &&
+    return budget_fills_share(slots.protected_led, LOAD(node->ledger.share_max)) &&
            2 * slots.led_permille > slots.even_permille;
 }
 
@@ -233,7 +221,7 @@ static __attribute__((noinline)) bool make_room(struct worker *worker, int64_t s
         return above < 0;
     }
     /* The gap is there for what eviction cannot do at once, or not at all. */
-    const bool fits_gap = led < LOAD(ledger->share_max);
+    const bool fits_gap = led < LOAD(ledger->gap_end);
     const bool waits = evict_should_wait(node);
     if (waits && fits_gap) {
         return true; /* only writes that cannot be held get further: see evict_holds_writes */

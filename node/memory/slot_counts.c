@@ -1,5 +1,6 @@
 #include "node/memory/slot_counts.h"
 
+#include "base/min_max.h"
 #include "node/core/tenancy.h"
 #include "node/flash/flash.h"
 #include "node/store/keys/databases.h"
@@ -7,7 +8,8 @@
 
 #include <assert.h>
 
-#define PREFETCH_SLOTS 8 /* the walk does little but wait for memory */
+#define PREFETCH_SLOTS 8  /* the walk does little but wait for memory */
+#define UNSORTED_SHARE 32 /* of --memory: so much growth makes a census due */
 
 struct tally {
     size_t led_slots;
@@ -100,12 +102,33 @@ static uint64_t unevictable_bytes(const struct node *node, uint64_t bytes, uint6
     return lasting > protected_bytes ? lasting : protected_bytes;
 }
 
+/* What the policy spares outside of key groups is spread evenly over the slots. */
+static uint64_t unevictable_led(const struct tally *tally, uint64_t bytes, uint64_t unevictable)
+{
+    const uint64_t protected_bytes = tally->protected_led + tally->protected_copied;
+    const uint64_t spared = beyond(unevictable, protected_bytes);
+    const uint64_t others = beyond(tally->led_bytes, tally->protected_led);
+    return tally->protected_led +
+           (spared == 0 ? 0 : others / 1000 * permille(spared, beyond(bytes, protected_bytes)));
+}
+
+/* With tenants only the census tells which keys are kept, and it may be many seconds old. */
+static uint64_t unsorted_bytes(const struct node *node, uint64_t bytes)
+{
+    if (!has_census(node)) {
+        return tenancy_keeps_keys(node) ? bytes : 0;
+    }
+    const bool may_keep = tenancy_keeps_keys(node) || node_evictable(node) != EVICT_ANY;
+    return may_keep ? beyond(bytes, atomic_load(&node->tenancy->census_bytes)) : 0;
+}
+
 static struct slot_counts counts_of(const struct node *node, const struct tally *tally,
                                     uint64_t bytes)
 {
     const size_t held = tally->held_slots;
     const size_t final = tally->final_slots;
     const uint64_t protected_bytes = tally->protected_led + tally->protected_copied;
+    const uint64_t unevictable = unevictable_bytes(node, bytes, protected_bytes);
     return (struct slot_counts){
         .led_permille = (int64_t)permille(tally->led_slots, held > final ? held : final),
         .leaving = (int64_t)tally->leaving_bytes,
@@ -113,7 +136,10 @@ static struct slot_counts counts_of(const struct node *node, const struct tally 
         .missing = (int64_t)(tally->missing_slots * (bytes / (held - tally->empty_slots + 1) + 1)),
         .protected_led = (int64_t)tally->protected_led,
         .protected_copied = (int64_t)tally->protected_copied,
-        .unevictable = (int64_t)unevictable_bytes(node, bytes, protected_bytes),
+        .unevictable = (int64_t)unevictable,
+        .unevictable_led = (int64_t)unevictable_led(tally, bytes, unevictable),
+        .unsorted = (int64_t)unsorted_bytes(node, bytes),
+        .led = (int64_t)tally->led_bytes,
         .leads_group = tally->leads_group,
         .gains_slots = tally->gains_slots,
         .has_moved_slots = tally->has_moved_slots};
@@ -179,6 +205,9 @@ void memory_count_slots(struct node *node)
     }
     add_indexes(node, &tally, kept);
     struct slot_counts slots = counts_of(node, &tally, kept > 0 ? (uint64_t)kept : 0);
+    if (slots.unsorted > (int64_t)ledger_watermark(node, WATERMARK_LIMIT) / UNSORTED_SHARE) {
+        tenancy_want_census(node); /* before the led slots have to stop borrowing */
+    }
     if (tally.led_bytes < large) {
         atomic_compare_exchange_strong(&ledger->newest_large, &large, 0); /* the value is gone */
     }

@@ -109,6 +109,7 @@ static void begin_census(struct worker *worker, uint64_t now_ms)
     watch->digest = worker->tenancy->tenants->digest;
     watch->epoch = atomic_load(&worker->node->epoch);
     watch->began_ms = now_ms;
+    watch->bytes_before = node_kept_memory(worker->node);
     atomic_store(&tenancy->wants_census, false);
     atomic_store(&tenancy->was_flushed, false);
     atomic_store(&tenancy->census_slot, 0);
@@ -153,6 +154,8 @@ static void end_census(struct tenancy *tenancy, uint64_t now_ms)
     atomic_store(&tenancy->census_slot, 0);
     atomic_store(&tenancy->kept_led, watch->census.kept_led);
     atomic_store(&tenancy->kept_copied, watch->census.kept_copied);
+    atomic_store(&tenancy->census_bytes,
+                 watch->bytes_before > 0 ? (uint64_t)watch->bytes_before : 0);
     atomic_store(&tenancy->has_census, true);
     watch->is_counting = false;
     watch->counted_digest = watch->digest;

@@ -166,13 +166,13 @@ static double room_in(double memory, const struct budget *budget)
     return fmax(fmin((double)budget_target(&other), (double)most), 0);
 }
 
-/* Kept keys take the same bytes with any --memory. Of the rest, the copied slots have the same
- * share. A flash file grows and shrinks with --memory, since its keys need memory too. */
+/* Kept keys take the same bytes with any --memory. Of the rest, the led slots get the same
+ * part as today. A flash file grows and shrinks with --memory, since its keys need memory too. */
 static struct curve_setting setting_of(struct node *node)
 {
     const struct budget budget = ledger_budget(node);
     const double plain = plain_per_kept(node);
-    const double share = (double)budget.slots.led_permille / 1000;
+    const double share = (double)budget_led_permille(&budget) / 1000;
     const double flash = (double)flash_capacity(node);
     const double protected = (double)(budget.slots.protected_led + budget.slots.protected_copied);
     struct curve_setting setting = {

@@ -11,6 +11,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define EVICTED_MORE_SHARE 25 /* of the room: the sizes of a move are estimates */
+
 static_assert(GROUP_PREFIXES_MAX + 1 <= UINT8_MAX, "`first` has indexes of prefixes");
 
 const struct key_groups *key_groups_retain(const struct key_groups *groups)
@@ -234,6 +236,12 @@ bool key_groups_protect_key(const struct key_groups *groups, struct bytes key)
     const struct group_prefix *prefix = key_groups_find(groups, key);
     return (prefix != NULL && prefix->keep) ||
            (key_groups_hold_keys(groups) && has_moving_prefix(groups, key));
+}
+
+uint64_t group_bytes_to_evict(uint64_t bytes, uint64_t room, uint64_t unevictable)
+{
+    const uint64_t left = room - room / EVICTED_MORE_SHARE;
+    return bytes <= room || left <= unevictable ? 0 : bytes - left;
 }
 
 bool key_groups_keep_any(const struct key_groups *groups)

@@ -198,6 +198,10 @@ struct group_size {
 };
 #define GROUP_SIZE_FIELDS 4
 #define GROUP_ROOM_UNLIMITED INT64_MAX
+/* For the removal of a group with so many `bytes`, and the least `room` of the nodes that get them:
+ * the bytes that the group's primary evicts first. It has `unevictable` bytes that it may not
+ * evict. 0 if the keys fit, or if eviction cannot make them fit. */
+uint64_t group_bytes_to_evict(uint64_t bytes, uint64_t room, uint64_t unevictable);
 /* Lists the prefixes whose keys are moving, and returns their number. They borrow from `groups`.
  * The rest is an empty text. */
 size_t key_groups_list_moving(const struct key_groups *groups,

@@ -1,7 +1,8 @@
 /*
- * A node has two *bounds*: all its slots must fit its room, and those that it leads must fit their
- * share of that room (node/memory/README.md). A key that is evicted for one bound leaves all its
- * owners, and so relieves their bounds too. Adding up each node's excess would count it twice.
+ * All slots of a node must fit its room. That is one *bound*. In a cluster that cannot borrow yet
+ * there is a second: the slots that the node leads must fit their share of that room
+ * (node/memory/README.md). A key that is evicted for one bound leaves all its owners, and so
+ * relieves their bounds too. Adding up each node's excess would count it twice.
  *
  * So the bound that must lose the largest part goes first, and all its slots lose that part. Those
  * slots are then *settled*, and the next bound can shrink only its other slots.
@@ -9,6 +10,7 @@
 #include "client/ring/model/fullness.h"
 
 #include "base/error.h"
+#include "ring/feature_level.h"
 
 #include <math.h>
 #include <stdlib.h>
@@ -68,8 +70,10 @@ static void fill_bounds(struct node_bounds *nodes, const struct view *view,
         const double led_share = node->held.slots > 0 ? node->led.slots / node->held.slots : 0;
         node->held.limit = sizes->rooms[i];
         node->held.target = sizes->targets[i];
-        node->led.limit = led_share * sizes->rooms[i];
-        node->led.target = led_share * sizes->targets[i];
+        if (!level_has(view->level, FEATURE_BORROWING)) {
+            node->led.limit = led_share * sizes->rooms[i];
+            node->led.target = led_share * sizes->targets[i];
+        }
     }
 }
 

@@ -12,6 +12,12 @@
 #define HOLD_SECONDS_MAX 30        /* with the default --proxy-timeout-ms */
 #define COPIED_BYTES_PER_SECOND 1e8
 
+/* The part of the keys that is evicted before the others move, 0 to 1. */
+static double evicted_part(const struct group_plan *plan)
+{
+    return plan->bytes_evicted == 0 ? 0 : (double)plan->bytes_evicted / (double)plan->moved.bytes;
+}
+
 /* How long requests for the moving keys wait; negative = unknown. */
 static double wait_seconds(const struct group_plan *plan)
 {
@@ -26,9 +32,9 @@ static double wait_seconds(const struct group_plan *plan)
     const double keys_per_second = key_groups_target_slot(plan->next) == GROUPS_OWN_SLOTS
                                        ? SPREAD_KEYS_PER_SECOND
                                        : COPIED_KEYS_PER_SECOND;
-    return !plan->is_measured ? -1
-                              : VIEWS_SECONDS + scan + (double)plan->moved.keys / keys_per_second +
-                                    (double)plan->moved.bytes / COPIED_BYTES_PER_SECOND;
+    const double copy = (double)plan->moved.keys / keys_per_second +
+                        (double)plan->moved.bytes / COPIED_BYTES_PER_SECOND;
+    return plan->is_measured ? VIEWS_SECONDS + scan + copy * (1 - evicted_part(plan)) : -1;
 }
 
 static bool is_member(const struct group_prefix *prefix, const char *name)
@@ -186,6 +192,19 @@ static void render_wait(struct buf *out, const struct group_plan *plan)
     }
 }
 
+static void render_eviction(struct buf *out, const struct group_plan *plan)
+{
+    if (plan->bytes_evicted > 0) {
+        char bytes[CELL_SIZE];
+        cells_number(bytes, (double)plan->bytes_evicted, 1024);
+        buf_append_format(out,
+                          "warning: keys will be evicted first: about %s bytes, or %.0f%% of the "
+                          "group.\nThe keys exist twice while they move. To keep them all, raise "
+                          "--memory.\n",
+                          bytes, 100 * evicted_part(plan));
+    }
+}
+
 /* A prefix of the planned group, as it will be once the change has begun. */
 static const struct group_prefix *planned_group(const struct group_plan *plan)
 {
@@ -211,6 +230,7 @@ void render_group_plan(struct buf *out, const struct group_plan *plan)
     } else {
         render_moves(out, plan);
         render_wait(out, plan);
+        render_eviction(out, plan);
     }
     if (group->keep) {
         buf_append_text(out, removes ? "Its keys are no longer kept: they may be evicted.\n"
@@ -258,10 +278,11 @@ json_t *render_groups_json(const struct view *view)
 json_t *render_group_plan_json(const struct group_plan *plan, const char *outcome)
 {
     const double seconds = wait_seconds(plan);
-    json_t *out = json_pack("{s:s, s:s, s:I, s:I, s:o}", "change",
-                            group_proposal_removes(plan->proposal) ? "group remove" : "group add",
-                            "outcome", outcome, "keys", (json_int_t)plan->moved.keys, "bytes",
-                            (json_int_t)plan->moved.bytes, "wait_seconds",
-                            seconds < 0 ? json_null() : json_real(seconds));
+    json_t *out =
+        json_pack("{s:s, s:s, s:I, s:I, s:I, s:o}", "change",
+                  group_proposal_removes(plan->proposal) ? "group remove" : "group add", "outcome",
+                  outcome, "keys", (json_int_t)plan->moved.keys, "bytes",
+                  (json_int_t)plan->moved.bytes, "bytes_evicted", (json_int_t)plan->bytes_evicted,
+                  "wait_seconds", seconds < 0 ? json_null() : json_real(seconds));
     return json_parts_join(out, group_json(plan->view, plan->next, planned_group(plan), true));
 }

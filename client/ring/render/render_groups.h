@@ -14,6 +14,7 @@ struct group_plan {
     const struct group_proposal *proposal; /* not the removal of a group that does not exist */
     const struct key_groups *next;         /* from key_groups_begin; NULL = nothing to do */
     struct group_size moved;               /* `scanned` is that of the node with the most keys */
+    uint64_t bytes_evicted;                /* of `moved`: they are evicted, so that the rest fits */
     bool is_measured;                      /* all nodes that are up have added to `moved` */
 };
 

@@ -4,6 +4,7 @@
 #include "client/ring/render/render_groups.h"
 #include "client/ring/verbs/prefix_warning.h"
 #include "client/ring/verbs/verb.h"
+#include "ring/diagnosis/rules.h"
 #include "ring/feature_level.h"
 
 #include <string.h>
@@ -100,29 +101,75 @@ static bool read_size(const redisReply *reply, struct group_size *out)
     return true;
 }
 
-/* Refuses if a node that would get the keys lacks memory for them. The cluster checks this too,
- * but its error names neither the node nor the sizes. */
-static enum exit_code refuse_without_room(const struct group_plan *plan,
-                                          const struct answers *answers)
+/* The node with the least room among those that would get the keys; -1 if none has answered. */
+static int find_tightest(const struct group_plan *plan, const struct answers *answers,
+                         uint64_t *room)
 {
-    struct group_size size;
-    /* Older nodes measure a removal as if it were an addition. */
-    const bool is_measured = plan->next->step == GROUPS_MEASURE;
-    for (size_t i = 0; i < answers->count && is_measured; i++) {
+    int tightest = -1;
+    *room = GROUP_ROOM_UNLIMITED;
+    for (size_t i = 0; i < answers->count; i++) {
+        struct group_size size;
         if (view_gets_moving_keys(plan->view, plan->next, i) &&
-            read_size(answers->replies[i], &size) && size.room < plan->moved.bytes) {
-            char bytes[CELL_SIZE];
-            char room[CELL_SIZE];
-            char address[CELL_SIZE];
-            cells_number(bytes, (double)plan->moved.bytes, 1024);
-            cells_number(room, (double)size.room, 1024);
-            cells_address(address, &plan->view->nodes[i], ADDRESS_WIDTH_MAX);
-            return session_refuse(
-                EXIT_REFUSED, "the keys have %s bytes, and %s has room for %s: raise its --memory",
-                bytes, address, room);
+            read_size(answers->replies[i], &size) && size.room < *room) {
+            tightest = (int)i;
+            *room = size.room;
         }
     }
-    return EXIT_WELL;
+    return tightest;
+}
+
+/* Sets plan->bytes_evicted as the group's primary will decide: see node/groups/room_check.c. */
+static int plan_eviction(struct session *session, struct group_plan *plan, uint64_t room)
+{
+    uint16_t owners[COPIES_MAX];
+    if (!group_proposal_removes(plan->proposal) ||
+        !level_has(plan->view->level, FEATURE_BORROWING) ||
+        view_owners(plan->view, key_groups_moving(plan->next)->slot, owners) == 0) {
+        return TORC_OK;
+    }
+    struct summary summary;
+    int result = summary_init(&summary, plan->view);
+    if (result != TORC_OK) {
+        return result;
+    }
+    result = session_ask_info(session, &summary);
+    const struct node_info *primary = &summary.nodes[owners[0]].info;
+    if (result == TORC_OK && primary->answers && !info_is_above(primary->flash_size, 0) &&
+        info_is_above(primary->memory_limit, 0)) {
+        plan->bytes_evicted =
+            group_bytes_to_evict(plan->moved.bytes, room, primary->memory_unevictable);
+    }
+    summary_deinit(&summary);
+    return result;
+}
+
+/* Refuses if a node that would get the keys lacks memory for them, and eviction does not help. The
+ * cluster checks this too, but its error names neither the node nor the sizes. */
+static enum exit_code check_room(struct session *session, struct group_plan *plan,
+                                 const struct answers *answers)
+{
+    uint64_t room = 0;
+    const int tightest = find_tightest(plan, answers, &room);
+    /* Older nodes measure a removal as if it were an addition. */
+    if (plan->next->step != GROUPS_MEASURE || tightest < 0 || plan->moved.bytes <= room) {
+        return EXIT_WELL;
+    }
+    const int result = plan_eviction(session, plan, room);
+    if (result != TORC_OK) {
+        return session_fail(result);
+    }
+    if (plan->bytes_evicted > 0) {
+        return EXIT_WELL;
+    }
+    char bytes[CELL_SIZE];
+    char fitting[CELL_SIZE];
+    char address[CELL_SIZE];
+    cells_number(bytes, (double)plan->moved.bytes, 1024);
+    cells_number(fitting, (double)room, 1024);
+    cells_address(address, &plan->view->nodes[tightest], ADDRESS_WIDTH_MAX);
+    return session_refuse(EXIT_REFUSED,
+                          "the keys have %s bytes, and %s has room for %s: raise its --memory",
+                          bytes, address, fitting);
 }
 
 static enum exit_code measure_keys(struct session *session, struct group_plan *plan)
@@ -154,7 +201,7 @@ static enum exit_code measure_keys(struct session *session, struct group_plan *p
         plan->moved.scanned =
             size.scanned > plan->moved.scanned ? size.scanned : plan->moved.scanned;
     }
-    const enum exit_code code = refuse_without_room(plan, &answers);
+    const enum exit_code code = check_room(session, plan, &answers);
     answers_deinit(&answers);
     return code;
 }
