@@ -5,6 +5,7 @@
 #include "node/memory/maintenance.h"
 #include "node/store/keys/databases.h"
 #include "node/store/keys/observer.h"
+#include "tests/sim/real/planted.h"
 #include "tests/sim/real/scenario.h"
 
 #include <string.h>
@@ -12,6 +13,7 @@
 #define REACHED_PERCENT 90
 #define WINDOW (2 * SECOND)
 #define WALK_EVERY (100 * MS) /* a look at every key is slow */
+#define COUNT_LAG (250 * MS)  /* of a node's count of its kept keys */
 #define OVERHEAD_SHARE 16     /* of the memory of a full node, as system.c models it */
 #define GAP_PERCENT 4         /* as in ring/membership/capacity.h */
 #define STUBS_PERCENT 75      /* as in node/flash/space.c */
@@ -28,6 +30,12 @@ static struct watched {
     struct gauge whole;            /* all keys, and what requests have or await */
     struct gauge led;              /* the led slots, against their share */
     struct gauge led_with_loans;
+    struct gauge kept; /* led keys that may not be evicted, and new keys, against that share */
+    struct low_point {
+        int64_t bytes;
+        uint64_t since;
+    } low_points[2];  /* of all keys, in this period of COUNT_LAG and in the last */
+    int64_t kept_led; /* at the last look at every key */
     struct gauge file;
 } watched[NODE_HOSTS];
 
@@ -88,6 +96,18 @@ static int64_t led_share(const struct node *node, int64_t bytes)
     return held == 0 ? 0 : bytes * led / held;
 }
 
+/* By how much the keys have grown in the last one or two periods of COUNT_LAG. */
+static int64_t note_growth(struct watched *at, int64_t bytes)
+{
+    struct low_point *lows = at->low_points;
+    if (world_now() >= lows[0].since + COUNT_LAG) {
+        lows[1] = lows[0];
+        lows[0] = (struct low_point){bytes, world_now()};
+    }
+    lows[0].bytes = bytes < lows[0].bytes ? bytes : lows[0].bytes;
+    return bytes - (lows[0].bytes < lows[1].bytes ? lows[0].bytes : lows[1].bytes);
+}
+
 static void measure_memory(unsigned host)
 {
     struct node *node = node_at(host);
@@ -115,6 +135,8 @@ static void measure_memory(unsigned host)
     if (share > 0) {
         set_gauge(&watched[host].led, led, share);
         set_gauge(&watched[host].led_with_loans, led + loans, share);
+        set_gauge(&watched[host].kept, watched[host].kept_led + note_growth(&watched[host], all),
+                  share);
     }
 }
 
@@ -124,6 +146,7 @@ struct contents {
     const struct keyspace *keys; /* that are being walked */
     int64_t tenant_bytes[TENANTS_MAX];
     int64_t absent_bytes, stub_bytes;
+    int64_t keys_count, kept_count, bytes, kept_bytes;
 };
 
 static void add_object(void *context, const struct object *object)
@@ -136,6 +159,14 @@ static void add_object(void *context, const struct object *object)
 
     const struct tenants *tenants = contents->node->tenancy->tenants;
     const struct bytes key = object_key(object);
+    const struct keep_rules rules = {node_groups(contents->node), tenants,
+                                     node_evictable(contents->node)};
+    const bool is_kept =
+        keep_rules_keep(&rules, keyspace_number(contents->keys), key, object_expires(object));
+    contents->keys_count++;
+    contents->bytes += memory;
+    contents->kept_count += is_kept;
+    contents->kept_bytes += is_kept ? memory : 0;
     if (tenants == NULL ||
         key_groups_slot(node_groups(contents->node), key) != keyspace_slot(contents->keys)) {
         return;
@@ -158,6 +189,29 @@ static struct contents walk_slot(const struct node *node, unsigned slot)
         } while (cursor != 0);
     }
     return contents;
+}
+
+/* Without tenants, a node estimates the kept bytes by the number of keys that have no expiry. */
+static void measure_kept(unsigned host)
+{
+    const struct node *node = node_at(host);
+    if (node == NULL || !scenario.memory_is_limited) {
+        return;
+    }
+    int64_t keys = 1;
+    int64_t kept_keys = 0;
+    int64_t led = 0;
+    int64_t kept_led = 0;
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+        const struct contents contents = walk_slot(node, slot);
+        const bool leads = node->slots[slot].copy.role == COPY_PRIMARY;
+        keys += contents.keys_count;
+        kept_keys += contents.kept_count;
+        led += leads ? contents.bytes : 0;
+        kept_led += leads ? contents.kept_bytes : 0;
+    }
+    const int64_t estimate = node->tenancy->tenants == NULL ? led * kept_keys / keys : 0;
+    watched[host].kept_led = kept_led > estimate ? kept_led : estimate;
 }
 
 /* A file has three limits: see space_is_full. */
@@ -217,6 +271,7 @@ static void measure_tenants(const struct tenants *tenants)
 static void measure_all(const struct tenants *tenants)
 {
     for (unsigned host = 0; host < NODE_HOSTS; host++) {
+        measure_kept(host);
         measure_memory(host);
         measure_file(host);
     }
@@ -281,6 +336,14 @@ REPLACE(struct room_plan, ledger_plan, struct node *node, bool is_stuck)
     return plan;
 }
 
+struct key_limits __real_budget_key_limits(const struct budget *budget);
+REPLACE(struct key_limits, budget_key_limits, const struct budget *budget)
+{
+    struct budget seen = *budget;
+    seen.may_borrow = budget->may_borrow && !is_planted(NEVER_BORROWS);
+    return __real_budget_key_limits(&seen);
+}
+
 /* Every node calls it before it frees its stores. */
 void __real_flash_stop(struct node *node);
 REPLACE(void, flash_stop, struct node *node)
@@ -301,13 +364,23 @@ static bool another_was_full(const struct watched *own)
     return false;
 }
 
+/* The led slots borrow free memory, but not for kept keys. Only a count tells which keys those are,
+ * so keys that have come since then may be kept too. */
+static bool is_held_to_share(const struct watched *own)
+{
+    const struct node *node = host_self()->node;
+    return was_reached(&own->kept) || !node_may_use(node, FEATURE_BORROWING);
+}
+
 static bool cause_holds(const struct object *victim, const struct tenant *tenant)
 {
     const struct watched *own = &watched[host_self()->index];
-    const bool was_full = was_reached(&own->whole) || was_reached(&own->led);
-    const bool lacked_room = was_full || was_reached(&own->led_with_loans);
+    const bool has_share = is_held_to_share(own);
+    const bool was_full = was_reached(&own->whole) || (has_share && was_reached(&own->led));
+    const bool lacked_room = was_full || (has_share && was_reached(&own->led_with_loans));
+    const bool removes_group = atomic_load(&host_self()->node->ledger.led_wanted) != 0;
     switch (last_cause) {
-    case EVICTED_FOR_MEMORY: return was_full;
+    case EVICTED_FOR_MEMORY: return was_full || removes_group;
     case EVICTED_FOR_REQUEST: return lacked_room;
     case EVICTED_FOR_REPLICA: return another_was_full(own);
     case EVICTED_FOR_TENANT: return tenant != NULL && was_reached(&tenant_gauges[tenant->id]);
@@ -331,10 +404,10 @@ static void check_eviction(const struct worker *worker, const struct keyspace *k
         const struct watched *own = &watched[host_self()->index];
         fail("evictions",
              "%s evicts %.*s with the cause %s. In %% of their limits: the node %ld, its led slots "
-             "%ld, their flash %ld, the tenant %ld",
+             "%ld, their kept and new keys %ld, their flash %ld, the tenant %ld",
              host_self()->name, (int)key.size, key.data, eviction_cause_name(last_cause),
-             (long)own->whole.percent, (long)own->led.percent, (long)own->file.percent,
-             tenant == NULL ? 0 : (long)tenant_gauges[tenant->id].percent);
+             (long)own->whole.percent, (long)own->led.percent, (long)own->kept.percent,
+             (long)own->file.percent, tenant == NULL ? 0 : (long)tenant_gauges[tenant->id].percent);
     }
 }
 

@@ -1,6 +1,7 @@
 /*
  * In every run, checks the cause of each eviction and of each refusal by a tenant. The limit that
- * it names must have been 90 % reached within the last two seconds. Sizes of keys come from the
+ * it names must have been 90 % reached within the last two seconds. The share of the primary slots
+ * is a limit only for kept keys. Sizes of keys come from the
  * stores, never from the sums by which the nodes decide.
  */
 #ifndef TORC_TESTS_SIM_REAL_EVICTIONS_H

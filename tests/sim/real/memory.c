@@ -4,6 +4,7 @@
 
 #include "node/core/node.h"
 #include "tests/sim/real/disk.h"
+#include "tests/sim/real/evictions.h"
 #include "tests/sim/real/healing.h"
 #include "tests/sim/real/network.h"
 
@@ -361,6 +362,44 @@ void memory_with_lent_values(struct client *client)
     if (must(client, client_call(client, "STRLEN large"))->number < acknowledged) {
         fail("outage", "a large value that was acknowledged is lost");
     }
+}
+
+/* ---- one slot borrows all memory ---- */
+
+void memory_set_up_cache(void)
+{
+    set_up(3, PERSIST_OFF);
+    scenario.eviction = evictions_draw_policy();
+}
+
+static int64_t count_keys(struct client *client)
+{
+    client_connect(client);
+    return must(client, client_call(client, "DBSIZE"))->number;
+}
+
+/* evictions.h fails the run if the slot is evicted at its share. Its keys must then outlast a
+ * failover, and a refill that takes nearly all memory of its receiver. */
+void memory_with_one_large_slot(struct client *client)
+{
+    tags = 1;
+    client_connect(client);
+    while (written < MEMORY_LIMIT / VALUE_SIZE) {
+        write_batch(client);
+        fiber_sleep(50 * MS);
+    }
+    memory_watch_nodes();
+    const int64_t before = count_keys(client);
+    struct host *victim = scenario_any_host();
+    host_kill(victim, chance(0.5));
+    fiber_sleep(draw(0, 3 * LEASE));
+    scenario_start_node(victim);
+    healing_await(client);
+    const int64_t after = count_keys(client);
+    if (after < before * 96 / 100) {
+        fail("memory", "%ld of %ld keys are left", (long)after, (long)before);
+    }
+    scenario_end_load(client);
 }
 
 /* ---- small requests that multiply ---- */

@@ -21,6 +21,9 @@ void memory_beside_a_slow_replica(struct client *client);
 void memory_set_up_one_node(void);
 void memory_with_lent_values(struct client *client);
 
+void memory_set_up_cache(void);
+void memory_with_one_large_slot(struct client *client);
+
 void memory_set_up_multiplying(void);
 void memory_beside_multiplying_requests(struct client *client);
 

@@ -1,6 +1,7 @@
 #include "tests/sim/real/mixed_cache.h"
 
 #include "tests/sim/real/evictions.h"
+#include "tests/sim/real/machines.h"
 #include "tests/sim/real/tenants.h"
 
 #include <stdio.h>
@@ -9,46 +10,74 @@
 #define TENANT_LIMIT (512 * 1024)
 #define VALUE_SIZE_MAX 16000 /* so that no write takes much of a tenant's limit */
 #define BATCH 8
+#define NAME_SIZE 32
 
 static unsigned written_keys;
 static long written_bytes;
 static double container_share, short_expiry_share;
+static bool is_skewed;
+
+static void set_up(const char *policy, double flash_chance)
+{
+    scenario.has_mixed_cache = true;
+    scenario.memory_is_limited = true;
+    scenario.has_large_values = false; /* they are kept, and would leave no room */
+    scenario.eviction = policy;
+    scenario.flash =
+        scenario.persist == PERSIST_OFF && chance(flash_chance) ? FLASH_USUAL : FLASH_NONE;
+    container_share = chance(0.7) ? 0.1 : 0.6;
+    short_expiry_share = chance(0.7) ? 0.1 : 0.6;
+    is_skewed = scenario.flash == FLASH_NONE && chance(0.4);
+}
 
 void mixed_cache_set_up(void)
 {
     static const char *const policies[] = {"s3fifo", "s3fifo", "hit-density",
                                            "lru",    "lfu",    "random"};
-    scenario.has_mixed_cache = true;
-    scenario.memory_is_limited = true;
-    scenario.has_large_values = false; /* they are kept, and would leave no room */
-    scenario.eviction = policies[draw_index(COUNT_OF(policies))];
-    scenario.flash = scenario.persist == PERSIST_OFF && chance(0.8) ? FLASH_USUAL : FLASH_NONE;
-    container_share = chance(0.7) ? 0.1 : 0.6;
-    short_expiry_share = chance(0.7) ? 0.1 : 0.6;
+    set_up(policies[draw_index(COUNT_OF(policies))], 0.8);
+}
+
+void mixed_cache_choose(void)
+{
+    if (machines_are_ordinary()) {
+        return;
+    }
+    if (world_seed() % 8 < 3) {
+        set_up("s3fifo", 0.1);
+    } else if (scenario.memory_is_limited && chance(0.25)) {
+        mixed_cache_set_up();
+    }
+}
+
+/* With skewed slots, half of the keys have one hash tag. */
+static void write_name(char out[NAME_SIZE], unsigned key)
+{
+    static const char *const prefixes[] = {"kept", "page", "page", "a", "b",
+                                           "c",    "d",    "e",    "f", "g"};
+    const bool has_tag = is_skewed && key / COUNT_OF(prefixes) % 2 == 0;
+    snprintf(out, NAME_SIZE, "mixed:%s:%u%s", prefixes[key % COUNT_OF(prefixes)], key,
+             has_tag ? "{hot}" : "");
 }
 
 static void queue_request(struct client *client)
 {
-    static const char *const prefixes[] = {"kept", "page", "page", "a", "b",
-                                           "c",    "d",    "e",    "f", "g"};
+    char name[NAME_SIZE];
     if (chance(0.2)) {
-        const unsigned key = draw_index(written_keys + 1);
-        client_queue(client, "GET mixed:%s:%u", prefixes[key % COUNT_OF(prefixes)], key);
+        write_name(name, draw_index(written_keys + 1));
+        client_queue(client, "GET %s", name);
         return;
     }
-    const unsigned key = written_keys++;
-    const char *prefix = prefixes[key % COUNT_OF(prefixes)];
+    write_name(name, written_keys++);
     const unsigned size = (unsigned)draw(10, chance(0.2) ? 300 : VALUE_SIZE_MAX);
     written_bytes += size;
     if (chance(container_share / 2)) {
-        client_queue(client, "HSET mixed:%s:hash%u field #%u", prefix, key, size);
+        client_queue(client, "HSET %s:hash field #%u", name, size);
     } else if (chance(container_share / 2)) {
-        client_queue(client, "RPUSH mixed:%s:list%u #%u", prefix, key, size);
+        client_queue(client, "RPUSH %s:list #%u", name, size);
     } else if (chance(short_expiry_share)) {
-        client_queue(client, "SET mixed:%s:%u #%u PX %u", prefix, key, size,
-                     (unsigned)draw(100, 10000));
+        client_queue(client, "SET %s #%u PX %u", name, size, (unsigned)draw(100, 10000));
     } else {
-        client_queue(client, "SET mixed:%s:%u #%u", prefix, key, size);
+        client_queue(client, "SET %s #%u", name, size);
     }
 }
 

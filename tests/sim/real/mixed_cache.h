@@ -13,5 +13,8 @@ extern const struct workload mixed_cache_workload;
 
 /* Gives this run the cache, and the options that it needs. */
 void mixed_cache_set_up(void);
+/* For a random run. A full cache with the default policy is the usual state in production, so about
+ * a third of the runs have one. */
+void mixed_cache_choose(void);
 
 #endif

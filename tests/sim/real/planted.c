@@ -177,6 +177,7 @@ const struct planted_fault planted_faults[] = {
     [REFILL_UNPACED] = {"refill-unpaced", "flash-refilled-at-its-rate"},
     [CHECKSUM_IGNORED] = {"checksum-ignored", "flash-with-a-bad-record"},
     [LIVE_PAGE_REUSED] = {"live-page-reused", "flash-through-a-failover"},
+    [NEVER_BORROWS] = {"never-borrows", "one-slot-fills-its-node"},
     [FAULTS] = {NULL, NULL}};
 
 static const struct planted_fault *planted;

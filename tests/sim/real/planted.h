@@ -152,6 +152,7 @@ enum {
     SPARES_COMPLETE,    /* the keys of a kept flash file are no copy of their slot */
     LIST_LOADED_TWICE,  /* a start removes the list and the mark of a kept flash file */
     REFILL_UNPACED,     /* a refill waits for --flash-write-rate */
+    NEVER_BORROWS,      /* primary slots borrow the memory that copies do not use */
     FAULTS
 };
 

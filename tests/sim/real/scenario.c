@@ -370,9 +370,7 @@ static void *direct(void *argument)
     } else {
         machines_choose();
         visitors_choose();
-        if (scenario.memory_is_limited && chance(0.25)) {
-            mixed_cache_set_up();
-        }
+        mixed_cache_choose();
         scenario.has_sentinels = !scenario.allocations_fail && chance(0.2);
         /* Keys that move to a group wait for several views, so slow syncs rightly fail requests. */
         scenario.has_groups = chance(0.1) && !machines_have_slow_syncs();

@@ -351,6 +351,7 @@ const struct script scripts[] = {
     {"tenant-size-beside-undone-writes", tenant_sizes_set_up, tenant_sizes_beside_undone_writes},
     {"tenant-size-beside-commits", tenant_sizes_set_up, tenant_sizes_beside_commits},
     {"tenant-size-at-a-halved-limit", tenant_sizes_set_up, tenant_sizes_at_a_halved_limit},
+    {"one-slot-fills-its-node", memory_set_up_cache, memory_with_one_large_slot},
     {"mixed-cache", mixed_cache_set_up, NULL},
     {"tenants-at-a-lower-limit", lower_limits_set_up_tenants, lower_limits_with_eviction},
     {"lower-limits-with-eviction", lower_limits_set_up, lower_limits_with_eviction},
