@@ -17,7 +17,6 @@
 #define FAILED_TIMEOUTS 3     /* request timeouts, for which a failed check is repeated */
 #define HEAD_WORDS 3          /* TORC.GROUP SIZE name */
 #define EVICTION_ROUNDS_MAX 8 /* one is enough, unless other keys are evicted instead */
-#define EVICTION_STALL_MS 1000
 
 struct room_check {
     struct join join; /* a child's `part` is 1 if its node would get keys */
@@ -155,7 +154,7 @@ static void follow_eviction(struct room_check *self, uint64_t now_ms)
         self->evicted_ms = now_ms;
     }
     if (led <= atomic_load(&node->ledger.led_wanted) ||
-        now_ms > self->evicted_ms + EVICTION_STALL_MS) {
+        now_ms > self->evicted_ms + request_timeout_ms(self->join.worker)) {
         self->evicts = false;
         self->rounds++;
         ask_nodes(self);

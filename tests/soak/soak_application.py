@@ -17,6 +17,8 @@ SESSIONS = 1000
 HOT_PREFIX = f"{PREFIX}hot:"  # a small set that is read all the time
 HOT_KEYS = 200
 HOT_SHARE = 0.2  # of the reads
+LARGE_TAG = b"{large}"  # makes one slot about half as large as all others that its node leads
+KEYS_PER_TAGGED_KEY = 10
 UNREAD_PREFIX = f"{PREFIX}unread:"
 LARGE_BYTES = 1_500_000
 READS_PER_UNREAD_WRITE = CHURN_BATCH
@@ -40,6 +42,9 @@ class Application(Cache):
         self.hot = [f"{HOT_PREFIX}{number}".encode() for number in range(HOT_KEYS)]
         self.sessions = [f"{SESSION_PREFIX}{number}".encode() for number in range(SESSIONS)]
         self.unread_numbers = itertools.count()
+
+    def key(self, number: int) -> bytes:
+        return super().key(number) + (LARGE_TAG if number % KEYS_PER_TAGGED_KEY == 3 else b"")
 
     def wanted_key(self) -> bytes:
         if self.rng.random() < HOT_SHARE:
@@ -118,7 +123,7 @@ class Application(Cache):
 
     def holdings(self) -> Holdings:
         """The hit ratio is exact: it is the chance that the next read finds its key."""
-        ranks = [int(key[len(KEY_PREFIX):]) for key in self.names(KEY_PREFIX)]
+        ranks = [int(key[len(KEY_PREFIX):].removesuffix(LARGE_TAG)) for key in self.names(KEY_PREFIX)]
         return Holdings(keys=len(ranks) + len(self.names(UNREAD_PREFIX)),
                         hit_ratio=sum(self.weights[rank] for rank in ranks) / self.summed_weights[-1],
                         hot_ratio=len(self.names(HOT_PREFIX)) / HOT_KEYS)

@@ -4,7 +4,7 @@ import contextlib
 import re
 from typing import TYPE_CHECKING, NamedTuple
 
-from soak_application import HOT_PREFIX, SESSION_PREFIX, Application, Holdings
+from soak_application import HOT_PREFIX, LARGE_TAG, SESSION_PREFIX, Application, Holdings
 from soak_faults import Fault
 from torc_cluster import ROOT
 
@@ -61,7 +61,8 @@ class Week:
         digits = len(str(application.keys // 100)) - 1
         first = application.keys // 2
         numbers = range(first, first + application.keys // 100, 10 ** digits)
-        prefixes = [application.key(number)[:-digits].decode() for number in numbers]
+        names = [application.key(number).removesuffix(LARGE_TAG) for number in numbers]
+        prefixes = [name[:-digits].decode() for name in names]
         self.faults.change("group", "add", "moving", *prefixes)
         self.faults.change("group", "remove", "moving")
 

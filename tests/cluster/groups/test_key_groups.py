@@ -274,12 +274,12 @@ def test_a_group_that_would_not_fit_an_owner_freezes_and_evicts_nothing(new_clus
     cluster.wait_copied(["{jobs}"])
     small = next(node for node in cluster.nodes if node.ask("CLUSTER", "COUNTKEYSINSLOT", SLOT) > 0 and
                  (node is cluster.primary("jobs")) == is_primary)
-    # This leaves 42 MB for keys. The node may lead at most 54 % of that, and the group has 23.4 MB.
+    # This leaves 42 MB for keys. The kept keys that it leads may take 54 %, and the group has 23.4 MB.
     small.pin_overhead(24 << 20)
     assert small.ask("CONFIG", "SET", "maxmemory", 64 << 20) == b"OK"
-    code, _, error = run(cluster, "group", "add", "jobs", "q:", "--yes")
+    code, _, error = run(cluster, "group", "add", "jobs", "q:", "--keep", "--yes")
     assert code == REFUSED and f"127.0.0.1:{small.port} has room for" in error
-    assert "the keys would not fit" in str(change(cluster[0], "ADD", "jobs", "PREFIXES", "q:"))
+    assert "the keys would not fit" in str(change(cluster[0], "ADD", "jobs", "KEEP", "PREFIXES", "q:"))
     assert client.dbsize() == 2401 and not any("step drain" in node.log() for node in cluster.nodes)
 
 

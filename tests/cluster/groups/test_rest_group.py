@@ -188,10 +188,9 @@ def test_status_advises_the_rest_if_the_keys_fit(new_cluster):
     assert advice() == []
 
 
-@pytest.mark.parametrize("policy", ["none", "lru"])
-@pytest.mark.long(cases=["lru"])
-def test_a_group_that_has_filled_its_node_is_spread_out_without_a_loss(new_cluster, policy):
-    cluster = new_cluster(3, ["--memory", 96 << 20, "--threads", 1, "--eviction", policy])
+def test_a_group_that_has_filled_its_node_is_spread_out_without_a_loss(new_cluster):
+    """With eviction the group borrows: see test_borrowing.py."""
+    cluster = new_cluster(3, ["--memory", 96 << 20, "--threads", 1, "--eviction", "none"])
     make(cluster, "ADD", "main", "REST")
     client = primary_of(cluster, SLOT).client()
     for first in range(0, 12000, 200):
@@ -202,7 +201,7 @@ def test_a_group_that_has_filled_its_node_is_spread_out_without_a_loss(new_clust
     keys = set(client.keys())
     assert 4000 < len(keys) < 10000  # half of the memory is for copies
     make(cluster, "REMOVE", "main")
-    assert len(keys - set(client.keys())) <= (0 if policy == "none" else len(keys) // 50)
+    assert keys == set(client.keys())
 
 
 @pytest.mark.failover

@@ -896,6 +896,68 @@ START_TEST(a_syncing_node_gets_credit_to_replace_old_copies_of_any_size)
 }
 END_TEST
 
+/* The led slots have so much, and were just counted. */
+static void lead(int64_t led, int64_t copied)
+{
+    budget.may_borrow = true;
+    budget.led = budget.slots.led = led;
+    budget.kept = led + copied;
+}
+
+START_TEST(led_slots_borrow_what_the_copies_leave_and_keep_their_share)
+{
+    lead(600 * MB, 100 * MB);
+    ck_assert_int_eq((budget_key_limits(&budget).led + MB / 2) / MB, 668);
+    ck_assert_int_eq((budget_key_limits(&budget).share + MB / 2) / MB, 400);
+    ck_assert_int_eq(budget_led_permille(&budget), 857);
+    lead(600 * MB, 500 * MB);
+    ck_assert_int_eq((budget_key_limits(&budget).led + MB / 2) / MB, 384);
+    ck_assert_int_eq((budget_key_limits(&budget).idle + MB / 2) / MB, 400);
+}
+END_TEST
+
+/* The estimate is far too high beside one large slot. The memory is given back as slots arrive. */
+START_TEST(awaited_slots_do_not_end_the_borrowing)
+{
+    lead(700 * MB, 0);
+    budget.slots.awaited = 350 * MB;
+    ck_assert_int_ge(budget_key_limits(&budget).led, budget.led);
+}
+END_TEST
+
+START_TEST(keys_that_may_be_kept_cannot_grow_beyond_the_share)
+{
+    lead(500 * MB, 0);
+    budget.slots.unevictable_led = 300 * MB;
+    budget.slots.unsorted = 60 * MB;
+    ck_assert_int_eq((budget_key_limits(&budget).gap_end + MB / 2) / MB, 540);
+    budget.slots.unsorted = 500 * MB;
+    ck_assert_int_eq(budget_key_limits(&budget).gap_end, budget.led);
+    ck_assert_int_eq(budget_key_limits(&budget).led, budget.led);
+    budget.slots.unevictable_led = 399 * MB;
+    ck_assert_int_eq((budget_key_limits(&budget).gap_end + MB / 2) / MB, 400);
+}
+END_TEST
+
+START_TEST(a_node_that_can_give_memory_back_is_not_full_at_its_limit)
+{
+    lead(400 * MB, 420 * MB);
+    ck_assert_int_lt(budget_key_limits(&budget).full, budget.kept);
+    lead(600 * MB, 220 * MB);
+    ck_assert_int_eq(budget_key_limits(&budget).full, 850 * MB);
+    ck_assert_int_eq(budget_key_limits(&budget).idle, 580 * MB);
+    ck_assert_int_eq(plan_at(0).copied_permille, 1000);
+}
+END_TEST
+
+static void add_tests_of_borrowing(TCase *tests)
+{
+    tcase_add_test(tests, led_slots_borrow_what_the_copies_leave_and_keep_their_share);
+    tcase_add_test(tests, awaited_slots_do_not_end_the_borrowing);
+    tcase_add_test(tests, keys_that_may_be_kept_cannot_grow_beyond_the_share);
+    tcase_add_test(tests, a_node_that_can_give_memory_back_is_not_full_at_its_limit);
+}
+
 static void add_tests_of_work(TCase *tests)
 {
     tcase_add_test(tests, nothing_is_evicted_for_work);
@@ -953,6 +1015,7 @@ int main(void)
     tcase_add_loop_test(tests, a_loan_overdraws_if_the_overhead_does_not_catch_up, NEED_IN_TURN,
                         NEED_SOON + 1);
     add_tests_of_work(tests);
+    add_tests_of_borrowing(tests);
     tcase_add_test(tests, writes_do_not_fill_the_margin_or_the_room_of_a_reply);
     tcase_add_test(tests, growing_requests_do_not_wait_long_for_each_other);
     tcase_add_test(tests, full_nodes_do_not_wait_for_the_clients_of_each_other);
