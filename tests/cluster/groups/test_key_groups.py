@@ -266,7 +266,7 @@ def test_a_group_without_room_beside_its_keys_is_refused(new_cluster):
 
 @pytest.mark.parametrize("is_primary", [True, False])
 def test_a_group_that_would_not_fit_an_owner_freezes_and_evicts_nothing(new_cluster, is_primary):
-    cluster = new_cluster(3, ["--memory", 256 << 20, "--threads", 1])
+    cluster = new_cluster(3, ["--memory", 256 << 20, "--threads", 1, "--eviction", "volatile-lru"])
     client = cluster[0].client()
     for i in range(2400):
         client.set(f"q:{i}", "x" * 10_000)
@@ -277,9 +277,9 @@ def test_a_group_that_would_not_fit_an_owner_freezes_and_evicts_nothing(new_clus
     # This leaves 42 MB for keys. The kept keys that it leads may take 54 %, and the group has 23.4 MB.
     small.pin_overhead(24 << 20)
     assert small.ask("CONFIG", "SET", "maxmemory", 64 << 20) == b"OK"
-    code, _, error = run(cluster, "group", "add", "jobs", "q:", "--keep", "--yes")
+    code, _, error = run(cluster, "group", "add", "jobs", "q:", "--yes")
     assert code == REFUSED and f"127.0.0.1:{small.port} has room for" in error
-    assert "the keys would not fit" in str(change(cluster[0], "ADD", "jobs", "KEEP", "PREFIXES", "q:"))
+    assert "the keys would not fit" in str(change(cluster[0], "ADD", "jobs", "PREFIXES", "q:"))
     assert client.dbsize() == 2401 and not any("step drain" in node.log() for node in cluster.nodes)
 
 
