@@ -42,6 +42,8 @@ void copy_free_hold(struct copy *copy);
 void copy_free_claims(struct copy *copy);
 /* Revokes the shared locks. Their transactions find out at their next request. */
 void copy_drop_shares(struct copy *copy);
+/* The bytes that the shared locks and the queue take. */
+size_t copy_claims_memory(const struct copy *copy);
 /* After a decision in the home slot: the queued transactions inherit the decided one's age. */
 void copy_pass_age_on(struct copy *copy);
 /* Updates the stage after a transaction has left the slot. */

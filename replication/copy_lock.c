@@ -112,6 +112,15 @@ void copy_free_claims(struct copy *copy)
     }
 }
 
+size_t copy_claims_memory(const struct copy *copy)
+{
+    if (copy->claims == NULL) {
+        return 0;
+    }
+    const size_t capacity = copy->claims->shares.capacity + copy->claims->queue.capacity;
+    return sizeof(struct claims) + capacity * sizeof(struct claim);
+}
+
 /* ---- unlocking ---- */
 
 uint8_t copy_serving_stage(const struct copy *copy)

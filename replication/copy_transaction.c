@@ -2,6 +2,7 @@
 
 #include "base/codec.h"
 #include "base/error.h"
+#include "base/tight_buf.h"
 #include "replication/copy_internal.h"
 
 #include <assert.h>
@@ -24,6 +25,16 @@ bool copy_pending_effects(const struct copy *copy, struct prepared_effects *out)
                                      .keys = buf_bytes(&hold->keys),
                                      .effects = buf_bytes(&hold->effects)};
     return true;
+}
+
+size_t copy_transaction_memory(const struct copy *copy)
+{
+    const struct hold *hold = copy->hold;
+    size_t bytes = copy_claims_memory(copy) + transactions_prepared_memory(copy->transactions);
+    if (hold != NULL) {
+        bytes += sizeof(*hold) + buf_size(&hold->keys) + buf_size(&hold->effects);
+    }
+    return bytes;
 }
 
 bool copy_is_held_at(const struct copy *copy, const struct transaction_name *name, uint64_t clock)
@@ -88,6 +99,16 @@ static void append_with_value(struct hold *hold, const struct effects *effects, 
                          effects->text.size - effects->value_at);
 }
 
+/* As write_bytes32 writes them. */
+static size_t size_of_keys(const struct effects *effects)
+{
+    size_t size = 0;
+    for (size_t i = 0; i < effects->key_count; i++) {
+        size += sizeof(uint32_t) + effects->keys[i].size;
+    }
+    return size;
+}
+
 void copy_note_effects(struct copy *copy, const struct effects *effects, bool borrows)
 {
     struct hold *hold = copy->hold;
@@ -95,8 +116,10 @@ void copy_note_effects(struct copy *copy, const struct effects *effects, bool bo
     if (effects->value.size > 0) {
         append_with_value(hold, effects, borrows);
     } else {
+        buf_begin_tight(&hold->effects, effects->text.size);
         buf_append_consuming(&hold->effects, effects->text.data, effects->text.size);
     }
+    buf_begin_tight(&hold->keys, size_of_keys(effects));
     for (size_t i = 0; i < effects->key_count && !hold->keys.failed; i++) {
         look_for_reads(hold, effects->keys[i]);
         write_bytes32(&hold->keys, effects->keys[i]);

@@ -85,5 +85,8 @@ void copy_forget(struct copy *copy, const struct copy_host *host,
 /* The uncommitted effects of the transaction that has the hold or has prepared; borrowed until the
  * slot changes. They lack a borrowed value. False: there is no such transaction. */
 bool copy_pending_effects(const struct copy *copy, struct prepared_effects *out);
+/* The bytes that the slot's locks, their queue and the uncommitted effects take. Also at a member.
+ * The undo journal is left out: the store counts it. */
+size_t copy_transaction_memory(const struct copy *copy);
 
 #endif

@@ -3,9 +3,12 @@
 #include "base/codec.h"
 #include "base/error.h"
 #include "base/limits.h"
+#include "base/tight_buf.h"
 #include "replication/key_index.h"
 
 #include <stdlib.h>
+
+#define PREPARED_HEAD_SIZE 22 /* an encoded name, and the count of keys */
 
 /* Both lists hold encoded records. At most one record is prepared, and decided records last only a
  * few round trips, so a linear search is short. */
@@ -117,6 +120,14 @@ bool transactions_has_prepared(const struct transactions *transactions)
     return transactions != NULL && buf_size(&transactions->prepared) > 0;
 }
 
+size_t transactions_prepared_memory(const struct transactions *transactions)
+{
+    if (!transactions_has_prepared(transactions)) {
+        return 0;
+    }
+    return sizeof(*transactions) + buf_size(&transactions->prepared);
+}
+
 bool transactions_prepared_name(const struct transactions *transactions,
                                 struct transaction_name *out)
 {
@@ -192,6 +203,7 @@ void transactions_prepare(struct transactions **transactions,
 {
     struct buf *list = &get(transactions)->prepared;
     buf_reset(list, 0);
+    buf_begin_tight(list, PREPARED_HEAD_SIZE + prepared->keys.size + prepared->effects.size);
     prepared_encode_head(list, prepared);
     const size_t keys_at = buf_size(list) - prepared->keys.size;
     buf_append_consuming(list, prepared->effects.data, prepared->effects.size);

@@ -64,6 +64,8 @@ void transactions_destroy(struct transactions *transactions);
 /* True if there are no records. */
 bool transactions_empty(const struct transactions *transactions);
 bool transactions_has_prepared(const struct transactions *transactions);
+/* The bytes that the prepared effects take, with their bookkeeping; 0 = there are none. */
+size_t transactions_prepared_memory(const struct transactions *transactions);
 /* The name of the transaction that has prepared. False: there is none. */
 bool transactions_prepared_name(const struct transactions *transactions,
                                 struct transaction_name *out);

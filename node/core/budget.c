@@ -18,6 +18,7 @@
 #define BUFFERS_MS 250 /* a request that waits for no slot is answered much sooner */
 #define INSIDE_MS 3000 /* the waiter holds up a slot or a link */
 #define REPLY_MS 10000 /* a reply that gave up would exceed the limit, so it waits longer */
+#define TURN_MS 10000  /* below DOOR_MS: another transaction's step may wait for this request */
 #define DOOR_MS 30000  /* the waiter holds up only itself */
 #define SOON_BYTES_PER_MS 4096 /* a node makes room much faster than this */
 
@@ -26,6 +27,7 @@
 #define BELOW(account) (ONLY(account) - 1)
 #define LOANS BELOW(ACCOUNT_CLIENT_BUFFERS)
 #define ELASTIC (BELOW(ACCOUNTS) - BELOW(ACCOUNT_SNAPSHOT))
+#define NEVER_FILL ONLY(ACCOUNT_STEPS) /* no write fails for these: it may be one of the steps */
 #define UNREAD (ONLY(ACCOUNT_REPLIES) | ONLY(ACCOUNT_PUSHES))
 
 static int64_t smaller(int64_t a, int64_t b)
@@ -222,7 +224,7 @@ static int64_t full_size(const struct budget *budget)
     const int64_t early = budget->may_evict ? 0 : smaller(rise(budget), margin(budget));
     const int64_t usual = budget->limit + tolerance(budget) - early + borrowed_now(budget);
     const int64_t size = awaits_keys ? ceiling(budget) : smaller(usual, ceiling(budget));
-    const int64_t all_else = settled(budget) - budget->kept;
+    const int64_t all_else = settled(budget) - budget->kept - sum(budget->balance, NEVER_FILL);
     return smaller(room_below(budget, size),
                    budget_room_for_keys(ceiling(budget) + tolerance(budget), all_else));
 }
@@ -243,7 +245,7 @@ static int64_t write_limit(const struct budget *budget)
     /* Shares only divide the evictions. But a key group must leave room for its own move. */
     const int64_t borrowed =
         budget->slots.leads_group ? borrowed_by_all(budget) : borrowed_for_good(budget);
-    return led_share(budget, target) + borrowed - sum(budget->balance, LOANS);
+    return led_share(budget, target) + borrowed - sum(budget->balance, LOANS - NEVER_FILL);
 }
 
 /* What the accounts leave of the target. Those that size themselves by the free memory take a
@@ -252,7 +254,7 @@ static int64_t free_limit(const struct budget *budget)
 {
     const int64_t pool = sum(budget->balance, BELOW(ACCOUNTS) - LOANS - ELASTIC);
     const int64_t unplanned = larger(pool + rise(budget) - budget_allowance(budget->limit), 0);
-    return budget_target(budget) - sum(budget->balance, LOANS) - unplanned;
+    return budget_target(budget) - sum(budget->balance, LOANS - NEVER_FILL) - unplanned;
 }
 
 struct key_limits budget_key_limits(const struct budget *budget)
@@ -432,11 +434,11 @@ int64_t budget_bound(int64_t limit, enum account account)
 }
 
 /* True for a request that has a part of its room, and so should end before others begin. Input that
- * waits has no such end. */
+ * waits has no such end, and a transaction that waits has not begun. */
 static bool grows(const struct budget_waiter *waiter)
 {
     return waiter->held > 0 && waiter->held_in == waiter->need.account &&
-           waiter->held_in != ACCOUNT_INPUT;
+           waiter->held_in != ACCOUNT_INPUT && waiter->held_in != ACCOUNT_STEPS;
 }
 
 /* The request that grew last can always go on, so requests never all wait for each other. */
@@ -453,20 +455,27 @@ static int64_t patience_ms(const struct budget_waiter *waiter)
     if (need->kind == NEED_SOON) {
         return smaller(larger(waiter->more / SOON_BYTES_PER_MS, BURST_MS), INSIDE_MS);
     }
+    if (need->account == ACCOUNT_STEPS) {
+        return TURN_MS;
+    }
     return need->account != ACCOUNT_COPIES ? DOOR_MS
            : need->kind >= NEED_IN_TURN    ? REPLY_MS
                                            : INSIDE_MS;
 }
 
 /* The accounts whose holders end without the waiter: those of its own stage and of later ones.
- * Effects are left out, since they become keys. */
+ * Effects are left out, since they become keys. Only a transaction without a lock waits for steps:
+ * their transaction may be waiting for any other request. */
 static unsigned awaited_by(const struct need *need)
 {
     if (!is_loan(need->account)) {
         return ONLY(need->account); /* so that a long DEL gets through, whatever fills the node */
     }
+    if (need->account == ACCOUNT_STEPS) {
+        return ONLY(ACCOUNT_STEPS);
+    }
     const unsigned stages = BELOW(need->account + 1) & BELOW(ACCOUNT_INPUT);
-    return (stages & ~ONLY(ACCOUNT_EFFECTS)) | UNREAD |
+    return (stages & ~(ONLY(ACCOUNT_EFFECTS) | ONLY(ACCOUNT_STEPS))) | UNREAD |
            (need->kind == NEED_RESPONSE ? 0 : ONLY(ACCOUNT_OUTGOING)) |
            (need->kind == NEED_WORK ? 0 : ONLY(ACCOUNT_WORK));
 }
@@ -664,7 +673,9 @@ static enum room_verdict decide_for_loan(struct pass *pass, const struct budget_
     const int64_t most = size_max_for(budget, waiter);
     const bool can_fit =
         budget_taken(budget) + waiter->more - awaited - buffers - victims.all <= most;
+    /* Large transactions mostly need the same slots, so room for a second one gains nothing. */
     const bool overdue =
+        need->account != ACCOUNT_STEPS &&
         3 * still_ms(pass, waiter, waited_ms) >= smaller(patience_ms(waiter), INSIDE_MS);
     if (can_fit && plan_eviction(pass, size_with(pass, waiter, stuck, overdue), victims)) {
         return VERDICT_MAKE_ROOM;
@@ -691,6 +702,9 @@ static enum room_verdict decide_for_loan(struct pass *pass, const struct budget_
 /* For a waiter whose time is up. */
 static enum room_verdict last_verdict(const struct budget *budget, const struct need *need)
 {
+    if (need->account == ACCOUNT_STEPS) {
+        return VERDICT_GRANT;
+    }
     const bool lost_turn =
         need->account != ACCOUNT_COPIES || sum(budget->balance, UNREAD) > tolerance(budget);
     return need->kind < NEED_IN_TURN || (need->kind == NEED_IN_TURN && lost_turn) ? VERDICT_REFUSE
@@ -740,9 +754,9 @@ static void review_queue(struct pass *pass, enum account account)
                                     : !has_turn        ? VERDICT_WAIT
                                     : is_loan(account) ? decide_for_loan(pass, at, waited_ms)
                                                        : decide_for_pool(pass, at, waited_ms);
-        /* A small request waits for as long as its queue moves. */
-        const int64_t spent_ms =
-            account == ACCOUNT_CLIENT_BUFFERS ? still_ms(pass, at, waited_ms) : waited_ms;
+        /* A small request or a transaction waits for as long as its queue moves. */
+        const bool follows_queue = account == ACCOUNT_CLIENT_BUFFERS || account == ACCOUNT_STEPS;
+        const int64_t spent_ms = follows_queue ? still_ms(pass, at, waited_ms) : waited_ms;
         if (verdict < VERDICT_GRANT && (spent_ms >= patience_ms(at) || review->is_stopping)) {
             verdict = last_verdict(budget, &at->need);
         }

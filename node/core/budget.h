@@ -34,6 +34,7 @@ enum account {
     /* Loans */
     ACCOUNT_COPIES,          /* copies of values, for a request that runs: see headroom.h */
     ACCOUNT_EFFECTS,         /* large effects, at a replica */
+    ACCOUNT_STEPS,           /* of transactions over slots: see transactions/commit/step_room.h */
     ACCOUNT_PEER_REQUESTS,   /* large requests that another node forwards */
     ACCOUNT_SIZED_READS,     /* replies of large MGETs: see requests/fanout/sized_read.h */
     ACCOUNT_CLIENT_REQUESTS, /* large requests, until they are executed */

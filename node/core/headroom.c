@@ -250,6 +250,12 @@ void headroom_entitle(struct worker *thread, uint64_t size)
     }
 }
 
+void headroom_exempt(struct worker *helper, uint64_t bytes)
+{
+    assert(helper->headroom.work.is_open);
+    helper->headroom.work.baseline += (int64_t)bytes;
+}
+
 uint64_t headroom_close(struct worker *helper)
 {
     struct work_memory *work = &helper->headroom.work;

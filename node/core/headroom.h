@@ -86,6 +86,8 @@ void headroom_open(struct worker *helper, const struct call *call, uint64_t held
 /* Entitles work that names no value to copies of a text of this size. Does nothing on a
  * worker. */
 void headroom_entitle(struct worker *thread, uint64_t size);
+/* The next so many bytes that the open work allocates have their room in another account. */
+void headroom_exempt(struct worker *helper, uint64_t bytes);
 /* As the check of a meter. False: helper->headroom.refusal is set. */
 bool headroom_allow(struct worker *helper, enum meter_need need, uint64_t bytes) TORC_MUST_USE;
 /* Before so many more bytes are written without waiting. A large buffer becomes resident as it is

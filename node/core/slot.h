@@ -57,6 +57,7 @@ struct slot {
     struct waiters *waiters;                   /* blocked commands; NULL = none: see blocking.h */
     struct tracked *tracked; /* keys that clients cache; NULL = none, as always while the slot is
                                 not served here: see tracking.h */
+    uint32_t step_bytes;     /* its part of ACCOUNT_STEPS: see step_memory.h */
 
     _Atomic uint32_t long_until_s;      /* any thread; see long_hold.h */
     _Atomic uint64_t progress_until_ms; /* any thread; see long_hold.h */

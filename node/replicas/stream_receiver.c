@@ -7,6 +7,7 @@
 #include "node/core/peers.h"
 #include "node/core/rest.h"
 #include "node/core/slots/prefetch.h"
+#include "node/core/slots/step_memory.h"
 #include "node/core/worker.h"
 #include "node/flash/flash.h"
 #include "node/os/clock.h"
@@ -107,6 +108,9 @@ static enum copy_verdict apply(struct bus_connection *bus, const struct op *op,
     } else {
         verdict = TORC_UNLIKELY(adapter->awaits_flash) ? COPY_LATER : verdict;
         node_note_transaction(worker->node, slot);
+        if ((op->flags & OP_FLAG_TRANSACTION) != 0) {
+            step_memory_count(worker->node, slot);
+        }
         slot_unlock(slot);
     }
     bus->uncounted += after - before;

@@ -56,6 +56,7 @@ void client_request_parse(struct coordinator *self)
         .direct = self->direct,
         .flushed = &self->flushed,
         .limits = &self->limits,
+        .room = &self->room.reservation,
         .is_large = self->is_long,
         .caution = misses_have_events(self->worker->node) ? CAUTION_AWAITS_ALL : CAUTION_NONE,
         .clock = &self->clock};
@@ -74,6 +75,7 @@ void client_request_parse(struct coordinator *self)
         self->scripts.watch.kinds = command->handler == torc_batch_command
                                         ? script_kinds_of_batch(self)
                                         : script_kind_of(command);
+        step_room_estimate(self);
     }
 }
 

@@ -135,6 +135,7 @@ static void destroy(struct coordinator *self)
     answer_deinit(&self->decision);
     deferred_free_arguments(self->worker, &self->arguments);
     argument_list_deinit(&self->arguments);
+    step_room_release(self);
     free(self->direct);
     free(self);
 }
@@ -371,6 +372,20 @@ static void take_home(struct coordinator *self, uint64_t now_ms)
     }
 }
 
+/* False: the transaction still waits for its turn. The ledger ends that wait, so it does not count
+ * against the deadline. */
+static bool take_turn(struct coordinator *self, uint64_t now_ms)
+{
+    self->deadline_ms = now_ms + request_timeout_ms(self->worker);
+    self->count = cuts_now(&self->worker->node->cuts);
+    if (step_room_take_turn(self)) {
+        return true;
+    }
+    note_waiting(self, now_ms);
+    self->next_ms = now_ms + QUEUED_MS;
+    return false;
+}
+
 /* Notices if an older transaction has taken the home slot, so that we free our other slots soon. */
 static void check_home_lock(struct coordinator *self)
 {
@@ -437,8 +452,11 @@ static void begin_round(struct coordinator *self)
     crossing_sample_steps(self->sample, plan_steps(self->plan));
     if (self->votes_early) {
         self->lost = true; /* a script makes calls that its guesses did not predict */
-    } else {
+    } else if (step_room_count(self)) {
         steps_begin_round(self);
+    } else {
+        self->lost = true;
+        self->attempts--; /* it has met no conflict */
     }
 }
 
@@ -628,7 +646,7 @@ static const char *find_failure(const struct coordinator *self, uint64_t now_ms)
         (now_ms > self->request->began_ms + VIEW_LAG_MS || now_ms > self->deadline_ms)) {
         return KEYS_MOVED_ERROR;
     }
-    return now_ms > self->deadline_ms
+    return now_ms > self->deadline_ms && !step_room_is_queued(&self->room)
                ? "TRYAGAIN the slots of these keys were not free in time; nothing was executed"
                : NULL;
 }
@@ -676,6 +694,9 @@ static void go_on(struct coordinator *self, uint64_t now_ms)
     if (self->lost || (self->rpcs.children != NULL && now_ms > self->answer_ms + SILENCE_MS)) {
         begin_again(self, now_ms);
         self->answer_ms = now_ms;
+    }
+    if (self->room.turn == TURN_AWAITED && !self->lost && !take_turn(self, now_ms)) {
+        return;
     }
     if (self->stage == STAGE_HOME && !self->lost && meets_moving_keys(self)) {
         self->next_ms = now_ms + AGAIN_MS;

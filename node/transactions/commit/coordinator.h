@@ -6,6 +6,7 @@
  *      lock the home slot ─► execute steps (transaction_plan.h) ─► collect votes ─► decide
  *
  * A transaction whose slots are known to be in use first waits without a lock: see start_queue.h.
+ * So does one with many steps, until there is memory for them: see step_room.h.
  * The slots of one node share their requests: see step_requests.c.
  *
  * To save a round trip, the first attempt asks for the votes together with its last steps. If one

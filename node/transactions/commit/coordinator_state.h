@@ -1,6 +1,7 @@
 /*
  * The state of one transaction at its coordinator. Internal to coordinator.c, client_request.c,
- * step_requests.c, step_replies.c, decision.c, long_work.c, start_queue.c and open_scripts.c.
+ * step_requests.c, step_replies.c, decision.c, long_work.c, start_queue.c, step_room.c and
+ * open_scripts.c.
  */
 #ifndef TORC_NODE_TRANSACTIONS_COMMIT_COORDINATOR_STATE_H
 #define TORC_NODE_TRANSACTIONS_COMMIT_COORDINATOR_STATE_H
@@ -17,6 +18,7 @@
 #include "node/transactions/commit/open_scripts.h"
 #include "node/transactions/commit/slot_steps.h"
 #include "node/transactions/commit/start_queue.h"
+#include "node/transactions/commit/step_room.h"
 #include "node/transactions/plan/rpc_messages.h"
 #include "node/transactions/plan/transaction_plan.h"
 #include "replication/ballot.h"
@@ -25,6 +27,14 @@
 
 #define AGAIN_MS 1              /* delay before retrying a slot that has refused */
 #define EXTENDED_ATTEMPTS_MAX 4 /* after more attempts, progress no longer extends the deadline */
+/* The same for a transaction that has taken a turn. As many of them run at once as fit into memory.
+ * They mostly need the same slots, so the youngest restarts for each attempt of an older one. */
+#define TURN_ATTEMPTS_MAX 32
+/* A long transaction sends so many steps at a time. Each has a request and a task of its own, which
+ * take several times as much memory as the step. */
+#ifndef LONG_STEPS_MAX
+#define LONG_STEPS_MAX 256
+#endif
 
 /*
  *      PARSE ──► START ──► HOME ──► STEPS ──► VOTES ──► OVER
@@ -34,7 +44,7 @@
 enum stage {
     STAGE_PARSE,   /* parses the request; on a helper if the request is large */
     STAGE_START,   /* waits until its slots seem to be free: see start_queue.h */
-    STAGE_HOME,    /* locks the home slot */
+    STAGE_HOME,    /* takes its turn for memory (step_room.h), and locks the home slot */
     STAGE_STEPS,   /* commands are executed */
     STAGE_VOTES,   /* the other slots prepare */
     STAGE_RELEASE, /* has failed, and unlocks all slots */
@@ -69,6 +79,7 @@ struct coordinator {
     struct write_limits limits;    /* see client_request.c */
     struct plan *plan;
     struct start_ticket start;
+    struct step_room room;
     struct crossing_sample *sample; /* usually NULL */
     struct transaction_head head;   /* its `slot` and `hold` are those of the home slot */
     struct transaction_clock clock; /* of this execution of the plan */
@@ -140,11 +151,17 @@ static inline struct slot *home_of(const struct coordinator *self)
     return &self->worker->node->slots[self->head.slot];
 }
 
+static inline bool may_extend_deadline(const struct coordinator *self)
+{
+    const bool has_turn = self->room.turn == TURN_TAKEN;
+    return self->attempts <= (has_turn ? TURN_ATTEMPTS_MAX : EXTENDED_ATTEMPTS_MAX);
+}
+
 /* Restarts the timeout, because the time so far went into useful work, whether by this transaction
  * or by those that it waits for. */
 static inline void extend_deadline(struct coordinator *self)
 {
-    if (self->attempts <= EXTENDED_ATTEMPTS_MAX) {
+    if (may_extend_deadline(self)) {
         self->deadline_ms = clock_monotonic_ms() + request_timeout_ms(self->worker);
     }
 }
@@ -162,13 +179,29 @@ static inline void extend_deadline_for_home(struct coordinator *self)
 static inline void note_progress(struct coordinator *self)
 {
     const uint64_t now_ms = self->answer_ms;
-    if (self->attempts > EXTENDED_ATTEMPTS_MAX) {
+    if (!may_extend_deadline(self)) {
         return;
     }
     self->deadline_ms = now_ms + request_timeout_ms(self->worker);
     if (now_ms < self->request->began_ms + LONG_HOLD_SECONDS * UINT64_C(1000)) {
         slot_note_progress(home_of(self), now_ms);
     }
+}
+
+/* Call it while the transaction waits without a lock, in a queue that moves or has its own time
+ * limit. Keeps the requests behind it from timing out. */
+static inline void note_waiting(const struct coordinator *self, uint64_t now_ms)
+{
+    struct slot *home = home_of(self);
+    if (!slot_try_lock(home)) {
+        return;
+    }
+    /* A transaction that has locked the slot must show progress itself. Otherwise one that waits
+     * for it would prolong its own wait. */
+    if (slot_serves(home)) {
+        slot_note_progress(home, now_ms);
+    }
+    slot_unlock(home);
 }
 
 static inline bool meets_moving_keys(const struct coordinator *self)

@@ -119,6 +119,23 @@ static void prepare_step(struct coordinator *self, struct step *step, struct wor
     }
 }
 
+/* Prepares the steps that will be sent next. */
+static void prepare_steps(struct coordinator *self, struct worker *helper)
+{
+    size_t count = 0;
+    for (struct step *step = plan_steps(self->plan);
+         step != NULL && count < LONG_STEPS_MAX && helper->headroom.refusal == NULL;
+         step = step->next) {
+        if (step->asked) {
+            continue;
+        }
+        count++;
+        if (!step->is_executed && buf_size(&step->request) == 0 && step->command == NULL) {
+            prepare_step(self, step, helper);
+        }
+    }
+}
+
 static void plan_on_helper(struct task *task, struct worker *helper, bool stopping)
 {
     struct coordinator *self = (struct coordinator *)task;
@@ -132,12 +149,8 @@ static void plan_on_helper(struct task *task, struct worker *helper, bool stoppi
         self->state = plan_next(self->plan, helper);
         extend_deadline(self);
     }
-    for (struct step *step = plan_steps(self->plan); step != NULL; step = step->next) {
-        if (self->state == PLAN_STEPS && self->is_long && !stopping && !step->asked &&
-            !step->is_executed && buf_size(&step->request) == 0 && step->command == NULL &&
-            helper->headroom.refusal == NULL) {
-            prepare_step(self, step, helper);
-        }
+    if (self->state == PLAN_STEPS && self->is_long && !stopping) {
+        prepare_steps(self, helper);
     }
     if (helper->headroom.refusal != NULL) {
         self->state = plan_fail(self->plan, helper->headroom.refusal);

@@ -64,16 +64,7 @@ static void note_move(struct open_scripts *all, uint64_t now_ms)
     }
     all->moved_ms = now_ms;
     for (const struct coordinator *at = all->queue; at != NULL; at = at->next) {
-        struct slot *home = home_of(at);
-        if (!slot_try_lock(home)) {
-            continue;
-        }
-        /* A transaction that has locked the slot must show progress itself. Otherwise an open
-         * script that waits for it would prolong its own wait. */
-        if (slot_serves(home)) {
-            slot_note_progress(home, now_ms);
-        }
-        slot_unlock(home);
+        note_waiting(at, now_ms);
     }
 }
 

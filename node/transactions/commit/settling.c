@@ -3,6 +3,7 @@
 #include "base/codec.h"
 #include "base/error.h"
 #include "node/core/slots/long_hold.h"
+#include "node/core/slots/step_memory.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/replicas/copy_adapter.h"
@@ -283,6 +284,7 @@ static void look_at_slot(struct settling *settling, struct slot *slot, uint64_t 
     if (!slot_try_lock(slot)) {
         return;
     }
+    step_memory_count(settling->worker->node, slot);
     if (!copy_knows_transactions(&slot->copy)) {
         atomic_fetch_and_explicit(&settling->worker->node->transacting[slot->copy.index / 64],
                                   ~(UINT64_C(1) << slot->copy.index % 64), memory_order_relaxed);

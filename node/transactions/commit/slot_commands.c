@@ -10,6 +10,7 @@
 #include "node/core/slots/held_events.h"
 #include "node/core/slots/long_hold.h"
 #include "node/core/slots/slot_turns.h"
+#include "node/core/slots/step_memory.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/replicas/copy_adapter.h"
@@ -31,8 +32,6 @@
 #include <stdlib.h>
 
 #define MALFORMED "ERR malformed request of a transaction"
-/* Bytes of effects in one slot before memory is checked. */
-#define UNWATCHED_EFFECTS_MAX (16u * 1024)
 
 bool slot_enter(struct worker *thread, struct slot *slot)
 {
@@ -46,6 +45,7 @@ bool slot_enter(struct worker *thread, struct slot *slot)
 
 void slot_leave(struct worker *thread, struct slot *slot)
 {
+    step_memory_count(thread->node, slot);
     if (thread->is_helper) {
         slot_unlock_long(slot);
         node_count_task(thread->node, slot, -1);
@@ -90,6 +90,7 @@ enum hold_result slot_lock_for(struct worker *thread, struct slot *slot,
 void slot_release(struct worker *thread, struct slot *slot, const struct transaction_name *name)
 {
     copy_release(&slot->copy, &thread->adapter->copies, name);
+    step_memory_count(thread->node, slot);
     slot_release_waiters(thread, slot);
 }
 
@@ -193,7 +194,7 @@ static bool may_grow(const struct call *call, const struct slot_step *step)
     struct prepared_effects pending;
     return (step->command->flags & COMMAND_WRITE) == 0 ||
            !copy_pending_effects(&step->slot->copy, &pending) ||
-           pending.effects.size < UNWATCHED_EFFECTS_MAX ||
+           pending.effects.size < STEP_MEMORY_MAX ||
            !headroom_is_used_up(call->worker->node, 2 * arguments_size(step->argv, step->argc));
 }
 

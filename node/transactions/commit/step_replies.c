@@ -1,5 +1,6 @@
 /* How a coordinator handles the replies to its steps. */
 #include "base/error.h"
+#include "base/tight_buf.h"
 #include "node/commands/handlers.h"
 #include "node/requests/execute/step_time.h"
 #include "node/requests/machine/long_command.h"
@@ -169,6 +170,12 @@ static void take_reply_of_slot(struct coordinator *self, struct step *step)
     (void)decision_include(self, step, (uint64_t)hold);
 }
 
+static void copy_reply(struct step *step, struct bytes reply)
+{
+    buf_begin_tight(&step->reply, reply.size);
+    buf_append(&step->reply, reply.data, reply.size);
+}
+
 /* Takes the reply to torc.txn.steps. */
 static void take_replies_of_slots(struct coordinator *self, struct step *first, struct bytes reply)
 {
@@ -184,7 +191,7 @@ static void take_replies_of_slots(struct coordinator *self, struct step *first, 
     }
     const struct step_result *result = results;
     for (struct step *step = first; step != NULL; step = step->companion, result++) {
-        buf_append(&step->reply, reply.data, result->reply_size);
+        copy_reply(step, (struct bytes){reply.data, result->reply_size});
         reply.data += result->reply_size;
         take_reply_of_slot(self, step);
         if (self->votes_early) {
@@ -201,7 +208,10 @@ void step_take_reply(struct coordinator *self, struct step *step, struct request
     } else if (child->command->handler == torc_transaction_steps_command) {
         take_replies_of_slots(self, step, rpc_reply(child));
     } else {
-        if (rpc_reply(child).size > 0) {
+        /* The child's buffer may be far larger than a short reply, and serves the next request. */
+        if (rpc_reply(child).size <= REQUEST_BUFFER_KEPT) {
+            copy_reply(step, rpc_reply(child));
+        } else {
             step->reply = child->answer.bytes;
             buf_init(&child->answer.bytes);
         }

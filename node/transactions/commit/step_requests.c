@@ -155,7 +155,8 @@ static void group_steps(struct coordinator *self)
     size_t requests = 0;
     size_t steps = 0; /* in these requests */
     for (struct step *step = plan_steps(self->plan); step != NULL; step = step->next) {
-        step->leader = step->command != NULL ? PEER_NONE : rpc_leader(self->worker, step->slot);
+        const bool needs_leader = step->command == NULL && !self->is_long;
+        step->leader = needs_leader ? rpc_leader(self->worker, step->slot) : PEER_NONE;
         step->goes_alone = !may_share(self, step);
         step->companion = NULL;
         if (step->goes_alone) {
@@ -195,8 +196,11 @@ static bool has_room_for_step(const struct coordinator *self, size_t sent)
 {
     const struct round_size *round = &self->round;
     const size_t expected = round->awaited == 0 ? SIZE_MAX : round->bytes / round->replies * sent;
-    return !self->is_long || !self->only_reads || sent == 0 ||
-           headroom_reply_is_small(self->worker->node, expected);
+    if (!self->is_long || sent == 0) {
+        return true;
+    }
+    return sent < LONG_STEPS_MAX &&
+           (!self->only_reads || headroom_reply_is_small(self->worker->node, expected));
 }
 
 static bool ask_all(struct coordinator *self, enum step_votes votes)

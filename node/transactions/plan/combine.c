@@ -112,6 +112,13 @@ void combine_destroy(struct combine *combine)
     free(combine);
 }
 
+size_t combine_memory(const struct combine *combine)
+{
+    const struct sorting *sorting = &combine->sort.sorting;
+    const size_t items = sorting->items == NULL ? 0 : sorting->count;
+    return combine->key_count * sizeof(*combine->keys) + items * sizeof(*sorting->items);
+}
+
 /* ---- helpers ---- */
 
 static const struct command *find(const struct combine *combine, const char *name)

@@ -22,6 +22,8 @@ struct combine;
 struct combine *combine_create(const struct plan_origin *origin, const struct command *command,
                                const struct bytes *argv, size_t argc) TORC_MUST_USE;
 void combine_destroy(struct combine *combine); /* NULL is allowed */
+/* The bytes of its lists of keys and elements, without their values. */
+size_t combine_memory(const struct combine *combine);
 /* Consumes the replies of the previous round, and adds the steps of the next round to the plan.
  * PLAN_DONE: the command's reply was appended to `reply`. PLAN_FAILED: the whole transaction must
  * be aborted, and `reply` has the error. */

@@ -208,6 +208,7 @@ static bool advance_metered(struct round *round)
     struct call *call = round->call;
     if (call->worker->is_helper) {
         headroom_open(call->worker, call, 0);
+        headroom_exempt(call->worker, plan_unused_room(round->plan));
         call->meter = (struct meter){.check = headroom_check};
         entitle(round, round->sorting->count);
     }

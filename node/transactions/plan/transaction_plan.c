@@ -142,6 +142,30 @@ struct step *plan_steps(const struct plan *plan)
     return innermost(plan)->steps;
 }
 
+size_t plan_step_count(const struct plan *plan)
+{
+    return innermost(plan)->step_count;
+}
+
+size_t plan_memory(const struct plan *plan)
+{
+    const struct plan *round = innermost(plan);
+    size_t bytes = round->arena.size + buf_size(&round->items);
+    if (round->by_slot != NULL) {
+        bytes += SLOT_COUNT * sizeof(*round->by_slot);
+    }
+    if (round->combine != NULL) {
+        bytes += combine_memory(round->combine);
+    }
+    return bytes;
+}
+
+size_t plan_unused_room(const struct plan *plan)
+{
+    const struct reservation *room = plan->origin.room;
+    return room == NULL ? 0 : room->bytes - room->filled;
+}
+
 static bool asks_all_nodes(const struct plan *plan)
 {
     return plan->steps != NULL && plan->steps->command != NULL;

@@ -26,6 +26,7 @@ struct call_tally;
 struct command;
 struct transaction_clock;
 struct read_keys;
+struct reservation;
 struct session;
 struct worker;
 struct write_limits;
@@ -34,16 +35,16 @@ struct step {
     struct step *next;
     const struct command *command; /* of a step on all nodes, which has no batch; else NULL */
     uint16_t slot;                 /* FRAME_NO_SLOT for a step on all nodes */
+    uint16_t leader;               /* for the coordinator: see rpc_leader */
     int protocol;                  /* of its replies */
     struct step_batch batch;
     const struct bytes *argv; /* the batch as one command */
     size_t argc;
     struct buf reply;       /* filled in by the coordinator */
     struct buf request;     /* for the coordinator */
+    struct step *companion; /* for the coordinator: the next step in the same request */
     bool asked, replied;    /* for the coordinator */
     bool goes_alone;        /* for the coordinator: it shares no request with other steps */
-    uint16_t leader;        /* for the coordinator: see rpc_leader */
-    struct step *companion; /* for the coordinator: the next step in the same request */
     bool is_executed; /* for the coordinator: `reply` is that of rpc_execute, and not checked yet */
     struct bytes left; /* the part of `reply` that the plan has not used yet */
 };
@@ -72,6 +73,7 @@ struct plan_origin {
     struct session *direct;  /* stands in for a client of the direct port; NULL for other clients */
     struct flushed *flushed; /* notes FLUSHALL and FLUSHDB; may be NULL */
     const struct write_limits *limits; /* borrowed; they change only at a restart */
+    const struct reservation *room;    /* for the steps; borrowed: see plan_unused_room */
     enum script_caution caution;
     bool is_large; /* the request is large, so workers run only the light rounds of scripts */
 };
@@ -109,6 +111,12 @@ bool plan_is_light(const struct plan *plan);
 bool plan_has_written_much(const struct plan *plan);
 /* Estimates how many copies of its values the rest of the plan will make. */
 unsigned plan_copies(const struct plan *plan);
+/* How many steps the present round has. */
+size_t plan_step_count(const struct plan *plan);
+/* The bytes that the present round takes, without the steps' requests and replies. */
+size_t plan_memory(const struct plan *plan);
+/* The bytes that the coordinator has reserved, and that no round has taken yet. */
+size_t plan_unused_room(const struct plan *plan);
 /* Makes this error the reply. Returns PLAN_FAILED. */
 enum plan_state plan_fail(struct plan *plan, const char *error);
 struct step *plan_steps(const struct plan *plan);

@@ -23,6 +23,11 @@ set_source_files_properties(${top}/node/transactions/commit/open_scripts.c PROPE
                             COMPILE_DEFINITIONS OPEN_SCRIPTS_MAX=2) # so that scripts queue
 set_source_files_properties(${top}/node/transactions/commit/coordinator.c PROPERTIES
                             COMPILE_DEFINITIONS HOME_ACTIVE_MAX=3) # so that transactions are parked
+# So that a transaction over a dozen slots takes a turn for memory, and a long one sends its steps in parts.
+set_source_files_properties(${top}/node/transactions/commit/step_room.c
+                            ${top}/node/transactions/commit/step_requests.c
+                            ${top}/node/transactions/commit/long_work.c PROPERTIES
+                            COMPILE_DEFINITIONS "TURN_BYTES_MIN=16384u;LONG_STEPS_MAX=4")
 set_source_files_properties(${top}/node/transactions/blocking/pop_queue.c PROPERTIES
                             COMPILE_DEFINITIONS POPS_ADMITTED_MAX=2) # so that pops queue
 set_source_files_properties(${top}/node/replicas/histories.c ${top}/replication/effect_history.c

@@ -21,6 +21,7 @@
 #include "tests/sim/real/groups.h"
 #include "tests/sim/real/healing.h"
 #include "tests/sim/real/items.h"
+#include "tests/sim/real/large_transactions.h"
 #include "tests/sim/real/locks.h"
 #include "tests/sim/real/losses.h"
 #include "tests/sim/real/lost_sources.h"
@@ -161,6 +162,7 @@ const struct script scripts[] = {
     {"memory-beside-a-hanging-disk", memory_set_up_one_hanging_disk, memory_beside_a_hanging_disk},
     {"memory-beside-a-slow-replica", memory_set_up_without_acks, memory_beside_a_slow_replica},
     {"multiplying-requests", memory_set_up_multiplying, memory_beside_multiplying_requests},
+    {"large-transactions-take-turns", large_transactions_set_up, large_transactions_take_turns},
     {"memory-with-lent-values", memory_set_up_one_node, memory_with_lent_values},
     {"scripts-beside-long-commands", with_three_nodes_and_no_fault, scripts_beside_long_commands},
     {"pop-at-a-node-that-was-deposed", with_three_nodes, pop_at_a_node_that_was_deposed},

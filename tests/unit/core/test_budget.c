@@ -436,6 +436,71 @@ START_TEST(many_readers_take_turns_and_evict_no_more_than_one_does)
 }
 END_TEST
 
+static struct need steps(int64_t bytes)
+{
+    return (struct need){.account = ACCOUNT_STEPS, .kind = NEED_IN_TURN, .bytes = bytes};
+}
+
+/* Each has its parsed request in the account already. */
+START_TEST(transactions_take_turns_in_order_and_evict_for_one)
+{
+    struct budget_waiter waiters[3];
+    for (size_t i = 0; i < 3; i++) {
+        budget.balance[ACCOUNT_STEPS] += 10 * MB;
+        grow(&waiters[i], steps(100 * MB), 10 * MB);
+    }
+    const struct room_plan plan = plan_at(1);
+    ck_assert_int_eq(plan.evict, 120 * MB);
+    evict(plan.evict);
+    compact();
+    /* The last one waits longer than any one turn may take. */
+    for (size_t i = 0; i < 3; i++) {
+        const uint64_t began_ms = 1 + 9000 * i;
+        ck_assert_int_eq(plan_at(began_ms).evict, 0);
+        ck_assert_int_eq(plan_at(began_ms + 8999).evict, 0);
+        for (size_t other = i; other < 3; other++) {
+            ck_assert_int_eq(waiters[other].verdict, other == i ? VERDICT_GRANT : VERDICT_WAIT);
+        }
+        budget.balance[ACCOUNT_STEPS] -= 100 * MB;
+    }
+}
+END_TEST
+
+START_TEST(a_transaction_without_room_runs_alone_and_is_never_refused)
+{
+    struct budget_waiter first, second;
+    budget.may_evict = false;
+    budget.balance[ACCOUNT_REPLIES] = 20 * MB;
+    ask(&first, steps(100 * MB));
+    ask(&second, steps(100 * MB));
+    (void)plan_at(1);
+    ck_assert_int_eq(first.verdict, VERDICT_GRANT);
+    ck_assert_int_eq(second.verdict, VERDICT_WAIT);
+    (void)plan_at(MINUTE_MS); /* the first one hangs */
+    ck_assert_int_eq(second.verdict, VERDICT_GRANT);
+}
+END_TEST
+
+START_TEST(no_write_fails_for_steps)
+{
+    budget.may_evict = false;
+    const struct key_limits before = budget_key_limits(&budget);
+    budget.balance[ACCOUNT_STEPS] = 100 * MB;
+    ck_assert_int_eq(budget_key_limits(&budget).led, before.led);
+    ck_assert_int_eq(budget_key_limits(&budget).full, before.full);
+}
+END_TEST
+
+/* The request may be a step of that transaction. */
+START_TEST(a_request_does_not_wait_for_steps)
+{
+    struct budget_waiter waiter;
+    budget.balance[ACCOUNT_STEPS] = 40 * MB;
+    ask(&waiter, request(40 * MB, 1));
+    ck_assert_int_eq(plan_at(0).evict, 80 * MB);
+}
+END_TEST
+
 START_TEST(a_waiter_evicts_for_those_who_keep_their_room_too_long)
 {
     struct budget_waiter waiter;
@@ -969,6 +1034,14 @@ static void add_tests_of_work(TCase *tests)
     tcase_add_loop_test(tests, work_does_not_make_the_node_full_while_the_overhead_lags, 0, 2);
 }
 
+static void add_tests_of_steps(TCase *tests)
+{
+    tcase_add_test(tests, transactions_take_turns_in_order_and_evict_for_one);
+    tcase_add_test(tests, a_transaction_without_room_runs_alone_and_is_never_refused);
+    tcase_add_test(tests, no_write_fails_for_steps);
+    tcase_add_test(tests, a_request_does_not_wait_for_steps);
+}
+
 int main(void)
 {
     const char *seeds = getenv("TORC_SEEDS");
@@ -1003,6 +1076,7 @@ int main(void)
     tcase_add_test(tests, working_memory_in_the_margin_stops_no_write);
     tcase_add_test(tests, growth_that_nothing_explains_evicts_nothing_but_makes_the_node_full);
     tcase_add_test(tests, many_readers_take_turns_and_evict_no_more_than_one_does);
+    add_tests_of_steps(tests);
     tcase_add_test(tests, a_waiter_evicts_for_those_who_keep_their_room_too_long);
     tcase_add_loop_test(tests, a_copy_waits_only_briefly_for_client_buffers, 0, 3);
     tcase_add_test(tests, the_copy_of_an_effect_waits_only_briefly_for_its_primary);
