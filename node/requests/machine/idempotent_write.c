@@ -25,17 +25,19 @@ static bool is_hexadecimal(struct bytes text)
     return true;
 }
 
-/* Reads the request ID; `argv` begins with TORC.ONCE. The origin is hashed to 63 bits, so that a
- * client's weak random digits do no harm. */
-static bool read_request_id(const struct bytes *argv, struct request_id *out, uint64_t *age_ms)
+/* Reads all of the request ID but its origin; `argv` begins with TORC.ONCE. */
+static bool read_numbers(const struct bytes *argv, struct request_id *out, uint64_t *age_ms)
 {
-    if (argv[1].size != ORIGIN_DIGITS || !is_hexadecimal(argv[1]) ||
-        !parse_uint64(argv[2], &out->id) || !parse_uint64(argv[3], &out->settled) ||
-        !parse_uint64(argv[4], age_ms)) {
-        return false;
-    }
-    out->origin = XXH3_64bits(argv[1].data, argv[1].size) | REQUEST_ID_OF_CLIENT;
-    return out->id > 0 && out->settled <= out->id;
+    return parse_uint64(argv[2], &out->id) && parse_uint64(argv[3], &out->settled) &&
+           parse_uint64(argv[4], age_ms) && out->id > 0 && out->settled <= out->id;
+}
+
+/* False if the request ID is malformed. Otherwise reads its age. */
+static bool check_request_id(const struct bytes *argv, uint64_t *age_ms)
+{
+    struct request_id request_id;
+    return argv[1].size == ORIGIN_DIGITS && is_hexadecimal(argv[1]) &&
+           read_numbers(argv, &request_id, age_ms);
 }
 
 static bool may_have_id(const struct node *node, const struct command *command,
@@ -57,11 +59,9 @@ static bool may_have_id(const struct node *node, const struct command *command,
 
 void idempotent_write_unwrap(const struct node *node, struct prepared *prepared)
 {
-    struct request_id request_id;
     uint64_t age_ms;
     if (prepared->request.count <= IDEMPOTENT_WRITE_ARGUMENTS ||
-        !read_request_id(prepared->argv, &request_id, &age_ms) ||
-        age_ms > REQUEST_REPEAT_LIMIT_MS) {
+        !check_request_id(prepared->argv, &age_ms) || age_ms > REQUEST_REPEAT_LIMIT_MS) {
         return;
     }
     const struct bytes *argv = prepared->argv + IDEMPOTENT_WRITE_ARGUMENTS;
@@ -82,8 +82,11 @@ void idempotent_write_unwrap(const struct node *node, struct prepared *prepared)
 void idempotent_write_read(const struct prepared *prepared, struct request_id *out,
                            uint64_t *age_ms)
 {
-    const bool valid = read_request_id(prepared->argv - IDEMPOTENT_WRITE_ARGUMENTS, out, age_ms);
+    const struct bytes *argv = prepared->argv - IDEMPOTENT_WRITE_ARGUMENTS;
+    const bool valid = read_numbers(argv, out, age_ms);
     assert(valid); /* idempotent_write_unwrap has checked it */
+    /* The origin is hashed to 63 bits, so that a client's weak random digits do no harm. */
+    out->origin = XXH3_64bits(argv[1].data, argv[1].size) | REQUEST_ID_OF_CLIENT;
 }
 
 bool idempotent_write_is_repeated(const struct prepared *prepared)
@@ -91,7 +94,7 @@ bool idempotent_write_is_repeated(const struct prepared *prepared)
     struct request_id request_id;
     uint64_t age_ms = 0;
     return prepared->has_id &&
-           read_request_id(prepared->argv - IDEMPOTENT_WRITE_ARGUMENTS, &request_id, &age_ms) &&
+           read_numbers(prepared->argv - IDEMPOTENT_WRITE_ARGUMENTS, &request_id, &age_ms) &&
            age_ms > 0;
 }
 
@@ -100,9 +103,8 @@ bool idempotent_write_is_repeated(const struct prepared *prepared)
 void torc_once_command(struct call *call)
 {
     const struct bytes *argv = call->argv;
-    struct request_id request_id;
     uint64_t age_ms;
-    if (!read_request_id(argv, &request_id, &age_ms)) {
+    if (!check_request_id(argv, &age_ms)) {
         reply_error(call->reply,
                     "ERR TORC.ONCE: a request ID is an origin of 32 hexadecimal digits, an id "
                     "above 0, settled up to the id, and an age in milliseconds");
