@@ -47,6 +47,7 @@
 #include "node/requests/machine/client_review.h"
 #include "node/requests/machine/connection.h"
 #include "node/requests/machine/forward.h"
+#include "node/requests/machine/outcome_upkeep.h"
 #include "node/requests/machine/pause.h"
 #include "node/requests/machine/request.h"
 #include "node/requests/machine/zone_read.h"
@@ -179,24 +180,6 @@ static void on_wake(struct ev_loop *loop, ev_async *watcher, int events)
     if (atomic_load(&worker->node->draining)) {
         worker_begin(worker);
         drain_clients(worker);
-    }
-}
-
-/* Writes are not sent again after this time. */
-#define OUTCOMES_AGE_MS (2 * REQUEST_REPEAT_LIMIT_MS)
-
-static void age_outcomes(struct worker *worker, uint64_t now_ms)
-{
-    if (now_ms < worker->age_at_ms) {
-        return;
-    }
-    worker->age_at_ms = now_ms + OUTCOMES_AGE_MS;
-    struct node *node = worker->node;
-    for (uint32_t i = worker->index; i < SLOT_COUNT; i += node->worker_count) {
-        if (slot_try_lock(&node->slots[i])) {
-            copy_age(&node->slots[i].copy);
-            slot_unlock(&node->slots[i]);
-        }
     }
 }
 
@@ -546,7 +529,7 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
         bundles_follow_view(worker);
     }
     refills_step(worker, 0);
-    age_outcomes(worker, now_ms);
+    outcome_upkeep_tick(worker, now_ms);
     histories_tick(worker, now_ms);
     copy_audit_step(worker, now_ms);
     tick_for_keys(worker, now_ms);
@@ -657,7 +640,6 @@ struct worker *worker_create(struct node *node, unsigned index)
     worker->bit = index < WORKERS_MAX ? UINT64_C(1) << index : 0; /* 0: a helper waits for nobody */
     worker->holds_clients = true; /* until the node has started: see pause.h */
     worker->sweep_slot = (uint16_t)index;
-    worker->age_at_ms = clock_monotonic_ms() + OUTCOMES_AGE_MS;
     worker->peer_session.access = ACCESS_BUS;
     worker->peer_session.protocol = 2;
     worker->loop = ev_loop_new(EVFLAG_AUTO);

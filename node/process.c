@@ -48,6 +48,7 @@
 #include "node/transactions/batch/watched_keys.h"
 #include "node/transactions/commit/coordinator.h"
 #include "node/usage/usage.h"
+#include "replication/outcome_pool.h"
 #include "ring/view/naming.h"
 
 #include <errno.h>
@@ -74,13 +75,14 @@ static int create_parts(struct node *node)
     node->key_stats = calloc(1, sizeof(*node->key_stats));
     node->cluster_text = cluster_text_create();
     node->slots = allocator_huge_table(SLOT_COUNT * sizeof(*node->slots));
+    node->outcome_pool = outcome_pool_create();
     const unsigned helpers =
         node->config.threads > HELPERS_MIN ? node->config.threads : HELPERS_MIN;
     node->workers = calloc(node->config.threads + helpers, sizeof(struct worker *));
     if (node->commands == NULL || node->store == NULL || node->incoming_store == NULL ||
         node->tracking == NULL || node->copy_audit == NULL || node->peers == NULL ||
         node->cluster_text == NULL || node->slots == NULL || node->workers == NULL ||
-        node->key_stats == NULL || pubsub_create(node) != TORC_OK ||
+        node->key_stats == NULL || node->outcome_pool == NULL || pubsub_create(node) != TORC_OK ||
         observe_create(node) != TORC_OK || snapshot_create(node) != TORC_OK ||
         sentinel_create(node) != TORC_OK || disk_create(node) != TORC_OK ||
         compression_create(node) != TORC_OK || search_create(node) != TORC_OK ||
@@ -149,6 +151,7 @@ static void destroy_parts(struct node *node)
         tracking_drop(node, &node->slots[i]);
         held_events_drop(&node->slots[i]);
     }
+    outcome_pool_destroy(node->outcome_pool);
     access_destroy(node);
     observe_destroy(node);
     snapshot_destroy(node);

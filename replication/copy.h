@@ -232,6 +232,7 @@ enum apply_result {
 /* The callbacks through which a copy reaches its data and its streams. Each gets `context`. */
 struct copy_host {
     void *context;
+    struct outcome_pool *outcome_pool; /* of the node; it outlives the copies */
     /* Returns the stream towards that peer which carries this slot; NULL if there is none, or it is
      * about to end. */
     struct replica_stream *(*stream_to)(void *context, uint16_t peer, uint16_t slot);

@@ -34,10 +34,10 @@
 
 #include <stdlib.h>
 
-void copy_note_outcome(struct outcomes **outcomes, const struct request_id *request_id,
-                       struct bytes reply)
+void copy_note_outcome(struct outcomes **outcomes, const struct copy_host *host,
+                       const struct request_id *request_id, struct bytes reply)
 {
-    if (outcomes_note(outcomes, request_id, reply) != TORC_OK) {
+    if (outcomes_note(outcomes, host->outcome_pool, request_id, reply) != TORC_OK) {
         abort(); /* a retried write would be applied twice */
     }
 }
@@ -107,7 +107,7 @@ enum copy_verdict copy_receive_effect(struct copy *copy, const struct copy_host 
         return COPY_SKIPPED;
     }
     if (has_id) {
-        copy_note_outcome(&copy->outcomes, &outcome.request_id, outcome.reply);
+        copy_note_outcome(&copy->outcomes, host, &outcome.request_id, outcome.reply);
     }
     copy_sink(copy, host, op, NULL);
     if (TORC_UNLIKELY(copy->checkpoint != NULL)) {
@@ -343,7 +343,7 @@ enum copy_verdict copy_receive_contents(struct copy *copy, const struct copy_hos
         if (!take_outcome(&payload, &outcome) || payload.size != 0) {
             return COPY_BROKEN;
         }
-        copy_note_outcome(&copy->incoming, &outcome.request_id, outcome.reply);
+        copy_note_outcome(&copy->incoming, host, &outcome.request_id, outcome.reply);
         return COPY_APPLIED;
     }
     if (op->kind == OP_REFILL_STEP) {

@@ -53,8 +53,8 @@ uint8_t copy_serving_stage(const struct copy *copy);
 
 /* Records the outcome of a write; creates *outcomes if it is NULL. Without memory it stops the
  * process, because a retried write would be applied twice. */
-void copy_note_outcome(struct outcomes **outcomes, const struct request_id *request_id,
-                       struct bytes reply);
+void copy_note_outcome(struct outcomes **outcomes, const struct copy_host *host,
+                       const struct request_id *request_id, struct bytes reply);
 
 /* NULL if the peer is not a member. */
 struct copy_member *copy_find_member(const struct copy *copy, uint16_t peer);
@@ -158,8 +158,8 @@ void copy_feed_members(struct copy *copy, const struct copy_host *host, const st
                        const struct effects *effects);
 /* Records the outcome of an idempotent write, and appends it to `payload` if the effect has
  * readers. */
-void copy_add_outcome(struct copy *copy, struct op *op, struct buf *payload,
-                      const struct request_id *request_id, struct bytes reply);
+void copy_add_outcome(struct copy *copy, const struct copy_host *host, struct op *op,
+                      struct buf *payload, const struct request_id *request_id, struct bytes reply);
 /* Without memory it stops the process. */
 void copy_encode_outcome(struct buf *out, const struct request_id *request_id, struct bytes reply);
 /* Sends the copy's prepared and decided transactions, at the end of a refill. */

@@ -324,15 +324,21 @@ void copy_encode_outcome(struct buf *out, const struct request_id *request_id, s
 static void send_outcome(void *context, const struct request_id *request_id, struct bytes reply)
 {
     struct feed *feed = context;
+    struct request_id sent = *request_id;
+    /* An older node does not keep a SETTLED without an outcome for long enough, and does not pass
+     * it on. So it gets the highest settled id as an outcome, which refuses the same duplicates. */
+    if (sent.id < sent.settled && !level_has(feed->copy->level, FEATURE_SETTLED_SENDERS)) {
+        sent.settled = sent.id;
+    }
     buf_reset(&feed->payload, SIZE_MAX);
-    copy_encode_outcome(&feed->payload, request_id, reply);
+    copy_encode_outcome(&feed->payload, &sent, reply);
     copy_append(feed->host, feed->copy, feed->member,
                 (struct op){.kind = OP_REFILL_OUTCOME, .payload = buf_bytes(&feed->payload)});
 }
 
 void copy_age(struct copy *copy)
 {
-    outcomes_age(copy->outcomes);
+    outcomes_age(&copy->outcomes);
 }
 
 /* send_changed must parse the effect, so a large value is first copied back into the text. */

@@ -22,13 +22,13 @@ void copy_sink(struct copy *copy, const struct copy_host *host, const struct op 
     }
 }
 
-void copy_add_outcome(struct copy *copy, struct op *op, struct buf *payload,
-                      const struct request_id *request_id, struct bytes reply)
+void copy_add_outcome(struct copy *copy, const struct copy_host *host, struct op *op,
+                      struct buf *payload, const struct request_id *request_id, struct bytes reply)
 {
     if (request_id == NULL) {
         return;
     }
-    copy_note_outcome(&copy->outcomes, request_id, reply);
+    copy_note_outcome(&copy->outcomes, host, request_id, reply);
     if (copy_has_readers(copy)) {
         copy_encode_outcome(payload, request_id, reply);
         op->flags |= OP_FLAG_ONCE;
@@ -46,7 +46,7 @@ void copy_publish(struct copy *copy, const struct copy_host *host, const struct 
         op.more[2] = (struct bytes){text.data + at, text.size - at};
     }
     struct buf payload = {0};
-    copy_add_outcome(copy, &op, &payload, effects->request_id, effects->reply);
+    copy_add_outcome(copy, host, &op, &payload, effects->request_id, effects->reply);
     op.payload = buf_bytes(&payload);
     copy_number(copy, host, &op);
     copy_sink(copy, host, &op, effects);

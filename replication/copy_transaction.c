@@ -300,7 +300,7 @@ bool copy_decide(struct copy *copy, const struct copy_host *host,
         struct buf payload = {0};
         write_u8(&payload, OP_STEP_DECIDE);
         decided_encode(&payload, &decided);
-        copy_add_outcome(copy, &op, &payload, request_id, reply);
+        copy_add_outcome(copy, host, &op, &payload, request_id, reply);
         send_step(copy, host, &payload, op, &effects);
         buf_deinit(&payload);
         if (prepared.size > 0) {

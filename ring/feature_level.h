@@ -147,6 +147,8 @@ enum feature {
     FEATURE_WAIT_AT_PEERS, /* torc.wait; the count of cuts follows the epoch in every mode */
     FEATURE_BORROWING,     /* primary slots borrow memory; a group's removal evicts to fit */
 
+    FEATURE_SETTLED_SENDERS, /* a refill can have the SETTLED of an origin without an outcome */
+
     FEATURE_COUNT
 };
 
@@ -272,6 +274,7 @@ static const uint16_t feature_levels[FEATURE_COUNT] = {
     [FEATURE_FILES_RECHECK] = 7,
     [FEATURE_WAIT_AT_PEERS] = 7,
     [FEATURE_BORROWING] = 7,
+    [FEATURE_SETTLED_SENDERS] = 7,
 };
 
 /* True if software, or a cluster, of this level has the feature. For a constant feature this

@@ -39,6 +39,7 @@
 #include "node/sentinel/sentinel_commands.h"
 #include "node/tenants/tenants.h"
 #include "node/tracking/tracking.h"
+#include "replication/outcome_pool.h"
 #include "ring/slot_set.h"
 #include "ring/view/naming.h"
 
@@ -231,6 +232,8 @@ static void write_memory(struct buf *out, struct node *node, const struct call *
                       (unsigned long long)report.freeing,
                       (unsigned long long)node_objects_freeing(node),
                       (unsigned long long)node_objects_freed(node));
+    info_write_size(out, "used_memory_request_ids", outcome_pool_bytes(node->outcome_pool));
+    buf_append_format(out, "request_ids_full:%d\r\n", outcome_pool_is_full(node->outcome_pool));
     compression_write_info(out, node);
     uint64_t reserved = 0;
     for (enum account account = 0; account < ACCOUNTS; account++) {

@@ -50,6 +50,7 @@ struct helpers;
 struct key_listener;
 struct key_stats;
 struct observe;
+struct outcome_pool;
 struct request;
 struct peers;
 struct persistence_driver;
@@ -155,7 +156,8 @@ struct node {
     struct session_registry sessions;
     struct access *access; /* see access/access.h */
     struct peers *peers;
-    struct slot *slots; /* SLOT_COUNT of them */
+    struct slot *slots;                /* SLOT_COUNT of them */
+    struct outcome_pool *outcome_pool; /* see replication/outcome_pool.h */
     struct handover_stats handovers;
     struct copy_audit *copy_audit;
     struct compression *compression;

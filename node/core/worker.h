@@ -98,6 +98,13 @@ struct request_ids {
     struct request *first; /* unfinished requests with such an ID, oldest first */
 };
 
+/* State of requests/machine/outcome_upkeep.h. Times are of the monotonic clock. */
+struct outcome_upkeep {
+    uint64_t age_at_ms; /* 0 = the worker has not ticked yet */
+    uint64_t trim_at_ms;
+    uint32_t trim_slot; /* where the next step begins */
+};
+
 #define CLIENT_NUMBERS 4096u
 
 /* See requests/peer/client_numbers.h. */
@@ -306,7 +313,7 @@ struct worker {
     /* Request IDs of blocking commands. They have their own origin, since a command that waits
      * for long would keep later writes from being settled. */
     struct request_ids wait_names;
-    uint64_t age_at_ms;             /* when to age outcomes next; monotonic clock */
+    struct outcome_upkeep outcome_upkeep;
     struct request *spare_requests; /* see request.h */
     size_t spare_bytes;
     struct buf frame_head; /* what precedes the command in the request that is being forwarded */

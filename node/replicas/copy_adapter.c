@@ -571,6 +571,7 @@ void copy_adapter_init(struct copy_adapter *adapter, struct node *node, struct w
 {
     *adapter = (struct copy_adapter){.node = node, .worker = worker};
     adapter->copies = (struct copy_host){.context = adapter,
+                                         .outcome_pool = node->outcome_pool,
                                          .stream_to = stream_to,
                                          .stream_ended = stream_ended,
                                          .stream_has_room = stream_has_room,

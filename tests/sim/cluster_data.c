@@ -556,8 +556,11 @@ static void execute(struct sim_node *node, const struct sim_request *asked)
 static bool was_made(struct sim_node *node, const struct sim_request *asked)
 {
     struct request_id request_id = name_of(asked);
-    struct bytes reply =
-        outcomes_find(node->copies[cluster_slot(asked->key)].outcomes, &request_id);
+    const struct outcomes *outcomes = node->copies[cluster_slot(asked->key)].outcomes;
+    if (outcomes_settled(outcomes, &request_id)) {
+        return true; /* its client waits for no answer */
+    }
+    struct bytes reply = outcomes_find(outcomes, &request_id);
     int64_t result = 0;
     if (reply.data == NULL) {
         return false;

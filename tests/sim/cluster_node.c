@@ -1,4 +1,5 @@
 #include "tests/sim/cluster_node.h"
+#include "replication/outcome_pool.h"
 #include "tests/sim/cluster_settings.h"
 
 #include "base/codec.h"
@@ -121,6 +122,7 @@ static void end_process(struct sim_node *node)
     for (size_t slot = 0; slot < SLOT_COUNT; slot++) {
         copy_deinit(&node->copies[slot]);
     }
+    outcome_pool_destroy(node->host.outcome_pool);
     store_destroy(node->stores[0]);
     store_destroy(node->stores[1]);
     view_release(node->view);
@@ -129,6 +131,7 @@ static void end_process(struct sim_node *node)
     node->quorum = NULL;
     node->gossip = NULL;
     node->takeover = NULL;
+    node->host.outcome_pool = NULL;
     node->stores[0] = node->stores[1] = NULL;
     node->view = NULL;
     node->write_under_way = false;
@@ -187,6 +190,7 @@ static void start_data(struct sim_node *node)
 {
     enum variant variant = node->cluster->variant;
     sim_host_init(node);
+    node->host.outcome_pool = outcome_pool_create();
     node->takeover_host = (struct takeover_host){.context = node,
                                                  .lock = lock_copy,
                                                  .unlock = unlock_copy,
@@ -196,7 +200,8 @@ static void start_data(struct sim_node *node)
     node->takeover = takeover_create(&node->takeover_host);
     node->stores[0] = store_create();
     node->stores[1] = store_create();
-    if (node->takeover == NULL || node->stores[0] == NULL || node->stores[1] == NULL) {
+    if (node->takeover == NULL || node->stores[0] == NULL || node->stores[1] == NULL ||
+        node->host.outcome_pool == NULL) {
         abort();
     }
     for (uint16_t slot = 0; slot < SLOT_COUNT; slot++) {

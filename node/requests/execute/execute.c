@@ -60,7 +60,7 @@ static inline __attribute__((always_inline)) bool answer_known(struct node *node
     return (TORC_UNLIKELY(fingerprint_any_banned(node)) &&
             fingerprint_refuse(node, execution, writer)) ||
            (TORC_UNLIKELY(execution->request_id != NULL) &&
-            outcome_answer_again(slot, execution, writer));
+            outcome_answer_again(node, slot, execution, writer));
 }
 
 bool execute_answer_again(struct node *node, const struct slot *slot,

@@ -5,9 +5,34 @@
 #include "node/core/worker.h"
 #include "node/replicas/propagate.h"
 #include "node/requests/execute/write_checks.h"
+#include "replication/outcome_pool.h"
 
-bool outcome_answer_again(const struct slot *slot, const struct execution *execution,
-                          struct reply_writer *writer)
+/* True if there is no room for the write's request ID. It has then replied. */
+static bool refuse_new_id(const struct node *node, const struct slot *slot,
+                          const struct execution *execution, struct reply_writer *writer)
+{
+    /* After ONCEFULL a client sends the write without its ID. So a retry is never refused: an
+     * earlier attempt may still be on its way, or have its outcome in another slot of the key. The
+     * client's age of a retry is in the same field as a peer's epoch. */
+    if ((execution->request_id->origin & REQUEST_ID_OF_CLIENT) == 0 ||
+        execution->repeat_epoch != 0) {
+        return false;
+    }
+    /* Also for a client that the slot knows, so that none of its writes overtakes a refused one. */
+    if (TORC_UNLIKELY(outcome_pool_is_full(node->outcome_pool))) {
+        reply_error(writer, "ONCEFULL request IDs have filled their share of the node's memory");
+        return true;
+    }
+    if (TORC_UNLIKELY(outcomes_full(slot->copy.outcomes, execution->request_id))) {
+        reply_error(writer, "ONCEFULL slot %u keeps the outcomes of %u clients already",
+                    execution->slot, (unsigned)OUTCOME_CLIENTS_MAX);
+        return true;
+    }
+    return false;
+}
+
+bool outcome_answer_again(const struct node *node, const struct slot *slot,
+                          const struct execution *execution, struct reply_writer *writer)
 {
     if (TORC_UNLIKELY(outcomes_settled(slot->copy.outcomes, execution->request_id))) {
         /* The sender has settled this ID, so nobody waits for the reply. */
@@ -16,12 +41,7 @@ bool outcome_answer_again(const struct slot *slot, const struct execution *execu
     }
     struct bytes reply = outcomes_find(slot->copy.outcomes, execution->request_id);
     if (reply.data == NULL) {
-        if (TORC_LIKELY(!outcomes_full(slot->copy.outcomes, execution->request_id))) {
-            return false;
-        }
-        reply_error(writer, "ONCEFULL slot %u keeps the outcomes of %u clients already",
-                    execution->slot, (unsigned)OUTCOME_CLIENTS_MAX);
-        return true;
+        return refuse_new_id(node, slot, execution, writer);
     }
     const bool unchanged = bytes_equal(reply, OUTCOME_UNCHANGED);
     if (unchanged && !outcomes_overtaken(slot->copy.outcomes, execution->request_id)) {
@@ -110,7 +130,7 @@ bool outcome_keep_refusal(const struct node *node, struct slot *slot,
     /* A disk that refuses writes must not be asked to log each refusal. So only this copy keeps the
      * outcome, by which a retry cannot pass the client's later writes once the disk works again. */
     if (slot_refuses && atomic_load(&node->disk.limits_writes)) {
-        (void)!outcomes_note(&slot->copy.outcomes, request_id, reply);
+        (void)!outcomes_note(&slot->copy.outcomes, node->outcome_pool, request_id, reply);
         return true;
     }
     return false;

@@ -13,8 +13,8 @@ struct node;
 
 /* Answers a retry with the reply to its first attempt. Refuses a new write if there is no room for
  * its request ID. True if it has replied. */
-bool outcome_answer_again(const struct slot *slot, const struct execution *execution,
-                          struct reply_writer *writer);
+bool outcome_answer_again(const struct node *node, const struct slot *slot,
+                          const struct execution *execution, struct reply_writer *writer);
 /* For a retried transaction over slots whose home slot (that of its first key) has no outcome for
  * it. If the home slot may have lost data since the first attempt, other slots may have committed
  * that attempt. Then this replies UNCERTAIN, and returns true. */

@@ -252,6 +252,7 @@ struct execution request_execution(struct request *request, struct session *sess
                               .protocol = request->protocol,
                               .request_id =
                                   request->request_id.id != 0 ? &request->request_id : NULL,
+                              .repeat_epoch = request_repeat_epoch(request),
                               .answer = &request->answer,
                               .writer = request->writer,
                               .switches_seen = request->switches_seen,

@@ -6,7 +6,7 @@ import redis
 
 from libtorc import Writer
 from recovery import epoch, fast_arguments, wait_recovered
-from torc_cluster import key_for, slot_of, wait_until
+from torc_cluster import encode, key_for, slot_of, wait_until
 
 CLIENTS_MAX = 256  # of which a slot remembers what became of their writes
 AGE_MAX_MS = 60000
@@ -131,6 +131,39 @@ def test_a_slot_remembers_so_many_clients_and_refuses_more(cluster):
             assert raw.command(*one.name("INCR", key, new=False)) == number + 1
         assert raw.command(*writers[0].name("INCR", key)) == len(writers) + 1
         assert raw.command("INCR", key) == len(writers) + 2, "without a name it is as ever"
+        assert other.ask(*more.name("INCR", key, age=1)) == len(writers) + 3, "a retry keeps its ID"
+
+
+def pipelined(raw, requests):
+    raw.send(b"".join(encode(*request) for request in requests))
+    return [raw.reply() for _ in requests]
+
+
+def test_request_ids_take_little_memory_and_have_a_limit(new_cluster):
+    memory = 64 << 20
+    node = new_cluster(1, ["--memory", memory])[0]
+    keys = [f"key:{number}" for number in range(100)]
+    with node.raw() as raw:
+        for writer in (Writer() for _ in range(200)):
+            assert pipelined(raw, [writer.name("SET", key, 1) for key in keys]) == [b"OK"] * len(keys)
+        info = node.client().info("memory")
+        assert 0 < info["used_memory_request_ids"] < len(keys) * 500
+        assert info["request_ids_full"] == 0
+
+        # A writer that settles nothing, and whose replies are long.
+        assert raw.command("SET", "long", "x" * 1000) == b"OK"
+        writer = Writer()
+        requests = [writer.name("GETEX", "long", "PERSIST", settled=1) for _ in range(4000)]
+        replies = [reply for at in range(0, 4000, 100) for reply in pipelined(raw, requests[at:at + 100])]
+        accepted = replies.count(b"x" * 1000)
+        assert 2000 < accepted < 4000
+        assert all(text(reply).startswith("ONCEFULL ") for reply in replies[accepted:])
+        info = node.client().info("memory")
+        assert 0.04 * memory < info["used_memory_request_ids"] <= 0.05 * memory
+        assert info["request_ids_full"] == 1
+        assert raw.command("SET", "long", "new") == b"OK"
+        assert raw.command(*requests[0]) == b"x" * 1000, "no ID was dropped for the limit"
+    node.wait_for_log("request IDs have filled their share")
 
 
 @pytest.mark.failover

@@ -4,6 +4,7 @@
 #include "ring/view/view.h"
 #include "tests/sim/real/faults.h"
 #include "tests/sim/real/groups.h"
+#include "tests/sim/real/healing.h"
 #include "tests/sim/real/ledgers.h"
 
 #include <stdio.h>
@@ -222,4 +223,92 @@ void once_delayed_on_its_way(struct client *client)
         fail("once", "a new write does not reach the slot of its key");
     }
     scenario_end_load(client);
+}
+
+/* ---- IDs that are settled in another slot ---- */
+
+#define SETTLING_SENDERS 6
+#define SETTLING_KEYS 20
+#define UNSETTLED_KEYS 6 /* each sender's last writes, as if they were one pipeline */
+#define FIRST_UNSETTLED (SETTLING_KEYS - UNSETTLED_KEYS + 1)
+
+/* Each sender adds 1 to each key, and the key's number is the write's id. */
+static const struct reply *add_one(struct client *client, unsigned origin, unsigned id,
+                                   unsigned age_ms)
+{
+    const unsigned settled = id < FIRST_UNSETTLED ? id : FIRST_UNSETTLED;
+    return client_call(client, "TORC.ONCE %032x %u %u %u INCR sum:%u", origin, id, settled, age_ms,
+                       id);
+}
+
+/* Sends each write again: as a retry if it is not settled, and else as a delayed first attempt. */
+static void repeat_all_writes(struct client *client)
+{
+    client_connect_to(client, host_at(0));
+    for (unsigned id = 1; id <= SETTLING_KEYS; id++) {
+        for (unsigned origin = 1; origin <= SETTLING_SENDERS; origin++) {
+            const bool is_settled = id < FIRST_UNSETTLED;
+            const struct reply *reply = add_one(client, origin, id, is_settled ? 0 : 1);
+            if (is_settled && reply != NULL && strstr(reply->text, "UNCERTAIN the write") != NULL) {
+                continue;
+            }
+            if (reply == NULL || reply->type == REPLY_FAILURE || reply->number != origin) {
+                fail("once", "write %u of sender %u gets another reply when it is sent again", id,
+                     origin);
+            }
+        }
+    }
+}
+
+void once_set_up_settled_elsewhere(void)
+{
+    scenario = (struct scenario){.node_count = 3,
+                                 .copies = 2,
+                                 .threads = 2,
+                                 .persist = chance(0.5) ? PERSIST_ALWAYS : PERSIST_OFF};
+    if (chance(0.3)) {
+        APPEND(scenario.options, "--feature-level-max 6 ");
+    }
+}
+
+void once_settled_elsewhere(struct client *client)
+{
+    client_connect_to(client, host_at(0));
+    for (unsigned origin = 1; origin <= SETTLING_SENDERS; origin++) {
+        for (unsigned id = 1; id <= SETTLING_KEYS; id++) {
+            must(client, add_one(client, origin, id, 0));
+        }
+    }
+    /* The slot of the first key has had no later write of this sender. */
+    const struct reply *reply = add_one(client, 1, 1, 0);
+    if (reply == NULL || strstr(reply->text, "has been answered before") == NULL) {
+        fail("once", "a write that is settled in other slots is not refused as such");
+    }
+    repeat_all_writes(client);
+
+    /* The second node is then refilled with what the first has only from its own refill. */
+    for (unsigned i = 1; i <= 2; i++) {
+        host_kill(host_at(i), false);
+        repeat_all_writes(client);
+        scenario_start_node(host_at(i));
+        healing_await(client);
+        repeat_all_writes(client);
+    }
+    if (scenario.persist == PERSIST_ALWAYS) {
+        for (unsigned i = 0; i < scenario.node_count; i++) {
+            host_kill(host_at(i), false);
+        }
+        client_close(client);
+        for (unsigned i = 0; i < scenario.node_count; i++) {
+            scenario_start_node(host_at(i));
+        }
+        healing_await(client);
+        repeat_all_writes(client);
+    }
+    scenario_end_load(client);
+    for (unsigned id = 1; id <= SETTLING_KEYS; id++) {
+        if (must(client, client_call(client, "GET sum:%u", id))->number != SETTLING_SENDERS) {
+            fail("once", "the writes to sum:%u are not applied once each", id);
+        }
+    }
 }

@@ -15,5 +15,9 @@ void once_beside_groups(struct client *client);
 void once_overtaken_by_a_retry(struct client *client);
 void once_delayed_past_two_moves(struct client *client);
 void once_delayed_on_its_way(struct client *client);
+/* Slots forget the IDs that their senders have settled in other slots. Each write is sent again
+ * after failovers, refills and a restart from the files. */
+void once_set_up_settled_elsewhere(void);
+void once_settled_elsewhere(struct client *client);
 
 #endif

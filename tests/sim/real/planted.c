@@ -26,6 +26,8 @@
 #include "replication/ballot.h"
 #include "replication/copy_internal.h"
 #include "replication/copy_transaction.h"
+#include "replication/outcome_pool.h"
+#include "replication/sender_set.h"
 #include "ring/membership/membership.h"
 #include "ring/quorum/lease.h"
 #include "ring/quorum/quorum.h"
@@ -102,6 +104,9 @@ const struct planted_fault planted_faults[] = {
     [SCRIPT_AGAIN] = {"script-again", "once-beside-groups"},
     [MOVES_UNCOUNTED] = {"moves-uncounted", "once-delayed-past-two-moves"},
     [FORMER_UNASKED] = {"former-unasked", "once-beside-groups"},
+    [UNSETTLED_DROPPED] = {"unsettled-dropped", "once-settled-elsewhere"},
+    [SENDER_DROPPED] = {"sender-dropped", "once-settled-elsewhere"},
+    [SETTLED_UNSENT] = {"settled-unsent", "once-settled-elsewhere"},
     [REPLY_FIRST] = {"reply-first", "overlapping-faults"},
     [OLDER_UNASKED] = {"older-unasked", "overlapping-faults"},
     [CONFIRM_IGNORED] = {"confirm-ignored", "source-lost-in-a-refill"},
@@ -666,10 +671,10 @@ REPLACE(void, sentinel_tick, struct worker *worker, uint64_t now_ms)
     }
 }
 
-bool __real_outcome_answer_again(const struct slot *slot, const struct execution *execution,
-                                 struct reply_writer *writer);
-REPLACE(bool, outcome_answer_again, const struct slot *slot, const struct execution *execution,
-        struct reply_writer *writer)
+bool __real_outcome_answer_again(const struct node *node, const struct slot *slot,
+                                 const struct execution *execution, struct reply_writer *writer);
+REPLACE(bool, outcome_answer_again, const struct node *node, const struct slot *slot,
+        const struct execution *execution, struct reply_writer *writer)
 {
     /* A coordinator passes no command. */
     const bool is_script =
@@ -678,7 +683,52 @@ REPLACE(bool, outcome_answer_again, const struct slot *slot, const struct execut
         (execution->request_id->origin & REQUEST_ID_OF_CLIENT) != 0) {
         return false;
     }
-    return !is_planted(MADE_AGAIN) && __real_outcome_answer_again(slot, execution, writer);
+    return !is_planted(MADE_AGAIN) && __real_outcome_answer_again(node, slot, execution, writer);
+}
+
+/* With the fault, each write counts as if it had settled the earlier ones of its sender. */
+int __real_outcomes_note(struct outcomes **outcomes, struct outcome_pool *pool,
+                         const struct request_id *request_id, struct bytes reply);
+REPLACE(int, outcomes_note, struct outcomes **outcomes, struct outcome_pool *pool,
+        const struct request_id *request_id, struct bytes reply)
+{
+    const int result = __real_outcomes_note(outcomes, pool, request_id, reply);
+    if (is_planted(UNSETTLED_DROPPED) && (request_id->origin & REQUEST_ID_OF_CLIENT) != 0) {
+        const uint16_t sender = senders_retain(&pool->senders, request_id->origin);
+        if (sender != SENDER_NONE) {
+            senders_hear(&pool->senders, sender, request_id->id);
+            senders_release(&pool->senders, sender);
+        }
+    }
+    return result;
+}
+
+int __real_sender_set_add(struct sender_set **set, uint16_t number, bool is_aged);
+REPLACE(int, sender_set_add, struct sender_set **set, uint16_t number, bool is_aged)
+{
+    return is_planted(SENDER_DROPPED) ? TORC_OK : __real_sender_set_add(set, number, is_aged);
+}
+
+struct outcome_filter {
+    outcomes_visitor *visit;
+    void *context;
+};
+
+static void visit_unless_settled(void *context, const struct request_id *request_id,
+                                 struct bytes reply)
+{
+    const struct outcome_filter *filter = context;
+    if (!is_planted(SETTLED_UNSENT) || request_id->id >= request_id->settled) {
+        filter->visit(filter->context, request_id, reply);
+    }
+}
+
+void __real_outcomes_each(const struct outcomes *outcomes, outcomes_visitor *visit, void *context);
+REPLACE(void, outcomes_each, const struct outcomes *outcomes, outcomes_visitor *visit,
+        void *context)
+{
+    struct outcome_filter filter = {visit, context};
+    __real_outcomes_each(outcomes, visit_unless_settled, &filter);
 }
 
 unsigned __real_key_groups_former_slot(const struct key_groups *groups, struct bytes key,

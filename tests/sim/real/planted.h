@@ -80,6 +80,9 @@ enum {
     SCRIPT_AGAIN,       /* so does a script that its client sends again */
     MOVES_UNCOUNTED,    /* a delayed write is refused if its key has moved twice since */
     FORMER_UNASKED,     /* a write that is sent again asks the former slot of its key first */
+    UNSETTLED_DROPPED,  /* an ID is not forgotten before its sender has settled it */
+    SENDER_DROPPED,     /* a slot that forgets settled IDs still refuses their duplicates */
+    SETTLED_UNSENT,     /* so does a copy that it has filled */
     REPLY_FIRST,        /* a reply waits for the replicas that are in sync */
     OLDER_UNASKED,      /* a slot goes on from an older copy only with --last-copy-lost older */
     CONFIRM_IGNORED,    /* a slot that a refill has finished survives the loss of its source */

@@ -251,6 +251,7 @@ const struct script scripts[] = {
     {"once-overtaken-by-a-retry", with_three_nodes, once_overtaken_by_a_retry},
     {"once-delayed-past-two-moves", with_three_nodes, once_delayed_past_two_moves},
     {"once-delayed-on-its-way", with_three_nodes_and_no_fault, once_delayed_on_its_way},
+    {"once-settled-elsewhere", once_set_up_settled_elsewhere, once_settled_elsewhere},
     {"overlapping-faults", losses_set_up_overlapping_faults, losses_under_overlapping_faults},
     {"forget-the-last-copy", with_one_copy, losses_after_forget},
     {"source-lost-in-a-refill", lost_sources_set_up, lost_sources_in_a_refill},

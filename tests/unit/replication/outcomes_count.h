@@ -7,9 +7,10 @@
 static inline void count_outcome(void *context, const struct request_id *request_id,
                                  struct bytes reply)
 {
-    (void)request_id;
     (void)reply;
-    ++*(size_t *)context;
+    if (request_id->id >= request_id->settled) {
+        ++*(size_t *)context;
+    }
 }
 
 /* `outcomes` may be NULL. */

@@ -1,6 +1,7 @@
 /* What became of writes with a name is kept with every copy, however the copy came to be. */
 #include "base/codec.h"
 #include "base/error.h"
+#include "ring/feature_level.h"
 #include "tests/unit/replication/outcomes_count.h"
 #include "tests/unit/replication/support/fake_cluster.h"
 
@@ -205,13 +206,43 @@ START_TEST(a_refill_replaces_what_was_there)
     write_once(1, "a1", ":1\r\n");
     fake_deliver_all(&cluster);
     struct request_id stray = {.origin = ORIGIN, .id = 9};
-    ck_assert_int_eq(outcomes_note(&copy_at(1)->outcomes, &stray, BYTES_LITERAL("x")), TORC_OK);
+    ck_assert_int_eq(
+        outcomes_note(&copy_at(1)->outcomes, host_at(1)->outcome_pool, &stray, BYTES_LITERAL("x")),
+        TORC_OK);
     fake_break_stream(&cluster, 0, 1);
     write_once(2, "b2", ":2\r\n");
     fake_join(&cluster, 0, slot);
     expect(1, 1, ":1\r\n");
     expect(1, 2, ":2\r\n");
     expect_none(1, 9); /* its effect is gone as well */
+}
+END_TEST
+
+/* _i: the cluster's level. */
+START_TEST(a_refill_brings_what_was_settled_in_other_slots)
+{
+    const struct request_id later = {.origin = ORIGIN, .id = 8, .settled = 8};
+    struct outcomes *other_slot = NULL;
+    begin_serving();
+    copy_at(0)->level = (uint16_t)_i;
+    fake_break_stream(&cluster, 0, 1);
+    write_once(5, "a1", ":1\r\n");
+    ck_assert_int_eq(
+        outcomes_note(&other_slot, host_at(0)->outcome_pool, &later, BYTES_LITERAL("x")), TORC_OK);
+    outcomes_destroy(other_slot);
+    outcomes_trim(&copy_at(0)->outcomes);
+    expect_none(0, 5);
+    fake_join(&cluster, 0, slot);
+
+    const struct outcomes *refilled = copy_at(1)->outcomes;
+    ck_assert(outcomes_settled(refilled, &(struct request_id){.origin = ORIGIN, .id = 5}));
+    ck_assert(!outcomes_settled(refilled, &later));
+    expect_none(1, 8);
+    if (level_has((uint16_t)_i, FEATURE_SETTLED_SENDERS)) {
+        ck_assert(outcomes_settled(refilled, &(struct request_id){.origin = ORIGIN, .id = 7}));
+    } else {
+        expect(1, 7, ""); /* an ordinary outcome, which an older node keeps and passes on */
+    }
 }
 END_TEST
 
@@ -439,6 +470,7 @@ int main(void)
     tcase_add_test(tcase, a_refill_brings_them);
     tcase_add_test(tcase, one_made_during_a_refill_is_in_it);
     tcase_add_test(tcase, a_refill_replaces_what_was_there);
+    tcase_add_loop_test(tcase, a_refill_brings_what_was_settled_in_other_slots, 6, 8);
     tcase_add_test(tcase, half_a_refill_changes_nothing);
     tcase_add_test(tcase, a_keep_keeps_them);
     tcase_add_test(tcase, a_new_primary_has_what_the_old_one_made);

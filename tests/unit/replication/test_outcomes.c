@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "base/prng.h"
+#include "replication/outcome_pool.h"
 #include "tests/unit/replication/outcomes_count.h"
 
 #include <check.h>
@@ -10,22 +11,38 @@
 #include <stdlib.h>
 #include <string.h>
 
+static struct outcome_pool *pool;
 static struct outcomes *outcomes;
+static struct outcomes *other; /* another slot of the node */
 
 static void setup(void)
 {
+    pool = outcome_pool_create();
+    ck_assert_ptr_nonnull(pool);
     outcomes = NULL;
+    other = NULL;
+}
+
+static void expect_empty_pool(void)
+{
+    ck_assert_uint_eq(outcome_pool_bytes(pool), 0);
+    for (size_t i = 0; i < SENDERS_MAX / 32; i++) {
+        ck_assert_uint_eq(pool->senders.taken[i], 0);
+    }
 }
 
 static void teardown(void)
 {
     outcomes_destroy(outcomes);
+    outcomes_destroy(other);
+    expect_empty_pool();
+    outcome_pool_destroy(pool);
 }
 
 static void note(uint64_t origin, uint64_t id, uint64_t settled, const char *reply)
 {
     struct request_id request_id = {origin, id, settled};
-    ck_assert_int_eq(outcomes_note(&outcomes, &request_id, bytes_of(reply)), TORC_OK);
+    ck_assert_int_eq(outcomes_note(&outcomes, pool, &request_id, bytes_of(reply)), TORC_OK);
 }
 
 static struct bytes find(uint64_t origin, uint64_t id)
@@ -106,7 +123,7 @@ START_TEST(test_nothing_noted)
     outcomes_destroy(NULL);
     expect_none(1, 1);
     ck_assert_uint_eq(outcomes_count(outcomes), 0);
-    outcomes_age(outcomes);
+    outcomes_age(&outcomes);
 }
 END_TEST
 
@@ -199,7 +216,7 @@ static bool settled(uint64_t origin, uint64_t id)
 
 static void note_elsewhere(void *context, const struct request_id *request_id, struct bytes reply)
 {
-    ck_assert_int_eq(outcomes_note(context, request_id, reply), TORC_OK);
+    ck_assert_int_eq(outcomes_note(context, pool, request_id, reply), TORC_OK);
 }
 
 /* A request may come after the same one, sent again, was made, answered and forgotten. */
@@ -260,17 +277,17 @@ START_TEST(test_replies_over_the_limit)
     memset(reply, 'x', OUTCOME_REPLY_SIZE_MAX + 1);
     struct request_id request_id = {1, 1, 0};
     ck_assert_int_eq(
-        outcomes_note(&outcomes, &request_id, (struct bytes){reply, OUTCOME_REPLY_SIZE_MAX}),
+        outcomes_note(&outcomes, pool, &request_id, (struct bytes){reply, OUTCOME_REPLY_SIZE_MAX}),
         TORC_OK);
     ck_assert_uint_eq(find(1, 1).size, OUTCOME_REPLY_SIZE_MAX);
     request_id.id = 2;
-    ck_assert_int_eq(
-        outcomes_note(&outcomes, &request_id, (struct bytes){reply, OUTCOME_REPLY_SIZE_MAX + 1}),
-        TORC_OK);
+    ck_assert_int_eq(outcomes_note(&outcomes, pool, &request_id,
+                                   (struct bytes){reply, OUTCOME_REPLY_SIZE_MAX + 1}),
+                     TORC_OK);
     ck_assert_ptr_nonnull(find(1, 2).data); /* the write was made */
     ck_assert_uint_eq(find(1, 2).size, 0);
     request_id.id = 3;
-    ck_assert_int_eq(outcomes_note(&outcomes, &request_id, (struct bytes){NULL, 0}), TORC_OK);
+    ck_assert_int_eq(outcomes_note(&outcomes, pool, &request_id, (struct bytes){NULL, 0}), TORC_OK);
     ck_assert_ptr_nonnull(find(1, 3).data);
     ck_assert_uint_eq(find(1, 3).size, 0);
     free(reply);
@@ -281,13 +298,13 @@ START_TEST(test_age)
 {
     note(1, 1, 0, "a");
     note(2, 1, 0, "b");
-    outcomes_age(outcomes);
+    outcomes_age(&outcomes);
     note(1, 2, 0, "c");
     note(1, 3, 0, "d");
     ck_assert_uint_eq(outcomes_count(outcomes), 4);
     expect(1, 1, "a");  /* one whole period at least */
     note(2, 1, 0, "b"); /* told again: as young as any */
-    outcomes_age(outcomes);
+    outcomes_age(&outcomes);
     expect_none(1, 1);
     expect(1, 2, "c");
     expect(1, 3, "d");
@@ -295,10 +312,10 @@ START_TEST(test_age)
     note(1, 1, 0, "e"); /* goes in before what is left */
     expect(1, 1, "e");
     expect(1, 2, "c");
-    outcomes_age(outcomes);
+    outcomes_age(&outcomes);
     expect(1, 1, "e");
     ck_assert_uint_eq(outcomes_count(outcomes), 1);
-    outcomes_age(outcomes);
+    outcomes_age(&outcomes);
     ck_assert_uint_eq(outcomes_count(outcomes), 0);
     note(1, 4, 0, "f");
     expect(1, 4, "f");
@@ -334,17 +351,17 @@ START_TEST(test_there_is_room_for_so_many_clients)
     for (uint64_t i = 0; i < OUTCOME_CLIENTS_MAX; i++) {
         request_id.origin = i | REQUEST_ID_OF_CLIENT;
         ck_assert(!outcomes_full(outcomes, &request_id));
-        ck_assert_int_eq(outcomes_note(&outcomes, &request_id, BYTES_LITERAL(":1\r\n")), 0);
-        ck_assert_int_eq(outcomes_note(&outcomes, &request_id, BYTES_LITERAL(":1\r\n")), 0);
+        ck_assert_int_eq(outcomes_note(&outcomes, pool, &request_id, BYTES_LITERAL(":1\r\n")), 0);
+        ck_assert_int_eq(outcomes_note(&outcomes, pool, &request_id, BYTES_LITERAL(":1\r\n")), 0);
     }
     ck_assert(!outcomes_full(outcomes, &request_id)); /* it is kept already */
     request_id.origin = OUTCOME_CLIENTS_MAX;
     ck_assert(!outcomes_full(outcomes, &request_id)); /* a node's */
     request_id.origin |= REQUEST_ID_OF_CLIENT;
     ck_assert(outcomes_full(outcomes, &request_id));
-    outcomes_age(outcomes);
+    outcomes_age(&outcomes);
     ck_assert(outcomes_full(outcomes, &request_id));
-    outcomes_age(outcomes);
+    outcomes_age(&outcomes);
     ck_assert(!outcomes_full(outcomes, &request_id));
 }
 END_TEST
@@ -360,6 +377,125 @@ START_TEST(test_each_is_visited_once)
     ck_assert_uint_eq(seen.count, 17); /* 20 and 1, less 2, 5, 8 and 11 */
     ;
     ck_assert_uint_eq(seen.origins, 3);
+}
+END_TEST
+
+/* ---- what is settled in another slot ---- */
+
+/* The origin writes to the other slot, and has settled all its earlier writes. */
+static void settle_below(uint64_t origin, uint64_t id)
+{
+    struct request_id request_id = {origin, id, id};
+    ck_assert_int_eq(outcomes_note(&other, pool, &request_id, BYTES_LITERAL("x")), TORC_OK);
+}
+
+START_TEST(test_settled_elsewhere_is_forgotten_and_refused)
+{
+    note(1, 5, 5, "a reply that is too long for its outcome");
+    note(2, 5, 5, "b");
+    note(2, 7, 5, "c");
+    settle_below(1, 6);
+    settle_below(2, 7);
+    outcomes_trim(&outcomes);
+    expect_none(1, 5);
+    ck_assert(settled(1, 5));
+    ck_assert(!settled(1, 6));
+    expect(2, 7, "c");
+
+    note(1, 6, 1, "d"); /* it was sent before the SETTLED that the node has heard */
+    ck_assert(settled(1, 5));
+    expect(1, 6, "d");
+}
+END_TEST
+
+/* A replica hears the slots in any order. */
+START_TEST(test_an_effect_that_comes_after_its_settled)
+{
+    note(1, 1, 1, "a");
+    settle_below(1, 9);
+    outcomes_age(&outcomes);
+    note(1, 5, 5, "b");
+    outcomes_age(&outcomes);
+    ck_assert(settled(1, 5)); /* for a whole period from its effect on */
+}
+END_TEST
+
+START_TEST(test_writes_alone_keep_a_slot_small)
+{
+    for (uint64_t origin = 1; origin <= 200; origin++) {
+        settle_below(origin, 2);
+    }
+    const uint64_t before = outcome_pool_bytes(pool);
+    for (uint64_t origin = 1; origin <= 200; origin++) {
+        note(origin, 1, 1, "+OK\r\n");
+    }
+    ck_assert_uint_le(outcome_pool_bytes(pool) - before, 256); /* as sizing.md says */
+    for (uint64_t origin = 1; origin <= 200; origin++) {
+        ck_assert(settled(origin, 1) || find(origin, 1).data != NULL);
+    }
+}
+END_TEST
+
+START_TEST(test_a_settled_sender_ages_as_its_outcomes_would)
+{
+    note(1, 1, 1, "a");
+    outcomes_age(&outcomes);
+    note(2, 1, 1, "b");
+    settle_below(1, 2);
+    settle_below(2, 2);
+    outcomes_trim(&outcomes);
+    outcomes_destroy(other); /* the bits alone keep the senders in the table */
+    other = NULL;
+    ck_assert(settled(1, 1));
+    outcomes_age(&outcomes);
+    ck_assert(!settled(1, 1));
+    ck_assert(settled(2, 1));
+    outcomes_age(&outcomes);
+    ck_assert_ptr_null(outcomes);
+    expect_empty_pool();
+}
+END_TEST
+
+START_TEST(test_a_long_pipeline_is_given_back)
+{
+    for (uint64_t id = 1; id <= 10000; id++) {
+        note(1, id, 1, "x");
+    }
+    ck_assert_uint_ge(outcome_pool_bytes(pool), 10000 * 32);
+    note(1, 10001, 10000, "y");
+    outcomes_trim(&outcomes);
+    ck_assert_uint_le(outcome_pool_bytes(pool), 256);
+    expect(1, 10000, "x");
+    expect(1, 10001, "y");
+}
+END_TEST
+
+START_TEST(test_settled_senders_count_as_clients)
+{
+    struct request_id request_id = {.id = 2, .settled = 2};
+    for (uint64_t i = 0; i < OUTCOME_CLIENTS_MAX; i++) {
+        note(i | REQUEST_ID_OF_CLIENT, 1, 1, "x");
+        settle_below(i | REQUEST_ID_OF_CLIENT, 2);
+    }
+    outcomes_trim(&outcomes);
+    ck_assert_uint_eq(outcomes_count(outcomes), 0);
+    request_id.origin = REQUEST_ID_OF_CLIENT;
+    ck_assert(!outcomes_full(outcomes, &request_id));
+    request_id.origin |= OUTCOME_CLIENTS_MAX;
+    ck_assert(outcomes_full(outcomes, &request_id));
+}
+END_TEST
+
+START_TEST(test_a_sender_without_a_number_keeps_its_outcomes)
+{
+    const uint64_t last = SENDERS_IN_BUCKET * (uint64_t)SENDERS_MAX;
+    for (uint64_t origin = 0; origin <= last; origin += SENDERS_MAX) { /* all in one bucket */
+        note(origin, 1, 1, "x");
+        settle_below(origin, 2);
+    }
+    outcomes_trim(&outcomes);
+    ck_assert_uint_eq(outcomes_count(outcomes), 1);
+    expect(last, 1, "x");
 }
 END_TEST
 
@@ -392,8 +528,8 @@ static void model_note(struct model *model, struct prng *prng)
     uint32_t number = prng_below(prng, 8) == 0 ? 0 : (uint32_t)prng_below(prng, 1u << 30) + 1;
     struct request_id request_id = {origin, id, first};
     int size = number == 0 ? (int)sizeof(text) : snprintf(text, sizeof(text), "%u", number);
-    ck_assert_int_eq(outcomes_note(&outcomes, &request_id, (struct bytes){text, (size_t)size}),
-                     TORC_OK);
+    ck_assert_int_eq(
+        outcomes_note(&outcomes, pool, &request_id, (struct bytes){text, (size_t)size}), TORC_OK);
     model->items[origin][id].known = true;
     model->items[origin][id].aged = false;
     model->items[origin][id].reply = number;
@@ -404,7 +540,7 @@ static void model_note(struct model *model, struct prng *prng)
 
 static void model_age(struct model *model)
 {
-    outcomes_age(outcomes);
+    outcomes_age(&outcomes);
     for (size_t i = 0; i < MODEL_ORIGINS * MODEL_IDS; i++) {
         size_t origin = i / MODEL_IDS;
         size_t id = i % MODEL_IDS;
@@ -487,6 +623,13 @@ int main(void)
     tcase_add_test(tests, test_age);
     tcase_add_test(tests, test_there_is_room_for_so_many_clients);
     tcase_add_test(tests, test_each_is_visited_once);
+    tcase_add_test(tests, test_settled_elsewhere_is_forgotten_and_refused);
+    tcase_add_test(tests, test_an_effect_that_comes_after_its_settled);
+    tcase_add_test(tests, test_writes_alone_keep_a_slot_small);
+    tcase_add_test(tests, test_a_settled_sender_ages_as_its_outcomes_would);
+    tcase_add_test(tests, test_a_long_pipeline_is_given_back);
+    tcase_add_test(tests, test_settled_senders_count_as_clients);
+    tcase_add_test(tests, test_a_sender_without_a_number_keeps_its_outcomes);
     tcase_add_test(tests, test_against_a_model);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);

@@ -6,11 +6,13 @@
 #include "node/core/streams.h"
 #include "node/os/clock.h"
 #include "node/requests/machine/advance.h"
+#include "node/requests/machine/outcome_upkeep.h"
 #include "node/requests/machine/request.h"
 #include "node/requests/machine/requester.h"
 #include "node/requests/peer/bus_server.h"
 #include "node/requests/replies/replies.h"
 #include "node/resp/request_text.h"
+#include "replication/outcome_pool.h"
 #include "ring/slot.h"
 #include "tests/unit/node/support/fake_node.h"
 
@@ -25,10 +27,12 @@
 static struct fake_node *fake;
 static struct worker *worker;
 static struct bus_connection *bus;
-static char key[16]; /* in a slot that this node leads */
+static uint64_t origin; /* of the writes that the peer asks for */
+static char key[16];    /* in a slot that this node leads */
 
 static void setup(void)
 {
+    origin = ORIGIN;
     fake = fake_node_create();
     worker = &fake->worker;
     fake_give_lease(fake);
@@ -73,10 +77,13 @@ static const char *value(void)
 static void ask_flagged(uint8_t flags, uint64_t id, uint64_t settled, const char *verb,
                         const char *argument)
 {
-    struct request_id request_id = {.origin = ORIGIN, .id = id, .settled = settled};
+    struct request_id request_id = {.origin = origin, .id = id, .settled = settled};
     struct buf payload = {0};
     if (id != 0) {
         request_id_encode(&payload, &request_id);
+    }
+    if ((flags & FRAME_FLAG_KEYS) != 0) { /* only for a retry */
+        key_terms_encode(&payload, &(struct key_terms){.repeat_epoch = 5});
     }
     buf_append_format(&payload, "*%d\r\n$%zu\r\n%s\r\n$%zu\r\n%s\r\n", argument == NULL ? 2 : 3,
                       strlen(verb), verb, strlen(key), key);
@@ -301,6 +308,72 @@ START_TEST(test_settled_is_not_made_again)
     ask(1, 1, "INCR", NULL);
     expect(RESPONSE_DONE, "-UNCERTAIN ");
     ck_assert_str_eq(value(), "2");
+}
+END_TEST
+
+#define MINUTE_MS 60000
+
+/* Runs the worker's ticks for so long, one each second. */
+static void let_pass(uint64_t *now_ms, uint64_t time_ms)
+{
+    for (const uint64_t end_ms = *now_ms + time_ms; *now_ms < end_ms; *now_ms += 1000) {
+        outcome_upkeep_tick(worker, *now_ms);
+    }
+}
+
+START_TEST(test_ids_beyond_their_memory_are_refused_and_given_back)
+{
+    const struct outcome_pool *pool = fake->node.outcome_pool;
+    uint64_t now_ms = 1;
+    lead(NODE_DOWN);
+    atomic_store(&fake->node.config.memory_bytes_max, 1 << 20);
+    let_pass(&now_ms, 1000);
+    atomic_store(&fake->node.config.memory_bytes_max, 0); /* only the pool knows a limit */
+    origin = ORIGIN | REQUEST_ID_OF_CLIENT;
+    uint64_t id = 1;
+    for (; !outcome_pool_is_full(pool); id++) {
+        ck_assert_uint_lt(id, 10000);
+        ask(id, 1, "INCR", NULL);
+        expect(RESPONSE_DONE, ":");
+    }
+    ask(id, 1, "INCR", NULL);
+    expect(RESPONSE_DONE, "-ONCEFULL ");
+    ask(1, 1, "INCR", NULL);
+    expect(RESPONSE_DONE, ":1\r\n");
+    /* The first attempt of a retry may be on its way. So the retry must keep its ID. */
+    ask_flagged(FRAME_FLAG_KEYS, id + 1, 1, "INCR", NULL);
+    expect(RESPONSE_DONE, ":");
+    origin = ORIGIN; /* a node cannot write without an ID */
+    ask(1, 1, "INCR", NULL);
+    expect(RESPONSE_DONE, ":");
+
+    atomic_store(&fake->node.config.memory_bytes_max, 1 << 20);
+    origin = ORIGIN | REQUEST_ID_OF_CLIENT;
+    let_pass(&now_ms, 2 * MINUTE_MS);
+    ask(1, 1, "INCR", NULL);
+    expect(RESPONSE_DONE, ":1\r\n");
+    let_pass(&now_ms, 3 * MINUTE_MS);
+    ck_assert_uint_eq(outcome_pool_bytes(pool), 0);
+    ck_assert(!outcome_pool_is_full(pool));
+}
+END_TEST
+
+START_TEST(test_a_crowded_node_forgets_settled_ids_in_idle_slots)
+{
+    struct outcome_pool *pool = fake->node.outcome_pool;
+    uint64_t now_ms = 1;
+    lead(NODE_DOWN);
+    for (uint64_t id = 1; id <= 3 * SLOT_COUNT; id++) {
+        const struct request_id request_id = {.origin = ORIGIN, .id = id, .settled = 1};
+        struct outcomes **outcomes = &fake->node.slots[id % SLOT_COUNT].copy.outcomes;
+        ck_assert_int_eq(outcomes_note(outcomes, pool, &request_id, BYTES_LITERAL("x")), TORC_OK);
+    }
+    ask(4 * SLOT_COUNT, 4 * SLOT_COUNT, "INCR", NULL);
+    const uint64_t before = outcome_pool_bytes(pool);
+    atomic_store(&fake->node.config.memory_bytes_max, 25 * before);
+    let_pass(&now_ms, 20000);
+    ck_assert_uint_lt(outcome_pool_bytes(pool), before);
+    ck_assert(!outcome_pool_is_crowded(pool));
 }
 END_TEST
 
@@ -573,6 +646,8 @@ int main(void)
     tcase_add_test(tests, test_long_reply_of_what_changed_nothing);
     tcase_add_test(tests, test_reply_too_long_to_keep);
     tcase_add_test(tests, test_settled_is_not_made_again);
+    tcase_add_test(tests, test_ids_beyond_their_memory_are_refused_and_given_back);
+    tcase_add_test(tests, test_a_crowded_node_forgets_settled_ids_in_idle_slots);
     tcase_add_test(tests, test_uncertain_and_asked_again);
     tcase_add_test(tests, test_held_and_made_later);
     tcase_add_test(tests, test_not_the_owner);

@@ -26,6 +26,7 @@
 #include "node/search/search.h"
 #include "node/tenants/tenants.h"
 #include "node/tracking/tracking.h"
+#include "replication/outcome_pool.h"
 #include "ring/slot.h"
 #include <check.h>
 #include <ev.h>
@@ -137,6 +138,8 @@ static inline struct fixture *fixture_create(void)
     node->started_ms = NOW_MS - 90000;
     pthread_mutex_init(&node->view_lock, NULL);
     pthread_mutex_init(&node->gossip_lock, NULL);
+    node->outcome_pool = outcome_pool_create();
+    ck_assert_ptr_nonnull(node->outcome_pool);
     node->peers = peers_create();
     ck_assert_ptr_nonnull(node->peers);
     handover_stats_init(&node->handovers);
@@ -185,6 +188,7 @@ static inline void fixture_destroy(struct fixture *fixture)
     store_destroy(node->incoming_store);
     compression_destroy(node);
     view_release(node->view);
+    outcome_pool_destroy(node->outcome_pool);
     peers_destroy(node->peers);
     handover_stats_deinit(&node->handovers);
     copy_audit_destroy(node->copy_audit);

@@ -14,6 +14,7 @@
 #include "node/tracking/tracking.h"
 #include "node/transactions/batch/only_reads.h"
 #include "node/transactions/commit/coordinator.h"
+#include "replication/outcome_pool.h"
 
 #include <check.h>
 #include <stdlib.h>
@@ -51,7 +52,9 @@ static void make_slots(struct node *node)
     node->store = store_create();
     node->incoming_store = store_create_beside(node->store);
     node->slots = calloc(SLOT_COUNT, sizeof(*node->slots));
+    node->outcome_pool = outcome_pool_create();
     ck_assert(node->store != NULL && node->incoming_store != NULL && node->slots != NULL);
+    ck_assert_ptr_nonnull(node->outcome_pool);
     for (unsigned i = 0; i < SLOT_COUNT; i++) {
         copy_init(&node->slots[i].copy, (uint16_t)i);
         atomic_store(&node->slots[i].keys, store_keyspace(node->store, (uint16_t)i));
@@ -135,6 +138,7 @@ void fake_node_destroy(struct fake_node *fake)
         copy_deinit(&node->slots[i].copy);
     }
     free(node->slots);
+    outcome_pool_destroy(node->outcome_pool);
     store_destroy(node->incoming_store);
     store_destroy(node->store);
     compression_end_thread(&fake->worker);

@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "replication/copy_sink.h"
+#include "replication/outcome_pool.h"
 
 #include <check.h>
 #include <stdlib.h>
@@ -301,6 +302,7 @@ void fake_cluster_init(struct fake_cluster *cluster)
         node->cluster = cluster;
         node->number = i;
         node->host = (struct copy_host){.context = node,
+                                        .outcome_pool = outcome_pool_create(),
                                         .stream_to = stream_to,
                                         .stream_ended = stream_ended,
                                         .stream_has_room = stream_has_room,
@@ -326,6 +328,7 @@ void fake_cluster_init(struct fake_cluster *cluster)
                                         .incoming_key = incoming_key,
                                         .incoming_end = incoming_end,
                                         .incoming_drop = incoming_drop};
+        ck_assert_ptr_nonnull(node->host.outcome_pool);
         for (uint32_t slot = 0; slot < SLOT_COUNT; slot++) {
             copy_init(&node->copies[slot], (uint16_t)slot);
         }
@@ -338,6 +341,7 @@ void fake_cluster_deinit(struct fake_cluster *cluster)
         for (uint32_t slot = 0; slot < SLOT_COUNT; slot++) {
             copy_deinit(&cluster->nodes[i]->copies[slot]);
         }
+        outcome_pool_destroy(cluster->nodes[i]->host.outcome_pool);
         view_release(cluster->nodes[i]->view);
         free(cluster->nodes[i]);
     }

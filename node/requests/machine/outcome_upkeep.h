@@ -1,0 +1,15 @@
+/*
+ * Gives the memory of request IDs back, also in slots that nobody writes to any more: see
+ * replication/outcomes.h. Each worker looks after its share of the slots.
+ */
+#ifndef TORC_NODE_REQUESTS_MACHINE_OUTCOME_UPKEEP_H
+#define TORC_NODE_REQUESTS_MACHINE_OUTCOME_UPKEEP_H
+
+#include <stdint.h>
+
+struct worker;
+
+/* Call it at each tick of the worker, with the monotonic clock. */
+void outcome_upkeep_tick(struct worker *worker, uint64_t now_ms);
+
+#endif
