@@ -12,6 +12,7 @@
 #include "node/export/export.h"
 #include "node/flash/flash.h"
 #include "node/groups/group_steps.h"
+#include "node/groups/room_check.h"
 #include "node/memcached_port/delayed_flush.h"
 #include "node/memory/compaction.h"
 #include "node/memory/deferred_free.h"
@@ -215,7 +216,7 @@ static void set_tick(struct worker *worker)
     bool waits = worker->waits.unacknowledged != NULL;
     bool frees = deferred_free_needs_ticks(worker->node);
     bool hurry = worker->sweep_behind || memory_needs_haste(worker) || tenants_need_haste(worker) ||
-                 compression == COMPRESSION_HURRIED ||
+                 room_check_needs_haste(worker) || compression == COMPRESSION_HURRIED ||
                  (frees && deferred_free_is_behind(worker->node));
     double wanted = hurry              ? SWEEP_TICK_SECONDS
                     : frees            ? FREEING_TICK_SECONDS

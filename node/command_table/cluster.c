@@ -22,10 +22,10 @@ static const struct command torc_group_subcommands[] = {
      "Returns the key groups.", "7.0.0", "O(N) where N is the number of prefixes.", NULL},
     {"torc.group|remove", 3, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER, torc_group_remove_command,
      "Spreads the keys of a key group over the slots again.", "7.0.0", O_N_KEYS, .syntax = "name"},
-    {"torc.group|size", -4, ADMIN | COMMAND_LONG, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER,
+    {"torc.group|size", -3, ADMIN | COMMAND_LONG, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER,
      torc_group_size_command,
      "Measures this node's keys with these prefixes, and its room for a group.", "7.0.0", O_N_KEYS,
-     .syntax = "name prefix ..."},
+     .syntax = "name [prefix ...]"},
     {0},
 };
 

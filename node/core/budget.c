@@ -185,6 +185,9 @@ static int64_t borrowing_max(const struct budget *budget)
         budget_fills_share(slots->unevictable_led, share)) {
         return 0;
     }
+    if (!slots->may_keep) {
+        return INT64_MAX;
+    }
     return slots->led + larger(share - slots->unevictable_led - slots->unsorted, 0);
 }
 
@@ -267,11 +270,10 @@ struct key_limits budget_key_limits(const struct budget *budget)
     const int64_t room = room_below(budget, budget->limit);
     const int64_t share = led_share(budget, room) + borrowed_by_all(budget);
     const int64_t idle = larger(led_share(budget, room), budget->led - keys_excess(budget));
-    const int64_t wanted = budget->led_wanted > 0 ? budget->led_wanted : INT64_MAX;
-    return (struct key_limits){.led = smaller(write_limit(budget), wanted),
+    return (struct key_limits){.led = write_limit(budget),
                                .gap_end = larger(share, share_with_borrowed(budget, room)),
                                .share = share,
-                               .idle = smaller(idle, wanted),
+                               .idle = idle,
                                .all = free_limit(budget),
                                .full = full_size(budget),
                                .indexed = room_below(budget, ceiling(budget))};
@@ -787,9 +789,10 @@ struct room_plan budget_review(struct budget *budget, struct budget_queues *queu
     }
     plan->evict = larger(plan->evict, loans_excess(budget));
     plan->victim_max = larger(BUDGET_LARGE, VICTIM_TIMES * larger(plan->wanted, plan->evict));
-    /* The primaries evict the excess that the led slots do not have beyond their own share. */
-    const int64_t own =
-        larger(budget->led - led_share(budget, room_below(budget, budget->limit)), 0);
+    /* The primaries evict the excess that the led slots do not have beyond their own share. Keys
+     * that a group moves may be all of that, and cannot be evicted. */
+    const int64_t beyond = budget->led - led_share(budget, room_below(budget, budget->limit));
+    const int64_t own = budget->slots.keys_move ? 0 : larger(beyond, 0);
     plan->ask = larger(plan->ask, keys_excess(budget) - own);
     const int64_t copied = budget->kept - budget->led + budget->refused +
                            sum(budget->balance, ONLY(ACCOUNT_EFFECTS) | ONLY(ACCOUNT_REFILLS));

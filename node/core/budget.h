@@ -72,6 +72,7 @@ struct slot_counts {
     bool has_moved_slots; /* slots have moved away, and the next view would drop them */
     bool gains_slots;     /* slots are to move or sync here, and may have arrived already */
     bool leads_group;     /* one of the led slots belongs to a key group */
+    bool may_keep;        /* a key group, a tenant or the policy may keep new keys */
     bool keys_move;       /* to or from a key group, so they may be here twice */
 };
 
@@ -88,7 +89,6 @@ struct budget {
     int64_t newest_large; /* the large value that was stored last; 0 = none */
     int64_t refused;      /* a refill that the node needs, and has refused for lack of room */
     int64_t full_bytes;   /* the least `kept` since the node became full; 0 = it is not full */
-    int64_t led_wanted;   /* the led slots must shrink to this, for a group's move; 0 = no need */
     bool may_evict;       /* the policy allows it */
     bool may_borrow;      /* the cluster's feature level allows it */
     bool has_flash;       /* the values of copied slots leave the memory first */

@@ -50,7 +50,6 @@ static struct budget budget_locked(const struct node *node)
                             .newest_large = (int64_t)LOAD(ledger->newest_large),
                             .refused = LOAD(ledger->refused),
                             .full_bytes = LOAD(ledger->full_bytes),
-                            .led_wanted = LOAD(ledger->led_wanted),
                             .may_evict = node_may_evict(node),
                             .may_borrow = node_may_use(node, FEATURE_BORROWING),
                             .has_flash = node->flash != NULL,

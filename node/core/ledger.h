@@ -100,7 +100,6 @@ struct ledger {
      * previous. The sender keeps asking. */
     _Atomic int64_t refusing, refused;
     _Atomic int64_t full_bytes; /* see struct budget */
-    _Atomic int64_t led_wanted; /* likewise; set by groups/room_check.c */
     _Atomic int32_t full_count; /* this node if it is full, and each stream to a full replica */
 
     _Atomic bool copies_wait_for_flash; /* see struct budget */

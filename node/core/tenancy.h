@@ -70,6 +70,7 @@ struct tenancy {
     _Atomic bool is_urgent;         /* worker 0 should tick at once */
     _Atomic int64_t kept_led, kept_copied; /* bytes of kept keys, by the last census */
     _Atomic uint64_t census_bytes;         /* of all the node's keys, when that census began */
+    _Atomic bool has_kept_bytes;           /* the last three are set */
     _Atomic bool has_census;               /* one has ended since there have been tenants */
     struct tenant_account accounts[TENANTS_MAX];
 

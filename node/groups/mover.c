@@ -18,7 +18,8 @@
 #define LANES 64          /* slots that are worked on at a time */
 #define TURN_REQUESTS 128 /* started in one turn of the worker, which also serves clients */
 #define STALLED_TIMEOUTS 3
-#define HEAD_WORDS 3 /* the command, a key of the slot, the version */
+#define MEMORY_PATIENCE_MS 1000 /* a full node needs a moment to have other primaries evict */
+#define HEAD_WORDS 3            /* the command, a key of the slot, the version */
 #define BATCH_KEYS 64
 /* The most bytes of keys in flight. Clients' writes queue behind them, at the primary and in the
  * streams to its replicas. */
@@ -56,7 +57,7 @@ struct mover {
     uint32_t next_slot, end_slot;
     uint64_t progress_ms;
     size_t sending_bytes; /* of all lanes */
-    bool lacks_memory;
+    bool lacks_memory;    /* a node has refused keys since the last progress */
     bool is_over;
     ev_timer soon;
     struct lane lanes[LANES];
@@ -115,6 +116,7 @@ static void note_answered(struct mover *self, struct lane *lane)
         lane->cursor = lane->next_cursor;
         lane->state = lane->cursor == 0 ? LANE_FREE : LANE_DUE;
         self->progress_ms = clock_coarse_ms();
+        self->lacks_memory = false;
     }
     go_on_soon(self);
 }
@@ -367,8 +369,9 @@ void mover_tick(struct worker *worker, uint64_t now_ms)
         return;
     }
     /* Only copying is ever given up, because requests wait for it. The cleanup keeps trying. */
-    const bool stalls = now_ms > self->progress_ms + STALLED_TIMEOUTS * request_timeout_ms(worker);
-    if (self->groups->step != GROUPS_CLEAN && (self->lacks_memory || stalls)) {
+    const uint64_t patience_ms =
+        self->lacks_memory ? MEMORY_PATIENCE_MS : STALLED_TIMEOUTS * request_timeout_ms(worker);
+    if (self->groups->step != GROUPS_CLEAN && now_ms > self->progress_ms + patience_ms) {
         end(self, self->lacks_memory ? GROUPS_NO_MEMORY : GROUPS_NO_COPY);
         return;
     }

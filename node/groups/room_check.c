@@ -3,6 +3,7 @@
 #include "node/bus/broadcast.h"
 #include "node/core/peers.h"
 #include "node/core/worker.h"
+#include "node/memory/evict.h"
 #include "node/memory/memory.h"
 #include "node/os/clock.h"
 #include "node/requests/machine/advance.h"
@@ -10,68 +11,116 @@
 #include "node/requests/machine/request.h"
 #include "node/resp/element.h"
 #include "node/resp/request_text.h"
+#include "node/store/keys/databases.h"
 
 #include <assert.h>
 #include <stdlib.h>
 
 #define FAILED_TIMEOUTS 3     /* request timeouts, for which a failed check is repeated */
 #define HEAD_WORDS 3          /* TORC.GROUP SIZE name */
-#define EVICTION_ROUNDS_MAX 8 /* one is enough, unless other keys are evicted instead */
+#define EVICTION_ROUNDS_MAX 8 /* one is enough, unless the nodes lose room meanwhile */
 
 struct room_check {
-    struct join join; /* a child's `part` is 1 if its node would get keys */
-    uint64_t epoch;   /* of the view whose nodes are asked */
-    uint64_t bytes;   /* of the moving keys, on all nodes */
-    uint64_t room;    /* of the owner that has the least */
+    struct join join;      /* a child's `part` is 1 if its node would get keys */
+    uint64_t epoch;        /* of the view whose nodes are asked */
+    struct group_size all; /* the sums of all nodes; the room of the owner that has the least */
     bool failed;
 
-    /* see evict_first */
-    bool evicts;
-    unsigned rounds;     /* of eviction that have ended */
-    int64_t led_memory;  /* the least size of the led slots in this round */
-    uint64_t evicted_ms; /* when they last shrank */
+    /* The eviction before a removal. It goes on until the step ends, since clients may write. */
+    uint64_t slot_bytes_max; /* the group's slot must shrink to this size; 0 = it need not */
+    bool is_evicting;        /* the slot is larger than that */
+    bool awaits_eviction;    /* the nodes are asked again when it has ended */
+    unsigned rounds;
+    uint64_t evicted_ms; /* when a key was last evicted */
+    struct evictor evictor;
 };
 
 static void take_reply(void *owner, struct request *child)
 {
     struct room_check *self = owner;
     struct bytes left = buf_bytes(&child->answer.bytes);
-    if (left.size == 0 || *left.data != '*' || element_number(left, &left) != GROUP_SIZE_FIELDS) {
+    const int64_t fields = left.size == 0 || *left.data != '*' ? 0 : element_number(left, &left);
+    if (fields != GROUP_SIZE_FIELDS && fields != GROUP_REMOVAL_SIZE_FIELDS) {
         self->failed = true;
         return;
     }
-    struct group_size size;
-    size.keys = (uint64_t)element_number(left, &left);
-    size.bytes = (uint64_t)element_number(left, &left);
-    size.scanned = (uint64_t)element_number(left, &left);
-    size.room = (uint64_t)element_number(left, &left);
-    self->bytes += size.bytes;
-    self->room = child->part == 1 && size.room < self->room ? size.room : self->room;
+    self->all.keys += (uint64_t)element_number(left, &left);
+    self->all.bytes += (uint64_t)element_number(left, &left);
+    self->all.scanned += (uint64_t)element_number(left, &left);
+    const uint64_t room = (uint64_t)element_number(left, &left);
+    if (child->part == 1 && room < self->all.room) {
+        self->all.room = room;
+    }
+    if (fields == GROUP_REMOVAL_SIZE_FIELDS) {
+        self->all.evictable += (uint64_t)element_number(left, &left);
+    }
 }
 
-/* True if the keys of a group that is removed are now evicted, until the rest fits. Flash would
- * only take their values, which the move reads back. */
-static bool evict_first(const struct room_check *self)
+/* ---- evicting before a removal ---- */
+
+static const struct group_prefix *group_of(const struct room_check *self)
 {
-    struct node *node = self->join.worker->node;
-    if (!key_groups_moving(self->join.worker->groups.now)->in_force || node->flash != NULL ||
-        !node_may_use(node, FEATURE_BORROWING) || !node_may_evict(node) ||
-        self->rounds == EVICTION_ROUNDS_MAX) {
+    return key_groups_moving(self->join.worker->groups.now);
+}
+
+/* False: a long command has the slot. */
+static bool measure_slot(const struct room_check *self, uint64_t *bytes)
+{
+    struct slot *slot = &self->join.worker->node->slots[group_of(self)->slot];
+    if (!slot_try_lock(slot)) {
         return false;
     }
-    const uint64_t excess =
-        group_bytes_to_evict(self->bytes, self->room, memory_capacity(node).unevictable_bytes);
-    if (excess == 0) {
-        return false;
-    }
-    log_info(&node->log, "key group '%s': evicting %llu of its %llu bytes, so that the rest fits",
-             key_groups_moving(self->join.worker->groups.now)->name, (unsigned long long)excess,
-             (unsigned long long)self->bytes);
-    const double left = 1 - (double)excess / (double)self->bytes;
-    atomic_store(&node->ledger.led_wanted, (int64_t)(left * (double)node_led_memory(node)) + 1);
-    ledger_review(node);
+    *bytes = databases_memory(slot_keys(slot));
+    slot_unlock(slot);
     return true;
 }
+
+static void begin_eviction(struct room_check *self, uint64_t excess)
+{
+    uint64_t slot_bytes = 0;
+    if (!measure_slot(self, &slot_bytes)) {
+        self->failed = true; /* so the next tick asks again */
+        return;
+    }
+    log_info(&self->join.worker->node->log,
+             "key group '%s': evicting %llu of its %llu bytes, so that the rest fits",
+             group_of(self)->name, (unsigned long long)excess, (unsigned long long)self->all.bytes);
+    const double left = 1 - (double)excess / (double)self->all.bytes;
+    self->slot_bytes_max = (uint64_t)(left * (double)slot_bytes) + 1;
+    self->is_evicting = self->awaits_eviction = true;
+    self->rounds++;
+    self->evicted_ms = clock_monotonic_ms();
+    evictor_init(&self->evictor, prng_next(&self->join.worker->prng));
+    self->evictor.ignores_turnover = true;
+}
+
+/* A search may need a whole pass to find a victim, so only time tells that there is none. */
+static void evict_for_a_while(struct room_check *self, uint64_t now_ms)
+{
+    struct worker *worker = self->join.worker;
+    const struct evict_scope scope = {.cause = EVICTED_FOR_MEMORY,
+                                      .replica = COPY_PEER_NONE,
+                                      .slot_plus_one = (uint16_t)(group_of(self)->slot + 1),
+                                      .slot_bytes_max = UINT64_MAX,
+                                      .value_bytes_max = UINT64_MAX};
+    const uint64_t until_us = clock_monotonic_us() + MEMORY_SLICE_US;
+    uint64_t bytes = UINT64_MAX;
+    while (measure_slot(self, &bytes) && bytes > self->slot_bytes_max &&
+           clock_monotonic_us() < until_us) {
+        if (evict_some(worker, &self->evictor, &scope, bytes - self->slot_bytes_max).bytes > 0) {
+            self->evicted_ms = now_ms;
+        }
+    }
+    self->is_evicting =
+        bytes > self->slot_bytes_max && now_ms < self->evicted_ms + request_timeout_ms(worker);
+}
+
+bool room_check_needs_haste(const struct worker *worker)
+{
+    return worker->groups.room_check != NULL && worker->groups.room_check->is_evicting;
+}
+
+/* ---- the check ---- */
 
 static void judge(void *owner)
 {
@@ -82,21 +131,20 @@ static void judge(void *owner)
         return; /* the next tick asks again */
     }
     assert(groups->step == GROUPS_MEASURE); /* the groups change only with the view */
-    if (evict_first(self)) {
-        self->evicts = true;
-        self->evicted_ms = clock_monotonic_ms();
-        self->led_memory = node_led_memory(worker->node);
+    const uint64_t excess = group_bytes_to_evict(&self->all);
+    if (excess > 0 && self->rounds < EVICTION_ROUNDS_MAX) {
+        begin_eviction(self, excess);
         return;
     }
-    if (self->bytes > self->room) {
+    const bool fits = self->all.bytes <= self->all.room;
+    if (!fits) {
         log_warning(&worker->node->log,
                     "the change of key group '%s' is refused: its keys have %llu bytes, and the "
                     "memory of a node allows %llu",
-                    key_groups_moving(groups)->name, (unsigned long long)self->bytes,
-                    (unsigned long long)self->room);
+                    key_groups_moving(groups)->name, (unsigned long long)self->all.bytes,
+                    (unsigned long long)self->all.room);
     }
-    node_end_group_step(worker->node, groups,
-                        self->bytes > self->room ? GROUPS_NO_ROOM : GROUPS_NO_FAILURE);
+    node_end_group_step(worker->node, groups, fits ? GROUPS_NO_FAILURE : GROUPS_NO_ROOM);
 }
 
 static void ask_nodes(struct room_check *self)
@@ -104,13 +152,13 @@ static void ask_nodes(struct room_check *self)
     assert(self->join.worker->groups.now->step == GROUPS_MEASURE);
     struct worker *worker = self->join.worker;
     struct node *node = worker->node;
-    self->bytes = 0;
-    self->room = GROUP_ROOM_UNLIMITED;
+    self->all = (struct group_size){.room = GROUP_ROOM_UNLIMITED};
     const struct group_prefix *group = key_groups_moving(worker->groups.now);
     struct bytes words[HEAD_WORDS + GROUP_PREFIXES_MAX] = {
         BYTES_LITERAL("torc.group"), BYTES_LITERAL("size"), bytes_of(group->name)};
     const size_t count =
-        HEAD_WORDS + key_groups_list_moving(worker->groups.now, words + HEAD_WORDS);
+        HEAD_WORDS +
+        key_groups_list_measured(worker->groups.now, worker->view->level, words + HEAD_WORDS);
     struct recipients all = {.node = node, .view = view_retain(worker->view), .scope = TO_ALL_UP};
     while (!self->failed && recipients_next(&all)) {
         const bool gets_keys = view_gets_moving_keys(all.view, worker->groups.now,
@@ -139,25 +187,6 @@ void room_check_destroy(struct worker *worker)
         join_cancel(&self->join);
         free(self);
         worker->groups.room_check = NULL;
-        atomic_store(&worker->node->ledger.led_wanted, 0);
-    }
-}
-
-/* Measures again when enough is evicted, or when nothing more is. The limit stays, so that writes
- * do not fill the group again. */
-static void follow_eviction(struct room_check *self, uint64_t now_ms)
-{
-    const struct node *node = self->join.worker->node;
-    const int64_t led = node_led_memory(node);
-    if (led < self->led_memory) {
-        self->led_memory = led;
-        self->evicted_ms = now_ms;
-    }
-    if (led <= atomic_load(&node->ledger.led_wanted) ||
-        now_ms > self->evicted_ms + request_timeout_ms(self->join.worker)) {
-        self->evicts = false;
-        self->rounds++;
-        ask_nodes(self);
     }
 }
 
@@ -166,9 +195,12 @@ void room_check_tick(struct worker *worker, uint64_t now_ms)
     assert(worker->index == 0);
     const struct key_groups *groups = worker->groups.now;
     struct room_check *self = worker->groups.room_check;
-    if (self != NULL && self->epoch == worker->view_epoch && self->evicts) {
-        follow_eviction(self, now_ms);
-        return;
+    if (self != NULL && self->epoch == worker->view_epoch && self->slot_bytes_max != 0) {
+        evict_for_a_while(self, now_ms);
+        if (self->awaits_eviction && !self->is_evicting) {
+            self->awaits_eviction = false;
+            ask_nodes(self);
+        }
     }
     if (self != NULL && self->epoch == worker->view_epoch &&
         (!self->failed || self->join.children != NULL)) {

@@ -7,11 +7,14 @@
 #ifndef TORC_NODE_GROUPS_ROOM_CHECK_H
 #define TORC_NODE_GROUPS_ROOM_CHECK_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 struct worker;
 
 void room_check_tick(struct worker *worker, uint64_t now_ms);
+/* True while the worker should tick as often as it can. Any worker. */
+bool room_check_needs_haste(const struct worker *worker);
 void room_check_destroy(struct worker *worker);
 
 #endif

@@ -1,8 +1,8 @@
 /*
- * TORC.GROUP SIZE name prefix ...: how many keys and bytes this node would move, and how much room
- * it has (struct group_size). The change is the addition of these prefixes, or the removal of the
- * group if it has them all. An empty prefix is the rest. A helper executes the command, and locks
- * each slot only briefly.
+ * TORC.GROUP SIZE name [prefix ...]: how many keys and bytes this node would move, and how much
+ * room it has (struct group_size). The change is the addition of these prefixes, or the removal of
+ * the group if it has them all or none is given. An empty prefix is the rest. A helper executes the
+ * command, and locks each slot only briefly.
  */
 #include "base/error.h"
 #include "base/min_max.h"
@@ -12,8 +12,10 @@
 #include "node/memory/memory.h"
 #include "node/requests/execute/slot_visit.h"
 #include "node/store/keys/databases.h"
+#include "node/store/table/object.h"
 
 #include <math.h>
+#include <stdio.h>
 
 #define KEYS_BATCH 1000 /* visited while holding a slot's lock */
 
@@ -22,6 +24,8 @@ struct survey {
     uint16_t target;                  /* see key_groups_target_slot */
     uint16_t slot;                    /* that is being scanned */
     bool leads;                       /* that slot */
+    struct keep_rules rules;
+    unsigned database; /* that is being scanned */
     struct group_size size;
     size_t held_slots;
     uint64_t held_bytes;    /* of the moving keys, at this node's replicas too */
@@ -40,6 +44,10 @@ static void visit(void *context, const struct object *object)
         survey->held_bytes += bytes;
         survey->size.keys += survey->leads;
         survey->size.bytes += survey->leads ? bytes : 0;
+        if (survey->leads &&
+            !keep_rules_keep(&survey->rules, survey->database, key, object_expires(object))) {
+            survey->size.evictable += bytes;
+        }
     }
 }
 
@@ -66,6 +74,7 @@ static void survey_slot(struct call *call, struct survey *survey, uint16_t index
         }
         uint64_t place = 0;
         struct keyspace *keys = is_held ? databases_at(slot_keys(slot), cursor, &place) : NULL;
+        survey->database = keys == NULL ? 0 : keyspace_number(keys);
         cursor =
             keys == NULL
                 ? 0
@@ -130,6 +139,13 @@ static uint64_t room_of(struct node *node, const struct survey *survey)
                    room_for_good(node, survey, &capacity, &budget));
 }
 
+/* Flash would only take the values, which the move reads back. A node without a limit evicts
+ * nothing. */
+static bool may_evict_first(const struct node *node)
+{
+    return node->flash == NULL && ledger_watermark(node, WATERMARK_LIMIT) != 0;
+}
+
 /* Sets *planned to the groups at the first step of the change. False: `why` has the reason. */
 static bool plan(const struct call *call, const struct key_groups **planned,
                  char why[GROUPS_WHY_SIZE])
@@ -140,7 +156,7 @@ static bool plan(const struct call *call, const struct key_groups **planned,
         *planned = key_groups_retain(groups);
         return true;
     }
-    const bool rest = call->argv[3].size == 0; /* the rest sorts first */
+    const bool rest = call->argc > 3 && call->argv[3].size == 0; /* the rest sorts first */
     struct group_proposal proposal = {.name = call->argv[2],
                                       .prefixes = call->argv + 3 + rest,
                                       .prefix_count = call->argc - 3 - rest,
@@ -149,12 +165,16 @@ static bool plan(const struct call *call, const struct key_groups **planned,
     if (key_groups_grant(groups, &proposal)) {
         proposal = (struct group_proposal){.name = proposal.name};
     }
-    return key_groups_begin(groups, &proposal, FEATURE_LEVEL, planned, why) == TORC_OK;
+    const int result = key_groups_begin(groups, &proposal, FEATURE_LEVEL, planned, why);
+    if (result == TORC_EEXIST || result == TORC_EAGAIN) {
+        snprintf(why, GROUPS_WHY_SIZE, "there is no such key group, or another one is changing");
+    }
+    return result == TORC_OK;
 }
 
 void torc_group_size_command(struct call *call)
 {
-    struct survey survey = {0};
+    struct survey survey = {.rules = worker_keep_rules(call->worker)};
     char why[GROUPS_WHY_SIZE] = "out of memory";
     if (!plan(call, &survey.planned, why)) {
         reply_error(call->reply, "ERR %s", why);
@@ -164,12 +184,17 @@ void torc_group_size_command(struct call *call)
     for (uint16_t i = 0; i < SLOT_COUNT && !call_is_deferred(call); i++) {
         survey_slot(call, &survey, i);
     }
-    key_groups_release(survey.planned);
     if (!call_is_deferred(call)) {
-        reply_array(call->reply, GROUP_SIZE_FIELDS);
+        const bool tells_evictable = call->argc == 3;
+        reply_array(call->reply, tells_evictable ? GROUP_REMOVAL_SIZE_FIELDS : GROUP_SIZE_FIELDS);
         reply_integer(call->reply, (int64_t)survey.size.keys);
         reply_integer(call->reply, (int64_t)survey.size.bytes);
         reply_integer(call->reply, (int64_t)survey.size.scanned);
         reply_integer(call->reply, (int64_t)room_of(call->worker->node, &survey));
+        if (tells_evictable) {
+            reply_integer(call->reply,
+                          may_evict_first(call->worker->node) ? (int64_t)survey.size.evictable : 0);
+        }
     }
+    key_groups_release(survey.planned);
 }

@@ -140,8 +140,8 @@ static inline struct filter filter_of(const struct worker *worker, struct evicto
     /* A tenant's keys may be very few in a large slot, and so may the values in memory. A search
      * for a replica begins anew with each of its requests, so it would never end a thorough round.
      */
-    filter.base.is_thorough = (scope->tenant != NULL || filter.spares_absent) &&
-                              scope->replica == COPY_PEER_NONE && !evictor->is_dry;
+    const bool are_few = scope->tenant != NULL || scope->slot_plus_one != 0 || filter.spares_absent;
+    filter.base.is_thorough = are_few && scope->replica == COPY_PEER_NONE && !evictor->is_dry;
     return filter;
 }
 
@@ -182,6 +182,9 @@ static enum evict_progress look(struct worker *worker, struct evictor *evictor,
     unsigned index = node_next_filled(node, evictor_slot(evictor));
     if (index == SLOT_COUNT) {
         index = node_next_filled(node, 0);
+    }
+    if (scope->slot_plus_one != 0) {
+        index = scope->slot_plus_one - 1u;
     }
     /* A whole round found no key that may be evicted. Half of the slots may be copies. */
     if (index == SLOT_COUNT || evictor->fruitless >= 2 * SLOT_COUNT) {

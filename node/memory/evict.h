@@ -20,6 +20,7 @@ struct worker;
 struct evict_scope {
     enum eviction_cause cause;
     uint16_t replica;         /* only slots that this peer replicates; COPY_PEER_NONE = all */
+    uint16_t slot_plus_one;   /* only that slot; 0 = all */
     uint64_t slot_bytes_max;  /* larger slots are spared */
     uint64_t value_bytes_max; /* and so are larger values */
     /* Keys are evicted only while the led slots exceed this limit; NULL = always. Many

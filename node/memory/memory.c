@@ -499,20 +499,13 @@ void memory_tick(struct worker *worker, uint64_t now_ms)
     }
 }
 
-/* A group's removal waits for this eviction. Its search may need a whole pass to find a victim. */
-static bool evicts_for_group(const struct node *node)
-{
-    const int64_t wanted = LOAD(node->ledger.led_wanted);
-    return TORC_UNLIKELY(wanted != 0) && node_led_memory(node) > wanted;
-}
-
 bool memory_needs_haste(const struct worker *worker)
 {
     const struct node *node = worker->node;
     /* Worker 0 plans. The others evict, and watch their clients that hold room. */
     const bool watches = worker->index == 0 || worker->room_holders != NULL;
     return (watches && is_hurried(&node->ledger)) || LOAD(node->ledger.planned_max) != INT64_MAX ||
-           ledger_is_behind(&node->ledger) || evicts_for_group(node) ||
+           ledger_is_behind(&node->ledger) ||
            (worker->index == 0 && LOAD(node->evicts_for_replica)) ||
            (LOAD(worker->compacting) && LOAD(node->compact_pressed));
 }

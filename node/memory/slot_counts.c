@@ -102,24 +102,33 @@ static uint64_t unevictable_bytes(const struct node *node, uint64_t bytes, uint6
     return lasting > protected_bytes ? lasting : protected_bytes;
 }
 
-/* What the policy spares outside of key groups is spread evenly over the slots. */
-static uint64_t unevictable_led(const struct tally *tally, uint64_t bytes, uint64_t unevictable)
+static bool has_kept_bytes(const struct node *node)
 {
-    const uint64_t protected_bytes = tally->protected_led + tally->protected_copied;
-    const uint64_t spared = beyond(unevictable, protected_bytes);
-    const uint64_t others = beyond(tally->led_bytes, tally->protected_led);
-    return tally->protected_led +
-           (spared == 0 ? 0 : others / 1000 * permille(spared, beyond(bytes, protected_bytes)));
+    return node->tenancy != NULL && atomic_load(&node->tenancy->has_kept_bytes);
 }
 
-/* With tenants only the census tells which keys are kept, and it may be many seconds old. */
+static uint64_t unevictable_led(const struct node *node, const struct tally *tally)
+{
+    if (!node_may_evict(node)) {
+        return tally->led_bytes;
+    }
+    return has_kept_bytes(node) && !has_census(node)
+               ? kept_of(tally->protected_led, &node->tenancy->kept_led, tally->led_bytes)
+               : tally->protected_led;
+}
+
+static bool rules_may_keep(const struct node *node)
+{
+    return tenancy_keeps_keys(node) || node_evictable(node) != EVICT_ANY;
+}
+
+/* Which keys a tenant or the policy keeps, only the census tells. It may be many seconds old. */
 static uint64_t unsorted_bytes(const struct node *node, uint64_t bytes)
 {
-    if (!has_census(node)) {
-        return tenancy_keeps_keys(node) ? bytes : 0;
+    if (!rules_may_keep(node)) {
+        return 0;
     }
-    const bool may_keep = tenancy_keeps_keys(node) || node_evictable(node) != EVICT_ANY;
-    return may_keep ? beyond(bytes, atomic_load(&node->tenancy->census_bytes)) : 0;
+    return has_kept_bytes(node) ? beyond(bytes, atomic_load(&node->tenancy->census_bytes)) : bytes;
 }
 
 static struct slot_counts counts_of(const struct node *node, const struct tally *tally,
@@ -128,7 +137,6 @@ static struct slot_counts counts_of(const struct node *node, const struct tally 
     const size_t held = tally->held_slots;
     const size_t final = tally->final_slots;
     const uint64_t protected_bytes = tally->protected_led + tally->protected_copied;
-    const uint64_t unevictable = unevictable_bytes(node, bytes, protected_bytes);
     return (struct slot_counts){
         .led_permille = (int64_t)permille(tally->led_slots, held > final ? held : final),
         .leaving = (int64_t)tally->leaving_bytes,
@@ -136,10 +144,11 @@ static struct slot_counts counts_of(const struct node *node, const struct tally 
         .missing = (int64_t)(tally->missing_slots * (bytes / (held - tally->empty_slots + 1) + 1)),
         .protected_led = (int64_t)tally->protected_led,
         .protected_copied = (int64_t)tally->protected_copied,
-        .unevictable = (int64_t)unevictable,
-        .unevictable_led = (int64_t)unevictable_led(tally, bytes, unevictable),
+        .unevictable = (int64_t)unevictable_bytes(node, bytes, protected_bytes),
+        .unevictable_led = (int64_t)unevictable_led(node, tally),
         .unsorted = (int64_t)unsorted_bytes(node, bytes),
         .led = (int64_t)tally->led_bytes,
+        .may_keep = rules_may_keep(node) || key_groups_keep_any(node_groups(node)),
         .leads_group = tally->leads_group,
         .gains_slots = tally->gains_slots,
         .has_moved_slots = tally->has_moved_slots};

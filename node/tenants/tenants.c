@@ -10,7 +10,8 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#define CENSUS_STEPS 2048 /* keys and slots in one tick: some 200 microseconds */
+#define NO_TENANTS_DIGEST 1 /* of a census without tenants; 0 = no census has begun */
+#define CENSUS_STEPS 2048   /* keys and slots in one tick: some 200 microseconds */
 
 /* The pause after a census is a multiple of its duration, which bounds its share of the CPU. */
 #define PAUSE_FACTOR 25
@@ -68,7 +69,8 @@ void tenancy_destroy(struct node *node)
 /* Charges miss some changes, such as compression, so they are trusted only for small changes. */
 static bool has_changed_much(const struct tenancy *tenancy, const struct tenants *tenants)
 {
-    for (const struct tenant *at = tenants->items; at < tenants->items + tenants->count; at++) {
+    for (size_t i = 0; tenants != NULL && i < tenants->count; i++) {
+        const struct tenant *at = &tenants->items[i];
         const int64_t counted = tenancy->watch->counted[at->id];
         const int64_t change = llabs(tenancy_size(tenancy, at->id).own - counted);
         if (change > counted / CHANGE_SHARE && change > at->limit / CHANGE_SHARE / CHANGE_SHARE) {
@@ -78,13 +80,32 @@ static bool has_changed_much(const struct tenancy *tenancy, const struct tenants
     return false;
 }
 
+/* NULL if there are none. */
+static const struct tenants *tenants_of(const struct worker *worker)
+{
+    return worker->tenancy == NULL ? NULL : worker->tenancy->tenants;
+}
+
+static uint64_t digest_of(const struct worker *worker)
+{
+    return tenants_of(worker) == NULL ? NO_TENANTS_DIGEST : tenants_of(worker)->digest;
+}
+
+/* Under a volatile policy only a census tells how many bytes may be evicted, and so may borrow. */
+static bool needs_census(const struct worker *worker)
+{
+    const struct node *node = worker->node;
+    return worker->tenancy != NULL ||
+           (ledger_watermark(node, WATERMARK_LIMIT) != 0 && node_evictable(node) == EVICT_EXPIRING);
+}
+
 static bool census_is_due(const struct worker *worker, uint64_t now_ms)
 {
     const struct tenancy *tenancy = worker->node->tenancy;
     const struct tenant_watch *watch = tenancy->watch;
     const uint64_t took_ms = watch->ended_ms - watch->began_ms;
     const uint64_t paused_ms = now_ms - watch->ended_ms;
-    if (watch->digest != worker->tenancy->tenants->digest || atomic_load(&tenancy->was_flushed)) {
+    if (watch->digest != digest_of(worker) || atomic_load(&tenancy->was_flushed)) {
         return true;
     }
     if (watch->is_counting || paused_ms < SHORT_PAUSE_MIN_MS) {
@@ -93,8 +114,7 @@ static bool census_is_due(const struct worker *worker, uint64_t now_ms)
     if (watch->epoch != atomic_load(&worker->node->epoch)) {
         return true;
     }
-    return atomic_load(&tenancy->wants_census) ||
-                   has_changed_much(tenancy, worker->tenancy->tenants)
+    return atomic_load(&tenancy->wants_census) || has_changed_much(tenancy, tenants_of(worker))
                ? paused_ms >= SHORT_PAUSE_FACTOR * took_ms
                : paused_ms >= PAUSE_MIN_MS + PAUSE_FACTOR * took_ms && !node_rests(worker->node);
 }
@@ -106,7 +126,7 @@ static void begin_census(struct worker *worker, uint64_t now_ms)
     watch->census =
         (struct census){.may_be_compressed = atomic_load(&worker->node->uses_compression)};
     watch->is_counting = true;
-    watch->digest = worker->tenancy->tenants->digest;
+    watch->digest = digest_of(worker);
     watch->epoch = atomic_load(&worker->node->epoch);
     watch->began_ms = now_ms;
     watch->bytes_before = node_kept_memory(worker->node);
@@ -156,7 +176,8 @@ static void end_census(struct tenancy *tenancy, uint64_t now_ms)
     atomic_store(&tenancy->kept_copied, watch->census.kept_copied);
     atomic_store(&tenancy->census_bytes,
                  watch->bytes_before > 0 ? (uint64_t)watch->bytes_before : 0);
-    atomic_store(&tenancy->has_census, true);
+    atomic_store(&tenancy->has_kept_bytes, true);
+    atomic_store(&tenancy->has_census, watch->digest != NO_TENANTS_DIGEST);
     watch->is_counting = false;
     watch->counted_digest = watch->digest;
     /* After a new view, another node may have counted some of these keys too. */
@@ -179,11 +200,16 @@ void tenants_tick(struct worker *worker, uint64_t now_ms)
     bool has_news = atomic_exchange(&tenancy->is_urgent, false);
     tenants_follow_config(worker, now_ms);
     if (worker->tenancy == NULL) {
-        watch->digest = watch->counted_digest = 0;
+        watch->counted_digest = 0;
         watch->sum_anyway_ms = 0;
-        watch->is_counting = watch->is_evicting = false;
+        watch->is_evicting = false;
         atomic_store(&tenancy->summed_digest, 0);
         atomic_store(&tenancy->has_census, false);
+    }
+    if (!needs_census(worker)) {
+        watch->digest = 0;
+        watch->is_counting = false;
+        atomic_store(&tenancy->has_kept_bytes, false);
         return;
     }
     if (census_is_due(worker, now_ms)) {
@@ -193,8 +219,10 @@ void tenants_tick(struct worker *worker, uint64_t now_ms)
         end_census(tenancy, now_ms);
         has_news = true;
     }
-    tenants_exchange(worker, now_ms, has_news);
-    watch->is_evicting = tenants_evict_excess(worker);
+    if (worker->tenancy != NULL) {
+        tenants_exchange(worker, now_ms, has_news);
+        watch->is_evicting = tenants_evict_excess(worker);
+    }
 }
 
 bool tenants_need_haste(const struct worker *worker)

@@ -238,10 +238,18 @@ bool key_groups_protect_key(const struct key_groups *groups, struct bytes key)
            (key_groups_hold_keys(groups) && has_moving_prefix(groups, key));
 }
 
-uint64_t group_bytes_to_evict(uint64_t bytes, uint64_t room, uint64_t unevictable)
+uint64_t group_bytes_to_evict(const struct group_size *all)
 {
-    const uint64_t left = room - room / EVICTED_MORE_SHARE;
-    return bytes <= room || left <= unevictable ? 0 : bytes - left;
+    const uint64_t left = all->room - all->room / EVICTED_MORE_SHARE;
+    return all->bytes <= all->room || all->bytes - left > all->evictable ? 0 : all->bytes - left;
+}
+
+size_t key_groups_list_measured(const struct key_groups *groups, uint16_t level,
+                                struct bytes out[GROUP_PREFIXES_MAX])
+{
+    const bool may_evict =
+        key_groups_moving(groups)->in_force && level_has(level, FEATURE_BORROWING);
+    return may_evict ? 0 : key_groups_list_moving(groups, out);
 }
 
 bool key_groups_keep_any(const struct key_groups *groups)

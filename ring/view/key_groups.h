@@ -195,13 +195,19 @@ struct group_size {
     uint64_t keys, bytes; /* that would move, in the slots that the node leads */
     uint64_t scanned;     /* all keys of these slots */
     uint64_t room;        /* the most bytes that may move, if the node owns a slot that gets keys */
+    uint64_t evictable;   /* of `bytes`: these may be evicted before a removal */
 };
 #define GROUP_SIZE_FIELDS 4
+#define GROUP_REMOVAL_SIZE_FIELDS 5 /* without prefixes, at level 7: the group is to be removed */
 #define GROUP_ROOM_UNLIMITED INT64_MAX
-/* For the removal of a group with so many `bytes`, and the least `room` of the nodes that get them:
- * the bytes that the group's primary evicts first. It has `unevictable` bytes that it may not
- * evict. 0 if the keys fit, or if eviction cannot make them fit. */
-uint64_t group_bytes_to_evict(uint64_t bytes, uint64_t room, uint64_t unevictable);
+/* The bytes that a group's primary evicts before the removal, so that the rest fits. `all` has the
+ * sums of all nodes, and the least room of those that get keys. 0 if the keys fit, or if eviction
+ * cannot make them fit. */
+uint64_t group_bytes_to_evict(const struct group_size *all);
+/* The words after the group's name in TORC.GROUP SIZE, for the change that `groups` have begun at
+ * that feature level. Returns their number. They borrow from `groups`. */
+size_t key_groups_list_measured(const struct key_groups *groups, uint16_t level,
+                                struct bytes out[GROUP_PREFIXES_MAX]);
 /* Lists the prefixes whose keys are moving, and returns their number. They borrow from `groups`.
  * The rest is an empty text. */
 size_t key_groups_list_moving(const struct key_groups *groups,

@@ -4,7 +4,6 @@
 #include "client/ring/render/render_groups.h"
 #include "client/ring/verbs/prefix_warning.h"
 #include "client/ring/verbs/verb.h"
-#include "ring/diagnosis/rules.h"
 #include "ring/feature_level.h"
 
 #include <string.h>
@@ -91,13 +90,17 @@ static enum exit_code carry_out(struct session *session, const struct group_plan
 /* False if the node has not sent a valid reply to TORC.GROUP SIZE. */
 static bool read_size(const redisReply *reply, struct group_size *out)
 {
-    if (reply == NULL || reply->type != REDIS_REPLY_ARRAY || reply->elements != GROUP_SIZE_FIELDS) {
+    if (reply == NULL || reply->type != REDIS_REPLY_ARRAY ||
+        (reply->elements != GROUP_SIZE_FIELDS && reply->elements != GROUP_REMOVAL_SIZE_FIELDS)) {
         return false;
     }
     *out = (struct group_size){.keys = (uint64_t)reply->element[0]->integer,
                                .bytes = (uint64_t)reply->element[1]->integer,
                                .scanned = (uint64_t)reply->element[2]->integer,
                                .room = (uint64_t)reply->element[3]->integer};
+    if (reply->elements == GROUP_REMOVAL_SIZE_FIELDS) {
+        out->evictable = (uint64_t)reply->element[4]->integer;
+    }
     return true;
 }
 
@@ -118,46 +121,17 @@ static int find_tightest(const struct group_plan *plan, const struct answers *an
     return tightest;
 }
 
-/* Sets plan->bytes_evicted as the group's primary will decide: see node/groups/room_check.c. */
-static int plan_eviction(struct session *session, struct group_plan *plan, uint64_t room)
-{
-    uint16_t owners[COPIES_MAX];
-    if (!group_proposal_removes(plan->proposal) ||
-        !level_has(plan->view->level, FEATURE_BORROWING) ||
-        view_owners(plan->view, key_groups_moving(plan->next)->slot, owners) == 0) {
-        return TORC_OK;
-    }
-    struct summary summary;
-    int result = summary_init(&summary, plan->view);
-    if (result != TORC_OK) {
-        return result;
-    }
-    result = session_ask_info(session, &summary);
-    const struct node_info *primary = &summary.nodes[owners[0]].info;
-    if (result == TORC_OK && primary->answers && !info_is_above(primary->flash_size, 0) &&
-        info_is_above(primary->memory_limit, 0)) {
-        plan->bytes_evicted =
-            group_bytes_to_evict(plan->moved.bytes, room, primary->memory_unevictable);
-    }
-    summary_deinit(&summary);
-    return result;
-}
-
 /* Refuses if a node that would get the keys lacks memory for them, and eviction does not help. The
  * cluster checks this too, but its error names neither the node nor the sizes. */
-static enum exit_code check_room(struct session *session, struct group_plan *plan,
-                                 const struct answers *answers)
+static enum exit_code check_room(struct group_plan *plan, const struct answers *answers)
 {
-    uint64_t room = 0;
-    const int tightest = find_tightest(plan, answers, &room);
+    const int tightest = find_tightest(plan, answers, &plan->moved.room);
     /* Older nodes measure a removal as if it were an addition. */
-    if (plan->next->step != GROUPS_MEASURE || tightest < 0 || plan->moved.bytes <= room) {
+    if (plan->next->step != GROUPS_MEASURE || tightest < 0 ||
+        plan->moved.bytes <= plan->moved.room) {
         return EXIT_WELL;
     }
-    const int result = plan_eviction(session, plan, room);
-    if (result != TORC_OK) {
-        return session_fail(result);
-    }
+    plan->bytes_evicted = group_bytes_to_evict(&plan->moved);
     if (plan->bytes_evicted > 0) {
         return EXIT_WELL;
     }
@@ -165,7 +139,7 @@ static enum exit_code check_room(struct session *session, struct group_plan *pla
     char fitting[CELL_SIZE];
     char address[CELL_SIZE];
     cells_number(bytes, (double)plan->moved.bytes, 1024);
-    cells_number(fitting, (double)room, 1024);
+    cells_number(fitting, (double)plan->moved.room, 1024);
     cells_address(address, &plan->view->nodes[tightest], ADDRESS_WIDTH_MAX);
     return session_refuse(EXIT_REFUSED,
                           "the keys have %s bytes, and %s has room for %s: raise its --memory",
@@ -184,7 +158,8 @@ static enum exit_code measure_keys(struct session *session, struct group_plan *p
         .view = plan->view,
         .wanted = is_up,
         .argv = argv,
-        .argc = WORDS_OF_SIZE + key_groups_list_moving(plan->next, argv + WORDS_OF_SIZE),
+        .argc = WORDS_OF_SIZE +
+                key_groups_list_measured(plan->next, plan->view->level, argv + WORDS_OF_SIZE),
         .timeout_ms = SIZE_TIMEOUT_MS};
     struct answers answers;
     const int result = session_ask(session, &question, &answers);
@@ -198,10 +173,11 @@ static enum exit_code measure_keys(struct session *session, struct group_plan *p
             (read_size(answers.replies[i], &size) || !is_up[i]) && plan->is_measured;
         plan->moved.keys += size.keys;
         plan->moved.bytes += size.bytes;
+        plan->moved.evictable += size.evictable;
         plan->moved.scanned =
             size.scanned > plan->moved.scanned ? size.scanned : plan->moved.scanned;
     }
-    const enum exit_code code = check_room(session, plan, &answers);
+    const enum exit_code code = check_room(plan, &answers);
     answers_deinit(&answers);
     return code;
 }

@@ -1,6 +1,7 @@
 """A node's primary slots borrow the memory that its copies do not use, and give it back. The overhead is
 pinned, so few keys fill a node."""
 
+import json
 import re
 
 import pytest
@@ -8,6 +9,7 @@ import pytest
 import ring_tool
 from filling import fill, numbered
 from memory_limit import MEGABYTE
+from memory_peak import send_well
 from node_figures import counter
 from recovery import fast_arguments
 from torc_cluster import slot_of, wait_until
@@ -53,13 +55,9 @@ def keep_by_tenant(cluster):
     assert cluster[0].ask("TORC.TENANT", "SET", "kept", *words) == b"OK"
 
 
-@pytest.mark.parametrize("policy", ["s3fifo", "volatile-lru"])
-def test_keys_under_one_tag_are_not_evicted_beside_free_memory(new_cluster, policy):
-    cluster = pinned(new_cluster, "--eviction", policy)
-    pipeline = cluster[0].client().pipeline(transaction=False)
-    for key in skewed(1):
-        pipeline.set(key, VALUE, ex=3600)
-    assert all(pipeline.execute())
+def test_keys_under_one_tag_are_not_evicted_beside_free_memory(new_cluster):
+    cluster = pinned(new_cluster)
+    fill(cluster[0], skewed(1), VALUE)
     assert evicted(cluster) == 0
 
 
@@ -90,20 +88,27 @@ def test_kept_keys_borrow_nothing(new_cluster, kept_by):
     elif kept_by == "tenant":
         keep_by_tenant(cluster)
     node = cluster.primary("hot")
-    for key in numbered("cache:", 30):
-        assert node.ask("SET", key, VALUE, "EX", 3600) == b"OK"
+    send_well(node, (("SET", key, "x", "EX", 3600) for key in numbered("cache:", 10_000)))
     kept = keys("{hot}kept", 1)
     assert fill(node, kept, VALUE, may_refuse=True) == {"OOM"}
     assert node.ask("EXISTS", *kept) / FITTING == pytest.approx(0.52, abs=0.05)
 
 
-def test_other_keys_borrow_beside_kept_keys(new_cluster):
-    cluster = pinned(new_cluster)
-    keep_by_tenant(cluster)
+@pytest.mark.parametrize("policy", ["s3fifo", "volatile-lru"])
+def test_other_keys_borrow_beside_kept_keys(new_cluster, policy):
+    """A node borrows only for keys that it has found evictable, and this fill may outrun its census."""
+    cluster = pinned(new_cluster, "--eviction", policy)
+    if policy == "s3fifo":
+        keep_by_tenant(cluster)
     node = cluster.primary("hot")
     fill(node, keys("{hot}kept", 0.2), VALUE)
     cache = keys("{hot}cache", 0.7)
-    wait_until(lambda: not fill(node, cache, VALUE) and node.ask("EXISTS", *cache) == len(cache))
+
+    def all_fit():
+        send_well(node, (("SET", key, VALUE, "EX", 3600) for key in cache))
+        return node.ask("EXISTS", *cache) == len(cache)
+
+    wait_until(all_fit)
 
 
 @pytest.mark.parametrize("count, left", [(1, 0.48), (3, 0.55)])
@@ -119,6 +124,21 @@ def test_a_group_fills_its_node_and_is_evicted_as_far_as_its_removal_needs(new_c
     assert cluster[0].ask("TORC.GROUP", "LIST") == []
     assert held(node) >= left
     assert held(node) / before == pytest.approx(1 - foretold, abs=0.06)
+
+
+@pytest.mark.parametrize("count, keeps_others", [(1, True), (3, False)])
+def test_a_large_group_is_removed_beside_other_keys(new_cluster, count, keeps_others):
+    cluster = pinned(new_cluster, count=count)
+    node = cluster[0]
+    if keeps_others:
+        assert node.ask("TORC.GROUP", "ADD", "others", "KEEP", "PREFIXES", "other:") == b"OK"
+    assert node.ask("TORC.GROUP", "ADD", "large", "PREFIXES", "large:") == b"OK"
+    others, large = keys("other:", 0.4 if keeps_others else 0.25), keys("large:", 0.5 if keeps_others else 0.8)
+    fill(node, others + large, VALUE)
+    plan = json.loads(ring_tool.well(cluster, "group", "remove", "large", "--yes", "--json"))
+    foretold = plan["bytes_evicted"] / plan["bytes"]
+    assert 0 < foretold == pytest.approx(1 - node.ask("EXISTS", *large) / len(large), abs=0.06)
+    assert not keeps_others or node.ask("EXISTS", *others) == len(others)
 
 
 def test_a_removal_that_eviction_cannot_help_evicts_nothing(new_cluster):

@@ -146,7 +146,7 @@ struct contents {
     const struct keyspace *keys; /* that are being walked */
     int64_t tenant_bytes[TENANTS_MAX];
     int64_t absent_bytes, stub_bytes;
-    int64_t keys_count, kept_count, bytes, kept_bytes;
+    int64_t kept_bytes;
 };
 
 static void add_object(void *context, const struct object *object)
@@ -163,9 +163,6 @@ static void add_object(void *context, const struct object *object)
                                      node_evictable(contents->node)};
     const bool is_kept =
         keep_rules_keep(&rules, keyspace_number(contents->keys), key, object_expires(object));
-    contents->keys_count++;
-    contents->bytes += memory;
-    contents->kept_count += is_kept;
     contents->kept_bytes += is_kept ? memory : 0;
     if (tenants == NULL ||
         key_groups_slot(node_groups(contents->node), key) != keyspace_slot(contents->keys)) {
@@ -191,27 +188,18 @@ static struct contents walk_slot(const struct node *node, unsigned slot)
     return contents;
 }
 
-/* Without tenants, a node estimates the kept bytes by the number of keys that have no expiry. */
 static void measure_kept(unsigned host)
 {
     const struct node *node = node_at(host);
     if (node == NULL || !scenario.memory_is_limited) {
         return;
     }
-    int64_t keys = 1;
-    int64_t kept_keys = 0;
-    int64_t led = 0;
-    int64_t kept_led = 0;
+    watched[host].kept_led = 0;
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
-        const struct contents contents = walk_slot(node, slot);
-        const bool leads = node->slots[slot].copy.role == COPY_PRIMARY;
-        keys += contents.keys_count;
-        kept_keys += contents.kept_count;
-        led += leads ? contents.bytes : 0;
-        kept_led += leads ? contents.kept_bytes : 0;
+        if (node->slots[slot].copy.role == COPY_PRIMARY) {
+            watched[host].kept_led += walk_slot(node, slot).kept_bytes;
+        }
     }
-    const int64_t estimate = node->tenancy->tenants == NULL ? led * kept_keys / keys : 0;
-    watched[host].kept_led = kept_led > estimate ? kept_led : estimate;
 }
 
 /* A file has three limits: see space_is_full. */
@@ -378,7 +366,7 @@ static bool cause_holds(const struct object *victim, const struct tenant *tenant
     const bool has_share = is_held_to_share(own);
     const bool was_full = was_reached(&own->whole) || (has_share && was_reached(&own->led));
     const bool lacked_room = was_full || (has_share && was_reached(&own->led_with_loans));
-    const bool removes_group = atomic_load(&host_self()->node->ledger.led_wanted) != 0;
+    const bool removes_group = key_groups_step(node_groups(host_self()->node)) == GROUPS_MEASURE;
     switch (last_cause) {
     case EVICTED_FOR_MEMORY: return was_full || removes_group;
     case EVICTED_FOR_REQUEST: return lacked_room;

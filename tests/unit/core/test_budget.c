@@ -993,6 +993,7 @@ END_TEST
 START_TEST(keys_that_may_be_kept_cannot_grow_beyond_the_share)
 {
     lead(500 * MB, 0);
+    budget.slots.may_keep = true;
     budget.slots.unevictable_led = 300 * MB;
     budget.slots.unsorted = 60 * MB;
     ck_assert_int_eq((budget_key_limits(&budget).gap_end + MB / 2) / MB, 540);
