@@ -199,8 +199,8 @@ static void render_eviction(struct buf *out, const struct group_plan *plan)
         cells_number(bytes, (double)plan->bytes_evicted, 1024);
         buf_append_format(out,
                           "warning: keys will be evicted first: about %s bytes, or %.0f%% of the "
-                          "group.\nThe keys exist twice while they move. To keep them all, raise "
-                          "--memory.\n",
+                          "group.\nThe keys exist twice while they move. Other keys may be "
+                          "evicted for that too.\nTo keep all keys, raise --memory.\n",
                           bytes, 100 * evicted_part(plan));
     }
 }

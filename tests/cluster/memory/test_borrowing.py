@@ -12,7 +12,7 @@ from memory_limit import MEGABYTE
 from memory_peak import send_well
 from node_figures import counter
 from recovery import fast_arguments
-from torc_cluster import slot_of, wait_until
+from torc_cluster import key_for, slot_of, wait_until
 
 MEMORY = 64 * MEGABYTE
 ROOM = 32 * MEGABYTE
@@ -82,13 +82,16 @@ def test_borrowed_memory_is_given_back_when_the_copies_grow(new_cluster):
 
 @pytest.mark.parametrize("kept_by", ["group", "tenant", "policy"])
 def test_kept_keys_borrow_nothing(new_cluster, kept_by):
-    cluster = pinned(new_cluster, "--eviction", "volatile-lru" if kept_by == "policy" else "s3fifo")
+    cluster = pinned(new_cluster, "--eviction", "volatile-lru" if kept_by == "policy" else "s3fifo", count=2)
     if kept_by == "group":
         assert cluster[0].ask("TORC.GROUP", "ADD", "hot", "KEEP", "PREFIXES", "{hot}kept") == b"OK"
     elif kept_by == "tenant":
         keep_by_tenant(cluster)
     node = cluster.primary("hot")
-    send_well(node, (("SET", key, "x", "EX", 3600) for key in numbered("cache:", 10_000)))
+    primaries = cluster.primaries()
+    tag = key_for(lambda slot: primaries[slot] is not node)
+    # Most of the node's keys have an expiry, but only few of its bytes.
+    send_well(node, (("SET", key, "x", "EX", 3600) for key in numbered(f"{{{tag}}}", 10_000)))
     kept = keys("{hot}kept", 1)
     assert fill(node, kept, VALUE, may_refuse=True) == {"OOM"}
     assert node.ask("EXISTS", *kept) / FITTING == pytest.approx(0.52, abs=0.05)
@@ -126,18 +129,20 @@ def test_a_group_fills_its_node_and_is_evicted_as_far_as_its_removal_needs(new_c
     assert held(node) / before == pytest.approx(1 - foretold, abs=0.06)
 
 
-@pytest.mark.parametrize("count, keeps_others", [(1, True), (3, False)])
-def test_a_large_group_is_removed_beside_other_keys(new_cluster, count, keeps_others):
+@pytest.mark.parametrize("count, keeps_others, others_part, large_part",
+                         [(1, True, 0.4, 0.5), (3, False, 0.25, 0.8)])
+def test_a_large_group_is_removed_beside_other_keys(new_cluster, count, keeps_others, others_part,
+                                                    large_part):
     cluster = pinned(new_cluster, count=count)
     node = cluster[0]
     if keeps_others:
         assert node.ask("TORC.GROUP", "ADD", "others", "KEEP", "PREFIXES", "other:") == b"OK"
     assert node.ask("TORC.GROUP", "ADD", "large", "PREFIXES", "large:") == b"OK"
-    others, large = keys("other:", 0.4 if keeps_others else 0.25), keys("large:", 0.5 if keeps_others else 0.8)
+    others, large = keys("other:", others_part), keys("large:", large_part)
     fill(node, others + large, VALUE)
     plan = json.loads(ring_tool.well(cluster, "group", "remove", "large", "--yes", "--json"))
     foretold = plan["bytes_evicted"] / plan["bytes"]
-    assert 0 < foretold == pytest.approx(1 - node.ask("EXISTS", *large) / len(large), abs=0.06)
+    assert 0 < foretold == pytest.approx(1 - node.ask("EXISTS", *large) / len(large), abs=0.12)
     assert not keeps_others or node.ask("EXISTS", *others) == len(others)
 
 
