@@ -647,9 +647,13 @@ START_TEST(key_groups_are_shown_while_they_change)
     char why[GROUPS_WHY_SIZE];
     begin(made_view(3, 3, 2, 0));
     ck_assert_int_eq(key_groups_begin(NULL, &proposal, FEATURE_LEVEL, &view->groups, why), 0);
-    render_group_plan(&text,
-                      &(struct group_plan){
-                          view, &proposal, view->groups, {2000000, 100000000, 3000000, 0}, true});
+    const struct group_plan plan = {
+        .view = view,
+        .proposal = &proposal,
+        .next = view->groups,
+        .moved = {.keys = 2000000, .bytes = 100000000, .scanned = 3000000},
+        .is_measured = true};
+    render_group_plan(&text, &plan);
     step_groups();
     step_groups();
     render_groups(&text, view, (struct look){0});
