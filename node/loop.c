@@ -77,6 +77,7 @@
 #include "node/transactions/commit/coordinator.h"
 #include "node/transactions/multi/transaction_commands.h"
 #include "node/usage/usage.h"
+#include "replication/outcome_pool.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -210,6 +211,7 @@ static void set_tick(struct worker *worker)
                 awaits_replicas(worker) || worker->bus_held > 0 || worker->corked != NULL ||
                 worker->newcomers != NULL || worker->puts_clients_off || worker->has_full_link ||
                 pubsub_waits(worker) || search_has_work(worker->node) ||
+                outcome_pool_is_crowded(worker->node->outcome_pool) ||
                 atomic_load_explicit(&worker->compacting, memory_order_relaxed) ||
                 copy_audit_is_due(worker) || (expires && worker->sweep_idle < SLOT_COUNT) ||
                 atomic_load_explicit(&worker->node->values_kept, memory_order_relaxed);

@@ -343,6 +343,9 @@ enum copy_verdict copy_receive_contents(struct copy *copy, const struct copy_hos
         if (!take_outcome(&payload, &outcome) || payload.size != 0) {
             return COPY_BROKEN;
         }
+        if (bytes_equal(outcome.reply, SETTLED_REPLY)) {
+            outcome.request_id.settled = outcome.request_id.id + 1;
+        }
         copy_note_outcome(&copy->incoming, host, &outcome.request_id, outcome.reply);
         return COPY_APPLIED;
     }

@@ -51,6 +51,10 @@ void copy_open_again(struct copy *copy);
 /* COPY_HELD if a transaction has locked the slot, else COPY_SERVING. */
 uint8_t copy_serving_stage(const struct copy *copy);
 
+/* Below level 7, the reply of a refill outcome that only says that its id is settled. An older node
+ * keeps it as any other reply, so it is valid RESP. */
+#define SETTLED_REPLY BYTES_LITERAL("-TORC.SETTLED\r\n")
+
 /* Records the outcome of a write; creates *outcomes if it is NULL. Without memory it stops the
  * process, because a retried write would be applied twice. */
 void copy_note_outcome(struct outcomes **outcomes, const struct copy_host *host,

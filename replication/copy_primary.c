@@ -329,6 +329,7 @@ static void send_outcome(void *context, const struct request_id *request_id, str
      * it on. So it gets the highest settled id as an outcome, which refuses the same duplicates. */
     if (sent.id < sent.settled && !level_has(feed->copy->level, FEATURE_SETTLED_SENDERS)) {
         sent.settled = sent.id;
+        reply = SETTLED_REPLY;
     }
     buf_reset(&feed->payload, SIZE_MAX);
     copy_encode_outcome(&feed->payload, &sent, reply);

@@ -31,7 +31,8 @@ struct room_check {
     bool is_evicting;        /* the slot is larger than that */
     bool awaits_eviction;    /* the nodes are asked again when it has ended */
     unsigned rounds;
-    uint64_t evicted_ms; /* when a key was last evicted */
+    uint64_t least_bytes; /* of the slot, in this round */
+    uint64_t shrunk_ms;   /* when it had that size */
     struct evictor evictor;
 };
 
@@ -89,12 +90,13 @@ static void begin_eviction(struct room_check *self, uint64_t excess)
     self->slot_bytes_max = (uint64_t)(left * (double)slot_bytes) + 1;
     self->is_evicting = self->awaits_eviction = true;
     self->rounds++;
-    self->evicted_ms = clock_monotonic_ms();
+    self->least_bytes = slot_bytes;
+    self->shrunk_ms = clock_monotonic_ms();
     evictor_init(&self->evictor, prng_next(&self->join.worker->prng));
     self->evictor.ignores_turnover = true;
 }
 
-/* A search may need a whole pass to find a victim, so only time tells that there is none. */
+/* Gives up when the slot has stopped shrinking: no victim is left, or clients write too fast. */
 static void evict_for_a_while(struct room_check *self, uint64_t now_ms)
 {
     struct worker *worker = self->join.worker;
@@ -107,12 +109,16 @@ static void evict_for_a_while(struct room_check *self, uint64_t now_ms)
     uint64_t bytes = UINT64_MAX;
     while (measure_slot(self, &bytes) && bytes > self->slot_bytes_max &&
            clock_monotonic_us() < until_us) {
-        if (evict_some(worker, &self->evictor, &scope, bytes - self->slot_bytes_max).bytes > 0) {
-            self->evicted_ms = now_ms;
+        if (evict_some(worker, &self->evictor, &scope, bytes - self->slot_bytes_max).found_none) {
+            break;
         }
     }
+    if (bytes < self->least_bytes) {
+        self->least_bytes = bytes;
+        self->shrunk_ms = now_ms;
+    }
     self->is_evicting =
-        bytes > self->slot_bytes_max && now_ms < self->evicted_ms + request_timeout_ms(worker);
+        bytes > self->slot_bytes_max && now_ms < self->shrunk_ms + request_timeout_ms(worker);
 }
 
 bool room_check_needs_haste(const struct worker *worker)
@@ -199,6 +205,7 @@ void room_check_tick(struct worker *worker, uint64_t now_ms)
         evict_for_a_while(self, now_ms);
         if (self->awaits_eviction && !self->is_evicting) {
             self->awaits_eviction = false;
+            worker->groups.begun_ms = now_ms; /* the time for failed checks begins anew */
             ask_nodes(self);
         }
     }

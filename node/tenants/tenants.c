@@ -1,6 +1,7 @@
 #include "node/tenants/tenants.h"
 
 #include "base/error.h"
+#include "base/min_max.h"
 #include "node/core/rest.h"
 #include "node/flash/flash.h"
 #include "node/memory/evict.h"
@@ -99,6 +100,30 @@ static bool needs_census(const struct worker *worker)
            (ledger_watermark(node, WATERMARK_LIMIT) != 0 && node_evictable(node) == EVICT_EXPIRING);
 }
 
+static size_t count_lasting_keys(const struct node *node)
+{
+    const size_t expiring =
+        store_expiry_count(node->store) + store_expiry_count(node->incoming_store);
+    return beyond(node_key_count(node), expiring);
+}
+
+/* Kept keys may take the place of others, and so grow in a node whose size stays the same. */
+static bool has_more_kept_keys(const struct node *node)
+{
+    const size_t counted = node->tenancy->watch->lasting_keys;
+    return node_evictable(node) == EVICT_EXPIRING &&
+           count_lasting_keys(node) > counted + counted / CHANGE_SHARE;
+}
+
+/* Keys that come after others have gone are new too. */
+static void follow_shrinking(const struct node *node)
+{
+    const int64_t bytes = node_kept_memory(node);
+    if (bytes >= 0 && (uint64_t)bytes < atomic_load(&node->tenancy->census_bytes)) {
+        atomic_store(&node->tenancy->census_bytes, (uint64_t)bytes);
+    }
+}
+
 static bool census_is_due(const struct worker *worker, uint64_t now_ms)
 {
     const struct tenancy *tenancy = worker->node->tenancy;
@@ -114,7 +139,8 @@ static bool census_is_due(const struct worker *worker, uint64_t now_ms)
     if (watch->epoch != atomic_load(&worker->node->epoch)) {
         return true;
     }
-    return atomic_load(&tenancy->wants_census) || has_changed_much(tenancy, tenants_of(worker))
+    return atomic_load(&tenancy->wants_census) || has_more_kept_keys(worker->node) ||
+                   has_changed_much(tenancy, tenants_of(worker))
                ? paused_ms >= SHORT_PAUSE_FACTOR * took_ms
                : paused_ms >= PAUSE_MIN_MS + PAUSE_FACTOR * took_ms && !node_rests(worker->node);
 }
@@ -129,6 +155,7 @@ static void begin_census(struct worker *worker, uint64_t now_ms)
     watch->digest = digest_of(worker);
     watch->epoch = atomic_load(&worker->node->epoch);
     watch->began_ms = now_ms;
+    watch->lasting_keys = count_lasting_keys(worker->node);
     watch->bytes_before = node_kept_memory(worker->node);
     atomic_store(&tenancy->wants_census, false);
     atomic_store(&tenancy->was_flushed, false);
@@ -212,6 +239,7 @@ void tenants_tick(struct worker *worker, uint64_t now_ms)
         atomic_store(&tenancy->has_kept_bytes, false);
         return;
     }
+    follow_shrinking(worker->node);
     if (census_is_due(worker, now_ms)) {
         begin_census(worker, now_ms);
     }

@@ -25,6 +25,7 @@ struct tenant_watch {
     uint64_t digest, epoch;                 /* with which the last census began */
     uint64_t counted_digest, counted_epoch; /* the same for the last one that has ended */
     uint64_t began_ms, ended_ms;
+    size_t lasting_keys;                /* those without an expiry, when it began */
     int64_t bytes_before;               /* of all the node's keys, when it began */
     int64_t behind_before[TENANTS_MAX]; /* tenant_account.grown_behind when it began */
     int64_t counted[TENANTS_MAX];       /* what the last census has found */

@@ -241,7 +241,8 @@ bool key_groups_protect_key(const struct key_groups *groups, struct bytes key)
 uint64_t group_bytes_to_evict(const struct group_size *all)
 {
     const uint64_t left = all->room - all->room / EVICTED_MORE_SHARE;
-    return all->bytes <= all->room || all->bytes - left > all->evictable ? 0 : all->bytes - left;
+    const bool helps = left > 0 && all->bytes > all->room && all->bytes - left <= all->evictable;
+    return helps ? all->bytes - left : 0;
 }
 
 size_t key_groups_list_measured(const struct key_groups *groups, uint16_t level,

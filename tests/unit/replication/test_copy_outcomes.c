@@ -1,7 +1,6 @@
 /* What became of writes with a name is kept with every copy, however the copy came to be. */
 #include "base/codec.h"
 #include "base/error.h"
-#include "ring/feature_level.h"
 #include "tests/unit/replication/outcomes_count.h"
 #include "tests/unit/replication/support/fake_cluster.h"
 
@@ -238,11 +237,8 @@ START_TEST(a_refill_brings_what_was_settled_in_other_slots)
     ck_assert(outcomes_settled(refilled, &(struct request_id){.origin = ORIGIN, .id = 5}));
     ck_assert(!outcomes_settled(refilled, &later));
     expect_none(1, 8);
-    if (level_has((uint16_t)_i, FEATURE_SETTLED_SENDERS)) {
-        ck_assert(outcomes_settled(refilled, &(struct request_id){.origin = ORIGIN, .id = 7}));
-    } else {
-        expect(1, 7, ""); /* an ordinary outcome, which an older node keeps and passes on */
-    }
+    ck_assert(outcomes_settled(refilled, &(struct request_id){.origin = ORIGIN, .id = 7}));
+    expect_none(1, 7);
 }
 END_TEST
 
