@@ -111,8 +111,10 @@ static size_t count_lasting_keys(const struct node *node)
 static bool has_more_kept_keys(const struct node *node)
 {
     const size_t counted = node->tenancy->watch->lasting_keys;
+    /* A few keys always wait for the EXPIRE that follows their write. */
+    const size_t few = node_key_count(node) / CHANGE_SHARE / CHANGE_SHARE;
     return node_evictable(node) == EVICT_EXPIRING &&
-           count_lasting_keys(node) > counted + counted / CHANGE_SHARE;
+           count_lasting_keys(node) > counted + counted / CHANGE_SHARE + few;
 }
 
 /* Keys that come after others have gone are new too. */
