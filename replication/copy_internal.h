@@ -52,8 +52,8 @@ void copy_open_again(struct copy *copy);
 uint8_t copy_serving_stage(const struct copy *copy);
 
 /* Below level 7, the reply of a refill outcome that only says that its id is settled. An older node
- * keeps it as any other reply, so it is valid RESP. */
-#define SETTLED_REPLY BYTES_LITERAL("-TORC.SETTLED\r\n")
+ * keeps it as any other reply, and gives it to a delayed duplicate. */
+#define SETTLED_REPLY BYTES_LITERAL("-UNCERTAIN old\r\n")
 
 /* Records the outcome of a write; creates *outcomes if it is NULL. Without memory it stops the
  * process, because a retried write would be applied twice. */

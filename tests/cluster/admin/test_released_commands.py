@@ -27,6 +27,7 @@ def test_commands_are_described_as_in_the_release(cluster, new_cluster, old):
         expected[b"ft.info"][FLAGS].remove(b"noscript")
     if old.level <= 6:
         expected[b"script|debug"][ARITY] = -3  # it takes an engine, as in Valkey 9.1
+        expected[b"torc.group|size"][ARITY] = -3  # without prefixes, it measures a removal
     assert {name: found.get(name) for name in expected} == expected
 
     assert now.ask("ACL", "CAT") == before.ask("ACL", "CAT")

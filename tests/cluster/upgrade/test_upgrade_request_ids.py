@@ -39,4 +39,4 @@ def test_duplicates_are_refused_beside_an_older_node(new_cluster, old):
             assert [raw.command("GET", key) for key in keys] == [b"5"] * len(keys)
         refused = [reply for reply in replies if isinstance(reply, redis.ResponseError)]
         assert len(refused) > len(writes) / 3, "the outcomes were forgotten"
-        assert all(str(reply).startswith("UNCERTAIN the write") for reply in refused)
+        assert all(str(reply).startswith("UNCERTAIN ") for reply in refused)
