@@ -135,8 +135,8 @@ static void measure_memory(unsigned host)
     if (share > 0) {
         set_gauge(&watched[host].led, led, share);
         set_gauge(&watched[host].led_with_loans, led + loans, share);
-        set_gauge(&watched[host].kept, watched[host].kept_led + note_growth(&watched[host], all),
-                  share);
+        const int64_t new_bytes = note_growth(&watched[host], all) + loans;
+        set_gauge(&watched[host].kept, watched[host].kept_led + new_bytes, share);
     }
 }
 
@@ -353,7 +353,7 @@ static bool another_was_full(const struct watched *own)
 }
 
 /* The led slots borrow free memory, but not for kept keys. Only a count tells which keys those are,
- * so keys that have come since then may be kept too. */
+ * so keys that have come since then, or are arriving, may be kept too. */
 static bool is_held_to_share(const struct watched *own)
 {
     const struct node *node = host_self()->node;
