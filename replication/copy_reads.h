@@ -12,6 +12,7 @@
  *
  * A read at a replica is ordered before the writes that are still in flight to it. So a write whose
  * result depends on the time must not read the clock until the replicas have stopped serving reads.
+ * The one exception is a long TTL, which may begin before such a read.
  */
 #ifndef TORC_REPLICATION_COPY_READS_H
 #define TORC_REPLICATION_COPY_READS_H

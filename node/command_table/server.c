@@ -163,7 +163,7 @@ const struct command server_rows[] = {
                "frequency:int]",
      .level = 1, .access = REPLACES, .event = "restore", .rank = RANK_DATA,
      .categories = ACL_KEYSPACE | ACL_DANGEROUS, .info = INFO_ASKING,
-     .needs_values = needs_no_values},
+     .needs_values = needs_no_values, .ttl_ms = ttl_of_restore},
     {"shutdown", -1, ADMIN | LOADING, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, shutdown_command,
      "Stops the node.", "1.0.0", "O(1)", .syntax = "[NOSAVE | SAVE] [NOW] [FORCE] [ABORT]",
      .traits = TRAIT_NO_MULTI, .sentinel = SENTINEL_REFUSES,

@@ -187,6 +187,9 @@ struct command {
      * asked call_lacks_value. Values on flash can then stay there. NULL: it may, unless its group
      * is that of another type. */
     bool (*needs_values)(const struct bytes *argv, size_t argc);
+    /* For a write that may begin a TTL: see command_ttl.h. NULL: it may use the time in any way,
+     * unless it has TRAIT_TIMELESS. */
+    uint64_t (*ttl_ms)(const struct bytes *argv, size_t argc);
 
     /* GET and SET read none of the following, unless the user has rules or events are on. */
 

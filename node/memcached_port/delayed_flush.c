@@ -1,6 +1,7 @@
 #include "node/memcached_port/delayed_flush.h"
 
 #include "base/codec.h"
+#include "node/commands/item/item_format.h"
 #include "node/core/flush_event.h"
 #include "node/core/hooks/session_filter.h"
 #include "node/core/worker.h"
@@ -20,7 +21,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define RELATIVE_S_MAX (30 * 24 * 3600) /* for memcached, a larger number is a Unix time */
 #define AGAIN_MS 1000
 #define NAME_SIZE 16
 #define TURN_REQUESTS 128 /* started in one turn of the worker, which also serves clients */
@@ -168,7 +168,8 @@ void item_flush_command(struct call *call)
     }
     const uint64_t ms =
         time_s <= 0 ? 0 : (uint64_t)(time_s < UINT32_MAX ? time_s : UINT32_MAX) * 1000;
-    struct pending_flush flush = {.due_ms = time_s > RELATIVE_S_MAX ? ms : call->now_ms + ms,
+    struct pending_flush flush = {.due_ms =
+                                      time_s > ITEM_RELATIVE_TIME_MAX_S ? ms : call->now_ms + ms,
                                   .database = atomic_load(&call->session->database)};
     if (flush.due_ms > call->now_ms) {
         flush_event_log(node, call->session, "asks to empty database %u in %llu s: flush_all",

@@ -3,6 +3,7 @@
 #define TORC_NODE_COMMANDS_DESCRIBE_ROW_SHORTHANDS_H
 
 #include "node/commands/categories.h"
+#include "node/commands/command_ttl.h"
 #include "node/commands/describe/command_info.h"
 #include "node/commands/key_access.h"
 

@@ -2,12 +2,13 @@
 
 #include "base/codec.h"
 #include "base/error.h"
+#include "node/commands/command_ttl.h"
 #include "node/commands/common.h"
 #include "node/commands/item/handlers.h"
 
 #include <assert.h>
+#include <limits.h>
 
-#define RELATIVE_TIME_MAX_S (30 * 24 * 3600) /* memcached's rule: a larger time is a Unix time */
 #define TIME_MAX_S (INT64_MAX / 1000)
 
 bool item_read_options(struct call *call, size_t index, unsigned allowed, struct item_options *out)
@@ -27,7 +28,7 @@ uint64_t item_expire_at_ms(const struct call *call, int64_t time)
     if (time <= 0) {
         return time == 0 ? 0 : 1;
     }
-    if (time <= RELATIVE_TIME_MAX_S) {
+    if (time <= ITEM_RELATIVE_TIME_MAX_S) {
         return call_expiry_base_ms(call, time * 1000) + (uint64_t)time * 1000;
     }
     return (uint64_t)(time < TIME_MAX_S ? time : TIME_MAX_S) * 1000;
@@ -181,4 +182,37 @@ void item_reply(struct call *call, const struct item_reply *reply)
     char head[ITEM_REPLY_HEAD_SIZE_MAX];
     reply_bulk_joined(call->reply, (struct bytes){head, item_reply_encode_head(reply, head)},
                       reply->value);
+}
+
+/* ---- TTLs, for the command table ---- */
+
+static uint64_t ttl_of_item_time(int64_t time)
+{
+    if (time == 0) {
+        return TTL_NONE;
+    }
+    return time > 0 && time <= ITEM_RELATIVE_TIME_MAX_S ? (uint64_t)time * 1000 : TTL_UNKNOWN;
+}
+
+static uint64_t ttl_of_item_options(const struct bytes *argv, size_t argc, size_t index)
+{
+    struct item_options options = {0};
+    if (index < argc && !item_options_parse(argv[index], UINT_MAX, &options)) {
+        return TTL_UNKNOWN;
+    }
+    /* These two compare the item's expiry with the time. */
+    if ((options.given & (ITEM_DETAILS | ITEM_RECACHE)) != 0) {
+        return TTL_UNKNOWN;
+    }
+    return ttl_shorter(ttl_of_item_time(options.expiry), ttl_of_item_time(options.vivify));
+}
+
+uint64_t ttl_of_item(const struct bytes *argv, size_t argc)
+{
+    return ttl_of_item_options(argv, argc, 2);
+}
+
+uint64_t ttl_of_item_set(const struct bytes *argv, size_t argc)
+{
+    return ttl_of_item_options(argv, argc, 3);
 }

@@ -49,6 +49,8 @@ enum item_option {
 
 enum item_mode { ITEM_SET, ITEM_ADD, ITEM_REPLACE, ITEM_APPEND, ITEM_PREPEND };
 
+#define ITEM_RELATIVE_TIME_MAX_S (30 * 24 * 3600) /* a larger time is a Unix time */
+
 /* A field counts only if its option is given. Times are memcached's: 0 is never, a negative time
  * has passed, up to 30 days are seconds from now, and more is a Unix time. */
 struct item_options {

@@ -3,6 +3,7 @@
  */
 #include "base/error.h"
 #include "node/commands/command.h"
+#include "node/commands/command_ttl.h"
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
 #include "node/commands/member_memory.h"
@@ -11,6 +12,7 @@
 #include "node/store/rdb/rdb_read.h"
 #include "node/store/rdb/rdb_record.h"
 #include "rdb/rdb_foreign.h"
+#include "rdb/rdb_type.h"
 #include "replication/copy.h"
 
 #include <assert.h>
@@ -215,4 +217,18 @@ void restore_command(struct call *call)
         refuse_dump(call, result == TORC_ECORRUPT ? TORC_EINVAL : result);
     }
     buf_deinit(&converted);
+}
+
+uint64_t ttl_of_restore(const struct bytes *argv, size_t argc)
+{
+    /* Another payload may hold absolute times: the expiries of fields, or the IDs of a stream. */
+    if (argv[3].size == 0 || argv[3].data[0] != RDB_STRING) {
+        return TTL_UNKNOWN;
+    }
+    for (size_t i = 4; i < argc; i++) {
+        if (bytes_equal_nocase(argv[i], "absttl")) {
+            return TTL_UNKNOWN;
+        }
+    }
+    return bytes_equal(argv[2], BYTES_LITERAL("0")) ? TTL_NONE : ttl_parse(argv[2], 1);
 }

@@ -1,6 +1,7 @@
 #include "node/commands/shared/string_options.h"
 
 #include "node/commands/command.h"
+#include "node/commands/command_ttl.h"
 #include "node/commands/common.h"
 #include "node/resp/number.h"
 
@@ -109,4 +110,36 @@ bool msetex_options_parse(struct call *call, struct msetex_options *out)
     out->flags = options.flags;
     return options.expiry_index == 0 ||
            string_expiry_parse(call, options.expiry_index, options.flags, &out->expire_at_ms);
+}
+
+/* Takes every argument from `first` on for an option, so that it misses none, whatever the
+ * command's syntax is. A field or value that is named like one can only make the result smaller. */
+static uint64_t search_options(const struct bytes *argv, size_t argc, size_t first)
+{
+    uint64_t ttl_ms = TTL_NONE;
+    for (size_t i = first; i + 1 < argc; i++) {
+        const unsigned option = string_option_of(argv[i]);
+        if ((option & STRING_EXPIRY_ABSOLUTE) != 0) {
+            return TTL_UNKNOWN;
+        }
+        if ((option & STRING_EXPIRY_RELATIVE) != 0) {
+            ttl_ms = ttl_shorter(ttl_ms, ttl_parse(argv[i + 1], option == STRING_EX ? 1000 : 1));
+        }
+    }
+    return ttl_ms;
+}
+
+uint64_t ttl_in_options(const struct bytes *argv, size_t argc)
+{
+    return search_options(argv, argc, 2);
+}
+
+uint64_t ttl_of_set(const struct bytes *argv, size_t argc)
+{
+    return search_options(argv, argc, 3);
+}
+
+uint64_t ttl_of_msetex(const struct bytes *argv, size_t argc)
+{
+    return search_options(argv, argc, MSETEX_FIRST_KEY + 2);
 }

@@ -7,6 +7,7 @@
  * also when the lock was deleted, evicted, or lost with its slot, for epochs never come back.
  */
 #include "base/error.h"
+#include "node/commands/command_ttl.h"
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
 #include "node/resp/number.h"
@@ -135,4 +136,10 @@ void torc_unlock_command(struct call *call)
         call_effect_delete(call, call->argv[1]);
     }
     reply_integer(call->reply, ours ? 1 : 0);
+}
+
+uint64_t ttl_of_lock(const struct bytes *argv, size_t argc)
+{
+    (void)argc;
+    return ttl_parse(argv[3], 1);
 }

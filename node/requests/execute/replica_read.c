@@ -1,6 +1,6 @@
 #include "node/requests/execute/replica_read.h"
 
-#include "node/commands/handlers.h"
+#include "node/commands/command_ttl.h"
 #include "node/core/peers.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
@@ -88,9 +88,10 @@ bool replica_recall_reads(struct worker *thread, struct slot *slot)
     return true;
 }
 
-/* True for a write whose result is known not to depend on the time. It must have only one key: a
- * replica forwards reads of a key that expires soon, but would still answer for the other keys. */
-static bool ignores_time(const struct execution *execution)
+/* True for a write that uses the time for nothing, or only to begin a long TTL. It must have only
+ * one key: a replica forwards reads of a key that expires soon, but would still answer for the
+ * other keys. */
+static bool leaves_replicas_readable(const struct execution *execution)
 {
     const struct command *command = execution->command;
     if (command_key_next(command, (size_t)command->first_key) <
@@ -98,16 +99,14 @@ static bool ignores_time(const struct execution *execution)
         (command->flags & (COMMAND_ANY_KEY | COMMAND_BATCH | COMMAND_KEY_PATTERNS)) != 0) {
         return false;
     }
-    return command_group_has(command->group, IGNORES_TIME) ||
-           command_has(command, TRAIT_TIMELESS) ||
-           (execution->argc == 3 && command->handler == set_command);
+    return command_ttl_ms(command, execution->argv, execution->argc) > REPLICA_EXPIRY_MARGIN_MS;
 }
 
 bool replica_recall_for(struct worker *thread, struct slot *slot, const struct execution *execution)
 {
     /* A transaction over slots recalls the reads when it locks each slot. */
     return (execution->command->flags & (COMMAND_WRITE | COMMAND_TOGETHER)) != COMMAND_WRITE ||
-           ignores_time(execution) || replica_recall_reads(thread, slot);
+           leaves_replicas_readable(execution) || replica_recall_reads(thread, slot);
 }
 
 /* The member that could have answered the peer's read; PEER_NONE = none. Slot lock held. */

@@ -43,7 +43,8 @@ bool replica_may_read_stale(const struct slot *slot, const struct execution *exe
  * result may depend on the time (copy_reads.h). False: the operation must wait for the replicas,
  * and the workers will retry it. Slot lock held. */
 bool replica_recall_reads(struct worker *thread, struct slot *slot);
-/* Calls replica_recall_reads if the command is a write that may depend on the time. */
+/* Calls replica_recall_reads if the command is a write that may depend on the time. A write of one
+ * key is exempt if it only begins a TTL that is longer than the margin. */
 bool replica_recall_for(struct worker *thread, struct slot *slot,
                         const struct execution *execution);
 

@@ -90,6 +90,29 @@ def test_all_nodes_and_all_copies_agree(nodes):
     well(nodes, "check")
 
 
+@pytest.mark.parametrize("write, stops", [
+    (storing("key", "text"), False),
+    (storing("key", "text", expiry=1000), False),
+    ("touch key 1000", False),
+    ("gat 1000 key", False),
+    ("mg key T1000 t", True),
+    (storing("key", "text", expiry=2_000_000_000), True),
+])
+def test_a_write_with_a_long_relative_ttl_leaves_the_replica_readable(nodes, write, stops):
+    def is_read_at_the_replica():
+        def count():
+            return sum(node.client().info("torc")["replica_reads"] for node in nodes.nodes)
+
+        before = count()
+        assert [ask(node, "mg key") for node in nodes.nodes] == 3 * [b"HD"]
+        return count() > before
+
+    assert ask(nodes[0], storing("key", "text")) == b"STORED"
+    wait_until(is_read_at_the_replica)
+    ask(nodes[0], write)
+    assert is_read_at_the_replica() != stops
+
+
 def test_compression_is_no_write(new_cluster, tmp_path):
     cluster = new_cluster(2, PORT)
     items = add_items(cluster[0])

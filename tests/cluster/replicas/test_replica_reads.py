@@ -77,8 +77,18 @@ def test_what_needs_the_primary_is_forwarded(cluster, words):
         assert reply is None or replica_reads(replica) == before
 
 
-@pytest.mark.parametrize("words, uses_time", [
-    (("SET", "{r}k", "value", "EX", 1000), True),
+@pytest.mark.parametrize("words, stops", [
+    (("SET", "{r}k", "value", "EX", 1000), False),
+    (("SET", "{r}a", 1, "PX", 2001), False),
+    (("SET", "{r}a", 1, "PX", 2000), True),
+    (("SET", "{r}a", 1, "EXAT", 4_000_000_000), True),
+    (("SET", "{r}a", 1, "NX"), False),
+    (("TORC.ONCE", "7" * 32, 1, 1, 0, "SETEX", "{r}a", 1000, 1), False),
+    (("EXPIRE", "{r}k", 1000, "LT"), False),
+    (("EXPIREAT", "{r}k", 4_000_000_000), True),
+    (("GETEX", "{r}k", "EX", 1000), False),
+    (("HSETEX", "{r}hash", "EX", 1000, "FIELDS", 1, "f", 1), False),
+    (("MSETEX", 2, "{r}a", 1, "{r}b", 1, "EX", 1000), True),
     (("XADD", "{r}stream", "*", "f", 1), True),
     (("EVAL", "return redis.call('incr', KEYS[1])", 1, "{r}count"), True),
     (("MSETEX", 2, "{r}a", 1, "elsewhere", 1, "EX", 1000), True),
@@ -87,12 +97,13 @@ def test_what_needs_the_primary_is_forwarded(cluster, words):
     (("DEL", "{r}a"), False),
     (("HSET", "{r}hash", "f", 1), False),
     (("RPUSH", "{r}list", 1), False),
-], ids=lambda value: " ".join(map(str, value[:3])) if isinstance(value, tuple) else "")
-def test_a_replica_stops_reading_before_a_write_that_may_use_the_time(cluster, words, uses_time):
+], ids=lambda value: " ".join(map(str, value[:5])) if isinstance(value, tuple) else "")
+def test_a_replica_stops_reading_before_a_write_that_may_use_the_time(cluster, words, stops):
+    """A long TTL of one key is no such use."""
     replica = warm_up(cluster, "{r}k")
     with replica.raw() as client:
         client.command(*words)
-        assert answers(replica, client, "GET", "{r}k") == (b"value", not uses_time)
+        assert answers(replica, client, "GET", "{r}k") == (b"value", not stops)
         wait_until(lambda: answers(replica, client, "GET", "{r}k") == (b"value", True))
 
 

@@ -59,6 +59,7 @@ const struct planted_fault planted_faults[] = {
     [FORMER_FORGOTTEN] = {"former-forgotten", "read-at-a-former-owner"},
     [WRITE_UNRECALLED] = {"write-unrecalled", "read-before-a-timed-write"},
     [HOLD_UNRECALLED] = {"hold-unrecalled", "read-before-a-timed-write"},
+    [EXPIRY_UNACKED] = {"expiry-unacked", "read-at-a-stalled-replica"},
     [COUNT_UNHEARD] = {"count-unheard", "export-under-load"},
     [CHANGE_UNSAVED] = {"change-unsaved", "export-under-load"},
     [COMMIT_ACROSS_CUT] = {"commit-across-cut", "export-under-load"},
@@ -509,6 +510,16 @@ bool __real_replica_recall_reads(struct worker *thread, struct slot *slot);
 REPLACE(bool, replica_recall_reads, struct worker *thread, struct slot *slot)
 {
     return is_planted(HOLD_UNRECALLED) || __real_replica_recall_reads(thread, slot);
+}
+
+void __real_slot_collect_key_acks(const struct worker *worker, const struct slot *slot,
+                                  uint64_t hash, struct ack_set *acks);
+REPLACE(void, slot_collect_key_acks, const struct worker *worker, const struct slot *slot,
+        uint64_t hash, struct ack_set *acks)
+{
+    if (!is_planted(EXPIRY_UNACKED) || keyspace_count(slot_keys(slot)) > 0) {
+        __real_slot_collect_key_acks(worker, slot, hash, acks);
+    }
 }
 
 /* ---- votes and decisions ---- */

@@ -30,6 +30,7 @@ enum {
     FORMER_FORGOTTEN,   /* replies wait until a former owner has stopped answering */
     WRITE_UNRECALLED,   /* a write that may use the time waits until no replica answers reads */
     HOLD_UNRECALLED,    /* a transaction that uses the time does so too */
+    EXPIRY_UNACKED,     /* a read of a key that has expired waits for the key's last write */
     STEPS_FREE,         /* a vote heeds replicas that read in other slots of its request */
     SHARE_UNCOMMITTED,  /* shares end only when what they have read is acknowledged */
     COUNT_UNHEARD,      /* a node raises its counter for cuts to what other nodes send */

@@ -1,10 +1,12 @@
 #include "tests/sim/real/replica_reads.h"
 
 #include "node/core/node.h"
+#include "node/requests/execute/replica_read.h"
 #include "tests/sim/real/healing.h"
 #include "tests/sim/real/network.h"
 #include "tests/sim/real/scenario.h"
 
+#include <assert.h>
 #include <string.h>
 
 #define NODES 3
@@ -206,31 +208,43 @@ static int64_t read_clock_ms(struct client *reader)
     return time->items[0].number * 1000 + time->items[1].number / 1000;
 }
 
-/* Each creates the key, which expires after so long. */
-#define LASTS_MS 100000
-static const char *const timed_writes[] = {
-    "SET %s 1 PX %d", "EVAL `redis.call('set', KEYS[1], 1, 'px', ARGV[1])` 1 %s %d",
-    "EVAL `redis.call('set', KEYS[2], 1, 'px', ARGV[1])` 2 home %s %d",
-    ("EVAL `redis.call('set', KEYS[1], 1, 'px', ARGV[1]) redis.call('incr', KEYS[2])` "
-     "2 %s other %d")};
+#define SET_WITH_TTL "SET %s 1 PX %d"
+#define LONG_TTL_MS 100000
 
-/* A read that misses a write comes before it. So the write's time is not before that read. */
+/* Each creates the key, with that TTL. */
+static const struct timed_write {
+    const char *format;
+    int ttl_ms;
+    bool is_exempt; /* outside MULTI, it leaves the replicas readable */
+} timed_writes[] = {
+    {SET_WITH_TTL, REPLICA_EXPIRY_MARGIN_MS + 1, true},
+    {SET_WITH_TTL, REPLICA_EXPIRY_MARGIN_MS, false},
+    {"EVAL `redis.call('set', KEYS[1], 1, 'px', ARGV[1])` 1 %s %d", LONG_TTL_MS, false},
+    {"EVAL `redis.call('set', KEYS[2], 1, 'px', ARGV[1])` 2 home %s %d", LONG_TTL_MS, false},
+    {"EVAL `redis.call('set', KEYS[1], 1, 'px', ARGV[1]) redis.call('incr', KEYS[2])` "
+     "2 %s other %d",
+     LONG_TTL_MS, false}};
+
+/* A read that misses a write comes before it. So the write's time is not before that read. Only the
+ * long TTL of a plain command may begin earlier, but not before the command was sent. */
 void read_before_a_timed_write(struct client *client)
 {
     struct client readers[NODES];
     struct route *slow = network_route(host_at(0), host_at(2));
     lead_all_slots(client);
     connect_everywhere(readers);
-    for (unsigned round = 0; round < KEYS; round++) {
+    for (unsigned round = 0; round < 2 * COUNT_OF(timed_writes); round++) {
         const char key[] = {(char)('a' + round), '\0'};
+        const struct timed_write *write = &timed_writes[round / 2];
         struct client *writer = &readers[draw_index(2)];
         warm_up(&readers[2], key);
+        const int64_t sent_ms = read_clock_ms(writer);
         slow->delay = LEASE / 10;
         const bool in_multi = round % 2 == 1;
         if (in_multi) {
             client_queue(writer, "MULTI");
         }
-        client_queue(writer, timed_writes[draw_index(COUNT_OF(timed_writes))], key, LASTS_MS);
+        client_queue(writer, write->format, key, write->ttl_ms);
         if (in_multi) {
             client_queue(writer, "EXEC");
         }
@@ -240,12 +254,92 @@ void read_before_a_timed_write(struct client *client)
         must(writer, in_multi ? client_read_exec(writer, 1) : client_read(writer));
         slow->delay = 0;
         const int64_t written_ms =
-            must(client, client_call(client, "PEXPIRETIME %s", key))->number - LASTS_MS;
-        if (is_missed && written_ms < read_ms) {
+            must(client, client_call(client, "PEXPIRETIME %s", key))->number - write->ttl_ms;
+        if (written_ms < sent_ms) {
+            fail("replicas", "a TTL begins before its write was sent");
+        }
+        if (is_missed && written_ms < read_ms && (in_multi || !write->is_exempt)) {
             fail("replicas", "a write has an earlier time than a read before it");
         }
     }
     expect_replica_reads(&readers[2]);
+    close_all(readers);
+    scenario_end_load(client);
+}
+
+#define STALL_TTL_S 3
+#define STALL (4 * SECOND)
+static_assert(STALL_TTL_S * 1000 > REPLICA_EXPIRY_MARGIN_MS, "the replicas stay readable");
+
+/* Each gives the key a TTL in seconds. The last three only shorten the TTL that it has. */
+static const char *const stalled_writes[] = {
+    "SET %s 2 EX %d",    "TORC.ONCE 00000000000000000000000000000001 1 1 0 SETEX %s %d 2",
+    "ITEM.SET %s 2 T%d", "EXPIRE %s %d LT",
+    "GETEX %s EX %d",    "ITEM.GETEX %s T%d"};
+
+void replica_reads_set_up_stall(void)
+{
+    scenario = (struct scenario){
+        .node_count = NODES, .copies = NODES, .threads = 2, .lease = 3 * STALL, .is_calm = true};
+}
+
+/* Sends a request that the primary must not answer while the replica has the old value. */
+static void begin_waiting(struct client *client, const char *format, const char *key)
+{
+    *client = (struct client){.name = "waiting", .is_steady = true};
+    client_connect_to(client, host_at(0));
+    client_queue(client, format, key, STALL_TTL_S);
+    send_and_sleep(client, LEASE / 10);
+}
+
+static void expect_no_reply(struct client *client)
+{
+    if (client_read_within(client, MS) != NULL) {
+        fail("replicas", "a reply rests on a write that a readable replica lacks");
+    }
+}
+
+/* The replica serves the old value past the new deadline. That is legal only while nobody has heard
+ * of the write, or of the expiry that it has caused. */
+void read_at_a_stalled_replica(struct client *client)
+{
+    enum { WRITES = COUNT_OF(stalled_writes) };
+    struct client readers[NODES], writers[WRITES], late_readers[WRITES];
+    char keys[WRITES][2] = {0};
+    struct route *stalled = network_route(host_at(0), host_at(2));
+    lead_all_slots(client);
+    must(client, client_call(client, "CONFIG SET proxy-timeout-ms 60000")); /* or -UNCERTAIN */
+    connect_everywhere(readers);
+    for (unsigned i = 0; i < WRITES; i++) {
+        keys[i][0] = (char)('a' + i);
+        must(client, client_call(client, "SET %s 1 PX %d", keys[i], LONG_TTL_MS));
+        warm_up(&readers[2], keys[i]);
+    }
+    stalled->cuts++;
+    for (unsigned i = 0; i < WRITES; i++) {
+        begin_waiting(&writers[i], stalled_writes[i], keys[i]);
+    }
+    fiber_sleep(STALL);
+    for (unsigned i = 0; i < WRITES; i++) {
+        begin_waiting(&late_readers[i], "GET %s", keys[i]);
+        client_queue(&readers[2], "GET %s", keys[i]);
+        const struct reply *old = client_read_within(&readers[2], LEASE);
+        if (old == NULL || old->number != 1) {
+            fail("replicas", "the stalled replica does not serve the old value");
+        }
+        expect_no_reply(&writers[i]);
+        expect_no_reply(&late_readers[i]);
+    }
+    stalled->cuts--;
+    for (unsigned i = 0; i < WRITES; i++) {
+        must(&writers[i], client_read(&writers[i]));
+        if (read_number(&readers[2], keys[i]) != 0 ||
+            must(&late_readers[i], client_read(&late_readers[i]))->type != REPLY_NIL) {
+            fail("replicas", "a key outlives the TTL of an answered write");
+        }
+        client_close(&writers[i]);
+        client_close(&late_readers[i]);
+    }
     close_all(readers);
     scenario_end_load(client);
 }

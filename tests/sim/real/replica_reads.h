@@ -13,6 +13,9 @@ void read_behind_a_transaction(struct client *client);
 void read_behind_shared_steps(struct client *client);
 /* A replica gets late a write that keeps its time, and is asked meanwhile. With three copies. */
 void read_before_a_timed_write(struct client *client);
+/* A replica's stream stalls for longer than the TTL of the writes in it. */
+void replica_reads_set_up_stall(void);
+void read_at_a_stalled_replica(struct client *client);
 /* A node joins, and one that loses copies to it hears of that late. With two copies. */
 void read_at_a_former_owner(struct client *client);
 

@@ -276,6 +276,7 @@ const struct script scripts[] = {
     {"read-behind-a-transaction", with_three_nodes_and_no_fault, read_behind_a_transaction},
     {"read-behind-shared-steps", with_three_nodes_and_no_fault, read_behind_shared_steps},
     {"read-before-a-timed-write", with_three_nodes, read_before_a_timed_write},
+    {"read-at-a-stalled-replica", replica_reads_set_up_stall, read_at_a_stalled_replica},
     {"read-at-a-former-owner", with_three_nodes_and_no_fault, read_at_a_former_owner},
     {"surge-of-reads", surge_set_up, surge_of_reads},
     {"surge-of-writes", surge_set_up, surge_of_writes},
