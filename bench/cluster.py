@@ -10,8 +10,12 @@ they do in the other clusters. At the client port, each client knows one node.
 The other clusters refuse a transaction over slots, so those rows compare with
 one server and its replica. They have 64 clients.
 
-The last table has the time of a script that loops over SCAN, and deletes 50 of
+The third table has the time of a script that loops over SCAN, and deletes 50 of
 100 000 keys. WordPress flushes a group of keys in that way.
+
+The last table has the share of reads that a replica answers with replica-reads.
+Each node has one client, and 50 000 keys are chosen by Zipf's law with 0.99. A
+node is the replica of a third of the keys, so a third is the most.
 """
 
 import contextlib
@@ -50,6 +54,11 @@ repeat
     for _, key in ipairs(page[2]) do deleted = deleted + redis.call('DEL', key) end
 until cursor == 0
 return deleted"""
+WRITES_BESIDE_READS: dict[str, servers.Words] = {
+    "beside 10 % `SET`": [],
+    "beside 10 % `SET EX`": ["--ttl", 3600],
+}
+ZIPF_KEYS = 50_000
 
 
 def start_cluster(stack: contextlib.ExitStack, program: str, *arguments: object) -> Target:
@@ -70,9 +79,9 @@ def start_replicated(stack: contextlib.ExitStack, program: str) -> Target:
     return Target([primary.process, replica.process], primary.addresses)
 
 
-def start_nodes(stack: contextlib.ExitStack) -> Target:
+def start_nodes(stack: contextlib.ExitStack, *arguments: object) -> Target:
     return servers.cluster_target(stack.enter_context(
-        torc_cluster.Cluster(PRIMARIES, servers.cluster_options())))
+        torc_cluster.Cluster(PRIMARIES, [*servers.cluster_options(), *arguments])))
 
 
 def measure_commands(options: harness.Options, report: Report, stack: contextlib.ExitStack) -> None:
@@ -86,8 +95,7 @@ def measure_commands(options: harness.Options, report: Report, stack: contextlib
     for target in targets.values():
         target.fill(options.keys)
     targets["Torc, client port"] = servers.cluster_target(cluster)
-    targets["the same, reads at replicas"] = reading = servers.cluster_target(stack.enter_context(
-        torc_cluster.Cluster(PRIMARIES, [*servers.cluster_options(), "--replica-reads", "yes"])))
+    targets["the same, reads at replicas"] = reading = start_nodes(stack, "--replica-reads", "yes")
     reading.fill(options.keys)
     reading.read_everywhere(options.quick)
     report.table("CPU of all processes per operation", targets)
@@ -132,9 +140,29 @@ def measure_scan(options: harness.Options, report: Report, stack: contextlib.Exi
     report.ratios(SCAN_LABEL, harness.take_turns(options.rounds, runs), "ms")
 
 
+def measure_replica_reads(options: harness.Options, report: Report, stack: contextlib.ExitStack) -> None:
+    def replica_reads() -> int:
+        return sum(int(Target([], [address]).info("torc")["replica_reads"]) for address in target.addresses)
+
+    def percentage(words: servers.Words) -> float:
+        before = replica_reads()
+        figures = target.bench(*words, "--keys", keys, "--dist", "zipf:0.99", "--ratio", "1:9",
+                               "--clients", PRIMARIES, "--seconds", options.seconds)
+        return float(100 * (replica_reads() - before) / (figures["hits"] + figures["misses"]))
+
+    keys = min(options.keys, ZIPF_KEYS)
+    target = start_nodes(stack, "--replica-reads", "yes")
+    target.fill(keys)
+    target.read_everywhere(options.quick)
+    report.table("reads that a replica answers", ["Torc"])
+    for label in filter(report.wants, WRITES_BESIDE_READS):
+        runs = {"Torc": functools.partial(percentage, WRITES_BESIDE_READS[label])}
+        report.medians(label, harness.take_turns(options.rounds, runs), "%")
+
+
 def measure(options: harness.Options, report: Report, _: contextlib.ExitStack) -> None:
     for labels, table in ((list(LOADS), measure_commands), (list(TRANSACTIONS), measure_transactions),
-                          ([SCAN_LABEL], measure_scan)):
+                          ([SCAN_LABEL], measure_scan), (list(WRITES_BESIDE_READS), measure_replica_reads)):
         if any(map(report.wants, labels)):
             with contextlib.ExitStack() as stack:
                 table(options, report, stack)

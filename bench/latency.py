@@ -2,9 +2,10 @@
 """How long a lone client waits for each reply, beside other servers.
 
 Torc has three nodes, and the client uses the client port of each in turn. The
-others are one primary with a replica. Each write to them is sent together with
-WAIT 1, so that both sides answer only when a replica has it. A round's figure
-is the mean: the median would hide the requests that take a second hop.
+others are one primary with a replica. They answer a write before the replica
+has it, and Torc does not. So each write has a second row, in which the others
+get it together with WAIT 1. A round's figure is the mean: the median would hide
+the requests that take a second hop.
 
 With --round-trip-ms, the client and each server have a network namespace, and
 every packet between them is delayed. That needs root.
@@ -23,6 +24,7 @@ from servers import Target, netns, torc_cluster
 
 NODES = 3
 KEYS = 10_000
+WAITING = ", against `WAIT 1`"
 ADD_JOB = """local id = redis.call('INCR', KEYS[1])
 redis.call('HSET', KEYS[2], 'id', id, 'data', ARGV[1])
 redis.call('LPUSH', KEYS[3], id)
@@ -103,10 +105,15 @@ def measure(options: harness.Options, report: Report, stack: contextlib.ExitStac
     report.table(f"latency of one client, {where}", targets)
     for label in filter(report.wants, LOADS):
         writes, texts = LOADS[label]
-        runs = {name: functools.partial(
-            mean_us, target, [*texts, "WAIT 1 0"] if writes and name in options.releases else texts, options)
-            for name, target in targets.items()}
-        report.ratios(label, harness.take_turns(options.rounds, runs), "µs")
+        runs = {name: functools.partial(mean_us, target, texts, options) for name, target in targets.items()}
+        if writes:
+            runs |= {name + WAITING: functools.partial(mean_us, targets[name], [*texts, "WAIT 1 0"], options)
+                     for name in options.releases}
+        seen = harness.take_turns(options.rounds, runs)
+        report.ratios(label, {name: seen[name] for name in targets}, "µs")
+        if writes:
+            waited = {name: seen.get(name + WAITING, seen[name]) for name in targets}
+            report.ratios(label + WAITING, waited, "µs")
 
 
 if __name__ == "__main__":

@@ -52,7 +52,7 @@ class Report:
         base = rounds[self.columns[0]]
         cells = {column: ratio_text(statistics.median(a / b if b else 0 for a, b in zip(seen, base)))
                  for column, seen in rounds.items()}
-        cells[self.columns[0]] = f"1 ({rounded(statistics.median(base), 2)} {unit})"
+        cells[self.columns[0]] = f"1 ({rounded(statistics.median(base), 2)} {unit})" if unit else "1"
         self._add(label, {column: statistics.median(seen) for column, seen in rounds.items()}, cells)
 
     def _add(self, label: str, figures: Mapping[str, float], cells: Mapping[str, str]) -> None:

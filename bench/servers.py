@@ -162,10 +162,10 @@ class Target:
         for address in self.addresses:
             dataclasses.replace(self, addresses=[address]).repeat("GET __key__", times)
 
-    def repeat(self, command: str, times: int) -> Figures:
-        """Its __key__ has 10 bytes, and is nearly always a new one."""
+    def repeat(self, command: str, times: int, *words: object) -> Figures:
+        """Its __key__ is nearly always a new one. It has 10 bytes, unless `words` change the prefix."""
         return self.bench(*commands(command), "--key-prefix", "k", "--keys", 10**9, "--requests", times,
-                          "--clients", 4, "--pipeline", 64)
+                          "--clients", 4, "--pipeline", 64, *words)
 
 
 def socket_count(process: Process) -> int:

@@ -181,13 +181,14 @@ def test_one_node_is_compared_also_with_a_peer_that_lacks_a_command(tables, cont
 
 
 @pytest.mark.parametrize("verb, words, expected", [
-    ("cluster", [], [5 * [4], 4 * [2], [3]]),
-    ("latency", [], [7 * [4]]),
+    ("cluster", [], [5 * [4], 4 * [2], [3], 2 * [1]]),
+    ("latency", [], [10 * [4]]),
     ("values", ["--only", "32 000"], 3 * [[4]]),
     ("pauses", [], [8 * [2], [2], [1]]),
     ("persistence", [], [13 * [2]]),
     ("client", [], [[2, 2, 2, 2, 1, 1, 1, 1, 1], [1, 1]]),
     ("memory", ["--keys", 50000, "--only", "hash"], [[2]]),
+    ("memory", ["--keys", 50000, "--only", "value"], [4 * [2], 3 * [2]]),
 ])
 @pytest.mark.long
 def test_a_comparison_has_all_its_figures(tables, control_program, verb, words, expected):
@@ -295,7 +296,15 @@ def test_a_measurement_of_search_has_all_its_figures(tables):
 def test_a_write_takes_two_round_trips_everywhere(tables, control_program):
     """The delay is a lower bound, on any machine."""
     [rows] = tables("latency", "--server", control_program, "--round-trip-ms", 2, "--only", "PING", "SET")
-    assert min(rows["PING"].values()) >= 2000 and min(rows["SET"].values()) >= 4000
+    assert min(rows["PING"].values()) >= 2000 and min(rows["SET, against WAIT 1"].values()) >= 4000
+
+
+@pytest.mark.long
+def test_transactions_that_wait_for_each_other_take_a_round_trip_each(tables):
+    """The delay bounds their rate, on any machine."""
+    [rows] = tables("ceilings", "--round-trip-ms", 4, "--seconds", 0.5)
+    assert shape([rows]) == [7 * [1]]
+    assert rows["one hot key in all transactions"]["Torc"] <= 250 and rows["one connection"]["Torc"] <= 250
 
 
 @pytest.mark.long
