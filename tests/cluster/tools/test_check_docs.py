@@ -84,15 +84,20 @@ def test_the_figures_of_the_readme_are_those_of_the_benchmarks():
         row = next(row for row in rows("benchmarks.md", heading) if row[0] == label)
         return [row[1].split(" (")[0], row[torc_column]]
 
+    def together(text, *labels):
+        return ["1", text.format(*(measured(small, label, 3)[1] for label in labels))]
+
     small, large = "Beside Valkey 9.1 and Redis 8.8", "Large values in a full cache"
+    multi = "`MULTI` that writes 3 keys"
     assert [row[1:3] for row in rows("../README.md", "Beside Valkey")] == [
-        measured(small, "a value of 64 bytes", 3),
+        together("{}, from {} to {}", "mean", "lowest", "highest"),
         measured(small, "`GET`, pipeline 16", 3),
         measured(small, "`GET`, no pipeline", 3),
         measured(large, "values of 500 000 bytes", 3),
         measured(large, "values of 500 000 bytes", 4),
         measured(small, "`GET`", 3),
-        measured(small, "`MULTI` that writes 3 keys", 3),
+        together("{}, or {} if Valkey waits for its replica too", "`SET`", "`SET`, against `WAIT 1`"),
+        together("{}, or {} if Valkey waits", multi, f"{multi}, against `WAIT 1`"),
     ]
 
 
