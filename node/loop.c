@@ -65,6 +65,7 @@
 #include "node/sentinel/sentinel.h"
 #include "node/sentinel/sentinel_events.h"
 #include "node/store/compression/expansions.h"
+#include "node/store/keys/expiry_hints.h"
 #include "node/store/keys/store_thread.h"
 #include "node/tenants/tenants.h"
 #include "node/tracking/invalidation.h"
@@ -87,8 +88,8 @@
 /* Expiry then takes a third of the time, and commands get the rest. */
 #define SWEEP_TICK_SECONDS 0.00075 /* while expiry is behind, or compaction is urgent */
 #define FREEING_TICK_SECONDS 0.005 /* while big values wait to be freed */
-#define TICK_SECONDS 0.01 /* while there is regular work: held requests, keys that expire ... */
-/* While keys expire, but none has lately; or transactions have ended. */
+#define TICK_SECONDS 0.01          /* while there is regular work: held requests, refills ... */
+/* While keys expire, or transactions have ended. */
 #define SLOW_TICK_SECONDS 0.04
 #define IDLE_TICK_SECONDS 0.1 /* otherwise */
 #define REST_TICK_SECONDS 0.5 /* see rest.h */
@@ -192,7 +193,7 @@ static bool may_rest(const struct worker *worker)
 {
     return node_rests(worker->node) && worker->sent_total == 0 && worker->unread == NULL &&
            worker->reading_ahead == NULL && atomic_load(&worker->node->pause_until_ms) == 0 &&
-           !worker->holds_clients;
+           !worker->holds_clients && !maintenance_sweep_is_due(worker, REST_TICK_SECONDS);
 }
 
 static bool awaits_replicas(const struct worker *worker)
@@ -203,7 +204,7 @@ static bool awaits_replicas(const struct worker *worker)
 /* Sets how often the worker ticks: as often as it has a reason to. */
 static void set_tick(struct worker *worker)
 {
-    bool expires = maintenance_sweep_wanted(worker);
+    bool expires = maintenance_sweep_is_due(worker, IDLE_TICK_SECONDS);
     const enum compression_pace compression = compression_pace(worker);
     bool busy = worker->waits.held != NULL || compression == COMPRESSION_BUSY ||
                 refills_wanted(worker->refills) || checkpoint_is_wanted(worker) ||
@@ -213,7 +214,7 @@ static void set_tick(struct worker *worker)
                 pubsub_waits(worker) || search_has_work(worker->node) ||
                 outcome_pool_is_crowded(worker->node->outcome_pool) ||
                 atomic_load_explicit(&worker->compacting, memory_order_relaxed) ||
-                copy_audit_is_due(worker) || (expires && worker->sweep_idle < SLOT_COUNT) ||
+                copy_audit_is_due(worker) ||
                 atomic_load_explicit(&worker->node->values_kept, memory_order_relaxed);
     bool waits = worker->waits.unacknowledged != NULL;
     bool frees = deferred_free_needs_ticks(worker->node);
@@ -642,7 +643,7 @@ struct worker *worker_create(struct node *node, unsigned index)
     worker->index = index;
     worker->bit = index < WORKERS_MAX ? UINT64_C(1) << index : 0; /* 0: a helper waits for nobody */
     worker->holds_clients = true; /* until the node has started: see pause.h */
-    worker->sweep_slot = (uint16_t)index;
+    worker->sweep_slot = (uint16_t)(index * HINT_GROUP_SLOTS);
     worker->peer_session.access = ACCESS_BUS;
     worker->peer_session.protocol = 2;
     worker->loop = ev_loop_new(EVFLAG_AUTO);

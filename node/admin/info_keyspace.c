@@ -39,7 +39,9 @@ static void add_mean(struct weighted_mean *all, double mean, uint64_t weight)
     }
 }
 
-static void add_keyspace(struct figures *figures, struct keyspace *keys, uint64_t now_ms)
+/* Locks the slot only for a sample. A slot that a long command holds gives none. */
+static void add_keyspace(struct figures *figures, struct slot *slot, struct keyspace *keys,
+                         const struct call *call)
 {
     const unsigned database = keyspace_number(keys);
     const size_t expires = keyspace_expiry_count(keys);
@@ -47,28 +49,26 @@ static void add_keyspace(struct figures *figures, struct keyspace *keys, uint64_
     figures->expires[database] += expires;
     figures->unsampled[database] += expires;
     if (expires > 0 &&
-        figures->unsampled[database] * UNSAMPLED_SHARE >= figures->expires[database]) {
-        add_mean(&figures->ttl_ms[database], keyspace_mean_ttl_ms(keys, now_ms),
+        figures->unsampled[database] * UNSAMPLED_SHARE >= figures->expires[database] &&
+        slot_lock_for_report(slot, !call->inner)) {
+        add_mean(&figures->ttl_ms[database], keyspace_mean_ttl_ms(keys, call->now_ms),
                  figures->unsampled[database]);
+        slot_unlock(slot);
         figures->unsampled[database] = 0;
     }
 }
 
-/* Of the slots that this node leads; a slot that a long command holds is left out. NULL without
- * memory; free it. */
+/* Of the slots that this node leads. NULL without memory; free it. */
 static struct figures *count_led(struct node *node, const struct call *call)
 {
     struct figures *figures = calloc(1, sizeof(*figures));
-    for (size_t i = 0; i < SLOT_COUNT && figures != NULL; i++) {
+    for (unsigned i = 0; figures != NULL && i < SLOT_COUNT; i++) {
         struct slot *slot = &node->slots[i];
-        if (!slot_lock_for_report(slot, !call->inner)) {
-            continue;
-        }
-        struct keyspace *keys = slot->copy.role == COPY_PRIMARY ? slot_keys(slot) : NULL;
+        struct keyspace *keys =
+            slot_roles_is_primary(&node->slot_roles, i) ? slot_keys(slot) : NULL;
         for (; keys != NULL; keys = keyspace_next(keys)) {
-            add_keyspace(figures, keys, call->now_ms);
+            add_keyspace(figures, slot, keys, call);
         }
-        slot_unlock(slot);
     }
     return figures;
 }

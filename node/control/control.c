@@ -22,7 +22,7 @@
 #include "node/pubsub/pubsub.h"
 #include "node/replicas/copy_audit.h"
 #include "node/security/datagrams.h"
-#include "node/store/keys/databases.h"
+#include "node/store/keys/key_counts.h"
 #include "node/tracking/tracking.h"
 #include "ring/quorum/quorum.h"
 
@@ -101,21 +101,12 @@ uint64_t control_ask_for_turn(struct control *control)
 
 /* ---- regularly ---- */
 
-/* Counts the keys that this node holds as a replica. Skips a slot that a long command holds. */
+/* Counts the keys that this node holds as a replica. */
 static void count_copied(struct node *node)
 {
-    size_t keys = 0;
-    for (uint32_t i = 0; i < SLOT_COUNT; i++) {
-        struct slot *slot = &node->slots[i];
-        if (!slot_try_lock(slot)) {
-            continue;
-        }
-        if (slot->copy.role != COPY_PRIMARY) {
-            keys += databases_count(slot_keys(slot));
-        }
-        slot_unlock(slot);
-    }
-    atomic_store(&node->copied_keys, keys);
+    const _Atomic uint64_t *primary = node->slot_roles.primary;
+    atomic_store(&node->copied_keys, store_key_count_without(node->store, primary) +
+                                         store_key_count_without(node->incoming_store, primary));
 }
 
 static void measure_rates(struct control *control)

@@ -16,6 +16,7 @@
 #include "node/core/sessions/session.h"
 #include "node/core/sized_keys.h"
 #include "node/core/slot.h"
+#include "node/core/slots/slot_roles.h"
 #include "node/core/stats/handover_stats.h"
 #include "node/core/stats/worker_stats.h"
 #include "node/core/strays.h"
@@ -65,6 +66,14 @@ struct tracking;
 struct usage;
 struct watched_keys;
 struct worker;
+
+/* State of memory/slot_counts.h: how things stood when the slots were last counted. */
+struct last_count {
+    uint64_t at_ms; /* monotonic clock */
+    uint64_t changes, rules;
+    int64_t kept;
+    bool is_settled; /* no slot was moving or syncing, and none was too busy to be counted */
+};
 
 /* State of memory_tick. Times are of the monotonic clock. */
 struct memory_watch {
@@ -180,6 +189,7 @@ struct node {
 
     /* worker 0 */
     struct memory_watch memory_watch;
+    struct last_count last_count;
     struct compaction_watch compaction_watch;
     uint64_t unread_peaks_turn_ms; /* when the next period of unread_peaks begins; monotonic */
 
@@ -218,6 +228,7 @@ struct node {
     /* A bit for each slot that may have state of a transaction over slots; set under the slot's
      * lock. */
     _Atomic uint64_t transacting[SLOT_COUNT / 64];
+    struct slot_roles slot_roles;
     /* CLIENT PAUSE; wall clock. A pause of all commands is one of writes too. */
     _Atomic uint64_t expiry_pause_until_ms; /* see node_pauses_expiry */
     _Atomic uint64_t pause_until_ms;        /* of writes; 0 = not paused */

@@ -44,6 +44,7 @@ struct awaited_release {
 struct slot {
     struct spinlock lock;
     uint8_t listened;       /* slot lock; enum slot_listening */
+    uint8_t home_worker;    /* slot lock; the last that got the hold as a coordinator at home */
     _Atomic uint16_t tasks; /* any thread; helper tasks for it, running or queued */
 
     /* slot lock; `keys` is also read without it, to prefetch memory. What every command touches
@@ -61,9 +62,12 @@ struct slot {
 
     _Atomic uint32_t long_until_s;      /* any thread; see long_hold.h */
     _Atomic uint64_t progress_until_ms; /* any thread; see long_hold.h */
+    _Atomic uint64_t waiting_workers;   /* any thread; see slot_turns.h */
     _Atomic uint32_t commands_waiting;  /* any thread; see slot_turns.h */
-    _Atomic bool gave_way;              /* any thread; see slot_turns.h */
     _Atomic uint16_t releases;          /* any thread; see slot_turns.h */
+    _Atomic bool gave_way;              /* any thread; see slot_turns.h */
+    bool merge_has_failed;              /* slot lock; so the next refill keeps no old key */
+    uint32_t uncommitted_kib; /* slot lock; its transaction's part of ledger.uncommitted */
     struct spinlock effects_lock;
     struct long_effect *long_effect; /* effects_lock; a helper applies it: see long_effect.h */
 
@@ -72,9 +76,6 @@ struct slot {
     uint64_t history_entered;        /* its history's bytes, as counted in ledger.histories */
     struct slot_snapshot *snapshot;  /* NULL = nothing is to be saved: see replicas/snapshot.h */
     uint64_t passed_cut;             /* the cut of the last snapshot that has seen this slot */
-    bool wanted;                     /* a request waits until a transaction has left the slot */
-    bool merge_has_failed;           /* so the next refill keeps no old key */
-    uint32_t uncommitted_kib;        /* its transaction's part of ledger.uncommitted */
     /* Epoch of the last view that took the slot from this node while it served it; the next primary
      * must ask this node before it serves. 0 = none. It is also read without the lock. */
     _Atomic uint64_t left_epoch;

@@ -116,10 +116,10 @@ struct replica_stream {
     /* It has data that is not urgent: it is sent with the next data, when a reply waits for it,
      * or at the next tick. */
     _Atomic bool lazy;
-    uint64_t checked;            /* worker `shard`: end of the last copy check in it */
-    struct refill_window window; /* worker `shard` */
-    _Atomic uint64_t waiting;    /* bit w: wake worker w at the next acknowledgement */
-    _Atomic bool wakes_held; /* at that acknowledgement, all workers retry their held requests */
+    uint64_t checked;                   /* worker `shard`: end of the last copy check in it */
+    struct refill_window window;        /* worker `shard` */
+    _Atomic uint64_t waiting;           /* bit w: wake worker w at the next acknowledgement */
+    _Atomic uint64_t wakes_held;        /* bit w: worker w then retries its held requests too */
     struct replica_stream *next_closed; /* peers lock; kept until the node stops */
 };
 

@@ -44,12 +44,16 @@ void worker_wake_due(struct worker *worker)
     worker->senders_due = worker->waiters_due = 0;
 }
 
-static void look_again(struct node *node, const struct worker *caller, bool wakes_all)
+static void look_again(struct node *node, uint64_t bits, const struct worker *caller,
+                       bool wakes_all)
 {
     if (atomic_load(&node->stopping)) {
         return; /* nobody is to be served any more, and some workers may be gone */
     }
     for (unsigned i = 0; i < node->worker_count; i++) {
+        if ((bits >> i & 1) == 0) {
+            continue;
+        }
         /* A worker sets `holds_requests` before it reads `view_came`, so no wake-up is lost. */
         atomic_store(&node->workers[i]->view_came, true);
         if (node->workers[i] != caller &&
@@ -61,17 +65,17 @@ static void look_again(struct node *node, const struct worker *caller, bool wake
 
 void workers_look_again(struct node *node)
 {
-    look_again(node, NULL, true);
+    look_again(node, UINT64_MAX, NULL, true);
 }
 
-void workers_look_again_from(const struct worker *caller)
+void workers_look_again_among(struct node *node, uint64_t bits, const struct worker *caller)
 {
-    look_again(caller->node, caller, true);
+    look_again(node, bits, caller, true);
 }
 
 void workers_retry_held(struct node *node)
 {
-    look_again(node, NULL, false);
+    look_again(node, UINT64_MAX, NULL, false);
 }
 
 void worker_read_clock(struct worker *worker)

@@ -332,13 +332,10 @@ struct worker {
     struct worker_tracking tracking;
     struct broadcast *key_uses; /* see requests/execute/key_uses.h; NULL until needed */
     bool key_uses_due;
-    uint32_t sent_total;    /* sum of all `sent`: usually 0, and then the table is not read */
-    uint16_t sweep_slot;    /* where the expiry sweep goes on */
-    unsigned sweep_idle;    /* slots passed since one had expired keys; stops at SLOT_COUNT */
-    unsigned swept_at_rest; /* slots passed since the node began to rest */
-    uint64_t sweep_due_ms;  /* the first expiry in those slots; wall clock */
-    uint64_t swept_at_us;   /* monotonic clock */
-    bool sweep_behind;      /* the expiry sweep has more to do than its budget allows */
+    uint32_t sent_total;   /* sum of all `sent`: usually 0, and then the table is not read */
+    uint16_t sweep_slot;   /* where the expiry sweep goes on */
+    uint64_t sweep_due_ms; /* when that sweep has work again, as of its last tick; wall clock */
+    bool sweep_behind;     /* the expiry sweep has more to do than its budget allows */
     struct evictor evictor;
     struct compression_thread *compression; /* see value_notes.h */
     unsigned compact_slot;                  /* where compaction goes on */
@@ -367,8 +364,9 @@ void worker_wake_due(struct worker *worker);
 /* Any thread. Makes all workers retry their held requests, for example because a view has come or a
  * slot is free again. */
 void workers_look_again(struct node *node);
-/* As workers_look_again, but does not wake the calling thread, which looks before it sleeps. */
-void workers_look_again_from(const struct worker *caller);
+/* As workers_look_again, but only for the workers with these bits. It does not wake `caller`, which
+ * looks before it sleeps. `caller` may be NULL. */
+void workers_look_again_among(struct node *node, uint64_t bits, const struct worker *caller);
 /* As workers_look_again, but wakes only the workers that hold a request or a stream. */
 void workers_retry_held(struct node *node);
 

@@ -1,15 +1,16 @@
 #include "node/memory/maintenance.h"
 
+#include "base/min_max.h"
 #include "node/commands/call.h"
 #include "node/commands/expired_fields.h"
 #include "node/core/hooks/key_listener.h"
-#include "node/core/rest.h"
 #include "node/core/tenancy.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/replicas/propagate.h"
 #include "node/replicas/snapshot.h"
 #include "node/store/keys/databases.h"
+#include "node/store/keys/expiry_hints.h"
 #include "node/store/keys/on_flash.h"
 #include "node/store/keys/piece.h"
 #include "node/store/keys/snapshot.h"
@@ -18,11 +19,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SWEEP_KEYS_PER_SLOT 64    /* deleted while holding a slot's lock */
-#define SWEEP_SLOTS_PER_TICK 4096 /* that all workers together pass */
-#define SWEEP_IDLE_US 35000       /* between two sweeps, if no key has expired lately */
-#define SWEEP_AHEAD_MS 1000       /* longer than the tick of a worker that rests */
-#define SWEEP_BUDGET_US 350       /* of each tick: a command may have to wait so long */
+#define SWEEP_KEYS_PER_SLOT 64 /* deleted while holding a slot's lock */
+#define SWEEP_BUDGET_US 350    /* of each tick: a command may have to wait so long */
 /* A write is acknowledged only after the deletions ahead of it in the stream. So if a replica's
  * backlog is larger than this, a tick deletes only one batch in that slot. */
 #define SWEEP_BACKLOG_BYTES (128u * 1024)
@@ -72,6 +70,8 @@ void maintenance_delete(struct worker *worker, struct slot *slot, struct keyspac
 struct sweep {
     struct worker *worker;
     struct slot *slot;
+    struct expiry_hints *hints;
+    uint64_t ends_us; /* monotonic clock; 0 = no slot was due yet */
 };
 
 /* Removes some expired fields of a hash, or messages of a stream, and tells the replicas. */
@@ -130,11 +130,7 @@ static bool sweep_slot(struct sweep *sweep)
     for (struct keyspace *keys = slot_keys(sweep->slot);
          keys != NULL && found < SWEEP_KEYS_PER_SLOT; keys = keyspace_next(keys)) {
         const uint64_t soonest_ms = keyspace_next_expiry_ms(keys);
-        if (soonest_ms != 0 && soonest_ms < sweep->worker->sweep_due_ms) {
-            sweep->worker->sweep_due_ms = soonest_ms;
-        }
         if (soonest_ms != 0 && soonest_ms <= now_ms) {
-            sweep->worker->sweep_idle = 0;
             slot_advance_clock(sweep->slot, sweep->worker->now_wall_us);
             if (snapshot_is_on(sweep->worker->node)) {
                 snapshot_before_changes(sweep->worker, sweep->slot);
@@ -146,64 +142,89 @@ static bool sweep_slot(struct sweep *sweep)
     return found < SWEEP_KEYS_PER_SLOT;
 }
 
-/* A node that rests gets no new expiry times, so one pass over the slots finds the earliest. */
-bool maintenance_sweep_wanted(const struct worker *worker)
+void maintenance_renew_hint(struct node *node, const struct slot *slot)
+{
+    uint64_t soonest_ms = HINT_NEVER;
+    struct keyspace *keys = slot->copy.role == COPY_PRIMARY ? slot_keys(slot) : NULL;
+    for (; keys != NULL; keys = keyspace_next(keys)) {
+        const uint64_t next_ms = keyspace_next_expiry_ms(keys);
+        soonest_ms = next_ms == 0 ? soonest_ms : min_u64(soonest_ms, next_ms);
+    }
+    expiry_hints_set(store_expiry_hints(node->store), slot->copy.index, soonest_ms);
+}
+
+/* The budget begins with the first slot, so each tick makes progress. */
+static bool is_out_of_time(struct sweep *sweep)
+{
+    const uint64_t now_us = clock_monotonic_us();
+    sweep->ends_us = sweep->ends_us == 0 ? now_us + SWEEP_BUDGET_US : sweep->ends_us;
+    return now_us > sweep->ends_us;
+}
+
+/* Sweeps a slot that is due. False: the sweep must pause, and go on with this slot. */
+static bool sweep_due_slot(struct sweep *sweep, struct slot *slot)
+{
+    sweep->slot = slot;
+    while (!is_out_of_time(sweep)) {
+        if (!slot_try_lock(slot)) {
+            return true; /* it stays due */
+        }
+        const bool has_more = maintenance_may_delete(sweep->worker, slot) && !sweep_slot(sweep);
+        const bool rests = has_more && slot_has_member_behind(slot, SWEEP_BACKLOG_BYTES);
+        maintenance_renew_hint(sweep->worker->node, slot);
+        slot_unlock(slot);
+        if (!has_more || rests) {
+            return !has_more;
+        }
+    }
+    return false;
+}
+
+/* Sweeps a group from the worker's sweep_slot on. False: the sweep must pause. */
+static bool sweep_group(struct sweep *sweep, unsigned group)
+{
+    struct worker *worker = sweep->worker;
+    for (; worker->sweep_slot < (group + 1) * HINT_GROUP_SLOTS; worker->sweep_slot++) {
+        if (expiry_hint_of_slot(sweep->hints, worker->sweep_slot) <= worker->now_wall_ms &&
+            !sweep_due_slot(sweep, &worker->node->slots[worker->sweep_slot])) {
+            return false;
+        }
+    }
+    expiry_hints_renew_group(sweep->hints, group);
+    return true;
+}
+
+static bool may_sweep(const struct worker *worker)
 {
     return node_has_expiries(worker->node) &&
            !node_pauses_expiry(worker->node, worker->now_monotonic_ms) &&
-           !atomic_load_explicit(&worker->node->keeps_expired, memory_order_relaxed) &&
-           (!node_rests(worker->node) || worker->swept_at_rest < SLOT_COUNT ||
-            worker->sweep_due_ms < worker->now_wall_ms + SWEEP_AHEAD_MS);
+           !atomic_load_explicit(&worker->node->keeps_expired, memory_order_relaxed);
 }
 
+bool maintenance_sweep_is_due(const struct worker *worker, double seconds)
+{
+    return worker->sweep_due_ms <= worker->now_wall_ms + (uint64_t)(seconds * 1000);
+}
+
+/* A worker sweeps the groups whose number modulo the number of workers is its own index. */
 bool maintenance_sweep(struct worker *worker)
 {
-    struct node *node = worker->node;
-    if (!maintenance_sweep_wanted(worker)) {
+    const unsigned workers = worker->node->worker_count;
+    worker->sweep_due_ms = HINT_NEVER;
+    if (!may_sweep(worker)) {
         return false;
     }
-    if (!node_rests(node) || worker->swept_at_rest >= SLOT_COUNT) {
-        worker->swept_at_rest = 0;
-        worker->sweep_due_ms = UINT64_MAX;
-    }
-    uint64_t started = clock_monotonic_us();
-    if (worker->sweep_idle >= SLOT_COUNT && started < worker->swept_at_us + SWEEP_IDLE_US) {
-        return false;
-    }
-    worker->swept_at_us = started;
-    /* A step passes the slots of the other workers too. */
-    for (unsigned passed = 0; passed < SWEEP_SLOTS_PER_TICK; passed += node->worker_count) {
-        unsigned slot_index = (worker->sweep_slot + node->worker_count) % SLOT_COUNT;
-        /* A worker sweeps the slots whose index modulo the number of workers is its own index. */
-        if (slot_index % node->worker_count != worker->index) {
-            slot_index = worker->index;
-        }
-        worker->sweep_slot = (uint16_t)slot_index;
-        worker->sweep_idle += worker->sweep_idle < SLOT_COUNT ? node->worker_count : 0;
-        if (!store_slot_has_expiries(node->store, worker->sweep_slot) &&
-            !store_slot_has_expiries(node->incoming_store, worker->sweep_slot)) {
-            worker->swept_at_rest += node_rests(node) ? node->worker_count : 0;
-            continue;
-        }
-        struct slot *slot = &node->slots[slot_index];
-        struct sweep sweep = {worker, slot};
-        if (!slot_try_lock(slot)) {
-            worker->sweep_due_ms = 0; /* unknown */
-            continue;
-        }
-        worker->swept_at_rest += node_rests(node) ? node->worker_count : 0;
-        bool rests = false;
-        if (maintenance_may_delete(worker, slot) && !sweep_slot(&sweep)) {
-            /* Step back, so that this slot is the next one again. */
-            worker->sweep_slot =
-                (uint16_t)((slot_index + SLOT_COUNT - node->worker_count) % SLOT_COUNT);
-            rests = slot_has_member_behind(slot, SWEEP_BACKLOG_BYTES);
-        }
-        slot_unlock(slot);
-        if (rests ||
-            (worker->sweep_idle == 0 && clock_monotonic_us() - started > SWEEP_BUDGET_US)) {
+    struct sweep sweep = {.worker = worker, .hints = store_expiry_hints(worker->node->store)};
+    for (unsigned passed = worker->index; passed < HINT_GROUPS; passed += workers) {
+        const unsigned group = worker->sweep_slot / HINT_GROUP_SLOTS;
+        /* The hint from before the sweep: where keys have just expired, new ones may soon. */
+        const uint64_t due_ms = expiry_hint_of_group(sweep.hints, group);
+        worker->sweep_due_ms = min_u64(worker->sweep_due_ms, due_ms);
+        if (due_ms <= worker->now_wall_ms && worker->has_lease && !sweep_group(&sweep, group)) {
             return true;
         }
+        const unsigned next = group + workers < HINT_GROUPS ? group + workers : worker->index;
+        worker->sweep_slot = (uint16_t)(next * HINT_GROUP_SLOTS);
     }
     return false;
 }

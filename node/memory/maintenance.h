@@ -11,6 +11,7 @@
 #include <stdbool.h>
 
 struct keyspace;
+struct node;
 struct object;
 struct slot;
 struct worker;
@@ -23,10 +24,14 @@ bool maintenance_may_delete(const struct worker *worker, const struct slot *slot
  * primary. Slot lock held. */
 void maintenance_delete(struct worker *worker, struct slot *slot, struct keyspace *keys,
                         const struct object *object, enum event_class why);
-/* Deletes expired keys in this worker's share of the slots, within a time budget. True if the
- * budget ran out, so that there is probably more to delete. */
+/* Deletes expired keys in this worker's share of the slots, within a time budget. It visits only
+ * the slots that are due: see store/keys/expiry_hints.h. True if the budget ran out, so that there
+ * is probably more to delete. */
 bool maintenance_sweep(struct worker *worker);
-/* False if no key of its slots can expire within the next second. */
-bool maintenance_sweep_wanted(const struct worker *worker);
+/* True if the worker's last sweep found work, or a key that expires within so many seconds. */
+bool maintenance_sweep_is_due(const struct worker *worker, double seconds);
+/* Sets the slot's hint of expiry by its keys. Only a primary deletes keys, so other slots get no
+ * hint, and this must be called when a slot becomes primary. Slot lock held. */
+void maintenance_renew_hint(struct node *node, const struct slot *slot);
 
 #endif

@@ -465,7 +465,8 @@ static void watch(struct node *node, uint64_t now_ms)
     if (atomic_load(&ledger->count_is_due)) {
         atomic_store(&ledger->is_shrinking, true); /* until this tick has shown otherwise */
     }
-    if ((atomic_exchange(&ledger->count_is_due, false) || is_due) && limit_of(node) != 0) {
+    const bool has_new_view = atomic_exchange(&ledger->count_is_due, false);
+    if (limit_of(node) != 0 && (has_new_view || (is_due && memory_count_is_wanted(node, now_ms)))) {
         memory_count_slots(node);
         store_fit_clock(node->store, node_led_keys(node));
     }

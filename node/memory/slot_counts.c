@@ -2,14 +2,19 @@
 
 #include "base/min_max.h"
 #include "node/core/tenancy.h"
+#include "node/core/worker.h"
 #include "node/flash/flash.h"
 #include "node/store/keys/databases.h"
 #include "node/store/keys/observer.h"
 
 #include <assert.h>
+#include <stdlib.h>
 
 #define PREFETCH_SLOTS 8  /* the walk does little but wait for memory */
 #define UNSORTED_SHARE 32 /* of --memory: so much growth makes a census due */
+#define GROWTH_SHARE 256  /* of --memory: so much growth or shrinking makes a count due */
+#define CHANGED_MS 1000   /* between two counts while keys change, far from the limit */
+#define UNCHANGED_MS 5000 /* between two counts otherwise */
 
 struct tally {
     size_t led_slots;
@@ -21,6 +26,7 @@ struct tally {
     uint64_t protected_led, protected_copied; /* kept keys */
     bool has_moved_slots;
     bool gains_slots;
+    bool hands_over;
     bool leads_group;
     bool has_spare_keys;
 };
@@ -57,6 +63,7 @@ static void count_slot(struct tally *tally, const struct slot *slot)
     const bool leaves = has_moved || (copy->leaves && level_has(copy->level, FEATURE_CAPACITY));
     const uint64_t bytes = leads || leaves ? databases_memory(slot_keys(slot)) : 0;
     tally->led_slots += leads;
+    tally->hands_over |= copy->acting || leaves;
     tally->led_bytes += leads ? bytes : 0;
     tally->leaving_bytes += leaves ? bytes : 0;
     tally->has_moved_slots |= has_moved && copy->leader != COPY_PEER_NONE;
@@ -166,6 +173,88 @@ static void add_indexes(const struct node *node, struct tally *tally, int64_t ke
     }
 }
 
+/* False: a long command holds a slot. */
+static bool count_all(struct node *node, struct tally *tally)
+{
+    const struct key_groups *groups = node_groups(node);
+    for (unsigned i = 0; i < SLOT_COUNT; i++) {
+        struct slot *slot = &node->slots[i];
+        __builtin_prefetch(&node->slots[(i + 2 * PREFETCH_SLOTS) % SLOT_COUNT], 1);
+        __builtin_prefetch(slot_keys(&node->slots[(i + PREFETCH_SLOTS) % SLOT_COUNT]));
+        if (!slot_try_lock(slot)) {
+            return false;
+        }
+        count_slot(tally, slot);
+        tally->led_on_flash += TORC_UNLIKELY(node->flash != NULL) && slot->copy.role == COPY_PRIMARY
+                                   ? flash_absent_in(node, (uint16_t)i)
+                                   : 0;
+        tally->has_spare_keys |=
+            TORC_UNLIKELY(node->flash != NULL) && flash_can_drop_spare_keys(slot);
+        tally->leads_group |=
+            slot->copy.role == COPY_PRIMARY && key_groups_use_slot(groups, (uint16_t)i, false);
+        if (key_groups_use_slot(groups, (uint16_t)i, true)) {
+            *(slot->copy.role == COPY_PRIMARY ? &tally->protected_led : &tally->protected_copied) +=
+                databases_memory(slot_keys(slot));
+            tally->kept_on_flash += flash_absent_in(node, (uint16_t)i);
+        }
+        slot_unlock(slot);
+    }
+    assert(tally->led_slots <= tally->held_slots);
+    assert(tally->empty_slots <= tally->held_slots);
+    return true;
+}
+
+/* ---- when to count ---- */
+
+/* Grows whenever keys have changed. */
+static uint64_t count_changes(struct node *node)
+{
+    return NODE_STAT(node, changes) + NODE_STAT(node, effects_applied) + NODE_STAT(node, evicted) +
+           NODE_STAT(node, expired) + NODE_STAT(node, compressed);
+}
+
+/* A hash of all else that a count depends on. */
+static uint64_t hash_rules(const struct node *node)
+{
+    const struct tenancy *tenancy = node->tenancy;
+    const uint64_t rules[] = {atomic_load(&node->epoch),
+                              ledger_watermark(node, WATERMARK_LIMIT),
+                              (uint64_t)atomic_load(&node->config.eviction),
+                              node_may_evict(node),
+                              rules_may_keep(node),
+                              has_census(node),
+                              has_kept_bytes(node),
+                              tenancy == NULL ? 0 : (uint64_t)atomic_load(&tenancy->kept_led),
+                              tenancy == NULL ? 0 : (uint64_t)atomic_load(&tenancy->kept_copied),
+                              tenancy == NULL ? 0 : atomic_load(&tenancy->census_bytes)};
+    return key_hash((struct bytes){(const char *)rules, sizeof(rules)});
+}
+
+/* From here on the counts may decide what is evicted or refused. */
+static bool is_half_full(const struct node *node)
+{
+    return node_kept_memory(node) >= ledger_free(node) ||
+           2 * node_led_memory(node) >= atomic_load(&node->ledger.share_max) ||
+           ledger_any_is_full(&node->ledger) || ledger_has_waiters(&node->ledger);
+}
+
+bool memory_count_is_wanted(struct node *node, uint64_t now_ms)
+{
+    const struct last_count *last = &node->last_count;
+    const int64_t growth = node_kept_memory(node) - last->kept;
+    /* Flash paces its moves by these counts, also far from the limit. */
+    if (!last->is_settled || node->flash != NULL || last->rules != hash_rules(node) ||
+        (uint64_t)llabs(growth) > ledger_watermark(node, WATERMARK_LIMIT) / GROWTH_SHARE) {
+        return true;
+    }
+    if (growth == 0 && last->changes == count_changes(node)) {
+        return now_ms >= last->at_ms + UNCHANGED_MS;
+    }
+    return is_half_full(node) || now_ms >= last->at_ms + CHANGED_MS;
+}
+
+/* ---- counting ---- */
+
 void memory_count_slots(struct node *node)
 {
     struct ledger *ledger = &node->ledger;
@@ -174,31 +263,15 @@ void memory_count_slots(struct node *node)
     uint64_t large = atomic_load(&ledger->newest_large);
     const int64_t copied = atomic_load(&ledger->copied);
     const int64_t kept = node_kept_memory(node);
-    const struct key_groups *groups = node_groups(node);
-    for (unsigned i = 0; i < SLOT_COUNT; i++) {
-        struct slot *slot = &node->slots[i];
-        __builtin_prefetch(&node->slots[(i + 2 * PREFETCH_SLOTS) % SLOT_COUNT], 1);
-        __builtin_prefetch(slot_keys(&node->slots[(i + PREFETCH_SLOTS) % SLOT_COUNT]));
-        if (!slot_try_lock(slot)) {
-            return; /* the last figures are good until the long command ends */
-        }
-        count_slot(&tally, slot);
-        tally.led_on_flash += TORC_UNLIKELY(node->flash != NULL) && slot->copy.role == COPY_PRIMARY
-                                  ? flash_absent_in(node, (uint16_t)i)
-                                  : 0;
-        tally.has_spare_keys |=
-            TORC_UNLIKELY(node->flash != NULL) && flash_can_drop_spare_keys(slot);
-        tally.leads_group |=
-            slot->copy.role == COPY_PRIMARY && key_groups_use_slot(groups, (uint16_t)i, false);
-        if (key_groups_use_slot(groups, (uint16_t)i, true)) {
-            *(slot->copy.role == COPY_PRIMARY ? &tally.protected_led : &tally.protected_copied) +=
-                databases_memory(slot_keys(slot));
-            tally.kept_on_flash += flash_absent_in(node, (uint16_t)i);
-        }
-        slot_unlock(slot);
+    node->last_count = (struct last_count){.at_ms = clock_monotonic_ms(),
+                                           .changes = count_changes(node),
+                                           .rules = hash_rules(node),
+                                           .kept = kept};
+    if (!count_all(node, &tally)) {
+        return; /* the last figures are good until the long command ends */
     }
-    assert(tally.led_slots <= tally.held_slots);
-    assert(tally.empty_slots <= tally.held_slots);
+    node->last_count.is_settled =
+        !tally.hands_over && !tally.gains_slots && tally.awaited_slots + tally.missing_slots == 0;
     if (node->flash != NULL) {
         flash_note_spare_keys(node, tally.has_spare_keys);
         flash_count_slots(node, tally.led_on_flash,

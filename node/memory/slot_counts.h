@@ -3,7 +3,9 @@
 #ifndef TORC_NODE_MEMORY_SLOT_COUNTS_H
 #define TORC_NODE_MEMORY_SLOT_COUNTS_H
 
+#include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 struct node;
 struct view;
@@ -13,7 +15,10 @@ struct view;
  * memory_count_slots. */
 void memory_slots_assigned(struct node *node, size_t led_slots, size_t copied_slots,
                            const struct view *view);
-/* Counts all slots. Worker 0, ten times a second while there is a limit. */
+/* False if the last count is still good enough: no slot moves, and either no key has changed, or
+ * the node is less than half full and has changed little. Worker 0 asks ten times a second. */
+bool memory_count_is_wanted(struct node *node, uint64_t now_ms);
+/* Locks and counts all slots. Worker 0, while there is a limit. */
 void memory_count_slots(struct node *node);
 
 #endif

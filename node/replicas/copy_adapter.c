@@ -21,6 +21,7 @@
 #include "node/replicas/snapshot.h"
 #include "node/resp/number.h"
 #include "node/store/keys/databases.h"
+#include "node/store/keys/expiry_hints.h"
 #include "node/store/keys/on_flash.h"
 #include "node/store/keys/piece.h"
 
@@ -516,19 +517,22 @@ static enum apply_result incoming_apply(void *context, uint16_t slot, struct byt
     return apply(context, slot, slot_of(context, slot)->incoming, effects, false);
 }
 
-static void exchange_keyspaces(struct slot *slot)
+static void exchange_keyspaces(struct node *node, struct slot *slot)
 {
     struct keyspace *before = slot_keys(slot);
     databases_discard(before); /* while they are the slot's keys, so that search indexes notice */
     atomic_store_explicit(&slot->keys, slot->incoming, memory_order_relaxed);
     slot->incoming = before;
+    /* The sweep may have set the slot's hint by the old keys. Now it must look again. */
+    expiry_hints_set(store_expiry_hints(node->store), slot->copy.index, 0);
 }
 
 static void incoming_end(void *context, uint16_t index)
 {
-    struct slot *slot = slot_of(context, index);
+    const struct copy_adapter *adapter = context;
+    struct slot *slot = slot_of(adapter, index);
     if (!old_keys_merge(context, slot)) {
-        exchange_keyspaces(slot);
+        exchange_keyspaces(adapter->node, slot);
     }
     release_arrived(context, index, true);
 }

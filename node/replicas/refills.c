@@ -351,6 +351,9 @@ static void await_hold(struct worker *worker, struct slot *slot, bool wants_turn
         slot_count_waiter(slot, -1);
         slot_end_turn(worker->node, slot);
     }
+    if (refills->awaited == slot) {
+        slot_await(worker, slot);
+    }
 }
 
 /* Does the next step for one slot, and sends a slice of bytes if `may_send`. Returns how many bytes
@@ -394,6 +397,7 @@ static uint64_t step_slot(struct worker *worker, uint32_t place, bool may_send)
      * begun. */
     uint16_t lacking =
         pending && !waiting && slot->copy.may_serve ? copy_lacking(&slot->copy) : COPY_PEER_NONE;
+    slot_roles_note(&worker->node->slot_roles, slot);
     if (!served && slot_leads(slot)) {
         atomic_store(&worker->view_came, true); /* operations may be waiting for this slot */
         handover_stats_note_taken(&worker->node->handovers, clock_monotonic_us());

@@ -318,9 +318,8 @@ static void wake_waiting(struct stream_sender *sender)
         waiting |=
             UINT64_C(1) << sender->stream->shard; /* there may be room for more of a refill */
     }
-    if (TORC_UNLIKELY(atomic_load(&sender->stream->wakes_held))) {
-        atomic_store(&sender->stream->wakes_held, false);
-        workers_look_again(node);
+    if (TORC_UNLIKELY(atomic_load(&sender->stream->wakes_held) != 0)) {
+        workers_look_again_among(node, atomic_exchange(&sender->stream->wakes_held, 0), NULL);
     }
     sender->worker->acks_arrived |= (waiting & sender->worker->bit) != 0;
     sender->worker->waiters_due |= waiting & ~sender->worker->bit;

@@ -121,8 +121,6 @@ size_t store_expiry_count(const struct store *store);
 bool store_has_volatile_keys(const struct store *store);
 /* True if any key or any field of a hash has an expiry. A single load. Any thread. */
 bool store_has_expiries(const struct store *store);
-/* As store_has_expiries, for one slot in all databases. Needs no lock, and reads no keyspace. */
-bool store_slot_has_expiries(const struct store *store, uint16_t slot);
 
 /* The hash that all keyspace functions take. Compute it once for each key and command. */
 uint64_t key_hash(struct bytes key);

@@ -5,6 +5,7 @@
 #include "node/core/node.h"
 #include "node/core/peers.h"
 #include "node/core/worker.h"
+#include "node/memory/maintenance.h"
 #include "node/memory/replica_room.h"
 #include "node/memory/slot_counts.h"
 #include "node/os/clock.h"
@@ -111,11 +112,16 @@ static void assign_slot(struct node *node, const struct copy_adapter *adapter,
                         struct assigned *assigned)
 {
     bool served = slot_leads(slot);
+    const bool was_primary = slot->copy.role == COPY_PRIMARY;
     int result = copy_install(&slot->copy, &adapter->copies, installed);
+    slot_roles_note(&node->slot_roles, slot);
     if (!slot_leads(slot) && (served || slot->listened != 0)) {
         slot_stopped(node, slot);
     }
     bool led = slot->copy.role == COPY_PRIMARY;
+    if (led && !was_primary) {
+        maintenance_renew_hint(node, slot);
+    }
     if (slot->copy.acting) {
         slot->left_epoch = led ? 0 : slot->copy.epoch;
     } else if (installed->demoted) {
@@ -170,13 +176,23 @@ static void assign_or_claim(struct node *node, const struct copy_adapter *adapte
     }
 }
 
+/* Lets other threads rely on the slots' roles, if all slots have the view. */
+static void publish_roles(struct node *node, const struct copy_view *installed)
+{
+    if (node->late_slots.count == 0 && installed->self >= 0) {
+        atomic_store(&node->slot_roles.epoch, installed->view->epoch);
+    }
+}
+
 static void assign_slots(struct node *node, const struct copy_adapter *adapter,
                          const struct copy_view *installed)
 {
     struct assigned assigned = {0};
+    atomic_store(&node->slot_roles.epoch, 0);
     for (uint32_t i = 0; i < SLOT_COUNT; i++) {
         assign_or_claim(node, adapter, installed, i, &assigned);
     }
+    publish_roles(node, installed);
     node->late_slots.demoted =
         node->late_slots.count > 0 && (node->late_slots.demoted || installed->demoted);
     assert(assigned.led + assigned.copied + node->late_slots.count <= SLOT_COUNT);
@@ -316,6 +332,7 @@ void view_install_late(struct node *node, const struct copy_adapter *adapter, co
         }
     }
     assert(late->count <= before);
+    publish_roles(node, &installed);
     late->demoted = late->demoted && late->count > 0;
     if (late->count < before) {
         workers_look_again(node);

@@ -70,6 +70,7 @@ bool listeners_note_for_peer(struct node *node, struct session *peer)
 
 void slot_stopped(struct node *node, struct slot *slot)
 {
+    slot_roles_note(&node->slot_roles, slot);
     long_hold_clear(slot);
     held_events_drop(slot);
     if (slot->copy.role != COPY_PRIMARY) {

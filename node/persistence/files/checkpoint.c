@@ -122,6 +122,9 @@ static enum slot_progress step_slot(struct worker *worker, struct checkpoint *pa
     if (slot_try_lock(slot)) {
         progress = write_slice(&worker->node->disk, &slot->copy, &worker->adapter->copies);
         is_held = progress == SLOT_LATER && slot->copy.hold != NULL;
+        if (is_held) {
+            slot_await(worker, slot);
+        }
         slot_unlock(slot);
     }
     await_slot(worker, part, is_held ? slot : NULL);

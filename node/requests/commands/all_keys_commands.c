@@ -30,29 +30,13 @@ static struct slot *call_slots(const struct call *call)
     return worker_node(call->worker)->slots;
 }
 
-/* Adds the number of the slot's keys in the client's database, with expired ones that are not
- * deleted yet. */
-static bool slot_count(struct slot_visit *visit, struct slot *slot, size_t *count)
-{
-    if (!slot_visit_read(visit, slot, visit->call->database)) {
-        return false;
-    }
-    *count += visit->keys.count;
-    slot_visit_end(visit, slot);
-    return true;
-}
-
 void dbsize_command(struct call *call)
 {
-    struct slot *slots = call_slots(call);
     struct slot_visit visit = {.call = call};
-    size_t count = 0;
-    for (uint32_t i = 0; i < SLOT_COUNT; i++) {
-        if (!slot_count(&visit, &slots[i], &count)) {
-            return;
-        }
+    size_t count;
+    if (slot_visit_count(&visit, 0, SLOT_COUNT, &count)) {
+        reply_integer(call->reply, (int64_t)count);
     }
-    reply_integer(call->reply, (int64_t)count);
 }
 
 struct keys_search {
@@ -124,7 +108,7 @@ void keys_command(struct call *call)
     begin_search(&search, call, &call->argv[1]);
     struct slot_visit visit = {.call = call};
     bool complete = true;
-    for (uint32_t i = 0; i < SLOT_COUNT && complete; i++) {
+    for (uint32_t i = 0; complete && (i = slot_visit_next(&visit, i)) < SLOT_COUNT; i++) {
         complete = keys_of_slot(&visit, &search, &slots[i]);
     }
     if (!complete) {
@@ -155,20 +139,23 @@ void torc_keysslot_command(struct call *call)
     reply_keys(call, &search);
 }
 
-/* Chooses a slot, weighted by its number of keys, so that all keys are equally likely. NULL if
- * there are no keys. False: an error was replied. */
-static bool choose_slot(struct slot_visit *visit, struct slot *slots, struct prng *prng,
-                        struct slot **chosen)
+/* Chooses a slot, weighted by its number of keys, so that all keys are equally likely. SLOT_COUNT
+ * if there are no keys. False: the call is deferred, or an error was replied. */
+static bool choose_slot(struct slot_visit *visit, struct prng *prng, uint32_t *chosen)
 {
-    size_t total = 0;
-    *chosen = NULL;
-    for (uint32_t i = 0; i < SLOT_COUNT; i++) {
-        const size_t before = total;
-        if (!slot_count(visit, &slots[i], &total)) {
+    size_t count;
+    if (!slot_visit_count(visit, 0, SLOT_COUNT, &count)) {
+        return false;
+    }
+    *chosen = count == 0 ? SLOT_COUNT : 0;
+    uint64_t rank = count == 0 ? 0 : prng_below(prng, count);
+    for (uint32_t half = SLOT_COUNT / 2; half > 0 && *chosen < SLOT_COUNT; half /= 2) {
+        if (!slot_visit_count(visit, *chosen, *chosen + half, &count)) {
             return false;
         }
-        if (total > before && prng_below(prng, total) < total - before) {
-            *chosen = &slots[i];
+        if (rank >= count) {
+            rank -= count;
+            *chosen += half;
         }
     }
     return true;
@@ -193,9 +180,20 @@ static bool random_of_slot(struct slot_visit *visit, struct slot *slot, struct p
     return found;
 }
 
+/* As random_of_slot, for the first slot of a range that has a live key. */
+static bool random_of_range(struct slot_visit *visit, uint32_t first, uint32_t end,
+                            struct prng *prng)
+{
+    for (uint32_t i = first; (i = slot_visit_next(visit, i)) < end; i++) {
+        if (random_of_slot(visit, &call_slots(visit->call)[i], prng)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void randomkey_command(struct call *call)
 {
-    struct slot *slots = call_slots(call);
     uint64_t seed = call->now_ms;
     if (getrandom(&seed, sizeof(seed), 0) != (ssize_t)sizeof(seed)) {
         seed ^= (uintptr_t)call; /* cannot happen for so few bytes; any key would be right anyway */
@@ -203,22 +201,15 @@ void randomkey_command(struct call *call)
     struct prng prng;
     prng_init(&prng, seed);
     struct slot_visit visit = {.call = call};
-    struct slot *slot;
-    if (!choose_slot(&visit, slots, &prng, &slot)) {
+    uint32_t first;
+    if (!choose_slot(&visit, &prng, &first)) {
         return;
     }
-    if (slot == NULL) {
+    /* If the chosen slot has only expired keys, try the next slots, and then the earlier ones. */
+    if (first == SLOT_COUNT || !(random_of_range(&visit, first, SLOT_COUNT, &prng) ||
+                                 random_of_range(&visit, 0, first, &prng))) {
         reply_null(call->reply);
-        return;
     }
-    /* If the chosen slot has only expired keys, try the next slots. */
-    uint32_t first = (uint32_t)(slot - slots);
-    for (uint32_t i = 0; i < SLOT_COUNT; i++) {
-        if (random_of_slot(&visit, &slots[(first + i) % SLOT_COUNT], &prng)) {
-            return;
-        }
-    }
-    reply_null(call->reply);
 }
 
 /* Empties the slot: in all databases, or only in the client's. */

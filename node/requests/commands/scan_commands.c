@@ -107,10 +107,18 @@ static struct scan_position scan_walk(struct call *call, struct scan_walk *walk,
     struct slot *slots = worker_node(call->worker)->slots;
     walk->database = call->database;
     walk->visit.call = call;
-    walk->failed = call->may_defer && node_key_count(worker_node(call->worker)) > CALL_STEPS_MAX &&
-                   call_defer(call, walk->options->count);
+    /* Counting the node's keys costs more than a usual page, so only a long page asks for that. */
+    const size_t count = walk->options->count;
+    walk->failed =
+        call->may_defer &&
+        (count <= CALL_STEPS_MAX || node_key_count(worker_node(call->worker)) > CALL_STEPS_MAX) &&
+        call_defer(call, count);
     while (position.slot < SLOT_COUNT && visits_left(walk) > 0 && !walk->failed) {
-        uint32_t slot = position.slot;
+        const uint32_t slot = slot_visit_next(&walk->visit, position.slot);
+        if (slot != position.slot) {
+            position = (struct scan_position){.slot = slot};
+            continue;
+        }
         if (scan_slot(walk, &slots[slot], &position.place)) {
             position.slot++;
         }

@@ -7,6 +7,7 @@
 #include "node/core/hooks/key_listener.h"
 #include "node/core/sessions/session.h"
 #include "node/core/slots/held_events.h"
+#include "node/core/slots/slot_turns.h"
 #include "node/core/worker.h"
 #include "node/replicas/copy_adapter.h"
 #include "node/replicas/propagate.h"
@@ -560,7 +561,7 @@ static enum executed place_of_large(const struct worker *worker, struct slot *sl
                                                                             : EXECUTE_BY_HELPER;
     }
     if (slot_leads(slot)) { /* the test saves touching the field's cache line */
-        slot->wanted = true;
+        slot_await(worker, slot);
     }
     return EXECUTE_ELSEWHERE;
 }

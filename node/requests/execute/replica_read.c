@@ -76,8 +76,9 @@ bool replica_recall_reads(struct worker *thread, struct slot *slot)
     }
     slot->unshared_until_ms = clock_coarse_ms() + UNSHARED_MS;
     if (!copy_recall_reads(copy, &thread->adapter->copies)) {
+        const uint64_t waiters = thread->is_helper ? UINT64_MAX : thread->bit;
         for (size_t i = 0; i < copy->former_count; i++) {
-            atomic_store(&copy->formers[i].stream->wakes_held, true);
+            atomic_fetch_or(&copy->formers[i].stream->wakes_held, waiters);
         }
         /* An acknowledgement may have arrived before wakes_held was set. */
         if (!copy_recall_reads(copy, &thread->adapter->copies)) {

@@ -9,6 +9,7 @@
 #include "node/os/clock.h"
 #include "node/requests/execute/step_time.h"
 #include "node/store/keys/databases.h"
+#include "node/store/keys/key_counts.h"
 #include "replication/copy_transaction.h"
 
 #include <assert.h>
@@ -154,10 +155,34 @@ static bool view_keys(struct slot_visit *visit, const struct slot *slot, struct 
     return true;
 }
 
+/* True if slot_roles shows the view of the call. Test it before and after reading the roles. */
+static bool roles_are_current(const struct call *call)
+{
+    const struct worker *thread = call->worker;
+    return thread->view_epoch != 0 &&
+           atomic_load(&thread->node->slot_roles.epoch) == thread->view_epoch;
+}
+
+/* The counts of both stores are added up, so keys that are still arriving must not be counted. */
+static void recount(struct slot *slot, unsigned database)
+{
+    struct keyspace *keys = keyspace_find_in(slot_keys(slot), database);
+    struct keyspace *incoming = keyspace_find_in(slot->incoming, database);
+    if (keys != NULL) {
+        keyspace_recount(keys);
+    }
+    if (incoming != NULL && keyspace_count(incoming) == 0) {
+        keyspace_recount(incoming);
+    }
+}
+
 bool slot_visit_read(struct slot_visit *visit, struct slot *slot, unsigned database)
 {
     if (!lock(visit, slot, true)) {
         return false;
+    }
+    if (visit->is_own && roles_are_current(visit->call)) {
+        recount(slot, database);
     }
     struct keyspace *keys = visit->is_own ? keyspace_find_in(slot_keys(slot), database) : NULL;
     if (keys != NULL && !view_keys(visit, slot, keys)) {
@@ -171,4 +196,99 @@ void slot_visit_end(struct slot_visit *visit, struct slot *slot)
 {
     key_view_deinit(&visit->keys);
     slot_unlock(slot);
+}
+
+/* ---- slots that need no lock ---- */
+
+/* Of the 64 slots of one word of a bitmap. The others have no keys for the call. */
+struct survey {
+    uint64_t unknown; /* must be locked */
+    uint64_t filled;  /* quiet, and with keys */
+};
+
+static uint64_t find_busy(const struct node *node, unsigned word)
+{
+    uint64_t busy = 0;
+    for (unsigned bit = 0; bit < 64 && node_has_busy_slots(node); bit++) {
+        busy |= (uint64_t)slot_is_busy(&node->slots[64 * word + bit]) << bit;
+    }
+    return busy;
+}
+
+static struct survey survey_word(const struct call *call, unsigned word)
+{
+    const struct node *node = call->worker->node;
+    if (!roles_are_current(call)) {
+        return (struct survey){.unknown = UINT64_MAX};
+    }
+    const uint64_t primary = atomic_load(&node->slot_roles.primary[word]);
+    /* These come before the counts: a transaction changes keys before it clears its bit. */
+    uint64_t unknown =
+        ~atomic_load(&node->slot_roles.steady[word]) | atomic_load(&node->transacting[word]);
+    const uint64_t busy = find_busy(node, word);
+    const struct counted_slots one = store_counted_slots(node->store, call->database, word);
+    const struct counted_slots other =
+        store_counted_slots(node->incoming_store, call->database, word);
+    unknown = (primary & (unknown | one.changed | other.changed)) | busy;
+    return (struct survey){unknown, primary & ~unknown & (one.filled | other.filled)};
+}
+
+/* The bits of the slots from `first` to the end of its word. */
+static uint64_t bits_from(uint32_t first)
+{
+    return UINT64_MAX << first % 64;
+}
+
+uint32_t slot_visit_next(const struct slot_visit *visit, uint32_t from)
+{
+    for (; from < SLOT_COUNT; from = (from | 63) + 1) {
+        const struct survey survey = survey_word(visit->call, from / 64);
+        if (!roles_are_current(visit->call)) {
+            return from;
+        }
+        const uint64_t wanted = (survey.unknown | survey.filled) & bits_from(from);
+        if (wanted != 0) {
+            return from / 64 * 64 + (uint32_t)__builtin_ctzll(wanted);
+        }
+    }
+    return SLOT_COUNT;
+}
+
+/* Adds the keys of some slots of a word to *count. */
+static bool count_word(struct slot_visit *visit, unsigned word, uint64_t slots, size_t *count)
+{
+    const struct call *call = visit->call;
+    struct node *node = call->worker->node;
+    const struct survey survey = survey_word(call, word);
+    const uint64_t filled = survey.filled & slots;
+    size_t known = 0;
+    if (filled != 0) {
+        known = store_counted_keys(node->store, call->database, word, filled) +
+                store_counted_keys(node->incoming_store, call->database, word, filled);
+    }
+    if (roles_are_current(call)) {
+        *count += known;
+        slots &= survey.unknown;
+    }
+    for (; slots != 0; slots &= slots - 1) {
+        struct slot *slot = &node->slots[64 * word + (unsigned)__builtin_ctzll(slots)];
+        if (!slot_visit_read(visit, slot, call->database)) {
+            return false;
+        }
+        *count += visit->keys.count;
+        slot_visit_end(visit, slot);
+    }
+    return true;
+}
+
+bool slot_visit_count(struct slot_visit *visit, uint32_t first, uint32_t end, size_t *count)
+{
+    *count = 0;
+    for (; first < end; first = (first | 63) + 1) {
+        const uint64_t beyond_end = first / 64 == end / 64 ? bits_from(end) : 0;
+        if (!count_word(visit, first / 64, bits_from(first) & ~beyond_end, count)) {
+            return false;
+        }
+    }
+    return true;
 }

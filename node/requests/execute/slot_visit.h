@@ -12,6 +12,11 @@
  *   already. Such a transaction waits for no slot.
  * - It visits the slots that the thread's view assigns to this node, so that all nodes together
  *   visit each slot once, even while a slot moves.
+ *
+ * slot_visit_next and slot_visit_count skip the lock of a slot that this node does not lead, or
+ * that is *quiet*: no transaction, helper or hand-over is at work in it, and its number of keys is
+ * known (store/keys/key_counts.h). They do not advance such a slot's clock. Neither an empty slot
+ * nor a count, which includes expired keys, shows what time it is.
  */
 #ifndef TORC_NODE_REQUESTS_EXECUTE_SLOT_VISIT_H
 #define TORC_NODE_REQUESTS_EXECUTE_SLOT_VISIT_H
@@ -44,5 +49,13 @@ bool slot_visit_lock(struct slot_visit *visit, struct slot *slot) TORC_MUST_USE;
 bool slot_visit_read(struct slot_visit *visit, struct slot *slot, unsigned database) TORC_MUST_USE;
 /* Unlocks the slot after slot_visit_read. */
 void slot_visit_end(struct slot_visit *visit, struct slot *slot);
+
+/* The first slot from `from` on that may have keys for the call, or that the call may have to wait
+ * for; SLOT_COUNT if there is none. */
+uint32_t slot_visit_next(const struct slot_visit *visit, uint32_t from);
+/* Counts the call's keys in the slots from `first` up to but not including `end`, with expired keys
+ * that are not deleted yet. False as for slot_visit_lock. */
+bool slot_visit_count(struct slot_visit *visit, uint32_t first, uint32_t end,
+                      size_t *count) TORC_MUST_USE;
 
 #endif

@@ -15,7 +15,7 @@ enum backlog_verdict backlog_judge(struct node *node, const struct slot *slot)
             return BACKLOG_REFUSES;
         }
         if (replica_stream_is_crowded(node, stream, 1)) {
-            atomic_store(&stream->wakes_held, true);
+            atomic_store(&stream->wakes_held, UINT64_MAX);
             /* The last acknowledgement may have arrived before wakes_held was set. */
             if (replica_stream_is_crowded(node, stream, 1)) {
                 return BACKLOG_OF_REPLICA;

@@ -369,6 +369,9 @@ static inline void request_count_wait(struct request *request, enum wait_reason 
         if (reason == WAIT_SLOT) {
             slot_count_waiter(&worker->node->slots[slot], change);
         }
+        if (reason == WAIT_SLOT && change > 0) {
+            slot_await(worker, &worker->node->slots[slot]);
+        }
     } else if ((wait_is_held(reason) || reason == WAIT_ARGUMENTS) && slot == FRAME_NO_SLOT) {
         request_hold_target(request, change);
     } else if (reason >= WAIT_PEER && reason <= WAIT_TRANSACTION && slot != FRAME_NO_SLOT &&

@@ -21,7 +21,7 @@ static void note_expiry(struct keyspace *keys, uint64_t hash, bool expired, uint
         keyspace_count_expiries(keys, delta);
     }
     if (expire_at_ms != 0) {
-        table_expect_expiry(&keys->table, hash, expire_at_ms);
+        keyspace_expect_expiry(keys, hash, expire_at_ms);
     }
 }
 
@@ -77,6 +77,7 @@ struct object *keyspace_take_out(struct keyspace *keys, struct place place, uint
     uint64_t before = keys->table.memory;
     struct object *object = table_remove(&keys->table, place);
     keyspace_settle(keys, before);
+    keyspace_note_count(keys);
     if (TORC_UNLIKELY(keyspace_count(keys) == 0)) {
         keyspace_note_filled(keys);
     }
@@ -103,6 +104,7 @@ static int insert(struct keyspace *keys, uint64_t hash, struct object *object,
         return result;
     }
     note_expiry(keys, hash, false, expire_at_ms);
+    keyspace_note_count(keys);
     if (TORC_UNLIKELY(keyspace_count(keys) == 1)) {
         keyspace_note_filled(keys);
     }

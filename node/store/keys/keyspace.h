@@ -30,9 +30,16 @@ struct keyspace {
 };
 static_assert(sizeof(struct keyspace) == CACHE_LINE, "one line a keyspace");
 
+struct expiry_hints;
 struct key_observer;
 struct keyspace_journal;
 struct keyspace_snapshot;
+
+/* See key_counts.h. Written under the slot's lock; any thread reads it. */
+struct key_counts {
+    _Atomic uint64_t changed[FILLED_WORDS], filled[FILLED_WORDS];
+    _Atomic uint32_t keys[SLOT_COUNT]; /* not initialized until the slot's bit in `filled` is set */
+};
 
 /* A numbered database: a keyspace for each slot. */
 struct database {
@@ -43,6 +50,7 @@ struct database {
     _Atomic(struct keyspace_journal *) journals;
     _Atomic(struct keyspace_snapshot **) snapshots; /* the same */
     _Atomic uint64_t filled[FILLED_WORDS]; /* any thread; a bit for each keyspace with keys */
+    struct key_counts counts;
     struct keyspace keyspaces[SLOT_COUNT]; /* last: only store.slot_count of them exist */
 };
 
@@ -54,16 +62,17 @@ struct store {
     _Atomic(struct remains *) remains; /* any thread; see remains.h */
     _Atomic uint32_t expiring; /* any thread; number of keyspaces with an expiry: seldom changes */
     _Atomic uint32_t timed;    /* any thread; the same for keyspaces with a timed hash */
-    _Atomic uint16_t expiring_in[SLOT_COUNT]; /* any thread; the sum of both, by slot */
     _Atomic unsigned database_count; /* any thread; those from this number on were never used */
     _Atomic size_t allocation_max;   /* any thread; see store_set_allocation_max */
     _Atomic uint64_t trim_step_max;  /* any thread; see store_set_trim_step_max */
     _Atomic uint32_t producer_duration_s, producer_count_max; /* see store_set_producer_limits */
     /* any thread; NULL until the database is used, then constant */
     _Atomic(struct database *) databases[DATABASES_MAX];
-    unsigned slot_count;           /* constant */
-    struct key_observer *observer; /* constant once threads run; or NULL */
-    struct eviction *eviction;     /* constant; `own_eviction`, or that of another store */
+    unsigned slot_count;            /* constant */
+    struct key_observer *observer;  /* constant once threads run; or NULL */
+    struct eviction *eviction;      /* constant; `own_eviction`, or that of another store */
+    struct expiry_hints *hints;     /* constant; `own_hints`, or those of another store */
+    struct expiry_hints *own_hints; /* constant; owned; or NULL */
     alignas(CACHE_LINE) struct eviction own_eviction;
     struct database first; /* database 0; last, for its keyspaces */
 };
@@ -177,8 +186,22 @@ void keyspace_account(struct keyspace *keys, int64_t delta);
  * together. */
 void keyspace_settle(struct keyspace *keys, uint64_t before);
 
-/* Call after keys were added or removed. Records whether the keyspace has any. */
+/* Call after keys were added or removed: see key_counts.h. */
+static inline void keyspace_note_count(struct keyspace *keys)
+{
+    _Atomic uint64_t *word = &keyspace_database(keys)->counts.changed[keys->slot / 64];
+    const uint64_t bit = UINT64_C(1) << keys->slot % 64;
+    if (TORC_UNLIKELY((atomic_load_explicit(word, memory_order_relaxed) & bit) == 0)) {
+        atomic_fetch_or(word, bit);
+    }
+}
+/* As keyspace_note_count, and records whether the keyspace has any keys. */
 void keyspace_note_filled(struct keyspace *keys);
+
+/* Something near that hash expires at that time. Lowers the hints of the table and of the slot. */
+void keyspace_expect_expiry(struct keyspace *keys, uint64_t hash, uint64_t at_ms);
+/* Lowers the slot's hint to that of the table: see expiry_hints.h. */
+void keyspace_share_hint(const struct keyspace *keys);
 
 /* Adds to the number of objects with an expiry. */
 void keyspace_count_expiries(struct keyspace *keys, int64_t delta);
@@ -194,6 +217,7 @@ struct expiry_counts {
 };
 /* Returns the counts, and sets them to zero. */
 struct expiry_counts keyspace_take_expiry_counts(struct keyspace *keys);
+/* Call it when the table is back in a keyspace. */
 void keyspace_add_expiry_counts(struct keyspace *keys, struct expiry_counts counts);
 
 /* Frees table space that deletions near that hash have left unused. */

@@ -1,4 +1,6 @@
+#include "node/store/keys/expiry_hints.h"
 #include "node/store/keys/journal.h"
+#include "node/store/keys/key_counts.h"
 #include "node/store/keys/keyspace.h"
 #include "node/store/keys/remains.h"
 #include "node/store/keys/store_thread.h"
@@ -27,6 +29,8 @@ void database_init(struct database *database, struct store *store, unsigned numb
     atomic_init(&database->snapshots, NULL);
     for (size_t i = 0; i < FILLED_WORDS; i++) {
         atomic_init(&database->filled[i], 0);
+        atomic_init(&database->counts.changed[i], 0);
+        atomic_init(&database->counts.filled[i], 0);
     }
     for (size_t slot = 0; slot < store->slot_count; slot++) {
         struct keyspace *keys = &database->keyspaces[slot];
@@ -52,9 +56,7 @@ static struct store *create(unsigned slot_count)
     atomic_init(&store->memory, 0);
     atomic_init(&store->expiring, 0);
     atomic_init(&store->timed, 0);
-    for (size_t i = 0; i < SLOT_COUNT; i++) {
-        atomic_init(&store->expiring_in[i], 0);
-    }
+    store->hints = store->own_hints = NULL;
     eviction_init(&store->own_eviction);
     store->eviction = &store->own_eviction;
     store->observer = NULL;
@@ -76,7 +78,16 @@ static struct store *create(unsigned slot_count)
 
 struct store *store_create(void)
 {
-    return create(SLOT_COUNT);
+    struct store *store = create(SLOT_COUNT);
+    if (store == NULL) {
+        return NULL;
+    }
+    store->hints = store->own_hints = expiry_hints_create();
+    if (store->hints == NULL) {
+        store_destroy(store);
+        return NULL;
+    }
+    return store;
 }
 
 struct store *store_create_small(void)
@@ -146,13 +157,15 @@ void store_destroy(struct store *store)
     while (store_free_some(store, SIZE_MAX) > 0) {
     }
     eviction_deinit(&store->own_eviction);
+    free(store->own_hints);
     free(store);
 }
 
 struct store *store_create_beside(struct store *first)
 {
-    struct store *store = store_create();
+    struct store *store = create(SLOT_COUNT);
     if (store != NULL) {
+        store->hints = first->hints;
         store->eviction = first->eviction;
         store->first.eviction = first->eviction;
     }
@@ -161,6 +174,7 @@ struct store *store_create_beside(struct store *first)
 
 void keyspace_note_filled(struct keyspace *keys)
 {
+    keyspace_note_count(keys);
     _Atomic uint64_t *word = &keyspace_database(keys)->filled[keys->slot / 64];
     uint64_t bit = (uint64_t)1 << (keys->slot % 64);
     bool filled = keyspace_count(keys) > 0;
@@ -230,17 +244,27 @@ unsigned store_next_filled(const struct store *store, unsigned from)
     return store_next_filled_before(store, from, SLOT_COUNT);
 }
 
-size_t store_key_count(const struct store *store)
+size_t store_key_count_without(const struct store *store, const _Atomic uint64_t *slots)
 {
     size_t count = 0;
     for (const struct database *at = &store->first; at != NULL;
          at = next_database(store, at->number + 1)) {
-        for (unsigned slot = next_filled(at, 0); slot < SLOT_COUNT;
-             slot = next_filled(at, slot + 1)) {
-            count += keyspace_count(&at->keyspaces[slot]);
+        for (unsigned word = 0; word < FILLED_WORDS; word++) {
+            uint64_t left = atomic_load_explicit(&at->filled[word], memory_order_relaxed) &
+                            ~atomic_load_explicit(&slots[word], memory_order_relaxed);
+            for (; left != 0; left &= left - 1) {
+                count +=
+                    keyspace_count(&at->keyspaces[64 * word + (unsigned)__builtin_ctzll(left)]);
+            }
         }
     }
     return count;
+}
+
+size_t store_key_count(const struct store *store)
+{
+    static const _Atomic uint64_t none[FILLED_WORDS];
+    return store_key_count_without(store, none);
 }
 
 size_t store_expiry_count(const struct store *store)
@@ -262,9 +286,9 @@ bool store_has_expiries(const struct store *store)
            atomic_load_explicit(&store->timed, memory_order_relaxed) != 0;
 }
 
-bool store_slot_has_expiries(const struct store *store, uint16_t slot)
+struct expiry_hints *store_expiry_hints(const struct store *store)
 {
-    return atomic_load_explicit(&store->expiring_in[slot], memory_order_relaxed) != 0;
+    return store->hints;
 }
 
 bool store_has_volatile_keys(const struct store *store)
@@ -356,13 +380,10 @@ void keyspace_account(struct keyspace *keys, int64_t delta)
 }
 
 /* Updates the number of keyspaces in which some count is not zero. */
-static void count_keyspace(const struct keyspace *keys, _Atomic uint32_t *keyspaces, size_t before,
-                           size_t after)
+static void count_keyspace(_Atomic uint32_t *keyspaces, size_t before, size_t after)
 {
     if ((before == 0) != (after == 0)) {
         atomic_fetch_add_explicit(keyspaces, after == 0 ? (uint32_t)-1 : 1u, memory_order_relaxed);
-        atomic_fetch_add_explicit(&keyspace_database(keys)->store->expiring_in[keys->slot],
-                                  after == 0 ? UINT16_MAX : 1, memory_order_relaxed);
     }
 }
 
@@ -370,7 +391,7 @@ void keyspace_count_expiries(struct keyspace *keys, int64_t delta)
 {
     const size_t before = table_expiry_count(&keys->table);
     table_count_expiries(&keys->table, delta);
-    count_keyspace(keys, &keyspace_store(keys)->expiring, before, before + (size_t)delta);
+    count_keyspace(&keyspace_store(keys)->expiring, before, before + (size_t)delta);
 }
 
 static void count_timed_hashes(struct keyspace *keys, int64_t delta)
@@ -378,7 +399,7 @@ static void count_timed_hashes(struct keyspace *keys, int64_t delta)
     const int64_t after = (int64_t)keys->timed_hashes + delta;
     assert(after >= 0);
     assert(after <= TIMED_HASHES_MAX);
-    count_keyspace(keys, &keyspace_store(keys)->timed, keys->timed_hashes, (size_t)after);
+    count_keyspace(&keyspace_store(keys)->timed, keys->timed_hashes, (size_t)after);
     keys->timed_hashes = (uint32_t)after & TIMED_HASHES_MAX;
 }
 
@@ -387,7 +408,7 @@ void keyspace_note_field_expiry(struct keyspace *keys, uint64_t hash, bool was_t
 {
     count_timed_hashes(keys, (next_ms != 0) - (was_timed ? 1 : 0));
     if (next_ms != 0) {
-        table_expect_expiry(&keys->table, hash, next_ms);
+        keyspace_expect_expiry(keys, hash, next_ms);
     }
 }
 
@@ -406,4 +427,5 @@ void keyspace_add_expiry_counts(struct keyspace *keys, struct expiry_counts coun
     keyspace_count_expiries(keys, counts.keys);
     count_timed_hashes(keys, counts.timed_hashes);
     keys->had_stream = keys->had_stream || counts.had_stream;
+    keyspace_share_hint(keys);
 }

@@ -1,5 +1,6 @@
 /* Walks over the objects of a table by the time they expire: keys, or the fields of a large hash.
  */
+#include "node/store/keys/expiry_hints.h"
 #include "node/store/keys/keyspace.h"
 #include "node/store/value_type.h"
 
@@ -33,6 +34,23 @@ uint64_t table_next_expiry_ms(const struct table *table)
 uint64_t keyspace_next_expiry_ms(const struct keyspace *keys)
 {
     return table_next_expiry_ms(&keys->table);
+}
+
+void keyspace_share_hint(const struct keyspace *keys)
+{
+    struct expiry_hints *hints = keyspace_store(keys)->hints;
+    const uint64_t at_ms = keyspace_next_expiry_ms(keys);
+    if (hints != NULL && at_ms != 0 && at_ms < expiry_hint_of_slot(hints, keys->slot)) {
+        expiry_hints_set(hints, keys->slot, at_ms);
+    }
+}
+
+void keyspace_expect_expiry(struct keyspace *keys, uint64_t hash, uint64_t at_ms)
+{
+    if (at_ms < table_segment(&keys->table, hash)->next_expiry_ms) {
+        set_hint(&keys->table, hash, at_ms);
+        keyspace_share_hint(keys);
+    }
 }
 
 /* Finds a segment with a hint not later than the limit whose hashes are not before *hash, and moves

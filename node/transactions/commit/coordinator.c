@@ -315,6 +315,9 @@ static enum hold_result lock_home(struct coordinator *self, uint64_t now_ms)
     const enum hold_result result =
         slot_lock_for(self->worker, home_of(self), &request, &self->head.hold);
     self->queued_ms = request.is_queued ? self->queued_ms : now_ms;
+    if (result == HOLD_GRANTED && request.mode == LOCK_EXCLUSIVE) {
+        home_of(self)->home_worker = (uint8_t)self->worker->index;
+    }
     if (result == HOLD_GRANTED) {
         /* After waiting, further conflicts are likely, and early votes would only prolong them. */
         self->votes_last = self->votes_last || (self->is_queued && !request.follows);
@@ -332,7 +335,7 @@ static void take_home(struct coordinator *self, uint64_t now_ms)
     struct worker *worker = self->worker;
     struct slot *slot = home_of(self);
     if (self->is_queued && self->looks == worker->looks && now_ms < self->queued_ms + QUEUED_MS) {
-        return; /* the slot wakes the workers when it is free */
+        return; /* the slot wakes this worker when it is free */
     }
     self->looks = worker->looks;
     self->next_ms = now_ms + AGAIN_MS;

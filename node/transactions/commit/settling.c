@@ -287,7 +287,7 @@ static void look_at_slot(struct settling *settling, struct slot *slot, uint64_t 
     step_memory_count(settling->worker->node, slot);
     if (!copy_knows_transactions(&slot->copy)) {
         atomic_fetch_and_explicit(&settling->worker->node->transacting[slot->copy.index / 64],
-                                  ~(UINT64_C(1) << slot->copy.index % 64), memory_order_relaxed);
+                                  ~(UINT64_C(1) << slot->copy.index % 64), memory_order_release);
         slot_unlock(slot);
         return;
     }

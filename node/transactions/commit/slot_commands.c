@@ -49,7 +49,8 @@ void slot_leave(struct worker *thread, struct slot *slot)
     if (thread->is_helper) {
         slot_unlock_long(slot);
         node_count_task(thread->node, slot, -1);
-        workers_look_again(thread->node);
+        workers_retry_held(thread->node);
+        slot_wake_waiters(thread->node, slot);
     } else {
         slot_unlock(slot);
     }
@@ -65,6 +66,17 @@ bool slot_is_worth_waiting(const struct node *node, const struct slot *slot)
                             clock_monotonic_ms(), new_ms) == NULL;
 }
 
+/* The hold was taken from a coordinator of this node, which must release its other slots. */
+static void wake_loser(const struct worker *thread, struct slot *slot)
+{
+    const struct worker *loser = thread->node->workers[slot->home_worker];
+    if (thread->is_helper) {
+        slot_await(loser, slot); /* it cannot look at the slot before slot_leave */
+    } else {
+        workers_look_again_among(thread->node, loser->bit, thread);
+    }
+}
+
 enum hold_result slot_lock_for(struct worker *thread, struct slot *slot,
                                struct lock_request *request, uint64_t *hold)
 {
@@ -72,17 +84,18 @@ enum hold_result slot_lock_for(struct worker *thread, struct slot *slot,
     request->awaits_readers =
         request->awaits_readers && slot_leads(slot) && !replica_recall_reads(thread, slot);
     request->queues = node_may_use(thread->node, FEATURE_LOCK_QUEUES);
-    request->gives_way = request->queues && slot_must_give_way(slot);
+    request->gives_way = request->queues && slot_must_give_way(thread, slot);
     const enum hold_result result =
         thread->has_lease ? copy_hold(&slot->copy, &thread->adapter->copies, request, &grant)
                           : HOLD_ELSEWHERE;
     node_note_transaction(thread->node, slot);
     if (result == HOLD_GRANTED) {
         *hold = grant.number;
+    } else if (result == HOLD_WAITS) {
+        slot_await(thread, slot);
     }
     if (grant.wounds_at_home) {
-        /* So that the loser's coordinator releases its other slots. */
-        workers_look_again_from(thread);
+        wake_loser(thread, slot);
     }
     return result;
 }
@@ -97,7 +110,7 @@ void slot_release(struct worker *thread, struct slot *slot, const struct transac
 /* A transaction has finished with the slot. Keeps those far back in the queue from timing out. */
 static void note_turnover(struct slot *slot)
 {
-    if (slot->wanted || copy_has_queue(&slot->copy)) {
+    if (slot_is_awaited(slot) || copy_has_queue(&slot->copy)) {
         slot_note_progress(slot, clock_monotonic_ms());
     }
 }
@@ -775,8 +788,7 @@ void slot_release_waiters(const struct worker *thread, struct slot *slot)
         return;
     }
     long_hold_clear(slot);
-    if (slot->wanted || copy_has_queue(&slot->copy)) {
-        slot->wanted = false;
-        workers_look_again_from(thread);
+    if (slot_is_awaited(slot)) {
+        workers_look_again_among(thread->node, atomic_exchange(&slot->waiting_workers, 0), thread);
     }
 }

@@ -63,7 +63,7 @@ static bool awaits_lock(struct coordinator *self, uint16_t index)
     }
     const bool is_locked = copy_has_writer(&slot->copy) || copy_has_queue(&slot->copy);
     if (is_locked) {
-        slot->wanted = true;
+        slot_await(self->worker, slot);
         self->start.lock_waits++;
         self->start.awaited = slot_next_release(slot);
     }

@@ -142,6 +142,11 @@ enum {
     STATE_UNSYNCED,     /* a file of the state directory is synced before it gets its name */
     FOLDER_UNSYNCED,    /* the state directory is synced after that */
     STATE_AWAITED,      /* the control thread goes on while the state file is written */
+    HINT_LATE,          /* a write that lowers its table's hint of expiry lowers its slot's too */
+    PROMOTION_UNHINTED, /* a slot that becomes primary gets a hint of expiry */
+    COUNT_OUTDATED,     /* DBSIZE counts a slot again when its keys have changed */
+    WAKE_UP_LOST,       /* a released slot wakes the workers that wait for it */
+    ALL_WOKEN,          /* and no other worker */
     NO_WITNESSES,       /* an accuser whom witnesses contradict gives way */
     KEPT_EVICTED,       /* eviction and loads spare the keys of a tenant that never evicts */
     ACTING_COUNTED,     /* in a hand-over, a tenant's keys count only at the new primary */

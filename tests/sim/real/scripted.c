@@ -12,6 +12,7 @@
 #include "tests/sim/real/crowd.h"
 #include "tests/sim/real/diagnoses.h"
 #include "tests/sim/real/disk.h"
+#include "tests/sim/real/due_keys.h"
 #include "tests/sim/real/exports.h"
 #include "tests/sim/real/faults.h"
 #include "tests/sim/real/flash_faults.h"
@@ -198,6 +199,9 @@ const struct script scripts[] = {
      turns_of_refills_beside_a_transaction},
     {"crowd-gives-up", crowd_set_up, crowd_gives_up},
     {"turns-on-hot-keys", with_three_nodes_and_no_fault, turns_on_hot_keys},
+    {"wake-ups-at-a-release", turns_set_up_many_workers, turns_at_a_release},
+    {"expiry-after-commands", due_keys_set_up, due_keys_after_commands},
+    {"expiry-at-new-primaries", due_keys_set_up, due_keys_at_new_primaries},
     {"turns-on-overlapping-keys", turns_set_up, turns_on_overlapping_keys},
     {"time-limit-of-a-failover", with_three_nodes, time_limit_of_a_failover},
     {"time-limit-of-commands-on-all-nodes", with_three_nodes, time_limit_of_commands_on_all_nodes},

@@ -524,3 +524,101 @@ void turns_on_overlapping_keys(struct client *client)
 {
     run_hot_clients(client, increment_some_hot_keys, HOT_CLIENTS * HOT_ROUNDS / 2);
 }
+
+/* ---- wake-ups ---- */
+
+#define MANY_WORKERS 8
+#define RELEASES 24
+#define WOKEN (4 * MS) /* less than the 10 ms after which a tick would retry a request */
+
+void turns_set_up_many_workers(void)
+{
+    turns_set_up_one_copy();
+    scenario.threads = MANY_WORKERS;
+}
+
+/* The first tag from `tag` on whose key a:TAG the first node leads, or does not lead. */
+static unsigned find_tag(struct client *client, unsigned tag, bool is_at_first_node)
+{
+    while (is_led_by_first_node(client, tag) != is_at_first_node) {
+        tag++;
+    }
+    return tag;
+}
+
+static void queue_increments(struct client *client, unsigned first_tag, unsigned second_tag)
+{
+    client_queue(client, "MULTI");
+    client_queue(client, "INCR a:%u", first_tag);
+    client_queue(client, "INCR a:%u", second_tag);
+    client_queue(client, "EXEC");
+    client_send(client);
+}
+
+/* How often the workers that have no client and send no stream were woken. */
+static long count_unused_wakes(struct client *client)
+{
+    const char *text = must(client, client_call(client, "DEBUG WORKERS"))->text;
+    long count = 0;
+    for (const char *line = text; (line = strstr(line, " sender=0")) != NULL; line++) {
+        if (strtol(strstr(line, " clients=") + strlen(" clients="), NULL, 10) == 0) {
+            count += strtol(strstr(line, " wakes=") + strlen(" wakes="), NULL, 10);
+        }
+    }
+    return count;
+}
+
+struct release_keys {
+    unsigned held, beside, remote; /* tags; the first node leads the first two */
+};
+
+/* A transaction holds a slot while its step at another node is slow. A command waits for the slot,
+ * or a transaction does, at its home or in a later step. */
+static void wait_for_a_release(struct client *client, struct release_keys keys, unsigned kind)
+{
+    struct client waiter;
+    connect_to(&waiter, "waiter", 0);
+    const long wakes = count_unused_wakes(&waiter);
+    queue_increments(client, keys.held, keys.remote);
+    fiber_sleep(5 * MS);
+    if (kind == 0) {
+        client_queue(&waiter, "INCR a:%u", keys.held);
+        client_send(&waiter);
+    } else {
+        queue_increments(&waiter, kind == 1 ? keys.held : keys.beside,
+                         kind == 1 ? keys.beside : keys.held);
+    }
+    const int64_t before = must(client, client_read_exec(client, 2))->items[0].number;
+    const uint64_t released = world_now();
+    const struct reply *reply =
+        must(&waiter, kind == 0 ? client_read(&waiter) : client_read_exec(&waiter, 2));
+    if (world_now() - released > WOKEN) {
+        fail("turns", "a waiter of kind %u goes on %.1f ms after the release", kind,
+             (double)(world_now() - released) / MS);
+    }
+    if ((kind == 0 ? reply : &reply->items[kind - 1])->number != before + 1) {
+        fail("turns", "a waiter of kind %u has not waited", kind);
+    }
+    if (count_unused_wakes(&waiter) != wakes) {
+        fail("turns", "a release wakes a worker that has no client");
+    }
+    client_close(&waiter);
+}
+
+/* A released slot wakes the workers that wait for it, and no other. */
+void turns_at_a_release(struct client *client)
+{
+    client_connect_to(client, host_at(0));
+    must(client, client_call(client, "DEBUG WORKERS %u 1", MANY_WORKERS)); /* so no client moves */
+    struct release_keys keys = {.held = find_tag(client, draw_index(1000), true)};
+    keys.beside = find_tag(client, keys.held + 1, true);
+    keys.remote = find_tag(client, keys.held, false);
+    for (unsigned round = 0; round < RELEASES; round++) {
+        for (unsigned node = 1; node < NODES; node++) {
+            network_route(host_at(0), host_at(node))->delay = draw(15 * MS, 25 * MS);
+        }
+        wait_for_a_release(client, keys, round % 3);
+        fiber_sleep(60 * MS); /* until the remote slot is free too */
+    }
+    scenario_end_load(client);
+}

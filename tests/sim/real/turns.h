@@ -9,6 +9,7 @@
 void turns_set_up(void);
 void turns_set_up_one_copy(void);
 void turns_set_up_five_nodes(void);
+void turns_set_up_many_workers(void);
 
 void turns_of_list_waiters(struct client *client);
 void turns_of_group_readers(struct client *client);
@@ -20,5 +21,6 @@ void turns_behind_a_held_write(struct client *client);
 void turns_of_refills_beside_a_transaction(struct client *client);
 void turns_on_hot_keys(struct client *client);
 void turns_on_overlapping_keys(struct client *client);
+void turns_at_a_release(struct client *client);
 
 #endif

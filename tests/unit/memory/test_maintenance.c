@@ -68,12 +68,17 @@ START_TEST(a_member_that_is_being_refilled_drops_an_evicted_key)
 }
 END_TEST
 
+static void begin_to_serve(void)
+{
+    fake_node_settle(fake);
+    fake_give_lease(fake);
+    worker_begin(&fake->worker);
+}
+
 START_TEST(expiry_does_not_outrun_a_member)
 {
     struct worker *worker = &fake->worker;
-    fake_node_settle(fake);
-    fake_give_lease(fake);
-    worker_begin(worker);
+    begin_to_serve();
     ck_assert(slot_serves(slot));
     for (unsigned i = 0; i < KEYS; i++) {
         char key[16];
@@ -89,6 +94,73 @@ START_TEST(expiry_does_not_outrun_a_member)
     ck_assert_uint_eq(stat_read(&worker->stats.expired), 64);
     ck_assert(maintenance_sweep(worker)); /* it never stops, however long the backlog is */
     ck_assert_uint_eq(stat_read(&worker->stats.expired), 128);
+}
+END_TEST
+
+static void sweep_all(void)
+{
+    while (maintenance_sweep(&fake->worker)) {
+    }
+}
+
+START_TEST(the_worker_ticks_for_expiry_only_when_a_key_is_about_to_expire)
+{
+    struct worker *worker = &fake->worker;
+    begin_to_serve();
+    fake_set(fake, SLOT, "later", "value", worker->now_wall_ms + 60000);
+    sweep_all(); /* the slots that have just been refilled */
+    sweep_all();
+    ck_assert(!maintenance_sweep_is_due(worker, 59));
+    ck_assert(maintenance_sweep_is_due(worker, 60));
+    worker->now_wall_ms += 60000;
+    sweep_all();
+    ck_assert_uint_eq(stat_read(&worker->stats.expired), 1);
+    sweep_all();
+    ck_assert(!maintenance_sweep_is_due(worker, 1e6));
+}
+END_TEST
+
+START_TEST(a_slot_that_is_locked_when_it_is_due_stays_due)
+{
+    begin_to_serve();
+    fake_set(fake, SLOT, "old", "value", 1);
+    ck_assert(slot_try_lock(slot));
+    slot_is_long(slot);
+    sweep_all();
+    slot_unlock_long(slot);
+    ck_assert_uint_eq(stat_read(&fake->worker.stats.expired), 0);
+    sweep_all();
+    ck_assert_uint_eq(stat_read(&fake->worker.stats.expired), 1);
+}
+END_TEST
+
+/* A new primary may fetch its slot from another node, while the sweep still sees the old keys. */
+START_TEST(the_keys_of_a_refill_expire)
+{
+    const struct copy_host *host = &fake->worker.adapter->copies;
+    const struct bytes key = BYTES_LITERAL("old");
+    begin_to_serve();
+    host->incoming_begin(host->context, SLOT);
+    ck_assert_int_eq(keyspace_set_string(slot->incoming, key, key_hash(key), key, 1, NULL), 0);
+    sweep_all();
+    host->incoming_end(host->context, SLOT);
+    sweep_all();
+    ck_assert_uint_eq(stat_read(&fake->worker.stats.expired), 1);
+}
+END_TEST
+
+START_TEST(a_replica_does_not_keep_its_worker_ticking)
+{
+    begin_to_serve();
+    uint16_t followed = 0;
+    while (fake->node.slots[followed].copy.role != COPY_FOLLOWER) {
+        followed++;
+    }
+    fake_set(fake, followed, "old", "value", 1);
+    sweep_all();
+    sweep_all();
+    ck_assert(!maintenance_sweep_is_due(&fake->worker, 1e6));
+    ck_assert_uint_eq(keyspace_count(slot_keys(&fake->node.slots[followed])), 1);
 }
 END_TEST
 
@@ -108,11 +180,8 @@ START_TEST(many_workers_together_visit_as_many_slots_in_a_tick_as_one)
     worker_begin(worker);
     for (unsigned workers = 16; workers > 0; workers /= 4) {
         fake->node.worker_count = workers;
-        worker->sweep_slot = 0;
         *worker->histories = (struct histories){0};
-        ck_assert(!maintenance_sweep(worker));
         histories_tick(worker, 1);
-        ck_assert_uint_eq(worker->sweep_slot, SLOT_COUNT / 4);
         ck_assert_uint_eq(worker->histories->place * workers, SLOT_COUNT / 32);
     }
 }
@@ -126,6 +195,10 @@ int main(void)
     tcase_set_timeout(tests, 60);
     tcase_add_loop_test(tests, a_member_that_is_being_refilled_drops_an_evicted_key, 0, 2);
     tcase_add_test(tests, expiry_does_not_outrun_a_member);
+    tcase_add_test(tests, the_worker_ticks_for_expiry_only_when_a_key_is_about_to_expire);
+    tcase_add_test(tests, a_slot_that_is_locked_when_it_is_due_stays_due);
+    tcase_add_test(tests, the_keys_of_a_refill_expire);
+    tcase_add_test(tests, a_replica_does_not_keep_its_worker_ticking);
     tcase_add_test(tests, many_workers_together_visit_as_many_slots_in_a_tick_as_one);
     tcase_add_test_raise_signal(tests, the_node_stops_if_the_effect_cannot_be_written, SIGABRT);
     suite_add_tcase(suite, tests);

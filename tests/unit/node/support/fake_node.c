@@ -221,6 +221,7 @@ void fake_node_step(struct fake_node *fake)
 {
     for (unsigned i = 0; i < SLOT_COUNT; i++) {
         copy_step(&fake->node.slots[i].copy, &fake->worker.adapter->copies, STEP_BYTES);
+        slot_roles_note(&fake->node.slot_roles, &fake->node.slots[i]);
     }
 }
 

@@ -1,0 +1,35 @@
+/*
+ * Remembers how many keys each keyspace had when it was last counted, and whether that number may
+ * have changed since. So a command on all keys locks only the slots that have changed. The live
+ * count would not do: without the lock it shows the middle of a RENAME or of a transaction.
+ *
+ * A write marks its keyspace at most once between two counts. Bitmaps are read a word at a time:
+ * bit b of word w stands for slot 64 * w + b.
+ */
+#ifndef TORC_NODE_STORE_KEYS_KEY_COUNTS_H
+#define TORC_NODE_STORE_KEYS_KEY_COUNTS_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+struct keyspace;
+struct store;
+
+struct counted_slots {
+    uint64_t changed; /* keys were added or removed since the last count */
+    uint64_t filled;  /* the last count found keys */
+};
+
+/* Any thread. */
+struct counted_slots store_counted_slots(const struct store *store, unsigned database,
+                                         unsigned word);
+/* The sum of the last counts of some slots of a word. Any thread. */
+size_t store_counted_keys(const struct store *store, unsigned database, unsigned word,
+                          uint64_t slots);
+/* Counts the keyspace again, unless it has uncommitted changes. Slot lock held. */
+void keyspace_recount(struct keyspace *keys);
+
+/* As store_key_count, but leaves out the slots of a bitmap. Any thread. */
+size_t store_key_count_without(const struct store *store, const _Atomic uint64_t *slots);
+
+#endif
