@@ -535,6 +535,7 @@ void turns_set_up_many_workers(void)
 {
     turns_set_up_one_copy();
     scenario.threads = MANY_WORKERS;
+    fibers_init(0); /* a few preemptions take as long as a tick */
 }
 
 /* The first tag from `tag` on whose key a:TAG the first node leads, or does not lead. */
@@ -555,15 +556,16 @@ static void queue_increments(struct client *client, unsigned first_tag, unsigned
     client_send(client);
 }
 
-/* How often the workers that have no client and send no stream were woken. */
+/* How often the workers that have no client were woken. */
 static long count_unused_wakes(struct client *client)
 {
     const char *text = must(client, client_call(client, "DEBUG WORKERS"))->text;
     long count = 0;
-    for (const char *line = text; (line = strstr(line, " sender=0")) != NULL; line++) {
-        if (strtol(strstr(line, " clients=") + strlen(" clients="), NULL, 10) == 0) {
-            count += strtol(strstr(line, " wakes=") + strlen(" wakes="), NULL, 10);
-        }
+    for (const char *line = text; (line = strstr(line, " clients=0")) != NULL; line++) {
+        count += strtol(strstr(line, " wakes=") + strlen(" wakes="), NULL, 10);
+    }
+    if (count == 0) { /* each view has woken all workers */
+        fail("turns", "DEBUG WORKERS shows no worker without clients");
     }
     return count;
 }

@@ -456,6 +456,7 @@ START_TEST(test_info)
                                          BYTES_LITERAL("v"), NOW_MS + 1, NULL),
                      TORC_OK);
     fixture->node.slots[7].copy.role = COPY_PRIMARY;
+    slot_roles_note(&fixture->node.slot_roles, &fixture->node.slots[7]);
     expect_part(fixture, "INFO server keyspace", "db0:keys=1,expires=1,avg_ttl=1\r\n");
     ck_assert_ptr_null(strstr(ask(fixture, "INFO server keyspace"), "# Memory"));
     fixture_destroy(fixture);

@@ -142,7 +142,8 @@ int main(void)
     tcase_set_timeout(tests, 60);
     tcase_add_test(tests, a_slot_is_locked_only_after_keys_were_added_or_removed);
     tcase_add_test(tests, a_range_has_its_first_slot_but_not_its_end);
-    tcase_add_loop_test(tests, a_slot_that_looks_empty_is_visited_unless_it_is_quiet, 0, WORK_KINDS);
+    tcase_add_loop_test(tests, a_slot_that_looks_empty_is_visited_unless_it_is_quiet, 0,
+                        WORK_KINDS);
     tcase_add_test(tests, no_slot_is_skipped_while_one_lacks_the_view);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
