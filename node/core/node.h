@@ -16,7 +16,7 @@
 #include "node/core/sessions/session.h"
 #include "node/core/sized_keys.h"
 #include "node/core/slot.h"
-#include "node/core/slots/slot_roles.h"
+#include "node/core/slot_roles.h"
 #include "node/core/stats/handover_stats.h"
 #include "node/core/stats/worker_stats.h"
 #include "node/core/strays.h"

@@ -2,8 +2,8 @@
  * Bitmaps that repeat the role of each slot, for work on all slots that should not lock them all.
  * A slot's bits are written under its lock, and only when they change. Any thread may read them.
  */
-#ifndef TORC_NODE_CORE_SLOTS_SLOT_ROLES_H
-#define TORC_NODE_CORE_SLOTS_SLOT_ROLES_H
+#ifndef TORC_NODE_CORE_SLOT_ROLES_H
+#define TORC_NODE_CORE_SLOT_ROLES_H
 
 #include "node/core/slot.h"
 

@@ -1,4 +1,4 @@
-#include "node/core/slots/slot_roles.h"
+#include "node/core/slot_roles.h"
 
 static void put_bit(_Atomic uint64_t *bitmap, unsigned slot, bool is_set)
 {
