@@ -20,6 +20,7 @@
 #include "node/flash/folder.h"
 #include "node/hotkeys/key_stats.h"
 #include "node/loop.h"
+#include "node/memory/compaction.h"
 #include "node/memory/evict.h"
 #include "node/memory/memory.h"
 #include "node/observe/observe.h"
@@ -162,6 +163,7 @@ static void destroy_parts(struct node *node)
     scripts_destroy(node);
     watched_keys_destroy(atomic_load(&node->watched));
     search_destroy(node);
+    compaction_deinit(node);
     store_destroy(node->incoming_store);
     store_destroy(node->store);
     compression_destroy(node);

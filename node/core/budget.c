@@ -75,10 +75,19 @@ static int64_t sum(const int64_t bytes[ACCOUNTS], unsigned accounts)
     return all;
 }
 
+/* The sample without the holes that live in the gap. To evict for holes would free no page. It
+ * would make more holes, for which more keys would go, until there are enough for compaction. */
+static int64_t overhead_sample(const struct budget *budget)
+{
+    const int64_t gap = budget_room_for_keys(budget->limit, budget->overhead) - budget->kept;
+    const int64_t most = budget->may_evict ? smaller(gap, budget_allowance(budget->limit)) : 0;
+    return budget->sample - smaller(budget->holes, larger(most, 0));
+}
+
 /* By how much the sample is ahead of the overhead. */
 static int64_t rise(const struct budget *budget)
 {
-    return larger(budget->sample - budget->overhead, 0);
+    return larger(overhead_sample(budget) - budget->overhead, 0);
 }
 
 /* The resident size once freeing and compaction have ended. */
@@ -363,7 +372,7 @@ int64_t budget_follow_overhead(const struct budget *budget, struct overhead_wind
                                uint64_t now_ms)
 {
     /* The allocator counts a large value as up to a quarter larger than it is. */
-    const int64_t sample = larger(budget->sample, -budget->limit / UNDER_SHARE_MAX);
+    const int64_t sample = larger(overhead_sample(budget), -budget->limit / UNDER_SHARE_MAX);
     const int64_t transit = transit_of(budget);
     const int64_t least = window->least = smaller(window->least, sample - transit);
     /* A backlog may share its values with the keys, and stays for as long as a replica hangs. */

@@ -84,6 +84,7 @@ struct budget {
     int64_t balance[ACCOUNTS];
     int64_t unused;   /* pages that compaction can still give back */
     int64_t sample;   /* the resident size now, less all figures above */
+    int64_t holes;    /* the part of the sample that is free, in pages that are in use */
     int64_t overhead; /* follows the samples slowly: see budget_follow_overhead */
     struct slot_counts slots;
     int64_t newest_large; /* the large value that was stored last; 0 = none */

@@ -46,6 +46,7 @@ static struct budget budget_locked(const struct node *node)
                             .freeing = (int64_t)node_freeing(node),
                             .overhead = LOAD(ledger->overhead),
                             .unused = LOAD(ledger->unused),
+                            .holes = LOAD(ledger->holes),
                             .slots = ledger->slots,
                             .newest_large = (int64_t)LOAD(ledger->newest_large),
                             .refused = LOAD(ledger->refused),
@@ -66,6 +67,7 @@ static struct budget budget_locked(const struct node *node)
     if (LOAD(ledger->is_pinned) || !allocator_is_known()) {
         budget.sample = budget.overhead;
         budget.unused = 0;
+        budget.holes = 0;
     } else {
         budget.sample = LOAD(ledger->resident) + LOAD(ledger->grown) - explained - budget.unused;
     }

@@ -69,10 +69,10 @@ struct ledger {
     _Atomic uint64_t histories; /* part of the overhead: see replicas/histories.h */
 
     /* The process, as last measured. */
-    _Atomic int64_t resident, grown;  /* `grown`: bytes that were added since */
-    _Atomic uint64_t measured_us;     /* monotonic clock */
-    _Atomic int64_t overhead, unused; /* see struct budget */
-    _Atomic bool is_pinned;           /* DEBUG OVERHEAD: `resident` follows from the counters */
+    _Atomic int64_t resident, grown;         /* `grown`: bytes that were added since */
+    _Atomic uint64_t measured_us;            /* monotonic clock */
+    _Atomic int64_t overhead, unused, holes; /* see struct budget */
+    _Atomic bool is_pinned; /* DEBUG OVERHEAD: `resident` follows from the counters */
     _Atomic bool under_pressure;
     _Atomic bool plan_is_urgent; /* a large need has come since the last plan */
     _Atomic bool

@@ -340,6 +340,8 @@ struct worker {
     struct compression_thread *compression; /* see value_notes.h */
     unsigned compact_slot;                  /* where compaction goes on */
     uint64_t compact_cursor;
+    int64_t compact_ahead; /* bytes that compaction has passed before evictions paid for them */
+    int64_t led_after_eviction; /* node_led_memory, when a write had last evicted */
     uint64_t accept_paused_until_ms;
     uint64_t resets_sought_ms; /* see connections_tick; monotonic clock */
     uint64_t freed_at_us;      /* when it last freed part of a big value; monotonic clock */

@@ -6,8 +6,11 @@
 #include "node/os/clock.h"
 #include "node/store/keys/databases.h"
 #include "node/store/keys/observer.h"
+#include "node/store/table/full_pages.h"
+#include "node/store/table/table.h"
 
 #include <assert.h>
+#include <stdlib.h>
 
 /* Compaction starts when so many percent of the used bytes are unused in the allocator's pages, and
  * not for fewer bytes than COMPACT_BYTES_MIN. */
@@ -21,41 +24,90 @@
 #define GAIN_SHARE 256    /* of the allocator's pages: a round that frees less has not helped */
 #define NEAR_PERCENT 90   /* of --memory: from there on the statistics are read each time */
 
-bool compaction_step(struct worker *worker)
+/* An eviction takes the round on by so many times its bytes. Holes then grow by the inverse share
+ * of the memory while the round lasts. */
+#define PACE 16
+#define PACE_BEYOND_LIMIT 64
+
+static bool is_compacting(const struct worker *worker)
+{
+    return atomic_load_explicit(&worker->compacting, memory_order_acquire);
+}
+
+/* About the bytes of the keys between two cursors. An `end` of 0 is the keyspace's end. */
+static uint64_t bytes_between(const struct keyspace *keys, uint64_t begin, uint64_t end)
+{
+    const double all = (double)TABLE_CURSOR_MAX + 1;
+    return (uint64_t)((double)keyspace_memory(keys) *
+                      ((end == 0 ? all : (double)end) - (double)begin) / all);
+}
+
+/* Returns the bytes that it has passed. Slot lock held. */
+static uint64_t compact_in_slot(struct worker *worker, struct slot *slot)
 {
     struct node *node = worker->node;
-    if (!atomic_load_explicit(&worker->compacting, memory_order_relaxed)) {
-        return false;
+    uint64_t place;
+    /* The loader compacts its own slots, and knows when the limit leaves room for that. */
+    struct keyspace *keys = slot->copy.is_loading
+                                ? NULL
+                                : databases_at(slot_keys(slot), worker->compact_cursor, &place);
+    if (keys == NULL) {
+        worker->compact_cursor = 0;
+        return 0;
     }
+    size_t moved = 0;
+    const bool only_tables = atomic_load_explicit(&node->compact_tables, memory_order_relaxed);
+    const uint64_t next = keyspace_compact(keys, place, only_tables ? NULL : &moved,
+                                           node->compaction_watch.full_pages);
+    worker->compact_cursor = databases_cursor(keys, next);
+    stat_add(&worker->stats.compacted, moved);
+    return bytes_between(keys, place, next);
+}
+
+/* Moves keys out of sparse pages, among about a thousand keys. Returns the bytes of those. */
+static uint64_t step(struct worker *worker)
+{
+    struct node *node = worker->node;
     assert(worker->compact_slot < SLOT_COUNT);
     if (worker->compact_slot == worker->index && worker->compact_cursor == 0) {
         allocator_flush_thread();
     }
     struct slot *slot = &node->slots[worker->compact_slot];
-    size_t moved = 0;
-    size_t *counter =
-        atomic_load_explicit(&node->compact_tables, memory_order_relaxed) ? NULL : &moved;
+    uint64_t bytes = 0;
     if (slot_try_lock(slot)) {
-        uint64_t place;
-        /* The loader compacts its own slots, and knows when the limit leaves room for that. */
-        struct keyspace *keys = slot->copy.is_loading
-                                    ? NULL
-                                    : databases_at(slot_keys(slot), worker->compact_cursor, &place);
-        worker->compact_cursor =
-            keys == NULL ? 0 : databases_cursor(keys, keyspace_compact(keys, place, counter));
+        bytes = compact_in_slot(worker, slot);
         slot_unlock(slot);
     } else {
         worker->compact_cursor = 0; /* skip a busy slot */
     }
-    stat_add(&worker->stats.compacted, moved);
     if (worker->compact_cursor == 0) {
         worker->compact_slot += node->worker_count;
     }
     if (worker->compact_slot >= SLOT_COUNT) {
         worker->compact_slot = worker->index;
-        atomic_store_explicit(&worker->compacting, false, memory_order_relaxed);
+        worker->compact_ahead = 0;
+        atomic_store_explicit(&worker->compacting, false, memory_order_release);
     }
-    return true;
+    return bytes;
+}
+
+void compaction_follow_eviction(struct worker *worker, uint64_t bytes)
+{
+    const struct node *node = worker->node;
+    if (!atomic_load_explicit(&node->compact_pressed, memory_order_relaxed) ||
+        !is_compacting(worker)) {
+        return;
+    }
+    const bool is_beyond_limit =
+        atomic_load_explicit(&node->ledger.resident, memory_order_relaxed) >
+        (int64_t)ledger_watermark(node, WATERMARK_LIMIT);
+    worker->compact_ahead -= (int64_t)bytes * (is_beyond_limit ? PACE_BEYOND_LIMIT : PACE);
+    if (worker->compact_ahead < 0) {
+        const int64_t passed = (int64_t)step(worker);
+        /* What one step cannot catch up on is left to the ticks. */
+        worker->compact_ahead =
+            worker->compact_ahead + passed > 0 ? worker->compact_ahead + passed : 0;
+    }
 }
 
 void compaction_tick(struct worker *worker)
@@ -64,11 +116,13 @@ void compaction_tick(struct worker *worker)
     const bool is_urgent = atomic_load_explicit(&node->compact_urgent, memory_order_relaxed);
     const uint64_t until_us =
         clock_monotonic_us() + (uint64_t)MEMORY_SLICE_US * (is_urgent ? 2 : 1);
-    while (compaction_step(worker) && clock_monotonic_us() < until_us) {
+    for (bool has_time = true; has_time && is_compacting(worker);
+         has_time = clock_monotonic_us() < until_us) {
+        (void)step(worker);
     }
     /* Moved values touch new pages, while their old pages stay resident until a purge. Measuring
      * purges above the ceiling, and the next look at the process would be too late for that. */
-    if (atomic_load_explicit(&worker->compacting, memory_order_relaxed) &&
+    if (is_compacting(worker) &&
         atomic_load_explicit(&node->compact_pressed, memory_order_relaxed)) {
         ledger_measure(node);
     }
@@ -92,9 +146,15 @@ static bool compaction_goes_on(const struct node *node)
 {
     bool any = store_derived_is_compacting(node->store);
     for (unsigned i = 0; i < node->worker_count; i++) {
-        any = any || atomic_load_explicit(&node->workers[i]->compacting, memory_order_relaxed);
+        any = any || is_compacting(node->workers[i]);
     }
     return any;
+}
+
+void compaction_deinit(struct node *node)
+{
+    free(node->compaction_watch.full_pages);
+    node->compaction_watch.full_pages = NULL;
 }
 
 static void start_compaction(struct node *node, bool only_tables)
@@ -102,8 +162,11 @@ static void start_compaction(struct node *node, bool only_tables)
     assert(!atomic_load(&node->workers[0]->compacting));
     atomic_store_explicit(&node->compact_tables, only_tables, memory_order_relaxed);
     store_compact_derived(node->store, !only_tables);
+    struct compaction_watch *watch = &node->compaction_watch;
+    compaction_deinit(node);
+    watch->full_pages = only_tables ? NULL : full_pages_create(watch->active);
     for (unsigned i = 0; i < node->worker_count; i++) {
-        atomic_store_explicit(&node->workers[i]->compacting, true, memory_order_relaxed);
+        atomic_store_explicit(&node->workers[i]->compacting, true, memory_order_release);
     }
 }
 
@@ -197,7 +260,7 @@ static void watch_fragmentation(struct node *node, bool pressed,
     }
 }
 
-int64_t compaction_watch(struct node *node, int64_t needed, bool pressed)
+void compaction_watch(struct node *node, int64_t needed, bool pressed)
 {
     struct compaction_watch *watch = &node->compaction_watch;
     const int64_t limit = (int64_t)ledger_watermark(node, WATERMARK_LIMIT);
@@ -205,7 +268,9 @@ int64_t compaction_watch(struct node *node, int64_t needed, bool pressed)
     const bool is_due = ++watch->looks >= COMPACT_LOOKS || pressed;
     struct allocator_stats stats;
     if (!(is_near || is_due) || !allocator_stats(&stats)) {
-        return 0;
+        atomic_store(&node->ledger.unused, 0);
+        atomic_store(&node->ledger.holes, 0);
+        return;
     }
     atomic_store_explicit(&node->allocator_allocated, stats.allocated, memory_order_relaxed);
     atomic_store_explicit(&node->allocator_active, stats.active, memory_order_relaxed);
@@ -213,7 +278,9 @@ int64_t compaction_watch(struct node *node, int64_t needed, bool pressed)
         watch_fragmentation(node, pressed, &stats);
         watch_tables(node);
     }
-    const int64_t unused = (int64_t)stats.active - (int64_t)stats.allocated;
-    const int64_t stays = (int64_t)(stats.allocated / 100 * unused_percent_max(node));
-    return is_near && unused > stays && !has_paused(watch) ? unused - stays : 0;
+    const uint64_t holes = is_near ? beyond(stats.active, stats.allocated) : 0;
+    const uint64_t stays = stats.allocated / 100 * unused_percent_max(node);
+    const uint64_t unused = has_paused(watch) ? 0 : beyond(holes, stays);
+    atomic_store(&node->ledger.unused, (int64_t)unused);
+    atomic_store(&node->ledger.holes, (int64_t)(holes - unused));
 }

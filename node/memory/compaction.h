@@ -15,14 +15,17 @@ struct node;
 struct worker;
 
 /* Starts a round if that may help. `needed`: the size that the process is about to have. `pressed`:
- * that is more than a full node should have. Returns how many bytes compaction can give back; 0
- * while the process is far from --memory. Worker 0, each time that it measures the process. */
-int64_t compaction_watch(struct node *node, int64_t needed, bool pressed);
-/* Moves keys out of sparse pages, among about a thousand keys. False: no round is under way. No
- * slot lock may be held. */
-bool compaction_step(struct worker *worker);
+ * that is more than a full node should have. Sets the ledger's `unused` and `holes`, which are
+ * 0 while the process is far from --memory. Worker 0, each time that it measures the process. */
+void compaction_watch(struct node *node, int64_t needed, bool pressed);
+/* Call this after so many bytes were evicted. Evicting helps only if pages become empty, and ticks
+ * may be too rare for that. So the round goes on in proportion, by at most a thousand keys. No slot
+ * lock may be held. */
+void compaction_follow_eviction(struct worker *worker, uint64_t bytes);
 /* Takes steps for a part of the worker's tick. */
 void compaction_tick(struct worker *worker);
+/* Frees what the last round has used. No worker may be compacting. */
+void compaction_deinit(struct node *node);
 
 /* ---- the rule of compaction_watch; pure ---- */
 

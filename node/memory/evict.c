@@ -316,6 +316,12 @@ static enum evict_progress remove_victim(struct worker *worker, const struct evi
     return EVICT_DONE;
 }
 
+size_t evict_key_count(struct node *node)
+{
+    const struct budget budget = ledger_budget(node);
+    return node_key_count(node) * (size_t)budget_led_permille(&budget) / 1000;
+}
+
 /* Removes the best candidate, if it still is one. */
 static enum evict_progress take(struct worker *worker, struct evictor *evictor,
                                 const struct evict_scope *scope, uint64_t *bytes)
@@ -338,9 +344,7 @@ static enum evict_progress take(struct worker *worker, struct evictor *evictor,
         victim == NULL ? EVICT_MORE : remove_victim(worker, scope, slot, keys, victim, bytes);
     slot_unlock(slot);
     if (evictor_due(evictor, node->store)) {
-        const struct budget budget = ledger_budget(node);
-        const uint64_t led = (uint64_t)budget_led_permille(&budget);
-        store_fit_eviction(node->store, node_key_count(node) * led / 1000);
+        store_fit_eviction(node->store, evict_key_count(node));
     }
     return progress;
 }

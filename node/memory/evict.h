@@ -6,6 +6,7 @@
 #include "node/store/store.h"
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 struct evictor;
@@ -44,6 +45,8 @@ struct eviction {
 bool evict_should_wait(const struct node *node);
 /* True if writes that add data should wait for that too, because they have used up the gap. */
 bool evict_holds_writes(const struct node *node);
+/* About how many keys eviction chooses from. Reads all slots, without a lock. */
+size_t evict_key_count(struct node *node);
 /* A flash_evictor: see flash/flash.h. */
 bool evict_one(struct worker *worker, struct slot *slot, struct keyspace *keys,
                const struct object *object, enum eviction_cause cause);

@@ -137,11 +137,6 @@ struct room_wish {
 static struct eviction evict(struct worker *worker, struct room_wish wish)
 {
     assert(wish.bytes > 0);
-    if (LOAD(worker->node->compact_pressed)) {
-        /* Evicting helps only if pages become empty. When each write has to evict several keys,
-         * ticks are too rare for that, so writes take part in compaction too. */
-        (void)compaction_step(worker);
-    }
     int64_t freed = 0;
     if (TORC_UNLIKELY(LOAD(worker->node->uses_compression))) {
         freed = compression_make_room(worker, wish.bytes);
@@ -168,6 +163,7 @@ static struct eviction evict(struct worker *worker, struct room_wish wish)
         done = evict_some(worker, &worker->evictor, &scope, (uint64_t)(wish.bytes - freed));
     }
     done.bytes += (uint64_t)freed;
+    compaction_follow_eviction(worker, done.bytes);
     return done;
 }
 
@@ -200,6 +196,14 @@ static bool may_have_victims(const struct worker *worker, struct eviction last)
            (worker->evictor.doubtful_rounds > 0 && !ledger_is_full(worker->node));
 }
 
+/* The most that a write of `size` bytes evicts. Its arguments do not tell what it will add, so it
+ * pays for what the last writes have added. It evicts its own size too, so that an older excess
+ * shrinks. What exceeds the limit meanwhile is left to the ticks. */
+static int64_t due_for_write(const struct worker *worker, int64_t led, int64_t size)
+{
+    return size + (led > worker->led_after_eviction ? led - worker->led_after_eviction : 0);
+}
+
 /* Evicts for a write of `size` bytes, while the led slots are at their limit. False: they have no
  * room for more kept keys. */
 static __attribute__((noinline)) bool make_room(struct worker *worker, int64_t size)
@@ -230,13 +234,15 @@ static __attribute__((noinline)) bool make_room(struct worker *worker, int64_t s
     const bool is_filled = !fits_gap && kept_keys_fill_share(node);
     const _Atomic int64_t *most = is_filled ? &ledger->idle_max : &ledger->led_max;
     const int64_t excess = led - LOAD(*most);
+    const int64_t due = waits ? size : due_for_write(worker, led, size);
     const struct room_wish wish = {.cause = EVICTED_FOR_MEMORY,
                                    .led_max = most,
-                                   .bytes = waits && size <= excess ? size + 1 : excess + 1,
+                                   .bytes = (due < excess ? due : excess) + 1,
                                    .urgent_bytes = fits_gap ? 0 : size,
                                    .victim_max = INT64_MAX,
                                    .was_shrinking = was_shrinking};
     const struct eviction done = excess >= 0 ? evict(worker, wish) : (struct eviction){0};
+    worker->led_after_eviction = node_led_memory(node);
     return fits_gap || (!is_filled && may_have_victims(worker, done));
 }
 
@@ -441,8 +447,7 @@ static bool look_at_process(struct node *node, uint64_t now_ms, bool is_stuck)
     const struct budget budget = ledger_budget(node);
     ledger_measure(node);
     const bool has_freed_pages = purge_or_spare(node, &budget);
-    atomic_store(&ledger->unused,
-                 compaction_watch(node, needed_size(ledger), is_pressed(ledger, &budget)));
+    compaction_watch(node, needed_size(ledger), is_pressed(ledger, &budget));
     if (!has_freed_pages) {
         ledger_follow_overhead(node, now_ms);
     }
@@ -457,6 +462,18 @@ static bool look_at_process(struct node *node, uint64_t now_ms, bool is_stuck)
     return plan.evict > 0;
 }
 
+/* Eviction needs memory of its own. If it took that when it begins, keys would be evicted for it.
+ * So it takes the memory while the second half of the node fills. */
+static void prepare_eviction(struct node *node)
+{
+    const int64_t most = LOAD(node->ledger.led_max);
+    const int64_t led = node_led_memory(node);
+    if (node_may_evict(node) && most > 0 && led > most / 2) {
+        const double part = led < most ? 2 * (double)led / (double)most - 1 : 1;
+        store_prepare_eviction(node->store, (size_t)(part * (double)evict_key_count(node)));
+    }
+}
+
 static void watch(struct node *node, uint64_t now_ms)
 {
     struct memory_watch *watch = &node->memory_watch;
@@ -469,6 +486,7 @@ static void watch(struct node *node, uint64_t now_ms)
     if (limit_of(node) != 0 && (has_new_view || (is_due && memory_count_is_wanted(node, now_ms)))) {
         memory_count_slots(node);
         store_fit_clock(node->store, node_led_keys(node));
+        prepare_eviction(node);
     }
     if (is_due) {
         const uint64_t evicted =

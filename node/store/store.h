@@ -99,8 +99,13 @@ struct producer_limits keyspace_producer_limits(const struct keyspace *keys);
 void store_fit_eviction(struct store *store, size_t key_count);
 /* A part of that, for a store that has not evicted yet. Any thread. */
 void store_fit_clock(struct store *store, size_t key_count);
+/* Takes a step towards the memory that store_fit_eviction will need for so many keys. Any
+ * thread. */
+void store_prepare_eviction(struct store *store, size_t key_count);
 /* Bytes used to remember evicted keys; store_memory does not include them. Any thread. */
 size_t store_eviction_memory(const struct store *store);
+/* For a prefetch: where a new key with that hash is looked for among those; or NULL. Any thread. */
+const void *store_ghost_address(const struct store *store, uint64_t hash);
 /* The first slot from `from` on that has keys; SLOT_COUNT if there is none. Any thread. */
 unsigned store_next_filled(const struct store *store, unsigned from);
 /* The same among the slots before `end`. Returns `end` if none of them has keys. */
@@ -336,8 +341,11 @@ size_t keyspace_journal_memory(const struct keyspace *keys);
 
 /* Moves keys out of nearly empty pages. Looks at about a thousand keys, from a cursor on (as
  * above), and adds to *moved how many it has moved; NULL: it moves only their table. Returns the
- * next cursor; 0 = done. Does nothing if the allocator cannot say how full its pages are. */
-uint64_t keyspace_compact(struct keyspace *keys, uint64_t cursor, size_t *moved);
+ * next cursor; 0 = done. Does nothing if the allocator cannot say how full its pages are.
+ * `full_pages`: see table/full_pages.h; or NULL. */
+struct full_pages;
+uint64_t keyspace_compact(struct keyspace *keys, uint64_t cursor, size_t *moved,
+                          struct full_pages *full_pages);
 
 /*
  * The format for DUMP, RESTORE, slot transfer and snapshots: the value, without key and expiry,

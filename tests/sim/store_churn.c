@@ -125,7 +125,7 @@ static void compact_all(struct churn *churn)
             struct keyspace *keys = store_keyspace(churn->store, (uint16_t)slot);
             uint64_t cursor = 0;
             do {
-                cursor = keyspace_compact(keys, cursor, &moved);
+                cursor = keyspace_compact(keys, cursor, &moved, NULL);
             } while (cursor != 0);
         }
     } while (moved > churn->count / 50);

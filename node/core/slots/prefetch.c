@@ -28,6 +28,9 @@ void prefetch_finish(const struct prefetch *batch, const struct node *node)
         struct slot *slot = &node->slots[batch->slots[i]];
         if (slot_try_lock(slot)) {
             blocks[count] = (uintptr_t)keyspace_likely_object(slot_keys(slot), batch->hashes[i]);
+            if (blocks[count] == 0) {
+                blocks[count] = (uintptr_t)store_ghost_address(node->store, batch->hashes[i]);
+            }
             count += blocks[count] != 0;
             blocks[count] = (uintptr_t)slot->copy.members;
             count += slot->copy.member_count > 0;

@@ -172,7 +172,7 @@ static void compact_keys(struct load *load, struct keyspace *all)
         uint64_t cursor = 0;
         for (bool goes_on = keyspace_count(keys) > 0; goes_on; goes_on = cursor != 0) {
             size_t moved = 0;
-            cursor = keyspace_compact(keys, cursor, &moved);
+            cursor = keyspace_compact(keys, cursor, &moved, NULL);
             load->grown += moved * (keyspace_memory(keys) / keyspace_count(keys));
             if ((int64_t)load->grown >= watermark_of(load, WATERMARK_LIMIT) / MEASURE_SHARE) {
                 load->grown = 0;

@@ -16,19 +16,21 @@
 #define DENSITY_BYTES_PER_KEY 512u
 /* Slots with keys; where few of them may go, what was found is good enough. */
 #define PASSED_MAX 256u
+/* A list with fewer candidates takes any key. If it were always filled up, most keys that enter it
+ * would only make way for the next. */
+#define BEST_MIN (EVICTOR_BEST * 3 / 4)
 #define SPARED_MAX 256u /* spared keys that a round looks at in one keyspace */
 /* So many spared keys count as one that was looked at. If nine keys in ten are spared, a choice
  * then compares four new candidates. If nearly all are, it still ends after 64 keys. */
 #define SPARED_PER_LOOK 8u
 #define SMALL_WINDOW_MAX 1024      /* keys over which the small queue's share is counted */
-#define KEY_WEIGHT_MAX 16          /* one key counts for at most 1/16 of that window */
+#define KEY_WEIGHT_MAX (1.0F / 16) /* of that window: the most that one key counts for */
 #define TABLE_BYTES 16             /* about what a key takes beside its object */
 #define SIZE_FACTOR_MAX (1u << 22) /* its product with the square of an age fits into 64 bits */
-#define SHARE_ONE ((int64_t)1 << 32)
 
 void evictor_init(struct evictor *evictor, uint64_t seed)
 {
-    *evictor = (struct evictor){.policy = EVICTION_NONE, .small_seen = SHARE_ONE};
+    *evictor = (struct evictor){.policy = EVICTION_NONE, .small_seen = 1};
     prng_init(&evictor->prng, seed);
     evictor->slot = (unsigned)prng_below(&evictor->prng, SLOT_COUNT);
 }
@@ -66,7 +68,8 @@ static bool takes_overdue(const struct evictor *evictor, const struct eviction *
 /* Which queue has to give way: 0 the small one, 1 the main one. */
 static unsigned wanted_queue(const struct evictor *evictor, const struct eviction *eviction)
 {
-    const int64_t share = atomic_load_explicit(&eviction->small_share, memory_order_relaxed);
+    const float share =
+        (float)atomic_load_explicit(&eviction->small_share, memory_order_relaxed) * 0x1p-32F;
     return evictor->policy == EVICTION_S3FIFO &&
            (evictor->small_seen <= share || takes_overdue(evictor, eviction));
 }
@@ -142,8 +145,9 @@ static uint64_t cost_of_hit(const struct evictor_candidate *candidate,
 
 /* Larger is to be evicted sooner. An object that was never accessed (it came with a refill) is
  * looked at closer first. */
-static uint64_t urgency(enum eviction_policy policy, const struct evictor_candidate *candidate,
-                        const struct eviction *eviction, uint64_t now_ms)
+static inline uint64_t urgency(enum eviction_policy policy,
+                               const struct evictor_candidate *candidate,
+                               const struct eviction *eviction, uint64_t now_ms)
 {
     if (policy == EVICTION_TTL) {
         return candidate->expire_at_ms == 0 ? 0 : UINT64_MAX - candidate->expire_at_ms;
@@ -170,11 +174,14 @@ struct look {
     unsigned database; /* of `keys` */
     const struct eviction *eviction;
     uint64_t now_ms;
-    int64_t window;
+    float fading; /* of the keys seen so far, with each further one */
     unsigned wanted;
+    /* Of each queue: a key that is no more urgent is no candidate. Known from BEST_MIN on. */
+    uint64_t floor[2];
 };
 
-static uint64_t urgency_of(const struct look *look, const struct evictor_candidate *candidate)
+static inline uint64_t urgency_of(const struct look *look,
+                                  const struct evictor_candidate *candidate)
 {
     return urgency(look->evictor->policy, candidate, look->eviction, look->now_ms);
 }
@@ -184,9 +191,16 @@ static unsigned queue_of(const struct evictor *evictor, const struct evictor_can
     return evictor->policy == EVICTION_S3FIFO && (candidate->stamp & STAMP_MAIN) != 0;
 }
 
+static void note_floor(struct look *look, unsigned queue)
+{
+    if (look->evictor->best_count[queue] >= BEST_MIN) {
+        look->floor[queue] = urgency_of(look, &look->evictor->best[queue][0]);
+    }
+}
+
 /* All keys age alike, so the candidates stay in order. Where sizes count they only nearly do, but
  * sorting them again gains no hits. */
-static void keep(const struct look *look, const struct evictor_candidate *candidate)
+static void keep(struct look *look, const struct evictor_candidate *candidate)
 {
     const unsigned queue = queue_of(look->evictor, candidate);
     struct evictor_candidate *best = look->evictor->best[queue];
@@ -209,21 +223,28 @@ static void keep(const struct look *look, const struct evictor_candidate *candid
     }
     best[at] = *candidate;
     look->evictor->best_count[queue] = count;
+    note_floor(look, queue);
+    if (at + 1 == count) {
+        __builtin_prefetch(ghosts_address(&look->eviction->ghosts, candidate->hash));
+    }
 }
 
 static struct look begin_look(struct evictor *evictor, const struct eviction *eviction,
                               uint64_t now_ms)
 {
     const uint32_t key_count = atomic_load_explicit(&eviction->key_count, memory_order_relaxed);
-    return (struct look){
+    struct look look = {
         .evictor = evictor,
         .eviction = eviction,
         .now_ms = now_ms,
-        .window = key_count == 0                 ? 1
-                  : key_count < SMALL_WINDOW_MAX ? (int64_t)key_count
-                                                 : SMALL_WINDOW_MAX,
+        .fading = key_count == 0
+                      ? 1
+                      : 1 / (float)(key_count < SMALL_WINDOW_MAX ? key_count : SMALL_WINDOW_MAX),
         .wanted = wanted_queue(evictor, eviction),
     };
+    note_floor(&look, 0);
+    note_floor(&look, 1);
+    return look;
 }
 
 /* The small queue's share is a moving average in which each key counts by its size. By numbers,
@@ -231,11 +252,10 @@ static struct look begin_look(struct evictor *evictor, const struct eviction *ev
 static inline void weigh(const struct look *look, unsigned queue, int64_t size)
 {
     struct evictor *evictor = look->evictor;
-    evictor->window_bytes += size - evictor->window_bytes / look->window;
-    const int64_t parts = evictor->window_bytes / size;
-    const int64_t share = queue == 0 ? SHARE_ONE : 0;
-    evictor->small_seen +=
-        (share - evictor->small_seen) / (parts > KEY_WEIGHT_MAX ? parts : KEY_WEIGHT_MAX);
+    evictor->window_bytes += (float)size - evictor->window_bytes * look->fading;
+    const float weight = (float)size / evictor->window_bytes;
+    evictor->small_seen += ((queue == 0 ? 1.0F : 0.0F) - evictor->small_seen) *
+                           (weight < KEY_WEIGHT_MAX ? weight : KEY_WEIGHT_MAX);
 }
 
 /* Counts the key. True if it is among the best candidates, which few are. It needs no hash yet. */
@@ -247,14 +267,14 @@ static inline bool consider(const struct look *look, const struct evictor_candid
         weigh(look, queue, (int64_t)candidate->size + TABLE_BYTES);
     }
     evictor->seen += queue == look->wanted;
-    return evictor->best_count[queue] < EVICTOR_BEST ||
-           urgency_of(look, candidate) > urgency_of(look, &evictor->best[queue][0]);
+    return evictor->best_count[queue] < BEST_MIN ||
+           urgency_of(look, candidate) > look->floor[queue];
 }
 
 void evictor_offer(struct evictor *evictor, const struct eviction *eviction,
                    const struct evictor_candidate *candidates, size_t count, uint64_t now_ms)
 {
-    const struct look look = begin_look(evictor, eviction, now_ms);
+    struct look look = begin_look(evictor, eviction, now_ms);
     evictor->looked += EVICTOR_LOOK;
     for (size_t i = 0; i < count; i++) {
         if (consider(&look, &candidates[i])) {
@@ -265,8 +285,7 @@ void evictor_offer(struct evictor *evictor, const struct eviction *eviction,
 
 static uint32_t size_of(const struct object *object)
 {
-    const size_t size =
-        object_is_compressed(object) ? object_memory(object) : object_weight(object);
+    const size_t size = object_rough_memory(object);
     return size < UINT32_MAX ? (uint32_t)size : UINT32_MAX;
 }
 
@@ -301,14 +320,18 @@ static void look_at_object(void *context, const struct object *object)
     evictor->fruitless = 0;
     evictor->is_dry = false;
     struct evictor_candidate candidate = {
-        .expire_at_ms = keyspace_expire_at_ms(look->keys, object),
         .stamp = object_stamp(object),
         .size = size_of(object),
         .slot = look->keys->slot,
         .database = (uint16_t)look->database,
+        .expires = object_expires(object),
     };
     if (evictor->policy == EVICTION_HIT_DENSITY) {
         prepare_density(look, object, &candidate);
+    }
+    /* To find the expiry costs a hash and a cache miss. */
+    if (evictor->policy == EVICTION_TTL) {
+        candidate.expire_at_ms = keyspace_expire_at_ms(look->keys, object);
     }
     if (consider(look, &candidate)) {
         candidate.hash = key_hash(object_key(object));
@@ -322,6 +345,19 @@ static bool has_no_candidate(const struct evictor *evictor, const struct keyspac
            (evictor->filter != NULL
                 ? evictor->filter->spares_all(evictor->filter, keys)
                 : eviction_only_volatile(evictor->policy) && keyspace_expiry_count(keys) == 0);
+}
+
+/* Prefetches the keys of several looks at once. */
+static void prefetch(struct evictor *evictor, struct keyspace *keys, uint64_t place)
+{
+    if (is_random(evictor->policy)) {
+        return; /* the next look is elsewhere */
+    }
+    if (place == 0 || evictor->prefetched < EVICTOR_LOOK) {
+        table_prefetch_scan(&keys->table, place);
+        evictor->prefetched = TABLE_BURST;
+    }
+    evictor->prefetched -= EVICTOR_LOOK;
 }
 
 void evictor_look(struct evictor *evictor, struct keyspace *all)
@@ -343,6 +379,7 @@ void evictor_look(struct evictor *evictor, struct keyspace *all)
         evictor->filter->is_thorough) {
         evictor->looks_at_all = true;
     }
+    prefetch(evictor, keys, place);
     uint64_t next = keyspace_scan(keys, place, EVICTOR_LOOK, look_at_object, &look);
     /* A keyspace may hold millions of keys that must not be evicted. So each round looks at only a
      * few keys of such a keyspace, starting at a random cursor. Over many rounds that finds the
@@ -382,15 +419,18 @@ unsigned evictor_choose(struct evictor *evictor, const struct store *store)
     return evictor->chosen.slot;
 }
 
-/* The object of that hash and stamp; NULL if there is none any more. */
-static struct object *find_candidate(struct keyspace *keys,
-                                     const struct evictor_candidate *candidate)
+/* The chosen object, if it is unchanged; NULL if there is none any more. */
+static struct object *find_candidate(const struct evictor *evictor, struct keyspace *keys)
 {
-    struct object *object = keyspace_find_by_hash(keys, candidate->hash);
-    return object != NULL && object_stamp(object) == candidate->stamp &&
-                   keyspace_expire_at_ms(keys, object) == candidate->expire_at_ms
-               ? object
-               : NULL;
+    const struct evictor_candidate *chosen = &evictor->chosen;
+    struct object *object = keyspace_find_by_hash(keys, chosen->hash);
+    if (object == NULL || object_stamp(object) != chosen->stamp) {
+        return NULL;
+    }
+    const bool has_same_expiry = evictor->policy == EVICTION_TTL
+                                     ? keyspace_expire_at_ms(keys, object) == chosen->expire_at_ms
+                                     : object_expires(object) == chosen->expires;
+    return has_same_expiry ? object : NULL;
 }
 
 uint32_t evictor_judge(struct evictor *evictor, struct eviction *eviction)
@@ -423,7 +463,7 @@ struct object *evictor_claim(struct evictor *evictor, struct keyspace **keys)
     const struct evictor_candidate *chosen = &evictor->chosen;
     struct eviction *eviction = keyspace_store(*keys)->eviction;
     struct keyspace *there = keyspace_in(*keys, chosen->database);
-    struct object *object = there == NULL ? NULL : find_candidate(there, chosen);
+    struct object *object = there == NULL ? NULL : find_candidate(evictor, there);
     if (object == NULL) {
         return NULL;
     }

@@ -21,16 +21,17 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define EVICTOR_LOOK 8u  /* keys that a step looks at; their memory is prefetched together */
+#define EVICTOR_LOOK 8u  /* keys that a step looks at */
 #define EVICTOR_BEST 16u /* candidates kept for each queue, as in Redis's pool */
 
 struct evictor_candidate {
     uint64_t hash;
-    uint64_t expire_at_ms;
-    uint32_t stamp; /* as seen; a different stamp now: accessed since, no candidate */
-    uint32_t size;  /* about its bytes in memory */
+    uint64_t expire_at_ms; /* the evictor needs it only for EVICTION_TTL */
+    uint32_t stamp;        /* as seen; a different stamp now: accessed since, no candidate */
+    uint32_t size;         /* about its bytes in memory */
     uint16_t slot;
     uint16_t database;
+    bool expires;
 };
 
 /* Says which keys must not be evicted, in place of the policy. The policy still orders the rest. */
@@ -52,11 +53,12 @@ struct evictor {
     struct prng prng;
     unsigned slot;         /* where the walk is */
     uint64_t cursor;       /* where the walk is in that slot: see databases.h */
+    unsigned prefetched;   /* keys from there on; only a hint */
     unsigned fruitless;    /* slots passed since the last key that may be evicted */
     unsigned passed;       /* slots with keys, since the last choice */
     unsigned looked, seen; /* keys since the last choice: all; of the queue that must give */
-    int64_t small_seen;    /* recent share of the small queue among the bytes seen, in 2^-32 */
-    int64_t window_bytes;  /* of the keys over which that share is counted */
+    float small_seen;      /* recent share of the small queue among the bytes seen */
+    float window_bytes;    /* of the keys over which that share is counted */
     uint32_t evicted;      /* keys evicted since the last evictor_due */
     bool has_renewed;      /* the main queue has kept a chosen key since the last eviction */
     unsigned best_count[2];

@@ -2,7 +2,8 @@
 #include "node/store/keys/keyspace.h"
 
 #define HOT_MS 10000
-#define TIME_STEP_MS 8 /* divides the unit of each kind of stamp */
+#define PREPARED_BYTES_MAX (512u * 1024) /* at a time: their page faults take about 0.3 ms */
+#define TIME_STEP_MS 8                   /* divides the unit of each kind of stamp */
 
 static struct eviction *eviction_of(struct keyspace *keys)
 {
@@ -43,11 +44,21 @@ void store_fit_clock(struct store *store, size_t key_count)
     }
 }
 
+void store_prepare_eviction(struct store *store, size_t key_count)
+{
+    if (eviction_kind(store->eviction) == STAMP_QUEUES) {
+        ghosts_prepare(&store->eviction->ghosts, key_count, PREPARED_BYTES_MAX);
+    }
+}
+
 size_t store_eviction_memory(const struct store *store)
 {
-    const struct eviction *eviction = store->eviction;
-    return atomic_load_explicit(&eviction->small.memory, memory_order_relaxed) +
-           atomic_load_explicit(&eviction->main.memory, memory_order_relaxed);
+    return ghosts_memory(&store->eviction->ghosts);
+}
+
+const void *store_ghost_address(const struct store *store, uint64_t hash)
+{
+    return ghosts_address(&store->eviction->ghosts, hash);
 }
 
 void store_set_time(struct store *store, uint64_t monotonic_ms)

@@ -19,6 +19,7 @@ static size_t compact_containers(struct keyspace *keys, const struct segment *se
     size_t seen = 0, moved = 0, count = 0;
     for (size_t at = 0;
          at < segment->capacity && seen < MEMBERS_SEEN_MAX && moved < MEMBERS_MOVED_MAX; at++) {
+        segment_prefetch_ahead(segment, at);
         struct object *object = entries[at] == 0 ? NULL : entry_object(entries[at]);
         if (object == NULL || !object_is_outside(object)) {
             continue;
@@ -37,16 +38,18 @@ static size_t compact_containers(struct keyspace *keys, const struct segment *se
     return count;
 }
 
-uint64_t keyspace_compact(struct keyspace *keys, uint64_t cursor, size_t *moved)
+uint64_t keyspace_compact(struct keyspace *keys, uint64_t cursor, size_t *moved,
+                          struct full_pages *full_pages)
 {
     uint64_t hash = cursor << TABLE_CURSOR_SHIFT;
     struct segment *segment = table_segment(&keys->table, hash);
-    struct compaction compaction = {0};
+    struct compaction compaction = {.full_pages = full_pages};
     compaction_move_entries(&compaction, segment);
     if (moved != NULL) {
         compaction.moved = 0; /* only keys count */
         compaction_move_objects(&compaction, segment);
-        *moved += compaction.moved + compact_containers(keys, segment);
+        *moved +=
+            compaction.moved + (keyspace_had_outside(keys) ? compact_containers(keys, segment) : 0);
     }
     keyspace_account(keys, compaction.delta);
     return table_cursor(segment_end_hash(segment, hash));

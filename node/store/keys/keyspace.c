@@ -25,12 +25,21 @@ static void note_expiry(struct keyspace *keys, uint64_t hash, bool expired, uint
     }
 }
 
+static void note_if_outside(struct keyspace *keys, const struct object *object)
+{
+    if (object_is_outside(object) && !keyspace_had_outside(keys)) {
+        atomic_fetch_or_explicit(&keyspace_store(keys)->had_outside[keys->slot / 64],
+                                 (uint64_t)1 << keys->slot % 64, memory_order_relaxed);
+    }
+}
+
 /* A value has entered the keyspace. It may be a stream, or a hash whose fields expire. */
 static void note_entered(struct keyspace *keys, uint64_t hash, const struct object *object)
 {
     if (object_type(object) == OBJECT_STREAM) {
         keys->had_stream = true;
     }
+    note_if_outside(keys, object);
     keyspace_note_field_expiry(keys, hash, false, object_next_field_expiry_ms(object));
 }
 
@@ -380,6 +389,7 @@ int keyspace_replace_at(struct keyspace *keys, struct place place, enum object_e
     if (object == NULL) {
         return TORC_ENOMEM;
     }
+    note_if_outside(keys, object);
     object_copy_clock(object, old);
     dispose(keys, exchange_at(keys, place, object));
     return 0;

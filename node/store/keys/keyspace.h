@@ -62,6 +62,8 @@ struct store {
     _Atomic(struct remains *) remains; /* any thread; see remains.h */
     _Atomic uint32_t expiring; /* any thread; number of keyspaces with an expiry: seldom changes */
     _Atomic uint32_t timed;    /* any thread; the same for keyspaces with a timed hash */
+    /* any thread; a bit for each slot that has ever had an object_is_outside; for compaction */
+    _Atomic uint64_t had_outside[FILLED_WORDS];
     _Atomic unsigned database_count; /* any thread; those from this number on were never used */
     _Atomic size_t allocation_max;   /* any thread; see store_set_allocation_max */
     _Atomic uint64_t trim_step_max;  /* any thread; see store_set_trim_step_max */
@@ -91,6 +93,12 @@ static inline struct store *keyspace_store(const struct keyspace *keys)
 static inline size_t database_size(unsigned slot_count)
 {
     return offsetof(struct database, keyspaces) + slot_count * sizeof(struct keyspace);
+}
+
+static inline bool keyspace_had_outside(const struct keyspace *keys)
+{
+    const _Atomic uint64_t *word = &keyspace_store(keys)->had_outside[keys->slot / 64];
+    return (atomic_load_explicit(word, memory_order_relaxed) >> keys->slot % 64 & 1) != 0;
 }
 
 /* For a new database: empty keyspaces. */

@@ -10,11 +10,6 @@
 #define SHARE_START ((uint32_t)(0.10 * UINT32_MAX))
 #define SHARE_MIN ((uint32_t)(0.05 * UINT32_MAX))
 #define SHARE_MAX ((uint32_t)(0.50 * UINT32_MAX))
-/* How many evicted keys each queue remembers, in percent of the live keys. S3-FIFO remembers as
- * many as the main queue holds. With that many for both queues, the small queue's share drifts to
- * its limits. */
-#define GHOSTS_SMALL 90u
-#define GHOSTS_MAIN 25u
 #define FINE_SHIFT 6u /* 64 ms */
 #define MINUTE_MS 60000u
 #define FREQUENCY_FACTOR 10u /* Redis's lfu-log-factor */
@@ -41,14 +36,12 @@ void eviction_init(struct eviction *eviction)
     }
     atomic_init(&eviction->ticks_of_laps, OVERDUE_LAPS * STAMP_TIME);
     atomic_init(&eviction->now_ms, STAMP_START_MS);
-    ghosts_init(&eviction->small);
-    ghosts_init(&eviction->main);
+    ghosts_init(&eviction->ghosts);
 }
 
 void eviction_deinit(struct eviction *eviction)
 {
-    ghosts_deinit(&eviction->small);
-    ghosts_deinit(&eviction->main);
+    ghosts_deinit(&eviction->ghosts);
 }
 
 enum stamp_kind stamp_kind_of(enum eviction_policy policy)
@@ -92,11 +85,9 @@ void eviction_resize(struct eviction *eviction, size_t key_count)
     atomic_store_explicit(&eviction->share_step, (uint32_t)(UINT32_MAX / keys),
                           memory_order_relaxed);
     atomic_store_explicit(&eviction->key_count, (uint32_t)keys, memory_order_relaxed);
-    if (eviction_kind(eviction) != STAMP_QUEUES) {
-        return;
+    if (eviction_kind(eviction) == STAMP_QUEUES) {
+        ghosts_resize(&eviction->ghosts, keys);
     }
-    ghosts_resize(&eviction->small, keys * GHOSTS_SMALL / 100);
-    ghosts_resize(&eviction->main, keys * GHOSTS_MAIN / 100);
 }
 
 void eviction_post(struct held_ticks *ticks)
@@ -139,18 +130,17 @@ static void tick(struct eviction *eviction, uint32_t keys, int64_t share)
  * a sample of the keys changes them, each for all keys that it stands for. */
 static uint32_t admit(struct eviction *eviction, uint64_t hash)
 {
-    const bool left_small = ghosts_take(&eviction->small, hash);
-    const bool left_main = !left_small && ghosts_take(&eviction->main, hash);
+    const enum ghost ghost = ghosts_take(&eviction->ghosts, hash);
     const uint32_t mask = atomic_load_explicit(&eviction->clock_mask, memory_order_relaxed);
     if ((hash & mask) == 0) {
         const int64_t step =
             atomic_load_explicit(&eviction->share_step, memory_order_relaxed) * ((int64_t)mask + 1);
         tick(eviction, mask + 1,
-             left_small  ? step
-             : left_main ? -step * GHOSTS_SMALL / GHOSTS_MAIN
-                         : 0);
+             ghost == GHOST_OF_SMALL  ? step
+             : ghost == GHOST_OF_MAIN ? -step * GHOST_SMALL_WORDS / GHOST_MAIN_WORDS
+                                      : 0);
     }
-    return stamp_of(left_small || left_main ? STAMP_MAIN : 0, 0, eviction_clock(eviction));
+    return stamp_of(ghost != GHOST_NONE ? STAMP_MAIN : 0, 0, eviction_clock(eviction));
 }
 
 /* Not inlined, so that most touches need no stack. */
@@ -308,5 +298,5 @@ void eviction_count_turnover(struct eviction *eviction, uint64_t hash)
 
 void eviction_remember(struct eviction *eviction, uint32_t stamp, uint64_t hash)
 {
-    ghosts_add((stamp & STAMP_MAIN) != 0 ? &eviction->main : &eviction->small, hash);
+    ghosts_add(&eviction->ghosts, hash, (stamp & STAMP_MAIN) != 0 ? GHOST_OF_MAIN : GHOST_OF_SMALL);
 }

@@ -61,8 +61,7 @@ struct eviction {
     _Atomic uint32_t small_share; /* largest part of the bytes in the small queue, in 2^-32 */
     _Atomic uint32_t key_count;   /* at the last eviction_resize */
     _Atomic uint64_t now_ms;      /* STAMP_START_MS plus the time of store_set_time */
-    struct ghosts small;          /* keys evicted from the small queue */
-    struct ghosts main;
+    struct ghosts ghosts;
     /* The clock counts new keys, and many of those may be deleted or expire before they displace
      * any other. So the ticks of a turnover are measured, in *laps*. */
     _Atomic uint32_t lap_began;     /* the clock */

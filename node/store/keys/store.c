@@ -57,6 +57,9 @@ static struct store *create(unsigned slot_count)
     atomic_init(&store->expiring, 0);
     atomic_init(&store->timed, 0);
     store->hints = store->own_hints = NULL;
+    for (size_t i = 0; i < FILLED_WORDS; i++) {
+        atomic_init(&store->had_outside[i], 0);
+    }
     eviction_init(&store->own_eviction);
     store->eviction = &store->own_eviction;
     store->observer = NULL;

@@ -1,6 +1,7 @@
 #include "node/store/table/compaction.h"
 
 #include "node/store/allocate.h"
+#include "node/store/table/full_pages.h"
 #include "node/store/table/segment.h"
 #include "node/store/table/sparse.h"
 
@@ -35,8 +36,16 @@ void compaction_move_entries(struct compaction *compaction, struct segment *segm
 static void move_some(struct compaction *compaction, uint64_t *entries, const size_t *places,
                       void *const *objects, unsigned count)
 {
-    for (uint32_t sparse = sparse_blocks(objects, count); sparse != 0; sparse &= sparse - 1) {
-        const unsigned i = (unsigned)__builtin_ctz(sparse);
+    const uint32_t sparse = sparse_blocks(objects, count);
+    for (unsigned i = 0; i < count; i++) {
+        if ((sparse >> i & 1) != 0) {
+            __builtin_prefetch(objects[i]);
+        } else if (compaction->full_pages != NULL) {
+            full_pages_add(compaction->full_pages, objects[i]);
+        }
+    }
+    for (uint32_t left = sparse; left != 0; left &= left - 1) {
+        const unsigned i = (unsigned)__builtin_ctz(left);
         uint64_t *entry = &entries[places[i]];
         if (!object_is_shared(objects[i])) {
             *entry = entry_make(entry_tag(*entry), compaction_move(compaction, objects[i]));
@@ -47,11 +56,13 @@ static void move_some(struct compaction *compaction, uint64_t *entries, const si
 void compaction_move_objects(struct compaction *compaction, struct segment *segment)
 {
     uint64_t *entries = segment_entries(segment);
+    const struct full_pages *full_pages = compaction->full_pages;
     size_t places[SPARSE_BLOCKS_MAX];
     void *objects[SPARSE_BLOCKS_MAX];
     unsigned count = 0;
     for (size_t at = 0; at < segment->capacity; at++) {
-        if (entries[at] == 0) {
+        if (entries[at] == 0 ||
+            (full_pages != NULL && full_pages_contain(full_pages, entry_object(entries[at])))) {
             continue;
         }
         places[count] = at;

@@ -8,11 +8,13 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct full_pages;
 struct segment;
 
 struct compaction {
-    size_t moved;  /* blocks */
-    int64_t delta; /* bytes: a block may be larger where it is now */
+    size_t moved;                  /* blocks */
+    int64_t delta;                 /* bytes: a block may be larger where it is now */
+    struct full_pages *full_pages; /* their objects are passed over; or NULL */
 };
 
 /* Moves a block that is known to be sparse. Both return where the block is now. */

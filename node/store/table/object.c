@@ -517,6 +517,15 @@ size_t object_weight(const struct object *object)
            object_value_size(object);
 }
 
+size_t object_rough_memory(const struct object *object)
+{
+    const enum object_width width = object_width(object);
+    if (TORC_UNLIKELY(width > WIDTH_KEY8_VALUE16 || object_is_outside(object))) {
+        return object_memory(object);
+    }
+    return object_offset_of_key(width) + object_key_size(object) + object_value_size(object);
+}
+
 struct bytes object_stored_text(const struct object *object)
 {
     return TORC_LIKELY((object->kind & OBJECT_KIND_FORM) == OBJECT_STRING + ENCODING_TEXT)

@@ -228,6 +228,8 @@ void object_truncate(struct object *object, size_t size);
  * (nothing changed) if there is no memory. object_width_for of the new size must be the object's
  * own width. */
 struct object *object_enlarge(struct object *object, size_t size, size_t slack);
+/* About object_memory. For most objects it reads only their first bytes. */
+size_t object_rough_memory(const struct object *object);
 void object_copy_clock(struct object *to, const struct object *from);
 
 enum object_width object_width_for(size_t key_size, size_t value_size);

@@ -3,7 +3,6 @@
 #include "base/error.h"
 #include "node/store/allocate.h"
 
-#define SCAN_BURST 32        /* objects that a scan prefetches together */
 #define RANDOM_TRIES_MAX 512 /* three or four do; so many fail only where hashes were chosen to */
 
 void table_init(struct table *table)
@@ -93,9 +92,9 @@ struct scan {
  * the instructions after it until its page walk has ended, so only a burst of them overlaps. */
 static size_t prefetch_burst(const struct segment *segment, size_t at, size_t most)
 {
-    const char *objects[SCAN_BURST];
+    const char *objects[TABLE_BURST];
     size_t count = 0;
-    most = most > 0 && most < SCAN_BURST ? most : SCAN_BURST;
+    most = most > 0 && most < TABLE_BURST ? most : TABLE_BURST;
     for (; at < segment->capacity && count < most; at++) {
         objects[count] = (const char *)segment_object(segment, at);
         count += objects[count] != NULL;
@@ -107,6 +106,13 @@ static size_t prefetch_burst(const struct segment *segment, size_t at, size_t mo
         __builtin_prefetch((const void *)((uintptr_t)objects[i] + CACHE_LINE));
     }
     return at;
+}
+
+void table_prefetch_scan(struct table *table, uint64_t cursor)
+{
+    const uint64_t hash = cursor << TABLE_CURSOR_SHIFT;
+    const struct segment *segment = table_segment(table, hash);
+    (void)prefetch_burst(segment, segment_home(segment, segment_tag(segment, hash)), TABLE_BURST);
 }
 
 /* Visits the objects of a segment whose hash is not before `hash`, and all of one tag or none.

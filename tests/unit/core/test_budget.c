@@ -808,6 +808,46 @@ START_TEST(the_overhead_rises_slowly_and_falls_at_once)
 }
 END_TEST
 
+/* Evicted keys leave holes, and the resident size stays. */
+static void evict_to_the_target_for(uint64_t time_ms)
+{
+    for (uint64_t passed_ms = 0; passed_ms < time_ms; passed_ms += 100) {
+        const int64_t excess = budget.kept - budget_target(&budget);
+        if (excess > 0) {
+            budget.kept -= excess;
+            budget.led -= excess;
+            budget.holes += excess;
+            budget.sample += excess;
+        }
+        follow_for(100);
+    }
+}
+
+START_TEST(the_holes_that_eviction_leaves_cost_no_further_keys)
+{
+    budget.kept = budget_target(&budget);
+    const int64_t before = budget.kept;
+    follow_for(1000);
+    budget.sample += 2 * MB;
+    evict_to_the_target_for(MINUTE_MS);
+    ck_assert_int_eq(budget.overhead, 202 * MB);
+    ck_assert_int_ge(budget.kept, before - 2 * MB);
+}
+END_TEST
+
+START_TEST(holes_for_which_the_gap_has_no_room_are_overhead)
+{
+    enum { MANY_HOLES, GAP_IS_FILLED, NO_EVICTION };
+    budget.may_evict = _i != NO_EVICTION;
+    budget.kept = _i == GAP_IS_FILLED ? budget.kept : 700 * MB;
+    follow_for(1000);
+    budget.holes = 30 * MB;
+    budget.sample += 30 * MB;
+    follow_for(3000);
+    ck_assert_int_eq(budget.overhead, (_i == MANY_HOLES ? 210 : 230) * MB);
+}
+END_TEST
+
 START_TEST(what_work_leaves_behind_is_no_overhead)
 {
     follow_for(1000);
@@ -1097,6 +1137,8 @@ int main(void)
     tcase_add_loop_test(tests, the_overhead_ignores_what_lasts_less_than_a_second, 0, 2);
     tcase_add_test(tests, values_that_a_backlog_shares_do_not_lower_the_overhead);
     tcase_add_test(tests, the_overhead_rises_slowly_and_falls_at_once);
+    tcase_add_test(tests, the_holes_that_eviction_leaves_cost_no_further_keys);
+    tcase_add_loop_test(tests, holes_for_which_the_gap_has_no_room_are_overhead, 0, 3);
     tcase_add_test(tests, what_work_leaves_behind_is_no_overhead);
     tcase_add_loop_test(tests, the_pool_never_evicts, 0, ACCOUNTS - ACCOUNT_CLIENT_BUFFERS);
     tcase_add_loop_test(tests, random_waiters_keep_the_limit_and_all_get_an_answer, 0,

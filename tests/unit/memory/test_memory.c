@@ -335,6 +335,79 @@ START_TEST(a_node_without_a_lease_does_not_search_for_victims)
 }
 END_TEST
 
+static void add_keys(unsigned from, unsigned count)
+{
+    for (unsigned i = from; i < from + count; i++) {
+        char key[16];
+        snprintf(key, sizeof(key), "many:%05u", i);
+        fake_set(fake, led, key, "value", 0);
+        keyspace_touch(led_keys(), keyspace_find(led_keys(), (struct bytes){key, 10},
+                                                 key_hash((struct bytes){key, 10})));
+    }
+}
+
+/* Many keys, of which a tenth is too much. The first write has not seen how they came. */
+static void exceed_the_limit(void)
+{
+    ck_assert(keyspace_delete(led_keys(), big, key_hash(big)));
+    while (store_free_some(fake->node.store, SIZE_MAX) > 0) {
+    }
+    atomic_store(&fake->node.config.eviction, EVICTION_LRU);
+    add_keys(0, 10000);
+    set_limit(node_memory(&fake->node) / 10 * 9);
+    ck_assert(may_write());
+}
+
+START_TEST(a_write_does_not_pay_for_the_whole_excess)
+{
+    exceed_the_limit();
+    const uint64_t before = fake->worker.stats.evicted;
+    for (unsigned i = 0; i < 100; i++) {
+        ck_assert(may_write());
+    }
+    ck_assert_uint_eq(fake->worker.stats.evicted - before, 100);
+}
+END_TEST
+
+/* As SETRANGE and scripts do. */
+START_TEST(writes_that_add_more_than_their_arguments_pay_for_that)
+{
+    exceed_the_limit();
+    const size_t before = keyspace_count(led_keys());
+    for (unsigned i = 0; i < 100; i++) {
+        add_keys(10000 + 20 * i, 20);
+        ck_assert(may_write());
+    }
+    ck_assert_uint_le(keyspace_count(led_keys()), before);
+}
+END_TEST
+
+START_TEST(eviction_has_its_memory_before_it_begins)
+{
+    struct node *node = &fake->node;
+    uint64_t now_ms = NOW_MS;
+    size_t prepared = 0;
+    atomic_store(&node->config.eviction, EVICTION_S3FIFO);
+    set_limit(node_memory(node) + 2000000);
+    ledger_pin(node, 0);
+    for (unsigned i = 0; fake->worker.stats.evicted == 0; i++) {
+        ck_assert_uint_lt(i, CALLS_MAX);
+        if (i % 200 == 0) {
+            node->ledger.count_is_due = true;
+            memory_tick(&fake->worker, now_ms += 100);
+        }
+        prepared = store_eviction_memory(node->store);
+        if (node_led_memory(node) < node->ledger.led_max / 2) {
+            ck_assert_uint_eq(prepared, 0);
+        }
+        ck_assert(may_write());
+        add_keys(i, 1);
+    }
+    ck_assert_uint_gt(prepared, 0);
+    ck_assert_uint_eq(store_eviction_memory(node->store), prepared);
+}
+END_TEST
+
 START_TEST(one_lack_costs_one_large_value)
 {
     static char value[2 * BUDGET_LARGE];
@@ -412,6 +485,9 @@ int main(void)
     tcase_add_test(tests, ticks_free_it_all);
     tcase_add_test(tests, keys_may_move_before_the_slots_are_counted);
     tcase_add_test(tests, a_node_without_a_lease_does_not_search_for_victims);
+    tcase_add_test(tests, a_write_does_not_pay_for_the_whole_excess);
+    tcase_add_test(tests, writes_that_add_more_than_their_arguments_pay_for_that);
+    tcase_add_test(tests, eviction_has_its_memory_before_it_begins);
     tcase_add_test(tests, one_lack_costs_one_large_value);
     tcase_add_test(tests, a_replicas_request_waits_for_the_lease);
     tcase_add_test(tests, a_full_node_lacks_memory_also_for_slots_that_have_arrived);

@@ -12,6 +12,7 @@
 #include <string.h>
 
 static bool moves_fail;
+static bool none_is_sparse; /* in place of all */
 
 /* NOLINTBEGIN(misc-definitions-in-headers): each test is a program of one file */
 bool sparse_is_known(void)
@@ -24,6 +25,9 @@ uint32_t sparse_blocks(void *const *blocks, unsigned count)
     assert(count <= SPARSE_BLOCKS_MAX);
     for (unsigned i = 0; i < count; i++) {
         assert(blocks[i] != NULL);
+    }
+    if (none_is_sparse) {
+        return 0;
     }
     return count == 32 ? UINT32_MAX : ((uint32_t)1 << count) - 1;
 }

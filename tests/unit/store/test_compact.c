@@ -1,4 +1,5 @@
 /* Moving keys together. */
+#include "node/store/table/full_pages.h"
 #include "node/store/types/hash/hash.h"
 #include "node/store/types/small.h"
 #include "node/store/types/zset/zset.h"
@@ -6,8 +7,11 @@
 #include "tests/unit/store/shortcuts.h"
 #include "tests/unit/store/support.h"
 
+#include <stdlib.h>
+
 static struct store *store;
 static struct keyspace *keys;
+static struct full_pages *full_pages;
 
 static void setup(void)
 {
@@ -26,7 +30,7 @@ static size_t compact_all(void)
     size_t moved = 0;
     uint64_t cursor = 0;
     do {
-        cursor = keyspace_compact(keys, cursor, &moved);
+        cursor = keyspace_compact(keys, cursor, &moved, full_pages);
     } while (cursor != 0);
     return moved;
 }
@@ -57,6 +61,24 @@ START_TEST(everything_moves_and_nothing_is_lost)
         require(delete_number(keys, i));
     }
     ck_assert_uint_eq(keyspace_count(keys), 0);
+}
+END_TEST
+
+START_TEST(a_page_that_was_full_is_passed_over_until_the_next_round)
+{
+    for (unsigned i = 0; i < 700; i++) {
+        set_number(keys, i, "text", 0);
+    }
+    full_pages = full_pages_create(0);
+    none_is_sparse = true;
+    ck_assert_uint_eq(compact_all(), 0);
+    none_is_sparse = false;
+    ck_assert_uint_eq(compact_all(), 0);
+    free(full_pages);
+    full_pages = full_pages_create(0);
+    ck_assert_uint_eq(compact_all(), 700);
+    free(full_pages);
+    full_pages = NULL;
 }
 END_TEST
 
@@ -105,6 +127,7 @@ int main(void)
     tcase_set_timeout(tests, 100);
     tcase_add_loop_test(tests, everything_moves_and_nothing_is_lost, 0, 6);
     tcase_add_loop_test(tests, the_members_of_large_containers_move, 0, 3);
+    tcase_add_test(tests, a_page_that_was_full_is_passed_over_until_the_next_round);
     suite_add_tcase(suite, tests);
     return run_suite(suite);
 }

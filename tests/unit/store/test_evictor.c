@@ -340,35 +340,6 @@ START_TEST(filled_slots_are_known)
 }
 END_TEST
 
-START_TEST(ghosts_remember_the_last_ones)
-{
-    struct ghosts ghosts;
-    ghosts_init(&ghosts);
-    ghosts_add(&ghosts, 1);
-    ck_assert(!ghosts_take(&ghosts, 1)); /* none is remembered yet */
-    ghosts_resize(&ghosts, 10000);
-    for (uint64_t i = 0; i < 100000; i++) {
-        ghosts_add(&ghosts, key_hash((struct bytes){(const char *)&i, sizeof(i)}));
-    }
-    unsigned of_late = 0, long_ago = 0;
-    for (uint64_t i = 0; i < 100000; i++) {
-        bool found = ghosts_take(&ghosts, key_hash((struct bytes){(const char *)&i, sizeof(i)}));
-        of_late += found && i >= 95000;
-        long_ago += found && i < 80000;
-    }
-    ck_assert_uint_gt(of_late, 4800);
-    ck_assert_uint_lt(long_ago, 500);
-    size_t memory = atomic_load(&ghosts.memory);
-    ck_assert_uint_gt(memory, 20000);
-    ghosts_resize(&ghosts, 11000);
-    ghosts_add(&ghosts, 77);
-    ghosts_resize(&ghosts, 9500);
-    ck_assert(ghosts_take(&ghosts, 77)); /* so small a change is none */
-    ck_assert(!ghosts_take(&ghosts, 77));
-    ghosts_deinit(&ghosts);
-}
-END_TEST
-
 /* If the small queue had a tenth of the keys, it would hold only five here. */
 START_TEST(large_values_in_the_main_queue_leave_room_for_new_keys)
 {
@@ -521,7 +492,6 @@ int main(void)
     tcase_add_test(tests, hit_density_evicts_at_once_among_keys_without_stamps);
     tcase_add_test(tests, a_hot_key_cools_while_values_move);
     tcase_add_test(tests, filled_slots_are_known);
-    tcase_add_test(tests, ghosts_remember_the_last_ones);
     suite_add_tcase(suite, tests);
     return run_suite(suite);
 }
