@@ -353,6 +353,20 @@ static void end_load(struct persistence_driver *driver, uint64_t now_ms)
     plan_anew(driver); /* the next plan shows what is left to do */
 }
 
+/* The plan does not know that a primary has filled a copy. It would ask for that load again and
+ * again, and the node would never take part in a takeover. */
+static void skip_filled_slots(struct loader *loader, uint64_t epoch)
+{
+    if (loader->epoch != epoch) {
+        loader->filled = (struct slot_set){0};
+    }
+    for (uint32_t slot = 0; slot < SLOT_COUNT; slot++) {
+        if (slot_set_has(&loader->filled, slot)) {
+            loader->plan.loads[slot] = LOAD_NOTHING;
+        }
+    }
+}
+
 static void follow_plan(struct persistence_driver *driver, uint64_t now_ms)
 {
     struct loader *loader = &driver->recovery.loader;
@@ -361,6 +375,7 @@ static void follow_plan(struct persistence_driver *driver, uint64_t now_ms)
     recovery_plan(driver->view, driver->self,
                   (const struct holdings *const *)driver->recovery.answers, &loader->plan);
     forget_answers(&driver->recovery);
+    skip_filled_slots(loader, driver->view->epoch);
     for (uint32_t slot = 0; slot < SLOT_COUNT; slot++) {
         load_count += plan->loads[slot] != LOAD_NOTHING;
     }

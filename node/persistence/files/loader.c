@@ -116,8 +116,9 @@ static void begin_slot(struct job *job, uint16_t index)
     const bool is_free = slot->copy.epoch == loader->epoch && !slot->copy.receiving;
     if (is_free && kind == LOAD_MEMORY) {
         copy_offer_memory(&slot->copy);
-    } else if (is_free && copy_begin_load(&slot->copy, &job->helper->adapter->copies) &&
-               !slot_set_has(&loader->unfit, index)) {
+    } else if (is_free && !copy_begin_load(&slot->copy, &job->helper->adapter->copies)) {
+        slot_set_put(&loader->filled, index, true);
+    } else if (is_free && !slot_set_has(&loader->unfit, index)) {
         job->targets[index] = recovery_target(&loader->recovery, loader->index, index, kind);
     }
     slot_unlock(slot);

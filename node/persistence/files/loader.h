@@ -37,6 +37,7 @@ struct loader {
     struct slot_set loaded, emptied; /* by the last load: from the files, or without any keys */
     uint64_t whole_cut;              /* see manifest_cut */
     struct slot_set unfit;           /* slots whose chains could not be applied */
+    struct slot_set filled;          /* under `epoch`, their primaries have come before the files */
     /* Slots of which the last load has evicted keys. They need a checkpoint before any effect. */
     struct slot_set thinned;
     uint64_t evicted_keys;
