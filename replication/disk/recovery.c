@@ -482,9 +482,32 @@ static uint64_t next_cut(const struct survey *survey, uint64_t above)
     return highest;
 }
 
+/* For a slot that the cut lacks. True if a holder has claimed the cut without it: the slot had
+ * other owners then, even if that holder has an older claim of it. */
+static bool has_arrived_since(const struct survey *survey, uint16_t slot, uint64_t cut)
+{
+    uint16_t holders[COPIES_MAX];
+    bool found = false;
+    for (size_t i = view_last_holders(survey->view, slot, holders); i > 0; i--) {
+        found = found || holdings_find_cut(survey->all[holders[i - 1]], cut) != NULL;
+    }
+    return found && is_regular(cut);
+}
+
+/* True if damaged files may have claimed all that the cut lacks. */
+static bool may_have_been_durable(const struct survey *survey, uint64_t cut,
+                                  const struct slot_set *lacking, const struct slot_set *damaged)
+{
+    bool may = true;
+    for (uint32_t slot = 0; slot < SLOT_COUNT && may; slot++) {
+        may = !slot_set_has(lacking, slot) || slot_set_has(damaged, slot) ||
+              (survey->has_damage && has_arrived_since(survey, (uint16_t)slot, cut));
+    }
+    return may;
+}
+
 /* The highest cut that covers all `needed` slots. 0 = there is none; then *lacking is what the best
- * cut lacks. A cut that lacks only `damaged` slots may have been durable, so no earlier cut will
- * do. */
+ * cut lacks. If a cut may have been durable, no earlier cut will do. */
 static uint64_t find_common_cut(const struct survey *survey, const struct slot_set *needed,
                                 const struct slot_set *damaged, struct slot_set *lacking)
 {
@@ -495,9 +518,7 @@ static uint64_t find_common_cut(const struct survey *survey, const struct slot_s
         if (count == 0) {
             return cut;
         }
-        struct slot_set both = *damaged;
-        slot_set_join(&both, &here);
-        if (slot_set_count(&both) == slot_set_count(damaged)) {
+        if (may_have_been_durable(survey, cut, &here, damaged)) {
             *lacking = here;
             return 0;
         }

@@ -380,6 +380,22 @@ START_TEST(damage_at_a_former_owner_does_not_lead_to_an_earlier_cut)
 }
 END_TEST
 
+/* The holders had the slot long ago, and have only just got it back from the damaged node. */
+START_TEST(an_old_claim_of_a_slot_that_has_come_back_does_not_lead_to_an_earlier_cut)
+{
+    claim_at_all(5);
+    for (size_t rank = 0; rank < 2; rank++) {
+        claim(owners[rank], 6);
+        slot_set_put(&held[owners[rank]].cuts[1].slots, SLOT, false);
+    }
+    held[other].is_damaged = true;
+    expect_no_proposal();
+    ck_assert(slot_set_has(&plan.stuck, SLOT));
+    held[other].is_damaged = false; /* so it has not claimed that cut */
+    expect_and_grant(PROPOSE_RECOVERY, 5);
+}
+END_TEST
+
 START_TEST(a_short_copy_that_is_loaded_waits_for_a_holder_that_has_gone_since)
 {
     claim_at_all(5);
@@ -476,6 +492,8 @@ int main(void)
     tcase_add_loop_test(tests, an_older_copy_takes_no_other_slot_back, 0, 2);
     tcase_add_test(tests, an_orderly_stop_during_a_recovery_keeps_what_was_served);
     tcase_add_test(tests, damage_at_a_former_owner_does_not_lead_to_an_earlier_cut);
+    tcase_add_test(tests,
+                   an_old_claim_of_a_slot_that_has_come_back_does_not_lead_to_an_earlier_cut);
     tcase_add_test(tests, a_short_copy_that_is_loaded_waits_for_a_holder_that_has_gone_since);
     tcase_add_test(tests, a_former_owner_that_has_run_on_offers_its_memory);
     tcase_add_test(tests, with_always_short_slots_that_ended_earlier_take_no_others_back);
