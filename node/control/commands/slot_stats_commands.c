@@ -1,6 +1,9 @@
 /* CLUSTER SLOT-STATS: size and use of the slots that this node leads, in Valkey's format. The reply
  * has Valkey's count of keys, and some metrics of Torc's own. The command waits for no slot, since
- * operators need it most beside a long script. A slot that is busy has only the metric `busy`. */
+ * operators need it most beside a long script. A slot that is busy has only the metric `busy`.
+ *
+ * ORDERBY replica-commands lists the slots that the node replicates, with only that metric. Other
+ * queries must not list them: tools take each slot in those replies for one that the node leads. */
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
 #include "node/control/commands/cluster_commands.h"
@@ -20,17 +23,19 @@ static const char *const metric_names[METRIC_COUNT] = {[METRIC_KEYS] = "key-coun
                                                        [METRIC_MEMORY] = "memory-bytes",
                                                        [METRIC_COMMANDS] = "commands",
                                                        [METRIC_FLASH] = "flash-bytes"};
+#define REPLICA_METRIC "replica-commands"
 
 struct query {
     uint16_t first, last;
     bool is_ordered, ascends;
     enum metric metric; /* if is_ordered */
+    bool of_replicas;   /* the metric is REPLICA_METRIC */
     size_t limit;
 };
 
 struct slot_stats {
     uint16_t index;
-    bool led, is_busy;
+    bool led, is_replicated, is_busy;
     uint64_t metrics[METRIC_COUNT];
     uint64_t rank; /* in an ordered reply, the lowest comes first */
 };
@@ -53,6 +58,7 @@ static struct slot_stats read_stats(const struct call *call, uint16_t index)
     }
     const struct slot_stats stats = {
         .led = slot->copy.role == COPY_PRIMARY,
+        .is_replicated = slot->copy.role == COPY_FOLLOWER,
         .metrics = {[METRIC_KEYS] = databases_count(slot_keys(slot)),
                     [METRIC_MEMORY] = databases_memory(slot_keys(slot)),
                     [METRIC_COMMANDS] = slot->commands,
@@ -67,7 +73,7 @@ static void reply_metric(struct reply_writer *writer, struct bytes name, uint64_
     reply_integer(writer, (int64_t)value);
 }
 
-static void reply_slot(struct call *call, const struct slot_stats *stats)
+static void reply_slot(struct call *call, const struct query *query, const struct slot_stats *stats)
 {
     struct reply_writer *writer = call->reply;
     reply_array(writer, 2);
@@ -75,6 +81,11 @@ static void reply_slot(struct call *call, const struct slot_stats *stats)
     if (stats->is_busy) {
         reply_map(writer, 1);
         reply_metric(writer, BYTES_LITERAL("busy"), 1);
+        return;
+    }
+    if (query->of_replicas) {
+        reply_map(writer, 1);
+        reply_metric(writer, BYTES_LITERAL(REPLICA_METRIC), stats->metrics[METRIC_COMMANDS]);
         return;
     }
     reply_map(writer, count_metrics(call));
@@ -99,6 +110,11 @@ static bool parse_range(struct call *call, struct query *query)
 
 static bool parse_metric(struct call *call, struct query *query)
 {
+    if (call_argument_is(call, 3, REPLICA_METRIC)) {
+        query->metric = METRIC_COMMANDS;
+        query->of_replicas = true;
+        return true;
+    }
     for (size_t i = 0; i < count_metrics(call); i++) {
         if (call_argument_is(call, 3, metric_names[i])) {
             query->metric = (enum metric)i;
@@ -185,26 +201,26 @@ void cluster_slot_stats_command(struct call *call)
         return;
     }
     /* The figures come first, since the reply begins with their count. Their text is larger. */
-    struct slot_stats *led = malloc((query.last - query.first + 1u) * sizeof(*led));
-    if (led == NULL) {
+    struct slot_stats *listed = malloc((query.last - query.first + 1u) * sizeof(*listed));
+    if (listed == NULL) {
         call_reply_no_memory(call);
         return;
     }
     size_t count = 0;
     for (uint16_t i = query.first; i <= query.last; i++) {
-        led[count] = read_stats(call, i);
-        led[count].index = i;
-        count += led[count].led;
+        listed[count] = read_stats(call, i);
+        listed[count].index = i;
+        count += query.of_replicas ? listed[count].is_replicated : listed[count].led;
     }
     if (query.is_ordered) {
-        sort_slots(led, count, &query);
+        sort_slots(listed, count, &query);
         count = count < query.limit ? count : query.limit;
     }
     reply_array(call->reply, count);
     /* A buffer that grows step by step leaves twice its size in freed pages. */
     (void)buf_reserve(call->reply->out, count * count_metrics(call) * METRIC_REPLY_SIZE);
     for (size_t i = 0; i < count; i++) {
-        reply_slot(call, &led[i]);
+        reply_slot(call, &query, &listed[i]);
     }
-    free(led);
+    free(listed);
 }

@@ -585,6 +585,7 @@ static enum executed read_at_replica(struct worker *worker, struct slot *slot,
         read_locked(worker, slot, execution, (struct run){.mode = RUN_REPLICA}) == CALL_REPLIED;
     if (replied) {
         stat_add(&worker->stats.replica_reads, 1);
+        slot->commands++;
         key_uses_add(worker, slot);
     }
     buf_reset(&worker->used_keys, WORKER_BUFFER_KEPT);
@@ -612,7 +613,9 @@ static enum executed run_unserved(struct worker *worker, struct slot *slot,
         return place_of_large(worker, slot, execution);
     }
     run.mode = RUN_STALE;
-    return executed_after(run_in_any_mode(worker, slot, execution, run));
+    const enum executed executed = executed_after(run_in_any_mode(worker, slot, execution, run));
+    slot->commands += executed == EXECUTED;
+    return executed;
 }
 
 static inline __attribute__((always_inline)) enum executed
