@@ -149,6 +149,8 @@ enum feature {
 
     FEATURE_SETTLED_SENDERS, /* a refill can have the SETTLED of an origin without an outcome */
 
+    FEATURE_PINS, /* a ring has pins: version 5 of the view, and their proposal */
+
     FEATURE_COUNT
 };
 
@@ -275,6 +277,7 @@ static const uint16_t feature_levels[FEATURE_COUNT] = {
     [FEATURE_WAIT_AT_PEERS] = 7,
     [FEATURE_BORROWING] = 7,
     [FEATURE_SETTLED_SENDERS] = 7,
+    [FEATURE_PINS] = 7,
 };
 
 /* True if software, or a cluster, of this level has the feature. For a constant feature this

@@ -38,9 +38,9 @@ static json_t *view_json(const struct view *view, struct set_aside_policy policy
         json_array_append_new(nodes, node_json(view, i, primaries[i], policy));
     }
     free(primaries);
-    return json_pack("{s:s, s:I, s:i, s:b, s:o}", "cluster", view->cluster_name, "epoch",
+    return json_pack("{s:s, s:I, s:i, s:b, s:o, s:o}", "cluster", view->cluster_name, "epoch",
                      (json_int_t)view->epoch, "copies", view_least_copies(view), "lone",
-                     view_is_lone(view), "nodes", nodes);
+                     view_is_lone(view), "nodes", nodes, "pins", pins_json(view));
 }
 
 static int append(const char *text, size_t size, void *out)

@@ -60,6 +60,9 @@ static const struct command torc_ring_subcommands[] = {
     {"torc.ring|copies", 4, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER, torc_ring_copies_command,
      "Changes the number of copies of each key.", "0.4.0", O_N_NODES, .syntax = "tag number:int",
      .level = 4},
+    {"torc.ring|pin", -3, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER, torc_ring_pin_command,
+     "Replaces all pins, which place single slots on chosen nodes.", "0.7.0", O_N_NODES,
+     .syntax = "tag [(slot:int node-ids) ...]", .level = 7},
     {0},
 };
 

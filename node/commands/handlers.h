@@ -471,6 +471,7 @@
     X(torc_ring_cancel)                                                                            \
     X(torc_ring_change)                                                                            \
     X(torc_ring_copies)                                                                            \
+    X(torc_ring_pin)                                                                               \
     X(torc_settings)                                                                               \
     X(torc_swapslot)                                                                               \
     X(torc_twins)                                                                                  \

@@ -187,7 +187,7 @@ static void keep_older(struct call *call)
     struct persist_request request = {.kind = REQUEST_KEEP_OLDER};
     if (node_id_parse(&request.node, call->argv[2]) != TORC_OK) {
         const struct view *view = node_view(worker_node(call->worker));
-        const int found = call_find_node(call, view, 2);
+        const int found = call_find_node(call, view, call->argv[2]);
         if (found >= 0) {
             request.node = view->nodes[found].id;
         }

@@ -1,5 +1,8 @@
 #include "ring/diagnosis/json.h"
 
+#include "ring/view/naming.h"
+#include "ring/view/view_pins.h"
+
 json_t *text_json(struct bytes text)
 {
     json_t *string = json_stringn(text.size == 0 ? "" : text.data, text.size);
@@ -27,6 +30,33 @@ json_t *trouble_json(const struct view *view, size_t index, struct set_aside_pol
                      trouble->wait_ms, "usual_ms", trouble->usual_ms, "return_after_s",
                      trouble->return_after_s, "text", trouble_describe(view, index, policy, text),
                      "advice", trouble_advice(trouble));
+}
+
+json_t *pin_json(const struct view *view, const struct pin *pin)
+{
+    json_t *nodes = json_array();
+    for (size_t rank = 0; rank < pin->owner_count; rank++) {
+        if (json_array_append_new(nodes, json_string(naming_id(&pin->owners[rank]).text)) != 0) {
+            json_decref(nodes);
+            return NULL;
+        }
+    }
+    const char *why_idle = view_pins_why_idle(view_pins_state(view, pin));
+    return json_pack("{s:i, s:s?, s:o, s:b, s:s?, s:b}", "slot", pin->slot, "group",
+                     naming_group_in(view, pin->slot), "nodes", nodes, "idle", why_idle != NULL,
+                     "why_idle", why_idle, "moving", view_pins_is_moving(view, pin));
+}
+
+json_t *pins_json(const struct view *view)
+{
+    json_t *all = json_array();
+    for (size_t i = 0; i < view->pins_target.count; i++) {
+        if (json_array_append_new(all, pin_json(view, &view->pins_target.items[i])) != 0) {
+            json_decref(all);
+            return NULL;
+        }
+    }
+    return all;
 }
 
 static json_t *finding_json(const struct view *view, const struct finding *finding)

@@ -297,6 +297,7 @@ static bool remove_nodes(const struct membership_input *input, struct view *next
 static void put_back(const struct view *view, struct view *next)
 {
     next->copies_target = 0;
+    next->pins_target = next->pins_current;
     for (size_t i = 0; i < view->node_count; i++) {
         int index = view_find(next, &view->nodes[i].id);
         next->nodes[index] = view->nodes[i];

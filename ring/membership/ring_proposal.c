@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "ring/feature_level.h"
 #include "ring/membership/absent.h"
+#include "ring/view/view_pins.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -10,11 +11,13 @@
 
 #define FLAG_CANCEL 1
 #define FLAG_COPIES 2 /* the number follows the flags */
+#define FLAG_PINS 4   /* they follow the flags */
 #define NODE_FLAG_REMOVE 1
 
 void ring_proposal_deinit(struct ring_proposal *proposal)
 {
     free(proposal->nodes);
+    free(proposal->pins);
     *proposal = (struct ring_proposal){0};
 }
 
@@ -22,6 +25,7 @@ int ring_proposal_copy(struct ring_proposal *out, const struct ring_proposal *pr
 {
     *out = *proposal;
     out->nodes = NULL;
+    out->pins = NULL;
     if (proposal->count > 0) {
         out->nodes = malloc(proposal->count * sizeof(*out->nodes));
         if (out->nodes == NULL) {
@@ -30,6 +34,21 @@ int ring_proposal_copy(struct ring_proposal *out, const struct ring_proposal *pr
         }
         memcpy(out->nodes, proposal->nodes, proposal->count * sizeof(*out->nodes));
     }
+    if (proposal->pins != NULL && ring_proposal_set_pins(out, proposal->pins) != TORC_OK) {
+        ring_proposal_deinit(out);
+        return TORC_ENOMEM;
+    }
+    return TORC_OK;
+}
+
+int ring_proposal_set_pins(struct ring_proposal *proposal, const struct pins *pins)
+{
+    assert(proposal->pins == NULL);
+    proposal->pins = malloc(sizeof(*pins));
+    if (proposal->pins == NULL) {
+        return TORC_ENOMEM;
+    }
+    *proposal->pins = *pins;
     return TORC_OK;
 }
 
@@ -134,6 +153,12 @@ static int check_several(const struct ring_proposal *proposal, const struct view
     return after < before && after < view->copies ? TORC_ETOOBIG : TORC_OK;
 }
 
+bool ring_proposal_is_fulfilled(const struct ring_proposal *proposal, const struct view *view)
+{
+    return proposal->copies == view->copies ||
+           (proposal->pins != NULL && pins_equal(proposal->pins, &view->pins_current));
+}
+
 int ring_proposal_check(const struct ring_proposal *proposal, const struct view *view)
 {
     if (proposal->cancel && !view->changing) {
@@ -145,8 +170,12 @@ int ring_proposal_check(const struct ring_proposal *proposal, const struct view 
     if (!proposal->cancel && view->changing) {
         return TORC_EAGAIN;
     }
-    if (proposal->tag != view_ring_tag(view) || proposal->copies == view->copies) {
+    if (proposal->tag != view_ring_tag(view) || ring_proposal_is_fulfilled(proposal, view)) {
         return TORC_ESTALE;
+    }
+    if (proposal->pins != NULL) {
+        char why[PINS_WHY_SIZE];
+        return view_pins_allow(view, proposal->pins, why) ? TORC_OK : TORC_EINVAL;
     }
     for (size_t i = 0; i < proposal->count; i++) {
         if (view_find(view, &proposal->nodes[i].id) < 0) {
@@ -185,6 +214,9 @@ void ring_proposal_apply(const struct ring_proposal *proposal, struct view *next
     if (proposal->copies != 0) {
         next->copies_target = proposal->copies;
     }
+    if (proposal->pins != NULL) {
+        next->pins_target = *proposal->pins;
+    }
     if (!proposal->cancel) {
         absent_lose_shares(next);
     }
@@ -197,10 +229,15 @@ void ring_proposal_apply(const struct ring_proposal *proposal, struct view *next
 void ring_proposal_write(const struct ring_proposal *proposal, struct buf *out)
 {
     write_u64(out, proposal->tag);
-    write_u8(out, proposal->cancel ? FLAG_CANCEL : proposal->copies != 0 ? FLAG_COPIES : 0);
+    assert(proposal->cancel + (proposal->copies != 0) + (proposal->pins != NULL) <= 1);
     if (proposal->copies != 0) {
-        assert(!proposal->cancel);
+        write_u8(out, FLAG_COPIES);
         write_u8(out, proposal->copies);
+    } else if (proposal->pins != NULL) {
+        write_u8(out, FLAG_PINS);
+        pins_write(proposal->pins, out);
+    } else {
+        write_u8(out, proposal->cancel ? FLAG_CANCEL : 0);
     }
     write_u16(out, (uint16_t)proposal->count);
     for (size_t i = 0; i < proposal->count; i++) {
@@ -216,9 +253,16 @@ int ring_proposal_read(struct reader *reader, struct ring_proposal *out)
     uint8_t flags = read_u8(reader);
     out->cancel = flags == FLAG_CANCEL;
     out->copies = flags == FLAG_COPIES ? read_u8(reader) : 0;
+    if (flags == FLAG_PINS) {
+        out->pins = calloc(1, sizeof(*out->pins));
+        if (out->pins == NULL) {
+            return TORC_ENOMEM;
+        }
+        pins_read(reader, out->pins);
+    }
     size_t count = read_u16(reader);
-    reader->failed = reader->failed || (flags != 0 && !out->cancel && out->copies == 0) ||
-                     out->copies > COPIES_MAX || count > NODES_MAX;
+    const bool is_known = flags == 0 || out->cancel || out->copies != 0 || out->pins != NULL;
+    reader->failed = reader->failed || !is_known || out->copies > COPIES_MAX || count > NODES_MAX;
     for (size_t i = 0; i < count && !reader->failed; i++) {
         struct ring_proposal_node node = {0};
         read_raw(reader, node.id.bytes, NODE_ID_SIZE);
@@ -227,7 +271,7 @@ int ring_proposal_read(struct reader *reader, struct ring_proposal *out)
         node.remove = node_flags == NODE_FLAG_REMOVE;
         reader->failed = reader->failed || (node_flags & ~NODE_FLAG_REMOVE) != 0 ||
                          node.weight > WEIGHT_MAX || (node.remove && node.weight > 0) ||
-                         out->cancel || proposed_of(out, &node.id) != NULL;
+                         out->cancel || out->pins != NULL || proposed_of(out, &node.id) != NULL;
         int result = reader->failed ? TORC_OK : ring_proposal_add(out, &node);
         if (result != TORC_OK) {
             return result;

@@ -1,8 +1,8 @@
 /*
  * An operator's proposal to change the ring: give some nodes other weights, remove some, change the
- * number of copies, or undo the change under way. A proposal names the ring that it starts from. So
- * of two concurrent proposals only the first is granted, and none is granted twice. A value; one
- * owner.
+ * number of copies or the pins, or undo the change under way. A proposal names the ring that it
+ * starts from. So of two concurrent proposals only the first is granted, and none is granted twice.
+ * A value; one owner.
  */
 #ifndef TORC_RING_RING_PROPOSAL_H
 #define TORC_RING_RING_PROPOSAL_H
@@ -28,9 +28,12 @@ struct ring_proposal {
     uint8_t copies; /* of each slot; 0 = as before. Needs FEATURE_COPIES_CHANGE */
     size_t count;
     struct ring_proposal_node *nodes; /* owned */
+    /* Owned; all pins of the target ring. NULL = as before. A proposal with pins changes nothing
+     * else. Needs FEATURE_PINS. */
+    struct pins *pins;
 };
 
-/* Frees the nodes, and leaves *proposal empty. */
+/* Frees the nodes and the pins, and leaves *proposal empty. */
 void ring_proposal_deinit(struct ring_proposal *proposal);
 /* 0, or TORC_ENOMEM: then *out is empty. */
 int ring_proposal_copy(struct ring_proposal *out,
@@ -39,7 +42,11 @@ int ring_proposal_copy(struct ring_proposal *out,
  * than NODES_MAX). */
 int ring_proposal_add(struct ring_proposal *proposal,
                       const struct ring_proposal_node *node) TORC_MUST_USE;
+/* Copies the pins. 0 or TORC_ENOMEM. */
+int ring_proposal_set_pins(struct ring_proposal *proposal, const struct pins *pins) TORC_MUST_USE;
 
+/* True if the view's current ring has the number of copies, or the pins, that are proposed. */
+bool ring_proposal_is_fulfilled(const struct ring_proposal *proposal, const struct view *view);
 /*
  * Says whether a sealed view can grant the proposal. 0, or
  *      TORC_ESTALE      the ring has changed since
@@ -50,7 +57,8 @@ int ring_proposal_add(struct ring_proposal *proposal,
  *      TORC_ECONNECT    the proposal names several nodes, and one of them is down
  *      TORC_ETOOBIG     there would be more copies than nodes to hold them, because the proposal
  *                       adds copies, or drains several nodes
- *      TORC_EINVAL      a weight is over WEIGHT_MAX, or no node that is there would have a weight
+ *      TORC_EINVAL      a weight is over WEIGHT_MAX, or no node that is there would have a weight;
+ *                       or view_pins_allow refuses the pins, and says why
  */
 int ring_proposal_check(const struct ring_proposal *proposal,
                         const struct view *view) TORC_MUST_USE;

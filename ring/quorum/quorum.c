@@ -173,7 +173,7 @@ static bool proposal_granted(const struct quorum *quorum)
     return (preferred < 0 || quorum->view->nodes[preferred].preferred) &&
            (forgotten < 0 || view_node_is_given_up(&quorum->view->nodes[forgotten])) &&
            (quorum->ring.tag == 0 || quorum->ring.tag != view_ring_tag(quorum->view) ||
-            quorum->ring.copies == quorum->view->copies);
+            ring_proposal_is_fulfilled(&quorum->ring, quorum->view));
 }
 
 /* Runs for each new view. A granted proposal must not be repeated, or it would undo what somebody

@@ -41,6 +41,16 @@ struct node_label naming_label(const struct view_node *node)
     return label;
 }
 
+const char *naming_group_in(const struct view *view, uint16_t slot)
+{
+    for (size_t i = 0; view->groups != NULL && i < view->groups->in_force; i++) {
+        if (view->groups->prefixes[i].slot == slot) {
+            return view->groups->prefixes[i].name;
+        }
+    }
+    return NULL;
+}
+
 bool naming_is_id(struct bytes text)
 {
     bool is_id = text.size >= NAMING_PREFIX_MIN && text.size < NODE_ID_TEXT_SIZE;

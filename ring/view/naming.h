@@ -31,6 +31,8 @@ struct node_label naming_host_port(const char *host, unsigned port);
 struct node_label naming_address(const struct view_node *node);
 /* "node 5a1f03c2 (10.0.0.1:7001)". */
 struct node_label naming_label(const struct view_node *node);
+/* The name of a key group in the slot, borrowed from the view; NULL = there is none. */
+const char *naming_group_in(const struct view *view, uint16_t slot);
 
 /* True if `text` is an id, or at least NAMING_PREFIX_MIN characters of one, in either case. */
 bool naming_is_id(struct bytes text);

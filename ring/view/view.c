@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "ring/feature_level.h"
+#include "ring/view/view_placement.h"
 #include "ring/view/view_places.h"
 
 #include <assert.h>
@@ -12,31 +13,6 @@
 
 #define NODE_CAPACITY_MIN 16
 #define LEASE_MS_DEFAULT 2000
-
-/* Views that follow each other mostly place alike: they share what was computed. */
-struct shared_placement {
-    struct placement placement; /* first, so that one is the other */
-    uint64_t signature;         /* of what it was computed from */
-    _Atomic unsigned references;
-};
-
-static struct placement *placement_retain(struct placement *placement)
-{
-    struct shared_placement *shared = (struct shared_placement *)placement;
-    if (shared != NULL) {
-        atomic_fetch_add_explicit(&shared->references, 1, memory_order_relaxed);
-    }
-    return placement;
-}
-
-static void placement_release(struct placement *placement)
-{
-    struct shared_placement *shared = (struct shared_placement *)placement;
-    if (shared != NULL &&
-        atomic_fetch_sub_explicit(&shared->references, 1, memory_order_acq_rel) == 1) {
-        free(shared);
-    }
-}
 
 static bool is_sealed(const struct view *view)
 {
@@ -109,6 +85,8 @@ struct view *view_clone(const struct view *view)
     clone->voter_count = view->voter_count;
     clone->groups = key_groups_retain(view->groups);
     clone->persistence = view->persistence;
+    clone->pins_current = view->pins_current;
+    clone->pins_target = view->pins_target;
     if (is_sealed(view)) {
         view_expect_like(clone, view);
     }
@@ -172,6 +150,8 @@ bool view_remove_node(struct view *view, const struct node_id *id)
     if (found < 0) {
         return false;
     }
+    pins_remove_node(&view->pins_current, id);
+    pins_remove_node(&view->pins_target, id);
     size_t at = (size_t)found;
     view->node_count--;
     memmove(&view->nodes[at], &view->nodes[at + 1], (view->node_count - at) * sizeof(*view->nodes));
@@ -217,6 +197,7 @@ void view_finish_change(struct view *view)
     }
     view->copies = (uint8_t)view_target_copies(view);
     view->copies_target = 0;
+    view->pins_current = view->pins_target;
     view->changing = false;
     view->turned_back = false;
     memset(view->moved, 0, sizeof(view->moved));
@@ -236,6 +217,9 @@ void view_turn_back(struct view *view)
         view->copies = view->copies_target;
         view->copies_target = copies;
     }
+    const struct pins pins = view->pins_current;
+    view->pins_current = view->pins_target;
+    view->pins_target = pins;
     for (size_t i = 0; i < sizeof(view->moved); i++) {
         view->moved[i] = (uint8_t)~view->moved[i];
     }
@@ -244,7 +228,7 @@ void view_turn_back(struct view *view)
 
 bool view_rings_differ(const struct view *view)
 {
-    bool differ = view->copies_target != 0;
+    bool differ = view->copies_target != 0 || !pins_equal(&view->pins_current, &view->pins_target);
     for (size_t i = 0; i < view->node_count; i++) {
         differ = differ || view->nodes[i].weight_target != view->nodes[i].weight_current;
     }
@@ -298,7 +282,9 @@ bool view_is_like(const struct view *a, const struct view *b)
                 a->copies_target == b->copies_target && a->changing == b->changing &&
                 a->turned_back == b->turned_back && a->keeps_older == b->keeps_older &&
                 a->persistence.mode == b->persistence.mode &&
-                a->persistence.recovery.epoch == b->persistence.recovery.epoch;
+                a->persistence.recovery.epoch == b->persistence.recovery.epoch &&
+                pins_equal(&a->pins_current, &b->pins_current) &&
+                pins_equal(&a->pins_target, &b->pins_target);
     for (size_t i = 0; i < a->node_count && like; i++) {
         like = node_is_like(&a->nodes[i], &b->nodes[i]);
     }
@@ -320,11 +306,20 @@ uint64_t view_weights_tag(const struct view *view)
     return tag == 0 ? 1 : tag;
 }
 
-uint64_t view_ring_tag(const struct view *view)
+uint64_t view_tag_without_pins(const struct view *view)
 {
     const uint8_t copies[] = {view->copies, view->copies_target};
     const uint64_t tag = view_weights_tag(view);
     return view->copies_target == 0 ? tag : XXH3_64bits_withSeed(copies, sizeof(copies), tag) | 1;
+}
+
+uint64_t view_ring_tag(const struct view *view)
+{
+    const uint64_t tag = view_tag_without_pins(view);
+    if (!view_has_pins(view)) {
+        return tag;
+    }
+    return pins_hash(&view->pins_target, pins_hash(&view->pins_current, tag)) | 1;
 }
 
 /* Zero-terminated within its array, and nothing below `lowest` in it: what is printed into a
@@ -373,6 +368,25 @@ static bool copies_are_valid(const struct view *view)
                                          level_has(view->level, FEATURE_COPIES_CHANGE)));
 }
 
+static bool ring_pins_are_valid(const struct view *view, const struct pins *pins)
+{
+    bool valid = pins_are_well_formed(pins);
+    for (size_t i = 0; i < pins->count && valid; i++) {
+        for (size_t rank = 0; rank < pins->items[i].owner_count; rank++) {
+            valid = valid && view_find(view, &pins->items[i].owners[rank]) >= 0;
+        }
+    }
+    return valid;
+}
+
+static bool pins_are_valid(const struct view *view)
+{
+    return (!view_has_pins(view) || level_has(view->level, FEATURE_PINS)) &&
+           ring_pins_are_valid(view, &view->pins_current) &&
+           ring_pins_are_valid(view, &view->pins_target) &&
+           (view->changing || pins_equal(&view->pins_current, &view->pins_target));
+}
+
 static bool view_is_valid(const struct view *view)
 {
     if (view->epoch == 0 || !copies_are_valid(view) || view->node_count > NODES_MAX ||
@@ -410,77 +424,7 @@ static bool view_is_valid(const struct view *view)
             return false;
         }
     }
-    return true;
-}
-
-static unsigned copies_of_ring(const struct view *view, bool target)
-{
-    return target ? view_target_copies(view) : view->copies;
-}
-
-/* Of all that placement_build looks at. */
-static uint64_t placement_signature(const struct view *view, bool target)
-{
-    XXH3_state_t *state = XXH3_createState();
-    if (state == NULL) {
-        return 0; /* like nothing else: it is computed */
-    }
-    XXH3_64bits_reset_withSeed(state, copies_of_ring(view, target));
-    for (size_t i = 0; i < view->node_count; i++) {
-        const struct view_node *node = &view->nodes[i];
-        uint32_t weight = target ? node->weight_target : node->weight_current;
-        XXH3_64bits_update(state, node->id.bytes, NODE_ID_SIZE);
-        XXH3_64bits_update(state, &weight, sizeof(weight));
-        XXH3_64bits_update(state, node->zone, strlen(node->zone) + 1);
-    }
-    uint64_t signature = XXH3_64bits_digest(state);
-    XXH3_freeState(state);
-    return signature;
-}
-
-static int compute_placement(const struct view *view, bool target, struct placement *placement)
-{
-    struct placement_member *members = malloc((view->node_count + 1) * sizeof(*members));
-    if (members == NULL) {
-        return TORC_ENOMEM;
-    }
-    for (size_t i = 0; i < view->node_count; i++) {
-        const struct view_node *node = &view->nodes[i];
-        members[i] = (struct placement_member){
-            .id = node->id,
-            .weight = target ? node->weight_target : node->weight_current,
-            .zone = node->zone,
-        };
-    }
-    int error = placement_build(placement, members, view->node_count, copies_of_ring(view, target));
-    free(members);
-    return error;
-}
-
-static int build_placement(const struct view *view, bool target, struct placement **out)
-{
-    uint64_t signature = placement_signature(view, target);
-    for (size_t i = 0; i < 2 && view->like != NULL; i++) {
-        struct placement *known = i == 0 ? view->like->current : view->like->target;
-        if (known != NULL && signature != 0 &&
-            ((struct shared_placement *)known)->signature == signature) {
-            *out = placement_retain(known);
-            return 0;
-        }
-    }
-    struct shared_placement *shared = malloc(sizeof(*shared));
-    if (shared == NULL) {
-        return TORC_ENOMEM;
-    }
-    int error = compute_placement(view, target, &shared->placement);
-    if (error != 0) {
-        free(shared);
-        return error;
-    }
-    shared->signature = signature;
-    atomic_init(&shared->references, 1);
-    *out = &shared->placement;
-    return 0;
+    return pins_are_valid(view);
 }
 
 /* 0 leads before 1, 1 before 2. */
@@ -620,12 +564,12 @@ static int seal(struct view *view, bool proposed)
     if (owners == NULL) {
         return TORC_ENOMEM;
     }
-    int error = build_placement(view, false, &view->current);
+    int error = view_placement_create(&view->current, view, false);
     if (error != 0) {
         goto err_after_owners;
     }
     if (view->changing) {
-        error = build_placement(view, true, &view->target);
+        error = view_placement_create(&view->target, view, true);
         if (error != 0) {
             goto err_after_current;
         }
@@ -639,7 +583,7 @@ static int seal(struct view *view, bool proposed)
     view->like = NULL;
     return 0;
 err_after_current:
-    placement_release(view->current);
+    view_placement_release(view->current);
     view->current = NULL;
 err_after_owners:
     free(owners);
@@ -681,8 +625,8 @@ void view_release(const struct view *view)
     if (before == 1) {
         view_release(mutable_view->like);
         free(mutable_view->owners);
-        placement_release(mutable_view->target);
-        placement_release(mutable_view->current);
+        view_placement_release(mutable_view->target);
+        view_placement_release(mutable_view->current);
         key_groups_release(mutable_view->groups);
         free(mutable_view->removed);
         free(mutable_view->nodes);

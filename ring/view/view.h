@@ -1,13 +1,14 @@
 /*
  * The view: the agreed, numbered description of the cluster. The owners of every slot (its primary
  * and replicas) are a pure function of it. A *ring* is the placement of all slots by the nodes'
- * weights and a number of copies (placement.h). When those change, slots move one by one from the
- * *current* to the *target* ring. One thread builds a view (view_create, view_put_node, view_seal).
- * A sealed view never changes; any number of threads share it through view_retain and view_release.
+ * weights, a number of copies (placement.h) and some pins (pins.h). When those change, slots move
+ * one by one from the *current* to the *target* ring. One thread builds a view (view_create,
+ * view_put_node, view_seal). A sealed view never changes; any number of threads share it through
+ * view_retain and view_release.
  *
  *      nodes[]   sorted by id; an index into it is good for this view only
- *      current   node -> weight_current          place(current, slot)
- *      target    node -> weight_target           place(target, slot), while `changing`
+ *      current   weight_current, pins_current    place(current, slot)
+ *      target    weight_target, pins_target      place(target, slot), while `changing`
  *      moved     one bit a slot: 1 = the target ring places it already
  *      gaps      two bits a slot: for how many of its nodes that are left out nobody stands in
  */
@@ -18,6 +19,7 @@
 #include "base/buf.h"
 #include "base/limits.h"
 #include "ring/node_id.h"
+#include "ring/placement/pins.h"
 #include "ring/placement/placement.h"
 #include "ring/view/key_groups.h"
 #include "ring/view/persistence.h"
@@ -124,6 +126,10 @@ struct view {
     struct placement *target;       /* NULL unless changing */
     uint16_t (*owners)[COPIES_MAX]; /* [slot]: see view_owners; the rest is PLACEMENT_NONE */
     _Atomic unsigned references;
+
+    /* They are large, and stand last so that the fields which requests read stay together. */
+    struct pins pins_current;
+    struct pins pins_target; /* unless changing the same as pins_current */
 };
 
 /* Returns an empty, unsealed view with one reference; NULL without memory. */
@@ -134,7 +140,8 @@ struct view *view_clone(const struct view *view);
 /* Adds the node, or replaces the one with its id; keeps nodes[] sorted. 0, TORC_ENOMEM, or
  * TORC_ETOOBIG (more than NODES_MAX). */
 int view_put_node(struct view *view, const struct view_node *node) TORC_MUST_USE;
-/* Removes the node; true if it was there. The caller removes it from the voters. */
+/* Removes the node, and the pins that name it; true if it was there. The caller removes it from the
+ * voters. */
 bool view_remove_node(struct view *view, const struct node_id *id);
 /* Notes that the node was removed and must not come back. If there are REMOVED_MAX already, the
  * oldest is forgotten. 0 or TORC_ENOMEM. */
@@ -176,7 +183,11 @@ static inline unsigned view_most_copies(const struct view *view)
 {
     return view_target_copies(view) > view->copies ? view_target_copies(view) : view->copies;
 }
-/* True if the weights or the numbers of copies of the two rings differ. */
+static inline bool view_has_pins(const struct view *view)
+{
+    return view->pins_current.count > 0 || view->pins_target.count > 0;
+}
+/* True if the weights, the numbers of copies or the pins of the two rings differ. */
 bool view_rings_differ(const struct view *view);
 
 /* True if a view may have such a node: its texts can be printed, its status is known, and its
@@ -230,13 +241,15 @@ int view_find(const struct view *view, const struct node_id *id);
 bool view_has_up(const struct view *view, const struct view_node *node);
 bool view_is_voter(const struct view *view, const struct node_id *id);
 /* True if both views have the same nodes at the same incarnations, with the same status, flags,
- * weights and zones, and the same ring change. They then give each slot the same owners if it has
- * moved in both or in neither. */
+ * weights and zones, the same pins, and the same ring change. They then give each slot the same
+ * owners if it has moved in both or in neither. */
 bool view_is_like(const struct view *a, const struct view *b);
-/* Returns a hash of the weights in both rings, and of their numbers of copies if those differ. It
- * names the ring and the change under way. Never 0. */
+/* Returns a hash of the weights and pins of both rings, and of their numbers of copies if those
+ * differ. It names the ring and the change under way. Never 0. */
 uint64_t view_ring_tag(const struct view *view);
-/* The tag as released tools compute it, which know of one number of copies. */
+/* The tag as tools below level 7 compute it, which get no pins. */
+uint64_t view_tag_without_pins(const struct view *view);
+/* The tag as tools below level 4 compute it, which also know of only one number of copies. */
 uint64_t view_weights_tag(const struct view *view);
 bool view_slot_moved(const struct view *view, uint16_t slot);
 void view_set_slot_moved(struct view *view, uint16_t slot); /* before sealing */
@@ -321,6 +334,7 @@ void view_encode_for(const struct view *view, uint16_t reader_level, struct buf 
  *      an unknown version, flag or status, and bytes left over
  *      counts over the limits, weights over WEIGHT_MAX, copies not 1 .. COPIES_MAX, epoch 0
  *      node ids that are not sorted or appear twice; voters that are not nodes or appear twice
+ *      pins that are not well formed, or that name a node which the view lacks
  *      an empty host, a control character in a text, a blank in a host or zone: they are printed in
  *      line-oriented replies
  * The view's level may be above FEATURE_LEVEL: a node must check that. `known` is a sealed view

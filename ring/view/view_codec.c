@@ -9,6 +9,7 @@
 
 #define VERSION_OF_LEVEL_0 3
 #define VERSION_OF_LEVEL_1 4 /* the number of databases and the level itself come last */
+#define VERSION_OF_LEVEL_7 5 /* a second byte of flags follows the first; it is never 0 */
 #define VIEW_FLAG_CHANGING 1
 #define VIEW_FLAG_TURNED_BACK 2
 #define VIEW_FLAG_KEEPS_OLDER 4  /* from level 1 on */
@@ -17,7 +18,9 @@
 #define VIEW_FLAG_OUTAGE 32      /* from level 2 on; its epoch comes before the persistence */
 #define VIEW_FLAG_COPIES 64      /* from level 4 on; the target ring's number follows the level */
 #define VIEW_FLAG_TROUBLES 128   /* from level 5 on; they follow the target ring's copies */
+#define VIEW_FLAG_PINS 256       /* from level 7 on; they come before the target ring's copies */
 #define VIEW_FLAGS 3             /* of level 0 */
+#define VIEW_FLAGS_KNOWN 511
 #define NODE_FLAG_LEAVING 1
 #define NODE_FLAG_PREFERRED 2
 #define NODE_FLAG_REMOVING 4
@@ -132,11 +135,11 @@ void view_encode(const struct view *view, struct buf *out)
     view_encode_for(view, view->level, out);
 }
 
-void view_encode_for(const struct view *view, uint16_t reader_level, struct buf *out)
+/* The flags for a reader of that level. They announce each optional field that it gets. */
+static unsigned choose_flags(const struct view *view, uint16_t reader_level)
 {
-    assert(view->owners != NULL); /* sealed, so that every field was checked */
-    bool is_full =
-        level_has(view->level, FEATURE_FULL_VIEW) && level_has(reader_level, FEATURE_FULL_VIEW);
+    const uint16_t level = level_common(view->level, reader_level);
+    const bool keeps_older = view->keeps_older && level_has(level, FEATURE_FULL_VIEW);
     const bool has_groups = view->groups != NULL && level_has(reader_level, FEATURE_KEY_GROUPS);
     const bool has_persistence =
         view->persistence.mode_epoch != 0 && level_has(reader_level, FEATURE_PERSISTENCE);
@@ -145,7 +148,52 @@ void view_encode_for(const struct view *view, uint16_t reader_level, struct buf 
     const bool has_copies =
         view->copies_target != 0 && level_has(reader_level, FEATURE_COPIES_CHANGE);
     const bool has_troubles = count_troubles(view) > 0 && level_has(reader_level, FEATURE_PROBES);
-    write_u16(out, is_full ? VERSION_OF_LEVEL_1 : VERSION_OF_LEVEL_0);
+    const bool has_pins = view_has_pins(view) && level_has(reader_level, FEATURE_PINS);
+    return (view->changing ? VIEW_FLAG_CHANGING : 0) |
+           (view->turned_back ? VIEW_FLAG_TURNED_BACK : 0) |
+           (keeps_older ? VIEW_FLAG_KEEPS_OLDER : 0) | (has_groups ? VIEW_FLAG_GROUPS : 0) |
+           (has_persistence ? VIEW_FLAG_PERSISTENCE : 0) | (has_outage ? VIEW_FLAG_OUTAGE : 0) |
+           (has_copies ? VIEW_FLAG_COPIES : 0) | (has_troubles ? VIEW_FLAG_TROUBLES : 0) |
+           (has_pins ? VIEW_FLAG_PINS : 0);
+}
+
+/* Writes the fields at the end, which the flags announce. */
+static void write_extras(const struct view *view, unsigned flags, uint16_t level, struct buf *out)
+{
+    if ((flags & VIEW_FLAG_PINS) != 0) {
+        pins_write(&view->pins_current, out);
+        if (view->changing) {
+            pins_write(&view->pins_target, out);
+        }
+    }
+    if ((flags & VIEW_FLAG_COPIES) != 0) {
+        write_u8(out, view->copies_target);
+    }
+    if ((flags & VIEW_FLAG_TROUBLES) != 0) {
+        write_troubles(view, out);
+    }
+    if ((flags & VIEW_FLAG_OUTAGE) != 0) {
+        write_u64(out, view->outage_epoch);
+    }
+    if ((flags & VIEW_FLAG_PERSISTENCE) != 0) {
+        persistence_write(&view->persistence, out);
+    }
+    if ((flags & VIEW_FLAG_GROUPS) != 0) {
+        key_groups_write(view->groups, level, out);
+    }
+}
+
+void view_encode_for(const struct view *view, uint16_t reader_level, struct buf *out)
+{
+    assert(view->owners != NULL); /* sealed, so that every field was checked */
+    const uint16_t level = level_common(view->level, reader_level);
+    const bool is_full = level_has(level, FEATURE_FULL_VIEW);
+    const unsigned flags = choose_flags(view, reader_level);
+    const bool has_more_flags = flags > UINT8_MAX;
+    const bool has_copies = (flags & VIEW_FLAG_COPIES) != 0;
+    write_u16(out, has_more_flags ? VERSION_OF_LEVEL_7
+                   : is_full      ? VERSION_OF_LEVEL_1
+                                  : VERSION_OF_LEVEL_0);
     write_u64(out, view->epoch);
     buf_append(out, view->cluster_id.bytes, NODE_ID_SIZE);
     write_bytes16(out, bytes_of(view->cluster_name));
@@ -153,17 +201,13 @@ void view_encode_for(const struct view *view, uint16_t reader_level, struct buf 
     write_u8(out, has_copies ? view->copies : (uint8_t)view_least_copies(view));
     write_u32(out, view->lease_ms);
     write_u64(out, view->settled_epoch);
-    write_u8(out,
-             (uint8_t)((view->changing ? VIEW_FLAG_CHANGING : 0) |
-                       (view->turned_back ? VIEW_FLAG_TURNED_BACK : 0) |
-                       (is_full && view->keeps_older ? VIEW_FLAG_KEEPS_OLDER : 0) |
-                       (has_groups ? VIEW_FLAG_GROUPS : 0) |
-                       (has_persistence ? VIEW_FLAG_PERSISTENCE : 0) |
-                       (has_outage ? VIEW_FLAG_OUTAGE : 0) | (has_copies ? VIEW_FLAG_COPIES : 0) |
-                       (has_troubles ? VIEW_FLAG_TROUBLES : 0)));
+    write_u8(out, (uint8_t)(flags & UINT8_MAX));
+    if (has_more_flags) {
+        write_u8(out, (uint8_t)(flags >> 8));
+    }
     write_u16(out, (uint16_t)view->node_count);
     for (size_t i = 0; i < view->node_count; i++) {
-        write_node(&view->nodes[i], level_common(view->level, reader_level), view->changing, out);
+        write_node(&view->nodes[i], level, view->changing, out);
     }
     if (view->changing) {
         buf_append(out, view->moved, sizeof(view->moved));
@@ -181,21 +225,7 @@ void view_encode_for(const struct view *view, uint16_t reader_level, struct buf 
         write_u16(out, view->databases);
         write_u16(out, view->level);
     }
-    if (has_copies) {
-        write_u8(out, view->copies_target);
-    }
-    if (has_troubles) {
-        write_troubles(view, out);
-    }
-    if (has_outage) {
-        write_u64(out, view->outage_epoch);
-    }
-    if (has_persistence) {
-        persistence_write(&view->persistence, out);
-    }
-    if (has_groups) {
-        key_groups_write(view->groups, level_common(view->level, reader_level), out);
-    }
+    write_extras(view, flags, level, out);
 }
 
 static void read_node(struct reader *reader, uint16_t version, bool changing,
@@ -314,10 +344,35 @@ static void read_troubles(struct reader *reader, struct view *view)
     }
 }
 
+static void read_pins(struct reader *reader, struct view *view)
+{
+    pins_read(reader, &view->pins_current);
+    view->pins_target = view->pins_current;
+    if (view->changing) {
+        pins_read(reader, &view->pins_target);
+    }
+    reader->failed = reader->failed || !view_has_pins(view); /* or there were two encodings */
+}
+
+static unsigned read_flags(struct reader *reader, uint16_t version)
+{
+    unsigned flags = read_u8(reader);
+    if (version == VERSION_OF_LEVEL_7) {
+        flags |= (unsigned)read_u8(reader) << 8;
+        reader->failed = reader->failed || flags <= UINT8_MAX; /* or there were two encodings */
+    }
+    const unsigned known = version == VERSION_OF_LEVEL_0 ? VIEW_FLAGS : VIEW_FLAGS_KNOWN;
+    reader->failed = reader->failed || (flags & ~known) != 0;
+    return flags;
+}
+
 /* Reads the fields at the end, which the flags announce. */
-static int read_extras(struct reader *reader, uint8_t flags, struct view *view)
+static int read_extras(struct reader *reader, unsigned flags, struct view *view)
 {
     int error = 0;
+    if ((flags & VIEW_FLAG_PINS) != 0) {
+        read_pins(reader, view);
+    }
     if ((flags & VIEW_FLAG_COPIES) != 0) {
         view->copies_target = read_u8(reader);
         reader->failed = reader->failed || view->copies_target == 0;
@@ -345,7 +400,7 @@ static int read_extras(struct reader *reader, uint8_t flags, struct view *view)
 static int read_view(struct reader *reader, struct view *view)
 {
     uint16_t version = read_u16(reader);
-    if (!reader->failed && version != VERSION_OF_LEVEL_0 && version != VERSION_OF_LEVEL_1) {
+    if (!reader->failed && (version < VERSION_OF_LEVEL_0 || version > VERSION_OF_LEVEL_7)) {
         return TORC_EVERSION;
     }
     view->epoch = read_u64(reader);
@@ -354,13 +409,8 @@ static int read_view(struct reader *reader, struct view *view)
     view->copies = read_u8(reader);
     view->lease_ms = read_u32(reader);
     view->settled_epoch = read_u64(reader);
-    uint8_t flags = read_u8(reader);
-    int known = version == VERSION_OF_LEVEL_0
-                    ? VIEW_FLAGS
-                    : VIEW_FLAGS | VIEW_FLAG_KEEPS_OLDER | VIEW_FLAG_GROUPS |
-                          VIEW_FLAG_PERSISTENCE | VIEW_FLAG_OUTAGE | VIEW_FLAG_COPIES |
-                          VIEW_FLAG_TROUBLES;
-    if ((flags & ~known) != 0) {
+    const unsigned flags = read_flags(reader, version);
+    if (reader->failed) {
         return TORC_ECORRUPT;
     }
     view->changing = (flags & VIEW_FLAG_CHANGING) != 0;
@@ -387,7 +437,7 @@ static int read_view(struct reader *reader, struct view *view)
     if (error != 0) {
         return error;
     }
-    if (version == VERSION_OF_LEVEL_1) {
+    if (version != VERSION_OF_LEVEL_0) {
         view->databases = read_u16(reader);
         view->level = read_u16(reader);
         /* Otherwise a view of level 0 would have two encodings. */

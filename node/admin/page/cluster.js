@@ -36,6 +36,7 @@ export function buildCluster({ view, runs: encodedRuns, prefixes = [], groups = 
     runs,
     prefixes,
     groups,
+    pins: view.pins.map((pin) => ({ ...pin, nodes: pin.nodes.map((id) => indexed.find((node) => node.id === id)) })),
     moving: runs.filter((run) => run.targets.length > 0),
     slotsServed: null, // from the diagnosis
   };

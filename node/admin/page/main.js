@@ -96,6 +96,8 @@ function showFigures() {
   update(byId('memory'), panels.memory(nodes));
   byId('key-groups').hidden = cluster.groups.length === 0;
   update(byId('groups'), panels.groups(cluster, nodes));
+  byId('pinned-slots').hidden = cluster.pins.length === 0;
+  update(byId('pins'), panels.pins(cluster));
   byId('search').hidden = !nodes.some((node) => node.figures.value('search_number_of_indexes') > 0);
   update(byId('indexes'), panels.indexes(nodes));
   const server = findNode(state.servedBy)?.address ?? location.host;

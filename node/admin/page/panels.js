@@ -105,8 +105,9 @@ export function nodeTable(cluster, selected) {
 export function ownersOfKey(cluster, key) {
   const slot = slotOfKey(cluster, key);
   const [primary, ...replicas] = ownersOfSlot(cluster, slot);
+  const pin = cluster.pins.find((each) => each.slot === slot);
   return [
-    html('p', {}, nodeName(primary), ` leads slot ${slot}`),
+    html('p', {}, nodeName(primary), ` leads slot ${slot}`, pin ? `, ${pin.idle ? 'whose pin is idle' : 'which is pinned'}` : ''),
     ...replicas.map((replica) => html('p', {}, nodeName(replica), ' has a copy')),
   ];
 }
@@ -181,6 +182,14 @@ export function groups(cluster, nodes) {
     };
   });
   return ranking(rows, format.bytes, 'This node leads none.');
+}
+
+export function pins(cluster) {
+  const item = ({ slot, group, nodes: [primary, ...replicas], why_idle: whyIdle, moving }) => html('p', {},
+    `Slot ${slot} `, nodeName(primary), ' ',
+    small(whyIdle && `idle: ${whyIdle}`, moving && 'moving', group && `key group ${format.keyName(group)}`,
+      ...replicas.map((replica) => `copy at ${replica.address}`)));
+  return cluster.pins.map(item);
 }
 
 // The parts add up to the resident size. The first two include the copies that the nodes hold as replicas.

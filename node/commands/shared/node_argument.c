@@ -2,9 +2,8 @@
 
 #include "ring/view/naming.h"
 
-int call_find_node(struct call *call, const struct view *view, size_t argument)
+int call_find_node(struct call *call, const struct view *view, struct bytes text)
 {
-    const struct bytes text = call->argv[argument];
     const int shown = (int)(text.size < 128 ? text.size : 128);
     size_t index = 0;
     const size_t count = view == NULL ? 0 : naming_find(view, text, &index);

@@ -9,6 +9,6 @@
 
 /* Returns the index in view->nodes, or -1 after it has replied with an error. `view` may be NULL.
  */
-int call_find_node(struct call *call, const struct view *view, size_t argument);
+int call_find_node(struct call *call, const struct view *view, struct bytes text);
 
 #endif

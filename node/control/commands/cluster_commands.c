@@ -388,7 +388,7 @@ void cluster_getkeysinslot_command(struct call *call)
 static bool find_member(struct call *call, size_t index, struct view_node *out)
 {
     const struct view *view = node_view(worker_node(call->worker));
-    const int found = call_find_node(call, view, index);
+    const int found = call_find_node(call, view, call->argv[index]);
     if (found >= 0) {
         *out = view->nodes[found];
     }
@@ -417,7 +417,7 @@ void cluster_replicas_command(struct call *call)
     const struct node_id self = cluster_id_shown(call);
     const bool is_replica =
         is_id && view_find(state.view, &id) < 0 && view_find(state.view, &owner) >= 0;
-    const int primary = is_replica ? -1 : call_find_node(call, state.view, 2);
+    const int primary = is_replica ? -1 : call_find_node(call, state.view, call->argv[2]);
     if (is_replica) {
         reply_error(call->reply, "ERR The specified node is not a master");
     } else if (primary >= 0 &&

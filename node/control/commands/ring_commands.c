@@ -1,14 +1,17 @@
 /* TORC.RING: requests of an operator's tool to change the ring. The voters decide; see
  * ring/membership/ring_proposal.h. */
 #include "base/error.h"
+#include "base/text.h"
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
 #include "node/commands/shared/node_argument.h"
+#include "node/control/commands/cluster_commands.h"
 #include "node/control/control.h"
 #include "node/core/node.h"
 #include "node/resp/number.h"
 #include "ring/membership/ring_proposal.h"
 #include "ring/view/naming.h"
+#include "ring/view/view_pins.h"
 
 #include <string.h>
 
@@ -41,20 +44,32 @@ static void refuse_proposal(struct call *call, int error)
     }
 }
 
+/* A released torc-ring computes its tag from a view that lacks something. It changes weights and
+ * copies, which leaves the pins as they are, and it may cancel any change. */
+static bool has_released_tag(const struct ring_proposal *proposal, const struct view *view)
+{
+    return (proposal->pins == NULL && proposal->tag == view_tag_without_pins(view)) ||
+           (proposal->cancel && proposal->tag == view_weights_tag(view));
+}
+
 /* Passes the proposal on, or replies why it is refused. Frees it in both cases. */
 static void make_proposal(struct call *call, struct ring_proposal *proposal)
 {
     struct node *node = worker_node(call->worker);
     const struct view *view = node_view(node);
     const unsigned replicas_min = config_min_replicas(&node->config);
-    if (view != NULL && proposal->cancel && proposal->tag == view_weights_tag(view)) {
-        proposal->tag = view_ring_tag(view); /* a released torc-ring may cancel any change */
+    if (view != NULL && has_released_tag(proposal, view)) {
+        proposal->tag = view_ring_tag(view);
     }
+    char why[PINS_WHY_SIZE];
     int result = view == NULL ? TORC_EAGAIN : ring_proposal_check(proposal, view);
     if (view == NULL) {
         reply_error(call->reply, CALL_NOT_JOINED);
-    } else if (!view->changing && proposal->copies == view->copies) {
+    } else if (!view->changing && ring_proposal_is_fulfilled(proposal, view)) {
         reply_ok(call->reply);
+    } else if (result == TORC_EINVAL && proposal->pins != NULL &&
+               !view_pins_allow(view, proposal->pins, why)) {
+        reply_error(call->reply, "ERR %s", why);
     } else if (result != TORC_OK) {
         refuse_proposal(call, result);
     } else if (ring_proposal_stops_writes(proposal, view, replicas_min)) {
@@ -109,10 +124,10 @@ static bool parse_node(struct call *call, size_t at, struct ring_proposal_node *
     return true;
 }
 
-static bool find_member(struct call *call, size_t at, struct node_id *id)
+static bool find_member(struct call *call, struct bytes name, struct node_id *id)
 {
     const struct view *view = node_view(worker_node(call->worker));
-    const int found = call_find_node(call, view, at);
+    const int found = call_find_node(call, view, name);
     if (found >= 0) {
         *id = view->nodes[found].id;
     }
@@ -130,7 +145,7 @@ void torc_ring_change_command(struct call *call)
     }
     for (size_t at = 3; at < call->argc; at += 2) {
         struct ring_proposal_node node;
-        if (!parse_node(call, at, &node) || !find_member(call, at, &node.id)) {
+        if (!parse_node(call, at, &node) || !find_member(call, call->argv[at], &node.id)) {
             ring_proposal_deinit(&proposal);
             return;
         }
@@ -157,6 +172,67 @@ void torc_ring_copies_command(struct call *call)
         proposal.copies = (uint8_t)copies;
         make_proposal(call, &proposal);
     }
+}
+
+/* Reads SLOT ID[,ID...]. False after it has replied with an error. */
+static bool parse_pin(struct call *call, size_t at, struct pin *pin)
+{
+    *pin = (struct pin){0};
+    if (!cluster_read_slot(call, at, &pin->slot)) {
+        reply_error(call->reply, "ERR Invalid or out of range slot");
+        return false;
+    }
+    struct bytes names = call->argv[at + 1];
+    for (; names.size > 0 && pin->owner_count < COPIES_MAX; pin->owner_count++) {
+        if (!find_member(call, text_take_until(&names, ','), &pin->owners[pin->owner_count])) {
+            return false;
+        }
+    }
+    if (names.size > 0 || !pin_is_well_formed(pin)) {
+        reply_error(call->reply, "ERR the pin of slot %u must name 1 to %d different nodes",
+                    pin->slot, COPIES_MAX);
+        return false;
+    }
+    return true;
+}
+
+/* False after it has replied with an error. */
+static bool parse_pins(struct call *call, struct pins *pins)
+{
+    for (size_t at = 3; at < call->argc; at += 2) {
+        struct pin pin;
+        if (!parse_pin(call, at, &pin)) {
+            return false;
+        }
+        if (pins_find(pins, pin.slot) != NULL) {
+            reply_error(call->reply, "ERR slot %u is named twice", pin.slot);
+            return false;
+        }
+        if (!pins_put(pins, &pin)) {
+            reply_error(call->reply, "ERR a ring has at most %d pins", PINS_MAX);
+            return false;
+        }
+    }
+    return true;
+}
+
+/* TORC.RING PIN TAG [SLOT ID[,ID...] ...] */
+void torc_ring_pin_command(struct call *call)
+{
+    struct ring_proposal proposal = {0};
+    struct pins pins = {0};
+    if (call->argc % 2 == 0 || !parse_tag(call->argv[2], &proposal.tag)) {
+        call_reply_syntax_error(call);
+        return;
+    }
+    if (!parse_pins(call, &pins)) {
+        return;
+    }
+    if (ring_proposal_set_pins(&proposal, &pins) != TORC_OK) {
+        call_reply_no_memory(call);
+        return;
+    }
+    make_proposal(call, &proposal);
 }
 
 /* TORC.RING CANCEL TAG */

@@ -2,6 +2,7 @@
 #include "ring/diagnosis/summary.h"
 #include "ring/feature_level.h"
 #include "ring/view/naming.h"
+#include "ring/view/view_pins.h"
 
 #include <inttypes.h>
 
@@ -41,12 +42,42 @@ static void log_members(const struct log *log, const struct view *before, const 
     }
 }
 
+static size_t count_new_pins(const struct view *view)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < view->pins_target.count; i++) {
+        count += view_pins_is_new(view, &view->pins_target.items[i]);
+    }
+    return count;
+}
+
+static void log_deleted_pins(const struct log *log, const struct view *before,
+                             const struct view *view)
+{
+    for (size_t i = 0; i < before->pins_target.count; i++) {
+        const struct pin *pin = &before->pins_target.items[i];
+        bool has_lost_node = false;
+        for (size_t rank = 0; rank < pin->owner_count; rank++) {
+            has_lost_node = has_lost_node || view_find(view, &pin->owners[rank]) < 0;
+        }
+        if (has_lost_node) {
+            log_event(log, view_log_event(before, view, LOG_EVENT_RING, LOG_INFO),
+                      "the pin of slot %u is deleted, since one of its nodes is removed",
+                      pin->slot);
+        }
+    }
+}
+
 static void describe_change(const struct view *view, struct buf *out)
 {
     size_t count = 0;
     buf_append_text(out, view->turned_back ? "slots begin to move back" : "slots begin to move");
     if (view_target_copies(view) != view->copies) {
         buf_append_format(out, "; copies: %u to %u", view->copies, view_target_copies(view));
+    }
+    if (!pins_equal(&view->pins_current, &view->pins_target)) {
+        buf_append_format(out, "; pins: %zu to %zu (%zu new or changed)", view->pins_current.count,
+                          view->pins_target.count, count_new_pins(view));
     }
     for (size_t i = 0; i < view->node_count; i++) {
         const struct view_node *member = &view->nodes[i];
@@ -70,6 +101,7 @@ void view_log(const struct log *log, const struct view *before, const struct vie
     if (before == NULL) {
         return;
     }
+    log_deleted_pins(log, before, view);
     if (level_rises(before->level, view->level)) {
         log_event(log, event,
                   "the feature level has risen from %u to %u. Releases that lack this level can no "

@@ -422,6 +422,7 @@ SERVER = [
     send("TORC.TENANT REMOVE made", error="no tenant"),
     send("TORC.RING CHANGE", "1" * 16, [NODE_ID, "REMOVE"] * 1000, error="0000"),
     send("TORC.RING COPIES", "1" * 16, 4, error="ring"),
+    send("TORC.RING PIN", "1" * 16, [1, NODE_ID] * 1000, error="0000"),
     send("TORC.RING CANCEL", "1" * 16, error="no ring change"),
     *each("TORC.CHECK START,TORC.CHECK STATUS"),
 ]

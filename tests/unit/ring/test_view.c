@@ -518,7 +518,7 @@ START_TEST(every_bad_field_is_refused)
     size_t voters = AT_NODE + 2 * NODE_SIZE;
     size_t removed = voters + 1 + NODE_ID_SIZE;
     expect_patch(0, 2, TORC_EVERSION);
-    expect_patch(0, 5, TORC_EVERSION);
+    expect_patch(0, 6, TORC_EVERSION);
     expect_patch(1, 1, TORC_EVERSION);
     expect_patch(AT_EPOCH, 0, TORC_ECORRUPT);
     expect_patch(AT_CLUSTER_NAME, 255, TORC_ECORRUPT);

@@ -207,7 +207,7 @@ START_TEST(no_view_has_two_encodings)
     level[0] = 1;
     buf_head(&bytes)[0] = 3; /* with the level still behind it */
     ck_assert_int_eq(view_decode(&back, buf_bytes(&bytes), NULL), TORC_ECORRUPT);
-    buf_head(&bytes)[0] = 5;
+    buf_head(&bytes)[0] = 6;
     ck_assert_int_eq(view_decode(&back, buf_bytes(&bytes), NULL), TORC_EVERSION);
     buf_deinit(&bytes);
 
