@@ -6,8 +6,9 @@
 set -euo pipefail
 cd "$(dirname "$(readlink -f "$0")")/.."
 
-TARGETS=(torc-node torc-ring torc-bench client-load)
-PROGRAMS=(node/torc-node client/torc-ring bench/torc-bench tests/programs/client-load)
+TARGETS=(torc-node torc-ring torc-bench client-load torc_example_shell)
+PROGRAMS=(node/torc-node client/torc-ring bench/torc-bench tests/programs/client-load
+    client/libtorc.so.0 client/examples/shell)
 # The tests need what these programs do, not their speed, so they get flags that compile quickly. A newer compiler
 # may have new warnings about old source: they must not be errors.
 OPTIONS=(-DCMAKE_BUILD_TYPE=None "-DCMAKE_C_FLAGS=-O1 -w" "-DCMAKE_C_COMPILER_LAUNCHER=$(type -P ccache || true)")
@@ -35,9 +36,12 @@ quietly() {
     "$@" >"$work/log" 2>&1 </dev/null || { tail -n 40 "$work/log" >&2; return 1; }
 }
 
+# A folder from before a program was added to the list lacks the last one.
+is_built() { [ -e "build-released/$1/${PROGRAMS[-1]}" ]; }
+
 build() {
     local commit=$1 program work=build-released/work
-    [ ! -d "build-released/$commit" ] || return 0
+    ! is_built "$commit" || return 0
     require_commit "$commit"
     echo "building the released commit ${commit:0:12} in build-released/"
     rm -rf "$work"
@@ -50,6 +54,7 @@ build() {
     for program in "${PROGRAMS[@]}"; do
         install -D "$work/build/$program" "$work/programs/$program"
     done
+    rm -rf "build-released/$commit"
     mv "$work/programs" "build-released/$commit" # all of it, or nothing
     rm -rf "$work"
 }
@@ -61,7 +66,7 @@ fi
 mkdir -p build-released
 exec {lock}>build-released/lock
 for commit; do
-    [ ! -d "build-released/$commit" ] || continue
+    ! is_built "$commit" || continue
     flock "$lock" # two tests at one time may both need the programs
     build "$commit"
 done

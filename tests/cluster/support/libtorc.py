@@ -24,10 +24,11 @@ LOAD = PROGRAMS / "client-load"
 class Shell:
     """The interactive example. A line in, a line out."""
 
-    def __init__(self, seeds, timeout_ms=5000, connected=True, password="-", zone="", near=()):
+    def __init__(self, seeds, timeout_ms=5000, connected=True, password="-", zone="", near=(),
+                 command=(EXAMPLES / "shell",)):
         self.timeout_ms = int(timeout_ms * PATIENCE)
         self.process = subprocess.Popen(
-            [EXAMPLES / "shell", seeds, str(self.timeout_ms), password, zone, *map(str, near)],
+            [*command, seeds, str(self.timeout_ms), password, zone, *map(str, near)],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
             text=True, errors="replace", bufsize=1)
         self.connect_error = None if connected else self.read()

@@ -35,6 +35,8 @@ class Programs:
         self.ring = folder / "client" / "torc-ring"
         self.bench = folder / "bench" / "torc-bench"
         self.load = folder / "tests" / "programs" / "client-load"
+        # The command of the interactive example, with this version's libtorc.
+        self.shell = ["env", f"LD_LIBRARY_PATH={folder / 'client'}", folder / "client" / "examples" / "shell"]
 
     def run_ring(self, node, *arguments):
         """Runs torc-ring at a node; it must end with 0. Returns what it printed."""
