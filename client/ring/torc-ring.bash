@@ -14,9 +14,9 @@ _torc_ring_nodes() {
 }
 
 _torc_ring() {
-    local changes='add drain weight remove rebalance copies'
+    local changes='add drain weight remove rebalance copies move unpin'
     local verbs="status slots prefixes curve links plan $changes cancel watch check group tenant delete import compare export events report init"
-    local word servers='' verb='' change='' action='' node='' skip='' login=() i
+    local word servers='' verb='' change='' action='' value='' node='' skip='' login=() i
     COMPREPLY=()
 
     # A host and its port are one word here, whatever COMP_WORDBREAKS says.
@@ -50,8 +50,10 @@ _torc_ring() {
                 [[ " $changes " != *" $word "* ]] || change=$word
             elif [ "$verb" = plan ] && [ -z "$change" ]; then
                 change=$word
-            elif [[ $verb == group || $verb == tenant ]] && [ -z "$action" ]; then
+            elif [[ $verb == group || $verb == tenant || $change == move || $change == unpin ]] && [ -z "$action" ]; then
                 action=$word
+            elif [ "$change" = move ] && [ -z "$value" ]; then
+                value=$word
             else
                 node=$word
             fi
@@ -75,7 +77,7 @@ _torc_ring() {
     elif [[ $current == -* ]]; then
         choices='--server --json --help --version'
         choices+=' --user --password --password-file --tls --tls-ca --tls-cert --tls-key --tls-name'
-        [ "$change" != rebalance ] || choices+=' --by'
+        [ "$change" != rebalance ] || choices+=' --by --pin'
         [ "$verb" != import ] || choices+=' --dry-run --replace --flush --allow-eviction --follow --switch --yes'
         [ "$verb" != delete ] || choices+=' --db --dry-run --yes'
         [ "$verb" != init ] || choices='--memory --renew --help'
@@ -101,9 +103,13 @@ _torc_ring() {
         choices='set list remove'
     elif [ "$change" = rebalance ]; then
         choices='--by'
+    elif [ "$change" = unpin ]; then
+        [ -n "$action" ] || choices='key group slot all'
+    elif [ "$change" = move ] && [ -z "$value" ]; then
+        [ -n "$action" ] || choices='key group slot'
     elif [ "$change" = copies ]; then
         [ -n "$node" ] || choices='1 2 3 4'
-    elif [ -n "$change" ] && [[ -z $node || $change != weight ]] && [ -n "$servers${TORC_SERVER:-}" ]; then
+    elif [ -n "$change" ] && [[ -z $node || ! $change =~ ^(weight|move)$ ]] && [ -n "$servers${TORC_SERVER:-}" ]; then
         choices=$(_torc_ring_nodes ${servers:+-s "$servers"} "${login[@]}")
     fi
     mapfile -t COMPREPLY < <(compgen -W "$choices" -- "$current")

@@ -1,11 +1,13 @@
 #include "client/ring/model/change.h"
 
 #include "base/error.h"
+#include "client/ring/model/pin_change.h"
 #include "client/ring/shared/cells.h"
 #include "client/ring/shared/node_name.h"
 #include "ring/membership/absent.h"
 #include "ring/membership/trouble.h"
 #include "ring/view/naming.h"
+#include "ring/view/view_pins.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -63,6 +65,46 @@ static int create_for_copies(struct change *out, const struct view *view, unsign
     }
     out->copies = copies;
     return TORC_OK;
+}
+
+int change_check_pins(const struct view *view, const struct pins *pins, enum change_kind kind,
+                      char error[RING_ERROR_SIZE])
+{
+    char why[PINS_WHY_SIZE];
+    if (!view_pins_allow(view, pins, why)) {
+        (void)snprintf(error, RING_ERROR_SIZE, "%s: %s", ring_change_name(kind), why);
+        return TORC_EAGAIN;
+    }
+    return TORC_OK;
+}
+
+int change_of_pins(struct change *out, const struct view *view, const struct pins *pins)
+{
+    *out = (struct change){.steps = NULL};
+    if (pins_equal(pins, &view->pins_current)) {
+        return TORC_OK;
+    }
+    out->pins = malloc(sizeof(*pins));
+    if (out->pins == NULL) {
+        return TORC_ENOMEM;
+    }
+    *out->pins = *pins;
+    return TORC_OK;
+}
+
+static int create_for_pins(struct change *out, const struct view *view,
+                           const struct change_request *request, char error[RING_ERROR_SIZE])
+{
+    struct pins pins;
+    int result = pin_change_create(&pins, view, request, error);
+    if (result == TORC_OK && !pins_equal(&pins, &view->pins_current)) {
+        result = change_check_pins(view, &pins, request->kind, error);
+    }
+    if (result == TORC_OK && change_of_pins(out, view, &pins) != TORC_OK) {
+        (void)snprintf(error, RING_ERROR_SIZE, "%s", torc_strerror(TORC_ENOMEM));
+        return TORC_ENOMEM;
+    }
+    return result;
 }
 
 static const struct change_step *step_of(const struct change *change, const struct node_id *id)
@@ -159,6 +201,9 @@ int change_create(struct change *out, const struct view *view, const struct chan
     if (request->kind == CHANGE_COPIES) {
         return create_for_copies(out, view, request->copies, error);
     }
+    if (request->kind == CHANGE_MOVE || request->kind == CHANGE_UNPIN) {
+        return create_for_pins(out, view, request, error);
+    }
     assert(request->node_count > 0);
     out->steps = calloc(request->node_count, sizeof(*out->steps));
     if (out->steps == NULL) {
@@ -204,6 +249,7 @@ int change_of_weights(struct change *out, const struct view *view, const uint32_
 void change_deinit(struct change *change)
 {
     free(change->steps);
+    free(change->pins);
     *change = (struct change){.steps = NULL};
 }
 
@@ -211,7 +257,7 @@ int change_to_ring_proposal(const struct change *change, const struct view *view
                             struct ring_proposal *out)
 {
     *out = (struct ring_proposal){.tag = view_ring_tag(view), .copies = (uint8_t)change->copies};
-    int result = TORC_OK;
+    int result = change->pins != NULL ? ring_proposal_set_pins(out, change->pins) : TORC_OK;
     for (size_t i = 0; i < change->step_count && result == TORC_OK; i++) {
         const struct change_step *step = &change->steps[i];
         result = ring_proposal_add(
@@ -229,6 +275,9 @@ struct view *change_apply(const struct change *change, const struct view *view)
     next->epoch++;
     next->changing = true;
     next->copies_target = (uint8_t)change->copies;
+    if (change->pins != NULL) {
+        next->pins_target = *change->pins;
+    }
     for (size_t i = 0; i < next->node_count; i++) {
         const struct change_step *step = step_of(change, &next->nodes[i].id);
         if (step != NULL) {
@@ -254,13 +303,15 @@ static bool is_as_before(const struct view *before, const struct view *now)
             return false;
         }
     }
-    return !now->changing && now->copies == before->copies;
+    return !now->changing && now->copies == before->copies &&
+           pins_equal(&now->pins_current, &before->pins_current);
 }
 
 enum change_state change_look(const struct change *change, const struct view *before,
                               const struct view *now)
 {
-    bool as_wanted = change->copies == 0 || view_target_copies(now) == change->copies;
+    bool as_wanted = (change->copies == 0 || view_target_copies(now) == change->copies) &&
+                     (change->pins == NULL || pins_equal(&now->pins_target, change->pins));
     for (size_t i = 0; i < change->step_count; i++) {
         const struct change_step *step = &change->steps[i];
         const int found = view_find(now, &step->id);
@@ -280,6 +331,9 @@ bool change_came_to_its_end(const struct view *before, const struct view *now)
 {
     if (before->copies_target != 0) {
         return now->copies != before->copies;
+    }
+    if (!pins_equal(&before->pins_current, &before->pins_target)) {
+        return pins_equal(&now->pins_current, &before->pins_target);
     }
     bool changed = false;
     for (size_t i = 0; i < before->node_count; i++) {

@@ -1,7 +1,7 @@
 /*
- * A ring change as torc-ring sees it: new weights for some nodes, or another number of copies. This
- * module computes the change from the operator's request, previews the resulting view, and
- * recognizes whether the cluster has begun the change. Pure; one owner.
+ * A ring change as torc-ring sees it: new weights for some nodes, another number of copies, or
+ * other pins. This module computes the change from the operator's request, previews the resulting
+ * view, and recognizes whether the cluster has begun the change. Pure; one owner.
  */
 #ifndef TORC_CLIENT_RING_CHANGE_H
 #define TORC_CLIENT_RING_CHANGE_H
@@ -21,12 +21,13 @@ struct change_step {
 struct change {
     struct change_step *steps; /* owned; for the nodes that were named, or are rebalanced */
     size_t step_count;
-    unsigned copies; /* 0 = as before */
+    unsigned copies;   /* 0 = as before */
+    struct pins *pins; /* owned; all pins of the next ring. NULL = as before */
 };
 
 static inline bool change_is_empty(const struct change *change)
 {
-    return change->step_count == 0 && change->copies == 0;
+    return change->step_count == 0 && change->copies == 0 && change->pins == NULL;
 }
 
 /* The state of a change that was proposed in the view `before`. */
@@ -41,14 +42,20 @@ enum change_state {
  * Computes the change that the operator asks for, except CHANGE_REBALANCE. No change may be under
  * way in `view`. The result is empty if there is nothing to do. 0, TORC_ENOMEM, an error of
  * node_name_find, or TORC_EINVAL if the change is impossible, as when no node would keep a weight.
- * TORC_EAGAIN: one of several nodes is down, or they would leave fewer nodes than copies. `error`
- * gets one line.
+ * TORC_EAGAIN: one of several nodes is down, or they would leave fewer nodes than copies; or the
+ * pins are refused. `error` gets one line.
  */
 int change_create(struct change *out, const struct view *view, const struct change_request *request,
                   char error[RING_ERROR_SIZE]) TORC_MUST_USE;
 /* The change to these weights, one for each node of the view, in thousandths. 0 or TORC_ENOMEM. */
 int change_of_weights(struct change *out, const struct view *view,
                       const uint32_t *weights) TORC_MUST_USE;
+/* The change to these pins, which are copied; empty if the view has them. 0 or TORC_ENOMEM. */
+int change_of_pins(struct change *out, const struct view *view,
+                   const struct pins *pins) TORC_MUST_USE;
+/* 0, or TORC_EAGAIN with one line in `error` if the voters would refuse these pins. */
+int change_check_pins(const struct view *view, const struct pins *pins, enum change_kind kind,
+                      char error[RING_ERROR_SIZE]) TORC_MUST_USE;
 void change_deinit(struct change *change);
 
 /* The change as the voters get it. The caller must deinit *out in any case. 0 or TORC_ENOMEM. */

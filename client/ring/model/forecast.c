@@ -23,7 +23,7 @@ static void add_slot(struct load *loads, const uint16_t *owners, size_t count,
     for (size_t rank = 0; rank < count; rank++) {
         struct load *load = &loads[owners[rank]];
         load->slots += rank == 0;
-        load->ops += rank == 0 ? slot->ops : 0;
+        load->ops += measure_ops_at(slot, rank);
         load->keys += (double)slot->keys;
         load->bytes += measure_all_bytes(slot);
     }

@@ -18,7 +18,7 @@ struct load {
     double slots; /* that it leads */
     double keys;
     double bytes;
-    double ops; /* a second, in the slots that it leads */
+    double ops; /* a second, with the reads that it answers as a replica */
 };
 
 struct forecast {

@@ -1,19 +1,12 @@
 #include "client/ring/model/heavy_slots.h"
 
 #include "ring/diagnosis/summary.h"
+#include "ring/view/naming.h"
+
+#include <math.h>
 
 /* A node with a small share has few slots, and an ordinary one must not count as heavy there. */
 #define TIMES_AVERAGE_MIN 20
-
-static const char *group_in(const struct key_groups *groups, uint16_t slot)
-{
-    for (size_t i = 0; groups != NULL && i < groups->in_force; i++) {
-        if (groups->prefixes[i].slot == slot) {
-            return groups->prefixes[i].name;
-        }
-    }
-    return NULL;
-}
 
 static void add_to_list(struct heavy_slots *heavy, struct heavy_slot slot)
 {
@@ -30,32 +23,55 @@ static void add_to_list(struct heavy_slots *heavy, struct heavy_slot slot)
     heavy->count++;
 }
 
-struct heavy_slots heavy_slots_find(const struct view *view, const double *measure, unsigned ranks,
+/* The loads of one slot at its owners. */
+struct spread {
+    uint16_t owners[COPIES_MAX];
+    size_t count;
+    double sum, most;
+};
+
+static struct spread spread_of(const struct view *view, const struct slot_loads *loads,
+                               uint16_t slot)
+{
+    struct spread spread = {0};
+    spread.count = view_owners_placed(view, slot, spread.owners);
+    for (size_t rank = 0; rank < spread.count; rank++) {
+        spread.sum += loads->by_rank[rank][slot];
+        spread.most = fmax(spread.most, loads->by_rank[rank][slot]);
+    }
+    return spread;
+}
+
+struct heavy_slots heavy_slots_find(const struct view *view, const struct slot_loads *loads,
                                     const double *shares)
 {
     struct heavy_slots heavy = {0};
-    double parts[NODES_MAX] = {0}; /* in each node's heavy slots */
+    double held[NODES_MAX] = {0}; /* in each node's heavy slots */
     double total = 0;
-    for (size_t slot = 0; slot < SLOT_COUNT; slot++) {
-        total += measure[slot];
+    double share_sum = 0;
+    for (uint16_t slot = 0; slot < SLOT_COUNT; slot++) {
+        total += spread_of(view, loads, slot).sum;
     }
-    for (uint16_t slot = 0; slot < SLOT_COUNT && total > 0; slot++) {
-        uint16_t owners[COPIES_MAX];
-        const size_t count = view_owners_placed(view, slot, owners);
-        const double part = measure[slot] / total;
+    for (size_t i = 0; i < view->node_count; i++) {
+        share_sum += shares[i];
+    }
+    const double per_share = share_sum > 0 ? total / share_sum : 0;
+    for (uint16_t slot = 0; slot < SLOT_COUNT && per_share > 0; slot++) {
+        const struct spread spread = spread_of(view, loads, slot);
+        const double part = spread.sum / total;
         /* A slot is heavy if it can unbalance its node by itself. */
-        if (count == 0 || part < IMBALANCE_MAX * shares[owners[0]] ||
-            part < (double)TIMES_AVERAGE_MIN / SLOT_COUNT) {
+        if (part < (double)TIMES_AVERAGE_MIN / SLOT_COUNT ||
+            spread.most < IMBALANCE_MAX * shares[spread.owners[0]] * per_share) {
             continue;
         }
         add_to_list(&heavy,
-                    (struct heavy_slot){slot, owners[0], part, group_in(view->groups, slot)});
-        for (size_t rank = 0; rank < count && rank < ranks; rank++) {
-            parts[owners[rank]] += part;
+                    (struct heavy_slot){slot, spread.owners[0], part, naming_group_in(view, slot)});
+        for (size_t rank = 0; rank < spread.count; rank++) {
+            held[spread.owners[rank]] += loads->by_rank[rank][slot];
         }
     }
     for (size_t i = 0; i < view->node_count; i++) {
-        if (shares[i] > 0 && parts[i] > (1 + IMBALANCE_MAX) * shares[i]) {
+        if (shares[i] > 0 && held[i] > (1 + IMBALANCE_MAX) * shares[i] * per_share) {
             heavy.overload_a_node = true;
         }
     }

@@ -5,6 +5,7 @@
 #ifndef TORC_CLIENT_RING_HEAVY_SLOTS_H
 #define TORC_CLIENT_RING_HEAVY_SLOTS_H
 
+#include "client/ring/model/slot_loads.h"
 #include "ring/view/view.h"
 
 #define HEAVY_SLOTS_LISTED 8
@@ -23,8 +24,8 @@ struct heavy_slots {
     bool overload_a_node; /* some node would be well above its share with no other slot */
 };
 
-/* `measure` is by slot, and counts at the first `ranks` owners. `shares` is from due_shares. */
-struct heavy_slots heavy_slots_find(const struct view *view, const double *measure, unsigned ranks,
+/* `shares` is from due_shares. */
+struct heavy_slots heavy_slots_find(const struct view *view, const struct slot_loads *loads,
                                     const double *shares);
 
 #endif

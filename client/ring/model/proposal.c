@@ -1,6 +1,8 @@
 #include "client/ring/model/proposal.h"
 
 #include "base/error.h"
+#include "client/ring/model/pin_rebalance.h"
+#include "client/ring/model/pin_room.h"
 #include "client/ring/shared/cells.h"
 #include "ring/membership/membership.h"
 #include "ring/view/naming.h"
@@ -9,13 +11,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-static double measured(const struct slot_measure *slot, enum balance by)
+static double measured(const struct slot_measure *slot, size_t rank, enum balance by)
 {
     switch (by) {
-    case BALANCE_SLOTS:
+    case BALANCE_SLOTS: return rank == 0 ? 1 : 0;
     case BALANCE_MEMORY: return 1;
     case BALANCE_BYTES: return measure_all_bytes(slot);
-    case BALANCE_OPS: return slot->ops;
+    case BALANCE_OPS: return measure_ops_at(slot, rank);
     }
     return 0;
 }
@@ -36,22 +38,40 @@ static bool all_have_limits(const struct summary *summary, const struct sizes *s
     return true;
 }
 
-static int find_weights(struct proposal *out, const struct proposal_input *input,
+static int find_weights(struct proposal *out, const struct rebalance_input *input)
+{
+    const int result = rebalance_find(&out->rebalance, input);
+    return result == TORC_OK && out->rebalance.worthwhile
+               ? change_of_weights(&out->change, input->view, out->rebalance.weights)
+               : result;
+}
+
+static int find_pins(struct proposal *out, const struct rebalance_input *input)
+{
+    struct pins pins;
+    const int result = pin_rebalance_find(&out->rebalance, &pins, input);
+    return result == TORC_OK ? change_of_pins(&out->change, input->view, &pins) : result;
+}
+
+static int find_balance(struct proposal *out, const struct proposal_input *input,
                         const struct sizes *sizes, char error[RING_ERROR_SIZE])
 {
     const enum balance by = input->request->by;
     if (by == BALANCE_MEMORY && !all_have_limits(input->summary, sizes, error)) {
         return TORC_EAGAIN;
     }
-    double *measure = calloc(SLOT_COUNT, sizeof(*measure));
-    if (measure == NULL) {
+    struct slot_loads *loads = malloc(sizeof(*loads));
+    if (loads == NULL) {
         return TORC_ENOMEM;
     }
-    for (size_t i = 0; i < SLOT_COUNT; i++) {
-        measure[i] = measured(&input->measure->slots[i], by);
+    for (size_t rank = 0; rank < COPIES_MAX; rank++) {
+        for (size_t slot = 0; slot < SLOT_COUNT; slot++) {
+            loads->by_rank[rank][slot] = measured(&input->measure->slots[slot], rank, by);
+        }
     }
+    loads->of_one_event = by == BALANCE_OPS ? input->measure->ops_of_one : 0;
     struct rebalance_input rebalance = {.view = input->view,
-                                        .measure = measure,
+                                        .loads = loads,
                                         .copies = by == BALANCE_BYTES || by == BALANCE_MEMORY,
                                         .sizes = sizes->slots,
                                         .limits = sizes->targets};
@@ -60,11 +80,9 @@ static int find_weights(struct proposal *out, const struct proposal_input *input
         /* In a full cache all nodes are at their targets, and none could relieve a small one. */
         rebalance.limits = sizes->rooms;
     }
-    int result = rebalance_find(&out->rebalance, &rebalance);
-    free(measure);
-    if (result == TORC_OK && out->rebalance.worthwhile) {
-        result = change_of_weights(&out->change, input->view, out->rebalance.weights);
-    }
+    const int result =
+        input->request->with_pins ? find_pins(out, &rebalance) : find_weights(out, &rebalance);
+    free(loads);
     return result;
 }
 
@@ -108,7 +126,13 @@ static int foretell(struct proposal *out, const struct proposal_input *input,
     if (result == TORC_OK) {
         result = fullness_create(&out->fullness, &forecast, sizes);
     }
-    return result == TORC_OK ? find_shortage(out, input->summary, &out->shortage) : result;
+    if (result == TORC_OK) {
+        result = find_shortage(out, input->summary, &out->shortage);
+    }
+    if (result == TORC_OK && out->change.pins != NULL) {
+        pin_room_find_shortage(&forecast, sizes, &out->fullness, &out->shortage);
+    }
+    return result;
 }
 
 /* Estimates what the node may not evict in the slots that it will lead. */
@@ -199,7 +223,7 @@ int proposal_create(struct proposal *out, const struct proposal_input *input,
         return TORC_ENOMEM;
     }
     int result = input->request->kind == CHANGE_REBALANCE
-                     ? find_weights(out, input, sizes, error)
+                     ? find_balance(out, input, sizes, error)
                      : change_create(&out->change, input->view, input->request, error);
     if (result == TORC_OK) {
         result = check_replicas(out, input->summary, error);
@@ -228,11 +252,28 @@ void proposal_deinit(struct proposal *proposal)
     *proposal = (struct proposal){.view = NULL};
 }
 
+static void encode_pins(const struct pins *pins, struct buf *out)
+{
+    for (size_t i = 0; i < pins->count; i++) {
+        const struct pin *pin = &pins->items[i];
+        buf_append_format(out, "%u%c", pin->slot, '\0');
+        for (size_t rank = 0; rank < pin->owner_count; rank++) {
+            buf_append_format(out, "%s%c", naming_id(&pin->owners[rank]).text,
+                              rank + 1 < pin->owner_count ? ',' : '\0');
+        }
+    }
+}
+
 void proposal_encode(const struct proposal *proposal, struct buf *out, size_t *count)
 {
     const struct change *change = &proposal->change;
-    buf_append_format(out, "%s%c%016" PRIx64 "%c", change->copies != 0 ? "COPIES" : "CHANGE", '\0',
-                      view_ring_tag(proposal->view), '\0');
+    const char *name = change->pins != NULL ? "PIN" : change->copies != 0 ? "COPIES" : "CHANGE";
+    buf_append_format(out, "%s%c%016" PRIx64 "%c", name, '\0', view_ring_tag(proposal->view), '\0');
+    if (change->pins != NULL) {
+        encode_pins(change->pins, out);
+        *count = 2 + 2 * change->pins->count;
+        return;
+    }
     if (change->copies != 0) {
         buf_append_format(out, "%u%c", change->copies, '\0');
     }

@@ -1,6 +1,6 @@
 /*
- * A ring change before it is sent to the cluster: the operator's request, the resulting weights,
- * and their forecast. Pure; one owner.
+ * A ring change before it is sent to the cluster: the operator's request, the resulting weights
+ * or pins, and their forecast. Pure; one owner.
  */
 #ifndef TORC_CLIENT_RING_PROPOSAL_H
 #define TORC_CLIENT_RING_PROPOSAL_H
@@ -32,18 +32,20 @@ struct proposal {
     const struct view *next;    /* one reference; NULL if there is nothing to do */
     struct forecast forecast;   /* empty if there is nothing to do */
     struct fullness fullness;   /* likewise */
-    struct shortage shortage;   /* for kept keys: the voters would not begin the change */
+    struct shortage shortage;   /* for kept keys: the change must not begin */
 };
 
 /* 0, or the errors of change_create with one line in `error`. TORC_EINVAL also if the nodes' memory
  * does not allow a number of copies; TORC_EAGAIN if --min-replicas-to-write is in the way, or if
- * a rebalance by memory finds a node without a limit. */
+ * a rebalance by memory finds a node without a limit. Before a rebalance with pins, the caller
+ * asks change_check_pins about the view's own pins. */
 int proposal_create(struct proposal *out, const struct proposal_input *input,
                     char error[RING_ERROR_SIZE]) TORC_MUST_USE;
 void proposal_deinit(struct proposal *proposal);
 
 /* Appends the arguments of TORC.RING: CHANGE, the ring's tag, and each step's id and weight; or
- * COPIES, the tag and the number. Each argument is zero-terminated. *count is their number. */
+ * COPIES, the tag and the number; or PIN, the tag, and each pin's slot and ids. Each argument is
+ * zero-terminated. *count is their number. */
 void proposal_encode(const struct proposal *proposal, struct buf *out, size_t *count);
 
 #define SHORTAGE_TEXT_SIZE 160

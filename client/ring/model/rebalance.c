@@ -63,14 +63,13 @@ static uint32_t count_moved(const struct work *work)
 /* What the nodes would have by a placement. */
 static double imbalance_of(struct work *work, const struct placement *placement)
 {
-    const unsigned ranks = work->input->copies ? work->input->view->copies : 1;
     const struct due_by due = {work->shares, NULL};
     memset(work->has, 0, work->count * sizeof(*work->has));
-    for (unsigned rank = 0; rank < ranks; rank++) {
+    for (unsigned rank = 0; rank < work->input->view->copies; rank++) {
         for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
             const uint16_t owner = placement->owners[rank][slot];
             if (owner != PLACEMENT_NONE && work->intended[owner] > 0) {
-                work->has[owner] += work->input->measure[slot];
+                work->has[owner] += work->input->loads->by_rank[rank][slot];
             }
         }
     }
@@ -109,6 +108,7 @@ static int try_out(struct work *work)
     if (result != TORC_OK) {
         return result;
     }
+    pins_apply(&work->input->view->pins_current, work->members, work->count, &work->placement);
     const double imbalance = imbalance_of(work, &work->placement);
     count_bytes(work, &work->placement);
     if (overfills_a_node(work)) {
@@ -256,7 +256,7 @@ static int find(struct rebalance *out, struct work *work)
     }
     due_shares(work->intended, work->count, ranks, work->shares);
     out->imbalance_now = imbalance_of(work, view->current);
-    out->heavy = heavy_slots_find(view, input->measure, ranks, work->shares);
+    out->heavy = heavy_slots_find(view, input->loads, work->shares);
     work->best_imbalance = out->imbalance_now;
     work->lowest = out->imbalance_now;
     work->full_node = -1;

@@ -113,6 +113,10 @@ struct sizes *sizes_create(const struct summary *summary, const struct measure *
         sizes->rooms[i] = room_with_flash(room_in_memory(info), info, immovable);
         sizes->targets[i] = room_with_flash(ROOM_TARGET * room_in_memory(info), info, immovable);
         sizes->nominal[i] = room_with_flash(room_nominal(summary, i), info, immovable);
+        sizes->kept_outside_groups[i] =
+            info->memory_unevictable == INFO_UNKNOWN
+                ? INFINITY
+                : fmax((double)info->memory_unevictable - nodes[i].kept_group_bytes, 0);
     }
     return sizes;
 }

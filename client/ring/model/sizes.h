@@ -16,6 +16,9 @@ struct sizes {
     double rooms[NODES_MAX];   /* beyond this, keys are evicted even if nobody writes */
     double targets[NODES_MAX]; /* what it holds in a full cache that is written to */
     double nominal[NODES_MAX]; /* see room_nominal */
+
+    /* For each node: what its tenants or its policy keep; INFINITY if it has not answered. */
+    double kept_outside_groups[NODES_MAX];
 };
 
 /* The caller frees the result. NULL without memory. */

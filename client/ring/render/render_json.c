@@ -125,6 +125,7 @@ json_t *render_status_json(const struct summary *summary)
                                      persist_mode_name((enum persist_mode)view->persistence.mode),
                                      "persist_age_ms", json_parts_count(summary->persist_age_ms)));
     more = json_parts_join(more, render_groups_json(view));
+    more = json_parts_join(more, json_pack("{s:o}", "pins", pins_json(view)));
     more = json_parts_join(
         more, json_pack("{s:o, s:I, s:o}", "zones", zones_json(summary), "refill_slots_left",
                         (json_int_t)summary->refill_slots, "refill_seconds_left",
@@ -135,8 +136,12 @@ json_t *render_status_json(const struct summary *summary)
 
 static json_t *key_json(const struct view *view, const char *key)
 {
-    return json_parts_join(json_pack("{s:o}", "key", json_parts_text(key)),
-                           json_parts_place(view, key_groups_slot(view->groups, bytes_of(key))));
+    const uint16_t slot = key_groups_slot(view->groups, bytes_of(key));
+    const struct pin *pin = pins_find(&view->pins_target, slot);
+    json_t *out = json_parts_join(json_pack("{s:o}", "key", json_parts_text(key)),
+                                  json_parts_place(view, slot));
+    return json_parts_join(
+        out, json_pack("{s:o}", "pin", pin == NULL ? json_null() : pin_json(view, pin)));
 }
 
 json_t *render_slots_json(const struct view *view, char *const *keys, int count)
@@ -238,6 +243,7 @@ json_t *render_plan_json(const struct proposal *proposal, const char *outcome)
                              forecast->rate_assumed, "imbalance_before",
                              imbalance_json(&forecast->imbalance_before), "imbalance_after",
                              imbalance_json(&forecast->imbalance_after), "nodes", nodes);
+    more = json_parts_join(more, json_pack("{s:o}", "pins", pins_json(proposal->next)));
     json_t *evictions =
         json_pack("{s:I, s:I, s:I}", "keys_evicted", (json_int_t)proposal->fullness.keys_evicted,
                   "bytes_evicted", (json_int_t)proposal->fullness.bytes_evicted,

@@ -1,5 +1,6 @@
 #include "client/ring/render/render_plan.h"
 
+#include "client/ring/render/render_pins.h"
 #include "client/ring/shared/node_order.h"
 #include "ring/membership/trouble.h"
 #include "ring/view/naming.h"
@@ -212,11 +213,12 @@ static void render_memory_warning(struct buf *out, const struct proposal *propos
     if (proposal->shortage.bytes > 0) {
         char bytes[CELL_SIZE];
         cells_number(bytes, (double)proposal->shortage.bytes, 1024);
-        buf_append_format(
-            out,
-            "%s node %s lacks %s bytes for keys that it may not evict.\n"
-            "         The cluster will not begin this change: raise --memory, or add nodes\n",
-            warning, naming_short_id(&proposal->shortage.node).text, bytes);
+        buf_append_format(out,
+                          "%s node %s lacks %s bytes for keys that it may not evict.\n"
+                          "         %s: raise --memory, or add nodes\n",
+                          warning, naming_short_id(&proposal->shortage.node).text, bytes,
+                          proposal->change.pins != NULL ? "This change is refused"
+                                                        : "The cluster will not begin this change");
         return;
     }
     if (fullness->bytes_evicted > 0) {
@@ -259,6 +261,10 @@ static void render_warnings(struct buf *out, const struct proposal *proposal, st
                               naming_short_id(&next->nodes[i].id).text,
                               trouble_down_name(&next->nodes[i]));
         }
+        if (next->nodes[i].preferred) {
+            buf_append_format(out, "%s node %s stops being preferred: other slots change primary\n",
+                              warning, naming_short_id(&next->nodes[i].id).text);
+        }
     }
     if (with_weight < view_target_copies(next)) {
         buf_append_format(out, "%s %zu %s left with weight: slots will have fewer than %u copies\n",
@@ -270,6 +276,7 @@ static void render_warnings(struct buf *out, const struct proposal *proposal, st
                           proposal->forecast.one_zone_after);
     }
     render_memory_warning(out, proposal, warning);
+    render_pin_warnings(out, proposal->view, next, warning);
     if (proposal->change.copies != 0) {
         render_copies_warnings(out, proposal, warning);
     }
@@ -287,7 +294,7 @@ static void render_rebalance_title(struct buf *out, const struct proposal *propo
     char best[CELL_SIZE];
     cells_excess(now, rebalance->imbalance_now);
     cells_excess(best, rebalance->imbalance_best);
-    if (proposal->change.step_count > 0) {
+    if (!change_is_empty(&proposal->change)) {
         buf_append_format(out, "rebalance by %s: the largest imbalance from %s to %s\n", by, now,
                           best);
     } else if (rebalance->imbalance_now < IMBALANCE_MAX) {
@@ -295,8 +302,8 @@ static void render_rebalance_title(struct buf *out, const struct proposal *propo
             out, "rebalance by %s: already even: no node is more than %s above its share\n", by,
             now);
     } else {
-        buf_append_format(out, "rebalance by %s: weights cannot even out the imbalance of %s\n", by,
-                          now);
+        buf_append_format(out, "rebalance by %s: %s cannot even out the imbalance of %s\n", by,
+                          proposal->request.with_pins ? "pins" : "weights", now);
     }
 }
 
@@ -315,6 +322,23 @@ static void render_step(struct buf *out, const struct proposal *proposal,
                       address, before, after, step->remove ? ", then out of the cluster" : "");
 }
 
+static void render_pin_title(struct buf *out, const struct proposal *proposal)
+{
+    const struct change_request *request = &proposal->request;
+    buf_append_format(out, "%s %s", ring_change_name(request->kind),
+                      ring_slot_naming_name(request->named_by));
+    if (request->name != NULL) {
+        buf_append_text(out, " ");
+        cells_key(out, bytes_of(request->name));
+    }
+    if (change_is_empty(&proposal->change)) {
+        buf_append_format(out, ": nothing to do, %s",
+                          request->kind == CHANGE_MOVE ? "that node is its primary already"
+                                                       : "there is no pin");
+    }
+    buf_append_text(out, "\n");
+}
+
 /* What is to be done, or why there is nothing to do. */
 static void render_title(struct buf *out, const struct proposal *proposal)
 {
@@ -322,6 +346,10 @@ static void render_title(struct buf *out, const struct proposal *proposal)
     const char *name = ring_change_name(proposal->request.kind);
     if (proposal->request.kind == CHANGE_REBALANCE) {
         render_rebalance_title(out, proposal);
+        return;
+    }
+    if (proposal->request.kind == CHANGE_MOVE || proposal->request.kind == CHANGE_UNPIN) {
+        render_pin_title(out, proposal);
         return;
     }
     if (proposal->request.kind == CHANGE_COPIES) {
@@ -342,7 +370,10 @@ static void render_title(struct buf *out, const struct proposal *proposal)
 static void render_heavy_slots(struct buf *out, const struct proposal *proposal)
 {
     const struct heavy_slots *heavy = &proposal->rebalance.heavy;
-    buf_append_text(out, "\nA weight can neither split these slots, nor choose their nodes:\n");
+    buf_append_text(out,
+                    proposal->request.with_pins
+                        ? "\nA pin cannot split these slots:\n"
+                        : "\nA weight can neither split these slots, nor choose their nodes:\n");
     for (size_t i = 0; i < heavy->listed_count; i++) {
         const struct heavy_slot *slot = &heavy->listed[i];
         char address[CELL_SIZE];
@@ -356,9 +387,8 @@ static void render_heavy_slots(struct buf *out, const struct proposal *proposal)
     if (heavy->count > heavy->listed_count) {
         buf_append_format(out, "  and %zu more\n", heavy->count - heavy->listed_count);
     }
-    buf_append_text(out,
-                    "Spread their keys over more slots, or give a key group another name, and so\n"
-                    "another slot. See \"Hot keys and big keys\" in docs/monitoring.md.\n");
+    buf_append_text(out, "If one slot is too much for a node, spread its keys over more slots.\n"
+                         "See \"Hot keys and big keys\" in docs/monitoring.md.\n");
 }
 
 /* Why a rebalance leaves an imbalance. */
@@ -379,12 +409,22 @@ static void render_obstacles(struct buf *out, const struct proposal *proposal)
                 ? "Run this again once new writes have made room, or let `weight` evict keys."
                 : "Raise its --memory, or see `plan rebalance --by memory`.");
     }
+    const enum balance by = proposal->request.by;
+    if (rebalance->lacks_pins) {
+        buf_append_format(out, "\nMore pins would help, but a ring has at most %d.\n", PINS_MAX);
+    } else if (!proposal->request.with_pins && (by == BALANCE_BYTES || by == BALANCE_OPS) &&
+               rebalance->imbalance_best >= IMBALANCE_MAX) {
+        buf_append_format(out,
+                          "\nPins can move single slots: see `plan rebalance --by %s --pin`.\n",
+                          ring_balance_name(by));
+    }
 }
 
 void render_plan(struct buf *out, const struct proposal *proposal, struct look look)
 {
     render_title(out, proposal);
     if (proposal->next != NULL) {
+        render_pin_changes(out, proposal->next);
         render_table(out, proposal, look);
         if (proposal->fullness.has_limits) {
             render_fullness(out, proposal, look);

@@ -1,5 +1,7 @@
 #include "client/ring/render/render.h"
 
+#include "ring/view/view_pins.h"
+
 #define KEY_WIDTH_MAX 28
 
 /* The key, cut and filled to KEY_WIDTH_MAX columns at most, `width` at least. */
@@ -30,6 +32,18 @@ static size_t key_width(char *const *keys, int count)
     return width < KEY_WIDTH_MAX ? width : KEY_WIDTH_MAX;
 }
 
+static const char *describe_pin(const struct view *view, uint16_t slot)
+{
+    const struct pin *pin = pins_find(&view->pins_target, slot);
+    if (pin == NULL) {
+        return "";
+    }
+    if (view_pins_state(view, pin) != PIN_APPLIES) {
+        return " (idle pin)";
+    }
+    return view_pins_is_moving(view, pin) ? " (pinned, moving)" : " (pinned)";
+}
+
 void render_slots(struct buf *out, const struct view *view, char *const *keys, int count)
 {
     const size_t width = key_width(keys, count);
@@ -50,6 +64,6 @@ void render_slots(struct buf *out, const struct view *view, char *const *keys, i
             cells_address(address, &view->nodes[owners[rank]], ADDRESS_WIDTH_MAX);
             buf_append_format(out, "%s%s", rank == 1 ? "" : ",", address);
         }
-        buf_append_text(out, owner_count > 1 ? "\n" : "-\n");
+        buf_append_format(out, "%s%s\n", owner_count > 1 ? "" : "-", describe_pin(view, slot));
     }
 }

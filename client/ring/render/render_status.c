@@ -1,5 +1,6 @@
 #include "client/ring/render/render.h"
 #include "client/ring/render/render_groups.h"
+#include "client/ring/render/render_pins.h"
 #include "client/ring/shared/node_order.h"
 #include "ring/diagnosis/zone_loss.h"
 #include "ring/view/naming.h"
@@ -343,6 +344,7 @@ void render_status(struct buf *out, const struct summary *summary, struct look l
     free(order);
     render_totals(out, summary, &columns, look);
     render_zones(out, summary, look);
+    render_pins(out, view, look);
     const struct findings *findings = &summary->findings; /* notices rank last */
     if (findings->count > 0 && findings->items[findings->count - 1].severity == SEVERITY_NOTICE) {
         buf_append_text(out, "\n");

@@ -6,7 +6,7 @@
 #define SYNTAX_WIDTH 19 /* of the first column in the list of verbs */
 
 /* Lists of verbs. */
-#define CHANGES "add drain weight remove rebalance copies"
+#define CHANGES "add drain weight remove rebalance copies move unpin"
 #define WITH_JSON                                                                                  \
     CHANGES " status events slots prefixes curve links plan cancel watch check group tenant"
 #define WITH_SERVER WITH_JSON " report delete import compare export"
@@ -55,7 +55,15 @@ static const struct form forms[] = {
      "set weights that even out bytes, ops or slots, or that\n"
      "follow the nodes' memory limits; overfills no node",
      "rebalance --by bytes"},
+    {"rebalance --by WHAT --pin",
+     "even out bytes or ops by pinning single slots;\n"
+     "changes no weight",
+     "rebalance --by ops --pin"},
     {"copies N", "keep N copies of each key, 1 to 4", "copies 3 --watch"},
+    {"move key|group|slot VALUE NODE", "make NODE the primary of that slot, by a pin",
+     "move group jobs 10.0.0.2:7001 --watch"},
+    {"unpin key|group|slot VALUE", "let the ring place that slot again", "unpin key '{cart}'"},
+    {"unpin all", "remove all pins", NULL},
     {"cancel", "move back what the change under way has moved", NULL},
     {"watch", "follow the change under way until it ends", NULL},
     {"check",
@@ -92,12 +100,16 @@ static const struct passage notes[] = {
     {"init", "DIR gets a folder for each HOST, with torc.conf, the secret, the users and a\n"
              "certificate. Run init again to add a HOST. It contacts no machine, and prints\n"
              "what to copy where. PORT is the client port; default: 7001.\n"},
-    {"plan", "CHANGE is add, drain, weight, remove, rebalance or copies, with its arguments.\n"},
-    {"plan add drain weight remove",
+    {"plan", "CHANGE is add, drain, weight, remove, rebalance, copies, move or unpin, with\n"
+             "its arguments.\n"},
+    {"plan add drain weight remove move",
      "NODE is an id, its first 4 or more characters, or host:port of any of its ports.\n"},
     {"plan add drain remove",
      "Several nodes are one change, so data moves once. It is refused if one of them\n"
      "is down, or if fewer nodes than copies would remain.\n"},
+    {"move unpin rebalance",
+     "A pin names the owners of one slot. A ring has up to 64, and status lists them.\n"
+     "Pins cannot change while a node with a share is down.\n"},
     {CHANGES " cancel watch",
      "A change is made by the cluster: it goes on when torc-ring is killed.\n"},
     {"import", "SOURCE is an RDB or append-only file, maybe compressed; an append-only folder;\n"
@@ -116,7 +128,8 @@ static const struct passage options[] = {
     {CHANGES " cancel", "      --watch              after a change has begun, go on as watch\n"},
     {"tenant delete import",
      "      --dry-run            tenant, delete, import: only show what would change\n"},
-    {"plan rebalance", "      --by WHAT            rebalance: bytes, ops, slots or memory\n"},
+    {"plan rebalance", "      --by WHAT            rebalance: bytes, ops, slots or memory\n"
+                       "      --pin                rebalance: change the pins, not the weights\n"},
     {"delete", "      --db N               delete: only in this database, not in all; a URL\n"
                "                           that ends with /0 means --db 0\n"},
     {"group", "      --rest               group add: take all keys that are in no other group\n"

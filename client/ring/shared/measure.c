@@ -29,7 +29,8 @@ static bool read_slot(const redisReply *row, struct slot_measure *out, long long
             out->bytes = number;
         } else if (is_text(pairs->element[i], "flash-bytes")) {
             out->flash_bytes = number;
-        } else if (is_text(pairs->element[i], "commands")) {
+        } else if (is_text(pairs->element[i], "commands") ||
+                   is_text(pairs->element[i], "replica-commands")) {
             out->commands = number;
         } else if (is_text(pairs->element[i], "busy")) {
             out->is_busy = true;
@@ -51,6 +52,33 @@ void measure_read(struct measure *measure, const redisReply *reply)
     }
 }
 
+void measure_read_replica(struct measure *measure, const redisReply *reply, const struct view *view,
+                          size_t node)
+{
+    struct slot_measure row;
+    long long slot;
+    for (size_t i = 0; reply->type == REDIS_REPLY_ARRAY && i < reply->elements; i++) {
+        if (!read_slot(reply->element[i], &row, &slot) || !row.known) {
+            continue;
+        }
+        uint16_t owners[COPIES_MAX];
+        const size_t count = view_owners(view, (uint16_t)slot, owners);
+        for (size_t rank = 1; rank < count; rank++) {
+            if (owners[rank] == node) {
+                measure->slots[slot].replicas[rank - 1] =
+                    (struct replica_measure){.known = true, .commands = row.commands};
+            }
+        }
+    }
+}
+
+static void set_replica_ops(struct replica_measure *replica, const struct replica_measure *was,
+                            double seconds)
+{
+    const bool same = replica->known && was->known && replica->commands >= was->commands;
+    replica->ops = same ? (double)(replica->commands - was->commands) / seconds : 0;
+}
+
 void measure_set_ops(struct measure *measure, const struct measure *before, double seconds)
 {
     for (size_t i = 0; i < SLOT_COUNT; i++) {
@@ -58,8 +86,12 @@ void measure_set_ops(struct measure *measure, const struct measure *before, doub
         const struct slot_measure *was = &before->slots[i];
         const bool same = slot->known && was->known && slot->commands >= was->commands;
         slot->ops = same ? (double)(slot->commands - was->commands) / seconds : 0;
+        for (size_t replica = 0; replica < COPIES_MAX - 1; replica++) {
+            set_replica_ops(&slot->replicas[replica], &was->replicas[replica], seconds);
+        }
     }
     measure->has_ops = true;
+    measure->ops_of_one = 1 / seconds;
 }
 
 bool measure_has_busy(const struct measure *measure)

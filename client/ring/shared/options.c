@@ -16,7 +16,7 @@
 #define MEMORY_BYTES_MIN (1 << 20) /* less means that the unit was forgotten */
 
 #define ACCEPTED_OPTIONS                                                                           \
-    "-s HOST:PORT, --by WHAT, --json, --yes, --watch, --keep, --rest, --replace, --flush, "        \
+    "-s HOST:PORT, --by WHAT, --pin, --json, --yes, --watch, --keep, --rest, --replace, --flush, " \
     "--allow-eviction, "                                                                           \
     "--dry-run, --follow, --switch, --for WHOM, --db N, --source-*, --user, --password[-file], "   \
     "--prefix, --escaped, --evict, --limit, --memory, --renew, "                                   \
@@ -24,7 +24,7 @@
 #define ACCEPTED_VERBS                                                                             \
     "status, slots, plan, " ACCEPTED_CHANGES ", cancel, watch, check, group, tenant, import, "     \
     "compare, export, prefixes, curve, links, delete, events, report, init"
-#define ACCEPTED_CHANGES "add, drain, weight, remove, rebalance, copies"
+#define ACCEPTED_CHANGES "add, drain, weight, remove, rebalance, copies, move, unpin"
 #define ACCEPTED_GROUP "group add NAME PREFIX...|--rest, group list, group remove NAME"
 #define ACCEPTED_TENANT "tenant set NAME --db N|--prefix TEXT ..., tenant list, tenant remove NAME"
 #define ACCEPTED_READERS "redis, valkey, redis-7.0"
@@ -52,6 +52,15 @@ static const struct {
     [CHANGE_REMOVE] = {"remove", "remove NODE...", NODES_MAX, false, false},
     [CHANGE_REBALANCE] = {"rebalance", "rebalance --by bytes|ops|slots|memory", 0, false, false},
     [CHANGE_COPIES] = {"copies", "copies N", 0, false, false},
+    [CHANGE_MOVE] = {"move", "move key|group|slot VALUE NODE", 1, false, false},
+    [CHANGE_UNPIN] = {"unpin", "unpin key|group|slot VALUE, unpin all", 0, false, false},
+};
+
+static const char *const slot_namings[] = {
+    [SLOT_BY_KEY] = "key",
+    [SLOT_BY_GROUP] = "group",
+    [SLOT_BY_NUMBER] = "slot",
+    [SLOTS_ALL] = "all",
 };
 
 static const char *const balances[] = {
@@ -64,6 +73,11 @@ static const char *const balances[] = {
 const char *ring_change_name(enum change_kind kind)
 {
     return changes[kind].name;
+}
+
+const char *ring_slot_naming_name(enum slot_naming naming)
+{
+    return slot_namings[naming];
 }
 
 const char *ring_balance_name(enum balance by)
@@ -150,6 +164,53 @@ static int parse_copies(struct change_request *out, const struct words *words,
     return TORC_OK;
 }
 
+static bool find_slot_naming(const char *word, enum slot_naming *out)
+{
+    for (size_t i = 0; i < sizeof(slot_namings) / sizeof(slot_namings[0]); i++) {
+        if (strcmp(word, slot_namings[i]) == 0) {
+            *out = (enum slot_naming)i;
+            return true;
+        }
+    }
+    return false;
+}
+
+/* For move and unpin. */
+static int parse_pin_change(struct change_request *out, const struct words *words,
+                            char error[RING_ERROR_SIZE])
+{
+    const char *verb = changes[out->kind].name;
+    const char *usage = changes[out->kind].usage;
+    const int nodes = changes[out->kind].nodes_max;
+    if (words->count > 0 && (!find_slot_naming(words->words[0], &out->named_by) ||
+                             (out->named_by == SLOTS_ALL && out->kind == CHANGE_MOVE))) {
+        (void)snprintf(error, RING_ERROR_SIZE, "%s: unexpected argument '%.100s'; accepted: %s",
+                       verb, words->words[0], usage);
+        return TORC_EINVAL;
+    }
+    const int needed = out->named_by == SLOTS_ALL ? 1 : 2 + nodes;
+    if (words->count != needed) {
+        (void)snprintf(error, RING_ERROR_SIZE, "%s: too %s arguments; accepted: %s", verb,
+                       words->count < needed ? "few" : "many", usage);
+        return TORC_EINVAL;
+    }
+    if (out->named_by == SLOTS_ALL) {
+        return TORC_OK;
+    }
+    out->name = words->words[1];
+    out->nodes = (const char *const *)words->words + 2;
+    out->node_count = (size_t)nodes;
+    uint64_t slot = 0;
+    if (out->named_by == SLOT_BY_NUMBER &&
+        (!aof_parse_number(bytes_of(out->name), &slot) || slot >= SLOT_COUNT)) {
+        (void)snprintf(error, RING_ERROR_SIZE, "%s: '%.100s' is no slot; accepted: 0 to %d", verb,
+                       out->name, SLOT_COUNT - 1);
+        return TORC_EINVAL;
+    }
+    out->slot = (uint16_t)slot;
+    return TORC_OK;
+}
+
 /* How many of the first words name nodes. A last word such as 0010 could be the beginning of an id
  * or a weight. It is a weight if the change takes one. */
 static int count_nodes(enum change_kind kind, const struct words *words)
@@ -177,6 +238,9 @@ static int parse_change_arguments(struct change_request *out, const struct words
 {
     if (out->kind == CHANGE_COPIES) {
         return parse_copies(out, words, error);
+    }
+    if (out->kind == CHANGE_MOVE || out->kind == CHANGE_UNPIN) {
+        return parse_pin_change(out, words, error);
     }
     const char *usage = changes[out->kind].usage;
     const int nodes = count_nodes(out->kind, words);
@@ -524,12 +588,25 @@ static const char *check_init(const struct ring_options *options)
     return options->json ? "--json: not with init" : NULL;
 }
 
+/* NULL, or what is wrong. */
+static const char *check_rebalance(const struct ring_options *options, const struct words *words)
+{
+    const struct change_request *change = &options->change;
+    const bool planning = options->verb == RING_CHANGE || options->verb == RING_PLAN;
+    const bool rebalances = planning && change->kind == CHANGE_REBALANCE;
+    if (words->by != NULL && !rebalances) {
+        return "--by: only with rebalance";
+    }
+    const bool may_pin = rebalances && (change->by == BALANCE_BYTES || change->by == BALANCE_OPS);
+    return change->with_pins && !may_pin ? "--pin: only with rebalance --by bytes or --by ops"
+                                         : NULL;
+}
+
 /* Options that would do nothing here are mistakes. */
 static int check(const struct ring_options *options, const struct words *words,
                  char error[RING_ERROR_SIZE])
 {
     const bool changing = options->verb == RING_CHANGE || options->verb == RING_CANCEL;
-    const bool planning = options->verb == RING_CHANGE || options->verb == RING_PLAN;
     const bool idle_yes = options->yes && options->verb != RING_IMPORT &&
                           options->verb != RING_GROUP_CHANGE && options->verb != RING_DELETE &&
                           options->verb != RING_TENANT_CHANGE;
@@ -579,8 +656,8 @@ static int check(const struct ring_options *options, const struct words *words,
             return TORC_EINVAL;
         }
     }
-    if (words->by != NULL && !(planning && options->change.kind == CHANGE_REBALANCE)) {
-        (void)snprintf(error, RING_ERROR_SIZE, "--by: only with rebalance");
+    if (check_rebalance(options, words) != NULL) {
+        (void)snprintf(error, RING_ERROR_SIZE, "%s", check_rebalance(options, words));
         return TORC_EINVAL;
     }
     return TORC_OK;
@@ -701,6 +778,7 @@ static const char short_options[] = ":s:h";
 static const struct option long_options[] = {
     {"server", required_argument, NULL, 's'},
     {"by", required_argument, NULL, 'b'},
+    {"pin", no_argument, NULL, 'i'},
     {"for", required_argument, NULL, 'f'},
     {"db", required_argument, NULL, 'd'},
     {"json", no_argument, NULL, 'j'},
@@ -771,6 +849,7 @@ int ring_options_parse(struct ring_options *out, int argc, char **argv, char err
             }
             break;
         case 'n': out->init.renews = true; break;
+        case 'i': out->change.with_pins = true; break;
         case 'j': out->json = true; break;
         case 'y': out->yes = true; break;
         case 'D': out->dry_run = true; break;

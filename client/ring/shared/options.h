@@ -46,8 +46,13 @@ enum change_kind {
     CHANGE_WEIGHT,
     CHANGE_REMOVE,
     CHANGE_REBALANCE,
-    CHANGE_COPIES
+    CHANGE_COPIES,
+    CHANGE_MOVE,
+    CHANGE_UNPIN
 };
+
+/* How the operator names the slot to move or unpin. */
+enum slot_naming { SLOT_BY_KEY, SLOT_BY_GROUP, SLOT_BY_NUMBER, SLOTS_ALL };
 
 enum balance { BALANCE_SLOTS, BALANCE_BYTES, BALANCE_OPS, BALANCE_MEMORY };
 
@@ -55,13 +60,19 @@ enum balance { BALANCE_SLOTS, BALANCE_BYTES, BALANCE_OPS, BALANCE_MEMORY };
 struct change_request {
     enum change_kind kind;
     const char *const *nodes; /* their names, borrowed from argv */
-    size_t node_count;        /* 0 for CHANGE_REBALANCE and CHANGE_COPIES */
+    size_t node_count;        /* 0 for CHANGE_REBALANCE, CHANGE_COPIES and CHANGE_UNPIN */
     /* For each name that is an address, the node that answers there; zero = unknown. Or NULL. */
     const struct node_id *answers;
     bool has_weight;
     uint32_t weight; /* thousandths; of CHANGE_WEIGHT, and of CHANGE_ADD if has_weight */
     enum balance by; /* of CHANGE_REBALANCE */
+    bool with_pins;  /* likewise: it changes the pins, and no weight */
     unsigned copies; /* of CHANGE_COPIES */
+
+    /* Of CHANGE_MOVE and CHANGE_UNPIN. */
+    enum slot_naming named_by;
+    const char *name; /* the key, the group or the number; borrowed from argv */
+    uint16_t slot;    /* of SLOT_BY_NUMBER */
 };
 
 /* A change of a key group. The texts are borrowed from argv. */
@@ -153,6 +164,7 @@ bool ring_options_may_change(const struct ring_options *options);
 
 /* "add", "bytes", ...; static. */
 const char *ring_change_name(enum change_kind kind);
+const char *ring_slot_naming_name(enum slot_naming naming);
 const char *ring_balance_name(enum balance by);
 
 #endif

@@ -10,6 +10,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #define VIEW_TIMEOUT_MS 3000
 #define INFO_TIMEOUT_MS 1500  /* so that one node that hangs does not make people wait */
@@ -335,21 +336,43 @@ static int ask_slots_once(struct session *session, struct measure *out)
     return TORC_OK;
 }
 
-/* Asks again while a slot is busy: it is often the largest one. */
-static int measure_slots(struct session *session, struct measure *out)
+static int ask_replicas(struct session *session, struct measure *out)
 {
-    *out = (struct measure){.has_ops = false};
+    const struct bytes command[] = {BYTES_LITERAL("CLUSTER"), BYTES_LITERAL("SLOT-STATS"),
+                                    BYTES_LITERAL("ORDERBY"), BYTES_LITERAL("replica-commands")};
+    const struct question question = {.view = session_view(session),
+                                      .argv = command,
+                                      .argc = sizeof(command) / sizeof(command[0]),
+                                      .timeout_ms = SLOTS_TIMEOUT_MS};
+    struct answers answers;
+    const int result = session_ask(session, &question, &answers);
+    if (result != TORC_OK) {
+        return result;
+    }
+    for (size_t i = 0; i < answers.count; i++) {
+        if (answers.replies[i] != NULL) {
+            measure_read_replica(out, answers.replies[i], question.view, i);
+        }
+    }
+    answers_deinit(&answers);
+    return TORC_OK;
+}
+
+/* Asks again while a slot is busy: it is often the largest one. */
+static int measure_slots(struct session *session, struct measure *out, bool with_replicas)
+{
+    memset(out, 0, sizeof(*out));
     int result = ask_slots_once(session, out);
     for (int i = 1; i < BUSY_TRIES_MAX && result == TORC_OK && measure_has_busy(out); i++) {
         session_sleep(BUSY_PAUSE_MS);
         result = ask_slots_once(session, out);
     }
-    return result;
+    return result == TORC_OK && with_replicas ? ask_replicas(session, out) : result;
 }
 
 int session_ask_slots(struct session *session, struct measure *out, unsigned ops_ms)
 {
-    int result = measure_slots(session, out);
+    int result = measure_slots(session, out, ops_ms != 0);
     const uint64_t begun_ms = clock_now_ms();
     if (result != TORC_OK || ops_ms == 0) {
         return result;
@@ -360,7 +383,7 @@ int session_ask_slots(struct session *session, struct measure *out, unsigned ops
     }
     *before = *out;
     session_sleep(ops_ms);
-    result = measure_slots(session, out);
+    result = measure_slots(session, out, true);
     const uint64_t again_ms = clock_now_ms();
     measure_set_ops(out, before, (double)(again_ms - begun_ms) / 1000);
     free(before);

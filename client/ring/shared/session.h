@@ -97,7 +97,8 @@ void session_identify(struct session *session, const char *address, struct node_
 /* Asks every node for INFO. A node that does not answer is no error. 0 or TORC_ENOMEM. */
 int session_ask_info(struct session *session, struct summary *summary) TORC_MUST_USE;
 /* Zeroes *out, and asks every node for the statistics of the slots that it leads. Unless `ops_ms`
- * is 0, asks again after that time, to compute operations per second. 0 or TORC_ENOMEM. */
+ * is 0, asks again after that time, to compute operations per second, also at the replicas. 0 or
+ * TORC_ENOMEM. */
 int session_ask_slots(struct session *session, struct measure *out, unsigned ops_ms) TORC_MUST_USE;
 
 /*

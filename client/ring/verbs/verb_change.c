@@ -1,4 +1,5 @@
-/* add, drain, weight, remove, rebalance, copies: propose, and wait until the cluster has begun. */
+/* add, drain, weight, remove, rebalance, copies, move, unpin: propose, and wait until the cluster
+ * has begun. */
 #include "base/error.h"
 #include "client/engine/clock.h"
 #include "client/ring/model/holdup.h"

@@ -14,7 +14,9 @@ static int check_words(const struct view *view, const struct change_request *req
     struct change change;
     *nothing = false;
     if (request->kind == CHANGE_REBALANCE) {
-        return TORC_OK;
+        return request->with_pins
+                   ? change_check_pins(view, &view->pins_current, request->kind, error)
+                   : TORC_OK;
     }
     int result = change_create(&change, view, request, error);
     if (result == TORC_OK) {
@@ -24,8 +26,8 @@ static int check_words(const struct view *view, const struct change_request *req
     return result;
 }
 
-/* For how long operations are counted: longer when weights follow from them, and not at all when
- * nobody is there to read how many there are. */
+/* For how long operations are counted: longer when a rebalance follows from them, and not at all
+ * when nobody is there to read how many there are. */
 static unsigned ops_interval_ms(const struct ring_options *options)
 {
     if (options->change.kind == CHANGE_REBALANCE && options->change.by == BALANCE_OPS) {

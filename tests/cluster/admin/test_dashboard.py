@@ -196,6 +196,21 @@ def test_the_mode_of_persistence_and_the_parts_of_memory_are_shown(new_cluster, 
     browser.wait_for("#persistence", "Persistence: everysec, on disk as of")
 
 
+def test_pins_and_which_are_idle(new_cluster, browser):
+    cluster = new_cluster(3)
+    browser.show(cluster[0])
+    browser.wait_for("#health", "Healthy")
+    assert not browser.one("#pinned-slots").is_displayed()
+    node = next(node for node in cluster.nodes[1:] if node is not cluster.primary("k"))
+    well(cluster, "move", "key", "k", address(node), "--yes", "--watch")
+    browser.wait_for("#pins", f"Slot {slot_of('k')} {address(node)}")
+    browser.one("#key").send_keys("k")
+    browser.wait_for("#owners", "which is pinned")
+    well(cluster, "drain", address(node), "--yes", "--watch")
+    browser.wait_for("#pins", "idle: one of its nodes has no weight")
+    browser.wait_for("#owners", "whose pin is idle")
+
+
 def test_a_node_at_which_many_commands_wait_is_overloaded(new_cluster, browser):
     node = new_cluster(1)[0]
     # By default the commands get BUSY after 5 s, and a slow browser may not have looked by then.

@@ -134,7 +134,7 @@ def test_a_node_that_hangs_does_not_make_people_wait(new_cluster):
 @pytest.mark.parametrize("arguments, named", [
     ([], "accepted: status, slots"),
     (["-s", "127.0.0.1:1"], "accepted: status, slots"),
-    (["-s", "127.0.0.1:1", "move"], "unknown verb 'move'; accepted: status, slots"),
+    (["-s", "127.0.0.1:1", "shift"], "unknown verb 'shift'; accepted: status, slots"),
     (["-s", "127.0.0.1:1", "weight", "beef", "x"], "'x' is no weight; accepted: 0 to 100"),
     (["status"], "-s is missing"),
     (["-s", "127.0.0.1", "status"], "-s: seeds: '127.0.0.1' is not accepted; accepted: host:port"),
@@ -207,8 +207,9 @@ OPTIONS = ("--server --json --help --version "
 
 
 @pytest.mark.parametrize("line, offered", [
-    ("torc-ring ", "status slots prefixes curve links plan add drain weight remove rebalance copies cancel "
-                   "watch check group tenant delete import compare export events report init"),
+    ("torc-ring ", "status slots prefixes curve links plan add drain weight remove rebalance copies "
+                   "move unpin cancel watch check group tenant delete import compare export events report "
+                   "init"),
     ("torc-ring init x --", "--memory --renew --help"),
     ("torc-ring delete x --dr", "--dry-run"),
     ("torc-ring tenant ", "set list remove"),
@@ -226,7 +227,10 @@ OPTIONS = ("--server --json --help --version "
     ("torc-ring --tls-ca /dev/nul", "/dev/null"),
     ("torc-ring status --", OPTIONS),
     ("torc-ring drain x --", OPTIONS + " --yes --watch"),
-    ("torc-ring plan rebalance --", OPTIONS + " --by"),
+    ("torc-ring plan rebalance --", OPTIONS + " --by --pin"),
+    ("torc-ring move ", "key group slot"),
+    ("torc-ring plan unpin ", "key group slot all"),
+    ("torc-ring unpin key ", ""),
     ("torc-ring drain ", ""),
     ("torc-ring -s ", ""),
 ])
@@ -243,3 +247,6 @@ def test_completion_of_nodes(cluster):
     assert complete(f"torc-ring -s {nodes[0]} drain {nodes[1]}") == [nodes[1].split(":")[1]]
     assert complete(f"torc-ring -s {nodes[0]} drain {nodes[1]}", " ") == [nodes[1]]
     assert complete(f"torc-ring -s {nodes[0]} weight {nodes[1]} ") == []
+    assert complete(f"torc-ring -s {nodes[0]} move key ") == []
+    assert sorted(complete(f"torc-ring -s {nodes[0]} move key k 127")) == nodes
+    assert complete(f"torc-ring -s {nodes[0]} move key k {nodes[1]} ") == []

@@ -45,6 +45,32 @@ START_TEST(status)
 }
 END_TEST
 
+START_TEST(moves_and_pins)
+{
+    ck_assert_int_eq(PARSE("-s", "a:1", "plan", "move", "slot", "16383", "beef"), TORC_OK);
+    ck_assert_int_eq(options.change.kind, CHANGE_MOVE);
+    ck_assert_uint_eq(options.change.slot, 16383);
+    ck_assert_str_eq(options.change.nodes[0], "beef");
+    ck_assert_int_eq(PARSE("-s", "a:1", "--yes", "unpin", "key", "--", "-all"), TORC_OK);
+    ck_assert_int_eq(options.change.named_by, SLOT_BY_KEY);
+    ck_assert_str_eq(options.change.name, "-all");
+    ck_assert_int_eq(PARSE("-s", "a:1", "unpin", "all"), TORC_OK);
+    ck_assert_int_eq(options.change.named_by, SLOTS_ALL);
+    ck_assert_int_eq(PARSE("-s", "a:1", "rebalance", "--pin", "--by", "ops"), TORC_OK);
+    ck_assert(options.change.with_pins);
+    REFUSE("'16384' is no slot; accepted: 0 to 16383", "move", "slot", "16384", "beef");
+    REFUSE("'' is no slot", "unpin", "slot", "");
+    REFUSE("move: too few arguments; accepted: move key|group|slot VALUE NODE", "move");
+    REFUSE("move: too few arguments", "move", "group", "jobs");
+    REFUSE("move: unexpected argument 'all'", "move", "all", "beef");
+    REFUSE("unpin: unexpected argument '7'", "unpin", "7");
+    REFUSE("unpin: too many arguments", "unpin", "all", "7");
+    REFUSE("--pin: only with rebalance --by bytes or --by ops", "rebalance", "--by", "slots",
+           "--pin");
+    REFUSE("--pin: only with", "drain", "beef", "--pin");
+}
+END_TEST
+
 START_TEST(options_may_follow_the_verb)
 {
     ck_assert_int_eq(PARSE("status", "--json", "--server=a:1"), TORC_OK);
@@ -87,7 +113,7 @@ END_TEST
 START_TEST(errors_name_what_is_wrong_and_what_is_accepted)
 {
     REFUSE("a verb is missing; accepted: status, slots, plan", "-s", "a:1");
-    REFUSE("unknown verb 'move'; accepted: status, slots", "-s", "a:1", "move", "x");
+    REFUSE("unknown verb 'shift'; accepted: status, slots", "-s", "a:1", "shift", "x");
     REFUSE("unknown verb 'Status'", "-s", "a:1", "Status");
     REFUSE("-s is missing", "status");
     REFUSE("-s: a value is missing", "status", "-s");
@@ -260,6 +286,7 @@ int main(void)
 {
     TCase *tests = tcase_create("ring_options");
     tcase_add_test(tests, status);
+    tcase_add_test(tests, moves_and_pins);
     tcase_add_test(tests, options_may_follow_the_verb);
     tcase_add_test(tests, slots);
     tcase_add_test(tests, keys_that_look_like_options);

@@ -11,8 +11,14 @@ static struct rebalance found;
 static void find(const struct view *view, bool copies)
 {
     static const double no_limits[NODES_MAX];
+    static struct slot_loads loads;
+    for (size_t rank = 0; rank < COPIES_MAX; rank++) {
+        for (size_t slot = 0; slot < SLOT_COUNT; slot++) {
+            loads.by_rank[rank][slot] = rank == 0 || copies ? measure[slot] : 0;
+        }
+    }
     const struct rebalance_input input = {
-        .view = view, .measure = measure, .copies = copies, .sizes = measure, .limits = no_limits};
+        .view = view, .loads = &loads, .copies = copies, .sizes = measure, .limits = no_limits};
     ck_assert_int_eq(rebalance_find(&found, &input), TORC_OK);
 }
 

@@ -1,0 +1,110 @@
+#include "client/ring/render/render_pins.h"
+
+#include "ring/view/naming.h"
+#include "ring/view/view_pins.h"
+
+/* "slot 5150", or "slot 5150 (key group jobs)". */
+static void append_slot(struct buf *out, const struct view *view, uint16_t slot)
+{
+    const char *group = naming_group_in(view, slot);
+    buf_append_format(out, "slot %u", slot);
+    if (group != NULL) {
+        buf_append_format(out, " (key group %s)", group);
+    }
+}
+
+static void append_owners(struct buf *out, const struct view *view, const uint16_t *owners,
+                          size_t count)
+{
+    for (size_t rank = 0; rank < count; rank++) {
+        char address[CELL_SIZE];
+        cells_address(address, &view->nodes[owners[rank]], ADDRESS_WIDTH_MAX);
+        buf_append_format(out, " %s", address);
+    }
+    buf_append_text(out, "\n");
+}
+
+static void render_pin(struct buf *out, const struct view *view, const struct pin *pin,
+                       struct look look)
+{
+    const char *why_idle = view_pins_why_idle(view_pins_state(view, pin));
+    const char *state = why_idle != NULL                 ? "idle"
+                        : view_pins_is_moving(view, pin) ? "moving"
+                                                         : "pinned";
+    buf_append_format(out, "%5u %s%-6s%s", pin->slot,
+                      why_idle != NULL ? cells_colour(look, COLOUR_YELLOW) : "", state,
+                      why_idle != NULL ? cells_colour(look, COLOUR_NONE) : "");
+    for (size_t rank = 0; rank < pin->owner_count; rank++) {
+        buf_append_format(out, " %s", naming_short_id(&pin->owners[rank]).text);
+    }
+    const char *group = naming_group_in(view, pin->slot);
+    if (group != NULL) {
+        buf_append_format(out, " (%s)", group);
+    }
+    buf_append_text(out, "\n");
+    if (why_idle != NULL) {
+        buf_append_format(out, "%13s%s\n", "", why_idle);
+    }
+}
+
+void render_pins(struct buf *out, const struct view *view, struct look look)
+{
+    const struct pins *pins = &view->pins_target;
+    if (pins->count == 0) {
+        return;
+    }
+    buf_append_format(out, "\n%s slot state  pins, %zu of %d: primary, replicas (key group)%s\n",
+                      cells_colour(look, COLOUR_BOLD), pins->count, PINS_MAX,
+                      cells_colour(look, COLOUR_NONE));
+    for (size_t i = 0; i < pins->count; i++) {
+        render_pin(out, view, &pins->items[i], look);
+    }
+}
+
+static void render_pin_change(struct buf *out, const struct view *next, uint16_t slot,
+                              const char *verb)
+{
+    uint16_t owners[COPIES_MAX];
+    buf_append_format(out, "%s ", verb);
+    append_slot(out, next, slot);
+    buf_append_text(out, "\n  from");
+    append_owners(out, next, owners, view_owners(next, slot, owners));
+    buf_append_text(out, "  to  ");
+    append_owners(out, next, owners, view_owners_target(next, slot, owners));
+}
+
+void render_pin_changes(struct buf *out, const struct view *next)
+{
+    for (size_t i = 0; i < next->pins_target.count; i++) {
+        const struct pin *pin = &next->pins_target.items[i];
+        if (view_pins_is_new(next, pin)) {
+            render_pin_change(out, next, pin->slot, "pin");
+        }
+    }
+    for (size_t i = 0; i < next->pins_current.count; i++) {
+        const uint16_t slot = next->pins_current.items[i].slot;
+        if (pins_find(&next->pins_target, slot) == NULL) {
+            render_pin_change(out, next, slot, "unpin");
+        }
+    }
+}
+
+void render_pin_warnings(struct buf *out, const struct view *now, const struct view *next,
+                         const char *warning)
+{
+    if (!view_has_pins(now) && view_has_pins(next)) {
+        buf_append_format(
+            out,
+            "%s upgrade torc-ring and libtorc everywhere before the first pin.\n"
+            "         Those before 0.7.0 work, but see no pins: see docs/upgrade.md\n",
+            warning);
+    }
+    for (size_t i = 0; i < next->pins_target.count; i++) {
+        const struct pin *pin = &next->pins_target.items[i];
+        const enum pin_state state = view_pins_state(next, pin);
+        if (state != PIN_APPLIES && view_pins_state(now, pin) == PIN_APPLIES) {
+            buf_append_format(out, "%s the pin of slot %u becomes idle:\n         %s\n", warning,
+                              pin->slot, view_pins_why_idle(state));
+        }
+    }
+}

@@ -1,0 +1,309 @@
+"""torc-ring move, unpin and rebalance --pin: pins place single slots."""
+
+import json
+
+import pytest
+
+from copy_check import Checked
+from filling import fill, numbered
+from history import History, endpoints
+from http_port import fetch
+from libtorc import Load, Near, Shell, check_counters, seeds_of
+from memory_peak import send_well
+from node_figures import counter
+from persisted import kill_all, ok, persisting, start_all
+from pins import id_of, owners_of, pin_elsewhere, pinned, propose, tag_without_pins
+from recovery import epoch, status, wait_recovered
+from released import NEW, each_of, of_levels
+from ring_tool import NOT_BEGUN, REFUSED, USAGE, address, begin, end, run, well
+from torc_cluster import USUAL_OVERHEAD, key_for, pairs, slot_of, wait_until
+from zones import in_zones
+
+ONE_WORKER = ["--threads", 1]
+SEED = 7
+
+
+def change(cluster, *words):
+    out = well(cluster, *words, "--yes", "--watch")
+    cluster.settle()
+    return out
+
+
+def stranger_to(cluster, key):
+    """A node without a copy of the key."""
+    owners = owners_of(cluster)[slot_of(key)]
+    return next(node for node in reversed(cluster.nodes) if node not in owners)
+
+
+def set_rate(cluster, rate):
+    for node in cluster.running():
+        ok(node, "CONFIG", "SET", "migration-rate", rate)
+
+
+def expect_refusal(cluster, code, reason, *words):
+    before = status(cluster[0])
+    found, _, err = run(cluster, *words, "--yes")
+    assert found == code and reason in err, (found, err)
+    after = status(cluster[0])
+    assert (after["pins"], after["changing"]) == (before["pins"], False)
+
+
+def tags_led_by(cluster, node, count):
+    primaries, tags = cluster.primaries(), []
+    while len(tags) < count:
+        tags.append(key_for(lambda slot: primaries[slot] is node and slot not in map(slot_of, tags), "tag"))
+    return tags
+
+
+def test_slots_move_under_load_and_come_back(new_cluster):
+    cluster = new_cluster(3, ONE_WORKER)
+    ok(cluster[0], "TORC.GROUP", "ADD", "jobs", "PREFIXES", "q:")
+    before = owners_of(cluster)
+    jobs, cart = slot_of("jobs"), slot_of("{cart}")
+    stranger = stranger_to(cluster, "{cart}")
+    fill(cluster[0], numbered("q:", 100))
+    with History(endpoints(cluster), SEED, writers=2, keys=4, suffix="{cart}") as history:
+        history.wait_progress()
+        assert "upgrade torc-ring and libtorc" in change(cluster, "move", "key", "a{cart}", address(stranger))
+        assert "upgrade" not in change(cluster, "move", "key", "q:1", address(before[jobs][1]))
+        assert owners_of(cluster) == before | {jobs: before[jobs][::-1], cart: [stranger, before[cart][1]]}
+        assert "nothing to do" in well(cluster, "move", "group", "jobs", address(before[jobs][1]), "--yes")
+
+        pins = pinned(cluster[1])
+        assert pins[jobs] == {"slot": jobs, "group": "jobs", "nodes": list(map(id_of, before[jobs][::-1])),
+                              "idle": False, "why_idle": None, "moving": False}
+        assert json.loads(fetch(cluster[2], "/view"))["pins"] == list(pins.values())
+        assert f"{jobs} pinned {pins[jobs]['nodes'][0][:8]}" in run(cluster, "status")[1]
+        assert json.loads(well(cluster, "slots", "q:2", "--json"))[0]["pin"] == pins[jobs]
+        well(cluster, "check")
+        history.wait_progress()
+
+        change(cluster, "unpin", "group", "jobs")
+        assert list(pinned(cluster[0])) == [cart]
+        change(cluster, "unpin", "all")
+        assert owners_of(cluster) == before
+        assert "nothing to do" in well(cluster, "unpin", "slot", cart, "--yes")
+        history.wait_progress()
+        assert not history.errors_since(0)
+    history.check()
+    assert cluster[0].client().exists(*numbered("q:", 100)) == 100
+    cluster[0].wait_for_log("pins: 1 to 2 (1 new or changed)")
+
+
+@pytest.mark.long
+def test_a_slow_move_shows_its_progress_and_can_be_cancelled(new_cluster):
+    cluster = new_cluster(3, ONE_WORKER)
+    keys = numbered("{big}", 2000)
+    fill(cluster[0], keys)
+    before, stranger = owners_of(cluster), stranger_to(cluster, "{big}")
+    plan = json.loads(well(cluster, "plan", "move", "slot", slot_of("{big}"), address(stranger), "--json"))
+    assert (plan["primaries_moved"], plan["copies_moved"], plan["keys_moved"]) == (1, 1, len(keys))
+    set_rate(cluster, "10kb")
+    well(cluster, "move", "key", "{big}", address(stranger), "--yes")
+    during = status(cluster[0])
+    assert (during["slots_changing"], during["slots_to_move"], during["pins"][0]["moving"]) == (1, 1, True)
+    change(cluster, "cancel")
+    assert not pinned(cluster[0]) and owners_of(cluster) == before
+    assert cluster[1].client().exists(*keys) == len(keys)
+
+
+def test_refusals(new_cluster):
+    cluster = in_zones(new_cluster, "aabb", ONE_WORKER)
+    node, apart = cluster[0], [cluster[0], cluster[2]]
+    for pins, reason in (([(1, cluster.nodes[:2])], "would lose a zone"), ([(1, [node])], "number of copies"),
+                         ([(1, [node, node])], "different nodes"), ([(1, [])], "different nodes"),
+                         ([(1, [*cluster.nodes, node])], "different nodes"),
+                         ([(16384, apart)], "out of range"), ([(1, apart), (1, apart)], "named twice"),
+                         ([(slot, apart) for slot in range(65)], "at most 64")):
+        assert reason in str(propose(node, pins))
+    assert "Unknown node" in str(node.ask("TORC.RING", "PIN", tag_without_pins(node), 1, "nobody"))
+    assert "syntax" in str(node.ask("TORC.RING", "PIN", tag_without_pins(node), 1))
+    assert propose(node, []) == b"OK"
+    expect_refusal(cluster, USAGE, "no key group 'jobs'", "move", "group", "jobs", address(node))
+
+    assert propose(node, [(slot, apart) for slot in range(64)]) == b"OK"
+    wait_until(lambda: (now := status(node))["pins"] and not now["changing"])
+    cluster.settle()
+    assert "ring has changed" in str(propose(node, []))  # only who knows the pins may replace them
+    expect_refusal(cluster, REFUSED, "has 64 pins", "move", "slot", 64, address(owners_of(cluster)[64][1]))
+    change(cluster, "move", "slot", 63, address(cluster[3]))
+    assert owners_of(cluster)[63] == [cluster[3], cluster[0]]
+
+
+@pytest.mark.long
+def test_kept_keys_must_fit_by_the_real_size_of_their_slot(new_cluster):
+    cluster = new_cluster(2, [*ONE_WORKER, "--memory", "48mb", "--copies", 1, "--eviction", "none"])
+    for node in cluster.nodes:
+        node.pin_overhead(USUAL_OVERHEAD)
+    (large, small), (other,) = tags_led_by(cluster, cluster[0], 2), tags_led_by(cluster, cluster[1], 1)
+    count = counter(cluster[0], "memory_for_keys_bytes") * 6 // 10 // 1100
+    for tag, keys in (large, count), (other, count), (small, count // 10):
+        fill(cluster[0], numbered(f"{{{tag}}}", keys))
+    for node in cluster.nodes:
+        wait_until(lambda: counter(node, "memory_unevictable_bytes") > 1000 * count)
+    expect_refusal(cluster, NOT_BEGUN, "lacks", "move", "key", large, address(cluster[1]))
+    change(cluster, "move", "key", small, address(cluster[1]))
+    assert cluster.primary(small) is cluster[1]
+
+
+def test_a_rebalance_by_bytes_changes_either_pins_or_weights(new_cluster):
+    cluster = new_cluster(3, [*ONE_WORKER, "--copies", 1])
+    tags = tags_led_by(cluster, cluster[0], 6)
+    fill(cluster[0], [key for tag in tags for key in numbered(f"{{{tag}}}", 200)])
+    assert "--by bytes --pin" in change(cluster, "rebalance", "--by", "bytes")
+    assert not pinned(cluster[0])
+    change(cluster, "rebalance", "--by", "bytes", "--pin")
+    assert sorted(cluster.primaries()[slot].index for slot in map(slot_of, tags)) == [0, 0, 1, 1, 2, 2]
+    assert len(pinned(cluster[0])) == 4 and {node["weight"] for node in status(cluster[0])["nodes"]} == {1}
+    assert "already even" in change(cluster, "rebalance", "--by", "bytes", "--pin")
+
+
+def test_the_plan_counts_reads_at_replicas(new_cluster):
+    cluster = new_cluster(3, [*ONE_WORKER, "--replica-reads", "yes"])
+    primary, replica = owners_of(cluster)[slot_of("hot")]
+    ok(primary, "SET", "hot", 1)
+
+    def counted():
+        rows = dict(replica.ask("CLUSTER", "SLOT-STATS", "ORDERBY", "replica-commands"))
+        return pairs(rows[slot_of("hot")])[b"replica-commands"]
+
+    wait_until(lambda: replica.ask("GET", "hot") and counter(replica, "replica_reads") > 0)
+    assert counted() == counter(replica, "replica_reads")
+    process = begin(cluster, "plan", "move", "key", "hot", address(replica), "--json")
+
+    def has_ended():
+        send_well(replica, [("GET", "hot")] * 200)
+        return process.poll() is not None
+
+    wait_until(has_ended, 60)
+    loads = {node["port"]: node for node in json.loads(end(process)[1])["nodes"]}
+    assert loads[replica.port]["before"]["ops_per_second"] > loads[primary.port]["before"]["ops_per_second"]
+
+
+def test_libtorc_goes_straight_to_a_pinned_primary(new_cluster):
+    cluster = new_cluster(3, ONE_WORKER)
+    primaries = pin_elsewhere(cluster, [slot_of("k")])
+    with Shell(seeds_of(cluster)) as shell:
+        assert shell.ask("SET k 1") == "OK"
+    assert cluster.primary("k") is primaries[slot_of("k")]
+    assert not any(b"errorstat_MOVED" in node.ask("INFO", "errorstats") for node in cluster.nodes)
+
+
+@pytest.mark.long
+def test_a_pin_is_idle_without_its_node_and_is_deleted_with_it(new_cluster):
+    cluster = new_cluster(4, ONE_WORKER)
+    key = key_for(lambda slot, owners=owners_of(cluster): cluster[3] not in owners[slot])
+    ok(cluster[0], "SET", key, 1)
+    change(cluster, "move", "key", key, address(cluster[3]))
+    last = address(cluster[3])
+    for words, undo in (("drain", last), ("add", last)), (("copies", 3), ("copies", 2)):
+        assert "becomes idle" in change(cluster, *words)
+        assert pinned(cluster[0])[slot_of(key)]["idle"] and "(idle pin)" in well(cluster, "slots", key)
+        change(cluster, *undo)
+        assert cluster.primary(key) is cluster[3]
+    cluster[3].expected_to_end = True
+    well(cluster, "remove", address(cluster[3]), "--yes", "--watch")
+    cluster[0].wait_for_log(f"the pin of slot {slot_of(key)} is deleted")
+    assert not pinned(cluster[0]) and ok(cluster[0], "GET", key) == b"1"
+
+
+@pytest.mark.failover
+def test_a_pinned_primary_dies_and_returns(new_cluster):
+    cluster = new_cluster(4, [*ONE_WORKER, "--copies", 2])
+    key = key_for(lambda slot, owners=owners_of(cluster): cluster[3] not in owners[slot])
+    ok(cluster[0], "SET", key, 1)
+    change(cluster, "move", "key", key, address(cluster[3]))
+    replica, before = owners_of(cluster)[slot_of(key)][1], epoch(cluster, cluster[0])
+    cluster[3].kill()
+    wait_until(lambda: owners_of(cluster).get(slot_of(key)) == [replica], 30)
+    wait_until(lambda: cluster[0].ask("INCR", key) == 2)
+    assert not pinned(cluster[0])[slot_of(key)]["idle"]
+    for words in (("unpin", "all"), ("move", "key", key, address(replica)),
+                  ("rebalance", "--by", "ops", "--pin")):
+        expect_refusal(cluster, REFUSED, "is down, and a ring change would take its share", *words)
+    cluster[3].start().wait_answers()
+    wait_recovered(cluster, [key], after=before)
+    assert cluster.primary(key) is cluster[3] and ok(cluster[3], "GET", key) == b"2"
+
+
+@pytest.mark.failover
+@pytest.mark.recovery
+def test_pins_outlast_a_restart_of_all_nodes(new_cluster):
+    cluster = persisting(new_cluster, 3, "always")
+    keys = {f"key:{i}": str(i) for i in range(64)}
+    cluster[0].client().mset(keys)
+    pin_elsewhere(cluster, map(slot_of, keys))
+    assert [ok(cluster[0], "INCR", key) for key in keys] == list(range(1, 65))
+    before = owners_of(cluster), pinned(cluster[0])
+    kill_all(cluster)
+    start_all(cluster)
+    wait_until(lambda: (owners_of(cluster), pinned(cluster[0])) == before)
+    assert list(map(int, cluster[1].client().mget(keys))) == list(range(1, 65))
+
+
+def test_pins_wait_for_level_7(new_cluster):
+    cluster = new_cluster(2, [*ONE_WORKER, "--feature-level-max", 6])
+    replica = owners_of(cluster)[0][1]
+    expect_refusal(cluster, REFUSED, "pins need feature level 7", "move", "slot", 0, address(replica))
+    assert "all nodes" in str(propose(cluster[0], [(0, cluster.nodes)]))
+
+
+def use_released_libtorc(cluster, old, keys):
+    """With a key group, scripts and a near cache; some keys are read at replicas."""
+    with Near(seeds_of(cluster), command=old.shell) as shell:
+        for key in keys:
+            assert shell.ask(f"SET {key} 1") == "OK"
+            assert shell.ask(f"EVAL return(redis.call('INCR',KEYS[1])) 1 {key}") == "(2)"
+        assert shell.ask("EVAL return(redis.call('RENAME',KEYS[1],KEYS[2])) 2 q:1 q:2") == "OK"
+        assert shell.ask("RENAME q:2 q:1") == "OK"
+        assert shell.ask(".mget " + " ".join(keys)).count("2") == len(keys)
+        for key in keys[::8]:
+            shell.wait_for_hits(key)
+            ok(cluster[0], "SET", key, 3)
+            wait_until(lambda: shell.get(key) == "3", what=f"{key} is invalidated")
+    with Shell(seeds_of(cluster), command=old.shell) as shell:
+        for policy in range(2, 7):
+            shell.ask(f".read {policy}")
+            assert [shell.ask(f"GET {key}").encode() for key in keys] == cluster[0].client().mget(keys)
+
+
+@pytest.mark.upgrade
+@each_of(of_levels(6))
+def test_released_programs_work_with_64_pins(new_cluster, old, tmp_path):
+    cluster = new_cluster(4, [*ONE_WORKER, "--replica-reads", "yes"])
+    ok(cluster[0], "TORC.GROUP", "ADD", "jobs", "PREFIXES", "q:")
+    keys = ["q:1", *numbered("key:", 23)]
+    load = Load(seeds_of(cluster), 1, old.load)
+    try:
+        load.wait_progress(cluster[0].client().get)
+        slots = {slot_of("jobs"), *map(slot_of, keys[1:] + numbered("load:0:", 40))}
+        assert len(pin_elsewhere(cluster, slots)) == len(pinned(cluster[0])) == 64
+        load.wait_progress(cluster[0].client().get)
+    finally:
+        counters = load.finish()
+    check_counters(counters, cluster[0].client().get)
+    assert not any(unknown or refused for _, _, unknown, refused in counters)
+    use_released_libtorc(cluster, old, keys)
+    with pytest.raises(AssertionError, match="64 slots are led by other nodes than the view says"):
+        old.run_ring(cluster[0], "check")
+
+    values = cluster[0].client().mget(keys)
+    NEW.run_ring(cluster[0], "export", tmp_path / "all.rdb")
+    old.run_ring(cluster[0], "import", tmp_path / "all.rdb", "--flush", "--yes")
+    assert cluster[1].client().mget(keys) == values
+
+    # It cancels a change of pins that it cannot see.
+    fill(cluster[0], numbered("q:large:", 2000))
+    before = pinned(cluster[0])
+    set_rate(cluster, "10kb")
+    well(cluster, "move", "group", "jobs", address(stranger_to(cluster, "jobs")), "--yes")
+    old.run_ring(cluster[0], "cancel", "--yes", "--watch")
+    assert pinned(cluster[0]) == before
+    set_rate(cluster, 0)
+
+    old.run_ring(cluster[0], "drain", address(cluster[3]), "--yes", "--watch")
+    drained = id_of(cluster[3])
+    assert {slot: pin["idle"] for slot, pin in pinned(cluster[0]).items()} == {
+        slot: drained in pin["nodes"] for slot, pin in before.items()}
+    assert cluster[1].client().mget(keys) == values
+    assert Checked(cluster).clean()
