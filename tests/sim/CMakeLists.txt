@@ -95,6 +95,9 @@ add_test(NAME sim/cluster_histories_compared
 add_test(NAME sim/cluster_watchers COMMAND sim_cluster --watchers --seeds ${settings_seeds} --from ${first_seed})
 # And if each ring change names two nodes.
 add_test(NAME sim/cluster_pairs COMMAND sim_cluster --pairs --seeds ${settings_seeds} --from ${first_seed})
+# And with pins among the ring changes. So many seeds meet each fate of a pinned node.
+add_test(NAME sim/cluster_pins COMMAND sim_cluster --pins --seeds ${compare_seeds} --from ${first_seed})
+add_test(NAME sim/cluster_pins_more COMMAND sim_cluster --pins --seeds ${cluster_seeds} --from ${from})
 # And if the old voters hear late that they were replaced.
 foreach(voters 3 5)
   add_test(NAME sim/cluster_voters_${voters}
@@ -116,7 +119,7 @@ if(NOT TORC_SANITIZE)
       set_tests_properties(${name} PROPERTIES LABELS gate PASS_REGULAR_EXPRESSION "FAILS: .*: with ${voters} voters")
     endforeach()
   endforeach()
-  set_tests_properties(sim/cluster_variants sim/cluster_compare sim/cluster_histories_compared
+  set_tests_properties(sim/cluster_variants sim/cluster_compare sim/cluster_histories_compared sim/cluster_pins
                        PROPERTIES LABELS gate)
 endif()
 

@@ -94,6 +94,9 @@ void check_view(struct cluster *cluster, const struct sim_node *node, const stru
                      (unsigned long long)view->epoch);
     }
     check_level(cluster, node, view);
+    if (cluster->proposes_pins) {
+        check_pins(cluster, node, view);
+    }
     const struct view *known = cluster->views[view->epoch];
     if (known == NULL) {
         check_level_of_members(cluster, view);

@@ -198,6 +198,8 @@ struct cluster *cluster_create(uint64_t seed, enum variant variant,
     cluster->keeps_histories =
         focus->histories || variant == VARIANT_CATCH_UP_DIVERGED || variant == VARIANT_CATCH_UP_GAP;
     draw_setup(cluster);
+    cluster->proposes_pins = focus->pins;
+    cluster->setup.churn = cluster->setup.churn || focus->pins;
     cluster->changes_voters = focus->voters != 0 || variant == VARIANT_RENEW_FOR_OLD_VOTERS;
     if (cluster->changes_voters) {
         cluster->setup.nodes = focus->voters == 5 ? 6 : 4; /* with a spare one */

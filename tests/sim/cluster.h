@@ -121,8 +121,13 @@ struct cluster_fault {
 
 /* What a simulated cluster is to show, beside what every one shows. */
 struct cluster_focus {
-    bool settings, refusals, histories, watchers, pairs;
+    bool settings, refusals, histories, watchers, pairs, pins;
     unsigned voters; /* at the beginning: 3 or 5; 0 = either */
+};
+
+/* Ring changes of the pins; and pins whose primary has died, has returned, or was removed. */
+struct pin_events {
+    uint64_t changes, cancels, deaths, returns, removals;
 };
 
 struct cluster {
@@ -144,6 +149,7 @@ struct cluster {
     bool keeps_histories;            /* copies can catch up */
     bool has_watchers;               /* the voters are told of most crashes */
     bool proposes_pairs;             /* a ring change names two nodes */
+    bool proposes_pins;              /* an operator also changes the pins */
     bool changes_voters; /* a voter leaves, and the others hear late of each change of the voters */
     bool refusing;       /* refills often find no memory */
     bool comparing;      /* primaries have their copies compared, all the time */
@@ -166,6 +172,7 @@ struct cluster {
         uint64_t excused;          /* of the losses: nobody could have known of a crash yet */
         uint64_t compared, passed; /* ranges of copies: equal, not to be compared */
         uint64_t backlog_max, replies_max;
+        struct pin_events pins;
     } seen;
     char *failure; /* owned; NULL = all is well */
     char **lines;  /* ring of the last events; owned */
@@ -258,6 +265,7 @@ void check_vote(struct cluster *cluster, const struct sim_node *node, struct byt
 void check_view(struct cluster *cluster, const struct sim_node *node, const struct view *view);
 /* The same, and: a view was installed for the first time. */
 void check_level(struct cluster *cluster, const struct sim_node *node, const struct view *view);
+void check_pins(struct cluster *cluster, const struct sim_node *node, const struct view *view);
 void check_level_of_members(struct cluster *cluster, const struct view *view);
 /* In the end: says so if the level has not risen. */
 void check_level_risen(const struct cluster *cluster, char *why, size_t why_size);

@@ -4,6 +4,7 @@
 #include "ring/membership/voters.h"
 #include "tests/sim/cluster_node.h"
 #include "tests/sim/cluster_settings.h"
+#include "tests/sim/random_pins.h"
 
 #include <stdlib.h>
 
@@ -290,6 +291,26 @@ void cluster_propose_ring(struct cluster *cluster, struct sim_node *by, uint16_t
     ring_proposal_deinit(&ring);
 }
 
+/* Other pins; or, while the ring changes, sometimes the ring before. */
+static void propose_pins(struct cluster *cluster, struct sim_node *by)
+{
+    if (by->state != SIM_RUNNING || by->view == NULL) {
+        return;
+    }
+    struct pins pins;
+    struct ring_proposal ring = {.tag = view_ring_tag(by->view)};
+    if (by->view->changing) {
+        ring.cancel = network_chance(&cluster->network, 0.3);
+    } else {
+        random_pins(&pins, by->view, &cluster->network.prng);
+        ring.pins = &pins;
+    }
+    if (ring_proposal_check(&ring, by->view) == TORC_OK) {
+        cluster_note(cluster, "proposal: %s", ring.cancel ? "turn back" : "pins");
+        sim_propose(by, &(struct quorum_proposal){.ring = &ring}, 2000);
+    }
+}
+
 static void happen(struct cluster *cluster, uint8_t kind, uint16_t a, uint16_t b, size_t alive)
 {
     struct sim_node *node = node_at(cluster, a);
@@ -385,6 +406,10 @@ void cluster_fault_event(struct cluster *cluster)
     bool gentle =
         fault.kind == FAULT_SLOW || fault.kind == FAULT_LOSSY || fault.kind >= FAULT_LASTING_COUNT;
     size_t limit = cluster->setup.wild ? 3 : cluster->setup.copies - 1;
+    if (cluster->proposes_pins && (troubled == 0 || troubled < limit) &&
+        network_chance(&cluster->network, 0.5)) {
+        propose_pins(cluster, node_at(cluster, fault.b));
+    }
     if ((!gentle && troubled >= limit) || fault.a == fault.b) {
         return;
     }

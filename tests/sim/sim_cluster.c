@@ -1,7 +1,7 @@
 /*
  * Simulates clusters: sim_cluster [--seed N | --seeds N [--from M]] [--variant NAME] [--verbose]
  * [--all] [--twice] [--compare] [--settings] [--refusals] [--histories] [--watchers]
- * [--pairs] [--voters 3|5] [--table N [FILE]].
+ * [--pairs] [--pins] [--voters 3|5] [--table N [FILE]].
  *
  * With --compare the copies are compared all the time, as torc-ring check has it done, and no
  * difference may be found. That is a run of its own: what goes over the network is drawn anew.
@@ -17,6 +17,9 @@
  * With --watchers the voters are told of most crashes, as by a node's watcher. The same holds.
  *
  * With --pairs an operator weights, drains or removes two nodes in one change. The same holds.
+ *
+ * With --pins an operator also pins and unpins slots. The same holds. A run of many seeds fails
+ * unless pinned nodes have died, returned and been removed in it.
  *
  * With --voters the cluster begins with so many voters and one more node. A voter leaves, and the
  * first node that knows of a change of the voters cannot tell the others at once. The same holds.
@@ -37,7 +40,10 @@ struct totals {
         catch_ups;
     uint64_t compared, passed, replica_reads;
     uint64_t virtual_us;
+    struct pin_events pins;
 };
+
+#define PIN_SEEDS_MIN 40 /* so many seeds have every kind of pin_events */
 
 static void add_totals(struct totals *totals, const struct cluster *cluster)
 {
@@ -57,6 +63,23 @@ static void add_totals(struct totals *totals, const struct cluster *cluster)
     totals->passed += cluster->seen.passed;
     totals->inconclusive += cluster->history->inconclusive;
     totals->virtual_us += cluster->network.now_us;
+    totals->pins.changes += cluster->seen.pins.changes;
+    totals->pins.cancels += cluster->seen.pins.cancels;
+    totals->pins.deaths += cluster->seen.pins.deaths;
+    totals->pins.returns += cluster->seen.pins.returns;
+    totals->pins.removals += cluster->seen.pins.removals;
+}
+
+/* False if the seeds should have met a case, and have not. */
+static bool report_pins(const struct pin_events *pins, uint64_t seeds)
+{
+    printf("pins: %llu changes, %llu cancelled; of pinned primaries %llu died, %llu returned, "
+           "%llu were removed\n",
+           (unsigned long long)pins->changes, (unsigned long long)pins->cancels,
+           (unsigned long long)pins->deaths, (unsigned long long)pins->returns,
+           (unsigned long long)pins->removals);
+    return seeds < PIN_SEEDS_MIN || (pins->changes > 0 && pins->cancels > 0 && pins->deaths > 0 &&
+                                     pins->returns > 0 && pins->removals > 0);
 }
 
 struct mode {
@@ -85,14 +108,14 @@ static bool run(uint64_t seed, const struct mode *mode, struct totals *totals, c
     if (!well && !mode->quiet) {
         cluster_print_lines(cluster);
         printf("seed %llu FAILS: %s\n", (unsigned long long)seed, cluster->failure);
-        printf("repeat it with: sim_cluster --seed %llu%s%s%s%s%s%s%s%s%s\n",
+        printf("repeat it with: sim_cluster --seed %llu%s%s%s%s%s%s%s%s%s%s\n",
                (unsigned long long)seed, variant == VARIANT_NONE ? "" : " --variant ",
                variant == VARIANT_NONE ? "" : variant_name(variant),
                mode->comparing ? " --compare" : "", mode->focus.settings ? " --settings" : "",
                mode->focus.refusals ? " --refusals" : "",
                mode->focus.histories ? " --histories" : "",
                mode->focus.watchers ? " --watchers" : "", mode->focus.pairs ? " --pairs" : "",
-               voters_options[mode->focus.voters]);
+               mode->focus.pins ? " --pins" : "", voters_options[mode->focus.voters]);
     }
     cluster_destroy(cluster);
     return well;
@@ -171,6 +194,8 @@ static bool parse(int argc, char **argv, struct arguments *out)
             out->mode.focus.watchers = true;
         } else if (strcmp(argv[i], "--pairs") == 0) {
             out->mode.focus.pairs = true;
+        } else if (strcmp(argv[i], "--pins") == 0) {
+            out->mode.focus.pins = true;
         } else if (strcmp(argv[i], "--histories") == 0) {
             out->mode.focus.histories = true;
         } else if ((strcmp(argv[i], "--seed") == 0 || strcmp(argv[i], "--from") == 0) &&
@@ -203,8 +228,8 @@ int main(int argc, char **argv)
     if (!parse(argc, argv, &arguments)) {
         fprintf(stderr, "usage: sim_cluster [--seed N | --seeds N [--from M]] [--variant NAME] "
                         "[--verbose] [--all] [--twice] [--compare] [--settings] "
-                        "[--refusals] [--histories] [--watchers] [--pairs] [--voters 3|5] "
-                        "[--table SEEDS [FILE]]\n");
+                        "[--refusals] [--histories] [--watchers] [--pairs] [--pins] "
+                        "[--voters 3|5] [--table SEEDS [FILE]]\n");
         return 2;
     }
     if (arguments.table > 0) {
@@ -231,6 +256,9 @@ int main(int argc, char **argv)
         if (!well && !arguments.all) {
             break;
         }
+    }
+    if (arguments.mode.focus.pins) {
+        failures += !report_pins(&totals.pins, arguments.last - arguments.first + 1);
     }
     printf("failures %llu; %.0f virtual s, %llu operations, %llu unknown, %llu refused, %llu "
            "views, %llu crashes, %llu slots lost lawfully, %llu skips, %llu inconclusive, %llu "

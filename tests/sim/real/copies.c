@@ -5,6 +5,7 @@
 #include "tests/sim/real/faults.h"
 #include "tests/sim/real/healing.h"
 #include "tests/sim/real/network.h"
+#include "tests/sim/real/pinning.h"
 #include "tests/sim/real/scenario.h"
 
 #define KEYS 200
@@ -36,9 +37,14 @@ static void *change(void *argument)
 {
     (void)argument;
     while (scenario.phase == PHASE_LOAD) {
-        /* Faults take one node's memory, so they need two copies. */
-        propose(scenario_any_host(),
-                chance(0.2) ? 0 : (unsigned)draw(scenario.is_calm ? 1 : 2, COPIES_MAX));
+        if (scenario.changes_pins && chance(0.7)) {
+            pinning_propose(scenario_any_host());
+            proposed_at = world_now();
+        } else {
+            /* Faults take one node's memory, so they need two copies. */
+            propose(scenario_any_host(),
+                    chance(0.2) ? 0 : (unsigned)draw(scenario.is_calm ? 1 : 2, COPIES_MAX));
+        }
         fiber_sleep(draw(MS, LEASE));
     }
     return NULL;

@@ -4,7 +4,8 @@
 
 #include "tests/sim/real/client.h"
 
-/* An operator asks for other numbers, and cancels some changes, while the load lasts. */
+/* An operator asks for other numbers, and cancels some changes, while the load lasts. With
+ * scenario.changes_pins, most of the changes are of the pins. */
 void copies_start_changing(void);
 /* After the load. Returns when no proposal is repeated any more. */
 void copies_stop_changing(struct client *client);

@@ -43,7 +43,8 @@ static bool may_lose_a_node(void)
     for (unsigned i = 0; i < scenario.node_count && whole; i++) {
         const struct view *view = host_runs(host_at(i)) ? host_at(i)->node->view : NULL;
         whole = view != NULL && view->node_count == scenario.node_count &&
-                (!view->changing || view->copies_target != 0) &&
+                (!view->changing || view->copies_target != 0 ||
+                 !pins_equal(&view->pins_current, &view->pins_target)) &&
                 view->epoch == host_at(0)->node->view->epoch;
         for (size_t j = 0; whole && j < view->node_count; j++) {
             whole = view->nodes[j].status == NODE_UP;

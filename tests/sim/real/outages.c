@@ -9,6 +9,7 @@
 #include "tests/sim/real/journals.h"
 #include "tests/sim/real/network.h"
 #include "tests/sim/real/outage_steps.h"
+#include "tests/sim/real/pinning.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -379,6 +380,10 @@ static void play_round(struct client *client)
         troubles[i] = begin_trouble(client);
         fiber_sleep(draw(0, chance(0.5) ? 50 * MS : 3 * LEASE));
     }
+    if (scenario.changes_pins && chance(0.7)) {
+        pinning_propose(scenario_any_host());
+        fiber_sleep(draw(0, chance(0.5) ? 50 * MS : LEASE));
+    }
     for (unsigned i = 0; i == 0 || (i < 3 && chance(0.3)); i++) {
         fiber_sleep(i == 0 ? 0 : draw(0, 3 * LEASE)); /* into the recovery */
         end_nodes(chance(0.8));
@@ -405,6 +410,9 @@ void outages_play(struct client *client)
 {
     outages_begin();
     journals_start(client);
+    if (scenario.changes_pins) {
+        pinning_pin_some(client);
+    }
     scenario_add_client("operator", operate);
     if (scenario.has_groups) {
         groups_start();
@@ -423,6 +431,13 @@ void outages_set_up_one_node(void)
     scenario.persist = PERSIST_ALWAYS;
     outages.changes_mode = false;
     outages.has_damage = true;
+}
+
+void outages_set_up_pins(void)
+{
+    outages_set_up();
+    scenario.node_count = (unsigned)draw(3, 4);
+    scenario.changes_pins = true;
 }
 
 void outages_set_up_changing_modes(void)

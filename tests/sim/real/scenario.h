@@ -38,6 +38,7 @@ struct scenario {
     unsigned copies;
     unsigned zones;      /* among which the nodes are dealt; 0 = they have none */
     bool changes_copies; /* see copies.h */
+    bool changes_pins;   /* see pinning.h */
     unsigned threads;    /* workers of each node; 0 = the seed chooses at each start of a node */
     unsigned database;   /* of all clients */
     uint64_t lease;      /* 0 = LEASE; only a script sets another */

@@ -33,6 +33,7 @@
 #include "tests/sim/real/network.h"
 #include "tests/sim/real/once.h"
 #include "tests/sim/real/outages.h"
+#include "tests/sim/real/pinning.h"
 #include "tests/sim/real/ports.h"
 #include "tests/sim/real/regressions.h"
 #include "tests/sim/real/replica_reads.h"
@@ -304,6 +305,8 @@ const struct script scripts[] = {
     {"wait-with-acks-primary", wait_counts_set_up_acks_primary, wait_counts_through_failovers},
     {"wait-with-acks-in-sync", wait_counts_set_up_acks_in_sync, wait_counts_through_failovers},
     {"copies-under-faults", copies_set_up_faults, NULL},
+    {"pins-under-faults", pinning_set_up_faults, NULL},
+    {"outages-with-pins", outages_set_up_pins, outages_play},
     {"copies-before-two-losses", copies_set_up_five_nodes, copies_before_two_losses},
     {"busy-with-preempted-scripts", busy_set_up, busy_with_preempted_scripts},
     {"busy-with-overruns", busy_set_up_one_worker, busy_with_overruns},
