@@ -3,13 +3,19 @@
 #include "client/engine/clock.h"
 #include "client/engine/handle.h"
 
-/* The pause doubles from MIN to MAX; half to all of it is used, at random. */
+/* The pause grows by half from MIN to MAX, so that it stays short beside the time already waited.
+ * Half to all of it is used, at random. */
 #define PAUSE_MS_MIN 4
 #define PAUSE_MS_MAX 128
 
 struct backoff backoff_begin(uint64_t duration_ms)
 {
     return (struct backoff){.until_ms = clock_now_ms() + duration_ms, .most_ms = PAUSE_MS_MIN};
+}
+
+void backoff_shorten(struct backoff *backoff)
+{
+    backoff->most_ms = PAUSE_MS_MIN;
 }
 
 bool backoff_wait(struct torc *handle, struct backoff *backoff)
@@ -23,8 +29,7 @@ bool backoff_wait(struct torc *handle, struct backoff *backoff)
     }
     const struct timespec pause = {.tv_nsec = (long)pause_ms * 1000000};
     (void)nanosleep(&pause, NULL);
-    if (backoff->most_ms < PAUSE_MS_MAX) {
-        backoff->most_ms *= 2;
-    }
+    const unsigned next_ms = backoff->most_ms + half_ms;
+    backoff->most_ms = next_ms < PAUSE_MS_MAX ? next_ms : PAUSE_MS_MAX;
     return true;
 }

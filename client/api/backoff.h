@@ -16,6 +16,8 @@ struct backoff {
 
 /* The pauses will end within duration_ms from now. */
 struct backoff backoff_begin(uint64_t duration_ms);
+/* Makes the pauses short again, for a new competitor. */
+void backoff_shorten(struct backoff *backoff);
 /* Sleeps before the next attempt. False, at once: there is no time left. */
 bool backoff_wait(struct torc *handle, struct backoff *backoff);
 

@@ -2,7 +2,7 @@
 
 #include "base/error.h"
 #include "base/linked_list.h"
-#include "client/api/get_or_load.h"
+#include "client/api/running_loads.h"
 #include "client/engine/inherit.h"
 
 #include <stdlib.h>

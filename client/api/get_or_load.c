@@ -1,4 +1,5 @@
-#include "client/api/get_or_load.h"
+/* torc_get_or_load and torc_get_or_load_leased: read the cache, and else load and store. */
+#include "torc/torc.h"
 
 #include "base/error.h"
 #include "client/api/call_build.h"
@@ -7,26 +8,11 @@
 #include "client/api/load_lease.h"
 #include "client/api/load_request.h"
 #include "client/api/near_get.h"
+#include "client/api/running_loads.h"
 #include "client/engine/clock.h"
+#include "client/engine/handle.h"
 
-#include <assert.h>
 #include <math.h>
-#include <pthread.h>
-#include <stdatomic.h>
-#include <stdlib.h>
-#include <xxhash.h>
-
-#define LOAD_STAMP_COUNT 64
-
-struct loads {
-    pthread_mutex_t lock;
-    pthread_cond_t ended; /* a load has ended */
-    struct load *first;   /* under the lock; the loads that are running, few */
-    /* Numbers of ended loads, by hash of the key. A thread that read the cache before a load ended
-     * sees another number now, and has to read it again before it loads. Written with the lock,
-     * read without. */
-    _Atomic uint64_t stamps[LOAD_STAMP_COUNT];
-};
 
 /* What released versions stored in the cache for a key that the loader did not find. */
 static const char absent_marker[] = "\0torc.absent";
@@ -40,86 +26,16 @@ struct lookup {
     bool writable; /* the cache was read, and the key holds nothing that is no string */
     bool stored;   /* the cache holds a string */
     struct torc_value value; /* owned */
+    uint64_t fresh_tick;     /* see running_loads.h */
 };
 
-/* A key that is being loaded. */
-struct load {
-    struct load *next;
-    struct loading_key loading; /* borrows the key from the loading thread */
-    struct load_lease lease;    /* only the loading thread uses it */
-    unsigned users;             /* the loading thread, and those that wait for it */
-    bool ended;
-    int result;
-    struct torc_value value; /* owned */
+/* What a call holds. */
+struct attempt {
+    struct load_request request;
+    struct lookup answer;
+    struct load *load; /* its own; may be NULL */
+    struct load_lease lease;
 };
-
-struct loads *loads_create(void)
-{
-    struct loads *loads = calloc(1, sizeof(*loads));
-    if (loads != NULL) {
-        (void)pthread_mutex_init(&loads->lock, NULL);
-        (void)pthread_cond_init(&loads->ended, NULL);
-    }
-    return loads;
-}
-
-void loads_abandon(struct loads *loads)
-{
-    (void)pthread_mutex_init(&loads->lock, NULL);
-    (void)pthread_cond_init(&loads->ended, NULL);
-    loads->first = NULL;
-}
-
-void loads_destroy(struct loads *loads)
-{
-    if (loads == NULL) {
-        return;
-    }
-    assert(loads->first == NULL);
-    (void)pthread_cond_destroy(&loads->ended);
-    (void)pthread_mutex_destroy(&loads->lock);
-    free(loads);
-}
-
-static bool is_outdated(const struct load *load)
-{
-    return atomic_load(&load->loading.was_written);
-}
-
-/* A load that began before the handle wrote the key is not found: its value may be out of date. */
-static struct load *find(const struct loads *loads, struct bytes key)
-{
-    struct load *load = loads->first;
-    while (load != NULL && (!bytes_equal(load->loading.key, key) || is_outdated(load))) {
-        load = load->next;
-    }
-    return load;
-}
-
-/* Lock held. */
-static void release_load(struct load *load)
-{
-    load->users--;
-    if (load->users == 0) {
-        torc_value_free(&load->value);
-        free(load);
-    }
-}
-
-/* Lock held. Waits for another thread's load, and copies its result. */
-static int wait_for_load(struct loads *loads, struct load *load, struct torc_value *value)
-{
-    load->users++;
-    while (!load->ended) {
-        (void)pthread_cond_wait(&loads->ended, &loads->lock);
-    }
-    int result = load->result;
-    if (result == TORC_OK) {
-        result = torc_value_set(value, (struct torc_bytes){load->value.data, load->value.size});
-    }
-    release_load(load);
-    return result;
-}
 
 static void remember_absence(const struct load_request *request)
 {
@@ -250,59 +166,6 @@ static struct lookup read_cache(struct load_request *request)
     return answer;
 }
 
-/* Lock held. Until end_load no other thread loads the key. NULL without memory. */
-static struct load *begin_load(struct loads *loads, struct bytes key)
-{
-    struct load *load = calloc(1, sizeof(*load));
-    if (load != NULL) {
-        load->loading.key = key;
-        load->users = 1;
-        load->next = loads->first;
-        loads->first = load;
-    }
-    return load;
-}
-
-/* Hands the answer to the threads that wait for it. They need not wait until it is stored. */
-static void publish(struct loads *loads, struct load *load, const struct lookup *answer)
-{
-    struct torc_value copy = {NULL, 0};
-    int result = answer->result;
-    if (result == TORC_OK) {
-        result = torc_value_set(&copy, (struct torc_bytes){answer->value.data, answer->value.size});
-    }
-    (void)pthread_mutex_lock(&loads->lock);
-    load->result = result;
-    load->value = copy;
-    load->ended = true;
-    (void)pthread_cond_broadcast(&loads->ended);
-    (void)pthread_mutex_unlock(&loads->lock);
-}
-
-static void end_load(struct torc *handle, struct load *load, _Atomic uint64_t *stamp)
-{
-    struct loads *loads = handle->loads;
-    (void)pthread_mutex_lock(&loads->lock);
-    struct load **link = &loads->first;
-    while (*link != NULL && *link != load) {
-        link = &(*link)->next;
-    }
-    if (*link == load) { /* unless the loader has forked, and this is the child */
-        *link = load->next;
-    }
-    atomic_fetch_add_explicit(stamp, 1, memory_order_release);
-    (void)pthread_mutex_unlock(&loads->lock);
-
-    /* Writes had to be noticed for as long as a thread could find the load. */
-    handle_lock(handle);
-    own_writes_unwatch(handle, &load->loading);
-    handle_unlock(handle);
-
-    (void)pthread_mutex_lock(&loads->lock);
-    release_load(load);
-    (void)pthread_mutex_unlock(&loads->lock);
-}
-
 /* What the key held when it was read; borrowed from the lookup. data NULL: nothing. */
 static struct bytes stored_bytes(const struct lookup *lookup)
 {
@@ -312,11 +175,12 @@ static struct bytes stored_bytes(const struct lookup *lookup)
     return (struct bytes){lookup->value.data, lookup->value.size};
 }
 
-static struct lookup call_loader(const struct load_request *request)
+static struct lookup call_loader(struct attempt *attempt)
 {
+    const struct load_request *request = &attempt->request;
     const struct torc_load_options *options = request->options;
     const struct torc_bytes key = {request->key.data, request->key.size};
-    struct lookup loaded = {0};
+    struct lookup loaded = {.fresh_tick = load_start_loader(attempt->load)};
     loaded.result = options->load(request->handle, key, &loaded.value, options->context);
     if (loaded.result != TORC_OK) {
         torc_value_free(&loaded.value);
@@ -326,15 +190,17 @@ static struct lookup call_loader(const struct load_request *request)
     return loaded;
 }
 
-/* Puts the loader's result into the cache, unless the key was written meanwhile. */
-static void store(struct load_request *request, struct load *load, const struct lookup *cached,
-                  const struct lookup *loaded)
+/* Puts the loader's result into the cache, unless the key was written meanwhile. True if the server
+ * has confirmed the lease. */
+static bool store(struct attempt *attempt, const struct lookup *loaded)
 {
-    const struct bytes old = stored_bytes(cached);
-    const int result = is_outdated(load) ? TORC_ESTALE : loaded->result;
-    if (load->lease.key != NULL) {
-        load_lease_finish(request, old, &load->lease, result, loaded->value);
-    } else if (result == TORC_OK && cached->writable && request->lease_ms == 0) {
+    struct load_request *request = &attempt->request;
+    const struct bytes old = stored_bytes(&attempt->answer);
+    const int result = load_is_outdated(attempt->load) ? TORC_ESTALE : loaded->result;
+    bool is_confirmed = false;
+    if (attempt->lease.key != NULL) {
+        is_confirmed = load_lease_finish(request, old, &attempt->lease, result, loaded->value);
+    } else if (result == TORC_OK && attempt->answer.writable && request->lease_ms == 0) {
         load_request_store(request, old, loaded->value);
     }
     if (result == TORC_ENOTFOUND && request->options->absent_ttl_ms > 0) {
@@ -342,35 +208,49 @@ static void store(struct load_request *request, struct load *load, const struct 
         remember_absence(request);
     }
     /* Another thread may have written between the check above and the store. */
-    if (result != TORC_ESTALE && is_outdated(load)) {
+    if (result != TORC_ESTALE && load_is_outdated(attempt->load)) {
         load_request_delete(request, stored_bytes(loaded));
         forget_absence(request);
     }
+    return is_confirmed;
+}
+
+static void publish(struct load *load, const struct lookup *answer)
+{
+    load_publish(load, answer->result, answer->value, answer->fresh_tick);
 }
 
 /* Calls the loader, publishes what is known then, and stores it in the cache. If the loader fails
- * and there is an answer already, keeps that. */
-static void load_and_store(struct load_request *request, struct load *load, struct lookup *answer)
+ * and there is an answer already, keeps that. The lease says nothing about such an answer, which
+ * was read before. */
+static void load_and_store(struct attempt *attempt)
 {
-    const struct lookup loaded = call_loader(request);
+    struct lookup *answer = &attempt->answer;
+    const struct lookup loaded = call_loader(attempt);
     const bool replaces = loaded.result == TORC_OK || answer->result == TORC_EAGAIN;
-    publish(request->handle->loads, load, replaces ? &loaded : answer);
-    store(request, load, answer, &loaded);
-    if (replaces) {
-        torc_value_free(&answer->value);
-        *answer = loaded;
+    publish(attempt->load, replaces ? &loaded : answer);
+    const bool is_confirmed = store(attempt, &loaded);
+    if (!replaces) {
+        return;
     }
+    if (is_confirmed) {
+        load_confirm(attempt->load, attempt->lease.asked_tick);
+    }
+    torc_value_free(&answer->value);
+    *answer = loaded;
 }
 
-/* Takes the key's lease, if the request uses one. False: this process need not load, and `answer`
+/* Takes the key's lease, if the request uses one. False: this process need not load, and the answer
  * is final. */
-static bool await_turn(struct load_request *request, struct load *load, struct lookup *answer)
+static bool await_turn(struct attempt *attempt)
 {
+    struct lookup *answer = &attempt->answer;
     struct torc_value value = {NULL, 0};
-    if (request->lease_ms == 0 || !answer->writable) {
+    if (attempt->request.lease_ms == 0 || !answer->writable) {
         return true;
     }
-    switch (load_lease_acquire(request, stored_bytes(answer), &load->lease, &value)) {
+    switch (load_lease_acquire(&attempt->request, attempt->load, stored_bytes(answer),
+                               &attempt->lease, &value)) {
     case LEASE_HELD: return true;
     case LEASE_DENIED: return !answer->stored;
     case LEASE_LOADED: answer->result = read_cached(NULL, &value); break;
@@ -379,47 +259,46 @@ static bool await_turn(struct load_request *request, struct load *load, struct l
     }
     torc_value_free(&answer->value);
     answer->value = value;
+    answer->fresh_tick = attempt->lease.asked_tick;
     return false;
 }
 
 /* Replaces the answer by the result of the loader, or of another thread's load of the key. If there
- * is an answer and another thread is reloading it, keeps the answer. `seen` is the stamp from
- * before the cache was read. */
-static void load_once(struct load_request *request, _Atomic uint64_t *stamp, uint64_t seen,
-                      struct lookup *answer)
+ * is an answer and another thread is reloading it, keeps the answer. */
+static void load_once(struct attempt *attempt)
 {
+    struct load_request *request = &attempt->request;
     struct loads *loads = request->handle->loads;
-    const bool wanted = answer->result == TORC_EAGAIN;
-    (void)pthread_mutex_lock(&loads->lock);
-    struct load *load = find(loads, request->key);
-    if (load != NULL) {
-        if (wanted) {
-            answer->result = wait_for_load(loads, load, &answer->value);
-        }
-        (void)pthread_mutex_unlock(&loads->lock);
+    struct lookup *answer = &attempt->answer;
+    const bool waits = answer->result == TORC_EAGAIN;
+    if (!load_join_or_begin(request, waits, &answer->result, &answer->value, &attempt->load)) {
         return;
     }
-    load = begin_load(loads, request->key);
-    const bool changed = atomic_load_explicit(stamp, memory_order_relaxed) != seen;
-    (void)pthread_mutex_unlock(&loads->lock);
-    if (load == NULL) {
-        answer->result = wanted ? TORC_ENOMEM : answer->result;
+    if (attempt->load == NULL) {
+        answer->result = waits ? TORC_ENOMEM : answer->result;
         return;
     }
-    handle_lock(request->handle);
-    own_writes_watch(request->handle, &load->loading);
-    handle_unlock(request->handle);
-    /* A load has ended since the cache was read: read it again. */
-    if (changed && answer->writable && request->cache_ms > 0) {
+    if (loads_have_ended_since(loads, request->key, request->began_tick) && answer->writable &&
+        request->cache_ms > 0) {
+        const uint64_t fresh_tick = loads_raise_tick(loads);
         torc_value_free(&answer->value);
         *answer = read_cache(request);
+        answer->fresh_tick = fresh_tick;
     }
-    if ((answer->result == TORC_EAGAIN || answer->early) && await_turn(request, load, answer)) {
-        load_and_store(request, load, answer);
+    if ((answer->result == TORC_EAGAIN || answer->early) && await_turn(attempt)) {
+        load_and_store(attempt);
     } else {
-        publish(loads, load, answer);
+        publish(attempt->load, answer);
     }
-    end_load(request->handle, load, stamp);
+}
+
+static void end_attempt(struct attempt *attempt)
+{
+    load_lease_abandon(&attempt->request, &attempt->lease);
+    if (attempt->load != NULL) {
+        load_end(attempt->load);
+    }
+    torc_value_free(&attempt->answer.value);
 }
 
 static int get_or_load(struct torc *handle, struct torc_bytes key,
@@ -436,31 +315,31 @@ static int get_or_load(struct torc *handle, struct torc_bytes key,
     if (value == NULL || key.data == NULL || options == NULL || options->load == NULL) {
         return last_error_set(handle, TORC_EINVAL, "an argument is NULL");
     }
-    struct load_request request = {.handle = handle,
-                                   .key = {key.data, key.size},
-                                   .options = options,
-                                   .lease_ms = lease_ms,
-                                   .cache_ms = handle->options.timeout_ms};
-    _Atomic uint64_t *stamp =
-        &handle->loads->stamps[XXH3_64bits(key.data, key.size) % LOAD_STAMP_COUNT];
-    const uint64_t seen = atomic_load_explicit(stamp, memory_order_acquire);
-    struct lookup answer = read_cache(&request);
-    if (answer.result == TORC_EINVAL || answer.result == TORC_ETOOBIG) {
-        return answer.result;
+    struct attempt attempt = {.request = {.handle = handle,
+                                          .key = {key.data, key.size},
+                                          .options = options,
+                                          .lease_ms = lease_ms,
+                                          .cache_ms = handle->options.timeout_ms,
+                                          .began_tick = loads_read_tick(handle->loads)}};
+    attempt.answer = read_cache(&attempt.request);
+    if (attempt.answer.result == TORC_EINVAL || attempt.answer.result == TORC_ETOOBIG) {
+        return attempt.answer.result;
     }
-    if (answer.result == TORC_EAGAIN || answer.early) {
-        load_once(&request, stamp, seen, &answer);
+    if (attempt.answer.result == TORC_EAGAIN || attempt.answer.early) {
+        load_once(&attempt);
     }
-    *value = answer.value;
-    if (answer.result == TORC_EUNSUPPORTED && lease_ms > 0) {
+    const int result = attempt.answer.result;
+    *value = attempt.answer.value;
+    attempt.answer.value = (struct torc_value){NULL, 0};
+    end_attempt(&attempt);
+    if (result == TORC_EUNSUPPORTED && lease_ms > 0) {
         return last_error_set(
-            handle, answer.result,
+            handle, result,
             "loading: a lease needs EVAL, and access to the key's name with a suffix");
     }
     last_error_begin(handle);
-    return answer.result == TORC_OK
-               ? TORC_OK
-               : last_error_set(handle, answer.result, "loading: %s", torc_strerror(answer.result));
+    return result == TORC_OK ? TORC_OK
+                             : last_error_set(handle, result, "loading: %s", torc_strerror(result));
 }
 
 int torc_get_or_load(struct torc *handle, struct torc_bytes key,

@@ -7,13 +7,14 @@
 #ifndef TORC_CLIENT_API_LOAD_LEASE_H
 #define TORC_CLIENT_API_LOAD_LEASE_H
 
-#include "client/api/load_request.h"
+#include "client/api/running_loads.h"
 #include "client/engine/idempotent_writes.h"
 
 /* Zeroed = not held. */
 struct load_lease {
     char *key; /* owned while the lease is held; otherwise NULL */
     char token[ONCE_ORIGIN_SIZE];
+    uint64_t asked_tick; /* of the server's last answer: see running_loads.h */
 };
 
 enum lease_outcome {
@@ -24,14 +25,17 @@ enum lease_outcome {
     LEASE_UNSUPPORTED, /* the server or the ACL allows no leases */
 };
 
-/* `old` is what the key held, with data NULL if it was absent. Only then does this wait for another
- * holder, for two leases at most. */
-enum lease_outcome load_lease_acquire(struct load_request *request, struct bytes old,
-                                      struct load_lease *lease, struct torc_value *value);
+/* `old` is what the key held, with data NULL if it was absent. Only then does this wait for other
+ * holders, as long as the load may. */
+enum lease_outcome load_lease_acquire(struct load_request *request, struct load *load,
+                                      struct bytes old, struct load_lease *lease,
+                                      struct torc_value *value);
 /* Gives a held lease back. `result` and `value` are the loader's. If the lease is still valid and
  * the key still holds `old`, this stores the value, or tells waiting processes that there is none.
- */
-void load_lease_finish(struct load_request *request, struct bytes old, struct load_lease *lease,
+ * True: the server has confirmed that the lease was still valid. */
+bool load_lease_finish(struct load_request *request, struct bytes old, struct load_lease *lease,
                        int result, struct torc_value value);
+/* Gives the lease back in the background, if it is held. */
+void load_lease_abandon(const struct load_request *request, struct load_lease *lease);
 
 #endif

@@ -33,11 +33,13 @@ int load_request_run(struct load_request *request, struct call **calls, size_t c
 redisReply *load_request_ask(struct load_request *request, const struct bytes *argv, size_t argc)
 {
     struct call *call;
+    request->is_uncertain = false;
     if (request->cache_ms == 0 || call_build_bytes(request->handle, &call, argv, argc) != TORC_OK) {
         return NULL;
     }
     call->no_fallback = true;
     (void)load_request_run(request, &call, 1);
+    request->is_uncertain = call_is_uncertain(call);
     redisReply *reply = call->reply;
     call->reply = NULL;
     call_release(call);

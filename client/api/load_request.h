@@ -13,8 +13,11 @@ struct load_request {
     struct torc *handle;
     struct bytes key;
     const struct torc_load_options *options;
-    unsigned lease_ms; /* 0 = it loads without a lease */
-    uint64_t cache_ms; /* for which the call may still wait for the cache */
+    unsigned lease_ms;      /* 0 = it loads without a lease */
+    uint64_t cache_ms;      /* for which the call may still wait for the cache */
+    uint64_t began_tick;    /* see running_loads.h */
+    unsigned awaited_count; /* other loads for which the call has waited */
+    bool is_uncertain;      /* the last command of load_request_ask may be executed, unanswered */
 };
 
 /* Counts the time from since_ms until now as spent on the cache. */

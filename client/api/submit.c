@@ -318,8 +318,8 @@ void torc_future_free(struct torc_future *future)
     call->waiter = NULL;
     if (!call->completed && !is_abandoned(future)) {
         if (!call->route.readonly && !call->route.blocking) {
-            call->waiter = &handle->freed_futures;
-            handle->freed_futures.remaining++;
+            call->waiter = &handle->awaited_by_close;
+            handle->awaited_by_close.remaining++;
         }
         engine_flush_now(handle);
     }

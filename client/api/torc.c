@@ -3,8 +3,8 @@
 
 #include "base/error.h"
 #include "client/api/fork.h"
-#include "client/api/get_or_load.h"
 #include "client/api/last_error.h"
+#include "client/api/running_loads.h"
 #include "client/api/submit.h"
 #include "client/engine/clock.h"
 #include "client/engine/engine.h"
@@ -151,7 +151,8 @@ void torc_close(struct torc *handle)
     }
     callbacks_stop_thread(handle);
     handle_lock(handle);
-    (void)waiter_wait(handle, &handle->freed_futures, UINT64_MAX); /* each has a deadline */
+    handle->close_has_begun = true;
+    (void)waiter_wait(handle, &handle->awaited_by_close, UINT64_MAX); /* each has a deadline */
     handle_lock(handle);
     engine_shutdown(handle);
     callbacks_run(handle);

@@ -147,6 +147,17 @@ static bool says_unexecuted(const struct call *call)
            call->error == TORC_EUNAVAILABLE || call->error == TORC_EAGAIN;
 }
 
+bool call_is_uncertain(const struct call *call)
+{
+    if (call->reply != NULL) {
+        struct reply_action action;
+        reply_action_read(&action, call->reply, "");
+        return action.kind == REPLY_MAYBE_EXECUTED;
+    }
+    return call->error == TORC_ETIMEOUT || call->error == TORC_ECLOSED ||
+           call->error == TORC_EPROTOCOL || call->error == TORC_ENOMEM;
+}
+
 void call_report_maybe_executed(struct call *call)
 {
     if (call->route.readonly || call->repeatable || call->subscription != NULL ||

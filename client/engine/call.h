@@ -107,6 +107,7 @@ struct call {
     struct near_source *near_source; /* ... if this is set: the node that reports changes of it */
     uint32_t near_generation;
     bool optional;        /* the program has another source: see outage.h */
+    bool ignores_breaker; /* other processes wait for it, so it tries a node that is avoided */
     bool no_fallback;     /* the program's fallback may not answer it */
     bool repeatable;      /* the program says that it may be executed twice */
     bool awaits_topology; /* it has no request, and completes when the topology is known */
@@ -195,6 +196,8 @@ void call_set_error(struct call *call, int error, const struct endpoint *endpoin
 /* Clears error, text and reply of the last attempt. */
 void call_clear_result(struct call *call);
 
+/* For a completed write. True if it is not known whether it was, or will be, executed. */
+bool call_is_uncertain(const struct call *call);
 /* For a call that completes after one of its attempts got no answer. That attempt may have executed
  * the write, so a result that says "not executed" is replaced by TORC_ETIMEOUT. */
 void call_report_maybe_executed(struct call *call);

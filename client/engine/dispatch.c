@@ -349,6 +349,7 @@ void dispatch(struct torc *handle, struct call *call)
     } else if (node == NULL) {
         outcome_no_owner(handle, call);
     } else if (node->breaker.state != BREAKER_CLOSED && call->target == NULL &&
+               !call->ignores_breaker &&
                !breaker_allows(&node->breaker, clock_now_ms(), handle->options.breaker_open_ms)) {
         outcome_breaker_open(handle, call, node);
     } else {

@@ -142,8 +142,9 @@ struct torc {
     size_t outstanding;                 /* how many these are ... */
     size_t outstanding_bytes;           /* ... and their size */
     uint64_t sequence;                  /* of the newest call */
-    struct waiter freed_futures;        /* their writes, for which torc_close waits */
-    bool closing;                       /* torc_close: nothing is retried */
+    struct waiter awaited_by_close;     /* writes of freed futures, and leases that are returned */
+    bool close_has_begun;               /* torc_close waits for these ... */
+    bool closing;                       /* ... and has done so: nothing is retried */
     struct view_watch view_watch;
     struct call_list unrouted;
     struct call_list delayed;

@@ -48,6 +48,9 @@
 /* Bytes of messages that the program has not taken. */
 #define SUBSCRIPTION_WAITING_MAX ((size_t)32 * 1024 * 1024)
 #define LOAD_LEASE_MS_DEFAULT 10000 /* longer than a query that a user would wait for */
+#define LOADS_AWAITED_MAX 2   /* by one call: that of a dead loader, and the one that replaces it */
+#define LEASE_FROZEN_MS 60000 /* a node that is silent for longer has been replaced */
+#define LEASE_LATE_MS_MAX 8000 /* between looks for a lease whose request may be under way */
 #define CONSUMER_STREAMS_MAX 1024
 #define CONSUMER_BATCH_DEFAULT 16 /* entries of one XREADGROUP */
 #define CONSUMER_BATCH_MAX 65536  /* their replies are in memory at one time */

@@ -3,7 +3,9 @@
  * requests from standard input, and writes RESP replies. An error of the library is written as the
  * error reply "!CODE text".
  *
- *      client-driver SEEDS TIMEOUT_MS [near | replica | fallback | seed_only] ...
+ *      client-driver SEEDS TIMEOUT_MS [near | replica | fallback | seed_only | DESCRIPTOR] ...
+ *
+ * Each DESCRIPTOR is a socket, whose requests another thread serves with the same handle.
  *
  *      .batch FORM COUNT       sends the next COUNT requests in that form; a reply for each
  *      .script TEXT COUNT ...  a script object, with COUNT keys and then arguments
@@ -21,6 +23,8 @@
 #include "torc/torc.h"
 
 #include <assert.h>
+#include <ctype.h>
+#include <pthread.h>
 #include <semaphore.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -29,6 +33,9 @@
 #include <unistd.h>
 
 #define LOADED_TTL_MS 600000
+#define THREADS_MAX 32
+
+static _Thread_local FILE *input, *output;
 
 struct request {
     int argc;
@@ -54,7 +61,7 @@ static void *allocate(size_t count, size_t size)
 static size_t read_size(void)
 {
     char line[32];
-    return fgets(line, sizeof(line), stdin) == NULL ? 0 : strtoul(line + 1, NULL, 10);
+    return fgets(line, sizeof(line), input) == NULL ? 0 : strtoul(line + 1, NULL, 10);
 }
 
 static bool read_request(struct request *request)
@@ -70,7 +77,7 @@ static bool read_request(struct request *request)
     for (size_t i = 0; i < count; i++) {
         const size_t size = read_size();
         char *word = allocate(size + 2, 1);
-        const size_t got = fread(word, 1, size + 2, stdin);
+        const size_t got = fread(word, 1, size + 2, input);
         assert(got == size + 2);
         word[size] = '\0';
         request->argv[i] = word;
@@ -119,14 +126,14 @@ static void write_reply(FILE *out, struct torc *torc, const redisReply *reply)
 
 static void answer(struct torc *torc, redisReply *reply)
 {
-    write_reply(stdout, torc, reply);
+    write_reply(output, torc, reply);
     torc_reply_free(reply);
 }
 
 static void answer_value(struct torc *torc, int error, struct torc_value *value)
 {
     if (error == 0) {
-        write_string(stdout, value->data != NULL ? value->data : "", value->size);
+        write_string(output, value->data != NULL ? value->data : "", value->size);
     } else {
         answer(torc, NULL);
     }
@@ -177,7 +184,7 @@ static void run_callbacks(struct torc *torc, struct request *batch, size_t count
     for (struct request *at = batch; at < batch + count; at++) {
         while (sem_wait(&at->answered) != 0) {
         }
-        fwrite(at->result, 1, at->result_size, stdout);
+        fwrite(at->result, 1, at->result_size, output);
         free(at->result);
     }
 }
@@ -196,7 +203,7 @@ static void run_pipeline(struct torc *torc, struct request *batch, size_t count,
     for (size_t i = 0; i < count; i++) {
         const redisReply *reply = torc_pipeline_reply(pipeline, i);
         assert((reply == NULL) == (torc_pipeline_error(pipeline, i) != 0));
-        write_reply(stdout, torc, reply);
+        write_reply(output, torc, reply);
     }
     torc_pipeline_destroy(pipeline);
 }
@@ -244,7 +251,7 @@ static void run_script(struct torc *torc, const struct request *request)
 static int prepare(struct torc *torc, struct torc_pipeline *pipeline, void *context)
 {
     (void)context;
-    fputs("+called\r\n", stdout);
+    fputs("+called\r\n", output);
     return serve(torc, pipeline, NULL);
 }
 
@@ -255,9 +262,9 @@ static void run_watch(struct torc *torc, const struct request *request)
         torc_watch(pipeline, request->words + 1, (size_t)request->argc - 1, prepare, NULL) != 0) {
         answer(torc, NULL);
     } else {
-        printf("*%zu\r\n", torc_pipeline_count(pipeline));
+        fprintf(output, "*%zu\r\n", torc_pipeline_count(pipeline));
         for (size_t i = 0; i < torc_pipeline_count(pipeline); i++) {
-            write_reply(stdout, torc, torc_pipeline_reply(pipeline, i));
+            write_reply(output, torc, torc_pipeline_reply(pipeline, i));
         }
     }
     torc_pipeline_destroy(pipeline);
@@ -267,7 +274,7 @@ static int load(struct torc *torc, struct torc_bytes key, struct torc_value *val
 {
     (void)key;
     (void)context;
-    fputs("+called\r\n", stdout);
+    fputs("+called\r\n", output);
     return serve(torc, NULL, value);
 }
 
@@ -289,11 +296,11 @@ static void run_child(struct torc *torc)
 {
     int status = -1;
     if (fork() == 0) {
-        fputs("+called\r\n", stdout);
+        fputs("+called\r\n", output);
         _exit(serve(torc, NULL, NULL));
     }
     (void)wait(&status);
-    printf(":%d\r\n", status);
+    fprintf(output, ":%d\r\n", status);
 }
 
 static bool is(const struct request *request, const char *name, int argc_min)
@@ -331,7 +338,7 @@ static void run(struct torc *torc, struct request *request, struct torc_pipeline
 static int serve(struct torc *torc, struct torc_pipeline *transaction, struct torc_value *loaded)
 {
     struct request request;
-    while (fflush(stdout) == 0 && read_request(&request)) {
+    while (fflush(output) == 0 && read_request(&request)) {
         if (is(&request, ".return", 2)) {
             const int result =
                 request.argc > 2 ? torc_value_set(loaded, request.words[2]) : atoi(request.argv[1]);
@@ -355,13 +362,36 @@ static redisReply *fall_back(struct torc *torc, int error, const struct torc_byt
     return torc_reply_string(torc_text("fallback"));
 }
 
+struct thread {
+    pthread_t id;
+    struct torc *torc;
+    int fd;
+};
+
+static void *serve_socket(void *context)
+{
+    const struct thread *thread = context;
+    input = fdopen(thread->fd, "r");
+    output = fdopen(dup(thread->fd), "w");
+    assert(input != NULL && output != NULL);
+    (void)serve(thread->torc, NULL, NULL);
+    fclose(input);
+    fclose(output);
+    return NULL;
+}
+
 int main(int argc, char **argv)
 {
     assert(argc >= 3);
+    struct thread threads[THREADS_MAX];
+    size_t thread_count = 0;
     struct torc_options options = {.seeds = argv[1], .timeout_ms = atoi(argv[2])};
     struct torc_security security = {0};
     for (int i = 3; i < argc; i++) {
-        if (strcmp(argv[i], "near") == 0) {
+        if (isdigit(argv[i][0])) {
+            assert(thread_count < THREADS_MAX);
+            threads[thread_count++].fd = atoi(argv[i]);
+        } else if (strcmp(argv[i], "near") == 0) {
             options.near_bytes = 1 << 20;
         } else if (strcmp(argv[i], "replica") == 0) {
             options.read_from = TORC_READ_REPLICA;
@@ -375,7 +405,17 @@ int main(int argc, char **argv)
     struct torc *torc;
     /* After a failure, the first command tries again. */
     (void)torc_connect_secure(&options, &security, &torc);
+    for (size_t i = 0; i < thread_count; i++) {
+        threads[i].torc = torc;
+        const int failed = pthread_create(&threads[i].id, NULL, serve_socket, &threads[i]);
+        assert(failed == 0);
+    }
+    input = stdin;
+    output = stdout;
     (void)serve(torc, NULL, NULL);
+    for (size_t i = 0; i < thread_count; i++) {
+        pthread_join(threads[i].id, NULL);
+    }
     torc_close(torc);
     return 0;
 }

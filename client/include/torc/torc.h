@@ -675,7 +675,9 @@ TORC_API int torc_get_or_load(struct torc *handle, struct torc_bytes key,
 /*
  * The same, but of all processes that miss the key, one loads while the others wait. That one holds
  * a lease for lease_ms, 0 = 10000. If it dies or takes longer, another one loads, and its own value
- * is not stored. A call that has waited for twice lease_ms loads without storing.
+ * is not stored. A call that has waited for two other loads, or for twice lease_ms, loads without
+ * storing. A call that begins after torc_invalidate has returned 0 gets no older value;
+ * docs/client.md lists the exceptions.
  * TORC_EUNSUPPORTED also: the user may not run EVAL, or not use the lease's key, KEY#lease:NNNNNN.
  */
 TORC_API int torc_get_or_load_leased(struct torc *handle, struct torc_bytes key,

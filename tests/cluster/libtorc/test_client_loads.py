@@ -2,15 +2,20 @@
 happens during a load."""
 
 import contextlib
+import pathlib
+import re
 
 import pytest
 
 from libtorc import ENOTFOUND
 from libtorc_driver import CALLED, EIO, EUNSUPPORTED, Driver, code_of
+from relay import Relay
 from torc_cluster import Raw, encode, slot_of, wait_until
 
 NO_LEASE, LEASE = -1, 600_000
 ALWAYS_EARLY = 10**15
+# What only the request to read the key has, and the script that asks for a lease, ends a load, or returns a lease.
+READ, ACQUIRE, FINISH, RETURN = b"$3\r\nGET\r\n", b"has_waited, old", b"ttl_ms, old", b"== ARGV[1] then return"
 
 both_forms = pytest.mark.parametrize("lease_ms", [NO_LEASE, LEASE], ids=["plain", "leased"])
 
@@ -145,3 +150,144 @@ def test_a_wait_has_an_end_and_a_reload_has_no_wait(port, driver, other):
         driver.command(".return", 0, "first")
         assert driver.command(*load(early_ms=ALWAYS_EARLY)) == CALLED
         assert second.command(*load(early_ms=ALWAYS_EARLY)) == b"first"
+
+
+# ---- the three promises ----
+
+@pytest.fixture
+def relay(port):
+    with Relay(port) as carrier:
+        yield carrier
+
+
+@contextlib.contextmanager
+def threads_of_a_process(relay, count):
+    with Driver(relay.port, "seed_only", threads=count) as process:
+        for thread in process.threads:
+            thread.process = process.process
+        yield process.threads
+
+
+def begin_load(thread, relay):
+    """Returns when the thread has read the key, and waits for a load or runs its own loader."""
+    def is_waiting():
+        tasks = pathlib.Path(f"/proc/{thread.process.pid}/task")
+        return all((task / "stat").read_text().rsplit(")", 1)[1].split()[0] == "S" for task in tasks.iterdir())
+
+    reads = relay.count(READ)
+    thread.send(encode(*load()))
+    relay.wait_for(READ, reads + 1)
+    wait_until(lambda: relay.is_answered() and is_waiting())
+
+
+@pytest.mark.parametrize("old", [(0, "old"), (ENOTFOUND,)], ids=["row", "no-row"])
+@pytest.mark.parametrize("first_lease_ms", [LEASE, NO_LEASE], ids=["leased", "plain"])
+def test_a_read_after_an_invalidation_takes_no_older_load(relay, driver, first_lease_ms, old):
+    with threads_of_a_process(relay, 2) as (first, later):
+        assert first.command(*load(first_lease_ms)) == CALLED
+        driver.command(".invalidate", "k")
+        begin_load(later, relay)
+        first.attempt(".return", *old)
+        assert later.reply() == CALLED
+        assert later.command(".return", 0, "new") == b"new"
+
+
+def test_a_read_after_an_invalidation_takes_no_value_that_a_failed_reload_has_kept(relay, driver, other):
+    other.command("SET", "k", "old", "EX", 600)
+    with threads_of_a_process(relay, 2) as (first, later):
+        assert first.command(*load(early_ms=ALWAYS_EARLY)) == CALLED
+        driver.command(".invalidate", "k")
+        begin_load(later, relay)
+        assert first.command(".return", EIO) == b"old"
+        assert later.reply() == CALLED
+        assert later.command(".return", 0, "new") == b"new"
+
+
+def test_without_a_lease_a_read_takes_no_older_load(relay, other):
+    other.command("RPUSH", "k", "as during an outage, the key cannot be read")
+    with threads_of_a_process(relay, 2) as (first, later):
+        assert first.command(*load()) == CALLED
+        begin_load(later, relay)
+        assert first.command(".return", 0, "old") == b"old"
+        assert later.reply() == CALLED
+        assert later.command(".return", 0, "new") == b"new"
+
+
+def test_threads_share_an_older_load_whose_lease_is_confirmed(relay):
+    with threads_of_a_process(relay, 3) as (first, *later):
+        assert first.command(*load()) == CALLED
+        for thread in later:
+            begin_load(thread, relay)
+        assert first.command(".return", 0, "row") == b"row"
+        assert [thread.reply() for thread in later] == [b"row"] * 2
+    assert relay.count(ACQUIRE) == 1
+
+
+@pytest.mark.timing
+def test_a_lease_is_returned_although_its_request_is_executed_late(relay, other):
+    with Driver(relay.port, "seed_only", timeout_ms=200) as process:
+        wait_until(lambda: process.attempt("PING") == b"PONG")
+        relay.hold(ACQUIRE)
+        assert process.command(*load()) == CALLED
+        assert process.command(".return", 0, "row") == b"row"
+        relay.wait_for(RETURN, 2)
+        before = scripts_run(other)
+        relay.release()
+        wait_until(lambda: scripts_run(other) > before + 1 and other.command("KEYS", "*") == [], 30)
+
+
+def scripts_run(raw):
+    return sum(map(int, re.findall(rb"cmdstat_eval:calls=(\d+)", raw.command("INFO", "commandstats"))))
+
+
+@pytest.mark.timing
+@pytest.mark.parametrize("trouble", ["the end is lost", "the node is avoided"])
+def test_a_lease_is_returned_when_the_node_answers_again(relay, other, trouble):
+    with Driver(relay.port, "seed_only", timeout_ms=200) as process:
+        wait_until(lambda: process.attempt("PING") == b"PONG")
+        assert process.command(*load()) == CALLED
+        relay.hold(b"")
+        if trouble == "the node is avoided":
+            assert process.command(".load", "another", LEASE, 0, 0) == CALLED
+            process.command(".return", 0, "row")
+        assert process.command(".return", 0, "row") == b"row"
+        relay.wait_for(RETURN, 2)
+        assert len(other.command("KEYS", "k#lease:*")) == 1
+        relay.words = ()  # what was held stays so
+        wait_until(lambda: other.command("KEYS", "*") == [], 30)
+
+
+def test_a_call_waits_for_two_other_processes_and_then_loads(relay, driver, other):
+    assert driver.command(*load()) == CALLED
+    (lease,) = other.command("KEYS", "*")
+    with Driver(relay.port, "seed_only") as waiter:
+        waiter.send(encode(*load()))
+        for holder in ("second", "third"):
+            relay.wait_for(ACQUIRE, relay.count(ACQUIRE) + 3)
+            assert not waiter.has_replied()
+            other.command("SET", lease, holder)
+        assert waiter.reply() == CALLED
+        assert waiter.command(".return", 0, "own") == b"own"
+    assert other.command("KEYS", "*") == [lease]
+
+
+def test_a_load_of_another_thread_is_one_of_the_two(relay, other):
+    with threads_of_a_process(relay, 2) as (first, later):
+        assert first.command(*load()) == CALLED
+        (lease,) = other.command("KEYS", "*")
+        other.command("SET", lease, "second")
+        begin_load(later, relay)
+        first.command(".return", 0, "old")
+        relay.wait_for(ACQUIRE, 4)
+        assert not later.has_replied()
+        other.command("SET", lease, "third")
+        assert later.reply() == CALLED
+        assert later.command(".return", 0, "own") == b"own"
+
+
+def test_a_thread_whose_loader_hangs_is_replaced_after_its_lease(relay):
+    with threads_of_a_process(relay, 2) as (first, later):
+        assert first.command(*load(lease_ms=50)) == CALLED
+        assert later.command(*load()) == CALLED
+        assert later.command(".return", 0, "new") == b"new"
+        assert first.command(".return", 0, "old") == b"old"
