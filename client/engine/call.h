@@ -58,6 +58,7 @@ struct call {
     struct delivery delivery;      /* of its callback */
     struct connection *connection; /* QUEUED, IN_FLIGHT */
     uint64_t stream_end;           /* where its bytes end in the connection's stream */
+    uint64_t sent_ms;              /* IN_FLIGHT */
     uint64_t deadline_ms;
     uint64_t attempt_deadline_ms; /* of this attempt; UINT64_MAX = none */
     uint64_t due_ms;              /* DELAYED; if set before it is submitted, it begins so */
@@ -80,6 +81,7 @@ struct call {
     bool counts_as_load; /* in group_order.load_count */
     bool misrouted;      /* a node has said that the keys are not in route.slot */
     bool at_client_port; /* slot_order.h counts it as on a connection to that port */
+    bool has_moved;      /* it has been on a spare connection: see spare_reads.h */
     uint16_t parts_left; /* nodes that have yet to answer it: see fan_out.h */
     uint16_t true_slot;  /* if misrouted: their slot; REQUEST_NO_SLOT = several */
     struct read_ticket tickets[READ_TICKETS];
@@ -169,6 +171,12 @@ static inline void call_make_optional(struct call *call, uint64_t until_ms)
 static inline bool call_is_ordered(const struct call *call)
 {
     return call->origin != NULL && call->route.slot != REQUEST_NO_SLOT && call->target == NULL;
+}
+
+/* True if slot_order.h keeps that order. */
+static inline bool call_is_in_slot_order(const struct call *call)
+{
+    return call_is_ordered(call) && !call->has_moved;
 }
 
 /* The slot that decides where the call is sent. Ordering among calls still uses route.slot. */

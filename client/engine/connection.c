@@ -1,6 +1,7 @@
 #include "client/engine/connection.h"
 
 #include "base/error.h"
+#include "base/linked_list.h"
 #include "client/engine/clock.h"
 #include "client/engine/handle.h"
 #include "client/engine/plain_socket.h"
@@ -73,6 +74,7 @@ void connection_close(struct connection *connection)
     connection->socket_full = false;
     connection->watches_writable = false;
     connection->unparsed = false;
+    connection->was_stuck = false;
     connection->sending = NULL;
     connection->watch = NULL;
 }
@@ -340,6 +342,35 @@ void connection_check_idle(struct connection *connection)
     }
 }
 
+int connection_withdraw(struct connection *connection, struct call *call)
+{
+    if (call->place == CALL_QUEUED) {
+        call_list_remove(&connection->queue, call);
+        connection->node->outstanding--;
+        call->place = CALL_NOWHERE;
+        return TORC_OK;
+    }
+    assert(call->place == CALL_IN_FLIGHT);
+    assert(call->stream_end <= connection->sent_bytes);
+    struct call *placeholder = call_create_blank(0, 0);
+    if (placeholder == NULL) {
+        return TORC_ENOMEM;
+    }
+    placeholder->completed = true;
+    placeholder->in_engine = true;
+    placeholder->place = CALL_IN_FLIGHT;
+    placeholder->connection = connection;
+    placeholder->route = call->route;
+    placeholder->sequence = call->sequence;
+    placeholder->stream_end = call->stream_end;
+    placeholder->sent_ms = call->sent_ms;
+    placeholder->command_count = call->command_count;
+    LIST_INSERT(connection->in_flight.first, call, placeholder, next, previous);
+    LIST_REMOVE(connection->in_flight.first, call, next, previous);
+    call->place = CALL_NOWHERE;
+    return TORC_OK;
+}
+
 /* The bytes of one writev, and the calls that they belong to. */
 struct batch {
     struct iovec
@@ -395,6 +426,10 @@ static void fill_batch(struct torc *handle, struct connection *connection, struc
         return;
     }
     struct call *call = connection->sending;
+    if (call == NULL && connection->queue.count == 0) {
+        return;
+    }
+    const uint64_t now_ms = clock_now_ms();
     while (batch->call_count < FLUSH_CALLS_MAX && batch->size < FLUSH_SIZE_MAX) {
         size_t skip = 0;
         if (call != NULL) {
@@ -416,6 +451,7 @@ static void fill_batch(struct torc *handle, struct connection *connection, struc
                 connection->sending = call;
             }
         }
+        call->sent_ms = now_ms;
         add_call(batch, call, skip);
         call = call->next;
     }
@@ -491,6 +527,7 @@ static int read_once(struct torc *handle, struct connection *connection, bool wa
     if (size > 0) {
         *more = (size_t)size == RECEIVE_SIZE;
         connection->unparsed = true;
+        connection->flow_size += (size_t)size;
         if (redisReaderFeed(connection->replies->reader, bytes, (size_t)size) != REDIS_OK) {
             (void)snprintf(text, CONNECTION_ERROR_SIZE, "%s", torc_strerror(TORC_ENOMEM));
             return TORC_ENOMEM;

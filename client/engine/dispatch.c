@@ -178,6 +178,13 @@ static bool is_unused(const struct connection *connection)
     return connection->queue.count == 0 && connection->in_flight.count == 0;
 }
 
+void dispatch_open(struct torc *handle, struct connection *connection)
+{
+    connection_open(handle, connection);
+    engine_schedule(handle, connection->connect_deadline_ms);
+    engine_wake(handle);
+}
+
 /* Opens the connection if it is closed. It may have failed afterwards. */
 static void prepare(struct torc *handle, struct connection *connection, uint64_t now_ms)
 {
@@ -187,9 +194,7 @@ static void prepare(struct torc *handle, struct connection *connection, uint64_t
         outcome_connection_failed(handle, connection);
     }
     if (connection->state == CONNECTION_CLOSED) {
-        connection_open(handle, connection);
-        engine_schedule(handle, connection->connect_deadline_ms);
-        engine_wake(handle);
+        dispatch_open(handle, connection);
     }
 }
 
@@ -245,15 +250,24 @@ static void enqueue_on(struct torc *handle, struct connection *connection, struc
         call->attempt_deadline_ms = now_ms + patience_ms;
         engine_schedule(handle, call->attempt_deadline_ms);
     }
+    if (call->route.readonly) {
+        spare_reads_watch(handle, connection, now_ms);
+    }
     call_list_append(&connection->queue, call);
     connection->node->outstanding++;
     dispatch_schedule_flush(handle, connection);
     outcome_connection_failed(handle, connection);
 }
 
-static void enqueue(struct torc *handle, struct node *node, struct call *call)
+void dispatch_on(struct torc *handle, struct connection *connection, struct call *call)
 {
     const uint64_t now_ms = clock_now_ms();
+    prepare(handle, connection, now_ms);
+    enqueue_on(handle, connection, call, now_ms);
+}
+
+static void enqueue(struct torc *handle, struct node *node, struct call *call)
+{
     struct connection *connection = choose_connection(node, call);
     if (connection == NULL) {
         engine_fail(handle, call, TORC_EOVERLOAD, &node->endpoint,
@@ -262,8 +276,7 @@ static void enqueue(struct torc *handle, struct node *node, struct call *call)
                         : "too many blocking commands and watches at the node");
         return;
     }
-    prepare(handle, connection, now_ms);
-    enqueue_on(handle, connection, call, now_ms);
+    dispatch_on(handle, connection, call);
 }
 
 /* Sends the call on the connection that its WATCH has reserved, which ends the reservation. So a

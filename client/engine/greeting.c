@@ -54,6 +54,8 @@ int greeting_init(struct greeting *greeting, const struct client_options *option
         steps[count++] = (struct step){1, {BYTES_LITERAL("READONLY")}};
     } else if (use == NODE_SUBSCRIBER) {
         steps[count++] = (struct step){2, {BYTES_LITERAL("CLIENT"), BYTES_LITERAL("ID")}};
+    } else if (use == NODE_SPARE) {
+        steps[count++] = (struct step){1, {BYTES_LITERAL("PING")}};
     }
     return count == 0 ? TORC_OK : encode(greeting, steps, count);
 }

@@ -1,8 +1,8 @@
 /*
  * The first commands on a new connection, before any call: AUTH with a password; SELECT with a
  * database; READONLY to read from a replica; CLIENT ID on a connection for subscriptions, because
- * CLIENT TRACKING needs the number. Their replies come before those of all calls. Pure; a value,
- * one for each connection.
+ * CLIENT TRACKING needs the number; PING on a spare one, to see that the node answers. Their
+ * replies come before those of all calls. Pure; a value, one for each connection.
  */
 #ifndef TORC_CLIENT_ENGINE_GREETING_H
 #define TORC_CLIENT_ENGINE_GREETING_H

@@ -21,7 +21,8 @@ enum node_use {
     NODE_DEDICATED,  /* each for one call at a time that may wait at the server */
     NODE_SUBSCRIBER, /* each for one subscription */
     NODE_TOPOLOGY,   /* for questions about the cluster, which wait behind no call */
-    NODE_TRACKED     /* shared; reads for the near cache, whose changes the node reports */
+    NODE_TRACKED,    /* shared; reads for the near cache, whose changes the node reports */
+    NODE_SPARE       /* shared; reads that have left a stuck connection */
 };
 
 struct node {
@@ -32,6 +33,7 @@ struct node {
     struct connection **connections; /* owned */
     size_t connection_count;
     size_t outstanding;        /* calls on its connections */
+    uint64_t spare_due_ms;     /* NODE_SPARE: when the next connection may be opened */
     struct tracking *tracking; /* of its endpoint; borrowed; NULL until it is needed */
 };
 

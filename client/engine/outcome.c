@@ -31,7 +31,7 @@ static void retry_or_finish(struct torc *handle, struct call *call)
         return;
     }
     call->retried = true;
-    if (call->origin != NULL && call->route.slot != REQUEST_NO_SLOT) {
+    if (call_is_in_slot_order(call)) {
         if (!slot_order_retry(handle, call, delay_ms)) {
             call_set_error(call, TORC_ENOMEM, NULL, torc_strerror(TORC_ENOMEM));
             finish(handle, call, SLOT_ORDER_NOT_EXECUTED);
@@ -69,6 +69,11 @@ static void redirect(struct torc *handle, struct call *call, const struct reply_
      * has the new view. A call without a slot is redirected if the table lacks its keys. */
     call->misrouted = answer->slot != call->route.slot;
     call->true_slot = answer->slot;
+    /* The slot's other calls are not on a spare connection. Only a new view fences them. */
+    if (connection->node->use == NODE_SPARE) {
+        want_view(handle, true);
+        return;
+    }
     want_view(handle, call->misrouted);
     /* Without memory the old owner is asked again, and answers MOVED again. */
     if (slot_order_fence(handle, connection, answer->slot)) {
@@ -207,6 +212,9 @@ static void handle_greeting_reply(struct torc *handle, struct connection *connec
     const enum greeting_verdict verdict = greeting_reply(&connection->greeting, reply);
     if (verdict == GREETING_GOES_ON) {
         dispatch_schedule_flush(handle, connection); /* calls may have waited for this reply */
+        if (connection->node->use == NODE_SPARE && connection->greeting.replies_due == 0) {
+            spare_reads_note_greeting(handle, connection);
+        }
         return;
     }
     if (verdict == GREETING_SELECT_REFUSED) {
@@ -239,6 +247,22 @@ static bool take_early_reply(struct call *call, redisReply *reply)
     return false;
 }
 
+/* A reply on a spare shows that the node lives, although calls time out on its stuck connection. */
+static void note_answer(struct torc *handle, struct node *node)
+{
+    if (TORC_UNLIKELY(node->use == NODE_SPARE)) {
+        node = nodes_find(&handle->nodes, &node->endpoint);
+        if (node == NULL) {
+            return;
+        }
+    }
+    const struct breaker before = node->breaker;
+    breaker_succeeded(&node->breaker);
+    if (TORC_UNLIKELY(before.state != BREAKER_CLOSED)) {
+        log_breaker(handle, node, &before, "");
+    }
+}
+
 void outcome_reply_received(struct torc *handle, struct connection *connection, redisReply *reply)
 {
     struct call *call = connection->in_flight.first;
@@ -265,11 +289,7 @@ void outcome_reply_received(struct torc *handle, struct connection *connection, 
         connection_fail(connection, TORC_EPROTOCOL, "a reply without a request");
         return;
     }
-    const struct breaker before = connection->node->breaker;
-    breaker_succeeded(&connection->node->breaker);
-    if (TORC_UNLIKELY(before.state != BREAKER_CLOSED)) {
-        log_breaker(handle, connection->node, &before, "");
-    }
+    note_answer(handle, connection->node);
     if (TORC_UNLIKELY(call->subscription != NULL)) {
         call = subscription_reply(handle, call->subscription, reply);
         if (call == NULL) {

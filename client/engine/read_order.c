@@ -10,9 +10,10 @@
 #include <assert.h>
 #include <stdlib.h>
 
-/* Tokens stand for a key, or for one of these two. Both use bits above those of a slot number. */
+/* Tokens stand for a key, or for one of these three. They use bits above those of a slot number. */
 #define ANY_KEY (UINT64_C(1) << 16)
 #define SEVERAL_KEYS (UINT64_C(2) << 16)
+#define MOVED_READ (UINT64_C(3) << 16)
 
 struct wait_queue {
     struct wait_queue *next, *previous; /* in its bucket */
@@ -22,7 +23,7 @@ struct wait_queue {
     bool is_due;
 };
 
-/* Hashes the call's origin and slot with `what`: a key's hash, ANY_KEY or SEVERAL_KEYS. A collision
+/* Hashes the call's origin and slot with `what`: a key's hash, or one of those three. A collision
  * only makes a write wait longer than necessary. */
 static uint64_t token_of(const struct call *call, uint64_t what)
 {
@@ -48,6 +49,9 @@ static bool is_marked(const struct read_order *order, uint64_t token)
 
 static bool must_wait(const struct read_order *order, const struct call *call)
 {
+    if (order->moved_count > 0 && is_marked(order, token_of(call, MOVED_READ))) {
+        return true;
+    }
     if (call->route.readonly) {
         return false;
     }
@@ -56,15 +60,43 @@ static bool must_wait(const struct read_order *order, const struct call *call)
                                            is_marked(order, token_of(call, SEVERAL_KEYS));
 }
 
-static void admit(struct read_order *order, struct call *call)
+static void add_tickets(struct read_order *order, struct call *call, uint64_t what)
 {
-    const uint64_t key = call->route.key_hash != 0 ? call->route.key_hash : SEVERAL_KEYS;
-    call->admitted = true;
-    for (size_t i = 0; call->route.readonly && i < READ_TICKETS; i++) {
+    for (size_t i = 0; i < READ_TICKETS; i++) {
         struct read_ticket *ticket = &call->tickets[i];
-        ticket->token = token_of(call, i == 0 ? key : ANY_KEY);
+        ticket->token = token_of(call, i == 0 ? what : ANY_KEY);
         LIST_APPEND(order->tickets[bucket_of(ticket->token)], ticket, next, previous);
     }
+}
+
+static void remove_tickets(struct read_order *order, struct call *call)
+{
+    for (size_t i = 0; i < READ_TICKETS; i++) {
+        struct read_ticket *ticket = &call->tickets[i];
+        LIST_REMOVE(order->tickets[bucket_of(ticket->token)], ticket, next, previous);
+    }
+}
+
+static void admit(struct read_order *order, struct call *call)
+{
+    call->admitted = true;
+    if (call->route.readonly) {
+        add_tickets(order, call, call->route.key_hash != 0 ? call->route.key_hash : SEVERAL_KEYS);
+    }
+}
+
+void read_order_note_move(struct torc *handle, struct call *call)
+{
+    struct read_order *order = &handle->read_order;
+    if (!call_is_in_slot_order(call)) {
+        return; /* it keeps no order, or has moved before */
+    }
+    if (call->admitted) {
+        remove_tickets(order, call);
+    }
+    call->admitted = true;
+    add_tickets(order, call, MOVED_READ);
+    order->moved_count++;
 }
 
 /* ---- wait queues ---- */
@@ -97,6 +129,7 @@ static void dequeue(struct read_order *order, struct wait_queue *queue, struct c
     set_due(order, queue, queue->calls.count > 0);
     if (queue->calls.count == 0) {
         LIST_REMOVE(order->queues[bucket_of(queue->token)], queue, next, previous);
+        order->queue_count--;
         free(queue);
     }
 }
@@ -106,7 +139,8 @@ bool read_order_defer(struct torc *handle, struct call *call)
     struct read_order *order = &handle->read_order;
     /* Without request IDs, a write that may have been executed is never retried, so retries cannot
      * reorder it with a read. */
-    if (call->admitted || !call_is_ordered(call) || !handle->table.once) {
+    const bool is_needed = handle->table.once || order->moved_count > 0 || order->queue_count > 0;
+    if (call->admitted || !call_is_ordered(call) || !is_needed) {
         return false;
     }
     struct wait_queue *queue = find_queue(order, call);
@@ -122,6 +156,7 @@ bool read_order_defer(struct torc *handle, struct call *call)
             return true;
         }
         queue->token = token_of(call, ANY_KEY);
+        order->queue_count++;
         LIST_APPEND(order->queues[bucket_of(queue->token)], queue, next, previous);
     }
     call->place = CALL_BEHIND_READ;
@@ -135,10 +170,8 @@ void read_order_completed(struct torc *handle, struct call *call)
     if (!call->admitted || !call->route.readonly) {
         return;
     }
-    for (size_t i = 0; i < READ_TICKETS; i++) {
-        struct read_ticket *ticket = &call->tickets[i];
-        LIST_REMOVE(order->tickets[bucket_of(ticket->token)], ticket, next, previous);
-    }
+    remove_tickets(order, call);
+    order->moved_count -= call->has_moved;
     /* Only marks the queue as due. Dispatching now could overtake earlier calls of a broken
      * connection that have not been retried yet. */
     struct wait_queue *queue = find_queue(order, call);

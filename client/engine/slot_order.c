@@ -34,7 +34,7 @@ static size_t count_of_slot(const struct call_list *list, uint16_t slot)
 {
     size_t count = 0;
     for (const struct call *call = list->first; call != NULL; call = call->next) {
-        count += call_is_ordered(call) && call->route.slot == slot;
+        count += call_is_in_slot_order(call) && call->route.slot == slot;
     }
     return count;
 }
@@ -44,13 +44,13 @@ bool slot_order_choose_client_port(struct torc *handle, struct call *call)
     struct slot_order *order = &handle->slot_order;
     assert(!call->at_client_port);
     /* The near cache has connections of its own. */
-    const bool follows = order->client_port_total > 0 && call_is_ordered(call) &&
+    const bool follows = order->client_port_total > 0 && call_is_in_slot_order(call) &&
                          !call->near_cacheable && order->client_port_calls[call->route.slot] > 0;
     if (!(follows || call->route.needs_client_port) ||
         !topology_has_two_ports(handle->routing.topology, call_slot(call))) {
         return false;
     }
-    if (call_is_ordered(call)) {
+    if (call_is_in_slot_order(call)) {
         call->at_client_port = true;
         order->client_port_calls[call->route.slot]++;
         order->client_port_total++;
@@ -74,7 +74,7 @@ static void take_back_queued(struct slot_order *order, struct connection *connec
 {
     for (struct call *call = connection->queue.first, *next; call != NULL; call = next) {
         next = call->next;
-        if (call_is_ordered(call) && call->route.slot == held->slot) {
+        if (call_is_in_slot_order(call) && call->route.slot == held->slot) {
             call_list_remove(&connection->queue, call);
             connection->node->outstanding--;
             leave_port(order, call);
@@ -159,13 +159,13 @@ static bool fence_direct_port(struct torc *handle, uint16_t slot)
 
 bool slot_order_defer(struct torc *handle, struct call *call)
 {
-    if (call->route.needs_client_port && call_is_ordered(call) &&
+    if (call->route.needs_client_port && call_is_in_slot_order(call) &&
         !fence_direct_port(handle, call->route.slot)) {
         call_set_error(call, TORC_ENOMEM, NULL, torc_strerror(TORC_ENOMEM));
         engine_complete(handle, call);
         return true;
     }
-    if (handle->slot_order.count == 0 || !call_is_ordered(call)) {
+    if (handle->slot_order.count == 0 || !call_is_in_slot_order(call)) {
         return false;
     }
     struct held_slot *held = find(handle, call->route.slot);
@@ -174,6 +174,9 @@ bool slot_order_defer(struct torc *handle, struct call *call)
     }
     call->place = CALL_HELD;
     call_list_insert(&held->calls, call);
+    if (call->route.readonly) {
+        spare_reads_watch(handle, NULL, clock_now_ms());
+    }
     return true;
 }
 
@@ -204,7 +207,7 @@ static void fail_overtaken(struct torc *handle, struct held_slot *held, const st
 void slot_order_returned(struct torc *handle, struct call *call, enum slot_order_fate fate)
 {
     leave_port(&handle->slot_order, call);
-    if (handle->slot_order.count == 0 || !call_is_ordered(call)) {
+    if (handle->slot_order.count == 0 || !call_is_in_slot_order(call)) {
         return;
     }
     struct held_slot *held = find(handle, call->route.slot);
@@ -241,6 +244,9 @@ bool slot_order_retry(struct torc *handle, struct call *call, uint64_t delay_ms)
     call_list_insert(&held->calls, call);
     held->confirmed = false;
     held->due_ms = clock_now_ms() + delay_ms;
+    if (call->route.readonly) {
+        spare_reads_watch(handle, NULL, held->due_ms);
+    }
     if (delay_ms == 0) {
         send_next(handle, held);
     } else {
@@ -284,7 +290,7 @@ static bool fence_list(struct torc *handle, const struct topology *topology,
                        const struct connection *connection, const struct call_list *list)
 {
     for (const struct call *call = list->first; call != NULL; call = call->next) {
-        if (call_is_ordered(call) && !is_at_owner(topology, call) &&
+        if (call_is_in_slot_order(call) && !is_at_owner(topology, call) &&
             !slot_order_fence(handle, connection, call->route.slot)) {
             return false;
         }
@@ -315,7 +321,7 @@ struct connection *slot_order_find_timed_out(const struct torc *handle, uint16_t
             /* While an older call has time left, its own timer watches the connection. */
             const struct call *call = node->connections[j]->in_flight.first;
             for (; call != NULL && call->completed; call = call->next) {
-                if (call_is_ordered(call) && call->route.slot == slot) {
+                if (call_is_in_slot_order(call) && call->route.slot == slot) {
                     return node->connections[j];
                 }
             }

@@ -36,6 +36,14 @@
 #define KEEPALIVE_IDLE_S 15
 #define CONNECTIONS_PER_NODE_MAX 16
 #define DEDICATED_CONNECTIONS_MAX 64 /* to one node, for commands that may wait at the server */
+#define STUCK_MS 50         /* until reads leave a connection; a busy node is rarely so late */
+#define STUCK_SPARE_MS 12   /* ... a spare one: its node is known to keep calls waiting */
+#define STUCK_ROUND_TRIPS 4 /* ... and at least so many of these, for a distant node */
+#define STUCK_FLOW_SIZE (64u * 1024) /* a connection that gets so much meanwhile is only busy */
+#define SPARES_PER_NODE 4            /* connections for reads that have left a stuck one */
+#define SPARE_IDLE_MS 10000 /* longer than a failover, so that one spare serves for all of it */
+#define SLOW_KEYS_MAX 64    /* keys whose reads have blocked a spare; SLOW_KEY_MS adds about 25 */
+#define SLOW_KEY_MS 1000    /* until such a key may try a spare again */
 #define NEAR_BYTES_MIN (64u * 1024)
 #define NEAR_STALE_MS_DEFAULT 2000
 #define NEAR_STALE_MS_MIN 100

@@ -16,6 +16,8 @@
  *      .append COMMAND ...     in the function of .watch: adds to the transaction
  *      .return CODE [VALUE]    ends that function, or the loader, which serve requests until then
  *      .fork                   a child replies "called", and serves requests until .return
+ *      .forget COMMAND ...     submits a future, and frees it
+ *      .hurry COMMAND ...      a blocking command with a short timeout
  *      .get KEY, .invalidate KEY
  *
  * Any other request is a blocking command.
@@ -33,6 +35,7 @@
 #include <unistd.h>
 
 #define LOADED_TTL_MS 600000
+#define HURRIED_MS 200
 #define THREADS_MAX 32
 
 static _Thread_local FILE *input, *output;
@@ -321,6 +324,14 @@ static void run(struct torc *torc, struct request *request, struct torc_pipeline
         run_child(torc);
     } else if (is(request, ".load", 5)) {
         answer_value(torc, run_load(torc, request, &value), &value);
+    } else if (is(request, ".forget", 2)) {
+        torc_future_free(
+            torc_submit_with(torc, NULL, request->argc - 1, request->argv + 1, request->sizes + 1));
+        answer_value(torc, torc_error_code(torc), &value);
+    } else if (is(request, ".hurry", 2)) {
+        const struct torc_call_options options = {.timeout_ms = HURRIED_MS};
+        answer(torc, torc_command_with(torc, &options, request->argc - 1, request->argv + 1,
+                                       request->sizes + 1));
     } else if (is(request, ".get", 2)) {
         answer_value(torc, torc_get(torc, request->words[1], &value), &value);
     } else if (is(request, ".invalidate", 2)) {

@@ -1,0 +1,164 @@
+"""A call that waits at a node holds up no other thread's reads, and each thread keeps its order."""
+
+import contextlib
+
+import pytest
+
+from libtorc import ETIMEOUT, pause, seeds_of
+from libtorc_driver import FORMS, Driver, code_of
+from placement import keys_of
+from relay import Relay
+from torc_cluster import Raw, encode, wait_until
+
+SPARES = 4
+
+
+@pytest.fixture(params=["torc", pytest.param("redis", marks=pytest.mark.long)])
+def relay(request):
+    """It holds what contains the word "slow"."""
+    port = (request.getfixturevalue("installed_redis") if request.param == "redis"
+            else request.getfixturevalue("cluster")[0].port)
+    with Relay(port) as carrier, Raw(port) as raw:
+        for key in ("{a}1", "{a}2", "b"):
+            raw.command("SET", key, "old")
+        carrier.hold(b"slow")
+        yield carrier
+
+
+@contextlib.contextmanager
+def threads_behind(relay, count, *options, **more):
+    with Driver(relay.port, "seed_only", *options, threads=count, **more) as process:
+        try:
+            yield process.threads
+        finally:
+            relay.release()
+
+
+def get_stuck(thread, relay, form, *commands):
+    held = relay.count(b"slow")
+    thread.send_batch(form, *commands)
+    relay.wait_for(b"slow", held + 1)
+
+
+@pytest.mark.parametrize("form", [*FORMS, "atomic"])
+def test_reads_pass_the_write_of_another_thread(relay, form):
+    with threads_behind(relay, 2) as (writer, reader):
+        assert reader.batch("atomic", "GET b") == [b"old"]
+        get_stuck(writer, relay, "blocking", "SET {a}1 slow")
+        for _ in range(2):  # the first ones have been sent behind the write, the others have not
+            assert reader.batch(form, "GET {a}2", "STRLEN {a}2", "GET b") == [b"old", 3, b"old"]
+        relay.release()
+        assert writer.reply() == b"OK"
+        assert reader.batch(form, "GET {a}1", "GET b") == [b"slow", b"old"]
+
+
+@pytest.mark.parametrize("earlier", ["SET {a}1 new", "MSET {a}1 new other new"])
+def test_a_read_stays_behind_a_write_of_its_thread(relay, earlier):
+    with threads_behind(relay, 3) as (writer, ordered, reader):
+        get_stuck(writer, relay, "blocking", "SET c slow")
+        ordered.send_batch("futures", earlier, "GET {a}1")
+        for _ in range(20):
+            assert reader.command("GET", "b") == b"old"
+        relay.release()
+        assert [ordered.reply(), ordered.reply(), writer.reply()] == [b"OK", b"new", b"OK"]
+
+
+@pytest.mark.parametrize("how", [".forget", ".hurry"], ids=["freed future", "timed out"])
+def test_a_read_stays_behind_a_write_that_nobody_awaits(relay, how):
+    with threads_behind(relay, 2) as (ordered, reader):
+        reply = ordered.attempt(how, "SET", "{a}1", "slow")
+        assert how == ".forget" or code_of(reply) == ETIMEOUT
+        relay.wait_for(b"slow")
+        assert ordered.command("GET", "b") == b"old"
+        ordered.send(encode("GET", "{a}1"))
+        for _ in range(20):
+            assert reader.command("GET", "b") == b"old"
+        relay.release()
+        assert ordered.reply() == b"slow"
+
+
+def test_a_write_stays_behind_a_read_of_its_thread_that_has_moved(relay):
+    with threads_behind(relay, 2) as (writer, ordered):
+        get_stuck(writer, relay, "blocking", "SET c slow")
+        assert ordered.command("GET", "b") == b"old"
+        first_hold = relay.released
+        relay.hold(b"{a}2")
+        ordered.command(".forget", "GET", "{a}2")
+        relay.wait_for(b"{a}2")
+        ordered.send(encode("SET", "{a}1", "new"))
+        first_hold.set()
+        assert writer.reply() == b"OK"
+        assert writer.command("GET", "{a}1") == b"old" and relay.count(b"new") == 0
+        relay.release()
+        assert ordered.reply() == b"OK"
+
+
+def test_reads_pass_more_waiting_reads_than_there_are_spares(relay):
+    with threads_behind(relay, 2 * SPARES + 1) as (reader, *waiting):
+        for number, thread in enumerate(waiting):
+            thread.send(encode("GET", f"slow{number}"))
+            relay.wait_for(b"slow%d" % number)
+            assert reader.command("GET", "b") == b"old"
+        for _ in range(50):
+            assert reader.command("GET", "b") == b"old"
+        relay.release()
+        assert [thread.reply() for thread in waiting] == [None] * len(waiting)
+
+
+@pytest.mark.timing
+def test_a_silent_node_gets_one_spare_and_no_second_read(relay):
+    with threads_behind(relay, 2) as (first, second):
+        assert first.command("GET", "b") == b"old"
+        relay.hold(b"")
+        first.send(encode("GET", "{a}1"))
+        second.send(encode("GET", "{a}2"))
+        relay.wait_for(b"PING")
+        assert len(relay.connections) == 2 and relay.count(b"{a}") <= 2
+        relay.release()
+        assert [first.reply(), second.reply()] == [b"old", b"old"]
+
+
+@pytest.mark.timing
+@pytest.mark.parametrize("delay_s", [0, 0.1], ids=["near", "distant"])
+def test_a_healthy_handle_opens_no_spare(relay, delay_s):
+    relay.delay_s = delay_s
+    with threads_behind(relay, 4) as threads:
+        for thread in threads:
+            thread.send_batch("blocking", *["SET x 1", "GET b"] * (3 if delay_s else 300))
+        for thread in threads:
+            assert {thread.reply() for _ in range(6 if delay_s else 600)} == {b"OK", b"old"}
+    assert len(relay.connections) == 1
+
+
+def test_reads_pass_calls_that_wait_for_a_frozen_replica(new_cluster):
+    cluster = new_cluster(3, ["--copies", 3])
+    healthy, frozen = cluster[0], cluster[2]
+    untouched_key, *written = keys_of(cluster, *[healthy] * 7)
+    untouched = [untouched_key, "{%s}untouched" % written[0]]
+    for key in untouched:
+        healthy.ask("SET", key, "value")
+    with Driver(seeds_of(cluster), "near", threads=2 * len(written) + 1) as process, healthy.raw() as raw:
+        writers, readers, script = process.threads[:6], process.threads[6:-1], process.threads[-1]
+        assert process.command(".get", untouched[0]) == b"value"
+        pause(frozen)
+        try:
+            writes = count_calls(raw, b"set")
+            for writer, key in zip(writers, written):
+                writer.send(encode("SET", key, "new"))
+            wait_until(lambda: count_calls(raw, b"set") >= writes + len(written))
+            script.send(encode("EVAL", "return 1", 1, written[0]))  # it holds the slot
+            for reader, key in zip(readers, written):
+                reader.send(encode(".get", key))
+            for key in untouched * 20:
+                assert process.command("GET", key) == process.command(".get", key) == b"value"
+            assert not any(thread.has_replied() for thread in process.threads)
+        finally:
+            frozen.resume()
+        assert [thread.reply() for thread in process.threads] == [b"OK"] * 6 + [b"new"] * 6 + [1]
+
+
+def count_calls(raw, command):
+    """Of those that the node has begun."""
+    lines = raw.command("INFO", "commandstats").split()
+    return sum(int(line.split(b"=")[1].split(b",")[0]) for line in lines
+               if line.startswith(b"cmdstat_%s:" % command))
