@@ -10,7 +10,6 @@
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
@@ -61,11 +60,7 @@ void connection_close(struct connection *connection)
         resolver_abandon(connection->resolution);
         connection->resolution = NULL;
     }
-    if (connection->addresses != NULL) {
-        freeaddrinfo(connection->addresses);
-        connection->addresses = NULL;
-        connection->address = NULL;
-    }
+    address_race_end(&connection->race);
     reply_builder_destroy(connection->replies);
     connection->replies = NULL;
     greeting_deinit(&connection->greeting);
@@ -87,6 +82,7 @@ void connection_abandon(struct connection *connection)
     if (connection->fd >= 0) {
         close(connection->fd);
     }
+    address_race_abandon(&connection->race);
     client_tls_abandon(connection->tls);
     if (connection->receiving) {
         connection->replies = NULL; /* another thread was changing it */
@@ -94,7 +90,7 @@ void connection_abandon(struct connection *connection)
     *connection = (struct connection){.node = connection->node,
                                       .fd = -1,
                                       .tls = connection->tls,
-                                      .addresses = connection->addresses,
+                                      .race = connection->race,
                                       .greeting = connection->greeting,
                                       .replies = connection->replies};
 }
@@ -157,32 +153,17 @@ static void configure_socket(int fd)
     (void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
 }
 
-/* Starts to connect to connection->address, or to the first one after it that does not fail at
- * once. `number` is the errno of the address before. */
-static void try_addresses(struct torc *handle, struct connection *connection, int number)
+static void fail_if_race_is_lost(struct connection *connection)
 {
-    connection->state = CONNECTION_CONNECTING;
-    for (; connection->address != NULL; connection->address = connection->address->ai_next) {
-        const struct addrinfo *address = connection->address;
-        int fd = socket(address->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-        if (fd < 0) {
-            number = errno;
-            continue;
-        }
-        configure_socket(fd);
-        connection->fd = fd;
-        if ((connect(fd, address->ai_addr, address->ai_addrlen) == 0 || errno == EINPROGRESS) &&
-            watch(handle, connection, EPOLL_CTL_ADD, EPOLLOUT) == 0) {
-            return;
-        }
-        number = errno;
-        close(fd);
-        connection->fd = -1;
+    const struct address_race *race = &connection->race;
+    if (race->running_count == 0) {
+        fail_with_errno(connection, race->failure == ENOMEM ? TORC_ENOMEM : TORC_ECONNECT,
+                        "cannot connect", race->failure);
     }
-    fail_with_errno(connection, TORC_ECONNECT, "cannot connect", number);
 }
 
-static void on_resolved(struct torc *handle, struct connection *connection, int failed)
+static void on_resolved(struct torc *handle, struct connection *connection, int failed,
+                        struct addrinfo *addresses)
 {
     if (failed != 0) {
         char text[CONNECTION_ERROR_SIZE];
@@ -191,8 +172,16 @@ static void on_resolved(struct torc *handle, struct connection *connection, int 
         connection_fail(connection, failed == EAI_MEMORY ? TORC_ENOMEM : TORC_ERESOLVE, text);
         return;
     }
-    connection->address = connection->addresses;
-    try_addresses(handle, connection, 0);
+    const struct client_options *options = &handle->options;
+    const struct node *shared = nodes_find(&handle->nodes, &connection->node->endpoint);
+    const unsigned timeout_ms = options->connect_timeout_ms < options->timeout_ms
+                                    ? options->connect_timeout_ms
+                                    : options->timeout_ms;
+    connection->state = CONNECTION_CONNECTING;
+    connection->race = (struct address_race){.epoll_fd = handle->epoll_fd, .tag = connection};
+    address_race_begin(&connection->race, addresses, shared == NULL ? NULL : &shared->hint,
+                       timeout_ms);
+    fail_if_race_is_lost(connection);
 }
 
 /* Uses a password or certificates that have been replaced. */
@@ -218,6 +207,8 @@ void connection_open(struct torc *handle, struct connection *connection)
     connection->epoll_fd = handle->epoll_fd;
     connection->error = TORC_OK;
     connection->sent_bytes = 0;
+    connection->address_count = 0;
+    connection->is_passed_over = false;
     connection->state = CONNECTION_RESOLVING;
     connection->connect_deadline_ms = clock_now_ms() + handle->options.connect_timeout_ms;
     connection->replies = reply_builder_create();
@@ -227,24 +218,34 @@ void connection_open(struct torc *handle, struct connection *connection)
         return;
     }
     connection->queued_bytes = connection->greeting.size;
-    int failed = resolver_numeric(&connection->node->endpoint, &connection->addresses);
+    struct addrinfo *addresses;
+    int failed = resolver_numeric(&connection->node->endpoint, &addresses);
     if (failed != EAI_NONAME) {
-        on_resolved(handle, connection, failed);
+        on_resolved(handle, connection, failed, addresses);
         return;
     }
-    connection->addresses = NULL;
     connection->resolution = resolver_start(&connection->node->endpoint, handle->event_fd);
     if (connection->resolution == NULL) {
         connection_fail(connection, TORC_ENOMEM, NULL);
     }
 }
 
-/* Connecting to connection->address has failed with errno `number`. */
-static void try_next_address(struct torc *handle, struct connection *connection, int number)
+uint64_t connection_due_ms(const struct connection *connection)
 {
-    close_socket(connection);
-    connection->address = connection->address->ai_next;
-    try_addresses(handle, connection, number);
+    const struct address_race *race = &connection->race;
+    const bool is_racing =
+        race->running_count > 0 && race->due_ms < connection->connect_deadline_ms;
+    return is_racing ? race->due_ms : connection->connect_deadline_ms;
+}
+
+void connection_leave_hint(struct torc *handle, const struct connection *connection,
+                           bool was_silent)
+{
+    struct node *shared = nodes_find(&handle->nodes, &connection->node->endpoint);
+    if (shared != NULL && connection->address_count > 1) {
+        shared->hint = connection->peer;
+        shared->hint.was_silent = was_silent;
+    }
 }
 
 static void become_open(struct connection *connection)
@@ -270,25 +271,23 @@ static void advance_handshake(struct torc *handle, struct connection *connection
 
 static void advance_connecting(struct torc *handle, struct connection *connection)
 {
-    struct pollfd poll_fd = {.fd = connection->fd, .events = POLLOUT};
-    int number = 0;
-    socklen_t size = sizeof(number);
-    if (poll(&poll_fd, 1, 0) <= 0) {
+    connection->fd = address_race_advance(&connection->race);
+    if (connection->fd < 0) {
+        fail_if_race_is_lost(connection);
         return;
     }
-    if (getsockopt(connection->fd, SOL_SOCKET, SO_ERROR, &number, &size) != 0) {
-        number = errno;
+    connection->address_count = connection->race.count;
+    address_race_end(&connection->race);
+    if (connection->address_count > 1) {
+        struct address_hint *peer = &connection->peer;
+        *peer = (struct address_hint){.size = sizeof(peer->address)};
+        (void)getpeername(connection->fd, (struct sockaddr *)&peer->address, &peer->size);
     }
-    if (number == 0 && watch(handle, connection, EPOLL_CTL_MOD, EPOLLIN) != 0) {
-        number = errno;
-    }
-    if (number != 0) {
-        try_next_address(handle, connection, number);
+    configure_socket(connection->fd);
+    if (watch(handle, connection, EPOLL_CTL_MOD, EPOLLIN) != 0) {
+        fail_with_errno(connection, TORC_ECONNECT, "cannot connect", errno);
         return;
     }
-    freeaddrinfo(connection->addresses);
-    connection->addresses = NULL;
-    connection->address = NULL;
     if (handle->tls == NULL) {
         plain_socket_prepare(connection->fd);
         become_open(connection);
@@ -307,9 +306,10 @@ void connection_advance(struct torc *handle, struct connection *connection)
 {
     if (connection->state == CONNECTION_RESOLVING && connection->resolution != NULL) {
         int failed;
-        if (resolver_take(connection->resolution, &failed, &connection->addresses)) {
+        struct addrinfo *addresses;
+        if (resolver_take(connection->resolution, &failed, &addresses)) {
             connection->resolution = NULL;
-            on_resolved(handle, connection, failed);
+            on_resolved(handle, connection, failed, addresses);
         }
     } else if (connection->state == CONNECTION_CONNECTING && connection->tls != NULL) {
         advance_handshake(handle, connection);

@@ -37,8 +37,10 @@ struct connection {
     int epoll_fd;                  /* of the handle, while there is a socket */
     struct client_tls *tls;        /* NULL until TCP has connected, and without TLS */
     struct resolution *resolution; /* RESOLVING */
-    struct addrinfo *addresses;    /* CONNECTING */
-    struct addrinfo *address;      /* the one that is being tried */
+    struct address_race race;      /* CONNECTING, until there is `fd` */
+    size_t address_count;          /* of its node's name, once there is `fd` */
+    struct address_hint peer;      /* if these are several */
+    bool is_passed_over;           /* discovery has turned to the next address */
     uint64_t connect_deadline_ms;  /* for resolving and connecting together */
     struct greeting greeting;      /* sent first */
     struct call_list queue;
@@ -88,6 +90,11 @@ void connection_abandon(struct connection *connection);
 void connection_open(struct torc *handle, struct connection *connection);
 /* Continues to connect. It may have failed when this returns, as above or with TORC_ETLS. */
 void connection_advance(struct torc *handle, struct connection *connection);
+/* When to call connection_advance at the latest. */
+uint64_t connection_due_ms(const struct connection *connection);
+/* New connections to its endpoint will begin at its address, or behind it if it `was_silent`. */
+void connection_leave_hint(struct torc *handle, const struct connection *connection,
+                           bool was_silent);
 /* To be called before an idle connection is used again. Marks it as failed, with error 0, if the
  * node has closed it, or has sent something that is no report of changes. */
 void connection_check_idle(struct connection *connection);

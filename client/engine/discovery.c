@@ -4,8 +4,10 @@
 #include "client/engine/clock.h"
 #include "client/engine/dispatch.h"
 #include "client/engine/engine.h"
+#include "client/engine/outcome.h"
 #include "client/rules/reply.h"
 #include "client/rules/reply_action.h"
+#include "client/rules/stagger.h"
 #include "ring/feature_level.h"
 
 #include <assert.h>
@@ -14,8 +16,8 @@
 
 #define VIEW_COMMAND "TORC.VIEW"
 
-static void ask_seed(struct torc *handle);
-static void ask_candidate(struct torc *handle);
+static bool ask_next_seed(struct torc *handle);
+static bool ask_next_candidate(struct torc *handle);
 
 /* The connections on which to ask an endpoint. NULL without memory. */
 static struct node *node_at(struct torc *handle, const struct endpoint *endpoint)
@@ -29,8 +31,8 @@ static struct node *node_at(struct torc *handle, const struct endpoint *endpoint
 
 /* Sends a command to one node; on_complete gets the answer. 0, or TORC_ENOMEM, also if `node` is
  * NULL. */
-static int ask(struct torc *handle, struct node *node, const struct bytes *argv, size_t argc,
-               uint64_t deadline_ms, call_on_complete *on_complete)
+static int ask_with(struct torc *handle, struct node *node, const struct bytes *argv, size_t argc,
+                    uint64_t deadline_ms, call_on_complete *on_complete, void *context)
 {
     struct call *call = node == NULL ? NULL : call_create(argv, argc, 0);
     if (call == NULL) {
@@ -38,11 +40,18 @@ static int ask(struct torc *handle, struct node *node, const struct bytes *argv,
     }
     call->target = node;
     call->on_complete = on_complete;
+    call->context = context;
     call->deadline_ms = deadline_ms;
     int result = engine_submit(handle, call);
     assert(result == TORC_OK); /* calls with a target node have no limit */
     call_release(call);
     return TORC_OK;
+}
+
+static int ask(struct torc *handle, struct node *node, const struct bytes *argv, size_t argc,
+               uint64_t deadline_ms, call_on_complete *on_complete)
+{
+    return ask_with(handle, node, argv, argc, deadline_ms, on_complete, NULL);
 }
 
 /* `whole`: as this release knows it. Only nodes of a cluster above level 0 understand that. */
@@ -147,6 +156,66 @@ static void schedule_check(struct torc *handle, uint64_t now_ms)
             : UINT64_MAX;
 }
 
+/* -------------------------------------------------------------------------------------- rounds */
+
+/* Begins the next attempt. False: there is nobody to ask now. */
+typedef bool attempt_starter(struct torc *handle);
+
+static void begin_round(struct torc *handle, enum discovery_state state, unsigned delay_ms)
+{
+    struct discovery *discovery = &handle->discovery;
+    discovery->state = state;
+    discovery->index = 0;
+    discovery->running_count = 0;
+    discovery->round_sequence = handle->sequence;
+    discovery->delay_ms = delay_ms;
+    discovery->due_ms = clock_now_ms() + delay_ms;
+    engine_schedule(handle, discovery->due_ms);
+}
+
+static bool is_in_round(const struct discovery *discovery)
+{
+    return discovery->state == DISCOVERY_JOINING || discovery->state == DISCOVERY_REFRESHING;
+}
+
+/* True if another attempt has ended the call's round. */
+static bool is_late(const struct torc *handle, const struct call *call)
+{
+    return !is_in_round(&handle->discovery) || call->sequence <= handle->discovery.round_sequence;
+}
+
+/* An attempt has failed, so the next one begins at once. True: all have failed. */
+static bool end_attempt(struct torc *handle, attempt_starter *ask_next)
+{
+    struct discovery *discovery = &handle->discovery;
+    discovery->running_count--;
+    return (handle->closing || !ask_next(handle)) && discovery->running_count == 0;
+}
+
+static void begin_due_attempts(struct torc *handle, attempt_starter *ask_next, uint64_t now_ms)
+{
+    struct discovery *discovery = &handle->discovery;
+    while (is_in_round(discovery) && discovery->due_ms <= now_ms) {
+        discovery->due_ms += discovery->delay_ms;
+        if (!ask_next(handle)) {
+            discovery->due_ms = now_ms + discovery->delay_ms;
+        }
+    }
+    if (is_in_round(discovery)) {
+        engine_schedule(handle, discovery->due_ms);
+    }
+}
+
+static void dispatch_unrouted(struct torc *handle)
+{
+    struct call_list unrouted = handle->unrouted;
+    handle->unrouted = (struct call_list){0};
+    for (struct call *call; (call = call_list_take(&unrouted)) != NULL;) {
+        call->place = CALL_NOWHERE;
+        dispatch_in_order(handle, call);
+    }
+}
+
 /* ------------------------------------------------------------------------------------- joining */
 
 /* All seeds have failed: asks them again later if that may help, else fails the unrouted
@@ -172,46 +241,79 @@ static void end_round(struct torc *handle)
 }
 
 /* Notes the error of a seed, and asks the next one. */
-static void try_next_seed(struct torc *handle, int error, const char *text)
+static void seed_failed(struct torc *handle, int error, const char *text)
 {
     struct discovery *discovery = &handle->discovery;
     /* Until now the text was that of the last round, for calls that have timed out meanwhile. */
-    const size_t size = discovery->index == 0 ? 0 : strlen(discovery->text);
-    topology_destroy(discovery->found);
-    discovery->found = NULL;
+    const size_t size = discovery->has_text ? strlen(discovery->text) : 0;
     const bool attempt_is_over = error == TORC_ETIMEOUT && handle->options.attempt_timeout_ms > 0;
     discovery->asks_again = discovery->asks_again || error == TORC_EAGAIN || attempt_is_over;
     discovery->error = error;
+    discovery->has_text = true;
     (void)snprintf(discovery->text + size, sizeof(discovery->text) - size, "%s%s",
                    size == 0 ? "" : "; ", text != NULL ? text : torc_strerror(error));
-    discovery->index++;
-    ask_seed(handle);
+    if (end_attempt(handle, ask_next_seed)) {
+        end_round(handle);
+    }
 }
 
-static void finish_joining(struct torc *handle)
+static void got_seed_topology(struct torc *handle, struct call *call);
+static void got_commands(struct torc *handle, struct call *call);
+
+/* The connection of another attempt than the one at `winner`. NULL: there is none. */
+static struct connection *find_loser(const struct torc *handle, const struct connection *winner)
 {
-    struct discovery *discovery = &handle->discovery;
-    struct call_list unrouted = handle->unrouted;
-    int result = dispatch_use_topology(handle, discovery->found);
+    for (const struct call *call = handle->live; call != NULL; call = call->live_next) {
+        if ((call->on_complete == got_seed_topology || call->on_complete == got_commands) &&
+            call->connection != winner && !call->connection->failed) {
+            return call->connection;
+        }
+    }
+    return NULL;
+}
+
+/* The connection whose reply is being handled, among the node's. */
+static struct connection *find_receiving(const struct node *node)
+{
+    size_t i = 0;
+    while (!node->connections[i]->receiving) {
+        i++;
+        assert(i < node->connection_count);
+    }
+    return node->connections[i];
+}
+
+/* Takes the topology over, which the seed has given. */
+static void finish_joining(struct torc *handle, const struct node *seed, struct topology *topology)
+{
+    struct connection *winner = find_receiving(seed);
+    const int result = dispatch_use_topology(handle, topology);
     if (result != TORC_OK) {
-        try_next_seed(handle, result, NULL);
+        topology_destroy(topology);
+        seed_failed(handle, result, NULL);
         return;
     }
-    discovery->found = NULL;
-    discovery->state = DISCOVERY_IDLE;
+    handle->discovery.state = DISCOVERY_IDLE;
+    connection_leave_hint(handle, winner, false);
+    /* Commands must not queue behind a question that may never be answered. */
+    for (struct connection *loser; (loser = find_loser(handle, winner)) != NULL;) {
+        connection_fail(loser, TORC_OK, "another seed has answered");
+        outcome_connection_failed(handle, loser);
+    }
+    if (seed->use == NODE_SEED) {
+        connection_fail(winner, TORC_OK, "it has done its work");
+    }
     schedule_check(handle, clock_now_ms());
     handle->next_any = (size_t)prng_next(&handle->prng);
-    handle->unrouted = (struct call_list){0};
-    for (struct call *call; (call = call_list_take(&unrouted)) != NULL;) {
-        call->place = CALL_NOWHERE;
-        dispatch_in_order(handle, call);
-    }
+    dispatch_unrouted(handle);
 }
 
+/* The call's context is the seed's topology. */
 static void got_commands(struct torc *handle, struct call *call)
 {
     struct command_table table = {0};
-    if (handle->closing) {
+    if (handle->closing || is_late(handle, call)) {
+        topology_destroy(call->context);
         return;
     }
     int result = call->error;
@@ -227,7 +329,8 @@ static void got_commands(struct torc *handle, struct call *call)
         }
     }
     if (result != TORC_OK) {
-        try_next_seed(handle, result, call->text);
+        topology_destroy(call->context);
+        seed_failed(handle, result, call->text);
         return;
     }
     if (atomic_load_explicit(&handle->commands, memory_order_relaxed) == NULL) {
@@ -236,73 +339,110 @@ static void got_commands(struct torc *handle, struct call *call)
     } else {
         command_table_deinit(&table);
     }
-    finish_joining(handle);
+    finish_joining(handle, call->target, call->context);
+}
+
+/* Asks the seed's next question, or sets *out. `call` has the answer to the last one. */
+static int read_seed_answer(struct torc *handle, struct call *call, struct topology **out)
+{
+    const bool was_view = bytes_equal(call_command_name(call), BYTES_LITERAL(VIEW_COMMAND));
+    const int result = discovery_read_topology(handle, call, out);
+    if (result == TORC_OK && discovery_ask_for_rest(handle, call, *out)) {
+        topology_destroy(*out);
+        *out = NULL;
+    }
+    if (result != TORC_EVERSION) {
+        return result;
+    }
+    return was_view ? ask_for_slots(handle, call->target, call->deadline_ms, got_seed_topology)
+                    : topology_of_single(out, &call->target->endpoint);
 }
 
 static void got_seed_topology(struct torc *handle, struct call *call)
 {
-    struct discovery *discovery = &handle->discovery;
-    const struct bytes argv[] = {BYTES_LITERAL("COMMAND")};
-    const bool was_view = bytes_equal(call_command_name(call), BYTES_LITERAL(VIEW_COMMAND));
-    const struct endpoint *seed = &call->target->endpoint;
-    if (handle->closing) {
+    struct topology *found = NULL;
+    if (handle->closing || is_late(handle, call)) {
         return;
     }
-    int result = discovery_read_topology(handle, call, &discovery->found);
-    if (result == TORC_OK && discovery_ask_for_rest(handle, call, discovery->found)) {
-        topology_destroy(discovery->found);
-        discovery->found = NULL;
-        return;
-    }
-    if (result == TORC_EVERSION) {
-        result = was_view
-                     ? ask_for_slots(handle, call->target, call->deadline_ms, got_seed_topology)
-                     : topology_of_single(&discovery->found, seed);
-        if (result == TORC_OK && was_view) {
-            return;
-        }
-    }
-    if (result == TORC_OK) {
-        result = ask(handle, call->target, argv, 1, call->deadline_ms, got_commands);
+    int result = read_seed_answer(handle, call, &found);
+    if (result == TORC_OK && found != NULL) {
+        result = ask_with(handle, call->target, &BYTES_LITERAL("COMMAND"), 1, call->deadline_ms,
+                          got_commands, found);
     }
     if (result != TORC_OK) {
-        try_next_seed(handle, result, call->text);
+        topology_destroy(found);
+        seed_failed(handle, result, call->text);
     }
 }
 
-static void ask_seed(struct torc *handle)
+/* A seed may have accepted the connection at one of its addresses, and be silent there. Returns a
+ * node whose next connection begins at the following address, or NULL. */
+static struct node *pass_over_address(struct torc *handle)
+{
+    for (const struct call *call = handle->live; call != NULL; call = call->live_next) {
+        struct connection *silent = call->connection;
+        if (call->on_complete != got_seed_topology || silent->address_count < 2 ||
+            silent->is_passed_over) {
+            continue;
+        }
+        const struct endpoint *seed = &silent->node->endpoint;
+        struct node *others = nodes_get_for(&handle->nodes, seed, NODE_SEED, SEED_ADDRESSES_MAX);
+        if (others != NULL && others->outstanding < SEED_ADDRESSES_MAX &&
+            others->outstanding < silent->address_count - 1 &&
+            nodes_get(&handle->nodes, seed, handle->options.connections_per_node) != NULL) {
+            silent->is_passed_over = true;
+            connection_leave_hint(handle, silent, true);
+            return others;
+        }
+    }
+    return NULL;
+}
+
+static bool ask_next_seed(struct torc *handle)
 {
     struct discovery *discovery = &handle->discovery;
-    const size_t count = handle->options.seed_count;
-    if (discovery->index == count || handle->closing) {
-        end_round(handle);
-        return;
+    struct node *node;
+    if (discovery->index < handle->options.seed_count) {
+        node = node_at(handle, &handle->options.seeds[discovery->index++]);
+    } else {
+        node = clock_now_ms() < discovery->deadline_ms ? pass_over_address(handle) : NULL;
+        if (node == NULL) {
+            return false;
+        }
     }
-    /* Share the time that is left, so that a silent seed leaves time for the others. */
-    const uint64_t now_ms = clock_now_ms();
-    const uint64_t left_ms = discovery->deadline_ms > now_ms ? discovery->deadline_ms - now_ms : 0;
-    if (ask_for_view(handle, node_at(handle, &handle->options.seeds[discovery->index]), false,
-                     now_ms + left_ms / (count - discovery->index), got_seed_topology) != TORC_OK) {
-        try_next_seed(handle, TORC_ENOMEM, NULL);
+    discovery->running_count++;
+    if (ask_for_view(handle, node, false, discovery->deadline_ms, got_seed_topology) != TORC_OK) {
+        seed_failed(handle, TORC_ENOMEM, NULL);
     }
+    return true;
 }
 
 static void ask_seeds(struct torc *handle)
 {
     struct discovery *discovery = &handle->discovery;
-    discovery->state = DISCOVERY_JOINING;
-    discovery->index = 0;
+    const struct client_options *options = &handle->options;
+    /* One more attempt may be at another address. */
+    begin_round(handle, DISCOVERY_JOINING,
+                stagger_delay_ms(options->timeout_ms, options->seed_count + 1));
+    discovery->has_text = false;
     discovery->asks_again = false;
     discovery->error = TORC_OK;
-    /* A little less than a call has, so that all seeds are asked before it times out. */
-    discovery->deadline_ms =
-        clock_now_ms() + handle->options.timeout_ms - handle->options.timeout_ms / 16;
-    ask_seed(handle);
+    /* A little less than a call has, so that it fails with what the seeds have said. */
+    discovery->deadline_ms = clock_now_ms() + options->timeout_ms - options->timeout_ms / 16;
+    if (handle->closing || !ask_next_seed(handle)) {
+        end_round(handle);
+    }
 }
 
 void discovery_start(struct torc *handle)
 {
-    if (handle->discovery.state == DISCOVERY_IDLE) {
+    if (handle->discovery.state != DISCOVERY_IDLE) {
+        return;
+    }
+    if (handle->discovery.is_inherited) {
+        handle->refresh = (struct refresh){.wanted = true};
+        discovery_run(handle, clock_now_ms());
+    } else {
         handle->discovery.text[0] = '\0';
         ask_seeds(handle);
     }
@@ -342,14 +482,38 @@ static void finish_refresh(struct torc *handle, bool answered)
     schedule_check(handle, clock_now_ms());
     discovery->state = DISCOVERY_IDLE;
     refresh_done(&handle->refresh, clock_now_ms(), &handle->prng);
+    if (discovery->is_inherited && !handle->closing) {
+        discovery->is_inherited = false;
+        handle->refresh.earliest_ms = 0; /* as in a new handle */
+        dispatch_unrouted(handle);
+    }
     engine_schedule(handle, refresh_due(&handle->refresh));
+}
+
+static void candidate_failed(struct torc *handle)
+{
+    if (end_attempt(handle, ask_next_candidate)) {
+        finish_refresh(handle, false);
+    }
+}
+
+static bool is_seed(const struct torc *handle, const struct endpoint *endpoint)
+{
+    for (size_t i = 0; i < handle->options.seed_count; i++) {
+        if (endpoint_compare(&handle->options.seeds[i], endpoint) == 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static void got_topology(struct torc *handle, struct call *call)
 {
     struct discovery *discovery = &handle->discovery;
     struct topology *topology = NULL;
-    const size_t nodes = handle->routing.topology->node_count;
+    if (is_late(handle, call)) {
+        return;
+    }
     if (handle->closing) {
         finish_refresh(handle, false);
         return;
@@ -364,7 +528,8 @@ static void got_topology(struct torc *handle, struct call *call)
             finish_refresh(handle, true);
             return;
         }
-        if (verdict == ROUTING_FOREIGN && discovery->index > nodes && discovery->foreign == NULL) {
+        if (verdict == ROUTING_FOREIGN && is_seed(handle, &call->target->endpoint) &&
+            discovery->foreign == NULL) {
             discovery->foreign = topology;
         } else {
             topology_destroy(topology);
@@ -374,7 +539,37 @@ static void got_topology(struct torc *handle, struct call *call)
             return;
         }
     }
-    ask_candidate(handle);
+    candidate_failed(handle);
+}
+
+/* An inherited view is mostly current, and an epoch costs much less than a view. */
+static void got_inherited_epoch(struct torc *handle, struct call *call)
+{
+    if (is_late(handle, call)) {
+        return;
+    }
+    const struct view *view = handle->routing.topology->view;
+    const bool has_reply = call->error == TORC_OK;
+    if (has_reply && call->reply->type == REDIS_REPLY_INTEGER &&
+        (uint64_t)call->reply->integer == view->epoch) {
+        finish_refresh(handle, true);
+    } else if (!has_reply || discovery_ask_for_topology(handle, call->target, call->deadline_ms,
+                                                        got_topology) != TORC_OK) {
+        candidate_failed(handle);
+    }
+}
+
+static void ask_candidate(struct torc *handle, const struct endpoint *endpoint)
+{
+    const uint64_t deadline_ms = clock_now_ms() + handle->options.connect_timeout_ms;
+    struct node *node = node_at(handle, endpoint);
+    handle->discovery.running_count++;
+    const int result = handle->discovery.is_inherited && handle->routing.topology->view != NULL
+                           ? discovery_ask_for_epoch(handle, node, deadline_ms, got_inherited_epoch)
+                           : discovery_ask_for_topology(handle, node, deadline_ms, got_topology);
+    if (result != TORC_OK) {
+        candidate_failed(handle);
+    }
 }
 
 static bool has_failed(const struct torc *handle, const struct endpoint *endpoint)
@@ -384,7 +579,7 @@ static bool has_failed(const struct torc *handle, const struct endpoint *endpoin
 }
 
 /* Asks the next node: first the known nodes, from a random one on, then the seeds. */
-static void ask_candidate(struct torc *handle)
+static bool ask_next_candidate(struct torc *handle)
 {
     struct discovery *discovery = &handle->discovery;
     const struct topology *topology = handle->routing.topology;
@@ -406,13 +601,26 @@ static void ask_candidate(struct torc *handle)
         } else {
             endpoint = &handle->options.seeds[i - topology->node_count];
         }
-        const uint64_t deadline_ms = clock_now_ms() + handle->options.connect_timeout_ms;
-        if (discovery_ask_for_topology(handle, node_at(handle, endpoint), deadline_ms,
-                                       got_topology) == TORC_OK) {
-            return;
-        }
+        ask_candidate(handle, endpoint);
+        return true;
     }
-    finish_refresh(handle, false);
+    return false;
+}
+
+static void begin_refresh(struct torc *handle)
+{
+    struct discovery *discovery = &handle->discovery;
+    const size_t nodes = handle->routing.topology->node_count;
+    const size_t count =
+        (nodes < REFRESH_NODES_MAX ? nodes : REFRESH_NODES_MAX) + handle->options.seed_count;
+    /* All handles refresh after a failover, so they must not hurry unless every call waits. */
+    begin_round(handle, DISCOVERY_REFRESHING,
+                discovery->is_inherited ? stagger_delay_ms(handle->options.timeout_ms, count)
+                                        : STAGGER_MS_MAX);
+    discovery->asked = 0;
+    discovery->start = (size_t)prng_below(&handle->prng, nodes);
+    const bool has_asked = ask_next_candidate(handle);
+    assert(has_asked); /* there is a seed */
 }
 
 static void got_epoch(struct torc *handle, struct call *call)
@@ -462,6 +670,8 @@ void discovery_run(struct torc *handle, uint64_t now_ms)
             ask_seeds(handle);
         }
     }
+    begin_due_attempts(
+        handle, discovery->state == DISCOVERY_JOINING ? ask_next_seed : ask_next_candidate, now_ms);
     if (discovery->state != DISCOVERY_IDLE || handle->routing.topology == NULL) {
         return;
     }
@@ -470,19 +680,22 @@ void discovery_run(struct torc *handle, uint64_t now_ms)
         return;
     }
     if (refresh_begin(&handle->refresh, now_ms)) {
-        const size_t nodes = handle->routing.topology->node_count;
-        discovery->state = DISCOVERY_REFRESHING;
-        discovery->index = 0;
-        discovery->asked = 0;
-        discovery->start = (size_t)prng_below(&handle->prng, nodes);
-        ask_candidate(handle);
+        begin_refresh(handle);
     } else {
         engine_schedule(handle, refresh_due(&handle->refresh));
     }
 }
 
+void discovery_inherit(struct torc *handle)
+{
+    const struct topology *topology = handle->routing.topology;
+    handle->discovery =
+        (struct discovery){.check_ms = handle->discovery.check_ms,
+                           .is_inherited = topology != NULL && topology->kind != TOPOLOGY_SINGLE &&
+                                           !handle->options.seed_only};
+}
+
 void discovery_deinit(struct discovery *discovery)
 {
-    topology_destroy(discovery->found);
     topology_destroy(discovery->foreign);
 }

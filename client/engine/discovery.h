@@ -2,7 +2,11 @@
  * Finds the cluster's topology: from the seeds at first, from known nodes later. Asks for a view
  * (TORC.VIEW); a server that does not know that command is asked for CLUSTER SLOTS; a server that
  * knows neither is a plain server that has all slots. The questions are calls like any others, so
- * no thread waits here. Requires the handle's lock.
+ * no thread waits here.
+ *
+ * A *round* asks the seeds or nodes in turn, until one answers. It begins the next attempt when one
+ * fails, or after a short delay (rules/stagger.h), and keeps the earlier ones. Requires the
+ * handle's lock.
  */
 #ifndef TORC_CLIENT_ENGINE_DISCOVERY_H
 #define TORC_CLIENT_ENGINE_DISCOVERY_H
@@ -18,7 +22,7 @@ struct topology;
 
 enum discovery_state {
     DISCOVERY_IDLE,
-    DISCOVERY_JOINING,    /* asking the seeds, one after the other */
+    DISCOVERY_JOINING,    /* asking the seeds */
     DISCOVERY_PAUSING,    /* the seeds have no view yet; they are asked again at due_ms */
     DISCOVERY_REFRESHING, /* asking for a newer topology */
 };
@@ -26,22 +30,27 @@ enum discovery_state {
 struct discovery {
     enum discovery_state state;
     size_t index;               /* of the seed or node to be asked */
+    size_t running_count;       /* attempts of this round */
+    uint64_t round_sequence;    /* calls up to this one belong to earlier rounds */
+    unsigned delay_ms;          /* between attempts */
     size_t start;               /* REFRESHING: the node that was asked first */
     size_t asked;               /* REFRESHING: how many nodes were asked */
     uint64_t deadline_ms;       /* JOINING: for all seeds together */
-    uint64_t due_ms;            /* PAUSING */
+    uint64_t due_ms;            /* of the next attempt; PAUSING: of the next round */
     uint64_t check_ms;          /* see discovery_check */
+    bool is_inherited;          /* calls wait for a refresh, since the topology is a parent's */
+    bool has_text;              /* JOINING: `text` is of this round */
     bool asks_again;            /* a seed has no view yet, or only an attempt has timed out */
     bool answered;              /* a node of this cluster answered the last refresh */
     struct waiter *waiter;      /* for the end of the next refresh; may be NULL */
-    struct topology *found;     /* JOINING: kept until the table of commands is here too */
     struct topology *foreign;   /* REFRESHING: of another cluster, to which a seed belongs now */
     int error;                  /* of the last seed */
     char text[ERROR_TEXT_SIZE]; /* what each seed said */
 };
 
 /* Starts to ask the seeds, unless that is under way. When it succeeds the calls in handle->unrouted
- * are sent; when it fails they fail with what the seeds said. */
+ * are sent; when it fails they fail with what the seeds said. An inherited topology is
+ * refreshed instead, and used in any case. */
 void discovery_start(struct torc *handle);
 /* Timers: asks the seeds again, or asks for a newer topology if one is wanted and due. */
 void discovery_run(struct torc *handle, uint64_t now_ms);
@@ -53,6 +62,8 @@ void discovery_check(struct torc *handle, struct connection *connection, const s
                      uint64_t now_ms);
 /* Sets the error of an unrouted call that has timed out. */
 void discovery_explain(struct torc *handle, struct call *call);
+/* In the child of a fork: forgets the parent's questions. Its topology may be of any age. */
+void discovery_inherit(struct torc *handle);
 void discovery_deinit(struct discovery *discovery);
 
 /* Single questions, once a topology is known. on_complete gets the answer. 0 or TORC_ENOMEM. */

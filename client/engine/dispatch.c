@@ -181,7 +181,7 @@ static bool is_unused(const struct connection *connection)
 void dispatch_open(struct torc *handle, struct connection *connection)
 {
     connection_open(handle, connection);
-    engine_schedule(handle, connection->connect_deadline_ms);
+    engine_schedule(handle, connection_due_ms(connection));
     engine_wake(handle);
 }
 
@@ -220,7 +220,7 @@ static struct connection *choose_connection(const struct node *node, const struc
     if (call->target_connection != NULL) {
         return call->target_connection;
     }
-    if (node->use == NODE_DEDICATED || node->use == NODE_SUBSCRIBER) {
+    if (node->use == NODE_DEDICATED || node->use == NODE_SUBSCRIBER || node->use == NODE_SEED) {
         return free_connection(node);
     }
     /* Calls of one slot use the same connection, which keeps their order. */
@@ -320,6 +320,11 @@ static bool dispatch_special(struct torc *handle, struct call *call)
     return true;
 }
 
+static bool has_topology(const struct torc *handle)
+{
+    return handle->routing.topology != NULL && !handle->discovery.is_inherited;
+}
+
 void dispatch(struct torc *handle, struct call *call)
 {
     int error;
@@ -327,8 +332,9 @@ void dispatch(struct torc *handle, struct call *call)
     call->asking = false;
     call->skip_asking_reply = false;
     call->near_source = NULL;
-    if (call->target == NULL && handle->routing.topology == NULL) {
-        if (call->optional && outage_refuses(handle, call, NULL)) {
+    if (call->target == NULL && !has_topology(handle)) {
+        if (call->optional && handle->routing.topology == NULL &&
+            outage_refuses(handle, call, NULL)) {
             return;
         }
         call->place = CALL_UNROUTED;
@@ -373,7 +379,7 @@ void dispatch(struct torc *handle, struct call *call)
 void dispatch_in_order(struct torc *handle, struct call *call)
 {
     const bool is_routable = call->origin != NULL && call->target == NULL &&
-                             !call->awaits_topology && handle->routing.topology != NULL;
+                             !call->awaits_topology && has_topology(handle);
     if (is_routable && !call->routed && find_route(handle, call) != TORC_OK) {
         engine_fail(handle, call, TORC_ENOMEM, NULL, torc_strerror(TORC_ENOMEM));
     } else if (!is_routable ||

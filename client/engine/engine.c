@@ -310,7 +310,7 @@ static void advance_connections(struct torc *handle)
                 if (connection->state == CONNECTION_OPEN) {
                     dispatch_schedule_flush(handle, connection);
                 } else if (connection->state != CONNECTION_CLOSED) {
-                    engine_schedule(handle, connection->connect_deadline_ms);
+                    engine_schedule(handle, connection_due_ms(connection));
                 }
             }
         }

@@ -39,7 +39,8 @@ int greeting_init(struct greeting *greeting, const struct client_options *option
     unsigned count = 0;
     char database[16];
     *greeting = (struct greeting){.authenticates = options->password != NULL,
-                                  .selects = options->database > 0 && use != NODE_TOPOLOGY};
+                                  .selects = options->database > 0 && use != NODE_TOPOLOGY &&
+                                             use != NODE_SEED};
     if (options->password != NULL && options->user != NULL) {
         steps[count++] = (struct step){
             3, {BYTES_LITERAL("AUTH"), bytes_of(options->user), bytes_of(options->password)}};

@@ -31,7 +31,7 @@
  *      subscription    SUBSCRIBE, and making it again after a failure
  *      near_cache      near_table: the values; tracking: nodes that report changes
  *      absent_keys     keys for which a loader found no value
- *      node, connection, greeting, resolver, plain_socket      sockets
+ *      node, connection, greeting, resolver, address_race, plain_socket      sockets
  *      inherit         what a child process keeps of the handle
  *      query           questions to particular nodes, for tools
  *

@@ -37,6 +37,7 @@ static void abandon_connections(struct torc *handle)
     for (size_t i = 0; i < handle->nodes.count; i++) {
         struct node *node = handle->nodes.items[i];
         node->outstanding = 0;
+        node->breaker = (struct breaker){0};
         node->outage = (struct outage){0};
         for (size_t j = 0; j < node->connection_count; j++) {
             connection_abandon(node->connections[j]);
@@ -53,7 +54,7 @@ static void abandon_calls_and_threads(struct torc *handle)
     handle->callbacks.external = has_loop;
     handle->callbacks.loop_is_lost = has_loop;
     handle->refresh = (struct refresh){0};
-    handle->discovery = (struct discovery){.check_ms = handle->discovery.check_ms};
+    discovery_inherit(handle);
 }
 
 void inherit_reset_child(struct torc *handle)

@@ -1,7 +1,8 @@
 /*
  * What becomes of a handle at fork(2). The child keeps the options and what is known of the
  * cluster. It abandons the parent's calls, subscriptions, threads and cached values, and closes its
- * copies of the descriptors. Its first call opens new ones, and draws new request IDs.
+ * copies of the descriptors. Its first call opens new ones, draws new request IDs, and waits until
+ * a node has confirmed or replaced the view.
  *
  * The copies are closed at once. Otherwise they would keep the parent's connections alive, and a
  * daemon that closes all descriptors could reuse their numbers. Nothing else is done to them: a

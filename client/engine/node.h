@@ -5,6 +5,7 @@
 #ifndef TORC_CLIENT_ENGINE_NODE_H
 #define TORC_CLIENT_ENGINE_NODE_H
 
+#include "client/engine/address_race.h"
 #include "client/engine/outage.h"
 #include "client/rules/breaker.h"
 #include "client/rules/endpoint.h"
@@ -21,6 +22,7 @@ enum node_use {
     NODE_DEDICATED,  /* each for one call at a time that may wait at the server */
     NODE_SUBSCRIBER, /* each for one subscription */
     NODE_TOPOLOGY,   /* for questions about the cluster, which wait behind no call */
+    NODE_SEED,       /* each to ask another address of a seed's name */
     NODE_TRACKED,    /* shared; reads for the near cache, whose changes the node reports */
     NODE_SPARE       /* shared; reads that have left a stuck connection */
 };
@@ -30,6 +32,7 @@ struct node {
     enum node_use use;
     struct breaker breaker;
     struct outage outage;            /* of the endpoint; in its shared node only */
+    struct address_hint hint;        /* the same */
     struct connection **connections; /* owned */
     size_t connection_count;
     size_t outstanding;        /* calls on its connections */

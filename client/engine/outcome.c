@@ -357,6 +357,9 @@ void outcome_connection_failed(struct torc *handle, struct connection *connectio
     const int error = connection->error;
     const uint64_t sent = connection->sent_bytes;
     connection_close(connection);
+    if (error == TORC_ETIMEOUT || error == TORC_ECONNECT) {
+        connection_leave_hint(handle, connection, true);
+    }
     if (node->use == NODE_TRACKED) {
         near_cache_connection_lost(handle, node);
     }

@@ -1,6 +1,7 @@
 #include "client/import/link.h"
 
 #include "base/text.h"
+#include "client/engine/address_race.h"
 #include "client/engine/clock.h"
 #include "client/rules/reply.h"
 #include "client/rules/request.h"
@@ -32,27 +33,24 @@ static int await(struct link *link, short events)
     return result;
 }
 
-/* 0, or an errno value. */
-static int connect_to(struct link *link, const struct addrinfo *address)
+/* Takes the addresses over. 0, or an errno value. */
+static int connect_to(struct link *link, struct addrinfo *addresses)
 {
-    int failure = 0;
-    link->fd = socket(address->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    const uint64_t deadline_ms = clock_now_ms() + CONNECT_TIMEOUT_MS;
+    struct address_race race = {.epoll_fd = -1};
+    address_race_begin(&race, addresses, NULL, CONNECT_TIMEOUT_MS);
+    while (link->fd < 0 && race.running_count > 0 && clock_now_ms() <= deadline_ms &&
+           job_check(link->job) == TORC_OK) {
+        (void)poll(race.attempts, race.begun_count, LINK_POLL_MS);
+        link->fd = address_race_advance(&race);
+    }
+    const int failure = race.running_count > 0 ? ETIMEDOUT : race.failure;
+    address_race_end(&race);
     if (link->fd < 0) {
-        return errno;
+        return failure;
     }
     (void)setsockopt(link->fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
-    if (connect(link->fd, address->ai_addr, address->ai_addrlen) != 0 && errno != EINPROGRESS) {
-        failure = errno;
-    } else if (await(link, POLLOUT) != TORC_OK) {
-        failure = ETIMEDOUT;
-    } else {
-        (void)getsockopt(link->fd, SOL_SOCKET, SO_ERROR, &failure, &(socklen_t){sizeof(failure)});
-    }
-    if (failure != 0) {
-        (void)close(link->fd);
-        link->fd = -1;
-    }
-    return failure;
+    return 0;
 }
 
 static int connect_socket(struct link *link, const struct endpoint *endpoint)
@@ -66,10 +64,7 @@ static int connect_socket(struct link *link, const struct endpoint *endpoint)
         return job_fail(link->job, TORC_ECONNECT, "cannot resolve %s: %s", endpoint->host,
                         gai_strerror(failure));
     }
-    for (const struct addrinfo *at = addresses; at != NULL && link->fd < 0; at = at->ai_next) {
-        failure = connect_to(link, at);
-    }
-    freeaddrinfo(addresses);
+    failure = connect_to(link, addresses);
     return link->fd >= 0 ? TORC_OK
                          : job_fail(link->job, TORC_ECONNECT, "cannot connect to %s: %s",
                                     link->name, strerrordesc_np(failure));

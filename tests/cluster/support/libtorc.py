@@ -14,6 +14,7 @@ CLIENT_BUILD = pathlib.Path(os.environ.get("TORC_CLIENT_BUILD", BUILD))
 EXAMPLES = CLIENT_BUILD / "client" / "examples"
 PROGRAMS = CLIENT_BUILD / "tests" / "programs"
 LIBRARY = BUILD / "client" / "libtorc.so"
+MADE_UP_NAMES = os.environ | {"LD_PRELOAD": str(BUILD / "tests" / "programs" / "libmade-up-names.so")}
 EINVAL, ENOTFOUND, EEXIST, ETIMEOUT, ECLOSED = -2, -6, -7, -9, -10
 
 NEAR = (1_000_000, 2000)
