@@ -68,6 +68,10 @@ target_include_directories(torc_archive PUBLIC ${public_include})
 target_link_libraries(torc_archive PUBLIC PkgConfig::HIREDIS PkgConfig::XXHASH PkgConfig::OPENSSL
                       Threads::Threads m)
 
+# The thread of a name lookup may outlive torc_close, so dlclose must not unmap its code.
+target_link_options(torc PRIVATE LINKER:-z,nodelete)
+target_link_options(torc_archive INTERFACE LINKER:-z,nodelete)
+
 # The names that find_package gives them, for projects that contain this one.
 add_library(torc::torc ALIAS torc)
 add_library(torc::static ALIAS torc_archive)

@@ -16,6 +16,7 @@ static struct {
 
 static void before_fork(void)
 {
+    resolver_prepare_fork(); /* first, so that the handles go on while it waits */
     (void)pthread_mutex_lock(&process.lock);
     for (struct torc *handle = process.handles; handle != NULL; handle = handle->next) {
         inherit_prepare(handle);
@@ -28,6 +29,7 @@ static void in_parent(void)
         inherit_resume_parent(handle);
     }
     (void)pthread_mutex_unlock(&process.lock);
+    resolver_resume_parent();
 }
 
 static void in_child(void)
@@ -37,6 +39,7 @@ static void in_child(void)
         loads_abandon(handle->loads);
     }
     (void)pthread_mutex_unlock(&process.lock);
+    resolver_reset_child();
 }
 
 /* Before a fork, the newest handler runs first. Threads take the program's locks, then a handle's,

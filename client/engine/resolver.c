@@ -1,7 +1,10 @@
 #include "client/engine/resolver.h"
 
 #include "base/error.h"
+#include "base/linked_list.h"
+#include "client/engine/clock.h"
 #include "client/engine/thread.h"
+#include "client/rules/limits.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,6 +19,59 @@ struct resolution {
     int failed;
     struct addrinfo *addresses;
 };
+
+/* A thread that is in getaddrinfo; lies on its stack. */
+struct lookup {
+    struct lookup *next, *previous;
+    uint64_t busy_until_ms;
+};
+
+/* Global, as the locks of glibc are. */
+static struct {
+    pthread_mutex_t gate; /* held during a fork, and to begin a lookup; taken before `lock` */
+    pthread_mutex_t lock;
+    struct lookup *running; /* the oldest first */
+} lookups = {.gate = PTHREAD_MUTEX_INITIALIZER, .lock = PTHREAD_MUTEX_INITIALIZER};
+
+static void begin_lookup(struct lookup *lookup)
+{
+    (void)pthread_mutex_lock(&lookups.gate);
+    (void)pthread_mutex_lock(&lookups.lock);
+    lookup->busy_until_ms = clock_now_ms() + LOOKUP_BUSY_MS;
+    LIST_APPEND(lookups.running, lookup, next, previous);
+    (void)pthread_mutex_unlock(&lookups.lock);
+    (void)pthread_mutex_unlock(&lookups.gate);
+}
+
+static void end_lookup(struct lookup *lookup)
+{
+    (void)pthread_mutex_lock(&lookups.lock);
+    LIST_REMOVE(lookups.running, lookup, next, previous);
+    (void)pthread_mutex_unlock(&lookups.lock);
+}
+
+void resolver_prepare_fork(void)
+{
+    (void)pthread_mutex_lock(&lookups.gate);
+    (void)pthread_mutex_lock(&lookups.lock);
+    while (lookups.running != NULL && clock_now_ms() < lookups.running->previous->busy_until_ms) {
+        (void)pthread_mutex_unlock(&lookups.lock);
+        (void)nanosleep(&(struct timespec){.tv_nsec = 500000}, NULL);
+        (void)pthread_mutex_lock(&lookups.lock);
+    }
+}
+
+void resolver_resume_parent(void)
+{
+    (void)pthread_mutex_unlock(&lookups.lock);
+    (void)pthread_mutex_unlock(&lookups.gate);
+}
+
+void resolver_reset_child(void)
+{
+    lookups.running = NULL;
+    resolver_resume_parent();
+}
 
 static int resolve(const struct endpoint *endpoint, int flags, struct addrinfo **out)
 {
@@ -45,7 +101,10 @@ static void *run(void *context)
 {
     struct resolution *resolution = context;
     struct addrinfo *addresses;
+    struct lookup lookup;
+    begin_lookup(&lookup);
     int failed = resolve(&resolution->endpoint, 0, &addresses);
+    end_lookup(&lookup);
     (void)pthread_mutex_lock(&resolution->lock);
     resolution->addresses = failed == 0 ? addresses : NULL;
     resolution->failed = failed;

@@ -23,4 +23,11 @@ bool resolver_take(struct resolution *resolution, int *failed, struct addrinfo *
 /* Cancels the resolution. Nothing is written to event_fd afterwards. */
 void resolver_abandon(struct resolution *resolution);
 
+/* For the thread that forks. getaddrinfo takes locks of glibc, which nobody would release in the
+ * child. So the first function waits for the lookups that are running, and holds new ones back. A
+ * lookup that is older than LOOKUP_BUSY_MS waits for a name server, and holds no lock. */
+void resolver_prepare_fork(void);
+void resolver_resume_parent(void);
+void resolver_reset_child(void);
+
 #endif

@@ -9,8 +9,9 @@
 
 #define SEEDS_MAX 64                    /* one that answers is enough */
 #define CONNECT_TIMEOUT_MS_DEFAULT 1000 /* a lost SYN is sent again after 1 s; then try another */
-#define STAGGER_MS_MAX 250      /* until the next seed or address is tried too; as in RFC 8305 */
-#define SEED_ADDRESSES_MAX 4    /* of one name, that are asked besides the first to connect */
+#define STAGGER_MS_MAX 250   /* until the next seed or address is tried too; as in RFC 8305 */
+#define SEED_ADDRESSES_MAX 4 /* of one name, that are asked besides the first to connect */
+#define LOOKUP_BUSY_MS 250   /* that a fork waits for getaddrinfo, which may list every interface */
 #define TIMEOUT_MS_DEFAULT 5000 /* longer than a failover, which takes about one lease */
 #define TIMEOUT_MS_MAX (24 * 60 * 60 * 1000) /* so that sums of times do not overflow */
 #define COMMANDS_MAX 8192                    /* rows from COMMAND, subcommands included */

@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 
-from libtorc import MADE_UP_NAMES, pause, seeds_of
+from libtorc import LIBRARY, MADE_UP_NAMES, PROGRAMS, pause, seeds_of
 from libtorc_driver import CALLED, Driver
 from placement import led_by
 from relay import Relay
@@ -82,3 +82,11 @@ def test_the_child_of_an_idle_parent_knows_of_a_failover(new_cluster):
                 assert parent.command(".return", 0) == 0
         finally:
             frozen.kill()
+
+
+@pytest.mark.parametrize("name, action", [pytest.param("locking.test", "fork", marks=pytest.mark.timing),
+                                          ("late.test", "fork"), ("late.test", "unload")])
+def test_a_fork_or_dlclose_during_a_lookup(cluster, name, action):
+    done = subprocess.run([PROGRAMS / "client-lookup", LIBRARY, f"{name}:{cluster[0].port}", action],
+                          env=MADE_UP_NAMES, timeout=60 * PATIENCE, check=False)
+    assert done.returncode == 0
