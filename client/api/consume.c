@@ -9,6 +9,7 @@
 #include "client/api/call_build.h"
 #include "client/api/consumer_acks.h"
 #include "client/api/helper.h"
+#include "client/api/inherited.h"
 #include "client/api/last_error.h"
 #include "client/api/submit.h"
 #include "client/engine/clock.h"
@@ -24,15 +25,16 @@ struct torc_consumer {
     torc_on_entry *on_entry;
     torc_on_outage *on_outage;
     void *context;
-    unsigned fork_count; /* of the handle, in the process that it belongs to */
 
     /* of whoever runs callbacks */
     struct consumer_plan plan; /* its streams and texts lie behind this struct */
     unsigned pause_ms;         /* before the next command, after a failure */
+    int fork_error;            /* why it cannot go on after a fork */
     struct torc_pair *pairs;   /* of the entry that is given */
     size_t pair_capacity;
 
     /* the handle's lock */
+    struct listener listener;
     struct call *call;     /* the plan's command; one reference */
     struct delivery reply; /* it is completed */
     struct consumer_acks acks;
@@ -56,7 +58,7 @@ static void release(struct torc_consumer *consumer)
 
 static bool is_inherited(const struct torc_consumer *consumer)
 {
-    return consumer->fork_count != consumer->handle->fork_count;
+    return listener_is_inherited(consumer->handle, &consumer->listener);
 }
 
 static bool is_closed(struct torc_consumer *consumer)
@@ -281,6 +283,26 @@ static void take_reply(struct torc_consumer *consumer, const struct call *call)
     }
 }
 
+/* `call` NULL: the process has forked, and the parent gets the reply. */
+static void go_on(struct torc_consumer *consumer, const struct call *call)
+{
+    struct torc *handle = consumer->handle;
+    if (consumer->fork_error != TORC_OK) {
+        if (consumer->on_outage != NULL) {
+            consumer->on_outage(handle,
+                                last_error_set(handle, consumer->fork_error, INHERITED_LOOP_LOST),
+                                consumer->context);
+        }
+        return;
+    }
+    if (call == NULL) {
+        consumer_plan_failed(&consumer->plan, NULL);
+    } else {
+        take_reply(consumer, call);
+    }
+    begin_step(consumer);
+}
+
 static void deliver(struct torc *handle, struct delivery *delivery)
 {
     struct torc_consumer *consumer =
@@ -292,10 +314,11 @@ static void deliver(struct torc *handle, struct delivery *delivery)
     consumer->runner = pthread_self();
     handle_unlock(handle);
     if (consumer->running) {
-        take_reply(consumer, call);
-        begin_step(consumer);
+        go_on(consumer, call);
     }
-    call_release(call);
+    if (call != NULL) {
+        call_release(call);
+    }
     handle_lock(handle);
     if (consumer->running && consumer->closed) {
         /* The callback may have stopped it, and could not wait. */
@@ -305,6 +328,21 @@ static void deliver(struct torc *handle, struct delivery *delivery)
     (void)pthread_cond_broadcast(&consumer->stopped);
     release(consumer);
     handle_unlock(handle);
+}
+
+static void adopt(struct listener *listener, int error)
+{
+    struct torc_consumer *consumer =
+        (struct torc_consumer *)(void *)((char *)listener -
+                                         offsetof(struct torc_consumer, listener));
+    consumer->fork_error = error;
+    consumer->call = NULL;
+    consumer->acks = (struct consumer_acks){.handle = consumer->handle};
+    consumer->running = false;
+    (void)pthread_cond_init(&consumer->stopped, NULL);
+    consumer->references++;
+    consumer->reply.run = deliver;
+    callbacks_enqueue(consumer->handle, &consumer->reply);
 }
 
 /* -------------------------------------------------------------- torc_consume, torc_consumer_stop
@@ -365,7 +403,7 @@ static struct torc_consumer *create(struct torc *handle, const struct torc_consu
     char *end = (char *)consumer + size;
     struct consumer_plan *plan = &consumer->plan;
     consumer->handle = handle;
-    consumer->fork_count = handle->fork_count;
+    consumer->listener = (struct listener){.fork_count = handle->fork_count, .adopt = adopt};
     consumer->acks.handle = handle;
     consumer->on_entry = options->on_entry;
     consumer->on_outage = options->on_outage;
@@ -437,6 +475,7 @@ int torc_consume(struct torc *handle, const struct torc_consume_options *options
     if (result == TORC_OK) {
         result = callbacks_promise_thread(handle);
         result = result == TORC_OK ? TORC_OK : last_error_of_callbacks(handle, result);
+        listener_add(handle, &consumer->listener);
     }
     handle_unlock(handle);
     if (result == TORC_OK) {
@@ -446,6 +485,7 @@ int torc_consume(struct torc *handle, const struct torc_consume_options *options
     if (result != TORC_OK) {
         *out = NULL;
         handle_lock(handle);
+        listener_remove(handle, &consumer->listener);
         release(consumer);
         handle_unlock(handle);
     }
@@ -454,11 +494,16 @@ int torc_consume(struct torc *handle, const struct torc_consume_options *options
 
 void torc_consumer_stop(struct torc_consumer *consumer)
 {
-    if (consumer == NULL || is_inherited(consumer)) {
+    if (consumer == NULL) {
         return;
     }
     struct torc *handle = consumer->handle;
     handle_lock(handle);
+    listener_remove(handle, &consumer->listener);
+    if (is_inherited(consumer)) {
+        handle_unlock(handle);
+        return;
+    }
     consumer->closed = true;
     consumer->acks.closed = true;
     struct call *call = consumer->call;

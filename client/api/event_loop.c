@@ -2,6 +2,8 @@
 #include "torc/torc.h"
 
 #include "base/error.h"
+#include "client/api/fork.h"
+#include "client/api/inherited.h"
 #include "client/api/last_error.h"
 #include "client/engine/engine.h"
 
@@ -17,6 +19,10 @@ int torc_fd(struct torc *handle)
     handle_lock(handle);
     const int result = engine_open(handle);
     const bool possible = result == TORC_OK && callbacks_use_loop(handle);
+    if (possible) {
+        handle->loop_fd = handle->epoll_fd;
+        inherited_leave(handle);
+    }
     handle_unlock(handle);
     if (result != TORC_OK) {
         return last_error_set(handle, result, "there is no descriptor for the handle: %m");
@@ -29,6 +35,19 @@ int torc_fd(struct torc *handle)
     return handle->epoll_fd;
 }
 
+/* Lock held; released meanwhile. In a child that goes on with its parent's loop. False: the number
+ * of the descriptor is taken. */
+static bool resume_loop(struct torc *handle)
+{
+    handle_unlock(handle);
+    fork_reopen_loops();
+    handle_lock(handle);
+    const bool has_number = handle->epoll_fd == handle->loop_fd;
+    handle->callbacks.loop_is_lost = !has_number;
+    inherited_adopt(handle, has_number ? TORC_OK : TORC_EINVAL);
+    return has_number;
+}
+
 int torc_process(struct torc *handle)
 {
     if (handle == NULL || !handle->options_valid) {
@@ -36,7 +55,8 @@ int torc_process(struct torc *handle)
     }
     last_error_begin(handle);
     handle_lock(handle);
-    if (handle->callbacks.loop_is_lost) {
+    if (handle->callbacks.loop_is_lost && !resume_loop(handle)) {
+        callbacks_run(handle);
         handle_unlock(handle);
         return last_error_of_callbacks(handle, TORC_EINVAL);
     }

@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "base/linked_list.h"
 #include "client/api/running_loads.h"
+#include "client/engine/engine.h"
 #include "client/engine/inherit.h"
 
 #include <stdlib.h>
@@ -68,6 +69,24 @@ void fork_unregister(struct torc *handle)
     (void)pthread_mutex_lock(&process.lock);
     if (handle->previous != NULL) {
         LIST_REMOVE(process.handles, handle, next, previous);
+    }
+    (void)pthread_mutex_unlock(&process.lock);
+}
+
+void fork_reopen_loops(void)
+{
+    (void)pthread_mutex_lock(&process.lock);
+    for (struct torc *handle = process.handles; handle != NULL; handle = handle->next) {
+        handle_lock(handle);
+        engine_claim_loop_fd(handle);
+        handle_unlock(handle);
+    }
+    for (struct torc *handle = process.handles; handle != NULL; handle = handle->next) {
+        handle_lock(handle);
+        if (handle->has_claimed_loop_fd && engine_open(handle) == TORC_OK) {
+            engine_wake(handle);
+        }
+        handle_unlock(handle);
     }
     (void)pthread_mutex_unlock(&process.lock);
 }

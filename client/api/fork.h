@@ -13,5 +13,8 @@ struct torc;
 int fork_register(struct torc *handle) TORC_MUST_USE;
 /* Before the handle is freed. Does nothing if it is not registered. */
 void fork_unregister(struct torc *handle);
+/* In a child: gives each handle the number that the program's loop polls, if it is free, before one
+ * of them opens other descriptors. */
+void fork_reopen_loops(void);
 
 #endif

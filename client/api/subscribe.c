@@ -3,6 +3,7 @@
 
 #include "base/error.h"
 #include "client/api/helper.h"
+#include "client/api/inherited.h"
 #include "client/api/last_error.h"
 #include "client/engine/clock.h"
 #include "client/engine/engine.h"
@@ -19,8 +20,9 @@ struct torc_subscription {
     struct torc *handle; /* borrowed */
     torc_on_message *on_message;
     void *context;
-    unsigned fork_count; /* of the handle, in the process that it belongs to */
     /* the handle's lock */
+    struct listener listener;
+    bool is_confirmed; /* as far as the callback knows */
     struct subscription subscription;
     size_t waiting_bytes;   /* of messages that wait for the callback */
     struct waiter *waiter;  /* of torc_subscribe; NULL once that has returned */
@@ -103,6 +105,8 @@ static void deliver(struct torc *handle, struct delivery *delivery)
     handle_lock(handle);
     subscription->waiting_bytes -= item->size;
     const bool wanted = !subscription->closed;
+    subscription->is_confirmed =
+        item->event.kind == SUBSCRIPTION_OPENED || item->event.kind == SUBSCRIPTION_MESSAGE;
     subscription->running = wanted;
     subscription->runner = pthread_self();
     handle_unlock(handle);
@@ -185,6 +189,50 @@ static void handle_event(struct torc *handle, struct subscription *part,
     callbacks_enqueue(handle, &item->delivery);
 }
 
+/* Sends the request of the parent's call. 0 or TORC_ENOMEM. */
+static int subscribe_again(struct torc *handle, struct subscription *part, const struct call *old)
+{
+    struct arguments argv = {0};
+    int result = request_split(&argv, (struct bytes){old->request, old->size});
+    if (result == TORC_OK) {
+        result = subscription_begin(handle, part, argv.items, argv.count, old->route.slot, NULL);
+        part->was_open = true;
+    }
+    arguments_deinit(&argv);
+    return result;
+}
+
+static void adopt(struct listener *listener, int error)
+{
+    struct torc_subscription *subscription =
+        (struct torc_subscription *)(void *)((char *)listener -
+                                             offsetof(struct torc_subscription, listener));
+    struct torc *handle = subscription->handle;
+    struct subscription *part = &subscription->subscription;
+    const struct call *old = part->call;
+    part->call = NULL;
+    subscription->waiting_bytes = 0;
+    subscription->running =
+        subscription->running && pthread_equal(subscription->runner, pthread_self());
+    (void)pthread_cond_init(&subscription->stopped, NULL);
+    if (old == NULL) {
+        return; /* it has ended in the parent */
+    }
+    if (error == TORC_OK && subscription->is_confirmed) {
+        handle_event(handle, part,
+                     &(struct subscription_event){.kind = SUBSCRIPTION_LOST,
+                                                  .error = TORC_ECLOSED,
+                                                  .text = "the process has forked"});
+    }
+    const int result = error == TORC_OK ? subscribe_again(handle, part, old) : error;
+    if (result != TORC_OK) {
+        const char *text = error == TORC_OK ? torc_strerror(result) : INHERITED_LOOP_LOST;
+        handle_event(handle, part,
+                     &(struct subscription_event){
+                         .kind = SUBSCRIPTION_ENDED, .error = result, .text = text});
+    }
+}
+
 /* ---------------------------------------------------------- torc_subscribe, torc_unsubscribe */
 
 static int check(struct torc *handle, const struct torc_subscribe_options *options, uint16_t *slot)
@@ -221,7 +269,8 @@ static struct torc_subscription *create(struct torc *handle,
     struct torc_subscription *subscription = calloc(1, sizeof(*subscription));
     if (subscription != NULL) {
         subscription->handle = handle;
-        subscription->fork_count = handle->fork_count;
+        subscription->listener =
+            (struct listener){.fork_count = handle->fork_count, .adopt = adopt};
         subscription->on_message = options->on_message;
         subscription->context = options->context;
         subscription->subscription.handler = handle_event;
@@ -301,17 +350,25 @@ int torc_subscribe(struct torc *handle, const struct torc_subscribe_options *opt
         torc_unsubscribe(subscription);
         return result;
     }
+    handle_lock(handle);
+    listener_add(handle, &subscription->listener);
+    handle_unlock(handle);
     *out = subscription;
     return TORC_OK;
 }
 
 void torc_unsubscribe(struct torc_subscription *subscription)
 {
-    if (subscription == NULL || subscription->fork_count != subscription->handle->fork_count) {
+    if (subscription == NULL) {
         return;
     }
     struct torc *handle = subscription->handle;
     handle_lock(handle);
+    listener_remove(handle, &subscription->listener);
+    if (listener_is_inherited(handle, &subscription->listener)) {
+        handle_unlock(handle);
+        return;
+    }
     subscription_cancel(handle, &subscription->subscription);
     subscription->closed = true;
     while (subscription->running && !pthread_equal(subscription->runner, pthread_self())) {

@@ -33,6 +33,9 @@ void callbacks_wake(struct torc *handle)
 void callbacks_offer_lead(struct torc *handle)
 {
     const struct callbacks *callbacks = &handle->callbacks;
+    if (TORC_UNLIKELY(callbacks->loop_is_lost)) {
+        engine_wake(handle); /* so that a loop that polls the old number calls torc_process */
+    }
     const bool comes_by_itself = callbacks->stands_by && callbacks->awaited == 0;
     if (is_needed(callbacks) && callbacks->idle && !comes_by_itself && !callbacks->stopping) {
         handle->has_leader = true;

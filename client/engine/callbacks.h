@@ -23,7 +23,7 @@ struct delivery;
 /* Under the handle's lock. */
 struct callbacks {
     bool external;     /* the program's event loop polls, not the thread */
-    bool loop_is_lost; /* it polls the parent's descriptor: torc_fd must be called again */
+    bool loop_is_lost; /* it polls the parent's descriptor: torc_fd or torc_process is due */
     bool started;      /* the thread runs */
     bool promised;     /* the program has been promised callbacks on it */
     bool stopping;     /* it is to end */

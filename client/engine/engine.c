@@ -8,6 +8,7 @@
 #include "client/engine/subscription.h"
 
 #include <assert.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
@@ -21,12 +22,32 @@ static bool watch_counter(const struct torc *handle, int fd, void *tag)
     return fd >= 0 && epoll_ctl(handle->epoll_fd, EPOLL_CTL_ADD, fd, &event) == 0;
 }
 
+void engine_claim_loop_fd(struct torc *handle)
+{
+    if (!handle->callbacks.loop_is_lost || handle->has_claimed_loop_fd || handle->epoll_fd >= 0) {
+        return;
+    }
+    int fd = epoll_create1(EPOLL_CLOEXEC);
+    if (fd >= 0 && fd != handle->loop_fd) {
+        /* Unlike dup2, this cannot close a file of the program. */
+        const int copy = fcntl(fd, F_DUPFD_CLOEXEC, handle->loop_fd);
+        close(fd);
+        fd = copy;
+    }
+    handle->has_claimed_loop_fd = fd == handle->loop_fd;
+    if (fd >= 0 && !handle->has_claimed_loop_fd) {
+        close(fd);
+    }
+}
+
 int engine_open(struct torc *handle)
 {
     if (handle->epoll_fd >= 0) {
         return TORC_OK;
     }
-    handle->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
+    engine_claim_loop_fd(handle);
+    handle->epoll_fd = handle->has_claimed_loop_fd ? handle->loop_fd : epoll_create1(EPOLL_CLOEXEC);
+    handle->has_claimed_loop_fd = false;
     handle->event_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     handle->timer_fd = timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC);
     if (handle->epoll_fd < 0 || !watch_counter(handle, handle->event_fd, &handle->event_fd) ||
@@ -40,7 +61,9 @@ int engine_open(struct torc *handle)
 
 void engine_close(struct torc *handle)
 {
-    const int descriptors[] = {handle->timer_fd, handle->event_fd, handle->epoll_fd};
+    const int descriptors[] = {handle->timer_fd, handle->event_fd, handle->epoll_fd,
+                               handle->has_claimed_loop_fd ? handle->loop_fd : -1};
+    handle->has_claimed_loop_fd = false;
     for (size_t i = 0; i < sizeof(descriptors) / sizeof(descriptors[0]); i++) {
         if (descriptors[i] >= 0) {
             close(descriptors[i]);

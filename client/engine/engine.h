@@ -10,6 +10,9 @@
 /* Creates the descriptors and draws the origin of request IDs, unless this process has done so. 0,
  * or TORC_EIO with errno. */
 int engine_open(struct torc *handle) TORC_MUST_USE;
+/* If the program's loop polls the number of a parent's descriptor, and that number is free: makes
+ * it that of the next engine_open. */
+void engine_claim_loop_fd(struct torc *handle);
 /* Closes those descriptors, and forgets the timers. */
 void engine_close(struct torc *handle);
 

@@ -66,6 +66,7 @@
 
 #include <pthread.h>
 
+struct listener;
 struct loads;
 
 /* Batches blocking calls. Threads that got their replies together will probably send their next
@@ -128,6 +129,11 @@ struct torc {
     struct refresh refresh;
     struct discovery discovery;
     struct outage no_node; /* of calls for which no node is known */
+
+    /* the program's event loop, through a fork */
+    int loop_fd;                /* what torc_fd has returned last */
+    bool has_claimed_loop_fd;   /* it is an empty epoll set, for engine_open */
+    struct listener *listeners; /* see api/inherited.h */
 
     struct absent_keys absent_keys;
     struct arguments scratch;

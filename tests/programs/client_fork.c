@@ -250,7 +250,6 @@ static void use_loop(void)
 static void use_new_loop(void)
 {
     REQUIRE(!is_hit());
-    REQUIRE(torc_process(torc) == TORC_EINVAL);
     REQUIRE(torc_async(torc, on_reply, NULL, "PING") == TORC_EINVAL);
     REQUIRE(strstr(torc_error(torc), "call torc_fd again") != NULL);
     use_loop();
@@ -261,6 +260,106 @@ static void with_a_loop_and_a_near_cache(void)
     use_loop();
     in_child(use_new_loop);
     use_loop();
+}
+
+/* ---- a daemon that goes on with its parent's loop ---- */
+
+static int loop_fd;
+static unsigned seen[TORC_ENDED + 1];
+static unsigned entry_count;
+
+static void count_event(struct torc *handle, const struct torc_message *message, void *context)
+{
+    (void)context;
+    REQUIRE(message->event != TORC_ENDED || strstr(torc_error(handle), "call torc_fd") != NULL);
+    seen[message->event]++;
+}
+
+static int count_entry(struct torc *handle, const struct torc_entry *entry, void *context)
+{
+    (void)handle;
+    (void)entry;
+    (void)context;
+    entry_count++;
+    return 0;
+}
+
+static void process_until(const unsigned *count, unsigned wanted)
+{
+    while (*count < wanted) {
+        REQUIRE(poll(&(struct pollfd){.fd = loop_fd, .events = POLLIN}, 1, -1) == 1);
+        REQUIRE(torc_process(torc) == 0);
+    }
+}
+
+static void get_message(void)
+{
+    process_until(&seen[TORC_SUBSCRIBED], 2);
+    run("PUBLISH news x");
+    process_until(&seen[TORC_MESSAGE], 1);
+    REQUIRE(seen[TORC_LOST] == 1 && seen[TORC_ENDED] == 0);
+    torc_unsubscribe(subscription);
+}
+
+static void fork_twice(void)
+{
+    in_child(get_message);
+}
+
+static void block_first(void)
+{
+    push();
+    get_message();
+}
+
+static void lose_the_number(void)
+{
+    REQUIRE(fcntl(loop_fd, F_GETFD) < 0 && dup2(STDOUT_FILENO, loop_fd) == loop_fd);
+    REQUIRE(torc_process(torc) == TORC_EINVAL && seen[TORC_ENDED] == 1);
+    REQUIRE(fcntl(loop_fd, F_GETFD) == 0);
+    torc_unsubscribe(subscription);
+}
+
+static void leave_it_to_the_parent(void)
+{
+    use_loop();
+    REQUIRE(seen[TORC_SUBSCRIBED] == 1 && seen[TORC_LOST] == 0);
+}
+
+static void get_entry(void)
+{
+    /* One of them may go to the read that the parent has sent. */
+    run("XADD stream * a b");
+    run("XADD stream * a b");
+    process_until(&entry_count, 1);
+    torc_consumer_stop(consumer);
+}
+
+static void with_the_loop_of_the_parent(void)
+{
+    const struct torc_bytes name = torc_text("news");
+    const struct torc_bytes stream = torc_text("stream");
+    const struct torc_subscribe_options news = {
+        .names = &name, .count = 1, .on_message = count_event};
+    const struct torc_consume_options entries = {.streams = &stream,
+                                                 .count = 1,
+                                                 .group = stream,
+                                                 .name = stream,
+                                                 .on_entry = count_entry,
+                                                 .batch = 1};
+    loop_fd = torc_fd(torc);
+    REQUIRE(torc_subscribe(torc, &news, &subscription) == 0);
+    process_until(&seen[TORC_SUBSCRIBED], 1);
+    in_child(get_message);
+    in_child(fork_twice);
+    in_child(block_first);
+    in_child(lose_the_number);
+    in_child(leave_it_to_the_parent);
+    process_until(&seen[TORC_MESSAGE], 3);
+    torc_unsubscribe(subscription);
+    REQUIRE(torc_consume(torc, &entries, &consumer) == 0);
+    in_child(get_entry);
+    torc_consumer_stop(consumer);
 }
 
 /* If `child` is not NULL, it forks. The child loads the same key, and then returns too. */
@@ -302,6 +401,7 @@ int main(int argc, char **argv)
         {"daemon", as_a_daemon},
         {"waiting", beside_waiting_calls},
         {"loop", with_a_loop_and_a_near_cache},
+        {"old-loop", with_the_loop_of_the_parent},
         {"loader", in_a_loader},
     };
     struct login_options login = LOGIN_DEFAULTS;

@@ -9,7 +9,8 @@
  *
  * After fork(), the child may use the handle: it gets connections and request IDs of its own.
  * Unanswered commands, subscriptions and consumers stay with the parent. A child with an event loop
- * must call torc_fd again. See docs/client.md.
+ * calls torc_fd again; if it only calls torc_process, it subscribes and consumes again. See
+ * docs/client.md.
  *
  * Commands come in three forms: blocking (torc_command and the helpers), as futures (torc_submit,
  * torc_wait) and with callbacks (torc_async), which run on a thread of the library's own or in the

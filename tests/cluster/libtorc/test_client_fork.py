@@ -9,7 +9,7 @@ from secure_cluster import Keys, TlsCluster
 from torc_cluster import PATIENCE
 
 FORK = PROGRAMS / "client-fork"
-CASES = ["children", "threads", "daemon", "waiting", "loop", "loader"]
+CASES = ["children", "threads", "daemon", "waiting", "loop", "old-loop", "loader"]
 
 
 def run(*words):
