@@ -13,6 +13,9 @@ target_link_libraries(torc_client_secure PUBLIC torc_pem PkgConfig::HIREDIS PkgC
 target_link_libraries(torc_client_rules PUBLIC torc_ring torc_base PkgConfig::HIREDIS PkgConfig::XXHASH m)
 target_link_libraries(torc_client_engine PUBLIC torc_client_rules torc_client_secure PkgConfig::XXHASH)
 target_link_libraries(torc_client_api PUBLIC torc_client_engine)
+# See engine/on_exit.h.
+target_compile_options(torc_client_engine PRIVATE -fexceptions)
+target_compile_options(torc_client_api PRIVATE -fexceptions)
 target_compile_definitions(torc_client_api PRIVATE TORC_VERSION="${PROJECT_VERSION}")
 foreach(layer secure rules engine api)
   torc_check_layer(torc_client_${layer})
@@ -55,10 +58,10 @@ target_link_libraries(torc PUBLIC PkgConfig::HIREDIS PRIVATE PkgConfig::XXHASH P
                       Threads::Threads m)
 
 # One object with all other names made local, so that a static link cannot collide with a program's own
-# "crc16" or "buf_append".
+# "crc16" or "buf_append". Its section groups are dissolved, or the linker would drop them for those of the program.
 set(merged ${CMAKE_CURRENT_BINARY_DIR}/libtorc-merged.o)
 add_custom_command(OUTPUT ${merged}
-  COMMAND ${CMAKE_LINKER} -r -o ${merged} ${objects}
+  COMMAND ${CMAKE_LINKER} -r --force-group-allocation -o ${merged} ${objects}
   COMMAND ${CMAKE_OBJCOPY} --keep-global-symbols=${exports} ${merged}
   DEPENDS ${objects} ${exports} COMMAND_EXPAND_LISTS VERBATIM)
 add_library(torc_archive STATIC ${merged})

@@ -219,7 +219,7 @@ static bool is_done(struct torc_consumer *consumer, const struct consumer_stream
 static void give_all(struct torc_consumer *consumer, const struct consumer_batch *batch)
 {
     const redisReply *entries = batch->entries;
-    struct arguments acks = {0};
+    ON_EXIT(arguments_deinit) struct arguments acks = {0};
     uint64_t due_ms = UINT64_MAX;
     if (arguments_resize(&acks, 3 + entries->elements) != TORC_OK) {
         return; /* they come again */
@@ -244,7 +244,6 @@ static void give_all(struct torc_consumer *consumer, const struct consumer_batch
         }
     }
     acknowledge(consumer, &acks, batch->stream->slot);
-    arguments_deinit(&acks);
 }
 
 /* ------------------------------------------------------------------------------------- replies */
@@ -284,40 +283,27 @@ static void take_reply(struct torc_consumer *consumer, const struct call *call)
 }
 
 /* `call` NULL: the process has forked, and the parent gets the reply. */
-static void go_on(struct torc_consumer *consumer, const struct call *call)
+static void take_step(struct torc_consumer *consumer, const struct call *call)
 {
     struct torc *handle = consumer->handle;
-    if (consumer->fork_error != TORC_OK) {
-        if (consumer->on_outage != NULL) {
-            consumer->on_outage(handle,
-                                last_error_set(handle, consumer->fork_error, INHERITED_LOOP_LOST),
-                                consumer->context);
-        }
-        return;
-    }
-    if (call == NULL) {
-        consumer_plan_failed(&consumer->plan, NULL);
-    } else {
+    if (call != NULL) {
         take_reply(consumer, call);
+    } else if (consumer->fork_error == TORC_OK) {
+        consumer_plan_failed(&consumer->plan, NULL);
+    } else if (consumer->on_outage != NULL) {
+        consumer->on_outage(handle,
+                            last_error_set(handle, consumer->fork_error, INHERITED_LOOP_LOST),
+                            consumer->context);
     }
-    begin_step(consumer);
 }
 
-static void deliver(struct torc *handle, struct delivery *delivery)
+/* After an exception too, the consumer goes on. Entries that it has not acknowledged come again. */
+static void end_delivery(struct torc_consumer **delivered)
 {
-    struct torc_consumer *consumer =
-        (struct torc_consumer *)(void *)((char *)delivery - offsetof(struct torc_consumer, reply));
-    handle_lock(handle);
-    struct call *call = consumer->call;
-    consumer->call = NULL;
-    consumer->running = !consumer->closed;
-    consumer->runner = pthread_self();
-    handle_unlock(handle);
-    if (consumer->running) {
-        go_on(consumer, call);
-    }
-    if (call != NULL) {
-        call_release(call);
+    struct torc_consumer *consumer = *delivered;
+    struct torc *handle = consumer->handle;
+    if (consumer->running && consumer->fork_error == TORC_OK) {
+        begin_step(consumer);
     }
     handle_lock(handle);
     if (consumer->running && consumer->closed) {
@@ -328,6 +314,22 @@ static void deliver(struct torc *handle, struct delivery *delivery)
     (void)pthread_cond_broadcast(&consumer->stopped);
     release(consumer);
     handle_unlock(handle);
+}
+
+static void deliver(struct torc *handle, struct delivery *delivery)
+{
+    ON_EXIT(end_delivery)
+    struct torc_consumer *consumer =
+        (struct torc_consumer *)(void *)((char *)delivery - offsetof(struct torc_consumer, reply));
+    handle_lock(handle);
+    ON_EXIT(call_release_at) struct call *call = consumer->call;
+    consumer->call = NULL;
+    consumer->running = !consumer->closed;
+    consumer->runner = pthread_self();
+    handle_unlock(handle);
+    if (consumer->running) {
+        take_step(consumer, call);
+    }
 }
 
 static void adopt(struct listener *listener, int error)

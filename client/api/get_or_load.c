@@ -35,6 +35,7 @@ struct attempt {
     struct lookup answer;
     struct load *load; /* its own; may be NULL */
     struct load_lease lease;
+    struct torc_value loaded; /* the loader's, until it is the answer */
 };
 
 static void remember_absence(const struct load_request *request)
@@ -181,9 +182,11 @@ static struct lookup call_loader(struct attempt *attempt)
     const struct torc_load_options *options = request->options;
     const struct torc_bytes key = {request->key.data, request->key.size};
     struct lookup loaded = {.fresh_tick = load_start_loader(attempt->load)};
-    loaded.result = options->load(request->handle, key, &loaded.value, options->context);
+    loaded.result = options->load(request->handle, key, &attempt->loaded, options->context);
+    loaded.value = attempt->loaded;
     if (loaded.result != TORC_OK) {
-        torc_value_free(&loaded.value);
+        torc_value_free(&attempt->loaded);
+        loaded.value = attempt->loaded;
     } else if (loaded.value.data == NULL) {
         loaded.result = TORC_ENOTFOUND;
     }
@@ -238,6 +241,7 @@ static void load_and_store(struct attempt *attempt)
     }
     torc_value_free(&answer->value);
     *answer = loaded;
+    attempt->loaded = (struct torc_value){NULL, 0};
 }
 
 /* Takes the key's lease, if the request uses one. False: this process need not load, and the answer
@@ -299,6 +303,7 @@ static void end_attempt(struct attempt *attempt)
         load_end(attempt->load);
     }
     torc_value_free(&attempt->answer.value);
+    torc_value_free(&attempt->loaded);
 }
 
 static int get_or_load(struct torc *handle, struct torc_bytes key,
@@ -315,6 +320,7 @@ static int get_or_load(struct torc *handle, struct torc_bytes key,
     if (value == NULL || key.data == NULL || options == NULL || options->load == NULL) {
         return last_error_set(handle, TORC_EINVAL, "an argument is NULL");
     }
+    ON_EXIT(end_attempt)
     struct attempt attempt = {.request = {.handle = handle,
                                           .key = {key.data, key.size},
                                           .options = options,
@@ -331,7 +337,6 @@ static int get_or_load(struct torc *handle, struct torc_bytes key,
     const int result = attempt.answer.result;
     *value = attempt.answer.value;
     attempt.answer.value = (struct torc_value){NULL, 0};
-    end_attempt(&attempt);
     if (result == TORC_EUNSUPPORTED && lease_ms > 0) {
         return last_error_set(
             handle, result,

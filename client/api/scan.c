@@ -17,8 +17,16 @@ struct scan {
     struct bytes pattern; /* data NULL: all keys */
     torc_on_key *on_key;
     void *context;
-    bool stopped; /* by the callback */
+    bool stopped;               /* by the callback */
+    struct endpoint *primaries; /* owned */
+    redisReply *reply;          /* whose keys are being handed on; owned */
 };
+
+static void end_scan(struct scan *scan)
+{
+    free(scan->primaries);
+    torc_reply_free(scan->reply);
+}
 
 /* Sends one SCAN: to this node, or, if it is NULL, to any. */
 static int ask(const struct scan *scan, const struct endpoint *node, const char *cursor,
@@ -58,12 +66,12 @@ static int scan_node(struct scan *scan, const struct endpoint *node)
     char cursor[CURSOR_SIZE] = "0";
     int result;
     do {
-        redisReply *reply = NULL;
-        result = ask(scan, node, cursor, &reply);
+        result = ask(scan, node, cursor, &scan->reply);
         if (result == TORC_OK) {
-            result = take(scan, reply, cursor);
+            result = take(scan, scan->reply, cursor);
         }
-        torc_reply_free(reply);
+        torc_reply_free(scan->reply);
+        scan->reply = NULL;
     } while (result == TORC_OK && !scan->stopped && strcmp(cursor, "0") != 0);
     return result;
 }
@@ -90,8 +98,9 @@ static int list_primaries(struct torc *handle, struct endpoint **out, size_t *co
 
 int torc_scan(struct torc *handle, struct torc_bytes pattern, torc_on_key *on_key, void *context)
 {
-    struct scan scan = {handle, helper_bytes(pattern), on_key, context, false};
-    struct endpoint *primaries = NULL;
+    ON_EXIT(end_scan)
+    struct scan scan = {
+        .handle = handle, .pattern = helper_bytes(pattern), .on_key = on_key, .context = context};
     size_t count = 0;
     int result = helper_begin(handle, on_key != NULL && helper_is_valid(pattern));
     if (result != TORC_OK) {
@@ -106,15 +115,14 @@ int torc_scan(struct torc *handle, struct torc_bytes pattern, torc_on_key *on_ke
     result = submit_bytes(handle, ping, 1, &reply);
     torc_reply_free(reply);
     if (result == TORC_OK) {
-        result = list_primaries(handle, &primaries, &count);
+        result = list_primaries(handle, &scan.primaries, &count);
     }
     if (result == TORC_OK && count == 0) {
         result = scan_node(&scan, NULL);
     }
     for (size_t i = 0; i < count && result == TORC_OK && !scan.stopped; i++) {
-        result = scan_node(&scan, &primaries[i]);
+        result = scan_node(&scan, &scan.primaries[i]);
     }
-    free(primaries);
     if (result == TORC_OK) {
         last_error_begin(handle); /* the callback may have used the handle */
     }

@@ -25,7 +25,7 @@ struct torc_future {
 /* For a completed call with an error: asks the program's `fallback` for a reply instead. */
 static void ask_fallback(struct torc *handle, struct call *call)
 {
-    struct arguments arguments = {0};
+    ON_EXIT(arguments_deinit) struct arguments arguments = {0};
     const bool of_node = call->error == TORC_ECONNECT || call->error == TORC_ERESOLVE ||
                          call->error == TORC_ECLOSED || call->error == TORC_ETIMEOUT ||
                          call->error == TORC_EUNAVAILABLE || call->error == TORC_EOVERLOAD;
@@ -33,7 +33,6 @@ static void ask_fallback(struct torc *handle, struct call *call)
     const bool needs_server = watch_is_running() || call->no_fallback;
     if (handle->options.fallback == NULL || !of_node || needs_server ||
         request_split(&arguments, (struct bytes){call->request, call->size}) != TORC_OK) {
-        arguments_deinit(&arguments);
         return;
     }
     static_assert(sizeof(struct bytes) == sizeof(struct torc_bytes),
@@ -41,7 +40,6 @@ static void ask_fallback(struct torc *handle, struct call *call)
     redisReply *reply = handle->options.fallback(
         handle, call->error, (const struct torc_bytes *)(const void *)arguments.items,
         arguments.count, handle->options.fallback_context);
-    arguments_deinit(&arguments);
     if (reply != NULL) {
         call_clear_result(call);
         call->reply = reply;
@@ -342,13 +340,13 @@ void torc_flush(struct torc *handle)
 
 static void call_back(struct torc *handle, struct delivery *delivery)
 {
+    ON_EXIT(call_release_at)
     struct call *call = (struct call *)(void *)((char *)delivery - offsetof(struct call, delivery));
     if (call->error != TORC_OK) {
         ask_fallback(handle, call);
     }
     (void)last_error_of_call(handle, call);
     call->callback(handle, call->error, call->reply, call->context);
-    call_release(call);
 }
 
 static int submit_async(struct torc *handle, struct call *call, torc_callback *callback,

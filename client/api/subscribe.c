@@ -98,9 +98,24 @@ static void call_program(struct torc *handle, const struct item *item)
     item->subscription->on_message(handle, &message, item->subscription->context);
 }
 
+static void end_delivery(struct item **delivered)
+{
+    struct item *item = *delivered;
+    struct torc_subscription *subscription = item->subscription;
+    struct torc *handle = subscription->handle;
+    torc_reply_free(item->event.reply);
+    free(item->text);
+    free(item);
+    handle_lock(handle);
+    subscription->running = false;
+    (void)pthread_cond_broadcast(&subscription->stopped);
+    release(subscription);
+    handle_unlock(handle);
+}
+
 static void deliver(struct torc *handle, struct delivery *delivery)
 {
-    struct item *item = (struct item *)(void *)delivery;
+    ON_EXIT(end_delivery) struct item *item = (struct item *)(void *)delivery;
     struct torc_subscription *subscription = item->subscription;
     handle_lock(handle);
     subscription->waiting_bytes -= item->size;
@@ -113,14 +128,6 @@ static void deliver(struct torc *handle, struct delivery *delivery)
     if (wanted) {
         call_program(handle, item);
     }
-    torc_reply_free(item->event.reply);
-    free(item->text);
-    free(item);
-    handle_lock(handle);
-    subscription->running = false;
-    (void)pthread_cond_broadcast(&subscription->stopped);
-    release(subscription);
-    handle_unlock(handle);
 }
 
 static size_t size_of(const redisReply *reply)

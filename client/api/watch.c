@@ -16,9 +16,10 @@ static _Thread_local unsigned running_count; /* calls of torc_watch may nest */
 struct watch {
     struct torc *handle;
     struct torc_pipeline *pipeline;
-    struct arguments command; /* WATCH and the keys */
+    const struct arguments *command; /* WATCH and the keys */
     torc_prepare *prepare;
     void *context;
+    struct call *call; /* the WATCH of this attempt; NULL between attempts */
     bool has_conflict; /* the last attempt was not executed, since a key may have changed */
 };
 
@@ -58,15 +59,29 @@ static int prepare_and_execute(struct watch *watch, const struct call *watch_cal
     return last_error_set(handle, result, "EXEC: not executed: %s", reason);
 }
 
+static void end_attempt(struct watch **running)
+{
+    struct watch *watch = *running;
+    handle_lock(watch->handle);
+    transaction_end_watch(watch->handle, watch->call);
+    handle_unlock(watch->handle);
+    call_release(watch->call);
+    watch->call = NULL;
+    running_count--;
+}
+
 static int attempt(struct watch *watch)
 {
     struct torc *handle = watch->handle;
     watch->has_conflict = false;
     torc_pipeline_reset(watch->pipeline);
-    struct call *call = call_create(watch->command.items, watch->command.count, 0);
+    struct call *call = call_create(watch->command->items, watch->command->count, 0);
     if (call == NULL) {
         return last_error_plain(handle, TORC_ENOMEM);
     }
+    running_count++;
+    watch->call = call;
+    ON_EXIT(end_attempt) struct watch *running = watch;
     call->is_watch = true;
     call->repeatable = true;
     call->read_from = TORC_READ_PRIMARY;
@@ -78,10 +93,6 @@ static int attempt(struct watch *watch)
     if (result == TORC_OK) {
         result = prepare_and_execute(watch, call);
     }
-    handle_lock(handle);
-    transaction_end_watch(handle, call);
-    handle_unlock(handle);
-    call_release(call);
     return result;
 }
 
@@ -90,11 +101,9 @@ static int attempt_until_unchanged(struct watch *watch)
     struct torc *handle = watch->handle;
     struct backoff backoff = backoff_begin(handle->options.timeout_ms);
     int result;
-    running_count++;
     do {
         result = attempt(watch);
     } while (watch->has_conflict && backoff_wait(handle, &backoff));
-    running_count--;
     if (watch->has_conflict) {
         torc_pipeline_reset(watch->pipeline);
         return last_error_set(
@@ -133,11 +142,13 @@ int torc_watch(struct torc_pipeline *pipeline, const struct torc_bytes *keys, si
     if (!handle->options_valid) {
         return last_error_of_options(handle);
     }
-    struct watch watch = {
-        .handle = handle, .pipeline = pipeline, .prepare = prepare, .context = context};
-    result = build_command(&watch.command, keys, count);
-    result =
-        result == TORC_OK ? attempt_until_unchanged(&watch) : helper_fail(handle, result, "WATCH");
-    arguments_deinit(&watch.command);
-    return result;
+    ON_EXIT(arguments_deinit) struct arguments command = {0};
+    struct watch watch = {.handle = handle,
+                          .pipeline = pipeline,
+                          .command = &command,
+                          .prepare = prepare,
+                          .context = context};
+    result = build_command(&command, keys, count);
+    return result == TORC_OK ? attempt_until_unchanged(&watch)
+                             : helper_fail(handle, result, "WATCH");
 }

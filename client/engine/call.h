@@ -150,6 +150,13 @@ struct call *call_create_encoded(struct bytes request, size_t prefix_room);
 struct call *call_create_blank(size_t size, size_t prefix_room);
 /* Any thread. */
 void call_release(struct call *call);
+/* For ON_EXIT. *call may be NULL. */
+static inline void call_release_at(struct call **call)
+{
+    if (*call != NULL) {
+        call_release(*call);
+    }
+}
 void call_retain(struct call *call);
 /* Lock held. A thread has sent the call's bytes. */
 void call_unpin(struct call *call);

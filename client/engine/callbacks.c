@@ -78,26 +78,66 @@ bool callbacks_is_running_here(const struct torc *handle)
     return handle->callbacks.running && pthread_equal(handle->callbacks.runner, pthread_self());
 }
 
+/* Callbacks that have been taken from the queue. */
+struct batch {
+    struct torc *handle;
+    unsigned fork_count; /* a callback may fork */
+    struct delivery *first;
+    struct delivery *last;
+    bool is_running;
+};
+
+/* After an exception, the next torc_process runs the rest. */
+static void recover_from_exception(struct batch *batch)
+{
+    struct torc *handle = batch->handle;
+    struct callbacks *callbacks = &handle->callbacks;
+    if (!batch->is_running) {
+        return;
+    }
+    handle_lock(handle);
+    if (batch->first != NULL && handle->fork_count == batch->fork_count) {
+        batch->last->next = callbacks->queue_first;
+        callbacks->queue_last =
+            callbacks->queue_first == NULL ? batch->last : callbacks->queue_last;
+        callbacks->queue_first = batch->first;
+    }
+    callbacks->running = false;
+    callbacks->processing = false;
+    callbacks_wake(handle);
+    handle_unlock(handle);
+}
+
+/* Lock held; released meanwhile. */
+static void run_batch(struct torc *handle)
+{
+    struct callbacks *callbacks = &handle->callbacks;
+    ON_EXIT(recover_from_exception)
+    struct batch batch = {handle, handle->fork_count, callbacks->queue_first, callbacks->queue_last,
+                          true};
+    callbacks->queue_first = NULL;
+    callbacks->queue_last = NULL;
+    handle_unlock(handle);
+    while (batch.first != NULL && handle->fork_count == batch.fork_count) {
+        struct delivery *delivery = batch.first;
+        batch.first = delivery->next;
+        delivery->run(handle, delivery);
+    }
+    batch.is_running = false;
+    handle_lock(handle);
+}
+
 void callbacks_run(struct torc *handle)
 {
     struct callbacks *callbacks = &handle->callbacks;
     if (callbacks->queue_first == NULL || callbacks->running) {
         return;
     }
-    const unsigned fork_count = handle->fork_count; /* a callback may fork */
+    const unsigned fork_count = handle->fork_count;
     callbacks->running = true;
     callbacks->runner = pthread_self();
     while (callbacks->queue_first != NULL && handle->fork_count == fork_count) {
-        struct delivery *delivery = callbacks->queue_first;
-        callbacks->queue_first = NULL;
-        callbacks->queue_last = NULL;
-        handle_unlock(handle);
-        while (delivery != NULL && handle->fork_count == fork_count) {
-            struct delivery *next = delivery->next;
-            delivery->run(handle, delivery);
-            delivery = next;
-        }
-        handle_lock(handle);
+        run_batch(handle);
     }
     callbacks->running = false;
     engine_flush_now(handle);

@@ -52,6 +52,7 @@
 #include "client/engine/log.h"
 #include "client/engine/near_cache.h"
 #include "client/engine/node.h"
+#include "client/engine/on_exit.h"
 #include "client/engine/own_writes.h"
 #include "client/engine/read_order.h"
 #include "client/engine/slot_order.h"

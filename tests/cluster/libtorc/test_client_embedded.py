@@ -3,7 +3,7 @@
 import os
 import subprocess
 
-from libtorc import LIBRARY
+from libtorc import LIBRARY, seeds_of
 import pytest
 
 from torc_cluster import BUILD, ROOT
@@ -62,3 +62,10 @@ def test_an_installation_has_all_manuals_and_names_ldconfig(tmp_path):
     assert "ldconfig" in said
     pages = sorted(path.name for path in tmp_path.rglob("man/man*/*"))
     assert pages == sorted(path.name for path in (ROOT / "docs" / "man").iterdir())
+
+
+@pytest.mark.parametrize("library", [LIBRARY, LIBRARY.with_suffix(".a")], ids=["shared", "static"])
+def test_an_exception_of_the_program_leaves_nothing_held(cluster, tmp_path, library):
+    run("c++", f"-I{ROOT}", f"-I{ROOT}/client/include", ROOT / "tests" / "programs" / "client_exceptions.cc",
+        library, f"-Wl,-rpath,{LIBRARY.parent}", "-lhiredis", "-lxxhash", "-lssl", "-lcrypto", "-o", tmp_path / "throws")
+    assert run("timeout", 60, tmp_path / "throws", seeds_of(cluster)) == "ok\n"
