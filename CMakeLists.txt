@@ -88,7 +88,7 @@ if(TORC_FUZZ)
 endif()
 include(cmake/optimize.cmake)
 
-include_directories(${PROJECT_SOURCE_DIR})
+include_directories(BEFORE ${PROJECT_SOURCE_DIR}) # a project that contains this one may have headers of the same names
 # Hundreds of tests link the node's libraries, and mold does that in a fraction of the time.
 if(TORC_TESTING AND NOT TORC_FUZZ)
   include(CheckLinkerFlag)

@@ -43,13 +43,27 @@ file(CONFIGURE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/exports.map
      CONTENT "TORC_0 { global: @exported_list@; local: *; };\n" @ONLY)
 
 set(public_include
-    $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include> $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}>
-    $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
+    $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
+
+# torc.h refuses a hiredis with other replies. The installed header contains their size, and targets define it.
+include(CheckTypeSize)
+set(CMAKE_REQUIRED_INCLUDES ${HIREDIS_INCLUDEDIR} ${HIREDIS_INCLUDE_DIRS})
+set(CMAKE_EXTRA_INCLUDE_FILES hiredis/hiredis.h)
+string(MAKE_C_IDENTIFIER "TORC_REPLY_SIZE_OF_${HIREDIS_VERSION}" size_variable) # it is cached
+check_type_size(redisReply ${size_variable})
+unset(CMAKE_EXTRA_INCLUDE_FILES)
+unset(CMAKE_REQUIRED_INCLUDES)
+set(reply_size ${${size_variable}})
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS include/torc/torc.h)
+file(READ include/torc/torc.h header)
+string(REPLACE "#ifdef TORC_REPLY_SIZE" "#define TORC_REPLY_SIZE ${reply_size}\n#ifdef TORC_REPLY_SIZE" header "${header}")
+file(CONFIGURE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/installed/torc.h CONTENT "@header@" @ONLY)
 
 add_library(torc SHARED ${objects})
 set_target_properties(torc PROPERTIES VERSION ${PROJECT_VERSION} SOVERSION 0 LINKER_LANGUAGE C
                       LINK_DEPENDS ${CMAKE_CURRENT_BINARY_DIR}/exports.map)
 target_include_directories(torc PUBLIC ${public_include})
+target_compile_definitions(torc INTERFACE $<BUILD_INTERFACE:TORC_REPLY_SIZE=${reply_size}>)
 target_link_options(torc PRIVATE -Wl,--version-script=${CMAKE_CURRENT_BINARY_DIR}/exports.map)
 if(NOT TORC_SANITIZE AND NOT TORC_FUZZ)
   target_link_options(torc PRIVATE -Wl,-z,defs)
@@ -68,6 +82,7 @@ add_library(torc_archive STATIC ${merged})
 set_target_properties(torc_archive PROPERTIES OUTPUT_NAME torc EXPORT_NAME static LINKER_LANGUAGE C)
 set_source_files_properties(${merged} PROPERTIES EXTERNAL_OBJECT TRUE GENERATED TRUE)
 target_include_directories(torc_archive PUBLIC ${public_include})
+target_compile_definitions(torc_archive INTERFACE $<BUILD_INTERFACE:TORC_REPLY_SIZE=${reply_size}>)
 target_link_libraries(torc_archive PUBLIC PkgConfig::HIREDIS PkgConfig::XXHASH PkgConfig::OPENSSL
                       Threads::Threads m)
 
@@ -89,7 +104,7 @@ if(TORC_PROGRAMS)
 endif()
 
 install(TARGETS torc torc_archive EXPORT torcTargets LIBRARY ARCHIVE)
-install(FILES include/torc/torc.h DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/torc)
+install(FILES ${CMAKE_CURRENT_BINARY_DIR}/installed/torc.h DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/torc)
 install(DIRECTORY include/torc/adapters DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/torc)
 install(FILES ${PROJECT_SOURCE_DIR}/base/error.h DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/torc)
 

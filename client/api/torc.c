@@ -8,6 +8,7 @@
 #include "client/api/submit.h"
 #include "client/engine/clock.h"
 #include "client/engine/engine.h"
+#include "client/rules/hiredis_compat.h"
 #include "client/secure/credentials.h"
 
 #include <assert.h>
@@ -88,6 +89,16 @@ static int read_options(struct torc *handle, const struct torc_options *options,
     return result;
 }
 
+static int check_hiredis(char error[ERROR_TEXT_SIZE])
+{
+    const int result = hiredis_check();
+    (void)snprintf(error, ERROR_TEXT_SIZE,
+                   "libtorc was built with hiredis %d.%d, but the process has a hiredis with other "
+                   "structs: use one hiredis for both",
+                   HIREDIS_MAJOR, HIREDIS_MINOR);
+    return result;
+}
+
 int torc_connect(const struct torc_options *options, struct torc **out)
 {
     return torc_connect_secure(options, NULL, out);
@@ -113,6 +124,9 @@ int torc_connect_secure(const struct torc_options *options, const struct torc_se
     retry_budget_init(&handle->budget, clock_now_ms());
     last_error_begin(handle);
     int result = read_options(handle, options, security, text);
+    if (result == TORC_OK) {
+        result = check_hiredis(text);
+    }
     handle->loads = loads_create();
     if (handle->loads == NULL) {
         result = TORC_ENOMEM;

@@ -20,4 +20,8 @@ typedef int hiredis_count;
 #define REDIS_REPLY_PUSH 12
 #endif
 
+/* Tries the hiredis that runs, which may be the program's. 0, TORC_ENOMEM, or TORC_EVERSION: its
+ * structs differ from those that libtorc was built with. */
+int hiredis_check(void);
+
 #endif

@@ -5,6 +5,7 @@
 #ifndef TORC_ERROR_H
 #define TORC_ERROR_H
 
-#include "base/error.h"
+/* By a relative path, since a project that contains this one may have its own base/error.h. */
+#include "../../../base/error.h"
 
 #endif

@@ -31,6 +31,22 @@
 #include <stdint.h>
 #include <string.h>
 
+/* The size of a redisReply in the hiredis that libtorc was built with. hiredis 1.0 has changed it.
+ */
+#ifdef TORC_REPLY_SIZE
+#define TORC_OTHER_HIREDIS                                                                         \
+    "libtorc was built with a hiredis whose redisReply differs: use that hiredis, or rebuild "     \
+    "libtorc"
+#if defined(__cplusplus) && __cplusplus >= 201103L
+static_assert(sizeof(redisReply) == TORC_REPLY_SIZE, TORC_OTHER_HIREDIS);
+#elif defined(__GNUC__) && !defined(__cplusplus)
+__extension__ _Static_assert(sizeof(redisReply) == TORC_REPLY_SIZE, TORC_OTHER_HIREDIS);
+#else
+typedef char torc_was_built_with_another_hiredis[sizeof(redisReply) == TORC_REPLY_SIZE ? 1 : -1];
+#endif
+#undef TORC_OTHER_HIREDIS
+#endif
+
 #ifdef __cplusplus
 extern "C" {
 #endif
@@ -180,7 +196,9 @@ TORC_API const char *torc_version(void);
  * 0; TORC_EINVAL (options: what is wrong is in the text, and such a handle stays unusable),
  * TORC_ENOMEM; TORC_ECONNECT, TORC_ERESOLVE, TORC_ECLOSED, TORC_ETIMEOUT,
  * TORC_EPROTOCOL (of the last seed); TORC_EREPLY: it answered with an error; TORC_EIO: there are no
- * more descriptors; TORC_ETLS: a certificate was rejected, or the port has no TLS.
+ * more descriptors; TORC_ETLS: a certificate was rejected, or the port has no TLS; TORC_EVERSION:
+ * the process has a hiredis with other structs than libtorc was built with, and the handle stays
+ * unusable.
  */
 TORC_API int torc_connect(const struct torc_options *options, struct torc **out);
 /* The same with `security`, which is borrowed until it returns and may be NULL. TORC_EINVAL also if

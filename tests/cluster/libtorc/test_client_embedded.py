@@ -1,6 +1,8 @@
 """libtorc as a part of another CMake project, and what an installation contains."""
 
 import os
+import pathlib
+import shutil
 import subprocess
 
 from libtorc import LIBRARY, seeds_of
@@ -11,6 +13,7 @@ from torc_cluster import BUILD, ROOT
 PROJECT = """
 cmake_minimum_required(VERSION 3.22)
 project(user LANGUAGES C)
+include_directories(.)
 include(FetchContent)
 FetchContent_Declare(torc SOURCE_DIR {root})
 FetchContent_MakeAvailable(torc)
@@ -24,6 +27,9 @@ endif()
 PROGRAM = """
 #include <stdio.h>
 #include <torc/torc.h>
+#if __has_include(<ring/slot.h>)
+#error the include path has more than the public headers
+#endif
 int main(void)
 {
     struct torc *torc;
@@ -46,6 +52,8 @@ def test_another_project_contains_the_library(tmp_path):
     """FetchContent ends in add_subdirectory, so this is a test of both."""
     (tmp_path / "CMakeLists.txt").write_text(PROJECT.format(root=ROOT))
     (tmp_path / "main.c").write_text(PROGRAM)
+    (tmp_path / "base").mkdir()
+    (tmp_path / "base" / "error.h").write_text("#error this is the header of the other project\n")
     # A warning is no error there.
     run("cmake", "-G", "Ninja", "-S", tmp_path, "-B", tmp_path / "build", "-DCMAKE_C_FLAGS=-Wunused-macros")
     run("ninja", "-C", tmp_path / "build", "user")
@@ -69,3 +77,49 @@ def test_an_exception_of_the_program_leaves_nothing_held(cluster, tmp_path, libr
     run("c++", f"-I{ROOT}", f"-I{ROOT}/client/include", ROOT / "tests" / "programs" / "client_exceptions.cc",
         library, f"-Wl,-rpath,{LIBRARY.parent}", "-lhiredis", "-lxxhash", "-lssl", "-lcrypto", "-o", tmp_path / "throws")
     assert run("timeout", 60, tmp_path / "throws", seeds_of(cluster)) == "ok\n"
+
+
+CONNECT = """
+#include <stdio.h>
+#include <torc/torc.h>
+int main(void)
+{
+    struct torc *torc;
+    printf("%d ", torc_connect(&(struct torc_options){.seeds = "SEEDS"}, &torc));
+    puts(torc_error(torc));
+    torc_close(torc);
+}
+"""
+
+# What a program's own hiredis does if its replies have one more field.
+OTHER_PARSER = """
+#include <hiredis/hiredis.h>
+#include <stdlib.h>
+int redisReaderGetReply(redisReader *reader, void **out)
+{
+    redisReply *reply = *out = calloc(2, sizeof(*reply));
+    reply->type = REDIS_REPLY_STATUS;
+    (&reply->len)[1] = 7;
+    return REDIS_OK;
+}
+void freeReplyObject(void *reply) { free(reply); }
+"""
+
+
+def test_a_hiredis_with_other_structs_is_refused(cluster, tmp_path):
+    run("cmake", "--install", BUILD / "client", "--prefix", tmp_path)
+    (tmp_path / "main.c").write_text(CONNECT.replace("SEEDS", seeds_of(cluster)))
+    (tmp_path / "parser.c").write_text(OTHER_PARSER)
+    command = ["cc", f"-I{tmp_path}/include", tmp_path / "main.c", LIBRARY, f"-Wl,-rpath,{LIBRARY.parent}",
+               "-o", tmp_path / "user"]
+    run(*command, tmp_path / "parser.c")
+    assert run(tmp_path / "user").startswith("-4 libtorc was built with hiredis ")
+
+    system = pathlib.Path(run("pkg-config", "--variable=includedir", "hiredis").strip().removesuffix("/hiredis"))
+    header = shutil.copytree(system / "hiredis", tmp_path / "include" / "hiredis") / "hiredis.h"
+    header.write_text(header.read_text().replace("#define HIREDIS_MINOR ", "#define HIREDIS_MINOR 9"))
+    run(*command)
+    assert run(tmp_path / "user") == "0 \n"
+    header.write_text(header.read_text().replace("} redisReply;", "double more; } redisReply;"))
+    refused = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert refused.returncode != 0 and "a hiredis whose redisReply differs" in refused.stderr
