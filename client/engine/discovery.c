@@ -342,10 +342,34 @@ static void got_commands(struct torc *handle, struct call *call)
     finish_joining(handle, call->target, call->context);
 }
 
+/* For a user who may not run CLUSTER. HELLO needs no permission, and tells whether this is a
+ * cluster. To take one for a single server would make DBSIZE and torc_scan cover one node. */
+static int read_mode(struct call *call, struct topology **out)
+{
+    if (call->error != TORC_OK) {
+        return call->error;
+    }
+    if (bytes_equal(reply_bytes(reply_field(call->reply, "mode")), BYTES_LITERAL("standalone"))) {
+        return topology_of_single(out, &call->target->endpoint);
+    }
+    call_set_error(call, TORC_EREPLY, &call->target->endpoint,
+                   "the server is not standalone, and CLUSTER SLOTS gets NOPERM: give the user "
+                   "+cluster|slots");
+    return TORC_EREPLY;
+}
+
 /* Asks the seed's next question, or sets *out. `call` has the answer to the last one. */
 static int read_seed_answer(struct torc *handle, struct call *call, struct topology **out)
 {
-    const bool was_view = bytes_equal(call_command_name(call), BYTES_LITERAL(VIEW_COMMAND));
+    const struct bytes hello[] = {BYTES_LITERAL("HELLO"), BYTES_LITERAL("2")};
+    const struct bytes name = call_command_name(call);
+    const bool was_view = bytes_equal(name, BYTES_LITERAL(VIEW_COMMAND));
+    if (bytes_equal(name, hello[0])) {
+        return read_mode(call, out);
+    }
+    if (!was_view && call->reply != NULL && reply_is_error(call->reply, "NOPERM ")) {
+        return ask(handle, call->target, hello, 2, call->deadline_ms, got_seed_topology);
+    }
     const int result = discovery_read_topology(handle, call, out);
     if (result == TORC_OK && discovery_ask_for_rest(handle, call, *out)) {
         topology_destroy(*out);

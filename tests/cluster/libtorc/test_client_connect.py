@@ -7,10 +7,10 @@ import subprocess
 import pytest
 
 from libtorc import LIBRARY, MADE_UP_NAMES, PROGRAMS, pause, seeds_of
-from libtorc_driver import CALLED, Driver
+from libtorc_driver import CALLED, EREPLY, Driver, code_of
 from placement import led_by
 from relay import Relay
-from torc_cluster import BUILD, PATIENCE, listening_socket, wait_until
+from torc_cluster import BUILD, PATIENCE, Raw, free_port_base, listening_socket, running_server, wait_until
 
 NEVER_MS = 3_600_000  # a call that waits for a share of this runs into the limit of the test
 
@@ -90,3 +90,16 @@ def test_a_fork_or_dlclose_during_a_lookup(cluster, name, action):
     done = subprocess.run([PROGRAMS / "client-lookup", LIBRARY, f"{name}:{cluster[0].port}", action],
                           env=MADE_UP_NAMES, timeout=60 * PATIENCE, check=False)
     assert done.returncode == 0
+
+
+@pytest.mark.parametrize("is_cluster", [False, True], ids=["standalone", "cluster"])
+def test_only_a_cluster_needs_the_permission_for_cluster(is_cluster):
+    options = ["--cluster-enabled", "yes", "--cluster-port", free_port_base(1)] if is_cluster else []
+    with running_server("redis-server", *options) as port, Raw(port) as raw:
+        raw.command("ACL", "SETUSER", "app", "on", ">secret", "~*", "+@all", "-cluster")
+        with Driver(f"redis://app:secret@127.0.0.1:{port}") as driver:
+            reply = driver.attempt("DBSIZE")
+    if is_cluster:
+        assert code_of(reply) == EREPLY and "+cluster|slots" in str(reply)
+    else:
+        assert reply == 0
