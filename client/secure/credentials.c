@@ -54,7 +54,11 @@ static int choose_login(struct credentials *out, const struct torc_options *opti
         out->password = unless_empty(secure_getenv("TORC_PASSWORD"));
     }
     if (out->user != NULL && out->password == NULL) {
-        (void)snprintf(error, SECURITY_ERROR_SIZE, "password: required with user");
+        (void)snprintf(error, SECURITY_ERROR_SIZE, "password: required with user%s",
+                       out->user == out->storage.user
+                           ? ". A URL with one word before the @ names a user: write a password as "
+                             "redis://:PASSWORD@HOST"
+                           : "");
         return TORC_EINVAL;
     }
     return TORC_OK;

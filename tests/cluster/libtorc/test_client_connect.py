@@ -103,3 +103,10 @@ def test_only_a_cluster_needs_the_permission_for_cluster(is_cluster):
         assert code_of(reply) == EREPLY and "+cluster|slots" in str(reply)
     else:
         assert reply == 0
+
+
+@pytest.mark.parametrize("tool", [("client/torc-ring", "status"), ("bench/torc-bench",)], ids=lambda tool: tool[0])
+def test_a_url_with_one_word_as_its_login_names_the_form_of_a_password(cluster, tool):
+    done = subprocess.run([BUILD / tool[0], "-s", f"redis://hunter2@127.0.0.1:{cluster[0].port}", *tool[1:]],
+                          capture_output=True, text=True, timeout=60 * PATIENCE, check=False)
+    assert done.returncode != 0 and "redis://:PASSWORD@HOST" in done.stderr and "hunter2" not in done.stderr

@@ -217,7 +217,7 @@ def test_no_command_is_sent_before_the_login_is_accepted(files):
     ("redis://:hunter2@HERE/1x", "a URL is"), ("redis://HERE/4294967296", "a URL is"),
     ("redis://HERE/0,redis://HERE/1", "different databases"), ("redis://HERE,rediss://HERE", "mixed"),
     ("redis://:hunter22@HERE,redis://:hunter2@HERE", "different logins"),
-    ("redis://:hunter2@127.0.0.1:70000", "70000"), ("redis://hunter2@HERE", "required with user"),
+    ("redis://:hunter2@127.0.0.1:70000", "70000"), ("redis://hunter2@HERE", "redis://:PASSWORD@HOST"),
     pytest.param(f"redis://:{'hunter2' * 600}@HERE", "too long", id="long"),
     ("HERE --password-file absent", "'absent': No such file"), ("HERE --password-file empty", "is empty"),
     ("HERE --password-file other", "Is a directory"), ("HERE --password-file /dev/zero", "not text"),
