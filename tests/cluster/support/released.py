@@ -70,3 +70,18 @@ def each_of(commits):
     """Runs a test for each of the commits; its fixture `old` is the programs of one. Tests get released
     programs in no other way, so that the gate knows which of them need an earlier release than the last."""
     return pytest.mark.parametrize("old", commits, indirect=True, ids=lambda commit: commit[:12])
+
+
+def released_library():
+    """The folder of the last release's libtorc.so. Builds it if it is not there yet."""
+    folder = BUILD / f"libtorc-{COMMITS[-1][:12]}"
+    if not (folder / "client" / "libtorc.so").exists():
+        (folder / "source").mkdir(parents=True, exist_ok=True)
+        for command in (["git", "-C", ROOT, "archive", "-o", folder / "source.tar", COMMITS[-1],
+                         "CMakeLists.txt", "base", "client", "cmake", "ring", "docs/man"],
+                        ["tar", "-xf", "source.tar", "-C", "source"],
+                        ["cmake", "-G", "Ninja", "-S", "source", "-B", ".", "-DTORC_PROGRAMS=OFF",
+                         "-DBUILD_TESTING=OFF", "-DCMAKE_BUILD_TYPE=None", "-DCMAKE_C_FLAGS=-w"],
+                        ["ninja", "-j2", "torc"]):
+            subprocess.run(command, cwd=folder, check=True)
+    return folder / "client"
