@@ -3,7 +3,8 @@
 
 The server has core 0, and the client core 1. Blocking calls of several threads
 share one handle of libtorc, but have a connection each with hiredis. Pipelines
-and callbacks have 64 calls under way.
+and callbacks have 64 calls under way. In the row of reads and writes, every
+other call is a SET.
 
 Last comes how long torc_get_or_load waits for a cache that does not answer.
 """

@@ -30,11 +30,14 @@
 #define DEPTH 64
 #define VALUE_SIZE 64
 
+static const char written[VALUE_SIZE] = "written";
+
 struct setting {
     const char *host;
     int port;
     uint64_t measured_ms;
     struct torc *torc;
+    bool writes; /* every other blocking call is a SET */
     _Atomic(bool) stop;
     _Atomic(uint64_t) count;
 };
@@ -49,6 +52,15 @@ static void check_reply(const redisReply *reply)
 {
     if (reply == NULL || reply->type != REDIS_REPLY_STRING || reply->len != VALUE_SIZE) {
         fail("a reply is not what was written");
+    }
+}
+
+static void check_either(const redisReply *reply, bool is_write)
+{
+    if (!is_write) {
+        check_reply(reply);
+    } else if (reply == NULL || reply->type != REDIS_REPLY_STATUS) {
+        fail("a write has failed");
     }
 }
 
@@ -76,10 +88,11 @@ static void *hiredis_blocking(void *argument)
     uint64_t done = 0;
     for (; !setting->stop; done++) {
         char key[32];
-        const char *argv[] = {"GET", key};
-        const size_t sizes[] = {3, key_of(key, done)};
-        redisReply *reply = redisCommandArgv(context, 2, argv, sizes);
-        check_reply(reply);
+        const bool is_write = setting->writes && done % 2 == 1;
+        const char *argv[] = {is_write ? "SET" : "GET", key, written};
+        const size_t sizes[] = {3, key_of(key, done), VALUE_SIZE};
+        redisReply *reply = redisCommandArgv(context, is_write ? 3 : 2, argv, sizes);
+        check_either(reply, is_write);
         freeReplyObject(reply);
     }
     atomic_fetch_add(&setting->count, done);
@@ -93,10 +106,11 @@ static void *torc_blocking(void *argument)
     uint64_t done = 0;
     for (; !setting->stop; done++) {
         char key[32];
-        const char *argv[] = {"GET", key};
-        const size_t sizes[] = {3, key_of(key, done)};
-        redisReply *reply = torc_command_argv(setting->torc, 2, argv, sizes);
-        check_reply(reply);
+        const bool is_write = setting->writes && done % 2 == 1;
+        const char *argv[] = {is_write ? "SET" : "GET", key, written};
+        const size_t sizes[] = {3, key_of(key, done), VALUE_SIZE};
+        redisReply *reply = torc_command_argv(setting->torc, is_write ? 3 : 2, argv, sizes);
+        check_either(reply, is_write);
         torc_reply_free(reply);
     }
     atomic_fetch_add(&setting->count, done);
@@ -368,6 +382,10 @@ int main(int argc, char **argv)
         measure(&setting, "hiredis, blocking", hiredis_blocking, threads);
         measure(&setting, "libtorc, blocking", torc_blocking, threads);
     }
+    setting.writes = true;
+    measure(&setting, "hiredis, reads and writes", hiredis_blocking, 4);
+    measure(&setting, "libtorc, reads and writes", torc_blocking, 4);
+    setting.writes = false;
     measure(&setting, "hiredis, pipelines", hiredis_pipeline, 1);
     measure(&setting, "libtorc, pipelines", torc_pipelines, 1);
     measure(&setting, "libtorc, callbacks", torc_callbacks, 1);
