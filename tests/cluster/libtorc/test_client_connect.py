@@ -1,4 +1,4 @@
-"""More seeds or addresses never make connecting harder, and the child of a fork is as good as a new handle."""
+"""More seeds or addresses never make connecting harder, and a forked child is as good as a new handle."""
 
 import contextlib
 import socket
@@ -28,9 +28,10 @@ def silent_address(port, accepts):
 @pytest.mark.parametrize("accepts", [False, True], ids=["gone", "frozen"])
 @pytest.mark.parametrize("options", [(), ("seed_only",)], ids=["cluster", "seed_only"])
 def test_the_next_address_is_tried_beside_a_silent_one(cluster, accepts, options):
-    with Relay(cluster[0].port) as relay, silent_address(relay.port, accepts), \
-            Driver(f"two.test:{relay.port}", *options, timeout_ms=NEVER_MS, environment=MADE_UP_NAMES) as driver:
-        assert driver.command("SET", "k", "value") == b"OK"
+    with Relay(cluster[0].port) as relay, silent_address(relay.port, accepts):
+        seed = f"two.test:{relay.port}"
+        with Driver(seed, *options, timeout_ms=NEVER_MS, environment=MADE_UP_NAMES) as driver:
+            assert driver.command("SET", "k", "value") == b"OK"
 
 
 @pytest.mark.parametrize("accepts", [False, True], ids=["gone", "frozen"])
@@ -74,7 +75,8 @@ def test_the_child_of_an_idle_parent_knows_of_a_failover(new_cluster):
         wait_until(lambda: parent.attempt("SET", key, 0) == b"OK")
         pause(frozen)
         try:
-            wait_until(lambda: all(frozen not in cluster.primaries(node).values() for node in cluster.nodes[:2]), 30)
+            for node in cluster.nodes[:2]:
+                wait_until(lambda node=node: frozen not in cluster.primaries(node).values(), 30)
             wait_until(lambda: cluster[0].ask("SET", key, 0) == b"OK", 30)
             for count in range(1, 11):  # each begins at a random node
                 assert parent.command(".fork") == CALLED
@@ -105,7 +107,8 @@ def test_only_a_cluster_needs_the_permission_for_cluster(is_cluster):
         assert reply == 0
 
 
-@pytest.mark.parametrize("tool", [("client/torc-ring", "status"), ("bench/torc-bench",)], ids=lambda tool: tool[0])
+@pytest.mark.parametrize("tool", [("client/torc-ring", "status"), ("bench/torc-bench",)],
+                         ids=["torc-ring", "torc-bench"])
 def test_a_url_with_one_word_as_its_login_names_the_form_of_a_password(cluster, tool):
     done = subprocess.run([BUILD / tool[0], "-s", f"redis://hunter2@127.0.0.1:{cluster[0].port}", *tool[1:]],
                           capture_output=True, text=True, timeout=60 * PATIENCE, check=False)

@@ -1,7 +1,6 @@
 """libtorc as a part of another CMake project, and what an installation contains."""
 
 import os
-import pathlib
 import shutil
 import subprocess
 
@@ -74,8 +73,9 @@ def test_an_installation_has_all_manuals_and_names_ldconfig(tmp_path):
 
 @pytest.mark.parametrize("library", [LIBRARY, LIBRARY.with_suffix(".a")], ids=["shared", "static"])
 def test_an_exception_of_the_program_leaves_nothing_held(cluster, tmp_path, library):
-    run("c++", f"-I{ROOT}", f"-I{ROOT}/client/include", ROOT / "tests" / "programs" / "client_exceptions.cc",
-        library, f"-Wl,-rpath,{LIBRARY.parent}", "-lhiredis", "-lxxhash", "-lssl", "-lcrypto", "-o", tmp_path / "throws")
+    run("c++", f"-I{ROOT}/client/include", ROOT / "tests" / "programs" / "client_exceptions.cc",
+        library, f"-Wl,-rpath,{LIBRARY.parent}", "-lhiredis", "-lxxhash", "-lssl", "-lcrypto",
+        "-o", tmp_path / "throws")
     assert run("timeout", 60, tmp_path / "throws", seeds_of(cluster)) == "ok\n"
 
 
@@ -115,8 +115,8 @@ def test_a_hiredis_with_other_structs_is_refused(cluster, tmp_path):
     run(*command, tmp_path / "parser.c")
     assert run(tmp_path / "user").startswith("-4 libtorc was built with hiredis ")
 
-    system = pathlib.Path(run("pkg-config", "--variable=includedir", "hiredis").strip().removesuffix("/hiredis"))
-    header = shutil.copytree(system / "hiredis", tmp_path / "include" / "hiredis") / "hiredis.h"
+    system = run("pkg-config", "--variable=includedir", "hiredis").strip().removesuffix("/hiredis")
+    header = shutil.copytree(f"{system}/hiredis", tmp_path / "include" / "hiredis") / "hiredis.h"
     header.write_text(header.read_text().replace("#define HIREDIS_MINOR ", "#define HIREDIS_MINOR 9"))
     run(*command)
     assert run(tmp_path / "user") == "0 \n"

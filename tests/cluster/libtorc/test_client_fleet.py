@@ -1,5 +1,5 @@
-"""A fleet reads, changes and invalidates rows, while nodes and loaders are killed and frozen. Its history must
-keep the three promises of leased loads. tests/programs/client_fleet.c describes the rows and the events."""
+"""A fleet reads, changes and invalidates rows, while nodes and loaders are killed and frozen. Its history
+must keep the three promises of leased loads. tests/programs/client_fleet.c describes the rows and events."""
 
 import collections
 import contextlib
@@ -33,7 +33,8 @@ class Member:
         words = [program, fleet.seeds, TIMEOUT_MS, ENDLESS_LEASE_MS if is_steady else SHORT_LEASE_MS,
                  SLOW_ROW + is_steady, fleet.rng.randrange(10**9), fleet.database]
         with open(self.output, "wb") as output:
-            self.process = subprocess.Popen(list(map(str, words)), stdin=subprocess.PIPE, stdout=output, bufsize=0)
+            self.process = subprocess.Popen(list(map(str, words)), stdin=subprocess.PIPE, stdout=output,
+                                            bufsize=0)
 
     def events(self, kind):
         lines = self.output.read_text().split("\n")[:-1]
@@ -114,20 +115,19 @@ def check_history(fleet):
     assert not stale, f"{len(stale)} of {len(reads)} reads got an invalidated row"
 
     # Only the slow row's loads last longer than the pause between polls, so that a call sees each one.
-    loads = sorted((load for member in fleet.members for load in member.events("load") if load[0] == SLOW_ROW),
-                   key=lambda load: load[2])
+    loads = [load for member in fleet.members for load in member.events("load") if load[0] == SLOW_ROW]
+    loads.sort(key=lambda load: load[2])
     awaited = collections.Counter(count_awaited(read, loads) for read in reads if read.row == SLOW_ROW)
     assert 1 <= max(awaited) <= 3, awaited  # two of others, and the one that its process makes for it
     print(f"{len(reads)} reads; loads awaited: {awaited}")
 
 
-@pytest.mark.parametrize("steady, harmed, old_count", [(4, 2, 0), pytest.param(26, 12, 12, marks=pytest.mark.long)],
-                         ids=["small", "fifty"])
+@pytest.mark.parametrize("steady, harmed, old_count", [(4, 2, 0), (26, 12, 12)], ids=["small", "fifty"])
 def test_a_fleet_keeps_its_promises(new_cluster, tmp_path, steady, harmed, old_count):
     programs = [PROGRAMS / "client-fleet"] * harmed + [tmp_path / "old-fleet"] * old_count
     if old_count:
         library = released_library()
-        subprocess.run(["cc", "-D_GNU_SOURCE", f"-I{ROOT}/client/include", ROOT / "tests/programs/client_fleet.c",
+        subprocess.run(["cc", f"-I{ROOT}/client/include", f"{ROOT}/tests/programs/client_fleet.c",
                         f"-L{library}", f"-Wl,-rpath,{library}", "-ltorc", "-o", programs[-1]], check=True)
     cluster = new_cluster(3, ["--lease-ms", int(2000 * PATIENCE)])
     with contextlib.ExitStack() as stack:
@@ -140,12 +140,13 @@ def test_a_fleet_keeps_its_promises(new_cluster, tmp_path, steady, harmed, old_c
         for fault in [*faults, "pause"]:
             fleet.go_on()
             fleet.harm_loaders()
-            harm_node(cluster, fleet, cluster.primary(f"row:{fleet.rng.choice([MISSING_ROW, FAILING_ROW])}"), fault)
+            row = fleet.rng.choice([MISSING_ROW, FAILING_ROW])
+            harm_node(cluster, fleet, cluster.primary(f"row:{row}"), fault)
 
         for member in fleet.living():
             member.process.stdin.write(b"\n")
-        wait_until(lambda: all(member.output.read_text().endswith("idle\n") for member in fleet.living()), 60,
-                   "all calls have returned")
+        wait_until(lambda: all(member.output.read_text().endswith("idle\n") for member in fleet.living()),
+                   60, "all calls have returned")
         wait_until(lambda: cluster[0].ask("KEYS", "*#lease:*") == [], 30, "all leases are given back")
         for member in fleet.living():
             member.process.stdin.close()

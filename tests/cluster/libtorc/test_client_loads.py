@@ -14,8 +14,8 @@ from torc_cluster import Raw, encode, slot_of, wait_until
 
 NO_LEASE, LEASE = -1, 600_000
 ALWAYS_EARLY = 10**15
-# What only the request to read the key has, and the script that asks for a lease, ends a load, or returns a lease.
-READ, ACQUIRE, FINISH, RETURN = b"$3\r\nGET\r\n", b"has_waited, old", b"ttl_ms, old", b"== ARGV[1] then return"
+# Parts of the requests that read the key, ask for a lease, and return a lease.
+READ, ACQUIRE, RETURN = b"$3\r\nGET\r\n", b"has_waited, old", b"== ARGV[1] then return"
 
 both_forms = pytest.mark.parametrize("lease_ms", [NO_LEASE, LEASE], ids=["plain", "leased"])
 
@@ -171,8 +171,8 @@ def threads_of_a_process(relay, count):
 def begin_load(thread, relay):
     """Returns when the thread has read the key, and waits for a load or runs its own loader."""
     def is_waiting():
-        tasks = pathlib.Path(f"/proc/{thread.process.pid}/task")
-        return all((task / "stat").read_text().rsplit(")", 1)[1].split()[0] == "S" for task in tasks.iterdir())
+        stats = pathlib.Path(f"/proc/{thread.process.pid}/task").glob("*/stat")
+        return all(stat.read_text().rsplit(")", 1)[1].split()[0] == "S" for stat in stats)
 
     reads = relay.count(READ)
     thread.send(encode(*load()))
