@@ -9,6 +9,7 @@
 #include "bench/torc_bench/routing.h"
 #include "bench/torc_bench/run.h"
 #include "bench/torc_bench/topology.h"
+#include "bench/torc_bench/warnings.h"
 #include "bench/torc_bench/worker.h"
 #include "bench/torc_bench/workload.h"
 
@@ -234,6 +235,7 @@ static int prepare_workload(struct run *run)
         complain(error);
         return EXIT_USAGE;
     }
+    warn_before_run(run);
     if (run->trace.lines_left_out > 0) {
         (void)snprintf(error, sizeof(error),
                        "replaying %zu reads of GET, GETEX and MGET; %zu other lines of the "
@@ -383,17 +385,6 @@ static struct report make_report(const struct session *session)
     return report;
 }
 
-/* Otherwise a run without errors would seem to prove that the values are right. */
-static void warn_if_unverified(const struct report *report)
-{
-    const struct stats *stats = report->stats;
-    if (report->options->verify && !report->options->only_load && stats->verified == 0 &&
-        stats->failed == 0) {
-        complain(stats->reads.misses > 0 ? "--verify has checked no value: all reads have missed"
-                                         : "--verify has checked no value: the run had no reads");
-    }
-}
-
 static int report_all(const struct session *session)
 {
     const struct report report = make_report(session);
@@ -403,7 +394,12 @@ static int report_all(const struct session *session)
     if (output_write(&report) != TORC_OK) {
         return EXIT_USAGE;
     }
-    warn_if_unverified(&report);
+    uint64_t first_hits = 0;
+    for (unsigned i = 0; i < session->worker_count; i++) {
+        const struct worker *worker = &session->workers[i];
+        first_hits = worker->first_hits > first_hits ? worker->first_hits : first_hits;
+    }
+    warn_after_run(session->run, session->total, first_hits);
     return session->total->failed > 0 ? EXIT_OPERATIONS_FAILED : EXIT_GOOD;
 }
 

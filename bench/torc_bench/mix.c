@@ -31,6 +31,12 @@ static const char *const string_commands[] = {
     /* memcached */
     "add", "cas", "delete", "gat", "gats", "gets", "md", "me", "mg", "ms", "prepend", "replace",
 };
+
+static const char *const set_commands[] = {
+    "getset", "mset", "msetex", "msetnx", "psetex", "set", "setex", "setnx",
+    /* memcached */
+    "add", "cas", "ms", "replace",
+};
 /* clang-format on */
 
 static enum mix_role role_of(struct bytes name)
@@ -43,10 +49,12 @@ static enum mix_role role_of(struct bytes name)
     return MIX_OTHER;
 }
 
-static bool works_on_strings(struct bytes name)
+#define IS_AMONG(name, list) is_among(name, list, sizeof(list) / sizeof((list)[0]))
+
+static bool is_among(struct bytes name, const char *const *list, size_t count)
 {
-    for (size_t i = 0; i < sizeof(string_commands) / sizeof(string_commands[0]); i++) {
-        if (bytes_equal_nocase(name, string_commands[i])) {
+    for (size_t i = 0; i < count; i++) {
+        if (bytes_equal_nocase(name, list[i])) {
             return true;
         }
     }
@@ -101,9 +109,11 @@ static int add_command(struct mix *mix, struct mix_entry *entry, struct mix_comm
      */
     command->role = template->is_memcached && command->word_count > 2 ? MIX_OTHER : role_of(name);
     mix->has_watch |= bytes_equal_nocase(name, "watch");
+    mix->has_sets |= IS_AMONG(name, set_commands);
+    mix->has_values |= strstr(command->text, "__value__") != NULL;
     if (names_key_of_dataset(entry, command)) {
         mix->has_reads |= command->role == MIX_GET || command->role == MIX_MGET;
-        mix->has_other_types |= !works_on_strings(name);
+        mix->has_other_types |= !IS_AMONG(name, string_commands);
     }
     return TORC_OK;
 }

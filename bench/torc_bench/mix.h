@@ -52,6 +52,8 @@ struct mix {
     size_t entry_count;
     uint64_t total_weight;
     bool has_reads;
+    bool has_sets;        /* a command replaces a value, and with it the expiry */
+    bool has_values;      /* a command has __value__ */
     bool has_watch;       /* so EXEC may abort */
     bool has_other_types; /* a key of the dataset is used as a hash, a counter, or the like */
 };

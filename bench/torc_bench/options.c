@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "client/secure/url.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <getopt.h>
 #include <math.h>
@@ -85,86 +86,28 @@ static const struct option table[] = {
     {NULL, 0, NULL, 0},
 };
 
-/* What was said, where the default depends on other options. */
 struct parse {
     struct bench_options *options;
     char *error;
     unsigned weight; /* of a --weight that waits for its first --command */
-    bool size_said;
-    bool ratio_said;
-    bool seconds_said;
 };
 
-static const char help[] =
-    "Usage: torc-bench -s HOST:PORT[,HOST:PORT...] [OPTION...]\n"
-    "Load and latency of any server that speaks RESP (Torc, Redis, Valkey ...).\n"
-    "\n"
-    "  -s, --server HOST:PORT[,..]  servers to begin with (required)\n"
-    "      --mode any|direct    any: through the given servers, in turn (default);\n"
-    "                           direct: each key to the owner of its slot\n"
-    "      --memcached          speak memcached's text protocol instead of RESP\n"
-    "      --clients N          concurrent clients (32)\n"
-    "      --threads N          threads of torc-bench (1)\n"
-    "      --pipeline N         unanswered operations a client may have "
-    "(1)\n" LOGIN_OPTIONS_HELP "Workload\n"
-    "      --keys N             keys in the key space (1000000)\n"
-    "      --size SIZE          bytes of a value (64). Each key has its own size with\n"
-    "                           MIN-MAX, as in 100-10kb, or with\n"
-    "                           lognormal:MEDIAN:SIGMA[:MAX], where MAX is 4mb\n"
-    "      --values FILE        real values instead, each after its size in 4 bytes,\n"
-    "                           little-endian; SET gives a key always the same\n"
-    "                           one, and --command takes the first\n"
-    "      --ttl S              keys expire after S seconds; or MIN-MAX\n"
-    "      --fill-misses        SET a key after a read has missed it\n"
-    "      --verify             check each value from GET, GETEX, GETDEL or MGET; the\n"
-    "                           keys must have been written with --verify and the\n"
-    "                           same --size\n"
-    "      --ratio SET:GET      mix of operations (1:9)\n"
-    "      --command TEXT       send this instead, as in 'MGET __key__ __key__';\n"
-    "                           __same__ repeats a key, __value__ is the value.\n"
-    "                           Quote a word that has blanks. Several commands\n"
-    "                           are sent together, as one operation\n"
-    "      --weight N           begin an operation of a mix; the commands up to the\n"
-    "                           next --weight get N shares of all operations\n"
-    "      --dist uniform|zipf:S  how keys are chosen (uniform)\n"
-    "      --key-prefix TEXT    before every key (\"key:\"; nothing with --trace)\n"
-    "      --trace FILE         GET the keys of FILE, one a line, plain or compressed\n"
-    "                           by gzip, zstd or xz; SET on a miss, as a user of a\n"
-    "                           cache does. FILE may be the saved output of MONITOR\n"
-    "      --trace-column NAME  FILE is CSV, with the keys in the column of that name\n"
-    "                           in its first line; or N, the Nth, without such a line\n"
-    "      --trace-sizes NAME   the column with the bytes of each value\n"
-    "      --load, --no-load    write all keys before the run (default: load, unless\n"
-    "                           misses are filled, --ratio has no GETs, or a command\n"
-    "                           such as HSET needs __key__ to be another type)\n"
-    "      --seed N             of the random choices (1)\n"
-    "Run\n"
-    "      --rate OPS           open loop: send OPS operations a second on a schedule\n"
-    "                           and count latency from the scheduled time\n"
-    "                           (default: closed loop, as fast as answers come).\n"
-    "                           OPS:S,OPS changes the rate after S seconds\n"
-    "      --timeout MS         give an operation up after MS milliseconds, and close\n"
-    "                           its connection. With --rate, an operation takes an\n"
-    "                           idle connection or opens another one\n"
-    "      --seconds S          length of the run (10; a trace runs to its end;\n"
-    "                           0: only load)\n"
-    "      --requests N         end after N operations\n"
-    "      --warmup N           first send N operations that are not measured; or\n"
-    "                           warm up for some seconds, as in 10s\n"
-    "Output\n"
-    "      --json FILE          write all figures as JSON, - for standard output\n"
-    "      --html FILE          write a page with charts of throughput, latency,\n"
-    "                           hits and errors over time\n"
-    "  -q, --quiet              no progress lines\n"
-    "  -h, --help               this text\n"
-    "      --version            version of torc-bench\n"
-    "\n"
-    "Exit status: 0 all went well, 1 some operations failed, 2 wrong usage,\n"
-    "3 could not connect.\n";
+static_assert(sizeof(table) / sizeof(table[0]) <= 64, "each option has a bit in `said`");
 
-const char *options_help(void)
+static void note_said(struct bench_options *options, int code)
 {
-    return help;
+    for (size_t i = 0; table[i].name != NULL; i++) {
+        options->said |= (uint64_t)(table[i].val == code) << i;
+    }
+}
+
+bool options_said(const struct bench_options *options, const char *name)
+{
+    size_t i = 0;
+    for (; strcmp(table[i].name, name) != 0; i++) {
+        assert(table[i + 1].name != NULL);
+    }
+    return (options->said >> i & 1) != 0;
 }
 
 /* Writes the complaint; the value is what the caller returns. */
@@ -231,7 +174,7 @@ static int take_mode(const struct parse *parse)
     return TORC_OK;
 }
 
-static int take_ratio(struct parse *parse)
+static int take_ratio(const struct parse *parse)
 {
     char set_text[8] = "";
     uint64_t set = 0;
@@ -249,7 +192,6 @@ static int take_ratio(struct parse *parse)
                     "both 0, as in 1:9",
                     optarg);
     }
-    parse->ratio_said = true;
     parse->options->ratio_set = (unsigned)set;
     parse->options->ratio_get = (unsigned)get;
     return TORC_OK;
@@ -277,10 +219,9 @@ static int take_command(struct parse *parse)
     return TORC_OK;
 }
 
-static int take_size(struct parse *parse)
+static int take_size(const struct parse *parse)
 {
     const char *reason = sizes_parse(&parse->options->sizes, bytes_of(optarg));
-    parse->size_said = true;
     return reason == NULL ? TORC_OK : FAIL(parse->error, "--size: '%s' %s", optarg, reason);
 }
 
@@ -387,12 +328,11 @@ static int take_rate(const struct parse *parse)
     return TORC_OK;
 }
 
-static int take_seconds(struct parse *parse)
+static int take_seconds(const struct parse *parse)
 {
     if (parse_real(&parse->options->seconds, optarg, 0.0, 1e7) != TORC_OK) {
         return FAIL(parse->error, "--seconds: '%s' is not a number from 0 to 10000000", optarg);
     }
-    parse->seconds_said = true;
     return TORC_OK;
 }
 
@@ -470,7 +410,7 @@ static int check_combination(const struct parse *parse)
                     options->threads, options->clients);
     }
     bool trace = options->trace_path != NULL;
-    if (options->command_count > 0 && (trace || parse->ratio_said)) {
+    if (options->command_count > 0 && (trace || options_said(options, "ratio"))) {
         return FAIL(parse->error, "--command: not with --ratio or --trace");
     }
     if (options->memcached && options->mode != MODE_ANY) {
@@ -490,7 +430,8 @@ static int check_combination(const struct parse *parse)
     if (options->trace_columns.size != NULL && options->trace_columns.key == NULL) {
         return FAIL(parse->error, "--trace-sizes: needs --trace and --trace-column");
     }
-    if (options->trace_columns.size != NULL && (parse->size_said || options->values_path != NULL)) {
+    if (options->trace_columns.size != NULL &&
+        (options_said(options, "size") || options->values_path != NULL)) {
         return FAIL(parse->error, "--trace-sizes: not with --size or --values");
     }
     if (options->values_path != NULL && options->sizes.min < options->sizes.max) {
@@ -519,7 +460,7 @@ static int settle(const struct parse *parse)
     if (options->key_prefix == NULL) {
         options->key_prefix = trace ? "" : "key:";
     }
-    options->only_load = parse->seconds_said && options->seconds <= 0.0;
+    options->only_load = options_said(options, "seconds") && options->seconds <= 0.0;
     if (options->only_load && !options->load) {
         return FAIL(parse->error, "--seconds: 0 only loads, and nothing is to be loaded; add "
                                   "--load or give more seconds");
@@ -527,7 +468,7 @@ static int settle(const struct parse *parse)
     if (options->only_load && (options->html_path != NULL || options_have_warmup(options))) {
         return FAIL(parse->error, "--seconds: 0 only loads; not with --html or --warmup");
     }
-    if (!parse->seconds_said && !trace && options->requests == 0) {
+    if (!options_said(options, "seconds") && !trace && options->requests == 0) {
         options->seconds = 10.0;
     }
     return TORC_OK;
@@ -560,6 +501,7 @@ int options_parse(struct bench_options *options, int argc, char **argv,
             return FAIL(error, "%s: no such option, or it takes no value; --help lists them",
                         refused_option_name(argv, name));
         }
+        note_said(options, code);
         int result = take_option(&parse, code);
         if (result != TORC_OK) {
             return result;

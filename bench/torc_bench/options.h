@@ -69,13 +69,16 @@ struct bench_options {
     bool fill_misses;
     bool verify;
     bool quiet;
-    bool help; /* asked for: nothing else was checked */
+    uint64_t said; /* for options_said */
+    bool help;     /* asked for: nothing else was checked */
     bool version;
 };
 
 /* 0, or TORC_EINVAL with a sentence in `error` that names the option and what it accepts. */
 int options_parse(struct bench_options *options, int argc, char **argv,
                   char error[OPTIONS_ERROR_SIZE]) TORC_MUST_USE;
+/* True if the command line has the option with this long name, such as "keys". */
+bool options_said(const struct bench_options *options, const char *name);
 /* The text of --help; static storage. */
 const char *options_help(void);
 

@@ -13,6 +13,8 @@
 static inline void reads_count(struct worker *worker, struct read_counts counts)
 {
     read_counts_add(&worker->stats.reads, counts);
+    worker->has_missed |= counts.misses > 0;
+    worker->first_hits += worker->has_missed ? 0 : counts.hits;
     struct interval *interval = worker_interval(worker);
     if (interval != NULL) {
         read_counts_add(&interval->reads, counts);

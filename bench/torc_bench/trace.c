@@ -172,11 +172,15 @@ int trace_add_key(struct trace *trace, size_t start, size_t size)
 int trace_index(struct trace *trace)
 {
     int result = TORC_OK;
-    for (struct bytes rest = buf_bytes(&trace->text); rest.size > 0 && result == TORC_OK;) {
+    size_t line = 0;
+    for (struct bytes rest = buf_bytes(&trace->text); rest.size > 0 && result == TORC_OK; line++) {
         const struct bytes key = text_trim(text_take_line(&rest));
         if (key.size > 0) {
             result = trace_add_key(trace, (size_t)(key.data - trace->text.data), key.size);
         }
+    }
+    if (result == TORC_ETOOBIG) {
+        trace->wrong_line = line;
     }
     return result == TORC_OK && trace->count == 0 ? TORC_EINVAL : result;
 }
@@ -207,8 +211,9 @@ static int find_keys(struct trace *trace, const char *path, struct trace_columns
     if (column != NULL && (result = trace_csv_keys(trace, columns, reason)) != TORC_OK) {
         return result;
     }
+    trace->may_have_columns = !is_monitor && column == NULL && trace_csv_is_possible(&trace->text);
     result = is_monitor ? trace_monitor_keys(trace) : trace_index(trace);
-    *reason = result == TORC_ETOOBIG  ? "a key in it is longer than 1024 bytes"
+    *reason = result == TORC_ETOOBIG  ? TRACE_KEY_TOO_LONG
               : result != TORC_EINVAL ? NULL
               : is_monitor ? "it is the output of MONITOR, but has no GET, GETEX or MGET as "
                              "`redis-cli monitor` writes them"
@@ -216,35 +221,22 @@ static int find_keys(struct trace *trace, const char *path, struct trace_columns
     return result;
 }
 
-int trace_load(struct trace *trace, const char *path, struct trace_columns columns,
-               char error[TRACE_ERROR_SIZE])
+static int compare_keys(const struct trace *trace, size_t a, size_t b)
 {
-    memset(trace, 0, sizeof(*trace));
-    int result = read_plain(&trace->text, path, error);
-    if (result == TORC_OK) {
-        result = expand(&trace->text, path, error);
-    }
-    if (result == TORC_OK) {
-        const char *reason = NULL;
-        result = find_keys(trace, path, columns, &reason);
-        if (result != TORC_OK) {
-            (void)snprintf(error, TRACE_ERROR_SIZE, "cannot use trace '%s': %s", path,
-                           reason != NULL ? reason : torc_strerror(result));
-        }
-    }
-    if (result != TORC_OK) {
-        trace_deinit(trace);
-    }
-    return result;
+    return bytes_compare(trace_key(trace, a), trace_key(trace, b));
 }
 
-static int compare_keys(const void *a, const void *b, void *trace)
+static int compare_requests(const void *a, const void *b, void *trace)
 {
-    return bytes_compare(trace_key(trace, *(const size_t *)a),
-                         trace_key(trace, *(const size_t *)b));
+    const size_t first = *(const size_t *)a;
+    const size_t second = *(const size_t *)b;
+    const int order = compare_keys(trace, first, second);
+    return order != 0 ? order : (first > second) - (first < second);
 }
 
-int trace_give_keys_one_size(struct trace *trace)
+/* Calls `change` for each key, with the indexes of its requests in their order. */
+static int change_sizes(struct trace *trace,
+                        void (*change)(uint32_t *sizes, const size_t *requests, size_t count))
 {
     uint32_t *sizes = (uint32_t *)buf_head(&trace->value_sizes);
     if (sizes == NULL) {
@@ -257,18 +249,94 @@ int trace_give_keys_one_size(struct trace *trace)
     for (size_t i = 0; i < trace->count; i++) {
         order[i] = i;
     }
-    qsort_r(order, trace->count, sizeof(*order), compare_keys, trace);
+    qsort_r(order, trace->count, sizeof(*order), compare_requests, trace);
     for (size_t first = 0, end = 0; first < trace->count; first = end) {
-        uint32_t largest = 0;
-        for (; end < trace->count && compare_keys(&order[first], &order[end], trace) == 0; end++) {
-            largest = max_u32(largest, sizes[order[end]]);
+        while (end < trace->count && compare_keys(trace, order[first], order[end]) == 0) {
+            end++;
         }
-        for (size_t i = first; i < end; i++) {
-            sizes[order[i]] = largest;
-        }
+        change(sizes, &order[first], end - first);
     }
     free(order);
     return TORC_OK;
+}
+
+static void take_largest_size(uint32_t *sizes, const size_t *requests, size_t count)
+{
+    uint32_t largest = 0;
+    for (size_t i = 0; i < count; i++) {
+        largest = max_u32(largest, sizes[requests[i]]);
+    }
+    for (size_t i = 0; i < count; i++) {
+        sizes[requests[i]] = largest;
+    }
+}
+
+int trace_give_keys_one_size(struct trace *trace)
+{
+    return change_sizes(trace, take_largest_size);
+}
+
+/* A size of 0 becomes the key's next size, or else its last one. */
+static void take_known_size(uint32_t *sizes, const size_t *requests, size_t count)
+{
+    uint32_t known = 0;
+    for (size_t i = count; i-- > 0 && known == 0;) {
+        known = sizes[requests[i]];
+    }
+    for (size_t i = count; i-- > 0;) {
+        if (sizes[requests[i]] > 0) {
+            known = sizes[requests[i]];
+        }
+        sizes[requests[i]] = known;
+    }
+}
+
+/* A server that records its requests does not know the size of a value that it lacks. */
+static int give_misses_a_size(struct trace *trace)
+{
+    const uint32_t *sizes = trace_value_sizes(trace);
+    for (size_t i = 0; sizes != NULL && i < trace->count; i++) {
+        if (sizes[i] == 0) {
+            return change_sizes(trace, take_known_size);
+        }
+    }
+    return TORC_OK;
+}
+
+static int parse(struct trace *trace, const char *path, struct trace_columns columns,
+                 char error[TRACE_ERROR_SIZE])
+{
+    const char *reason = NULL;
+    int result = find_keys(trace, path, columns, &reason);
+    if (result == TORC_OK) {
+        result = give_misses_a_size(trace);
+    }
+    if (result != TORC_OK) {
+        char line[32] = "";
+        if (trace->wrong_line > 0) {
+            (void)snprintf(line, sizeof(line), "line %zu: ", trace->wrong_line);
+        }
+        (void)snprintf(error, TRACE_ERROR_SIZE, "cannot use trace '%s': %s%s", path, line,
+                       reason != NULL ? reason : torc_strerror(result));
+    }
+    return result;
+}
+
+int trace_load(struct trace *trace, const char *path, struct trace_columns columns,
+               char error[TRACE_ERROR_SIZE])
+{
+    memset(trace, 0, sizeof(*trace));
+    int result = read_plain(&trace->text, path, error);
+    if (result == TORC_OK) {
+        result = expand(&trace->text, path, error);
+    }
+    if (result == TORC_OK) {
+        result = parse(trace, path, columns, error);
+    }
+    if (result != TORC_OK) {
+        trace_deinit(trace);
+    }
+    return result;
 }
 
 void trace_deinit(struct trace *trace)

@@ -9,10 +9,12 @@
 #include "base/buf.h"
 #include "base/bytes.h"
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 #define TRACE_KEY_SIZE_MAX 1024 /* of one key; a longer line is no key */
+#define TRACE_KEY_TOO_LONG "a key is longer than 1024 bytes"
 #define TRACE_ERROR_SIZE 512
 
 /* Columns of CSV: both by their names in the first line, or both by their numbers from 1 on. */
@@ -29,12 +31,15 @@ struct trace {
     size_t count;           /* requests */
     size_t capacity;        /* of `starts` and `sizes` */
     size_t lines_left_out;  /* of the output of MONITOR */
+    size_t wrong_line;      /* after an error: its line in the file, from 1 on; 0 = no one line */
+    bool may_have_columns;  /* whole lines were taken as keys, but they look like a table */
 };
 
 /* Reads a file, which may be compressed (see base/expander.h). With a column of keys it is CSV
  * (trace_csv.h). Otherwise it has a key on each line, or is the output of MONITOR
  * (trace_monitor.h). 0, or TORC_EIO, TORC_ENOMEM, TORC_ETOOBIG (a key), TORC_EINVAL (no key in it,
- * no trace, no such column), with a sentence in `error`. */
+ * no trace, no such column), with a sentence in `error`. A size of 0 stands for a miss, and
+ * is replaced by the key's next size. */
 int trace_load(struct trace *trace, const char *path, struct trace_columns columns,
                char error[TRACE_ERROR_SIZE]) TORC_MUST_USE;
 /* Gives all requests of a key the largest of their value sizes. 0 or TORC_ENOMEM. */

@@ -11,7 +11,7 @@
 #define SAMPLE_LINES 100 /* from which the separator is told */
 #define WIDE_COLUMNS 4   /* keys may have a comma or two; so many in each line make a table */
 
-static const char separators[] = "\t,;|";
+static const char separators[] = "\t,;| ";
 
 struct reader {
     const char *at;
@@ -20,11 +20,20 @@ struct reader {
     char separator;
 };
 
+/* Columns that are aligned by blanks may have several between them, and some around a line. */
+static void skip_padding(struct reader *reader)
+{
+    while (reader->separator == ' ' && reader->at < reader->end && *reader->at == ' ') {
+        reader->at++;
+    }
+}
+
 /* Reads the next field into `out`. False: a quote is not closed. */
 static bool read_field(struct reader *reader, struct buf *out)
 {
     bool quoted = false;
     buf_consume(out, buf_size(out));
+    skip_padding(reader);
     for (; reader->at < reader->end; reader->at++) {
         const char byte = *reader->at;
         if (byte == '"' && quoted && reader->at + 1 < reader->end && reader->at[1] == '"') {
@@ -37,8 +46,10 @@ static bool read_field(struct reader *reader, struct buf *out)
         }
         buf_append(out, &byte, 1);
     }
+    const char *field_end = reader->at;
+    skip_padding(reader);
     reader->line_ended = reader->at == reader->end || *reader->at == '\n';
-    if (reader->at != reader->end) {
+    if (reader->at != reader->end && (reader->line_ended || reader->at == field_end)) {
         reader->at++;
     }
     return !quoted;
@@ -98,7 +109,9 @@ static bool choose_separator(struct reader *reader, const char *name, struct buf
         reader->at = reader->end - rest.size;
         return true;
     }
-    for (const char *each = separators; *each != '\0'; each++) {
+    /* Lines with commas may differ in their number of fields, and those may contain blanks. */
+    const bool has_comma = first.size > 0 && memchr(first.data, ',', first.size) != NULL;
+    for (const char *each = separators; *each != '\0' && !(*each == ' ' && has_comma); each++) {
         struct reader trial = *reader;
         trial.separator = *each;
         if (first.size > 0 && memchr(first.data, *each, first.size) != NULL &&
@@ -130,12 +143,15 @@ static const char *read_line(struct table *table)
     struct bytes field;
     do {
         if (!read_field(&table->reader, &table->field)) {
-            return "a quote in it is not closed";
+            return "a quote is not closed";
         }
         field = text_trim(buf_bytes(&table->field));
         if (index == table->key_column && field.size > 0) {
             if (memchr(buf_head(&table->field), '\n', buf_size(&table->field)) != NULL) {
-                return "a key in it has a line break";
+                return "a key has a line break";
+            }
+            if (field.size > TRACE_KEY_SIZE_MAX) {
+                return TRACE_KEY_TOO_LONG;
             }
             has_key = true;
             buf_append(&table->keys, field.data, field.size);
@@ -148,12 +164,11 @@ static const char *read_line(struct table *table)
     } while (!table->reader.line_ended);
     const bool is_empty = index == 1 && field.size == 0;
     if (index <= table->key_column && !is_empty) {
-        return "a line has no such column";
+        return "it has no such column";
     }
     if (has_key && table->size_column != SIZE_MAX) {
         if (size > REQUEST_BULK_SIZE_MAX) {
-            return "a line has no whole number of bytes up to 512 MB in the column of "
-                   "--trace-sizes";
+            return "it has no whole number of bytes up to 512 MB in the column of --trace-sizes";
         }
         buf_append(&table->sizes, &(uint32_t){(uint32_t)size}, sizeof(uint32_t));
     }
@@ -196,12 +211,25 @@ static const char *read_head(struct table *table, struct trace_columns columns)
                                           : NULL;
 }
 
+static size_t line_number_at(const struct buf *text, const char *place)
+{
+    size_t number = 1;
+    for (const char *at = buf_head(text); at < place; at++) {
+        number += *at == '\n';
+    }
+    return number;
+}
+
 int trace_csv_keys(struct trace *trace, struct trace_columns columns, const char **reason)
 {
     struct table table = {.reader = {buf_head(&trace->text), buf_tail(&trace->text), false, ','}};
     *reason = read_head(&table, columns);
     while (*reason == NULL && table.reader.at < table.reader.end) {
+        const char *line = table.reader.at;
         *reason = read_line(&table);
+        if (*reason != NULL) {
+            trace->wrong_line = line_number_at(&trace->text, line);
+        }
     }
     const bool lacks_memory = table.field.failed || table.keys.failed || table.sizes.failed;
     buf_deinit(&table.field);
@@ -216,6 +244,25 @@ int trace_csv_keys(struct trace *trace, struct trace_columns columns, const char
     return TORC_OK;
 }
 
+/* The most columns that one of these separators gives the first lines; 0 if none makes a table. */
+static size_t widest_table(const struct buf *text, const char *candidates)
+{
+    size_t widest = 0;
+    struct buf field = {0};
+    for (const char *each = candidates; *each != '\0'; each++) {
+        const struct reader reader = {buf_head(text), buf_tail(text), false, *each};
+        const size_t width = table_width(reader, &field);
+        widest = width > widest ? width : widest;
+    }
+    buf_deinit(&field);
+    return widest;
+}
+
+bool trace_csv_is_possible(const struct buf *text)
+{
+    return widest_table(text, separators) > 0;
+}
+
 bool trace_csv_is_likely(const struct buf *text, const char *path)
 {
     const char *name = strrchr(path, '/');
@@ -228,12 +275,5 @@ bool trace_csv_is_likely(const struct buf *text, const char *path)
             return true;
         }
     }
-    bool is_wide = false;
-    struct buf field = {0};
-    for (const char *each = ",;"; *each != '\0' && rest.size > 0; each++) {
-        const struct reader reader = {buf_head(text), buf_tail(text), false, *each};
-        is_wide = is_wide || table_width(reader, &field) >= WIDE_COLUMNS;
-    }
-    buf_deinit(&field);
-    return is_wide;
+    return rest.size > 0 && widest_table(text, ",;") >= WIDE_COLUMNS;
 }

@@ -99,7 +99,8 @@ int trace_monitor_keys(struct trace *trace)
     struct buf text = trace->text;
     trace->text = (struct buf){0};
     int result = buf_reserve(&trace->text, 1); /* all keys may be empty */
-    for (struct bytes rest = buf_bytes(&text); rest.size > 0 && result == TORC_OK;) {
+    size_t lines = 0;
+    for (struct bytes rest = buf_bytes(&text); rest.size > 0 && result == TORC_OK; lines++) {
         const struct bytes line = text_trim(text_take_line(&rest));
         const size_t before = trace->count;
         const bool has_text = line.size > 0 && !bytes_equal(line, BYTES_LITERAL("OK"));
@@ -107,6 +108,9 @@ int trace_monitor_keys(struct trace *trace)
         trace->lines_left_out += has_text && trace->count == before;
     }
     buf_deinit(&text);
+    if (result == TORC_ETOOBIG) {
+        trace->wrong_line = lines;
+    }
     if (result == TORC_OK && trace->text.failed) {
         return TORC_ENOMEM;
     }

@@ -43,6 +43,8 @@ struct worker {
     uint64_t load_ns;
     uint64_t cpu_user_ns; /* of this thread in the measured part */
     uint64_t cpu_system_ns;
+    uint64_t first_hits; /* of reads, before the first miss; the warm-up counts too */
+    bool has_missed;
     struct timeline timeline;
     struct history *history;     /* NULL without --html, and before the measured part */
     struct entry_stats *entries; /* NULL without a mix, and before the measured part */

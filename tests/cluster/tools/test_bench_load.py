@@ -1,6 +1,7 @@
 """torc-bench models a real load, and checks what it reads."""
 
 import functools
+import re
 
 import pytest
 
@@ -52,6 +53,43 @@ def test_a_run_that_verifies_nothing_warns(bench):
     assert "checked no value: the run had no reads" in bench("--verify", "--ratio", "1:0")[1]
     for words in ["--verify"], ["--verify", "--seconds", 0], ["--ratio", "1:0"]:
         assert "checked no value" not in bench(*words)[1]
+
+
+def test_a_run_that_finds_the_keys_of_an_earlier_run_warns(bench, tmp_path):
+    (tmp_path / "trace").write_text("a\nb\na\n")
+    drawn = ["--keys", 10_000, "--dist", "zipf:0.9", "--ratio", "0:1", "--fill-misses", "--requests", 300]
+    for words in drawn, [*drawn, "--warmup", 150, "--key-prefix", "warm"], ["--trace", tmp_path / "trace"]:
+        first, again, fresh = bench(*words), bench(*words), bench(*words, "--key-prefix", f"new{len(words)}")
+        assert ["already had the first keys" in text for _, text in (first, again, fresh)] == [
+            False, True, False]
+        assert first[0]["hit_ratio"] == fresh[0]["hit_ratio"] < again[0]["hit_ratio"] == 1
+    for words in ["--seed", 2], ["--load"]:
+        assert "warning" not in bench(*drawn, *words)[1]
+
+
+@pytest.mark.parametrize("words, idle", [
+    (["--ttl", 5, *commands("SET __key__ __value__")], ["--ttl"]),
+    (["--ttl", 5, *commands("GET __key__")], []),
+    (["--ttl", 5, "--ratio", "0:1", "--no-load"], ["--ttl"]),
+    (["--ttl", 5, "--size", 9, "--dist", "zipf:1", "--no-load"], []),
+    (["--size", 9, *commands("INCR __key__")], ["--size"]),
+    (["--size", 9, *commands("LPUSH __key__ __value__")], []),
+    (["--size", 9, "--values", "values"], ["--size"]),
+    (["--seconds", 0, "--rate", 9], ["--requests", "--rate"]),
+    (["--trace", "trace", "--ratio", "1:1"], ["--keys", "--ratio"])])
+def test_an_option_without_effect_gets_a_warning(bench, tmp_path, monkeypatch, words, idle):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "trace").write_text("a\n")
+    (tmp_path / "values").write_bytes(b"\1\0\0\0x")
+    assert re.findall(r"warning: (\S+) has no effect", bench(*words)[1]) == idle
+
+
+def test_a_trace_with_blanks_is_split_only_on_request(cluster, bench, tmp_path):
+    (tmp_path / "trace").write_text("1 a 0\n2 b 20\n3 a 10\n")
+    report, text = bench("--trace", tmp_path / "trace")
+    assert report["hits"] == 0 and "seems to have columns" in text and "'1 a 0'" in text
+    report, text = bench("--trace", tmp_path / "trace", "--trace-column", 2, "--trace-sizes", 3)
+    assert (report["hits"], cluster[0].ask("STRLEN", "a")) == (1, 10) and "columns" not in text
 
 
 def test_values_from_memcached_are_filled_and_verified(new_cluster, tmp_path):
@@ -155,7 +193,7 @@ def test_what_cannot_work_is_refused_before_anything_is_written(cluster, bench, 
             (["--html", tmp_path / "no" / "page"], "--html: cannot write"),
             (["--json", tmp_path], "Is a directory"),
             ([*trace, "--warmup", 1], "none would be measured"),
-            ([*trace, "--trace-sizes", "size"], "no whole number of bytes"),
+            ([*trace, "--trace-sizes", "size"], "line 2: it has no whole number of bytes"),
             ([*trace, "--trace-sizes", "short"], "no whole number of bytes"),
             ([*trace, "--trace-sizes", "none"], "lacks the column"),
             ([*trace, "--trace-sizes", 2], "both be names")):

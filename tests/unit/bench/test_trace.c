@@ -189,6 +189,10 @@ START_TEST(keys_are_the_same_however_the_file_was_saved)
         {"x;0,5\ny;1\n", "1"},
         {"x\t1,5\ny\t2,5\n", "1"},
         {"sep=;\nx;0,5\ny;1,5\n", "1"},
+        {"1 x 100\n2 y 200\n", "2"},
+        {"   9  x 100 \n\n  10  y  20", "2"},
+        {"time id size\n1 x 100\n2 \"y\" 200\n", "id"},
+        {"a b,x\nc d,y,more\n", "2"},
     };
     for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
         char path[64];
@@ -206,6 +210,63 @@ START_TEST(keys_are_the_same_however_the_file_was_saved)
     expect_refused(".csv", "x;0,5\ny;1,5\n", "1", "sep=;");
     expect_refused(".csv", "x;1\n", NULL, "--trace-column");
     expect_refused("", "x\t1\n", NULL, "--trace-column");
+}
+END_TEST
+
+static void load_file(struct trace *trace, const char *text, struct trace_columns columns)
+{
+    char path[64];
+    char error[TRACE_ERROR_SIZE] = "";
+    make_file(path, "", text);
+    ck_assert_msg(trace_load(trace, path, columns, error) == TORC_OK, "%s", error);
+    ck_assert_int_eq(unlink(path), 0);
+}
+
+START_TEST(lines_that_look_like_a_table_are_keys_but_in_doubt)
+{
+    static const struct {
+        const char *text;
+        const char *first_key;
+        bool is_in_doubt;
+    } files[] = {
+        {"1 x 100\n2 y 200\n", "1 x 100", true},
+        {"1,x\n2,y\n", "1,x", true},
+        {"1|x\n2|y\n", "1|x", true},
+        {"new york\nparis\n", "new york", false},
+        {" x \n y \n", "x", false},
+    };
+    for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
+        struct trace trace;
+        load_file(&trace, files[i].text, keys_in(NULL));
+        expect(&trace, 0, files[i].first_key);
+        ck_assert_int_eq(trace.may_have_columns, files[i].is_in_doubt);
+        trace_deinit(&trace);
+    }
+}
+END_TEST
+
+START_TEST(a_miss_without_a_size_gets_the_next_size_of_its_key)
+{
+    static const uint32_t sizes[] = {10, 0, 10, 7, 30, 30, 30, 7};
+    struct trace trace;
+    load_file(&trace, "a,0\nb,0\na,10\nc,7\na,0\na,30\na,0\nc,0\n",
+              (struct trace_columns){"1", "2"});
+    ck_assert_mem_eq(trace_value_sizes(&trace), sizes, sizeof(sizes));
+    trace_deinit(&trace);
+}
+END_TEST
+
+START_TEST(a_wrong_line_is_named)
+{
+    char text[2 * TRACE_KEY_SIZE_MAX];
+    const int size = TRACE_KEY_SIZE_MAX + 1;
+    expect_refused(".csv", "a,b\n\"1\n1\",2\n\n3\n", "b", "line 5: it has no such column");
+    expect_refused(".csv", "a,b\n1,2\n1,\"2\n3\n", "b", "line 3: a quote");
+    (void)snprintf(text, sizeof(text), "key\n\na\n%0*d\nb\n", size, 0);
+    expect_refused("", text, NULL, "line 4: a key is longer");
+    expect_refused("", text, "key", "line 4: a key is longer");
+    (void)snprintf(text, sizeof(text), "OK\n1.000000 [0 h:1] \"get\" \"%0*d\"\n", size, 0);
+    expect_refused("", text, NULL, "line 2: a key is longer");
 }
 END_TEST
 
@@ -293,6 +354,9 @@ int main(void)
     tcase_add_test(tcase, missing_program_is_named);
     tcase_add_test(tcase, csv_has_the_keys_in_a_column);
     tcase_add_test(tcase, keys_are_the_same_however_the_file_was_saved);
+    tcase_add_test(tcase, lines_that_look_like_a_table_are_keys_but_in_doubt);
+    tcase_add_test(tcase, a_miss_without_a_size_gets_the_next_size_of_its_key);
+    tcase_add_test(tcase, a_wrong_line_is_named);
     tcase_add_loop_test(tcase, output_of_monitor_has_the_keys_that_were_read, 0, 2);
     tcase_add_test(tcase, what_is_no_trace_is_named);
     tcase_add_loop_test(tcase, odd_keys_are_still_keys, 0, 5);
