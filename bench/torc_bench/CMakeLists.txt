@@ -10,7 +10,7 @@ target_link_libraries(torc_bench_core PUBLIC torc_client_secure torc_expander to
 add_library(torc_bench ALIAS torc_bench_core)
 
 add_executable(torc-bench answer.c connection.c issue.c main.c output.c patience.c reads.c routing.c run.c
-               topology.c warnings.c worker.c workload.c)
+               topology.c unsent.c warnings.c worker.c workload.c)
 target_compile_definitions(torc-bench PRIVATE TORC_VERSION="${PROJECT_VERSION}")
 target_link_libraries(torc-bench PRIVATE torc_bench_core torc_ring PkgConfig::XXHASH
                       ${LIBEV_LIBRARY} Threads::Threads)

@@ -11,6 +11,7 @@
 static void add_interval(struct interval *into, const struct interval *from)
 {
     into->operations += from->operations;
+    into->unsent += from->unsent;
     into->failed += from->failed;
     read_counts_add(&into->reads, from->reads);
     if (from->latency_max_us > into->latency_max_us) {
@@ -73,23 +74,35 @@ void history_finish(struct history *history, uint64_t elapsed_ns)
     history->count = count;
 }
 
-void interval_count_success(struct interval *interval, uint64_t latency_ns)
+static void count_latency(struct interval *interval, uint64_t latency_ns, uint64_t count)
 {
     const uint64_t latency_us = min_u64(latency_ns / 1000, UINT32_MAX);
-    interval->operations++;
-    interval->latency_buckets[histogram_bucket(latency_us, HISTORY_SUB_BITS)]++;
+    interval->latency_buckets[histogram_bucket(latency_us, HISTORY_SUB_BITS)] += count;
     if (latency_us > interval->latency_max_us) {
         interval->latency_max_us = latency_us;
     }
 }
 
+void interval_count_success(struct interval *interval, uint64_t latency_ns)
+{
+    interval->operations++;
+    count_latency(interval, latency_ns, 1);
+}
+
+void interval_count_unsent(struct interval *interval, uint64_t waited_ns, uint64_t count)
+{
+    interval->unsent += count;
+    count_latency(interval, waited_ns, count);
+}
+
 uint64_t interval_latency_us(const struct interval *interval, double quantile)
 {
-    assert(interval->operations > 0);
+    const uint64_t count = interval->operations + interval->unsent;
+    assert(count > 0);
     uint64_t seen = 0;
     for (size_t i = 0; i < HISTORY_BUCKETS; i++) {
         seen += interval->latency_buckets[i];
-        if (seen > 0 && (double)seen >= quantile * (double)interval->operations) {
+        if (seen > 0 && (double)seen >= quantile * (double)count) {
             return min_u64(histogram_bucket_top(i, HISTORY_SUB_BITS), interval->latency_max_us);
         }
     }

@@ -1,5 +1,6 @@
 /*
- * What happened when, for the charts of --html. An operation counts at the time at which it ended.
+ * What happened when, for the charts of --html. An operation counts at the time at which it ended,
+ * or at which it was due if it was never sent.
  * The memory is fixed: when a run outgrows the intervals, neighbours are joined, and each interval
  * is twice as long from then on. One owner; all zero is empty. Pure.
  */
@@ -17,6 +18,7 @@
 
 struct interval {
     uint64_t operations; /* that succeeded */
+    uint64_t unsent;     /* they count only for the latencies */
     uint64_t failed;
     struct read_counts reads;
     uint64_t latency_max_us;
@@ -38,7 +40,9 @@ void history_merge(struct history *into, const struct history *from);
 void history_finish(struct history *history, uint64_t elapsed_ns);
 
 void interval_count_success(struct interval *interval, uint64_t latency_ns);
-/* `quantile` is from 0 to 1. The interval must have an operation. */
+/* Counts `count` operations that have each waited so long. */
+void interval_count_unsent(struct interval *interval, uint64_t waited_ns, uint64_t count);
+/* `quantile` is from 0 to 1. The interval must have an operation, sent or not. */
 uint64_t interval_latency_us(const struct interval *interval, double quantile);
 
 #endif

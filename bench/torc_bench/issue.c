@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "bench/torc_bench/patience.h"
+#include "bench/torc_bench/unsent.h"
 #include "ring/slot.h"
 
 #include <assert.h>
@@ -13,7 +14,6 @@
 #define LOAD_BATCH_MAX 64
 #define LOAD_BATCH_BYTES (256u * 1024)
 #define CONNECTS_AT_LEISURE 16
-#define NS_PER_MS UINT64_C(1000000)
 
 static const char asking[] = "*1\r\n$6\r\nASKING\r\n";
 
@@ -177,22 +177,34 @@ static uint64_t scale(uint64_t random, uint64_t bound)
     return ((random >> 32) * bound) >> 32;
 }
 
-/* An operation of the mix. */
-static struct operation draw(struct worker *worker, uint64_t start_ns)
+static inline void draw_kind(struct worker *worker, struct operation *operation)
 {
     const struct run *run = worker->run;
     const struct bench_options *options = run->options;
     const uint64_t random = prng_next(&worker->prng);
-    struct operation operation = {.start_ns = start_ns, .key = draw_key(run, &worker->prng)};
     if (run->mix.entry_count == 0) {
         const uint64_t ticket = scale(random, (uint64_t)options->ratio_set + options->ratio_get);
-        operation.kind = ticket < options->ratio_set ? OPERATION_SET : OPERATION_GET;
+        operation->kind = ticket < options->ratio_set ? OPERATION_SET : OPERATION_GET;
     } else {
-        operation.kind = OPERATION_COMMANDS;
-        operation.hash = random;
-        operation.entry = (uint8_t)mix_choose(&run->mix, scale(random, run->mix.total_weight));
-        operation.earlier_replies = (uint8_t)(run->mix.entries[operation.entry].command_count - 1);
+        operation->kind = OPERATION_COMMANDS;
+        operation->hash = random;
+        operation->entry = (uint8_t)mix_choose(&run->mix, scale(random, run->mix.total_weight));
+        operation->earlier_replies =
+            (uint8_t)(run->mix.entries[operation->entry].command_count - 1);
     }
+}
+
+void issue_draw_kind(struct worker *worker, struct operation *operation)
+{
+    draw_kind(worker, operation);
+}
+
+/* An operation of the mix. */
+static struct operation draw(struct worker *worker, uint64_t start_ns)
+{
+    struct operation operation = {.start_ns = start_ns};
+    draw_kind(worker, &operation);
+    operation.key = draw_key(worker->run, &worker->prng);
     return operation;
 }
 
@@ -225,17 +237,6 @@ static void arm_schedule(struct worker *worker, uint64_t due_ns)
     worker->schedule_armed_ns = due_ns;
 }
 
-/* When the n-th operation of the phase, among all workers, is due. */
-static uint64_t due_at(const struct worker *worker, uint64_t n)
-{
-    return worker->start_ns + schedule_due_ns(&worker->rates, n);
-}
-
-static uint64_t next_due(const struct worker *worker)
-{
-    return due_at(worker, worker->issued * worker->run->options->threads + worker->index);
-}
-
 /* The next client in turn that has room, or NULL. */
 static struct client *client_with_room(struct worker *worker)
 {
@@ -253,28 +254,15 @@ static struct client *client_with_room(struct worker *worker)
     return NULL;
 }
 
-/* Operations that are late by a tenth of the timeout are never sent. They would time out through
- * no fault of the server. */
-static void skip_overdue(struct worker *worker)
-{
-    const uint64_t late_ns = worker->run->options->timeout_ms * NS_PER_MS / 10;
-    if (worker->context.now_ns > worker->start_ns + late_ns) {
-        const uint64_t count = issue_behind(worker, worker->context.now_ns - late_ns);
-        worker->stats.behind += count;
-        worker->issued += count;
-        worker->budget -= count;
-    }
-}
-
 /* At most `connects` operations go to closed clients. */
 static void issue_scheduled(struct worker *worker, unsigned connects)
 {
     const bool impatient = worker->run->options->timeout_ms > 0;
     if (impatient && !worker->stopping) {
-        skip_overdue(worker);
+        unsent_skip_overdue(worker);
     }
     while (!worker->stopping && worker->budget > 0) {
-        uint64_t due_ns = next_due(worker);
+        uint64_t due_ns = issue_due_ns(worker, worker->issued);
         if (due_ns > worker->context.now_ns) {
             arm_schedule(worker, due_ns);
             return;
@@ -304,18 +292,6 @@ void issue_at_leisure(struct worker *worker)
     issue_scheduled(worker, worker->context.credentials->tls != NULL ? 1 : CONNECTS_AT_LEISURE);
 }
 
-uint64_t issue_behind(const struct worker *worker, uint64_t now_ns)
-{
-    const struct run *run = worker->run;
-    if (run->options->rate <= 0.0 || run->trace.count > 0) {
-        return 0;
-    }
-    double due =
-        schedule_count(&worker->rates, now_ns - worker->start_ns) / (double)run->options->threads;
-    uint64_t missing = due > (double)worker->issued ? (uint64_t)due - worker->issued : 0;
-    return missing < worker->budget ? missing : worker->budget;
-}
-
 static void issue_trace(struct worker *worker)
 {
     const struct run *run = worker->run;
@@ -328,18 +304,17 @@ static void issue_trace(struct worker *worker)
             .hash = XXH3_64bits(key.data, key.size),
             .kind = OPERATION_GET,
         };
-        size_t index = operation.hash % options->clients;
-        if (index % options->threads != worker->index) {
+        struct client *client = issue_trace_client(worker, operation.hash);
+        if (client == NULL) {
             continue;
         }
         if (options->rate > 0.0) {
-            operation.start_ns = due_at(worker, worker->trace_next - worker->trace_first);
+            operation.start_ns = issue_trace_due_ns(worker, worker->trace_next);
             if (operation.start_ns > worker->context.now_ns) {
                 arm_schedule(worker, operation.start_ns);
                 return;
             }
         }
-        struct client *client = &worker->clients[index / options->threads];
         if (client->outstanding >= options->pipeline) {
             return;
         }

@@ -35,7 +35,29 @@ void issue_again(struct client *client, const struct operation *operation, uint1
 const uint64_t *issue_keys(struct worker *worker, const struct operation *operation);
 /* True when the phase has nothing left to send. */
 bool issue_exhausted(const struct worker *worker);
-/* Open loop without a trace: operations due by `now_ns` that were not issued. */
-uint64_t issue_behind(const struct worker *worker, uint64_t now_ns);
+/* Draws only what an operation does, and no key. */
+void issue_draw_kind(struct worker *worker, struct operation *operation);
+
+/* Open loop: when the worker's n-th operation of this phase is due. */
+static inline uint64_t issue_due_ns(const struct worker *worker, uint64_t n)
+{
+    const uint64_t among_all = n * worker->run->options->threads + worker->index;
+    return worker->start_ns + schedule_due_ns(&worker->rates, among_all);
+}
+
+/* Open loop: when the request with this index in the trace is due. */
+static inline uint64_t issue_trace_due_ns(const struct worker *worker, size_t request)
+{
+    return worker->start_ns + schedule_due_ns(&worker->rates, request - worker->trace_first);
+}
+
+/* The client that asks for the trace's key with this hash; NULL if another worker has it. */
+static inline struct client *issue_trace_client(const struct worker *worker, uint64_t hash)
+{
+    const struct bench_options *options = worker->run->options;
+    const size_t index = hash % options->clients;
+    return index % options->threads == worker->index ? &worker->clients[index / options->threads]
+                                                     : NULL;
+}
 
 #endif

@@ -306,6 +306,7 @@ static void gather_records(struct session *session)
         }
         for (size_t j = 0; session->entries != NULL && j < session->run->mix.entry_count; j++) {
             histogram_merge(&session->entries[j].latency, &worker->entries[j].latency);
+            session->entries[j].unsent += worker->entries[j].unsent;
             session->entries[j].failed += worker->entries[j].failed;
             session->entries[j].aborted += worker->entries[j].aborted;
         }

@@ -143,9 +143,10 @@ static void print_errors(const struct stats *stats, FILE *out)
         (void)fprintf(out, "redirects   %" PRIu64 " MOVED, %" PRIu64 " ASK\n", stats->moved,
                       stats->asked);
     }
-    if (stats->behind > 0) {
+    if (stats_unsent(stats) > 0) {
         (void)fprintf(out, "behind      %" PRIu64 " scheduled operations were never sent\n",
-                      stats->behind);
+                      stats_unsent(stats));
+        (void)fprintf(out, "            Their waits count in the latencies.\n");
     }
     if (stats->reconnects > 0) {
         (void)fprintf(out, "reconnects  %" PRIu64 "\n", stats->reconnects);
@@ -158,14 +159,15 @@ static void print_us(double ns, FILE *out)
     (void)fprintf(out, ns < 1e9 ? " %9.1f" : " %9.0f", ns / 1e3);
 }
 
-static void print_latency(const char *name, const struct histogram *latency, FILE *out)
+static void print_latency(const char *name, const struct histogram *latency, uint64_t unsent,
+                          FILE *out)
 {
     static const double quantiles[] = {0.5, 0.9, 0.99, 0.999};
     if (latency->count == 0) {
         return;
     }
-    (void)fprintf(out, "%-5s %12" PRIu64, name, latency->count);
-    print_us(histogram_mean(latency), out);
+    (void)fprintf(out, "%-5s %12" PRIu64, name, latency->count - unsent);
+    print_us(latency_mean_ns(latency), out);
     for (size_t i = 0; i < sizeof(quantiles) / sizeof(quantiles[0]); i++) {
         print_us((double)histogram_quantile(latency, quantiles[i]), out);
     }
@@ -178,12 +180,13 @@ static void print_latencies(const struct report *report, FILE *out)
     (void)fprintf(out, "\nus    %12s %9s %9s %9s %9s %9s %9s\n", "ops", "mean", "p50", "p90", "p99",
                   "p99.9", "max");
     for (enum operation_kind kind = 0; kind < OPERATION_KIND_COUNT; kind++) {
-        print_latency(operation_kind_name(kind), &report->stats->latency[kind], out);
+        print_latency(operation_kind_name(kind), &report->stats->latency[kind],
+                      report->stats->unsent[kind], out);
     }
     for (size_t i = 0; report->entries != NULL && i < report->mix->entry_count; i++) {
         char name[24];
         (void)snprintf(name, sizeof(name), "#%zu", i + 1);
-        print_latency(name, &report->entries[i].latency, out);
+        print_latency(name, &report->entries[i].latency, report->entries[i].unsent, out);
     }
 }
 
@@ -239,6 +242,8 @@ void report_print(const struct report *report, FILE *out)
         (void)fprintf(out, "own CPU     %.0f ns per operation (user %.0f, system %.0f)\n",
                       (double)(report->cpu_user_ns + report->cpu_system_ns) / count,
                       (double)report->cpu_user_ns / count, (double)report->cpu_system_ns / count);
+    }
+    if (operations + stats_unsent(stats) > 0) {
         print_latencies(report, out);
     }
     if (report->options->timeout_ms > 0) {

@@ -56,7 +56,9 @@ static double failed(const struct interval *interval)
 
 static double latency_us(const struct interval *interval, double quantile)
 {
-    return interval->operations > 0 ? (double)interval_latency_us(interval, quantile) : NAN;
+    return interval->operations + interval->unsent > 0
+               ? (double)interval_latency_us(interval, quantile)
+               : NAN;
 }
 
 static double p50_us(const struct interval *interval)
@@ -132,9 +134,11 @@ static void print_totals(const struct report *report, FILE *out)
     const double operations = (double)stats_operations(stats);
     (void)fputs("<dl>\n", out);
     if (operations > 0) {
-        struct histogram scratch;
         print_total("operations a second", CHART_RATE,
                     operations * 1e9 / (double)report->elapsed_ns, out);
+    }
+    if (operations > 0 || stats_unsent(stats) > 0) {
+        struct histogram scratch;
         print_total("p50", CHART_LATENCY, (double)stats_quantile(stats, 0.5, &scratch) / 1e3, out);
         print_total("p99", CHART_LATENCY, (double)stats_quantile(stats, 0.99, &scratch) / 1e3, out);
     }
@@ -142,6 +146,9 @@ static void print_totals(const struct report *report, FILE *out)
     print_total("hits by bytes", CHART_RATIO, hit_ratio(reads->hit_bytes, reads->miss_bytes), out);
     if (stats->aborted > 0) {
         print_total("aborted by WATCH", CHART_RATE, (double)stats->aborted, out);
+    }
+    if (stats_unsent(stats) > 0) {
+        print_total("never sent", CHART_RATE, (double)stats_unsent(stats), out);
     }
     print_total("errors", CHART_RATE, (double)stats->failed, out);
     (void)fputs("</dl>\n", out);
@@ -173,10 +180,11 @@ int report_html(const struct report *report, FILE *out)
     print_title(report, "title", out);
     print_title(report, "h1", out);
     print_totals(report, out);
-    (void)fprintf(out,
-                  "<p>A step is %g s; point at it for its figures. A red background marks errors. "
-                  "An operation counts when it ends.</p>\n",
-                  (double)history_interval_ns(report->history) / 1e9);
+    (void)fprintf(
+        out,
+        "<p>A step is %g s; point at it for its figures. A red background marks errors. "
+        "An operation counts when it ends, or when it was due if it was never sent.</p>\n",
+        (double)history_interval_ns(report->history) / 1e9);
     for (size_t i = 0; i < sizeof(charts) / sizeof(charts[0]); i++) {
         chart_print(&charts[i], report->history, report->elapsed_ns, out);
     }

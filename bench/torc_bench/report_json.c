@@ -95,11 +95,11 @@ static json_t *options_json(const struct report *report)
     return writer_end(&writer);
 }
 
-static json_t *latency_json(const struct histogram *latency)
+static json_t *latency_json(const struct histogram *latency, uint64_t unsent)
 {
     struct writer writer = writer_begin();
-    put_whole(&writer, "operations", latency->count);
-    put_real(&writer, "mean_us", histogram_mean(latency) / 1e3);
+    put_whole(&writer, "operations", latency->count - unsent);
+    put_real(&writer, "mean_us", latency_mean_ns(latency) / 1e3);
     put_real(&writer, "min_us", latency->count > 0 ? (double)latency->min / 1e3 : 0.0);
     put_real(&writer, "p50_us", (double)histogram_quantile(latency, 0.5) / 1e3);
     put_real(&writer, "p90_us", (double)histogram_quantile(latency, 0.9) / 1e3);
@@ -144,7 +144,7 @@ static json_t *entry_json(const struct mix_entry *entry, const struct entry_stat
     put_whole(&writer, "weight", entry->weight);
     put_whole(&writer, "aborted", stats->aborted);
     put_whole(&writer, "failed", stats->failed);
-    put(&writer, "latency", latency_json(&stats->latency));
+    put(&writer, "latency", latency_json(&stats->latency, stats->unsent));
     return writer_end(&writer);
 }
 
@@ -191,13 +191,13 @@ json_t *report_json(const struct report *report)
     put_whole(&writer, "moved", stats->moved);
     put_whole(&writer, "asked", stats->asked);
     put_whole(&writer, "reconnects", stats->reconnects);
-    put_whole(&writer, "behind", stats->behind);
+    put_whole(&writer, "behind", stats_unsent(stats));
     put_real(&writer, "cpu_user_ns_per_operation", (double)report->cpu_user_ns * per_operation);
     put_real(&writer, "cpu_system_ns_per_operation", (double)report->cpu_system_ns * per_operation);
     struct writer latency = writer_begin();
     for (int kind = 0; kind < OPERATION_KIND_COUNT; kind++) {
         put(&latency, operation_kind_name((enum operation_kind)kind),
-            latency_json(&stats->latency[kind]));
+            latency_json(&stats->latency[kind], stats->unsent[kind]));
     }
     put(&writer, "latency", writer_end(&latency));
     if (report->entries != NULL) {

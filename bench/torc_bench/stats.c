@@ -73,6 +73,7 @@ void stats_merge(struct stats *into, const struct stats *from)
 {
     for (size_t i = 0; i < OPERATION_KIND_COUNT; i++) {
         histogram_merge(&into->latency[i], &from->latency[i]);
+        into->unsent[i] += from->unsent[i];
     }
     read_counts_add(&into->reads, from->reads);
     into->verified += from->verified;
@@ -83,7 +84,6 @@ void stats_merge(struct stats *into, const struct stats *from)
     into->moved += from->moved;
     into->asked += from->asked;
     into->reconnects += from->reconnects;
-    into->behind += from->behind;
     into->bytes_in += from->bytes_in;
     into->bytes_out += from->bytes_out;
     merge_errors(into, from);
@@ -94,11 +94,11 @@ void stats_drop_measurements(struct stats *stats)
     stats->warmed += stats_operations(stats);
     for (size_t i = 0; i < OPERATION_KIND_COUNT; i++) {
         histogram_init(&stats->latency[i]);
+        stats->unsent[i] = 0;
     }
     stats->reads = (struct read_counts){0};
     stats->verified = 0;
     stats->aborted = 0;
-    stats->behind = 0;
     stats->bytes_in = 0;
     stats->bytes_out = 0;
 }
@@ -107,7 +107,16 @@ uint64_t stats_operations(const struct stats *stats)
 {
     uint64_t count = 0;
     for (size_t i = 0; i < OPERATION_KIND_COUNT; i++) {
-        count += stats->latency[i].count;
+        count += stats->latency[i].count - stats->unsent[i];
+    }
+    return count;
+}
+
+uint64_t stats_unsent(const struct stats *stats)
+{
+    uint64_t count = 0;
+    for (size_t i = 0; i < OPERATION_KIND_COUNT; i++) {
+        count += stats->unsent[i];
     }
     return count;
 }
@@ -131,6 +140,19 @@ double stats_byte_hit_ratio(const struct stats *stats)
 {
     uint64_t bytes = stats->reads.hit_bytes + stats->reads.miss_bytes;
     return bytes > 0 ? (double)stats->reads.hit_bytes / (double)bytes : 0.0;
+}
+
+double latency_mean_ns(const struct histogram *latency)
+{
+    if (latency->max == 0 || latency->count <= UINT64_MAX / latency->max) {
+        return histogram_mean(latency);
+    }
+    /* A rate far above the server's leaves billions of operations that have waited for seconds. */
+    double sum = 0;
+    for (size_t i = 0; i < HISTOGRAM_BUCKETS; i++) {
+        sum += (double)latency->buckets[i] * (double)histogram_bucket_top(i, HISTOGRAM_SUB_BITS);
+    }
+    return sum / (double)latency->count;
 }
 
 const char *operation_kind_name(enum operation_kind kind)

@@ -39,12 +39,15 @@ static inline void read_counts_add(struct read_counts *into, struct read_counts 
 /* Of one entry of the mix. Too large to be handed over each second, so merged after the run. */
 struct entry_stats {
     struct histogram latency;
+    uint64_t unsent; /* of the values in `latency` */
     uint64_t failed;
     uint64_t aborted;
 };
 
 struct stats {
-    struct histogram latency[OPERATION_KIND_COUNT]; /* ns, of operations that succeeded */
+    /* In ns, of operations that succeeded, and of those that waited and were never sent. */
+    struct histogram latency[OPERATION_KIND_COUNT];
+    uint64_t unsent[OPERATION_KIND_COUNT]; /* operations of the schedule (open loop) */
     struct read_counts reads;
     uint64_t verified;   /* values that were checked, and right */
     uint64_t failed;     /* operations answered with an error, lost, or never answered */
@@ -54,7 +57,6 @@ struct stats {
     uint64_t moved;      /* MOVED answers followed */
     uint64_t asked;      /* ASK answers followed */
     uint64_t reconnects; /* connections that broke in mid-run and came back */
-    uint64_t behind;     /* operations of the schedule not even sent at the end (open loop) */
     uint64_t bytes_in;   /* from the servers */
     uint64_t bytes_out;  /* to the servers */
     struct error_count errors[ERROR_KINDS_MAX];
@@ -73,12 +75,17 @@ void stats_error(struct stats *stats, const char *text, uint64_t now_ns);
 
 /* Operations that succeeded. */
 uint64_t stats_operations(const struct stats *stats);
+/* Operations that were due, but never sent. */
+uint64_t stats_unsent(const struct stats *stats);
 /* Quantile over all kinds together, ns; 0 when empty. `scratch` is overwritten. */
 uint64_t stats_quantile(const struct stats *stats, double quantile, struct histogram *scratch);
 /* Hits over reads, 0..1; 0 without any. */
 double stats_hit_ratio(const struct stats *stats);
 /* The same, with each read weighed by the size of its value. */
 double stats_byte_hit_ratio(const struct stats *stats);
+
+/* The mean of latencies, also if their sum has wrapped. */
+double latency_mean_ns(const struct histogram *latency);
 
 const char *operation_kind_name(enum operation_kind kind);
 

@@ -7,6 +7,7 @@
 #include "bench/torc_bench/issue.h"
 #include "bench/torc_bench/patience.h"
 #include "bench/torc_bench/reads.h"
+#include "bench/torc_bench/unsent.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -129,7 +130,7 @@ static void begin_stop(struct worker *worker)
     worker->context.now_ns = clock_now_ns();
     worker->stopping = true;
     if (worker->phase == PHASE_RUN) {
-        worker->stats.behind += issue_behind(worker, worker->context.now_ns);
+        unsent_count_at_end(worker);
         worker->end_ns = worker->context.now_ns;
     }
     ev_timer_stop(worker->loop, &worker->deadline);

@@ -13,10 +13,15 @@ from torc_cluster import BENCH, PATIENCE, Cluster
 
 def run_bench(cluster: Cluster, tmp_path: Path, *arguments: object, limit: float = 60,
               code: int = 0) -> tuple[Any, str]:
+    return run_bench_at(cluster[0].port, tmp_path, *arguments, limit=limit, code=code)
+
+
+def run_bench_at(port: int, tmp_path: Path, *arguments: object, limit: float = 60,
+                 code: int = 0) -> tuple[Any, str]:
     """Its JSON, and what it printed. Wrong usage leaves no JSON."""
     result = tmp_path / "bench.json"
     done = subprocess.run(
-        [BENCH, "-s", f"127.0.0.1:{cluster[0].port}", "--json", result, *map(str, arguments)],
+        [BENCH, "-s", f"127.0.0.1:{port}", "--json", result, *map(str, arguments)],
         stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
         timeout=limit * PATIENCE, check=False)
     assert done.returncode == code, done.stdout[-3000:]

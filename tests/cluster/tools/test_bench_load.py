@@ -2,10 +2,12 @@
 
 import functools
 import re
+import time
 
 import pytest
 
-from bench_tool import commands, run_bench
+from bench_tool import commands, run_bench, run_bench_at
+from mock_cache import MockCache
 from torc_cluster import MEMCACHED_PORT
 
 KEYS = [f"key:{n}" for n in range(10)]
@@ -130,6 +132,37 @@ def test_the_warm_up_is_sent_but_not_measured(cluster, bench, words):
 def test_a_warm_up_in_seconds(cluster, bench):
     report, _ = bench("--warmup", "0.05s", "--timeout", 50_000, *commands("INCR n"))
     assert int(cluster[0].ask("GET", "n")) - 100 == report["warmup_operations"] > 0
+
+
+class StallingCache(MockCache):
+    """Its first read outlasts the run."""
+
+    has_stalled = False
+
+    def get(self, key):
+        if not self.has_stalled:
+            self.has_stalled = True
+            time.sleep(0.8)
+        return b"value"
+
+
+@pytest.mark.parametrize("words", [
+    ["--threads", 2, "--clients", 2], ["--rate", 10**9], ["--trace", "trace"],
+    ["--weight", 1, *commands("GET __key__"), "--weight", 1, *commands("SET __key__ x")]],
+    ids=["threads", "billions", "trace", "mix"])
+def test_operations_that_a_stall_keeps_from_being_sent_count_in_the_latencies(tmp_path, monkeypatch, words):
+    """The waits follow from the schedule, so they are lower bounds on any machine."""
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "trace").write_text("".join(f"{n}\n" for n in range(10_000)))
+    with StallingCache() as cache:
+        report, text = run_bench_at(cache.port, tmp_path, "--no-load", "--clients", 1, "--rate", 1000,
+                                    "--seconds", 0.3, "--html", "page", *words)
+    assert report["behind"] > 0 and report["failed"] == 0, text
+    assert report["operations"] + report["behind"] >= 250
+    assert report["operations"] == sum(each["operations"] for each in report["latency"].values()) < 10
+    for latency in [entry["latency"] for entry in report.get("mix", [])] or [report["latency"]["GET"]]:
+        assert latency["p90_us"] > 150_000, text
+    assert re.search(r"<title>at 0.1 s\np50: [\d.]+ m?s\n", (tmp_path / "page").read_text())
 
 
 @pytest.mark.parametrize("words, hit_bytes, miss_bytes", [

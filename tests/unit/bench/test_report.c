@@ -121,7 +121,8 @@ START_TEST(lines_fit_80_columns)
                 "by whoever prints it",
                 1);
     sample.stats->moved = 1000000;
-    sample.stats->behind = 1000000;
+    histogram_record_many(&sample.stats->latency[OPERATION_SET], 1000, 1000000);
+    sample.stats->unsent[OPERATION_SET] = 1000000;
     char *text = print(&sample.report);
     for (const char *line = text; *line != '\0'; line += strcspn(line, "\n") + 1) {
         ck_assert_msg(strcspn(line, "\n") <= 80, "too long: %s", line);
@@ -175,6 +176,26 @@ START_TEST(json_has_the_same_figures)
 }
 END_TEST
 
+START_TEST(unsent_operations_count_only_in_the_latencies)
+{
+    const uint64_t count = UINT64_C(10000000000); /* the sum of their waits does not fit 64 bits */
+    struct sample sample;
+    make(&sample);
+    histogram_record_many(&sample.stats->latency[OPERATION_GET], UINT64_C(5000000000), count);
+    sample.stats->unsent[OPERATION_GET] = count;
+    json_t *json = report_json(&sample.report);
+    const json_t *get = json_object_get(json_object_get(json, "latency"), "GET");
+    ck_assert_double_eq(real_of(json, "operations"), 100);
+    ck_assert_double_eq(real_of(get, "operations"), 100);
+    ck_assert_double_eq(real_of(json, "behind"), (double)count);
+    ck_assert_double_eq(real_of(json, "failed"), 0);
+    ck_assert_double_eq_tol(real_of(get, "p50_us"), 5e6, 5e4);
+    ck_assert_double_eq_tol(real_of(get, "mean_us"), 5e6, 5e4);
+    json_decref(json);
+    free(sample.stats);
+}
+END_TEST
+
 START_TEST(unprintable_error_still_makes_json)
 {
     struct sample sample;
@@ -220,6 +241,7 @@ int main(void)
     tcase_add_test(tcase, lines_fit_80_columns);
     tcase_add_test(tcase, errors_and_redirects_are_shown);
     tcase_add_test(tcase, json_has_the_same_figures);
+    tcase_add_test(tcase, unsent_operations_count_only_in_the_latencies);
     tcase_add_test(tcase, unprintable_error_still_makes_json);
     tcase_add_test(tcase, progress_is_one_line);
     suite_add_tcase(suite, tcase);

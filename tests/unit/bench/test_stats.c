@@ -83,7 +83,8 @@ START_TEST(merge_adds_everything)
     b->moved = 4;
     b->asked = 5;
     b->reconnects = 6;
-    b->behind = 7;
+    histogram_record_many(&b->latency[OPERATION_COMMANDS], 1, 7);
+    b->unsent[OPERATION_COMMANDS] = 7;
     b->bytes_in = 8;
     b->bytes_out = 9;
     stats_error(a, "ERR late", 20);
@@ -97,7 +98,7 @@ START_TEST(merge_adds_everything)
     ck_assert_uint_eq(a->moved, 4);
     ck_assert_uint_eq(a->asked, 5);
     ck_assert_uint_eq(a->reconnects, 6);
-    ck_assert_uint_eq(a->behind, 7);
+    ck_assert_uint_eq(stats_unsent(a), 7);
     ck_assert_uint_eq(a->bytes_in, 8);
     ck_assert_uint_eq(a->bytes_out, 9);
     ck_assert_uint_eq(a->failed, 2);
