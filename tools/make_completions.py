@@ -19,6 +19,7 @@ OPTION = re.compile(r"^ {2,6}(?P<names>--?\w[\w-]*(?:, --?[\w-]+)*)(?: (?P<argum
                     r"(?P<text>.*(?:\n {10,}.*)*)", re.MULTILINE)
 VERB = re.compile(r"^  ([a-z]+)(?: \S+)*  +\S", re.MULTILINE)
 CHOICES = re.compile(r"(?:is not one of |^\w+: )([\w.-]+(?:(?:, | or )[\w.-]+)+)$")
+FILE_VERBS = ["import", "init", "compare"]  # their arguments are files
 
 
 @dataclass
@@ -55,7 +56,7 @@ def read_options(program: Path, usage: str) -> list[Option]:
     return options
 
 
-def for_bash(program: str, options: list[Option]) -> str:
+def for_bash(program: str, options: list[Option], verbs: list[str]) -> str:
     function = "_" + program.replace("-", "_")
     names = " ".join(option.name for option in options if option.name.startswith("--"))
     cases = ""
@@ -64,13 +65,20 @@ def for_bash(program: str, options: list[Option]) -> str:
             cases += f"    {option.name}) compopt -o default ;;\n"
         elif option.argument:
             cases += f"    {option.name}) choices={shlex.quote(' '.join(option.choices))} ;;\n"
+    for_verbs = f"""    [ "$COMP_CWORD" != 1 ] || choices+=' {' '.join(verbs)}'
+    if [[ ${{COMP_WORDS[1]}} =~ ^({'|'.join(FILE_VERBS)})$ && $current != -* ]]; then
+        compopt -o filenames 2>/dev/null
+        mapfile -t COMPREPLY < <(compgen -f -- "$current")
+        return
+    fi
+""" if verbs else ""
     return f"""{function}() {{
     local current=$2 previous=$3 choices=''
     [ "$previous" != = ] || previous=${{COMP_WORDS[COMP_CWORD - 2]}}
     case $previous in
 {cases}    *) choices='{names}' ;;
     esac
-    mapfile -t COMPREPLY < <(compgen -W "$choices" -- "$current")
+{for_verbs}    mapfile -t COMPREPLY < <(compgen -W "$choices" -- "$current")
 }}
 complete -F {function} {program}
 """
@@ -81,7 +89,7 @@ def zsh_text(text: str) -> str:
 
 
 def for_zsh(program: str, options: list[Option], verbs: list[str]) -> str:
-    words = f"if (( $words[(I)(import|init)] )); then _files; else compadd {' '.join(verbs)}; fi"
+    words = f"if (( $words[(I)({'|'.join(FILE_VERBS)})] )); then _files; else compadd {' '.join(verbs)}; fi"
     specs = [f"*:verb:{{{words}}}"] if verbs else []
     for option in options:
         joined = "=" if option.argument and option.name.startswith("--") else ""
@@ -95,8 +103,8 @@ def for_zsh(program: str, options: list[Option], verbs: list[str]) -> str:
 
 def for_fish(program: str, options: list[Option], verbs: list[str]) -> str:
     lines = [["-f", "-a", " ".join(verbs)]]
-    if "import" in verbs:
-        lines.append(["-n", "__fish_seen_subcommand_from import init", "-F"])
+    if verbs:
+        lines.append(["-n", f"__fish_seen_subcommand_from {' '.join(FILE_VERBS)}", "-F"])
     for option in options:
         words = ["-l" if option.name.startswith("--") else "-s", option.name.lstrip("-")]
         if option.is_path:
@@ -118,7 +126,7 @@ def main() -> None:
         files = {f"zsh/vendor-completions/_{name}": for_zsh(name, options, verbs),
                  f"fish/vendor_completions.d/{name}.fish": for_fish(name, options, verbs)}
         if name != "torc-ring":
-            files[f"bash-completion/completions/{name}"] = for_bash(name, options)
+            files[f"bash-completion/completions/{name}"] = for_bash(name, options, verbs)
         for place, text in files.items():
             path = prefix / "share" / place
             path.parent.mkdir(parents=True, exist_ok=True)

@@ -1,5 +1,7 @@
 #include "bench/torc_bench/chart.h"
 
+#include "bench/torc_bench/page.h"
+
 #include <math.h>
 #include <stdbool.h>
 
@@ -16,9 +18,9 @@
 
 struct plot {
     const struct chart *chart;
-    const struct history *history;
+    const struct series *longest; /* the run that the time axis shows whole */
+    bool is_of_one_run;
     size_t line_count;
-    double seconds;         /* of the run */
     double low, high, step; /* of the vertical axis; for latency, their decimal logarithms */
     FILE *out;
 };
@@ -58,22 +60,6 @@ void chart_print_figure(enum chart_unit unit, double figure, FILE *out)
     }
 }
 
-/* When an interval begins. The last one ends with the run. */
-static double start_s(const struct plot *plot, size_t index)
-{
-    if (index == plot->history->count) {
-        return plot->seconds;
-    }
-    return (double)(index * history_interval_ns(plot->history)) / 1e9;
-}
-
-static double figure_at(const struct plot *plot, const struct chart_line *line, size_t index)
-{
-    const double figure = line->figure(&plot->history->intervals[index]);
-    const double seconds = start_s(plot, index + 1) - start_s(plot, index);
-    return plot->chart->unit == CHART_RATE ? figure / seconds : figure;
-}
-
 /* The smallest of 1, 2, 5, 10, 20 and so on, or of their tenths, that is at least `least`. */
 static double round_step(double least)
 {
@@ -92,8 +78,9 @@ static void choose_axis(struct plot *plot)
     double min = NAN; /* fmin and fmax ignore it */
     double max = 1;
     for (size_t line = 0; line < plot->line_count; line++) {
-        for (size_t i = 0; i < plot->history->count; i++) {
-            const double figure = figure_at(plot, &plot->chart->lines[line], i);
+        const struct chart_line *drawn = &plot->chart->lines[line];
+        for (size_t i = 0; i < drawn->series->count; i++) {
+            const double figure = drawn->series->figures[drawn->figure][i];
             min = fmin(min, figure);
             max = fmax(max, figure);
         }
@@ -110,7 +97,7 @@ static void choose_axis(struct plot *plot)
 
 static double x_of(const struct plot *plot, double seconds)
 {
-    return LEFT + (RIGHT - LEFT) * seconds / plot->seconds;
+    return LEFT + (RIGHT - LEFT) * seconds / plot->longest->seconds;
 }
 
 static double y_of(const struct plot *plot, double figure)
@@ -131,8 +118,8 @@ static void print_axes(const struct plot *plot)
         chart_print_figure(plot->chart->unit, figure, out);
         (void)fputs("</text>\n", out);
     }
-    const double step_s = round_step(plot->seconds / TIME_TICKS);
-    for (int tick = 0; tick * step_s <= plot->seconds; tick++) {
+    const double step_s = round_step(plot->longest->seconds / TIME_TICKS);
+    for (int tick = 0; tick * step_s <= plot->longest->seconds; tick++) {
         const double x = x_of(plot, tick * step_s);
         (void)fprintf(out, "<path class='grid' d='M%.1f %dV%d'/>", x, TOP, BOTTOM + 4);
         (void)fprintf(out, "<text x='%.1f' y='%d' text-anchor='middle'>%.8g s</text>\n", x,
@@ -140,61 +127,69 @@ static void print_axes(const struct plot *plot)
     }
 }
 
-/* In steps, since a figure holds for its whole interval. */
+/* In steps, since a figure holds for its whole step. */
 static void print_line(const struct plot *plot, size_t line)
 {
+    const struct series *series = plot->chart->lines[line].series;
     bool after_gap = true;
     (void)fprintf(plot->out, "<path class='line colour%zu' d='", line);
-    for (size_t i = 0; i < plot->history->count; i++) {
-        const double figure = figure_at(plot, &plot->chart->lines[line], i);
+    for (size_t i = 0; i < series->count; i++) {
+        const double figure = series->figures[plot->chart->lines[line].figure][i];
         if (!isnan(figure)) {
             (void)fprintf(plot->out, "%c%.1f %.1fH%.1f", after_gap ? 'M' : 'L',
-                          x_of(plot, start_s(plot, i)), y_of(plot, figure),
-                          x_of(plot, start_s(plot, i + 1)));
+                          x_of(plot, series_start_seconds(series, i)), y_of(plot, figure),
+                          x_of(plot, series_start_seconds(series, i + 1)));
         }
         after_gap = isnan(figure);
     }
     (void)fputs("'/>\n", plot->out);
 }
 
-/* A strip that marks failures, and shows the interval's figures under the pointer. */
-static void print_strip(const struct plot *plot, size_t index)
+/* A strip that marks failures, and shows the step's figures under the pointer. */
+static void print_strip(const struct plot *plot, size_t step)
 {
     FILE *out = plot->out;
-    const double x = x_of(plot, start_s(plot, index));
+    const double start = series_start_seconds(plot->longest, step);
+    const double end = series_start_seconds(plot->longest, step + 1);
+    const bool has_failed =
+        plot->is_of_one_run && plot->longest->figures[FIGURE_FAILURES][step] > 0;
     (void)fprintf(out, "<rect%s x='%.2f' y='%d' width='%.2f' height='%d'><title>at %.1f s",
-                  plot->history->intervals[index].failed > 0 ? " class='failed'" : "", x, TOP,
-                  x_of(plot, start_s(plot, index + 1)) - x, BOTTOM - TOP, start_s(plot, index));
+                  has_failed ? " class='failed'" : "", x_of(plot, start), TOP,
+                  x_of(plot, end) - x_of(plot, start), BOTTOM - TOP, start);
     for (size_t i = 0; i < plot->line_count; i++) {
         const struct chart_line *line = &plot->chart->lines[i];
-        (void)fprintf(out, "\n%s: ", line->name);
-        chart_print_figure(plot->chart->unit, figure_at(plot, line, index), out);
+        (void)fputc('\n', out);
+        page_print_text(line->name, out);
+        (void)fputs(": ", out);
+        chart_print_figure(plot->chart->unit,
+                           series_at(line->series, line->figure, (start + end) / 2), out);
     }
     (void)fputs("</title></rect>\n", out);
 }
 
-void chart_print(const struct chart *chart, const struct history *history, uint64_t elapsed_ns,
-                 FILE *out)
+void chart_print(const struct chart *chart, FILE *out)
 {
     struct plot plot = {
-        .chart = chart,
-        .history = history,
-        .seconds = elapsed_ns > 0 ? (double)elapsed_ns / 1e9 : 1,
-        .out = out,
-    };
+        .chart = chart, .longest = chart->lines[0].series, .is_of_one_run = true, .out = out};
     while (plot.line_count < CHART_LINES_MAX && chart->lines[plot.line_count].name != NULL) {
-        plot.line_count++;
+        const struct series *series = chart->lines[plot.line_count++].series;
+        plot.is_of_one_run &= series == chart->lines[0].series;
+        if (series->seconds > plot.longest->seconds) {
+            plot.longest = series;
+        }
     }
     choose_axis(&plot);
     (void)fprintf(out, "<section id='%s'><header><h2>%s</h2>", chart->id, chart->title);
     for (size_t line = 0; line < plot.line_count; line++) {
-        (void)fprintf(out, "<span class='colour%zu'>%s</span>", line, chart->lines[line].name);
+        (void)fprintf(out, "<span class='colour%zu'>", line);
+        page_print_text(chart->lines[line].name, out);
+        (void)fputs("</span>", out);
     }
     (void)fprintf(out,
                   "</header>\n<svg viewBox='0 0 %d %d' role='img' aria-label='%s over time'>\n",
                   WIDTH, HEIGHT, chart->title);
     print_axes(&plot);
-    for (size_t i = 0; i < history->count; i++) {
+    for (size_t i = 0; i < plot.longest->count; i++) {
         print_strip(&plot, i);
     }
     for (size_t line = plot.line_count; line-- > 0;) {

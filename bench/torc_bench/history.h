@@ -1,5 +1,5 @@
 /*
- * What happened when, for the charts of --html. An operation counts at the time at which it ended,
+ * What happened when, for the charts. An operation counts at the time at which it ended,
  * or at which it was due if it was never sent.
  * The memory is fixed: when a run outgrows the intervals, neighbours are joined, and each interval
  * is twice as long from then on. One owner; all zero is empty. Pure.

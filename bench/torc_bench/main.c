@@ -4,6 +4,7 @@
  */
 #include "base/error.h"
 #include "bench/torc_bench/clock.h"
+#include "bench/torc_bench/compare.h"
 #include "bench/torc_bench/output.h"
 #include "bench/torc_bench/report.h"
 #include "bench/torc_bench/routing.h"
@@ -362,7 +363,8 @@ static struct report make_report(const struct session *session)
         .options = run->options,
         .stats = session->total,
         .timeline = &session->timeline,
-        .history = session->history,
+        .loads = run->loads,
+        .uses_tls = run->credentials.tls != NULL,
         .mix = &run->mix,
         .entries = session->entries,
         .mean_size = run->dataset.mean_size,
@@ -388,9 +390,12 @@ static struct report make_report(const struct session *session)
 
 static int report_all(const struct session *session)
 {
-    const struct report report = make_report(session);
+    struct report report = make_report(session);
+    struct series series;
     if (session->history != NULL) {
         history_finish(session->history, report.elapsed_ns);
+        series_from_history(&series, session->history, report.elapsed_ns);
+        report.series = &series;
     }
     if (output_write(&report) != TORC_OK) {
         return EXIT_USAGE;
@@ -421,7 +426,7 @@ static int run_bench(struct session *session)
     return status;
 }
 
-int main(int argc, char **argv)
+static int measure(int argc, char **argv)
 {
     struct bench_options options;
     char error[OPTIONS_ERROR_SIZE];
@@ -477,4 +482,12 @@ done:
     free(session.workers);
     free(run);
     return status;
+}
+
+int main(int argc, char **argv)
+{
+    if (argc > 1 && strcmp(argv[1], "compare") == 0) {
+        return compare_files(argc - 1, argv + 1) == TORC_OK ? EXIT_GOOD : EXIT_USAGE;
+    }
+    return measure(argc, argv);
 }

@@ -2,6 +2,7 @@
 
 static const char help[] =
     "Usage: torc-bench -s HOST:PORT[,HOST:PORT...] [OPTION...]\n"
+    "       torc-bench compare A.json B.json... [--html FILE]\n"
     "Load and latency of any server that speaks RESP (Torc, Redis, Valkey ...).\n"
     "\n"
     "  -s, --server HOST:PORT[,..]  servers to begin with (required)\n"
@@ -63,6 +64,9 @@ static const char help[] =
     "  -q, --quiet              no progress lines\n"
     "  -h, --help               this text\n"
     "      --version            version of torc-bench\n"
+    "Without a server\n"
+    "  compare FILE...          show runs that --json has saved side by side;\n"
+    "                           --html draws up to four in the same charts\n"
     "\n"
     "Exit status: 0 all went well, 1 some operations failed, 2 wrong usage,\n"
     "3 could not connect.\n";

@@ -48,7 +48,7 @@ int output_check(const struct bench_options *options)
     return result == TORC_OK ? check_file("--html", options->html_path) : result;
 }
 
-static int print_json(const struct report *report, FILE *out)
+static int print_json(const void *report, FILE *out)
 {
     json_t *json = report_json(report);
     if (json == NULL) {
@@ -59,8 +59,19 @@ static int print_json(const struct report *report, FILE *out)
     return dumped == 0 && fputc('\n', out) != EOF ? TORC_OK : TORC_EIO;
 }
 
-static int write_file(const struct report *report, const char *option, const char *path,
-                      int (*print)(const struct report *report, FILE *out))
+static int print_page(const void *report, FILE *out)
+{
+    return report_html(report, out);
+}
+
+static int print_comparison_page(const void *comparison, FILE *out)
+{
+    comparison_html(comparison, out);
+    return TORC_OK;
+}
+
+static int write_file(const void *content, const char *option, const char *path,
+                      int (*print)(const void *content, FILE *out))
 {
     if (path == NULL) {
         return TORC_OK;
@@ -69,7 +80,7 @@ static int write_file(const struct report *report, const char *option, const cha
     if (out == NULL) {
         return complain(option, path, errno);
     }
-    int result = print(report, out);
+    int result = print(content, out);
     if (result != TORC_OK || fflush(out) != 0 || ferror(out)) {
         result = complain(option, path, result == TORC_ENOMEM ? ENOMEM : errno);
     }
@@ -86,6 +97,15 @@ int output_write(const struct report *report)
         is_standard_output(options->json_path) || is_standard_output(options->html_path);
     report_print(report, is_taken ? stderr : stdout);
     const int json_result = write_file(report, "--json", options->json_path, print_json);
-    const int html_result = write_file(report, "--html", options->html_path, report_html);
+    const int html_result = write_file(report, "--html", options->html_path, print_page);
     return json_result != TORC_OK ? json_result : html_result;
+}
+
+int output_write_comparison(const struct comparison *comparison, const char *html_path)
+{
+    FILE *out = is_standard_output(html_path) ? stderr : stdout;
+    comparison_print(comparison, out);
+    (void)fflush(out);
+    comparison_warn(comparison, stderr);
+    return write_file(comparison, "--html", html_path, print_comparison_page);
 }

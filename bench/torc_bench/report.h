@@ -4,8 +4,8 @@
 #ifndef TORC_BENCH_REPORT_H
 #define TORC_BENCH_REPORT_H
 
-#include "bench/torc_bench/history.h"
 #include "bench/torc_bench/options.h"
+#include "bench/torc_bench/series.h"
 #include "bench/torc_bench/stats.h"
 #include "bench/torc_bench/timeline.h"
 
@@ -18,7 +18,7 @@ struct report {
     const struct bench_options *options;
     const struct stats *stats;
     const struct timeline *timeline;   /* only read with a timeout */
-    const struct history *history;     /* finished; only read for the page */
+    const struct series *series;       /* NULL = none; the page needs it */
     const struct mix *mix;             /* only read with `entries` */
     const struct entry_stats *entries; /* NULL unless the mix has several */
     uint64_t mean_size;                /* of the values */
@@ -29,7 +29,9 @@ struct report {
     uint64_t load_ns;      /* how long the loading took; 0 = nothing loaded */
     size_t trace_requests; /* in the trace; 0 = no trace */
     size_t servers;        /* that were talked to */
-    bool interrupted;      /* by a signal */
+    bool loads;            /* all keys were to be written first */
+    bool uses_tls;
+    bool interrupted; /* by a signal */
 };
 
 /* At most 80 columns. */

@@ -32,6 +32,14 @@ static void put_real(struct writer *writer, const char *name, double value)
     put(writer, name, json_real(value));
 }
 
+/* For a writer of an array. */
+static void append(struct writer *writer, json_t *value)
+{
+    if (json_array_append_new(writer->object, value) != 0) {
+        writer->failed = true;
+    }
+}
+
 static json_t *writer_end(struct writer *writer)
 {
     if (writer->failed) {
@@ -48,6 +56,81 @@ static json_t *text_json(const char *text)
     return json != NULL ? json : json_string("(not UTF-8)");
 }
 
+/* NULL is left out. */
+static void put_text(struct writer *writer, const char *name, const char *text)
+{
+    if (text != NULL) {
+        put(writer, name, text_json(text));
+    }
+}
+
+static json_t *rate_steps_json(const struct schedule *schedule)
+{
+    struct writer steps = {.object = json_array()};
+    for (size_t i = 0; i < schedule->count; i++) {
+        struct writer writer = writer_begin();
+        put_real(&writer, "rate", schedule->steps[i].rate);
+        if (i + 1 < schedule->count) {
+            put_real(&writer, "seconds", schedule->steps[i].seconds);
+        }
+        append(&steps, writer_end(&writer));
+    }
+    return writer_end(&steps);
+}
+
+static json_t *commands_json(const struct bench_options *options)
+{
+    struct writer commands = {.object = json_array()};
+    for (size_t i = 0; i < options->command_count; i++) {
+        struct writer writer = writer_begin();
+        if (options->commands[i].weight > 0) {
+            put_whole(&writer, "weight", options->commands[i].weight);
+        }
+        put_text(&writer, "command", options->commands[i].text);
+        append(&commands, writer_end(&writer));
+    }
+    return writer_end(&commands);
+}
+
+static void put_value_options(struct writer *writer, const struct report *report)
+{
+    const struct bench_options *options = report->options;
+    put_whole(writer, "value_bytes", report->mean_size);
+    if (options->sizes.min < options->sizes.max) {
+        put_whole(writer, "value_bytes_min", options->sizes.min);
+        put_whole(writer, "value_bytes_max", options->sizes.max);
+    }
+    if (options->sizes.median > 0) {
+        put_whole(writer, "value_bytes_median", options->sizes.median);
+        put_real(writer, "value_sigma", options->sizes.sigma);
+    }
+    put_text(writer, "values", options->values_path);
+    put_whole(writer, "ttl_min_s", options->ttl.min_s);
+    put_whole(writer, "ttl_max_s", options->ttl.max_s);
+}
+
+static void put_request_options(struct writer *writer, const struct report *report)
+{
+    const struct bench_options *options = report->options;
+    put_text(writer, "key_prefix", options->key_prefix);
+    if (options->trace_path != NULL) {
+        put_text(writer, "trace", options->trace_path);
+        put_whole(writer, "trace_requests", report->trace_requests);
+        put_text(writer, "trace_column", options->trace_columns.key);
+        put_text(writer, "trace_sizes", options->trace_columns.size);
+        return;
+    }
+    put_whole(writer, "keys", options->keys);
+    if (options->command_count == 0) {
+        put_whole(writer, "ratio_set", options->ratio_set);
+        put_whole(writer, "ratio_get", options->ratio_get);
+    } else {
+        put(writer, "commands", commands_json(options));
+    }
+    put_real(writer, "zipf_exponent", options->zipf_exponent);
+}
+
+/* `compare` warns if runs differ in any of these but the servers. */
 static json_t *options_json(const struct report *report)
 {
     const struct bench_options *options = report->options;
@@ -65,33 +148,23 @@ static json_t *options_json(const struct report *report)
     put_whole(&writer, "clients", options->clients);
     put_whole(&writer, "threads", options->threads);
     put_whole(&writer, "pipeline", options->pipeline);
-    put_whole(&writer, "value_bytes", report->mean_size);
-    if (options->sizes.min < options->sizes.max) {
-        put_whole(&writer, "value_bytes_min", options->sizes.min);
-        put_whole(&writer, "value_bytes_max", options->sizes.max);
-    }
-    if (options->sizes.median > 0) {
-        put_whole(&writer, "value_bytes_median", options->sizes.median);
-        put_real(&writer, "value_sigma", options->sizes.sigma);
-    }
-    put_whole(&writer, "ttl_min_s", options->ttl.min_s);
-    put_whole(&writer, "ttl_max_s", options->ttl.max_s);
+    put(&writer, "memcached", json_boolean(options->memcached));
+    put(&writer, "tls", json_boolean(report->uses_tls));
+    put_value_options(&writer, report);
+    put_request_options(&writer, report);
+    put(&writer, "load", json_boolean(report->loads));
     put(&writer, "fill_misses", json_boolean(options->fill_misses));
     put(&writer, "verify", json_boolean(options->verify));
     put_real(&writer, "rate", options->rate);
-    put_whole(&writer, "timeout_ms", options->timeout_ms);
-    put_whole(&writer, "seed", options->seed);
-    if (options->trace_path != NULL) {
-        put(&writer, "trace", text_json(options->trace_path));
-        put_whole(&writer, "trace_requests", report->trace_requests);
-    } else {
-        put_whole(&writer, "keys", options->keys);
-        if (options->command_count == 0) {
-            put_whole(&writer, "ratio_set", options->ratio_set);
-            put_whole(&writer, "ratio_get", options->ratio_get);
-        }
-        put_real(&writer, "zipf_exponent", options->zipf_exponent);
+    if (options->schedule.count > 1) {
+        put(&writer, "rate_steps", rate_steps_json(&options->schedule));
     }
+    put_whole(&writer, "timeout_ms", options->timeout_ms);
+    put_real(&writer, "seconds", options->seconds);
+    put_whole(&writer, "requests", options->requests);
+    put_real(&writer, "warmup_seconds", options->warmup.seconds);
+    put_whole(&writer, "warmup_requests", options->warmup.requests);
+    put_whole(&writer, "seed", options->seed);
     return writer_end(&writer);
 }
 
@@ -127,7 +200,7 @@ static json_t *timeline_json(const struct timeline *timeline)
         struct writer writer = writer_begin();
         put_whole(&writer, "sent", tally.sent);
         put_whole(&writer, "in_time", tally.in_time);
-        seconds.failed |= json_array_append_new(seconds.object, writer_end(&writer)) != 0;
+        append(&seconds, writer_end(&writer));
     }
     return writer_end(&seconds);
 }
@@ -136,8 +209,7 @@ static json_t *entry_json(const struct mix_entry *entry, const struct entry_stat
 {
     struct writer commands = {.object = json_array()};
     for (size_t i = 0; i < entry->command_count; i++) {
-        json_t *text = text_json(entry->commands[i].text);
-        commands.failed |= json_array_append_new(commands.object, text) != 0;
+        append(&commands, text_json(entry->commands[i].text));
     }
     struct writer writer = writer_begin();
     put(&writer, "commands", writer_end(&commands));
@@ -152,8 +224,7 @@ static json_t *mix_json(const struct report *report)
 {
     struct writer entries = {.object = json_array()};
     for (size_t i = 0; i < report->mix->entry_count; i++) {
-        json_t *entry = entry_json(&report->mix->entries[i], &report->entries[i]);
-        entries.failed |= json_array_append_new(entries.object, entry) != 0;
+        append(&entries, entry_json(&report->mix->entries[i], &report->entries[i]));
     }
     return writer_end(&entries);
 }
@@ -205,6 +276,9 @@ json_t *report_json(const struct report *report)
     }
     if (report->options->timeout_ms > 0) {
         put(&writer, "timeline", timeline_json(report->timeline));
+    }
+    if (report->series != NULL) {
+        put(&writer, "charts", series_json(report->series));
     }
     return writer_end(&writer);
 }

@@ -90,6 +90,14 @@ void worker_abandon(struct client *client)
     assert(client->outstanding == 0);
 }
 
+void worker_advance_interval(struct worker *worker)
+{
+    const uint64_t elapsed_ns = worker->context.now_ns - worker->start_ns;
+    worker->interval = history_at(worker->history, elapsed_ns);
+    const uint64_t length_ns = history_interval_ns(worker->history);
+    worker->interval_end_ns = worker->context.now_ns - elapsed_ns % length_ns + length_ns;
+}
+
 static void hand_over_stats(struct worker *worker)
 {
     struct run *run = worker->run;
@@ -281,7 +289,7 @@ static void warm_up(struct worker *worker)
 static bool create_records(struct worker *worker)
 {
     const struct run *run = worker->run;
-    if (run->options->html_path != NULL) {
+    if (run->options->html_path != NULL || run->options->json_path != NULL) {
         worker->history = calloc(1, sizeof(*worker->history));
         if (worker->history == NULL) {
             return false;

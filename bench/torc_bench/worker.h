@@ -46,7 +46,7 @@ struct worker {
     uint64_t first_hits; /* of reads, before the first miss; the warm-up counts too */
     bool has_missed;
     struct timeline timeline;
-    struct history *history;     /* NULL without --html, and before the measured part */
+    struct history *history;     /* NULL without --html or --json, and before the measured part */
     struct entry_stats *entries; /* NULL without a mix, and before the measured part */
 
     /* Worker thread. */
@@ -62,7 +62,9 @@ struct worker {
     ev_io schedule;    /* timerfd of the open loop */
     int schedule_fd;   /* -1 = closed loop */
     uint64_t schedule_armed_ns;
-    struct schedule rates; /* of this phase */
+    struct schedule rates;     /* of this phase */
+    struct interval *interval; /* of the history, in which the last event has counted */
+    uint64_t interval_end_ns;
     struct connection_context context;
     struct stats stats; /* since the last hand-over */
     struct slot_map map;
@@ -108,6 +110,8 @@ struct connection *worker_connection(struct client *client, const struct address
                                      size_t index);
 /* Closes each connection on which the client waits. Its operations fail. */
 void worker_abandon(struct client *client);
+/* For worker_interval. */
+void worker_advance_interval(struct worker *worker);
 
 /* True in the phases that send the workload. */
 static inline bool worker_sends_workload(const struct worker *worker)
@@ -116,12 +120,13 @@ static inline bool worker_sends_workload(const struct worker *worker)
 }
 
 /* Where the present event counts for the charts; NULL if none are recorded. */
-static inline struct interval *worker_interval(const struct worker *worker)
+static inline struct interval *worker_interval(struct worker *worker)
 {
-    if (worker->history == NULL) {
-        return NULL;
+    if (worker->history != NULL &&
+        TORC_UNLIKELY(worker->context.now_ns >= worker->interval_end_ns)) {
+        worker_advance_interval(worker);
     }
-    return history_at(worker->history, worker->context.now_ns - worker->start_ns);
+    return worker->interval;
 }
 
 #endif

@@ -62,7 +62,10 @@ SHORTER = {
 }
 FUNCTIONS = """
 redis-cli() { command redis-cli -e "$@"; }
-torc-bench() { command torc-bench --keys 1000 --requests 2000 "$@"; }
+torc-bench() {
+    [ "$1" = compare ] || set -- --keys 1000 --requests 2000 "$@"
+    command torc-bench "$@"
+}
 """
 # The cluster of the examples: 10.0.0.1 to 10.0.0.3, and one that has joined without slots.
 MACHINES = {1: 0, 2: 1, 3: 2, 9: 3}

@@ -152,5 +152,7 @@ def test_completion_offers_every_option_and_their_choices(root, shell):
     assert offered(root, shell, "torc-ring import /etc/passw")
     assert offered(root, shell, "torc-node --acks ") == {"in-sync", "primary"}
     assert offered(root, shell, "torc-bench --mode ") == {"any", "direct"}
+    assert offered(root, shell, "torc-bench com") == {"compare"}
+    assert offered(root, shell, "torc-bench compare a.json /etc/passw")
     assert offered(root, shell, "torc-ring re") == {"remove", "rebalance", "report"}
     assert offered(root, shell, "torc-ring rebalance --by ") == {"bytes", "ops", "slots", "memory"}

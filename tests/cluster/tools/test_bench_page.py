@@ -1,10 +1,12 @@
 """The page of torc-bench --html, read in a real browser."""
 
+import subprocess
+
 import pytest
 
 from bench_tool import commands, run_bench, running_bench
 from browser import Browser
-from torc_cluster import wait_until
+from torc_cluster import BENCH, wait_until
 
 MARKUP = "</pre><img/src=x/onerror=alert(1)>&lt;"
 
@@ -68,6 +70,25 @@ def test_markup_stays_text_and_nothing_is_fetched(cluster, browser, tmp_path):
     browser.resize(400)
     browser.get((tmp_path / "page.html").as_uri())
     assert browser.texts("pre")[0].count(MARKUP) == 2  # the command, and the server's error
+    assert browser.find_elements("css selector", "img, script, [src], [href]") == []
+    assert browser.execute_script("return document.documentElement.scrollWidth") <= 400
+    assert browser.get_log("browser") == []
+
+
+@pytest.mark.slow
+def test_compared_runs_have_their_own_colours_and_names(cluster, browser, tmp_path):
+    names = ["a.json", "b.json", "c.json", "<img src=x onerror=alert(1)>&lt;"]
+    for number, name in enumerate(names, 1):
+        run_bench(cluster, tmp_path, "--keys", 10, "--rate", 1000, "--requests", 250 * number)
+        (tmp_path / "bench.json").rename(tmp_path / name)
+    subprocess.run([BENCH, "compare", *names, "--html", "page.html"], cwd=tmp_path, check=True, timeout=60)
+    browser.resize(400)
+    browser.get((tmp_path / "page.html").as_uri())
+    assert browser.texts("thead th")[1:] == browser.texts("#p99 header span") == names
+    assert "requests is 250 in a.json" in browser.texts(".warning")[0]
+    lines = browser.find_elements("css selector", "#throughput .line")
+    assert len({line.value_of_css_property("stroke") for line in lines}) == 4
+    assert all(line.rect["width"] > 10 for line in lines)
     assert browser.find_elements("css selector", "img, script, [src], [href]") == []
     assert browser.execute_script("return document.documentElement.scrollWidth") <= 400
     assert browser.get_log("browser") == []
