@@ -111,7 +111,56 @@ static void write_hit_ratio(const struct row *row, const json_t *json, char cell
     }
 }
 
+static const json_t *servers_of(const json_t *json)
+{
+    return json_object_get(json, "server_costs");
+}
+
+/* Of the first server that has told it. */
+static void write_software(const struct row *row, const json_t *json, char cell[CELL_SIZE])
+{
+    (void)row;
+    for (size_t i = 0; i < json_array_size(servers_of(json)); i++) {
+        const json_t *server = json_array_get(servers_of(json), i);
+        const char *software = json_string_value(json_object_get(server, "software"));
+        const char *version = json_string_value(json_object_get(server, "version"));
+        if (software != NULL && version != NULL) {
+            char text[CELL_SIZE];
+            (void)snprintf(text, sizeof(text), "%s %s", software, version);
+            copy_printable(cell, CELL_SIZE, text);
+            return;
+        }
+    }
+}
+
+static void write_server_count(const struct row *row, const json_t *json, char cell[CELL_SIZE])
+{
+    (void)row;
+    if (json_array_size(servers_of(json)) > 0) {
+        (void)snprintf(cell, CELL_SIZE, "%zu", json_array_size(servers_of(json)));
+    }
+}
+
+/* Only if each server has told its part. */
+static void write_sum(const struct row *row, const json_t *json, char cell[CELL_SIZE])
+{
+    const size_t count = json_array_size(servers_of(json));
+    double sum = 0;
+    for (size_t i = 0; i < count; i++) {
+        const json_t *part = json_object_get(json_array_get(servers_of(json), i), row->path);
+        if (!json_is_number(part)) {
+            return;
+        }
+        sum += json_number_value(part);
+    }
+    if (count > 0) {
+        (void)snprintf(cell, CELL_SIZE, "%.0f", sum);
+    }
+}
+
 static const struct row rows[] = {
+    {"software", write_software, NULL, 0},
+    {"servers", write_server_count, NULL, 0},
     {"seconds", write_number, "seconds", 2},
     {"operations", write_number, "operations", 0},
     {"ops/s", write_number, "operations_per_second", 0},
@@ -131,6 +180,9 @@ static const struct row rows[] = {
     {"hit ratio by bytes", write_hit_ratio, "byte_hit_ratio", 4},
     {"errors", write_number, "failed", 0},
     {"never sent", write_number, "behind", 0},
+    {"server CPU, ns per op", write_number, "server_cpu_ns_per_operation", 0},
+    {"server memory, B", write_sum, "memory_bytes", 0},
+    {"evicted keys", write_sum, "evicted_keys", 0},
 };
 
 #define ROW_COUNT (sizeof(rows) / sizeof(rows[0]))

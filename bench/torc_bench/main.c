@@ -365,6 +365,7 @@ static struct report make_report(const struct session *session)
         .timeline = &session->timeline,
         .loads = run->loads,
         .uses_tls = run->credentials.tls != NULL,
+        .costs = &run->costs,
         .mix = &run->mix,
         .entries = session->entries,
         .mean_size = run->dataset.mean_size,
@@ -469,6 +470,7 @@ static int measure(int argc, char **argv)
     (void)pthread_barrier_destroy(&run->barrier);
     (void)pthread_mutex_destroy(&run->mutex);
     slot_map_deinit(&run->map);
+    costs_deinit(&run->costs);
     workload_deinit(run);
     credentials_deinit(&run->credentials);
     (void)close(run->wake_fd);

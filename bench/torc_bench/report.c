@@ -1,6 +1,7 @@
 #include "bench/torc_bench/report.h"
 
 #include <inttypes.h>
+#include <math.h>
 #include <string.h>
 
 #define TIMELINE_ROWS_MAX 60 /* a longer one is only in the JSON */
@@ -190,6 +191,69 @@ static void print_latencies(const struct report *report, FILE *out)
     }
 }
 
+double report_server_cpu_ns_per_operation(const struct report *report)
+{
+    const uint64_t operations = stats_operations(report->stats);
+    if (report->costs == NULL || operations == 0) {
+        return NAN;
+    }
+    return costs_cpu_seconds(report->costs) * 1e9 / (double)operations;
+}
+
+static void print_server_cpu(const struct report *report, FILE *out)
+{
+    const struct costs *costs = report->costs;
+    size_t count = 0;
+    for (size_t i = 0; i < costs->count; i++) {
+        const struct server *server = &costs->servers[i];
+        const char *reason = server_cost(server).why_no_cpu;
+        if (!server->is_alias && reason != NULL) {
+            char address[ADDRESS_TEXT_SIZE];
+            address_format(&server->address, address);
+            (void)fprintf(out, "server CPU  unknown: %.31s %s\n", address, reason);
+            return;
+        }
+        count += !server->is_alias;
+    }
+    if (costs->is_incomplete) {
+        (void)fprintf(out, "server CPU  unknown: the other nodes of the cluster were not found\n");
+    } else {
+        (void)fprintf(out, "server CPU  %.0f ns per operation, on %zu server%s\n",
+                      report_server_cpu_ns_per_operation(report), count, plural(count));
+    }
+}
+
+static void print_cost(double figure, int width, int decimals, FILE *out)
+{
+    if (isnan(figure)) {
+        (void)fprintf(out, " %*s", width, "-");
+    } else {
+        (void)fprintf(out, " %*.*f", width, decimals, figure);
+    }
+}
+
+static void print_costs(const struct costs *costs, FILE *out)
+{
+    (void)fprintf(out, "\n%-26s %-19s %9s %10s %11s\n", "address", "software", "CPU s", "memory MB",
+                  "evicted");
+    for (size_t i = 0; i < costs->count; i++) {
+        if (costs->servers[i].is_alias) {
+            continue;
+        }
+        const struct cost cost = server_cost(&costs->servers[i]);
+        char address[ADDRESS_TEXT_SIZE];
+        char software[2 * COSTS_WORD_SIZE];
+        address_format(&costs->servers[i].address, address);
+        (void)snprintf(software, sizeof(software), "%s %s",
+                       cost.software[0] != '\0' ? cost.software : "-", cost.version);
+        (void)fprintf(out, "%-26.26s %-19.19s", address, software);
+        print_cost(cost.cpu_seconds, 9, 2, out);
+        print_cost(cost.memory_bytes / 1e6, 10, 1, out);
+        print_cost(cost.evicted_keys, 11, 0, out);
+        (void)fputc('\n', out);
+    }
+}
+
 static void print_timeline(const struct timeline *timeline, FILE *out)
 {
     if (timeline_seconds(timeline) > TIMELINE_ROWS_MAX) {
@@ -243,8 +307,14 @@ void report_print(const struct report *report, FILE *out)
                       (double)(report->cpu_user_ns + report->cpu_system_ns) / count,
                       (double)report->cpu_user_ns / count, (double)report->cpu_system_ns / count);
     }
+    if (operations > 0 && report->costs != NULL) {
+        print_server_cpu(report, out);
+    }
     if (operations + stats_unsent(stats) > 0) {
         print_latencies(report, out);
+    }
+    if (report->costs != NULL) {
+        print_costs(report->costs, out);
     }
     if (report->options->timeout_ms > 0) {
         print_timeline(report->timeline, out);

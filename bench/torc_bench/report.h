@@ -4,6 +4,7 @@
 #ifndef TORC_BENCH_REPORT_H
 #define TORC_BENCH_REPORT_H
 
+#include "bench/torc_bench/costs.h"
 #include "bench/torc_bench/options.h"
 #include "bench/torc_bench/series.h"
 #include "bench/torc_bench/stats.h"
@@ -19,6 +20,7 @@ struct report {
     const struct stats *stats;
     const struct timeline *timeline;   /* only read with a timeout */
     const struct series *series;       /* NULL = none; the page needs it */
+    const struct costs *costs;         /* NULL = not asked */
     const struct mix *mix;             /* only read with `entries` */
     const struct entry_stats *entries; /* NULL unless the mix has several */
     uint64_t mean_size;                /* of the values */
@@ -34,6 +36,8 @@ struct report {
     bool interrupted; /* by a signal */
 };
 
+/* Of all servers together; NAN if that is unknown. */
+double report_server_cpu_ns_per_operation(const struct report *report);
 /* At most 80 columns. */
 void report_print(const struct report *report, FILE *out);
 /* The same figures; a new reference, or NULL without memory. docs/man/torc-bench.1 lists them. */

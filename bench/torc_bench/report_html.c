@@ -4,6 +4,7 @@
 #include "bench/torc_bench/chart.h"
 #include "bench/torc_bench/page.h"
 
+#include <math.h>
 #include <stdlib.h>
 
 static void print_charts(const struct series *series, FILE *out)
@@ -63,6 +64,10 @@ static void print_totals(const struct report *report, FILE *out)
         struct histogram scratch;
         print_total("p50", CHART_LATENCY, (double)stats_quantile(stats, 0.5, &scratch) / 1e3, out);
         print_total("p99", CHART_LATENCY, (double)stats_quantile(stats, 0.99, &scratch) / 1e3, out);
+    }
+    const double server_cpu_ns = report_server_cpu_ns_per_operation(report);
+    if (!isnan(server_cpu_ns)) {
+        print_total("server CPU per operation", CHART_LATENCY, server_cpu_ns / 1e3, out);
     }
     print_total("hits by count", CHART_RATIO, series_hit_ratio(reads->hits, reads->misses), out);
     print_total("hits by bytes", CHART_RATIO, series_hit_ratio(reads->hit_bytes, reads->miss_bytes),

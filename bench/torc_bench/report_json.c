@@ -1,6 +1,7 @@
 #include "bench/torc_bench/report.h"
 
 #include <jansson.h>
+#include <math.h>
 
 /* Values are moved into the object; jansson passes a NULL from a failed constructor on as an error,
  * which `failed` gathers, so that only the end has to look. */
@@ -229,6 +230,45 @@ static json_t *mix_json(const struct report *report)
     return writer_end(&entries);
 }
 
+/* Leaves out what the server has not told. */
+static json_t *cost_json(const struct server *server)
+{
+    const struct cost cost = server_cost(server);
+    char address[ADDRESS_TEXT_SIZE];
+    address_format(&server->address, address);
+    struct writer writer = writer_begin();
+    put_text(&writer, "address", address);
+    if (cost.software[0] != '\0') {
+        put_text(&writer, "software", cost.software);
+        put_text(&writer, "version", cost.version);
+    }
+    if (!isnan(cost.cpu_seconds)) {
+        put_real(&writer, "cpu_seconds", cost.cpu_seconds);
+    }
+    if (!isnan(cost.memory_bytes)) {
+        put_whole(&writer, "memory_bytes", (uint64_t)cost.memory_bytes);
+    }
+    if (!isnan(cost.evicted_keys)) {
+        put_whole(&writer, "evicted_keys", (uint64_t)cost.evicted_keys);
+    }
+    return writer_end(&writer);
+}
+
+static void put_costs(struct writer *writer, const struct report *report)
+{
+    struct writer servers = {.object = json_array()};
+    for (size_t i = 0; i < report->costs->count; i++) {
+        if (!report->costs->servers[i].is_alias) {
+            append(&servers, cost_json(&report->costs->servers[i]));
+        }
+    }
+    put(writer, "server_costs", writer_end(&servers));
+    const double cpu_ns = report_server_cpu_ns_per_operation(report);
+    if (!isnan(cpu_ns)) {
+        put_real(writer, "server_cpu_ns_per_operation", cpu_ns);
+    }
+}
+
 json_t *report_json(const struct report *report)
 {
     const struct stats *stats = report->stats;
@@ -265,6 +305,9 @@ json_t *report_json(const struct report *report)
     put_whole(&writer, "behind", stats_unsent(stats));
     put_real(&writer, "cpu_user_ns_per_operation", (double)report->cpu_user_ns * per_operation);
     put_real(&writer, "cpu_system_ns_per_operation", (double)report->cpu_system_ns * per_operation);
+    if (report->costs != NULL) {
+        put_costs(&writer, report);
+    }
     struct writer latency = writer_begin();
     for (int kind = 0; kind < OPERATION_KIND_COUNT; kind++) {
         put(&latency, operation_kind_name((enum operation_kind)kind),

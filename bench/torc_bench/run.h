@@ -6,6 +6,7 @@
 #define TORC_BENCH_RUN_H
 
 #include "bench/torc_bench/address.h"
+#include "bench/torc_bench/costs.h"
 #include "bench/torc_bench/options.h"
 #include "bench/torc_bench/request.h"
 #include "bench/torc_bench/slot_map.h"
@@ -39,6 +40,9 @@ struct run {
     struct address_list seeds; /* those that answered; numeric without TLS */
     pthread_barrier_t barrier; /* workers only, between the phases */
     int wake_fd;               /* eventfd: wakes the main thread */
+
+    /* The first worker, while the others wait at the barrier. */
+    struct costs costs;
 
     /* Under mutex. */
     pthread_mutex_t mutex;

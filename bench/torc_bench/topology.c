@@ -1,6 +1,7 @@
 #include "bench/torc_bench/topology.h"
 
 #include "base/error.h"
+#include "base/text.h"
 
 #include <errno.h>
 #include <hiredis/hiredis.h>
@@ -10,6 +11,7 @@
 #include <sys/time.h>
 
 #define READ_SIZE 16384
+#define STATS_SIZE_MAX (1u << 20) /* memcached's have a few kilobytes */
 
 /* hiredis connects and parses. Its TLS is not used: version 0.14 has none. */
 struct probe {
@@ -182,6 +184,39 @@ int topology_ask(const struct topology_server *server, struct bytes request, red
     }
     probe_close(&probe);
     return result;
+}
+
+/* The reply to `stats` ends with the first line that is no statistic. */
+static bool has_all_stats(struct bytes text)
+{
+    if (text.size == 0 || text.data[text.size - 1] != '\n') {
+        return false;
+    }
+    struct bytes line = {0};
+    while (text.size > 0) {
+        line = text_take_line(&text);
+    }
+    return !bytes_begin_with(line, BYTES_LITERAL("STAT "));
+}
+
+int topology_stats(const struct topology_server *server, struct buf *text)
+{
+    struct probe probe;
+    char error[TOPOLOGY_ERROR_SIZE];
+    if (probe_open(&probe, server, error) != TORC_OK) {
+        return TORC_ECONNECT;
+    }
+    ssize_t size = client_tls_send_bytes(probe.tls, probe.context->fd, BYTES_LITERAL("stats\r\n"));
+    while (size > 0 && !has_all_stats(buf_bytes(text)) && buf_size(text) < STATS_SIZE_MAX &&
+           !text->failed) {
+        char bytes[READ_SIZE];
+        size = client_tls_receive(probe.tls, probe.context->fd, bytes, sizeof(bytes));
+        if (size > 0) {
+            buf_append(text, bytes, (size_t)size);
+        }
+    }
+    probe_close(&probe);
+    return has_all_stats(buf_bytes(text)) ? TORC_OK : TORC_ECONNECT;
 }
 
 int topology_slots(const struct topology_server *server, struct slot_map *map,

@@ -1,11 +1,12 @@
 /*
  * Questions asked of a server outside the measured traffic, over a blocking connection of their
- * own: does it answer, and who owns which slots. Called by the main thread only.
+ * own: does it answer, who owns which slots, and what has it used. Any thread that may wait.
  */
 #ifndef TORC_BENCH_TOPOLOGY_H
 #define TORC_BENCH_TOPOLOGY_H
 
 #include "base/attributes.h"
+#include "base/buf.h"
 #include "bench/torc_bench/address.h"
 #include "bench/torc_bench/slot_map.h"
 #include "client/secure/credentials.h"
@@ -30,6 +31,9 @@ int topology_probe(struct address *address, const struct credentials *credential
  * sentence in `error`. */
 int topology_ask(const struct topology_server *server, struct bytes request, redisReply **reply,
                  char error[TOPOLOGY_ERROR_SIZE]) TORC_MUST_USE;
+
+/* Appends the reply to memcached's `stats`, which may be an error. 0 or TORC_ECONNECT. */
+int topology_stats(const struct topology_server *server, struct buf *text) TORC_MUST_USE;
 
 /* Fills the map by CLUSTER SLOTS. 0, or TORC_ECONNECT, TORC_EREPLY, TORC_EPROTOCOL, TORC_ENOMEM,
  * TORC_ETOOBIG with a sentence in `error`. */

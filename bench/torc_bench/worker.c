@@ -7,6 +7,7 @@
 #include "bench/torc_bench/issue.h"
 #include "bench/torc_bench/patience.h"
 #include "bench/torc_bench/reads.h"
+#include "bench/torc_bench/survey.h"
 #include "bench/torc_bench/unsent.h"
 
 #include <assert.h>
@@ -269,7 +270,6 @@ static void run_workload(struct worker *worker, enum worker_phase phase, struct 
         worker->trace_end = min_u64(worker->trace_first + length.requests, run->trace.count);
     }
     if (length.seconds > 0.0) {
-        ev_now_update(worker->loop);
         ev_timer_set(&worker->deadline, length.seconds, 0.0);
         ev_timer_start(worker->loop, &worker->deadline);
     }
@@ -329,7 +329,17 @@ static bool meet(struct worker *worker)
     const bool go_on = !atomic_load(&worker->run->failed);
     /* Nobody may fail before all have looked, or some would wait in vain at the next meeting. */
     (void)pthread_barrier_wait(&worker->run->barrier);
+    ev_now_update(worker->loop);
     return go_on;
+}
+
+/* One worker asks the servers, while no worker sends anything. False when the run is over. */
+static bool survey(struct worker *worker, enum moment moment)
+{
+    if (worker->index == 0) {
+        survey_take(worker->run, moment);
+    }
+    return meet(worker);
 }
 
 static void *worker_main(void *argument)
@@ -353,11 +363,14 @@ static void *worker_main(void *argument)
         warm_up(worker);
         go_on = meet(worker);
     }
-    if (go_on && !run->options->only_load) {
+    if (go_on && !run->options->only_load && survey(worker, MOMENT_BEFORE)) {
         atomic_store(&run->measuring, true);
         run_measured(worker);
     }
     hand_over_stats(worker);
+    if (go_on && meet(worker)) {
+        (void)survey(worker, MOMENT_AFTER);
+    }
     atomic_fetch_sub(&run->running, 1);
     run_wake_main(run);
     return NULL;

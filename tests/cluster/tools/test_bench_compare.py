@@ -40,6 +40,8 @@ def test_runs_stand_side_by_side(cluster, save, tmp_path):
     assert rows[""] == ["a.json", "b.json"] and warnings == ""
     assert rows["ops/s"] == [f"{run['operations_per_second']:.0f}" for run in runs]
     assert rows["GET p99, us"] == [f"{run['latency']['GET']['p99_us']:.1f}" for run in runs]
+    assert rows["server memory, B"] == [str(sum(each["memory_bytes"] for each in run["server_costs"]))
+                                        for run in runs]
     assert "commands p99, us" not in rows and len(set(map(len, out.splitlines()))) == 1
 
 
