@@ -2,16 +2,19 @@
 
 #include "base/error.h"
 #include "base/min_max.h"
+#include "bench/torc_bench/check.h"
 #include "bench/torc_bench/issue.h"
+#include "bench/torc_bench/last_reads.h"
 #include "bench/torc_bench/patience.h"
 #include "bench/torc_bench/reads.h"
-#include "bench/torc_bench/worker.h"
+#include "bench/torc_bench/retries.h"
 
 #include <stdio.h>
 #include <string.h>
 
 #define CONNECT_ATTEMPTS_MAX 3
 #define REDIRECTS_MAX 5
+#define NS_PER_MS UINT64_C(1000000)
 #define RECONNECT_SOON_S 0.01 /* after a connection broke */
 #define RECONNECT_LATER_S 0.1 /* after it could not be made */
 
@@ -66,6 +69,14 @@ static bool follow_redirect(struct connection *connection, const struct operatio
     return true;
 }
 
+/* Its client has waited for longer than the timeout. */
+static bool is_late_retry(const struct worker *worker, const struct operation *operation)
+{
+    return operation->is_retry &&
+           worker->context.now_ns >
+               operation->start_ns + worker->run->options->timeout_ms * NS_PER_MS;
+}
+
 static void count_success(struct worker *worker, struct client *client,
                           const struct operation *operation, const struct reply *reply)
 {
@@ -79,7 +90,7 @@ static void count_success(struct worker *worker, struct client *client,
     if (interval != NULL) {
         interval_count_success(interval, latency_ns);
     }
-    if (client->busy) {
+    if (client->busy && !is_late_retry(worker, operation)) {
         patience_count(worker, operation->start_ns, (struct tally){.in_time = 1});
     }
     if (operation->kind == OPERATION_GET && reply->kind == REPLY_VALUE) {
@@ -105,7 +116,7 @@ static void count_abort(struct worker *worker, const struct client *client,
     }
 }
 
-static void count_failure(struct worker *worker, const struct operation *operation,
+void answer_count_failure(struct worker *worker, const struct operation *operation,
                           const char *text)
 {
     stats_error(&worker->stats, text, worker->context.now_ns);
@@ -118,6 +129,33 @@ static void count_failure(struct worker *worker, const struct operation *operati
     }
 }
 
+/* With --check, a write and a last read get another attempt. */
+static void fail_attempt(struct client *client, const struct operation *operation, const char *text)
+{
+    struct worker *worker = client->worker;
+    const bool is_checked_write = worker->run->check != NULL && operation->kind == OPERATION_SET;
+    if (worker->phase == PHASE_LAST_READS) {
+        last_reads_take_failure(client);
+    } else if (!is_checked_write || !retries_take(client, operation, text)) {
+        answer_count_failure(worker, operation, text);
+    }
+}
+
+/* Shows a reply to --check. True if the operation is to be counted as a success. */
+static bool passes_check(struct client *client, const struct operation *operation)
+{
+    struct worker *worker = client->worker;
+    const char *failure = check_end(worker, operation);
+    if (failure != NULL) {
+        answer_count_failure(worker, operation, failure);
+    }
+    if (worker->phase == PHASE_LAST_READS) {
+        last_reads_take_answer(client);
+        return false;
+    }
+    return failure == NULL;
+}
+
 static void on_reply(struct connection *connection, const struct operation *operation,
                      const struct reply *reply)
 {
@@ -126,11 +164,13 @@ static void on_reply(struct connection *connection, const struct operation *oper
     client->outstanding--;
     worker->outstanding--;
     if (TORC_LIKELY(reply->kind != REPLY_ERROR && !operation->aborted)) {
-        count_success(worker, client, operation, reply);
+        if (TORC_LIKELY(worker->run->check == NULL) || passes_check(client, operation)) {
+            count_success(worker, client, operation, reply);
+        }
     } else if (reply->kind != REPLY_ERROR) {
         count_abort(worker, client, operation);
     } else if (!follow_redirect(connection, operation, reply)) {
-        count_failure(worker, operation, reply->error);
+        fail_attempt(client, operation, reply->error);
         /* A server that is cut off from its cluster sends errors, and never MOVED. */
         want_map(worker);
     }
@@ -167,13 +207,13 @@ static void on_lost(struct connection *connection, const struct operation *opera
     client->outstanding--;
     worker->outstanding--;
     if (worker->giving_up) {
-        count_failure(worker, operation, "(unanswered)");
+        fail_attempt(client, operation, "(unanswered)");
         return;
     }
     address_format(&connection->address, address);
     (void)snprintf(text, sizeof(text), "(%s): %.90s",
                    connection->abandoned ? "timed out" : "connection lost", address);
-    count_failure(worker, operation, text);
+    fail_attempt(client, operation, text);
 }
 
 static void on_down(struct connection *connection, const char *reason, bool was_up)

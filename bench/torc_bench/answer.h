@@ -6,11 +6,15 @@
 #define TORC_BENCH_ANSWER_H
 
 #include "bench/torc_bench/connection.h"
+#include "bench/torc_bench/worker.h"
 
 /* For connections whose owner is a struct client. Static storage. */
 const struct connection_events *answer_events(void);
 /* The server of this closed connection may have failed. In direct mode the slots are read again.
  * Otherwise the connection will go to the next of the given servers. */
 void answer_look_elsewhere(struct connection *connection);
+/* The operation has failed for good. */
+void answer_count_failure(struct worker *worker, const struct operation *operation,
+                          const char *text);
 
 #endif

@@ -282,10 +282,10 @@ static const char *on_item(void *owner, const struct reply_item *item)
                             : connection->context->events->item(connection, &operation, item);
 }
 
-void connection_note_abort(struct connection *connection)
+struct operation *connection_oldest(struct connection *connection)
 {
     assert(connection->count > 0);
-    connection->ring[connection->head].aborted = true;
+    return &connection->ring[connection->head];
 }
 
 /* Hands out all whole replies in what was fed. 0, TORC_EPROTOCOL, TORC_EREPLY. */

@@ -22,9 +22,15 @@
 #include <stdint.h>
 
 struct operation {
-    uint64_t start_ns;       /* when it was sent, or should have been (open loop) */
-    uint64_t key;            /* index in the key space or in the trace */
-    uint64_t hash;           /* of a trace key; for commands, the seed of their further keys */
+    uint64_t start_ns; /* when it was sent, or should have been (open loop) */
+    uint64_t key;      /* index in the key space or in the trace */
+    union {
+        uint64_t hash;        /* of a trace key; for commands, the seed of their further keys */
+        struct {              /* with --check */
+            uint32_t version; /* that a write sends, or that a read must at least find */
+            uint32_t found;   /* in the reply: see ledger.h */
+        };
+    };
     uint8_t kind;            /* enum operation_kind */
     uint8_t entry;           /* OPERATION_COMMANDS: its index in the mix */
     uint8_t attempts;        /* redirections followed so far */
@@ -32,6 +38,7 @@ struct operation {
     bool silent;             /* its reply counts for nothing: ASKING */
     bool load;               /* part of the loading */
     bool aborted;            /* one of its EXECs has answered nil */
+    bool is_retry;           /* with --check: an earlier attempt has failed */
 };
 
 struct connection;
@@ -119,8 +126,8 @@ void connection_retry_after(struct connection *connection, double seconds);
 
 /* Notes an operation whose request was appended to connection->out. 0 or TORC_ENOMEM. */
 int connection_push(struct connection *connection, const struct operation *operation) TORC_MUST_USE;
-/* For events.item: sets `aborted` in the operation whose reply is being read. */
-void connection_note_abort(struct connection *connection);
+/* For events.item: the operation whose reply is being read. Borrowed until the next push. */
+struct operation *connection_oldest(struct connection *connection);
 /* Sends what is in `out` with one write, as soon as it is up. May end in events.down. */
 void connection_flush(struct connection *connection);
 /* True when an operation of that kind and trace hash waits for its reply. */

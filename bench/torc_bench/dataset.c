@@ -133,6 +133,13 @@ struct bytes dataset_value(const struct dataset *dataset, uint64_t index)
     return (struct bytes){dataset->letters + hash % VALUE_STARTS, size};
 }
 
+struct bytes dataset_value_after(const struct dataset *dataset, uint64_t index, size_t size)
+{
+    const struct bytes value = dataset_value(dataset, index);
+    const size_t skipped = size < value.size ? size : value.size;
+    return (struct bytes){value.data + skipped, value.size - skipped};
+}
+
 uint64_t dataset_ttl_s(const struct dataset *dataset, uint64_t index)
 {
     const struct ttl_range ttl = dataset->options.ttl;

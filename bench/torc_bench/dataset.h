@@ -58,6 +58,8 @@ struct bytes dataset_key(const struct dataset *dataset, uint64_t index,
                          char out[DATASET_KEY_SIZE_MAX]);
 /* Borrowed until dataset_deinit. */
 struct bytes dataset_value(const struct dataset *dataset, uint64_t index);
+/* The value without its first `size` bytes; empty if it is shorter. */
+struct bytes dataset_value_after(const struct dataset *dataset, uint64_t index, size_t size);
 /* 0 = the key does not expire. */
 uint64_t dataset_ttl_s(const struct dataset *dataset, uint64_t index);
 

@@ -1,6 +1,7 @@
 #include "bench/torc_bench/issue.h"
 
 #include "base/error.h"
+#include "bench/torc_bench/check.h"
 #include "bench/torc_bench/patience.h"
 #include "bench/torc_bench/unsent.h"
 #include "ring/slot.h"
@@ -77,12 +78,21 @@ static void append_commands(struct worker *worker, struct buf *out,
     template_write(&entry->template, issue_keys(worker, operation), out);
 }
 
+static void append_set(const struct run *run, struct buf *out, const struct operation *operation)
+{
+    if (run->check != NULL) {
+        check_append_write(run, out, operation);
+    } else {
+        request_append_set(&run->format, out, operation->key);
+    }
+}
+
 static void append_request(struct worker *worker, struct buf *out,
                            const struct operation *operation)
 {
     switch (operation->kind) {
     case OPERATION_GET: request_append_get(&worker->run->format, out, operation->key); break;
-    case OPERATION_SET: request_append_set(&worker->run->format, out, operation->key); break;
+    case OPERATION_SET: append_set(worker->run, out, operation); break;
     default: append_commands(worker, out, operation); break;
     }
 }
@@ -155,7 +165,8 @@ void issue_again(struct client *client, const struct operation *operation, uint1
     stage(client, connection, &again);
 }
 
-static void issue_load(struct worker *worker, struct client *client)
+/* The loading and the last reads go through all keys. */
+static void issue_next_keys(struct worker *worker, struct client *client)
 {
     const struct bench_options *options = worker->run->options;
     uint64_t batch = LOAD_BATCH_BYTES / (worker->run->dataset.mean_size + 1);
@@ -163,11 +174,19 @@ static void issue_load(struct worker *worker, struct client *client)
     if (client->outstanding > 0 || worker->stopping) {
         return;
     }
-    for (uint64_t i = 0; i < batch && client->load_next < options->keys; i++) {
-        const struct operation operation = {
-            .key = client->load_next, .kind = OPERATION_SET, .load = true};
-        client->load_next += options->clients;
+    const bool loads = worker->phase == PHASE_LOAD;
+    while (batch > 0 && client->next_key < options->keys) {
+        struct operation operation = {
+            .key = client->next_key, .kind = loads ? OPERATION_SET : OPERATION_GET, .load = loads};
+        client->next_key += options->clients;
+        if (!loads && !check_needs_last_read(worker->run->check, operation.key)) {
+            continue;
+        }
+        if (worker->run->check != NULL) {
+            check_begin(worker, &operation);
+        }
         issue_operation(client, &operation);
+        batch--;
     }
 }
 
@@ -202,9 +221,18 @@ void issue_draw_kind(struct worker *worker, struct operation *operation)
 /* An operation of the mix. */
 static struct operation draw(struct worker *worker, uint64_t start_ns)
 {
+    const struct run *run = worker->run;
     struct operation operation = {.start_ns = start_ns};
     draw_kind(worker, &operation);
-    operation.key = draw_key(worker->run, &worker->prng);
+    if (TORC_UNLIKELY(run->options->audit)) {
+        /* The budgets of all workers add up to the number of keys. */
+        operation.key = (worker->budget - 1) * run->options->threads + worker->index;
+    } else {
+        operation.key = draw_key(run, &worker->prng);
+    }
+    if (TORC_UNLIKELY(run->check != NULL)) {
+        check_begin(worker, &operation);
+    }
     return operation;
 }
 
@@ -344,8 +372,8 @@ void issue(struct worker *worker, struct client *client)
     size_t first = client != NULL ? (size_t)(client - worker->clients) : 0;
     size_t end = client != NULL ? first + 1 : worker->client_count;
     for (size_t i = first; i < end; i++) {
-        if (worker->phase == PHASE_LOAD) {
-            issue_load(worker, &worker->clients[i]);
+        if (!worker_sends_workload(worker)) {
+            issue_next_keys(worker, &worker->clients[i]);
         } else {
             issue_closed(worker, &worker->clients[i]);
         }
@@ -362,7 +390,7 @@ bool issue_exhausted(const struct worker *worker)
         return run->trace.count > 0 ? worker->trace_next >= worker->trace_end : worker->budget == 0;
     }
     for (size_t i = 0; i < worker->client_count; i++) {
-        if (worker->clients[i].load_next < run->options->keys) {
+        if (worker->clients[i].next_key < run->options->keys || worker->clients[i].has_keys_left) {
             return false;
         }
     }

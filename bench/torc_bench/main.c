@@ -3,8 +3,10 @@
  * the run, watches over the workers, and reports.
  */
 #include "base/error.h"
+#include "bench/torc_bench/check.h"
 #include "bench/torc_bench/clock.h"
 #include "bench/torc_bench/compare.h"
+#include "bench/torc_bench/contact.h"
 #include "bench/torc_bench/output.h"
 #include "bench/torc_bench/report.h"
 #include "bench/torc_bench/routing.h"
@@ -28,6 +30,7 @@
 #define EXIT_OPERATIONS_FAILED 1
 #define EXIT_USAGE 2
 #define EXIT_CONNECT 3
+#define EXIT_WRONG_DATA 4
 
 #define PROGRESS_NS UINT64_C(1000000000)
 #define MAP_REFRESH_MIN_NS UINT64_C(100000000)
@@ -51,29 +54,8 @@ struct session {
     struct timeline timeline;
     struct history *history; /* these two are NULL if the workers have none */
     struct entry_stats *entries;
+    struct ledger_counts checked;
 };
-
-static void complain(const char *text)
-{
-    (void)fprintf(stderr, "torc-bench: %s\n", text);
-}
-
-/* Keeps the seeds that answer. In direct mode one is enough, and so it is in any mode, but each
- * that does not answer is named. 0, or TORC_ECONNECT when none does. */
-static int probe_seeds(struct run *run)
-{
-    char error[TOPOLOGY_ERROR_SIZE];
-    for (size_t i = 0; i < run->options->seeds.count; i++) {
-        struct address address = run->options->seeds.items[i];
-        if (topology_probe(&address, &run->credentials, !run->options->memcached, error) !=
-            TORC_OK) {
-            complain(error);
-            continue;
-        }
-        run->seeds.items[run->seeds.count++] = address;
-    }
-    return run->seeds.count > 0 ? TORC_OK : TORC_ECONNECT;
-}
 
 static void wake_workers(const struct session *session)
 {
@@ -123,6 +105,11 @@ static void show_progress(struct session *session, uint64_t now_ns)
     if (!session->progress) {
         return;
     }
+    if (atomic_load(&session->run->has_measured)) {
+        (void)fputs(session->run->check != NULL ? "reading all keys\n" : "asking the servers\n",
+                    stderr);
+        return;
+    }
     if (!atomic_load(&session->run->measuring)) {
         if (session->total->warmed > 0) {
             (void)fprintf(stderr, "warming up: %llu operations\n",
@@ -149,7 +136,6 @@ static void take_signal(struct session *session)
     }
     session->interrupted = true;
     atomic_store(&session->run->stop, true);
-    wake_workers(session);
 }
 
 /* Until all workers have ended. */
@@ -157,6 +143,7 @@ static void watch(struct session *session)
 {
     struct run *run = session->run;
     bool told_failure = false;
+    bool told_stop = false;
     session->shown_ns = clock_now_ns();
     while (atomic_load(&run->running) > 0) {
         struct pollfd fds[] = {{.fd = run->wake_fd, .events = POLLIN},
@@ -172,6 +159,10 @@ static void watch(struct session *session)
         }
         if (atomic_load(&run->failed) && !told_failure) {
             told_failure = true;
+            wake_workers(session);
+        }
+        if (atomic_load(&run->stop) && !told_stop) {
+            told_stop = true;
             wake_workers(session);
         }
         uint64_t now_ns = clock_now_ns();
@@ -247,44 +238,10 @@ static int prepare_workload(struct run *run)
     return EXIT_GOOD;
 }
 
-static int prepare_direct_mode(struct run *run)
-{
-    char error[TOPOLOGY_ERROR_SIZE];
-    if (routing_fetch_map(run, &run->map, error) != TORC_OK) {
-        complain(error);
-        complain("--mode direct needs a server that knows its cluster's slots");
-        return EXIT_CONNECT;
-    }
-    const int result = routing_find_keys(run, error);
-    if (result != TORC_OK) {
-        complain(error);
-        return result == TORC_EINVAL ? EXIT_USAGE : EXIT_CONNECT;
-    }
-    return EXIT_GOOD;
-}
-
 static int prepare_servers(struct run *run)
 {
-    char error[TOPOLOGY_ERROR_SIZE];
-    const struct login_options *login = &run->options->login;
-    const struct torc_options given = {
-        .seeds = run->options->servers, .user = login->user, .password = login->password};
-    if (credentials_init(&run->credentials, &given, &login->security, NULL, error) != TORC_OK) {
-        complain(error);
-        return EXIT_USAGE;
-    }
-    if (run->options->memcached && run->credentials.password != NULL) {
-        complain("--memcached: there is no login; leave out the password, or unset TORC_PASSWORD");
-        return EXIT_USAGE;
-    }
-    if (run->credentials.password_doubt != NULL) {
-        (void)fprintf(stderr, "torc-bench: warning: the password in the file %s\n",
-                      run->credentials.password_doubt);
-    }
-    if (probe_seeds(run) != TORC_OK) {
-        return EXIT_CONNECT;
-    }
-    return run->options->mode == MODE_DIRECT ? prepare_direct_mode(run) : EXIT_GOOD;
+    const int result = contact_servers(run);
+    return result == TORC_OK ? EXIT_GOOD : result == TORC_EINVAL ? EXIT_USAGE : EXIT_CONNECT;
 }
 
 /* Takes over the records of the first worker, and adds those of the others. */
@@ -294,6 +251,10 @@ static void gather_records(struct session *session)
     session->timeline = first->timeline;
     session->history = first->history;
     session->entries = first->entries;
+    session->checked = first->checked;
+    if (session->run->check != NULL) {
+        session->checked.unread_keys = check_count_unread(session->run->check);
+    }
     first->timeline = (struct timeline){0};
     first->history = NULL;
     first->entries = NULL;
@@ -302,6 +263,7 @@ static void gather_records(struct session *session)
         if (timeline_merge(&session->timeline, &worker->timeline) != TORC_OK) {
             run_fail(session->run, "out of memory");
         }
+        ledger_counts_merge(&session->checked, &worker->checked);
         if (session->history != NULL) {
             history_merge(session->history, worker->history);
         }
@@ -366,6 +328,8 @@ static struct report make_report(const struct session *session)
         .loads = run->loads,
         .uses_tls = run->credentials.tls != NULL,
         .costs = &run->costs,
+        .checked = run->check != NULL ? &session->checked : NULL,
+        .dataset = &run->dataset,
         .mix = &run->mix,
         .entries = session->entries,
         .mean_size = run->dataset.mean_size,
@@ -385,8 +349,21 @@ static struct report make_report(const struct session *session)
         start_ns = worker->start_ns < start_ns ? worker->start_ns : start_ns;
         end_ns = worker->end_ns > end_ns ? worker->end_ns : end_ns;
     }
+    report.start_ns = start_ns;
     report.elapsed_ns = end_ns > start_ns ? end_ns - start_ns : 0;
     return report;
+}
+
+static int status_of(const struct session *session)
+{
+    const struct bench_options *options = session->run->options;
+    const struct ledger_counts *checked = &session->checked;
+    if (checked->lost_writes > 0 || checked->stale_reads > 0) {
+        return EXIT_WRONG_DATA;
+    }
+    const bool lacks_keys = checked->missing_keys > 0 || checked->unread_keys > 0 ||
+                            (options->audit && session->total->reads.hits < options->keys);
+    return lacks_keys || session->total->failed > 0 ? EXIT_OPERATIONS_FAILED : EXIT_GOOD;
 }
 
 static int report_all(const struct session *session)
@@ -407,7 +384,7 @@ static int report_all(const struct session *session)
         first_hits = worker->first_hits > first_hits ? worker->first_hits : first_hits;
     }
     warn_after_run(session->run, session->total, first_hits);
-    return session->total->failed > 0 ? EXIT_OPERATIONS_FAILED : EXIT_GOOD;
+    return status_of(session);
 }
 
 static int run_bench(struct session *session)

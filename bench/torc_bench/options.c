@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "base/text.h"
+#include "bench/torc_bench/ledger.h"
 #include "client/secure/url.h"
 
 #include <assert.h>
@@ -27,6 +28,8 @@ enum option_code {
     OPTION_TTL,
     OPTION_FILL_MISSES,
     OPTION_VERIFY,
+    OPTION_CHECK,
+    OPTION_AUDIT,
     OPTION_RATIO,
     OPTION_COMMAND,
     OPTION_WEIGHT,
@@ -61,6 +64,8 @@ static const struct option table[] = {
     {"ttl", required_argument, NULL, OPTION_TTL},
     {"fill-misses", no_argument, NULL, OPTION_FILL_MISSES},
     {"verify", no_argument, NULL, OPTION_VERIFY},
+    {"check", no_argument, NULL, OPTION_CHECK},
+    {"audit", no_argument, NULL, OPTION_AUDIT},
     {"ratio", required_argument, NULL, OPTION_RATIO},
     {"command", required_argument, NULL, OPTION_COMMAND},
     {"weight", required_argument, NULL, OPTION_WEIGHT},
@@ -366,6 +371,8 @@ static int take_option(struct parse *parse, int code)
     case OPTION_TTL: return take_ttl(parse);
     case OPTION_FILL_MISSES: options->fill_misses = true; return TORC_OK;
     case OPTION_VERIFY: options->verify = true; return TORC_OK;
+    case OPTION_CHECK: options->check = true; return TORC_OK;
+    case OPTION_AUDIT: options->audit = true; return TORC_OK;
     case OPTION_VALUES: options->values_path = optarg; return TORC_OK;
     case OPTION_RATIO: return take_ratio(parse);
     case OPTION_COMMAND: return take_command(parse);
@@ -444,6 +451,69 @@ static int check_combination(const struct parse *parse)
     return parse->weight > 0 ? FAIL(parse->error, WEIGHT_MISPLACED) : TORC_OK;
 }
 
+/* An option, and why another does not go with it. A list ends with an empty one. */
+struct refusal {
+    const char *name;
+    const char *reason;
+};
+
+static int refuse_said(const struct parse *parse, const char *option,
+                       const struct refusal *refusals)
+{
+    for (; refusals->name != NULL; refusals++) {
+        if (options_said(parse->options, refusals->name)) {
+            return FAIL(parse->error, "%s: not with --%s, because %s", option, refusals->name,
+                        refusals->reason);
+        }
+    }
+    return TORC_OK;
+}
+
+static int settle_check(const struct parse *parse)
+{
+    static const struct refusal refusals[] = {
+        {"command", "it can judge only its own GETs and SETs"},
+        {"trace", "it must write every key first"},
+        {"ttl", "an expired key would hide a lost write"},
+        {"fill-misses", "it writes every key first, and counts a miss as a missing key"},
+        {NULL, NULL},
+    };
+    struct bench_options *options = parse->options;
+    if (options->load_said && !options->load) {
+        return FAIL(parse->error,
+                    "--check: not with --no-load, because it must write every key first");
+    }
+    if (options->values_path == NULL && options->sizes.max < LEDGER_STAMP_SIZE_MAX) {
+        return FAIL(parse->error,
+                    "--check: not with a --size below %d, because a value begins with its version",
+                    LEDGER_STAMP_SIZE_MAX);
+    }
+    options->load = true;
+    options->load_said = true;
+    return refuse_said(parse, "--check", refusals);
+}
+
+/* An audit is a run of GETs, one for each key. */
+static int settle_audit(const struct parse *parse)
+{
+    static const struct refusal refusals[] = {
+        {"check", "it writes nothing"},       {"fill-misses", "it writes nothing"},
+        {"command", "it sends only GET"},     {"trace", "it reads the keys of --keys"},
+        {"warmup", "it reads each key once"}, {NULL, NULL},
+    };
+    struct bench_options *options = parse->options;
+    if (options->load) {
+        return FAIL(parse->error, "--audit: not with --load, because it writes nothing");
+    }
+    options->ratio_set = 0;
+    options->ratio_get = 1;
+    options->zipf_exponent = 0.0;
+    options->requests = options->keys;
+    options->seconds = 0.0;
+    options->load_said = true;
+    return refuse_said(parse, "--audit", refusals);
+}
+
 /* Sets the defaults that depend on other options. */
 static int settle(const struct parse *parse)
 {
@@ -460,7 +530,8 @@ static int settle(const struct parse *parse)
     if (options->key_prefix == NULL) {
         options->key_prefix = trace ? "" : "key:";
     }
-    options->only_load = options_said(options, "seconds") && options->seconds <= 0.0;
+    options->only_load =
+        options_said(options, "seconds") && options->seconds <= 0.0 && !options->audit;
     if (options->only_load && !options->load) {
         return FAIL(parse->error, "--seconds: 0 only loads, and nothing is to be loaded; add "
                                   "--load or give more seconds");
@@ -514,6 +585,12 @@ int options_parse(struct bench_options *options, int argc, char **argv,
     if (options->help || options->version) {
         return TORC_OK;
     }
-    const int result = check_combination(&parse);
+    int result = check_combination(&parse);
+    if (result == TORC_OK && options->audit) {
+        result = settle_audit(&parse);
+    }
+    if (result == TORC_OK && options->check) {
+        result = settle_check(&parse);
+    }
     return result == TORC_OK ? settle(&parse) : result;
 }

@@ -57,6 +57,12 @@ static const char help[] =
     "      --requests N         end after N operations\n"
     "      --warmup N           first send N operations that are not measured; or\n"
     "                           warm up for some seconds, as in 10s\n"
+    "Lost data\n"
+    "      --check              count lost writes and stale reads: give each write a\n"
+    "                           version, send it until it is acknowledged, and read\n"
+    "                           all keys at the end. Cause a failover meanwhile\n"
+    "      --audit              read each of --keys once, write nothing, and exit\n"
+    "                           with 1 if one is missing\n"
     "Output\n"
     "      --json FILE          write all figures as JSON, - for standard output\n"
     "      --html FILE          write a page with charts of throughput, latency,\n"
@@ -68,8 +74,8 @@ static const char help[] =
     "  compare FILE...          show runs that --json has saved side by side;\n"
     "                           --html draws up to four in the same charts\n"
     "\n"
-    "Exit status: 0 all went well, 1 some operations failed, 2 wrong usage,\n"
-    "3 could not connect.\n";
+    "Exit status: 0 all went well, 1 failed operations, or missing or unread keys,\n"
+    "2 wrong usage, 3 could not connect, 4 a lost write or a stale read.\n";
 
 const char *options_help(void)
 {

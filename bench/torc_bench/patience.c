@@ -24,7 +24,9 @@ static void on_time_over(struct ev_loop *loop, ev_timer *watcher, int revents)
     (void)revents;
     worker->context.now_ns = clock_now_ns();
     worker_abandon(client);
-    put_back(&worker->closed, client);
+    if (client->pausing == 0) {
+        put_back(&worker->closed, client);
+    }
     worker_proceed(worker, client);
 }
 
@@ -50,15 +52,28 @@ struct client *patience_take_client(struct worker *worker, bool may_connect)
     return client;
 }
 
+static void start_timer(struct client *client)
+{
+    struct worker *worker = client->worker;
+    ev_now_update(worker->loop);
+    ev_timer_set(&client->patience, worker->run->options->timeout_ms / 1e3, 0.0);
+    ev_timer_start(worker->loop, &client->patience);
+}
+
 void patience_start(struct client *client, uint64_t due_ns)
 {
     struct worker *worker = client->worker;
     assert(!client->busy);
     client->busy = true;
     patience_count(worker, due_ns, (struct tally){.sent = client->outstanding});
-    ev_now_update(worker->loop);
-    ev_timer_set(&client->patience, worker->run->options->timeout_ms / 1e3, 0.0);
-    ev_timer_start(worker->loop, &client->patience);
+    start_timer(client);
+}
+
+void patience_go_on(struct client *client)
+{
+    if (client->busy && !ev_is_active(&client->patience)) {
+        start_timer(client);
+    }
 }
 
 void patience_settle(struct client *client)

@@ -1,6 +1,7 @@
 #include "bench/torc_bench/reads.h"
 
 #include "base/min_max.h"
+#include "bench/torc_bench/check.h"
 #include "bench/torc_bench/issue.h"
 #include "bench/torc_bench/patience.h"
 
@@ -67,7 +68,7 @@ static const char *take_item_of_commands(struct connection *connection,
     const struct mix_command *command =
         &entry->commands[entry->command_count - 1 - operation->earlier_replies];
     if (command->role == MIX_EXEC && item->depth == 0 && item->kind == ITEM_NIL) {
-        connection_note_abort(connection);
+        connection_oldest(connection)->aborted = true;
         return NULL;
     }
     const size_t which = mix_key_of_item(entry, command, item);
@@ -88,7 +89,8 @@ static const char *take_item_of_commands(struct connection *connection,
 
 bool reads_need_items(const struct run *run)
 {
-    return run->options->verify || run->counts_mix_reads || run->mix.has_watch;
+    return run->options->verify || run->options->check || run->counts_mix_reads ||
+           run->mix.has_watch;
 }
 
 const char *reads_take_item(struct connection *connection, const struct operation *operation,
@@ -97,6 +99,9 @@ const char *reads_take_item(struct connection *connection, const struct operatio
     struct client *client = connection->owner;
     if (operation->kind == OPERATION_COMMANDS) {
         return take_item_of_commands(connection, operation, item);
+    }
+    if (client->worker->run->check != NULL) {
+        return check_take_item(connection, operation, item);
     }
     if (operation->kind == OPERATION_GET && item->depth == 0 && item->kind != ITEM_NIL &&
         client->worker->run->options->verify) {

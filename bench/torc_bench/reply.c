@@ -58,6 +58,7 @@ static void end_of_memcached(struct reply_reader *reader, struct bytes line, str
     if (!is_end && memmem(first.data, first.size, "ERROR", strlen("ERROR")) != NULL) {
         set_error(&reader->reply, line);
     } else if (reader->inspect != NULL) {
+        item.text = item.kind == ITEM_OTHER ? line : item.text;
         show_item(reader, &item);
     }
 }

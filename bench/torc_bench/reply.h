@@ -34,7 +34,7 @@ enum item_kind { ITEM_STRING, ITEM_NIL, ITEM_OTHER };
 /* A reply that is no error, or such an element of a reply. */
 struct reply_item {
     enum item_kind kind;
-    struct bytes text;                 /* of a bulk string */
+    struct bytes text;                 /* of a bulk string; or a line such as memcached's STORED */
     size_t depth;                      /* arrays around it */
     size_t path[REPLY_ITEM_DEPTH_MAX]; /* its index in each, the outermost first */
 };

@@ -1,5 +1,7 @@
 #include "bench/torc_bench/report.h"
 
+#include "base/min_max.h"
+
 #include <inttypes.h>
 #include <math.h>
 #include <string.h>
@@ -71,6 +73,11 @@ static void print_workload(const struct report *report, FILE *out)
                       report->trace_requests);
         return;
     }
+    if (options->audit) {
+        (void)fprintf(out, "workload    audit: one GET for each of %" PRIu64 " keys\n",
+                      options->keys);
+        return;
+    }
     print_commands(report, out);
     (void)fprintf(out, "workload    ");
     if (options->command_count == 0) {
@@ -124,6 +131,50 @@ static void print_reads(const struct report *report, FILE *out)
         (void)fprintf(out, "verified    %" PRIu64 " value%s\n", stats->verified,
                       plural(stats->verified));
     }
+}
+
+double report_seconds_of(const struct report *report, const struct ledger_fault *fault)
+{
+    return report->start_ns > 0 ? (double)beyond(fault->sighting.now_ns, report->start_ns) / 1e9
+                                : 0.0;
+}
+
+static void print_first_fault(const struct report *report, const struct ledger_fault *fault,
+                              FILE *out)
+{
+    if (fault->acknowledged == 0) {
+        return;
+    }
+    char text[DATASET_KEY_SIZE_MAX];
+    const struct bytes key = dataset_key(report->dataset, fault->sighting.key, text);
+    (void)fprintf(out,
+                  "            first: %.*s had version %" PRIu32 ", not %" PRIu32 ", at %.2f s\n",
+                  (int)key.size, key.data, fault->sighting.found, fault->acknowledged,
+                  report_seconds_of(report, fault));
+}
+
+static void print_check(const struct report *report, FILE *out)
+{
+    const struct ledger_counts *checked = report->checked;
+    (void)fprintf(out,
+                  "writes      %" PRIu64 " acknowledged, %" PRIu64
+                  " sent again; the longest took %.1f ms\n",
+                  checked->acknowledged_writes, report->stats->retried,
+                  (double)checked->longest_write_ns / 1e6);
+    (void)fprintf(out, "lost writes %" PRIu64 "\n", checked->lost_writes);
+    print_first_fault(report, &checked->first_lost_write, out);
+    (void)fprintf(out, "stale reads %" PRIu64 "\n", checked->stale_reads);
+    print_first_fault(report, &checked->first_stale_read, out);
+    (void)fprintf(out, "keys        %" PRIu64 " missing, %" PRIu64 " unread at the end\n",
+                  checked->missing_keys, checked->unread_keys);
+}
+
+static void print_audit(const struct report *report, FILE *out)
+{
+    const struct read_counts *reads = &report->stats->reads;
+    (void)fprintf(
+        out, "keys        %" PRIu64 " found, %" PRIu64 " missing, %" PRIu64 " wrong or unread\n",
+        reads->hits, reads->misses, report->options->keys - reads->hits - reads->misses);
 }
 
 static void print_errors(const struct stats *stats, FILE *out)
@@ -298,6 +349,12 @@ void report_print(const struct report *report, FILE *out)
                       total.in_time, total.sent, report->options->timeout_ms);
     }
     print_reads(report, out);
+    if (report->checked != NULL) {
+        print_check(report, out);
+    }
+    if (report->options->audit) {
+        print_audit(report, out);
+    }
     (void)fprintf(out, "bytes       %" PRIu64 " in, %" PRIu64 " out\n", stats->bytes_in,
                   stats->bytes_out);
     print_errors(stats, out);

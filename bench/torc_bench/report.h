@@ -5,6 +5,7 @@
 #define TORC_BENCH_REPORT_H
 
 #include "bench/torc_bench/costs.h"
+#include "bench/torc_bench/ledger.h"
 #include "bench/torc_bench/options.h"
 #include "bench/torc_bench/series.h"
 #include "bench/torc_bench/stats.h"
@@ -18,15 +19,18 @@
 struct report {
     const struct bench_options *options;
     const struct stats *stats;
-    const struct timeline *timeline;   /* only read with a timeout */
-    const struct series *series;       /* NULL = none; the page needs it */
-    const struct costs *costs;         /* NULL = not asked */
-    const struct mix *mix;             /* only read with `entries` */
-    const struct entry_stats *entries; /* NULL unless the mix has several */
-    uint64_t mean_size;                /* of the values */
-    const char *version;               /* of torc-bench */
-    uint64_t elapsed_ns;               /* of the measured part */
-    uint64_t cpu_user_ns;              /* of torc-bench's worker threads in that part */
+    const struct timeline *timeline;     /* only read with a timeout */
+    const struct series *series;         /* NULL = none; the page needs it */
+    const struct costs *costs;           /* NULL = not asked */
+    const struct ledger_counts *checked; /* NULL without --check */
+    const struct dataset *dataset;       /* only read with `checked` */
+    const struct mix *mix;               /* only read with `entries` */
+    const struct entry_stats *entries;   /* NULL unless the mix has several */
+    uint64_t mean_size;                  /* of the values */
+    const char *version;                 /* of torc-bench */
+    uint64_t start_ns;                   /* of the measured part; 0 = there was none */
+    uint64_t elapsed_ns;                 /* of that part */
+    uint64_t cpu_user_ns;                /* of torc-bench's worker threads in that part */
     uint64_t cpu_system_ns;
     uint64_t load_ns;      /* how long the loading took; 0 = nothing loaded */
     size_t trace_requests; /* in the trace; 0 = no trace */
@@ -38,6 +42,8 @@ struct report {
 
 /* Of all servers together; NAN if that is unknown. */
 double report_server_cpu_ns_per_operation(const struct report *report);
+/* When the fault was found, counted from the start of the measured part; 0 if before that. */
+double report_seconds_of(const struct report *report, const struct ledger_fault *fault);
 /* At most 80 columns. */
 void report_print(const struct report *report, FILE *out);
 /* The same figures; a new reference, or NULL without memory. docs/man/torc-bench.1 lists them. */

@@ -4,6 +4,7 @@
 #include "bench/torc_bench/chart.h"
 #include "bench/torc_bench/page.h"
 
+#include <inttypes.h>
 #include <math.h>
 #include <stdlib.h>
 
@@ -82,6 +83,24 @@ static void print_totals(const struct report *report, FILE *out)
     (void)fputs("</dl>\n", out);
 }
 
+static void print_count(const char *name, uint64_t count, FILE *out)
+{
+    (void)fprintf(out, "<div><dt>%s</dt><dd%s>%" PRIu64 "</dd></div>\n", name,
+                  count > 0 ? " class='warning'" : "", count);
+}
+
+static void print_check(const struct ledger_counts *checked, FILE *out)
+{
+    (void)fputs("<dl id='check'>\n", out);
+    print_total("acknowledged writes", CHART_RATE, (double)checked->acknowledged_writes, out);
+    print_count("lost writes", checked->lost_writes, out);
+    print_count("stale reads", checked->stale_reads, out);
+    print_count("missing keys", checked->missing_keys, out);
+    print_count("unread keys", checked->unread_keys, out);
+    print_total("longest write", CHART_LATENCY, (double)checked->longest_write_ns / 1e3, out);
+    (void)fputs("</dl>\n", out);
+}
+
 /* The report of the terminal. */
 static int print_details(const struct report *report, FILE *out)
 {
@@ -108,6 +127,9 @@ int report_html(const struct report *report, FILE *out)
     print_title(report, "title", out);
     print_title(report, "h1", out);
     print_totals(report, out);
+    if (report->checked != NULL) {
+        print_check(report->checked, out);
+    }
     print_charts(report->series, out);
     const int result = print_details(report, out);
     page_end(report->version, out);

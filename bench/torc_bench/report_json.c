@@ -156,6 +156,8 @@ static json_t *options_json(const struct report *report)
     put(&writer, "load", json_boolean(report->loads));
     put(&writer, "fill_misses", json_boolean(options->fill_misses));
     put(&writer, "verify", json_boolean(options->verify));
+    put(&writer, "check", json_boolean(options->check));
+    put(&writer, "audit", json_boolean(options->audit));
     put_real(&writer, "rate", options->rate);
     if (options->schedule.count > 1) {
         put(&writer, "rate_steps", rate_steps_json(&options->schedule));
@@ -228,6 +230,36 @@ static json_t *mix_json(const struct report *report)
         append(&entries, entry_json(&report->mix->entries[i], &report->entries[i]));
     }
     return writer_end(&entries);
+}
+
+static json_t *fault_json(const struct report *report, const struct ledger_fault *fault)
+{
+    if (fault->acknowledged == 0) {
+        return json_null();
+    }
+    char key[DATASET_KEY_SIZE_MAX + 1];
+    key[dataset_key(report->dataset, fault->sighting.key, key).size] = '\0';
+    struct writer writer = writer_begin();
+    put_text(&writer, "key", key);
+    put_whole(&writer, "acknowledged", fault->acknowledged);
+    put_whole(&writer, "found", fault->sighting.found);
+    put_real(&writer, "seconds", report_seconds_of(report, fault));
+    return writer_end(&writer);
+}
+
+static json_t *check_json(const struct report *report)
+{
+    const struct ledger_counts *checked = report->checked;
+    struct writer writer = writer_begin();
+    put_whole(&writer, "acknowledged_writes", checked->acknowledged_writes);
+    put_whole(&writer, "lost_writes", checked->lost_writes);
+    put_whole(&writer, "stale_reads", checked->stale_reads);
+    put_whole(&writer, "missing_keys", checked->missing_keys);
+    put_whole(&writer, "unread_keys", checked->unread_keys);
+    put_real(&writer, "longest_write_ms", (double)checked->longest_write_ns / 1e6);
+    put(&writer, "first_lost_write", fault_json(report, &checked->first_lost_write));
+    put(&writer, "first_stale_read", fault_json(report, &checked->first_stale_read));
+    return writer_end(&writer);
 }
 
 /* Leaves out what the server has not told. */
@@ -305,6 +337,9 @@ json_t *report_json(const struct report *report)
     put_whole(&writer, "behind", stats_unsent(stats));
     put_real(&writer, "cpu_user_ns_per_operation", (double)report->cpu_user_ns * per_operation);
     put_real(&writer, "cpu_system_ns_per_operation", (double)report->cpu_system_ns * per_operation);
+    if (report->checked != NULL) {
+        put(&writer, "check", check_json(report));
+    }
     if (report->costs != NULL) {
         put_costs(&writer, report);
     }

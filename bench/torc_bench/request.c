@@ -110,3 +110,24 @@ void request_append_set(const struct request_format *format, struct buf *buf, ui
         assemble_set(format, buf, index);
     }
 }
+
+void request_append_swap(const struct request_format *format, struct buf *buf, uint64_t index,
+                         struct bytes stamp)
+{
+    char key_text[DATASET_KEY_SIZE_MAX];
+    char size[NUMBER_INT64_SIZE];
+    const struct bytes key = dataset_key(format->dataset, index, key_text);
+    const struct bytes rest = dataset_value_after(format->dataset, index, stamp.size);
+    if (format->is_memcached) {
+        request_append_get(format, buf, index);
+        buf_append_text(buf, "set ");
+        append_ended(buf, key, " " MEMCACHED_FLAGS " " MEMCACHED_TTL " ");
+    } else {
+        buf_append_text(buf, "*4\r\n$3\r\nSET\r\n");
+        request_append_bulk(buf, key);
+        buf_append_text(buf, "$");
+    }
+    append_ended(buf, (struct bytes){size, format_uint64(size, stamp.size + rest.size)}, "\r\n");
+    buf_append(buf, stamp.data, stamp.size);
+    append_ended(buf, rest, format->is_memcached ? "\r\n" : "\r\n$3\r\nGET\r\n");
+}

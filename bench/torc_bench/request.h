@@ -29,6 +29,10 @@ void request_format_deinit(struct request_format *format);
 /* Append one request; memory trouble shows in buf->failed. */
 void request_append_get(const struct request_format *format, struct buf *buf, uint64_t index);
 void request_append_set(const struct request_format *format, struct buf *buf, uint64_t index);
+/* A SET that also returns the value that it covers; for memcached, a get and a set. `stamp`
+ * replaces the first bytes of the value. It sets no time to live. */
+void request_append_swap(const struct request_format *format, struct buf *buf, uint64_t index,
+                         struct bytes stamp);
 /* Appends a bulk string of RESP. */
 void request_append_bulk(struct buf *buf, struct bytes text);
 

@@ -24,6 +24,8 @@
 
 #define RUN_FAILURE_SIZE 512
 
+struct check;
+
 struct run {
     /* Read-only while workers run. */
     const struct bench_options *options;
@@ -34,6 +36,7 @@ struct run {
     bool loads;                /* all keys are written first */
     bool counts_mix_reads;     /* as hits and misses */
     struct values values;      /* count 0 = none */
+    struct check *check;       /* NULL without --check; it has locks of its own */
     struct trace trace;        /* count 0 = none */
     struct zipf zipf;          /* when options->zipf_exponent > 0 */
     size_t clients_max;        /* options->clients, and those that an open loop may add */
@@ -51,11 +54,13 @@ struct run {
     struct stats collected;         /* handed over by workers, taken by main */
     char failure[RUN_FAILURE_SIZE]; /* why the run cannot go on; "" = it can */
 
-    _Atomic bool stop;        /* set by main: issue no more */
-    _Atomic bool failed;      /* set by a worker that cannot go on */
-    _Atomic bool map_wanted;  /* set by workers: the map looks old */
-    _Atomic unsigned running; /* workers that have not ended */
-    _Atomic bool measuring;   /* the measured part has begun */
+    _Atomic bool stop;         /* issue no more of the workload */
+    _Atomic bool is_stuck;     /* `stop` was set because a write fails again and again */
+    _Atomic bool failed;       /* set by a worker that cannot go on */
+    _Atomic bool map_wanted;   /* set by workers: the map looks old */
+    _Atomic unsigned running;  /* workers that have not ended */
+    _Atomic bool measuring;    /* the measured part has begun */
+    _Atomic bool has_measured; /* and it has ended */
 };
 
 /* Any thread: notes why the run cannot go on; the first reason stays. */

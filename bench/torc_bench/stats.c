@@ -81,6 +81,7 @@ void stats_merge(struct stats *into, const struct stats *from)
     into->aborted += from->aborted;
     into->loaded += from->loaded;
     into->warmed += from->warmed;
+    into->retried += from->retried;
     into->moved += from->moved;
     into->asked += from->asked;
     into->reconnects += from->reconnects;

@@ -54,6 +54,7 @@ struct stats {
     uint64_t aborted;    /* operations whose EXEC answered nil, because a watched key had changed */
     uint64_t loaded;     /* keys written before the run; counted nowhere else */
     uint64_t warmed;     /* operations of the warm-up; counted nowhere else */
+    uint64_t retried;    /* writes of --check that were sent again after a failure */
     uint64_t moved;      /* MOVED answers followed */
     uint64_t asked;      /* ASK answers followed */
     uint64_t reconnects; /* connections that broke in mid-run and came back */

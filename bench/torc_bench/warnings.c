@@ -2,6 +2,7 @@
 
 #include "base/attributes.h"
 #include "base/min_max.h"
+#include "bench/torc_bench/retries.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -9,6 +10,11 @@
 #define SHOWN_LINE_SIZE_MAX 40
 /* A cache that is only warm does not hit so often in a row by chance. */
 #define SUSPECT_HITS 100
+
+void complain(const char *text)
+{
+    (void)fprintf(stderr, "torc-bench: %s\n", text);
+}
 
 TORC_PRINTF(1, 2) static void warn(const char *format, ...)
 {
@@ -60,6 +66,10 @@ void warn_before_run(const struct run *run)
     if (options->trace_path != NULL) {
         warn_if_said(options, NAMES("keys", "dist", "ratio"), "the trace has all requests");
     }
+    if (options->audit) {
+        warn_if_said(options, NAMES("requests", "seconds", "dist", "ratio"),
+                     "--audit reads each key once");
+    }
     if (options->only_load) {
         warn_if_said(options,
                      NAMES("requests", "rate", "timeout", "pipeline", "dist", "ratio", "command"),
@@ -81,6 +91,9 @@ void warn_after_run(const struct run *run, const struct stats *stats, uint64_t f
     if (options->verify && !options->only_load && stats->verified == 0 && stats->failed == 0) {
         warn("--verify has checked no value: %s",
              stats->reads.misses > 0 ? "all reads have missed" : "the run had no reads");
+    }
+    if (atomic_load(&run->is_stuck)) {
+        warn("the run has ended early, because a write has failed for %d seconds", RETRIES_LIMIT_S);
     }
     const uint64_t reads = stats->reads.hits + stats->reads.misses + stats->warmed;
     if (options->fill_misses && !run->loads && first_hits > 0 &&

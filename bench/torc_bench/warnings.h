@@ -10,6 +10,8 @@
 
 #include <stdint.h>
 
+/* Writes a line on standard error, after the program's name. */
+void complain(const char *text);
 /* Of options without effect, and of a doubtful trace. */
 void warn_before_run(const struct run *run);
 /* `first_hits` is the most hits that a worker has had before its first miss. */

@@ -5,8 +5,10 @@
 #include "bench/torc_bench/answer.h"
 #include "bench/torc_bench/clock.h"
 #include "bench/torc_bench/issue.h"
+#include "bench/torc_bench/last_reads.h"
 #include "bench/torc_bench/patience.h"
 #include "bench/torc_bench/reads.h"
+#include "bench/torc_bench/retries.h"
 #include "bench/torc_bench/survey.h"
 #include "bench/torc_bench/unsent.h"
 
@@ -88,7 +90,7 @@ void worker_abandon(struct client *client)
             answer_look_elsewhere(connection);
         }
     }
-    assert(client->outstanding == 0);
+    assert(client->outstanding == client->pausing);
 }
 
 void worker_advance_interval(struct worker *worker)
@@ -119,10 +121,11 @@ static void on_publish(struct ev_loop *loop, ev_timer *watcher, int revents)
 }
 
 /* The connections are closed, so that no late reply counts in the next phase. */
-static void give_up_outstanding(struct worker *worker)
+void worker_give_up(struct worker *worker)
 {
     worker->context.now_ns = clock_now_ns();
     worker->giving_up = true;
+    retries_give_up(worker);
     for (size_t i = 0; i < worker->client_capacity; i++) {
         worker_abandon(&worker->clients[i]);
         patience_settle(&worker->clients[i]);
@@ -154,7 +157,7 @@ static void on_deadline(struct ev_loop *loop, ev_timer *watcher, int revents)
     (void)loop;
     (void)revents;
     if (worker->stopping) {
-        give_up_outstanding(worker);
+        worker_give_up(worker);
     } else {
         begin_stop(worker);
     }
@@ -176,7 +179,7 @@ static void on_wake(struct ev_loop *loop, ev_async *watcher, int revents)
     if (result != TORC_OK) {
         run_fail(run, torc_strerror(result));
     }
-    if (atomic_load(&run->stop)) {
+    if (atomic_load(&run->stop) && worker->phase != PHASE_LAST_READS) {
         begin_stop(worker);
     }
     if (atomic_load(&run->failed)) {
@@ -245,7 +248,7 @@ static uint64_t timeval_ns(struct timeval value)
 static void run_phase(struct worker *worker, enum worker_phase phase)
 {
     worker->phase = phase;
-    worker->stopping = atomic_load(&worker->run->stop);
+    worker->stopping = atomic_load(&worker->run->stop) && phase != PHASE_LAST_READS;
     worker->context.now_ns = clock_now_ns();
     if (!worker->stopping) {
         worker_proceed(worker, NULL);
@@ -254,6 +257,7 @@ static void run_phase(struct worker *worker, enum worker_phase phase)
         }
     }
     ev_timer_stop(worker->loop, &worker->deadline);
+    ev_idle_stop(worker->loop, &worker->leisure);
 }
 
 /* The requests are dealt to the workers in turn. A trace goes on where the warm-up has ended. */
@@ -294,6 +298,7 @@ static bool create_records(struct worker *worker)
         if (worker->history == NULL) {
             return false;
         }
+        worker->interval_end_ns = 0;
     }
     if (run->mix.entry_count > 1) {
         worker->entries = entry_stats_create(run->mix.entry_count);
@@ -315,11 +320,21 @@ static void run_measured(struct worker *worker)
     (void)getrusage(RUSAGE_THREAD, &before);
     run_workload(worker, PHASE_RUN, (struct run_length){options->seconds, options->requests});
     (void)getrusage(RUSAGE_THREAD, &after);
+    worker->interval = NULL;
+    worker->interval_end_ns = UINT64_MAX;
     if (worker->end_ns == 0) {
         worker->end_ns = clock_now_ns();
     }
     worker->cpu_user_ns = timeval_ns(after.ru_utime) - timeval_ns(before.ru_utime);
     worker->cpu_system_ns = timeval_ns(after.ru_stime) - timeval_ns(before.ru_stime);
+}
+
+static void read_all_keys(struct worker *worker)
+{
+    last_reads_start(worker);
+    run_phase(worker, PHASE_LAST_READS);
+    last_reads_stop(worker);
+    hand_over_stats(worker);
 }
 
 /* All workers leave it together; false when the run is over. */
@@ -368,8 +383,10 @@ static void *worker_main(void *argument)
         run_measured(worker);
     }
     hand_over_stats(worker);
-    if (go_on && meet(worker)) {
-        (void)survey(worker, MOMENT_AFTER);
+    go_on = go_on && meet(worker);
+    atomic_store(&run->has_measured, true);
+    if (go_on && survey(worker, MOMENT_AFTER) && run->check != NULL) {
+        read_all_keys(worker);
     }
     atomic_fetch_sub(&run->running, 1);
     run_wake_main(run);
@@ -389,6 +406,7 @@ static void init_watchers(struct worker *worker)
     worker->publish.data = worker;
     worker->deadline.data = worker;
     worker->schedule.data = worker;
+    retries_init(worker);
     ev_async_start(worker->loop, &worker->wake);
     ev_timer_start(worker->loop, &worker->publish);
     if (worker->schedule_fd >= 0) {
@@ -411,7 +429,9 @@ static int init_clients(struct worker *worker)
         worker->clients[i].worker = worker;
         worker->clients[i].index = i * threads + worker->index;
         worker->clients[i].seed = worker->clients[i].index % worker->run->seeds.count;
-        worker->clients[i].load_next = worker->clients[i].index;
+        /* The clients that an open loop adds have no share of the keys. */
+        worker->clients[i].next_key =
+            i < worker->client_count ? worker->clients[i].index : options->keys;
     }
     return TORC_OK;
 }
@@ -423,6 +443,7 @@ int worker_init(struct worker *worker, struct run *run, unsigned index)
     worker->run = run;
     worker->index = index;
     worker->schedule_fd = -1;
+    worker->interval_end_ns = UINT64_MAX;
     slot_map_init(&worker->map);
     stats_init(&worker->stats);
     prng_init(&worker->prng, options->seed + index);
@@ -469,6 +490,7 @@ void worker_deinit(struct worker *worker)
     free(worker->dirty);
     free(worker->history);
     free(worker->entries);
+    buf_deinit(&worker->retries);
     buf_deinit(&worker->routing_key);
     timeline_deinit(&worker->timeline);
     free(worker->context.read_buffer);

@@ -1,7 +1,8 @@
 /*
  * A worker: one thread, one libev loop, its share of the clients. It connects, loads the key space,
- * warms up, and runs the workload; all workers go through these phases together.
- * bench/torc_bench/issue.h decides what is sent, bench/torc_bench/answer.h what happens to it.
+ * warms up, runs the workload, and with --check reads all keys; all workers go through these phases
+ * together. bench/torc_bench/issue.h decides what is sent, bench/torc_bench/answer.h what happens
+ * to it.
  */
 #ifndef TORC_BENCH_WORKER_H
 #define TORC_BENCH_WORKER_H
@@ -10,6 +11,7 @@
 #include "base/prng.h"
 #include "bench/torc_bench/connection.h"
 #include "bench/torc_bench/history.h"
+#include "bench/torc_bench/ledger.h"
 #include "bench/torc_bench/run.h"
 
 #include <ev.h>
@@ -18,7 +20,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum worker_phase { PHASE_CONNECT, PHASE_LOAD, PHASE_WARMUP, PHASE_RUN };
+enum worker_phase { PHASE_CONNECT, PHASE_LOAD, PHASE_WARMUP, PHASE_RUN, PHASE_LAST_READS };
 
 struct client {
     struct worker *worker;
@@ -27,12 +29,23 @@ struct client {
     struct connection **connections; /* any: one; direct: by index of server, NULL until needed */
     size_t connection_capacity;
     unsigned outstanding; /* operations without a reply */
-    uint64_t load_next;   /* next key to load; then every clients-th */
+    unsigned pausing;     /* of those, writes that wait for their next attempt */
+    uint64_t next_key;    /* to load, or to read last; then every clients-th */
+    bool has_keys_left;   /* one of its last reads has failed */
 
     /* bench/torc_bench/patience.c */
     bool busy; /* its time runs */
     ev_timer patience;
     struct client *below; /* on the worker's stack of idle or closed clients */
+};
+
+/* bench/torc_bench/last_reads.c */
+struct last_reads {
+    ev_timer second;
+    bool has_answer; /* these two: in this second */
+    bool has_failure;
+    unsigned silent_seconds; /* in a row */
+    unsigned bad_seconds;
 };
 
 struct worker {
@@ -45,6 +58,7 @@ struct worker {
     uint64_t cpu_system_ns;
     uint64_t first_hits; /* of reads, before the first miss; the warm-up counts too */
     bool has_missed;
+    struct ledger_counts checked;
     struct timeline timeline;
     struct history *history;     /* NULL without --html or --json, and before the measured part */
     struct entry_stats *entries; /* NULL without a mix, and before the measured part */
@@ -64,7 +78,7 @@ struct worker {
     uint64_t schedule_armed_ns;
     struct schedule rates;     /* of this phase */
     struct interval *interval; /* of the history, in which the last event has counted */
-    uint64_t interval_end_ns;
+    uint64_t interval_end_ns;  /* UINT64_MAX while nothing is recorded */
     struct connection_context context;
     struct stats stats; /* since the last hand-over */
     struct slot_map map;
@@ -78,7 +92,10 @@ struct worker {
     struct connection **dirty; /* connections with something to flush */
     size_t dirty_count;
     size_t dirty_capacity;
-    size_t connecting; /* PHASE_CONNECT: connections not up yet */
+    size_t connecting;  /* PHASE_CONNECT: connections not up yet */
+    struct buf retries; /* bench/torc_bench/retries.c */
+    ev_timer retry_pause;
+    struct last_reads last_reads;
     struct prng prng;
     uint64_t outstanding; /* of all clients */
     uint64_t budget;      /* operations left to issue */
@@ -89,7 +106,7 @@ struct worker {
     uint64_t keys[TEMPLATE_KEYS_MAX];          /* what issue_keys has drawn last */
     uint64_t keys_seed;                        /* from which it drew them */
     struct buf routing_key;                    /* of the commands that are being routed */
-    char wrong_value[ERROR_TEXT_SIZE_MAX + 1]; /* what --verify has found last */
+    char wrong_value[ERROR_TEXT_SIZE_MAX + 1]; /* what --verify or --check has found last */
 };
 
 /* Sets up loop and clients. 0, TORC_ENOMEM, TORC_EIO. */
@@ -110,6 +127,8 @@ struct connection *worker_connection(struct client *client, const struct address
                                      size_t index);
 /* Closes each connection on which the client waits. Its operations fail. */
 void worker_abandon(struct client *client);
+/* Ends the phase. All outstanding operations fail. */
+void worker_give_up(struct worker *worker);
 /* For worker_interval. */
 void worker_advance_interval(struct worker *worker);
 
@@ -122,8 +141,7 @@ static inline bool worker_sends_workload(const struct worker *worker)
 /* Where the present event counts for the charts; NULL if none are recorded. */
 static inline struct interval *worker_interval(struct worker *worker)
 {
-    if (worker->history != NULL &&
-        TORC_UNLIKELY(worker->context.now_ns >= worker->interval_end_ns)) {
+    if (TORC_UNLIKELY(worker->context.now_ns >= worker->interval_end_ns)) {
         worker_advance_interval(worker);
     }
     return worker->interval;

@@ -1,6 +1,7 @@
 #include "bench/torc_bench/workload.h"
 
 #include "base/error.h"
+#include "bench/torc_bench/check.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -119,6 +120,10 @@ int workload_init(struct run *run, char error[WORKLOAD_ERROR_SIZE])
     if (options->zipf_exponent > 0.0) {
         zipf_init(&run->zipf, options->keys, options->zipf_exponent);
     }
+    if (options->check && (run->check = check_create(options->keys)) == NULL) {
+        return FAIL(error, "--check: out of memory; it needs %zu bytes for each of --keys",
+                    sizeof(struct ledger_key));
+    }
     run->loads = needs_loading(run);
     run->counts_mix_reads = needs_mix_reads(run);
     return run->mix.entry_count > 0 ? check_mix(run, error) : TORC_OK;
@@ -126,6 +131,7 @@ int workload_init(struct run *run, char error[WORKLOAD_ERROR_SIZE])
 
 void workload_deinit(struct run *run)
 {
+    check_destroy(run->check);
     mix_deinit(&run->mix);
     request_format_deinit(&run->format);
     dataset_deinit(&run->dataset);

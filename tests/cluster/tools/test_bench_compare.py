@@ -70,7 +70,8 @@ def test_each_option_of_the_load_is_compared(save, tmp_path):
         "zipf_exponent": ["--dist", "zipf:1"], "key_prefix": ["--key-prefix", "k"], "load": ["--no-load"],
         "seed": ["--seed", 2], "rate": ["--rate", 9000], "timeout_ms": ["--timeout", 50_000],
         "seconds": ["--seconds", 99], "requests": ["--requests", 21], "warmup_requests": ["--warmup", 1],
-        "warmup_seconds": ["--warmup", "0.001s"], "trace": [*trace, 1], "commands": get}
+        "warmup_seconds": ["--warmup", "0.001s"], "trace": [*trace, 1], "commands": get,
+        "check": ["--check"], "audit": ["--audit"]}
     save("plain")
     for option, words in changes.items():
         save("other", "--key-prefix", "key:", *words)

@@ -5,6 +5,7 @@ import pytest
 from bench_tool import run_bench, run_bench_at
 from mock_cache import HangUp, MockCache, bulk
 from other_servers import replica_of, serving
+from secure_cluster import Keys, TlsCluster
 from torc_cluster import MEMCACHED_PORT, REPLICA_PORT, parse_info
 
 LOAD = ["--keys", 10, "--clients", 2, "--threads", 2, "--requests", 100]
@@ -104,3 +105,13 @@ def test_each_node_of_torc_counts_once_by_any_port(new_cluster, tmp_path):
     assert costs([node.memcached_port for node in cluster.nodes], "--memcached") == 3
     first.ask("CONFIG", "SET", "cluster-commands", "no")
     assert costs([first.port]) == 3
+
+
+@pytest.mark.long
+def test_the_other_nodes_are_asked_with_tls_and_the_password(tmp_path):
+    keys = Keys(tmp_path / "keys")
+    certificate, key = keys.pair("client")
+    with TlsCluster(keys, 2, plain=True, password="secret") as cluster:
+        report, text = run_bench_at(cluster[0].tls_port, tmp_path, *LOAD, "--check", "--password", "secret",
+                                    "--tls-ca", keys.ca, "--tls-cert", certificate, "--tls-key", key)
+    assert [set(each) for each in report["server_costs"]] == 2 * [FIELDS], text

@@ -4,8 +4,9 @@ import subprocess
 
 import pytest
 
-from bench_tool import commands, run_bench, running_bench
+from bench_tool import commands, run_bench, run_bench_at, running_bench
 from browser import Browser
+from mock_cache import MockCache
 from torc_cluster import BENCH, wait_until
 
 MARKUP = "</pre><img/src=x/onerror=alert(1)>&lt;"
@@ -73,6 +74,17 @@ def test_markup_stays_text_and_nothing_is_fetched(cluster, browser, tmp_path):
     assert browser.find_elements("css selector", "img, script, [src], [href]") == []
     assert browser.execute_script("return document.documentElement.scrollWidth") <= 400
     assert browser.get_log("browser") == []
+
+
+@pytest.mark.slow
+def test_the_page_of_a_check_shows_its_counts(browser, tmp_path):
+    with MockCache() as cache:
+        cache.set = cache.values.setdefault  # keeps only the first version
+        run_bench_at(cache.port, tmp_path, "--check", "--keys", 1, "--clients", 1, "--ratio", "1:0",
+                     "--requests", 7, "--html", tmp_path / "page.html", code=4)
+    browser.get((tmp_path / "page.html").as_uri())
+    assert dict(zip(browser.texts("#check dt"), browser.texts("#check dd")))["lost writes"] == "7"
+    assert browser.texts("#check .warning") == ["7"]
 
 
 @pytest.mark.slow
