@@ -10,6 +10,11 @@ keys whose value is not the number of their acknowledged increments.
 In the first table three nodes hold --megabytes of values. In the second, an
 empty node gets SIGKILL.
 
+In the tables of lost writes, torc-bench --check sends 500 writes and 500 reads a
+second in direct mode, from a fourth machine. After one lease a primary is killed,
+frozen, or cut off from its peers but not from the clients. Five leases later all
+keys are read. Valkey Cluster is set up as for a bad machine, below. They need root.
+
 In the tables of slow disks, each sync takes --sync-ms longer while a node stops,
 joins or is killed, or an option changes. Clients write 24 keys through the other
 nodes. "Elsewhere" is the longest wait for a key that has no copy at the last node.
@@ -28,15 +33,18 @@ Last comes the CPU that each node of a far larger cluster needs for a ring chang
 """
 
 import contextlib
+import dataclasses
+import functools
 import itertools
 import math
 import random
 import re
 import selectors
+import signal
 import statistics
 import subprocess
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 
 import harness
 import servers
@@ -72,6 +80,18 @@ CALM_LOADS: dict[str, tuple[servers.Words, bool]] = {
 }
 ALARMS = {"leases lost": r"serves again, after", "nodes excluded": r"node \w+ .*is (down|syncing)",
           "nodes found slow": r"is slow"}
+CHECKED_NODES = 3
+FAULT_LEASES = 5  # for which the load goes on after a fault
+CHECKED_LOAD = ["--check", "--load", "--mode", "direct", "--keys", 1000, "--ratio", "1:1", "--rate", 1000,
+                "--timeout", 500]
+# Each strikes the primary on the last machine of the cluster.
+CHECKED_FAULTS: dict[str, Callable[[servers.Process, netns.Network], None]] = {
+    "a kill": lambda process, _: process.send_signal(signal.SIGKILL),
+    "a freeze": lambda process, _: process.send_signal(signal.SIGSTOP),
+    "a partition": lambda _, network: network.cut([CHECKED_NODES - 1], range(CHECKED_NODES - 1)),
+}
+# Starts a cluster in a network, with a lease in milliseconds. The primaries' processes come first.
+System = Callable[[netns.Network, int], contextlib.AbstractContextManager[servers.Target]]
 
 
 class Probe:
@@ -194,6 +214,56 @@ def measure_size(options: harness.Options, count: int) -> dict[str, float]:
     return {"formed after, s": formed, "an idle node, % of a core": 100 * idle, **figures}
 
 
+@contextlib.contextmanager
+def torc_in(network: netns.Network, lease_ms: int, acks: str) -> Iterator[servers.Target]:
+    words = [*servers.cluster_options(), "--lease-ms", lease_ms, "--acks", acks]
+    with netns.NetCluster(network, words, CHECKED_NODES) as cluster, contextlib.ExitStack() as stack:
+        for node in cluster.nodes:
+            stack.callback(node.kill)
+        yield servers.cluster_target(cluster, direct=True)
+
+
+@contextlib.contextmanager
+def release_in(network: netns.Network, lease_ms: int, program: str, count: int = CHECKED_NODES,
+               more: servers.Words = ()) -> Iterator[servers.Target]:
+    """Each machine has a primary and another's replica."""
+    words = ["--cluster-enabled", "yes", "--cluster-node-timeout", lease_ms, "--protected-mode", "no", *more]
+    with contextlib.ExitStack() as stack:
+        primaries, replicas = ([stack.enter_context(servers.start_release(
+            program, *words, cores=servers.ALL_CORES, host=network.address(place),
+            namespace=network.namespaces[place])) for place in range(count)] for _ in range(2))
+        servers.form_cluster(primaries, [*replicas[1:], replicas[0]])
+        yield servers.Target([each.process for each in primaries + replicas],
+                             [each.addresses[0] for each in primaries])
+
+
+def count_lost_writes(options: harness.Options, system: System, fault: str) -> dict[str, float]:
+    lease_seconds = options.lease_ms / 1000
+    with netns.FastNetwork(CHECKED_NODES + 1) as network, system(network, options.lease_ms) as cluster:
+        clients = dataclasses.replace(cluster, namespace=network.namespaces[CHECKED_NODES])
+        with clients.under_load(*CHECKED_LOAD, may_fail=True) as figures:
+            time.sleep(lease_seconds)
+            CHECKED_FAULTS[fault](cluster.processes[CHECKED_NODES - 1], network)
+            time.sleep(FAULT_LEASES * lease_seconds)
+    check = figures["check"]
+    counts = ["acknowledged_writes", "lost_writes", "stale_reads", "missing_keys", "unread_keys"]
+    return {**{name.replace("_", " "): check[name] for name in counts},
+            "failed operations": figures["failed"], "longest write, s": check["longest_write_ms"] / 1000}
+
+
+def measure_lost_writes(options: harness.Options, report: Report) -> None:
+    systems: dict[str, System] = {
+        "Torc": functools.partial(torc_in, acks="in-sync"),
+        "Torc with `--acks primary`": functools.partial(torc_in, acks="primary"),
+        **{f"{peer} Cluster": functools.partial(release_in, program=program)
+           for peer, program in options.releases.items()}}
+    for fault, name in itertools.product(CHECKED_FAULTS, systems):
+        if report.wants(f"lost writes in {fault}: {name}"):
+            figures = count_lost_writes(options, systems[name], fault)
+            report.table(f"{fault}, with a lease of {options.lease_ms} ms", figures)
+            report.row(name, figures)
+
+
 def measure_slow_syncs(options: harness.Options, kind: str, event: str, sync_ms: int) -> dict[str, float]:
     count, persist, only_one = SLOW_CLUSTERS[kind]
     words = [*servers.cluster_options(), "--lease-ms", options.lease_ms, "--persist", persist]
@@ -256,16 +326,12 @@ def measure_bad_torc(options: harness.Options, name: str, count: int) -> dict[st
 
 
 def measure_bad_release(options: harness.Options, name: str, count: int, program: str) -> float:
-    words = ["--cluster-enabled", "yes", "--cluster-node-timeout", options.lease_ms, "--protected-mode", "no",
-             *(["--appendonly", "yes", "--appendfsync", "always"] if name == bad_machines.SLOW_DISK else [])]
-    with netns.Network(count) as network, contextlib.ExitStack() as stack:
-        primaries, replicas = ([stack.enter_context(servers.start_release(
-            program, *words, cores=servers.ALL_CORES, host=network.address(place),
-            namespace=network.namespaces[place])) for place in range(count)] for _ in range(2))
-        servers.form_cluster(primaries, [*replicas[1:], replicas[0]])
-        pids = [primaries[-1].process.pid, replicas[-1].process.pid]
+    more = ["--appendonly", "yes", "--appendfsync", "always"] if name == bad_machines.SLOW_DISK else []
+    with (netns.Network(count) as network,
+          release_in(network, options.lease_ms, program, count, more) as cluster):
+        pids = [process.pid for process in cluster.processes[count - 1::count]]
         machine = bad_machines.Machine(network, count - 1, pids)
-        slow, _ = suffer(options, name, machine, [each.addresses[0] for each in primaries[:-1]], lambda: None)
+        slow, _ = suffer(options, name, machine, cluster.addresses[:-1], lambda: None)
     return slow
 
 
@@ -307,6 +373,7 @@ def measure(options: harness.Options, report: Report, _: contextlib.ExitStack) -
         figures = measure_size(options, count)
         report.table(f"size, with a lease of {options.lease_ms} ms", figures)
         report.row(f"{count} nodes", figures)
+    measure_lost_writes(options, report)
     measure_slow_disks(options, report)
     measure_bad_machines(options, report)
     report.table(f"false alarms in {options.alarm_seconds:g} s, with a lease of {options.lease_ms} ms",

@@ -31,6 +31,7 @@ SERVER_CORE, LOAD_CORE, ALL_CORES = "0", "1", ""
 LOOPBACK = "127.0.0.1"
 VALUE_SIZE = 64
 LIMIT_SECONDS = 600  # for whatever takes as long as the data is large
+WRONG_DATA = 4  # the exit status of torc-bench --check after a lost write or a stale read
 CONNECT_SECONDS = 0.3  # for the handshakes of torc-bench, once it has its sockets
 
 Words = Sequence[object]
@@ -176,6 +177,8 @@ def socket_count(process: Process) -> int:
 def figures_of(load: Process, may_fail: bool = False) -> Figures:
     """Waits for torc-bench. No operation may have failed, unless `may_fail`."""
     out, errors = load.communicate()
+    if may_fail and load.returncode == WRONG_DATA:
+        return dict(json.loads(out))
     if load.returncode not in (0, int(may_fail)):
         raise Failed(f"torc-bench: {json.loads(out)['first_error'] if out else errors.strip()[-500:]}")
     return dict(json.loads(out))

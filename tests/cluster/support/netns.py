@@ -265,6 +265,7 @@ class NetNode(Node):
 class NetCluster(Cluster):
     node_class = NetNode
 
-    def __init__(self, network, arguments=()):
+    def __init__(self, network, arguments=(), count=None):
+        """With `count`, the namespaces after the nodes' are left for clients."""
         self.network = network
-        super().__init__(network.count, arguments)
+        super().__init__(count or network.count, arguments)
