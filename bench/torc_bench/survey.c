@@ -4,7 +4,7 @@
 #include "bench/torc_bench/clock.h"
 #include "bench/torc_bench/topology.h"
 
-#define TIMEOUT_MS 1000
+#define TIMEOUT_MS 2000 /* a server may still be working off an overload */
 /* A cluster may announce addresses that cannot be reached from here. After so much time with silent
  * servers, the others are not asked. */
 #define SILENCE_MAX_NS UINT64_C(5000000000)

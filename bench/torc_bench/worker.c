@@ -274,6 +274,7 @@ static void run_workload(struct worker *worker, enum worker_phase phase, struct 
         worker->trace_end = min_u64(worker->trace_first + length.requests, run->trace.count);
     }
     if (length.seconds > 0.0) {
+        ev_now_update(worker->loop);
         ev_timer_set(&worker->deadline, length.seconds, 0.0);
         ev_timer_start(worker->loop, &worker->deadline);
     }
