@@ -257,9 +257,12 @@ static bool end_empty(struct request *request)
 {
     struct command_stats *stats = &request->worker->command_stats;
     struct reply_writer writer = {.out = &request->answer.bytes, .protocol = request->protocol};
-    if (request->requester->nothing_came != NULL) {
-        request->requester->nothing_came(request);
-        return false;
+    if (requester_is_peer(request->requester)) {
+        /* The answer stays empty, since the peer knows whether its client waits on. It needs the
+         * lease only to know what became of unacknowledged writes. */
+        request->blocked->reason = UNBLOCK_TIMEOUT;
+        request->answer.guarded = request->answer.guarded && request->answer.acks.count > 0;
+        return replied(request, STATE_EXECUTED);
     }
     command_stats_called(stats, request->command);
     if (request->blocked->reason == UNBLOCK_ERROR) {

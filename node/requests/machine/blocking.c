@@ -8,6 +8,7 @@
 #include "node/core/peers.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
+#include "node/replicas/propagate.h"
 #include "node/requests/execute/execute.h"
 #include "node/requests/machine/request.h"
 #include "node/requests/machine/requester.h"
@@ -137,6 +138,19 @@ static void leave_queues(struct slot *slot, struct queued_command *queued)
                               memory_order_relaxed);
 }
 
+/* A timeout tells the client that the keys are empty. A failover could still undo the write that
+ * has emptied them, so that reply waits for the replicas like any other. Slot lock held. */
+static void leave_unserved(struct slot *slot, struct queued_command *queued)
+{
+    const struct blocking_state *blocked = queued->blocked;
+    struct request *request = blocked->request;
+    const bool times_out = !blocked->gone && !blocked->recalled && blocked->reason == UNBLOCK_NONE;
+    if (times_out && copy_has_readers(&slot->copy)) {
+        slot_collect_acks(request->worker, slot, &request->answer.acks);
+    }
+    leave_queues(slot, queued);
+}
+
 enum taken_back blocking_take_back(struct blocking_state *blocked)
 {
     struct slot *slots = blocked->request->worker->node->slots;
@@ -150,7 +164,7 @@ enum taken_back blocking_take_back(struct blocking_state *blocked)
         struct slot *slot = &slots[queued->slot];
         if (!queued->taken_back && slot_try_lock(slot)) {
             if (queued->waiter.queued) {
-                leave_queues(slot, queued);
+                leave_unserved(slot, queued);
             }
             slot_unlock(slot);
             queued->taken_back = true;

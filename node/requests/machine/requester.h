@@ -21,11 +21,10 @@ struct requester {
      * arrived is never sent again. */
     bool at_most_once;
 
-    /* Set only for peers, which find the slot's primary and assign request IDs themselves. All
-     * three take ownership of the request. */
-    void (*refuse)(struct request *request);       /* this node does not lead the slot */
-    void (*nothing_came)(struct request *request); /* a blocking command has timed out */
-    void (*drop)(struct request *request);         /* a retry replaces the request: do not reply */
+    /* Set only for peers, which find the slot's primary and assign request IDs themselves. Both
+     * take ownership of the request. */
+    void (*refuse)(struct request *request); /* this node does not lead the slot */
+    void (*drop)(struct request *request);   /* a retry replaces the request: do not reply */
     /* Set only for peers. True if the request must be refused: it is stale, or must stay behind
      * another one. */
     bool (*follows_refused)(const struct request *request);

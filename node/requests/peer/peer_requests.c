@@ -88,10 +88,23 @@ static enum response_status status_of(const struct request *request)
     return request->crosses ? RESPONSE_CROSSED : RESPONSE_DONE;
 }
 
+/* True for a blocking command whose wait has ended without a value or an error. */
+static bool has_found_nothing(const struct request *request)
+{
+    const struct buf *reply = &request->answer.bytes;
+    return request->blocked != NULL && request->blocked->reason == UNBLOCK_TIMEOUT &&
+           buf_size(reply) == 0 && !reply->failed;
+}
+
 static void deliver(struct request *request)
 {
     pass_messages_on(request->worker, &request->answer);
-    if (request->bus != NULL) {
+    if (request->bus != NULL && TORC_UNLIKELY(has_found_nothing(request))) {
+        const bool tells =
+            request->blocked->has_looked && node_groups(request->worker->node) != NULL;
+        bus_respond(request->bus, request->peer_request_id, RESPONSE_NOTHING,
+                    bytes_of(tells ? "1" : ""));
+    } else if (request->bus != NULL) {
         const bool with_reads =
             TORC_UNLIKELY(request_rare(request)->reads.complete) && !request->uncertain &&
             node_may_use(request->worker->node, FEATURE_READ_KEYS) &&
@@ -136,21 +149,9 @@ static bool must_refuse_held(const struct request *request)
            (request->sequence <= bus->refused_sequence && is_refused(bus, request->slot));
 }
 
-static void nothing_came(struct request *request)
-{
-    if (request->bus != NULL) {
-        const bool tells =
-            request->blocked->has_looked && node_groups(request->worker->node) != NULL;
-        bus_respond(request->bus, request->peer_request_id, RESPONSE_NOTHING,
-                    bytes_of(tells ? "1" : ""));
-    }
-    destroy(request);
-}
-
 static const struct requester peer_requester = {.deliver = deliver,
                                                 .session = session_of,
                                                 .refuse = refuse_request,
-                                                .nothing_came = nothing_came,
                                                 .drop = destroy,
                                                 .follows_refused = must_refuse_held};
 

@@ -13,6 +13,7 @@
 
 #define LONG_SIZE 10000 /* of a value that a helper reads */
 #define COUNTED_KEYS 100
+#define LOST_POPS 24
 
 /* A script that finds a key of another slot is undone, and goes to the coordinator. The worker once
  * kept that result if the script was held meanwhile, and took its next long command for a script.
@@ -73,6 +74,56 @@ void pop_at_a_node_that_was_deposed(struct client *client)
     must(client, client_call(client, "RPUSH bell 1"));
     must(&waiter, client_read(&waiter));
     client_close(&waiter);
+    scenario_end_load(client);
+}
+
+/* A pop empties a list, but its replica never hears of that. A blocking pop once timed out beside
+ * it and replied nil, although the failover brought the job back. */
+void time_out_beside_a_lost_pop(struct client *client)
+{
+    struct client poppers[LOST_POPS];
+    struct client waiters[LOST_POPS];
+    bool found_nothing[LOST_POPS];
+    lead_all_slots(client, host_at(1));
+    for (unsigned i = 0; i < LOST_POPS; i++) {
+        poppers[i] = (struct client){.name = "popper", .is_steady = true, .may_be_closed = true};
+        waiters[i] = (struct client){.name = "waiter", .is_steady = true, .may_be_closed = true};
+        must(client, client_call(client, "RPUSH jobs:%u 1", i));
+        client_connect_to(&poppers[i], host_at(1));
+        client_connect_to(&waiters[i], host_at(1 + i % 2)); /* at the primary, and through a peer */
+    }
+    network_route(host_at(1), host_at(0))->cuts++;
+    for (unsigned i = 0; i < LOST_POPS; i++) {
+        client_queue(&poppers[i], "LPOP jobs:%u", i);
+        (void)client_read_within(&poppers[i], 2 * MS);
+        client_queue(&waiters[i], "BLPOP jobs:%u 0.001", i);
+        client_send(&waiters[i]);
+    }
+    fiber_sleep(LEASE / 4);
+    for (unsigned i = 0; i < LOST_POPS; i++) {
+        const struct reply *reply = client_read_within(&waiters[i], MS / 10);
+        found_nothing[i] = reply != NULL && reply->type == REPLY_NIL;
+        client_close(&poppers[i]);
+        client_close(&waiters[i]);
+    }
+    client_close(client);
+    fiber_sleep(MS);
+    host_kill(host_at(1), true);
+    fiber_sleep(3 * LEASE); /* or the pops would still arrive before the failover */
+    network_route(host_at(1), host_at(0))->cuts--;
+    scenario_start_node(host_at(1));
+    healing_await(client);
+    unsigned returned_count = 0;
+    for (unsigned i = 0; i < LOST_POPS; i++) {
+        const bool has_job = must(client, client_call(client, "LLEN jobs:%u", i))->number > 0;
+        if (has_job && found_nothing[i]) {
+            fail("queues", "a pop finds nothing beside the job in jobs:%u", i);
+        }
+        returned_count += has_job;
+    }
+    if (returned_count == 0) {
+        fail("queues", "no pop was lost, so the scenario has missed its case");
+    }
     scenario_end_load(client);
 }
 

@@ -6,6 +6,7 @@
 
 void scripts_beside_long_commands(struct client *client);
 void pop_at_a_node_that_was_deposed(struct client *client);
+void time_out_beside_a_lost_pop(struct client *client);
 void lose_responses(struct client *client);
 void lose_a_large_reply(struct client *client);
 void refuse_a_second_attempt(struct client *client);

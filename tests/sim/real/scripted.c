@@ -68,6 +68,11 @@ static void with_three_nodes(void)
     scenario = (struct scenario){.node_count = 3, .copies = 3, .threads = 2};
 }
 
+static void with_two_copies(void)
+{
+    scenario = (struct scenario){.node_count = 3, .copies = 2, .threads = 2};
+}
+
 static void with_a_sync_for_each_write(void)
 {
     with_three_nodes();
@@ -168,6 +173,7 @@ const struct script scripts[] = {
     {"memory-with-lent-values", memory_set_up_one_node, memory_with_lent_values},
     {"scripts-beside-long-commands", with_three_nodes_and_no_fault, scripts_beside_long_commands},
     {"pop-at-a-node-that-was-deposed", with_three_nodes, pop_at_a_node_that_was_deposed},
+    {"timeout-beside-a-lost-pop", with_two_copies, time_out_beside_a_lost_pop},
     {"lost-responses", with_three_nodes, lose_responses},
     {"home-slot-lost", with_one_copy, lose_the_home_slot},
     {"many-keys-under-faults", with_busy_clients, many_keys_under_faults},
