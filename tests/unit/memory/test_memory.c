@@ -346,21 +346,21 @@ static void add_keys(unsigned from, unsigned count)
     }
 }
 
-/* Many keys, of which a tenth is too much. The first write has not seen how they came. */
-static void exceed_the_limit(void)
+/* Many keys, and a limit of so many percent of them. The first write has not seen how they came. */
+static void exceed_the_limit(unsigned percent)
 {
     ck_assert(keyspace_delete(led_keys(), big, key_hash(big)));
     while (store_free_some(fake->node.store, SIZE_MAX) > 0) {
     }
     atomic_store(&fake->node.config.eviction, EVICTION_LRU);
     add_keys(0, 10000);
-    set_limit(node_memory(&fake->node) / 10 * 9);
+    set_limit(node_memory(&fake->node) * percent / 100);
     ck_assert(may_write());
 }
 
 START_TEST(a_write_does_not_pay_for_the_whole_excess)
 {
-    exceed_the_limit();
+    exceed_the_limit(90);
     const uint64_t before = fake->worker.stats.evicted;
     for (unsigned i = 0; i < 100; i++) {
         ck_assert(may_write());
@@ -372,11 +372,12 @@ END_TEST
 /* As SETRANGE and scripts do. */
 START_TEST(writes_that_add_more_than_their_arguments_pay_for_that)
 {
-    exceed_the_limit();
+    exceed_the_limit(100);
     const size_t before = keyspace_count(led_keys());
     for (unsigned i = 0; i < 100; i++) {
         add_keys(10000 + 20 * i, 20);
         ck_assert(may_write());
+        ck_assert(!ledger_is_full(&fake->node)); /* or another rule would evict */
     }
     ck_assert_uint_le(keyspace_count(led_keys()), before);
 }
