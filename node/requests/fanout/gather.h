@@ -63,7 +63,8 @@ struct gather *gather_split(struct request *request, const struct bytes *argv,
 void gather_in_turns(struct gather *gather);
 
 /* Sends a command to every other node that is up. Nobody waits for the replies, so a node may miss
- * it. */
+ * it. It is sent also while this node lacks the cluster's settings, since a refill begins by then,
+ * and needs its credits. */
 void notify_other_nodes(struct worker *worker, const struct bytes *argv, size_t argc);
 
 #endif

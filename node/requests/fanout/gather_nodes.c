@@ -217,6 +217,7 @@ void notify_other_nodes(struct worker *worker, const struct bytes *argv, size_t 
     while (recipients_next(&others) && (child = join_add(&join, 0)) != NULL) {
         child->command = command_find(worker->node->commands, argv[0]);
         child->target = others.peer->index;
+        child->is_notice = true;
         child->protocol = 2;
         request_append(&child->text, argc, argv);
         request_start(child);

@@ -560,7 +560,7 @@ static bool route(struct request *request)
         return coordinate(request);
     }
     if (!requester_is_peer(request->requester)) {
-        if (!worker_is_current(worker)) {
+        if (!worker_is_current(worker) && !request->is_notice) {
             /* Without the cluster's settings it leads no slot. */
             return wait_for(request, WAIT_LEADER);
         }

@@ -176,6 +176,7 @@ struct request {
     bool no_touch;       /* CLIENT NO-TOUCH */
     bool is_routed;      /* all keys are known to be in `slot`, and no key group is changing */
     bool is_node_part;   /* one node's part of a command on all nodes: see gather.h */
+    bool is_notice;      /* the node's own message to a peer: see notify_other_nodes */
     bool errors_counted; /* INFO already has the transient errors of its reply */
     bool is_incomplete;  /* an EXEC whose reply is not complete yet: see late_commands.h */
     bool ends_input;     /* the last in the queue after a read from the client: see cork.h */

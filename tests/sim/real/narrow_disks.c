@@ -5,6 +5,7 @@
 #include "tests/sim/real/disk.h"
 #include "tests/sim/real/faults.h"
 #include "tests/sim/real/healing.h"
+#include "tests/sim/real/network.h"
 #include "tests/sim/real/scenario.h"
 
 #include <stdlib.h>
@@ -147,6 +148,32 @@ void narrow_disks_pace_a_refill(struct client *client)
     }
     disk_set_bandwidth(receiver, 0);
     check_files(client);
+}
+
+/* Such a node once held its credits back, and the senders then sent without a limit. */
+void narrow_disks_pace_without_settings(struct client *client)
+{
+    tag = "{one}";
+    receiver = host_at(2);
+    struct route *routes[] = {network_route(receiver, host_at(0)),
+                              network_route(host_at(0), receiver)};
+    fill(client);
+    client_connect_to(client, host_at(1));
+    must(client, client_call(client, "CLUSTER FAILOVER")); /* so that this node sends the keys */
+    fiber_sleep(LEASE);
+    disk_set_bandwidth(receiver, BANDWIDTH);
+    routes[0]->cuts = routes[1]->cuts = 1;
+    arrive(client, BY_RESTART);
+    fiber_sleep(3 * SECOND);
+    if (atomic_load(&receiver->node->forwarding) != FORWARD_LATER) {
+        fail("disks", "%s has the settings, so the scenario has missed its case", receiver->name);
+    }
+    routes[0]->cuts = routes[1]->cuts = 0;
+    await_refill(client, 4 * DATA_BYTES * SECOND / BANDWIDTH);
+    scenario_end_load(client);
+    if (failures_of_receiver(client) > 0) {
+        fail("disks", "the refill has outrun the disk of %s", receiver->name);
+    }
 }
 
 static void write_much(struct client *client)

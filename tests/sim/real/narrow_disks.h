@@ -12,6 +12,8 @@ void narrow_disks_set_up_arrival(void);
  * with one. */
 void narrow_disks_pace_a_refill(struct client *client);
 void narrow_disks_set_up(void);
+/* The receiver cannot reach one node, and so lacks the cluster's settings during the refill. */
+void narrow_disks_pace_without_settings(struct client *client);
 /* Three seeds in a row have a disk that fails, one that hangs, and one that clients outrun. */
 void narrow_disks_hold_up_no_refill(struct client *client);
 

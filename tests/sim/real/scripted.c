@@ -348,6 +348,7 @@ const struct script scripts[] = {
     {"disk-filled-by-a-snapshot", full_disks_set_up_snapshots, full_disks_of_a_snapshot},
     {"disks-hang-under-waiters", full_disks_set_up_any_mode, full_disks_hang_under_waiters},
     {"refill-to-a-narrow-disk", narrow_disks_set_up_arrival, narrow_disks_pace_a_refill},
+    {"refill-without-settings", narrow_disks_set_up, narrow_disks_pace_without_settings},
     {"refill-to-a-hopeless-disk", narrow_disks_set_up, narrow_disks_hold_up_no_refill},
     {"outages", outages_set_up, outages_play},
     {"outages-of-one-node", outages_set_up_one_node, outages_play},
