@@ -389,6 +389,11 @@ static void run_connection(struct torc *handle, struct connection *connection, u
         return;
     }
     const uint64_t due_ms = stuck_at_ms(handle, connection, now_ms);
+    /* A node that is avoided gets one command at a time, and no further connection. */
+    if (connection->node->breaker.state != BREAKER_CLOSED) {
+        connection->was_stuck = false;
+        return;
+    }
     connection->was_stuck = now_ms >= due_ms && !connection->failed;
     const bool holds_reads = has_read(connection->in_flight.first->next) ||
                              has_read(connection->queue.first) ||

@@ -448,10 +448,15 @@ START_TEST(a_node_that_may_be_back_is_tried_by_one_command)
     ck_assert_int_eq(torc_wait(futures[0], OPEN_MS / 3, &reply), TORC_EAGAIN);
     expect_few_tries(count_of(&script.held_back), back_ms);
     /* It is not answered: after as long again another one tries. */
-    while (count_of(&script.held_back) == 1) {
+    uint64_t alone_ms = back_ms;
+    for (uint64_t ms = now_ms(); count_of(&script.held_back) == 1; ms = now_ms()) {
+        alone_ms = ms;
         ck_assert_int_eq(torc_wait(futures[0], 1, &reply), TORC_EAGAIN);
     }
     expect_few_tries(count_of(&script.held_back), back_ms);
+    /* That one waits behind the first, but is not sent again on a spare connection. */
+    ck_assert_int_eq(torc_wait(futures[0], OPEN_MS / 3, &reply), TORC_EAGAIN);
+    expect_few_tries(count_of(&script.held_back) - 1, alone_ms);
     for (unsigned i = 0; i < WAITING; i++) {
         torc_future_free(futures[i]);
     }
