@@ -160,7 +160,8 @@ def measure(options: harness.Options, report: Report, _: contextlib.ExitStack) -
             report.medians("evicted beyond what the writes add, as the server first fills",
                            each(label, lambda seen: 100 * seen["lost"]), "%")
         elif label.startswith("Zipf"):
-            report.medians("Zipf reads that miss", each(label, lambda seen: 100 - 100 * seen["hit_ratio"]), "%")
+            misses = each(label, lambda seen: 100 - 100 * seen["hit_ratio"])
+            report.medians("Zipf reads that miss", misses, "%")
 
 
 if __name__ == "__main__":
