@@ -5,6 +5,7 @@
 #include "node/core/worker.h"
 #include "node/flash/flash.h"
 #include "node/memory/maintenance.h"
+#include "node/os/clock.h"
 #include "node/replicas/snapshot.h"
 #include "node/store/keys/databases.h"
 #include "node/store/keys/observer.h"
@@ -20,6 +21,8 @@
 #define STEPS_MAX 1024
 #define DRY_STEPS_MAX 32  /* the last round has found only kept keys, so the next is spread out */
 #define DOUBTFUL_ROUNDS 2 /* this round, and the time until the next one has ended */
+
+#define CLEANING_MS_MAX 10000 /* a change of key groups that is stuck must not stop eviction */
 
 enum evict_progress { EVICT_DONE, EVICT_MORE, EVICT_NONE, EVICT_NEEDLESS };
 
@@ -352,6 +355,15 @@ static enum evict_progress take(struct worker *worker, struct evictor *evictor,
 bool evict_should_wait(const struct node *node)
 {
     return store_derived_is_freeing(node->store);
+}
+
+bool evict_awaits_cleaning(const struct worker *worker)
+{
+    const struct node *node = worker->node;
+    const struct key_groups *groups = node_groups(node);
+    return key_groups_step(groups) == GROUPS_CLEAN &&
+           (worker->groups.begun != groups->version ||
+            clock_monotonic_ms() < worker->groups.begun_ms + CLEANING_MS_MAX);
 }
 
 bool evict_holds_writes(const struct node *node)

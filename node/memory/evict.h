@@ -43,6 +43,9 @@ struct eviction {
 /* True while a search index has yet to free the entries of many deleted keys. Entries are often
  * larger than their keys, so evicting meanwhile would take far too many keys. */
 bool evict_should_wait(const struct node *node);
+/* True while a change of key groups deletes the old copies of its keys. The ticks evict nothing
+ * meanwhile: they would take the keys that have just moved, for memory that is about to be free. */
+bool evict_awaits_cleaning(const struct worker *worker);
 /* True if writes that add data should wait for that too, because they have used up the gap. */
 bool evict_holds_writes(const struct node *node);
 /* About how many keys eviction chooses from. Reads all slots, without a lock. */

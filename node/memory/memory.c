@@ -308,7 +308,7 @@ static bool evict_for_a_while(struct worker *worker)
         if (led <= allowed) {
             break;
         }
-        if (evict_should_wait(node)) {
+        if (evict_should_wait(node) || evict_awaits_cleaning(worker)) {
             return true;
         }
         const uint64_t now_us = clock_monotonic_us();
@@ -474,8 +474,9 @@ static void prepare_eviction(struct node *node)
     }
 }
 
-static void watch(struct node *node, uint64_t now_ms)
+static void watch(struct worker *worker, uint64_t now_ms)
 {
+    struct node *node = worker->node;
     struct memory_watch *watch = &node->memory_watch;
     struct ledger *ledger = &node->ledger;
     const bool is_due = now_ms >= watch->count_at_ms;
@@ -494,7 +495,8 @@ static void watch(struct node *node, uint64_t now_ms)
         watch->count_at_ms = now_ms + COUNT_MS;
         atomic_store(&ledger->refused, atomic_exchange(&ledger->refusing, 0));
         const bool is_stuck = watch->was_evicting && evicted == watch->evicted &&
-                              !will_shrink(node, true) && !evict_should_wait(node);
+                              !will_shrink(node, true) && !evict_should_wait(node) &&
+                              !evict_awaits_cleaning(worker);
         watch->was_evicting = look_at_process(node, now_ms, is_stuck);
         watch->evicted = evicted;
     } else if (LOAD(ledger->plan_is_urgent) ||
@@ -509,7 +511,7 @@ void memory_tick(struct worker *worker, uint64_t now_ms)
     assert(!worker->is_helper);
     if (worker->index == 0) {
         memory_follow_config(node);
-        watch(node, now_ms);
+        watch(worker, now_ms);
     }
     const bool is_behind = evict_for_a_while(worker);
     if (worker->index == 0) {

@@ -209,9 +209,10 @@ void replica_room_tick(struct worker *worker, uint64_t now_ms)
         if (atomic_load(&peer->room.request) != peer->room.served) {
             begin_request(worker, peer, now_ms);
         }
-        /* A large write or a new view voids the request. If need be, the replica asks again. */
+        /* A large write, a new view or the deletion of stale copies voids the request. If need be,
+         * the replica asks again. */
         if (atomic_load(&node->ledger.large_writes) != peer->room.large_writes ||
-            atomic_load(&node->epoch) != peer->room.epoch) {
+            atomic_load(&node->epoch) != peer->room.epoch || evict_awaits_cleaning(worker)) {
             peer->room.excess = 0;
         }
         if (peer->room.excess > 0) {

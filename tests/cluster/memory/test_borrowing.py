@@ -142,7 +142,7 @@ def test_a_large_group_is_removed_beside_other_keys(new_cluster, count, keeps_ot
     fill(node, others + large, VALUE)
     plan = json.loads(ring_tool.well(cluster, "group", "remove", "large", "--yes", "--json"))
     foretold = plan["bytes_evicted"] / plan["bytes"]
-    assert 0 < foretold == pytest.approx(1 - node.ask("EXISTS", *large) / len(large), abs=0.12)
+    assert 0 < foretold == pytest.approx(1 - node.ask("EXISTS", *large) / len(large), abs=0.03)
     assert not keeps_others or node.ask("EXISTS", *others) == len(others)
 
 
