@@ -175,7 +175,16 @@ bool flash_will_make_room(const struct node *node, bool in_led)
 {
     const bool drops_spare_keys =
         !in_led && node->flash != NULL && LOAD(node->flash->has_spare_keys);
-    return drops_spare_keys || outlook(node, in_led ? SIDE_LED : SIDE_COPIED) == VALUES_MOVE_NOW;
+    if (drops_spare_keys) {
+        return true;
+    }
+    if (outlook(node, in_led ? SIDE_LED : SIDE_COPIED) != VALUES_MOVE_NOW) {
+        return false;
+    }
+    /* No more values move once the memory is free enough. If a slot is refused even then, only its
+     * primary can help. */
+    return in_led || LOAD(node->ledger.refused) == 0 ||
+           node_kept_memory(node) > LOAD(node->flash->memory_max);
 }
 
 /* True if more values will move, now or later, and no key is evicted for them. */

@@ -1,6 +1,7 @@
 #include "node/replicas/copy_adapter.h"
 
 #include "base/error.h"
+#include "base/min_max.h"
 #include "node/commands/call.h"
 #include "node/commands/command.h"
 #include "node/core/handler_call.h"
@@ -417,7 +418,9 @@ static bool incoming_reserve(void *context, uint16_t index, uint64_t size)
     const bool has_rate = stat_read(&adapter->node->config.flash_write_rate) != 0;
     const uint64_t passing = ledger_watermark(adapter->node, WATERMARK_LIMIT) /
                              (has_rate ? SLOWLY_PASSING_SHARE : LARGE_SLOT_SHARE);
-    size = size > passing && size <= flash_free_bytes(adapter->node) ? passing : size;
+    if (size > passing) {
+        size = passing + beyond(size - passing, flash_free_bytes(adapter->node));
+    }
     const bool fits =
         size <= INT64_MAX / SLOT_COUNT && ledger_reserve_refill(adapter->node, size, needs_room);
     slot->incoming_size = slot->incoming_reserved = fits ? size : 0;

@@ -468,6 +468,7 @@ void flash_at_a_full_replica(struct client *client)
 #define ROOMY_MEMORY (4 * MEMORY_LIMIT) /* with less, the write buffers alone make a node full */
 #define COLD_SIZE 32000
 #define COLD_KEYS (2 * ROOMY_MEMORY / COLD_SIZE) /* a half more than the memory holds */
+#define OVERSIZED_BYTES (2 * MEMORY_LIMIT)       /* as much as the memory and the file of a node */
 #define HOT_KEYS 20
 #define FLOOD_ROUNDS 50
 #define WRITE_RATE (ROOMY_MEMORY / 8)
@@ -555,6 +556,32 @@ void flash_refilled_at_its_rate(struct client *client)
 void flash_refilled_with_a_huge_slot(struct client *client)
 {
     refill_at_the_rate(client, owner_of(0, chance(0.5) ? COPY_PRIMARY : COPY_FOLLOWER), "{0}");
+}
+
+/* The slot fits neither into the memory of its empty replica, nor into the file. That node once
+ * refused it for ever, and waited for its own values to move. With even seeds it returns with less
+ * memory, so that the primary must evict. */
+void flash_refilled_with_a_slot_beyond_its_file(struct client *client)
+{
+    const bool shrinks = world_seed() % 2 == 0;
+    for (unsigned key = 0; key < OVERSIZED_BYTES / COLD_SIZE; key++) {
+        (void)outcome_of(client, client_call(client, "SET cold:%u{0} #%d", key, COLD_SIZE));
+        fiber_sleep(10 * MS); /* so that values move, and are not evicted */
+    }
+    const size_t before = count_cold_keys(client);
+    if (before * COLD_SIZE <= MEMORY_LIMIT) {
+        fail("flash", "the slot is too small, so the scenario has missed its case");
+    }
+    client_close(client);
+    host_kill(owner_of(0, COPY_FOLLOWER), false);
+    if (shrinks) {
+        APPEND(scenario.options, " --memory %ld", MEMORY_LIMIT / 4);
+    }
+    scenario_end_load(client);
+    const size_t after = count_cold_keys(client);
+    if (after < before * (shrinks ? 50 : 95) / 100) {
+        fail("flash", "a refill has cost %zu of %zu keys", before - after, before);
+    }
 }
 
 /* ---- files that a stop keeps ---- */

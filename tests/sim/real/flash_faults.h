@@ -34,6 +34,7 @@ void flash_kept_in_the_way(struct client *client);
 void flash_beside_a_flood(struct client *client);
 void flash_refilled_at_its_rate(struct client *client);
 void flash_refilled_with_a_huge_slot(struct client *client);
+void flash_refilled_with_a_slot_beyond_its_file(struct client *client);
 
 void flash_set_up_limit(void);
 void flash_at_a_full_replica(struct client *client);

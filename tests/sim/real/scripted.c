@@ -159,6 +159,8 @@ const struct script scripts[] = {
     {"flash-beside-a-flood", flash_set_up_roomy, flash_beside_a_flood},
     {"flash-refilled-at-its-rate", flash_set_up_roomy, flash_refilled_at_its_rate},
     {"flash-refilled-with-a-huge-slot", flash_set_up_roomy, flash_refilled_with_a_huge_slot},
+    {"flash-refilled-with-a-slot-beyond-its-file", flash_set_up_limit,
+     flash_refilled_with_a_slot_beyond_its_file},
     {"flash-kept-over-a-restart", flash_set_up, flash_kept_over_a_restart},
     {"flash-kept-without-a-copy", flash_set_up, flash_kept_without_a_copy},
     {"flash-kept-and-then-a-crash", flash_set_up, flash_kept_and_then_a_crash},
