@@ -1,6 +1,7 @@
 /* torc-ring: shows the ring, and changes it. Options, the view through libtorc, then the verb. */
 #include "base/error.h"
 #include "client/ring/shared/help.h"
+#include "client/ring/verbs/join_wait.h"
 #include "client/ring/verbs/verb.h"
 #include "client/secure/url.h"
 #include "torc/torc.h"
@@ -74,6 +75,22 @@ static enum exit_code show_help_or_version(const struct ring_options *options)
     return session_show(&text);
 }
 
+static enum exit_code refuse_unreachable(struct session *session, const char *seeds,
+                                         const char *why)
+{
+    struct buf cause = {0};
+    join_wait_explain(session->handle, why, &cause);
+    if (!session->options->login.security.use_environment) {
+        buf_append_text(&cause, "\ntorc-ring: TORC_SERVER has TLS, but -s has not, so "
+                                "TORC_PASSWORD was not sent. Leave -s out, or add --tls");
+    }
+    buf_append(&cause, "", 1);
+    const enum exit_code code = session_refuse(EXIT_UNREACHABLE, "cannot read the ring from %s: %s",
+                                               seeds, cause.failed ? why : buf_head(&cause));
+    buf_deinit(&cause);
+    return code;
+}
+
 /* Sets the session's handle and view, or prints why it cannot. */
 static enum exit_code connect_session(struct session *session)
 {
@@ -93,13 +110,7 @@ static enum exit_code connect_session(struct session *session)
         return session_refuse(EXIT_USAGE, "%s", why);
     }
     if (result != TORC_OK) {
-        const char *hint =
-            options->login.security.use_environment
-                ? ""
-                : "\ntorc-ring: TORC_SERVER has TLS, but -s has not, so TORC_PASSWORD "
-                  "was not sent. Leave -s out, or add --tls";
-        return session_refuse(EXIT_UNREACHABLE, "cannot read the ring from %s: %s%s", seeds, why,
-                              hint);
+        return refuse_unreachable(session, seeds, why);
     }
     if (!session_read_view(session)) {
         return session_refuse(EXIT_UNREACHABLE,

@@ -454,6 +454,7 @@ static void write_torc_view(struct buf *out, struct node *node)
     buf_append_format(out, "torc_feature_level_max:%u\r\ntorc_feature_level_supported:%d\r\n",
                       atomic_load(&node->config.feature_level_max), FEATURE_LEVEL);
     lone_node_write_info(node, view, out);
+    join_report_write_info(&node->control->join_report, out);
     write_current_slots(out, node, view);
     buf_append_format(out, "slow_node_copies_min:%u\r\n", troubles_copies_min(node, view));
     buf_append_format(out, "worker_overrun_steps:%lld\r\n",

@@ -479,6 +479,7 @@ struct control *control_create(struct node *node)
     quorum_driver_init(&control->quorum_driver);
     pthread_mutex_init(&control->twins.lock, NULL);
     pthread_mutex_init(&control->history.lock, NULL);
+    join_report_init(&control->join_report);
     peer_figures_init(&control->figures, &control->thread);
     prober_init(&control->prober, &control->thread);
     prng_init(&control->thread.prng, clock_ms(CLOCK_REALTIME) ^ clock_ms(CLOCK_MONOTONIC) << 20);
@@ -564,7 +565,8 @@ int control_run(struct control *control, const struct node_state *remembered)
     if (removal_is_remembered(&control->removal, remembered->view)) {
         return TORC_OK;
     }
-    struct view *view = join_cluster(&control->thread, &control->lone, remembered->view);
+    struct view *view =
+        join_cluster(&control->thread, &control->lone, &control->join_report, remembered->view);
     if (view == NULL) {
         return atomic_load(&control->thread.node->stopping) || control->lone.gave_up ? TORC_OK
                                                                                      : TORC_EIO;
@@ -632,6 +634,7 @@ void control_destroy(struct control *control)
     peer_figures_deinit(&control->figures);
     pthread_mutex_destroy(&control->twins.lock);
     pthread_mutex_destroy(&control->history.lock);
+    join_report_deinit(&control->join_report);
     ev_loop_destroy(control->thread.loop);
     free(control);
 }

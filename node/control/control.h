@@ -32,6 +32,7 @@
 #include "node/control/health/watchdog.h"
 #include "node/control/membership/find_members.h"
 #include "node/control/membership/gossip_driver.h"
+#include "node/control/membership/join_report.h"
 #include "node/control/membership/leave.h"
 #include "node/control/membership/lone_node.h"
 #include "node/control/membership/removal.h"
@@ -78,6 +79,7 @@ struct control {
     struct voter_report report;
     struct quorum_driver quorum_driver;
     struct lone_node lone;
+    struct join_report join_report;
     struct twins twins;
     struct member_search search;
     struct gossip_driver gossip;

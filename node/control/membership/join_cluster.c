@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "node/control/membership/bootstrap.h"
+#include "node/control/membership/join_report.h"
 #include "node/control/membership/lone_node.h"
 #include "node/control/membership/seed_calls.h"
 #include "node/control/thread/control_thread.h"
@@ -28,6 +29,7 @@ enum seed_outcome {
 struct joining {
     struct control_thread *thread;
     struct lone_node *lone;
+    struct join_report *report;
     const struct view *remembered;
     struct seed_calls calls;
     struct view *view;
@@ -114,6 +116,13 @@ static enum seed_outcome read_view(const redisReply *reply, struct view **out, c
     return outcome;
 }
 
+/* `reply` may be NULL. */
+static bool is_without_view(const redisReply *reply)
+{
+    return reply != NULL && reply->type == REDIS_REPLY_ERROR &&
+           strncmp(reply->str, "CLUSTERDOWN", 11) == 0;
+}
+
 /* Classifies a seed's reply to TORC.VIEW. Unless the reply is a usable view, `why` gets the reason
  * for the operator. */
 static enum seed_outcome judge_reply(const redisReply *reply, struct view **view, char *why,
@@ -122,7 +131,7 @@ static enum seed_outcome judge_reply(const redisReply *reply, struct view **view
     if (reply->type == REDIS_REPLY_STRING) {
         return read_view(reply, view, why, why_size);
     }
-    if (reply->type == REDIS_REPLY_ERROR && strncmp(reply->str, "CLUSTERDOWN", 11) == 0) {
+    if (is_without_view(reply)) {
         snprintf(why, why_size, "it has not joined a cluster itself yet");
         return SEED_LATER;
     }
@@ -248,6 +257,14 @@ static void judge_as_lone_node(struct joining *joining, struct seed *seed, const
     }
 }
 
+/* `problem` is NULL if the seed only waits for a cluster, as this node does. */
+static void report_seed(struct joining *joining, struct seed *seed, const char *problem)
+{
+    seed->is_waiting = problem == NULL;
+    snprintf(seed->problem, sizeof(seed->problem), "%s", problem == NULL ? "" : problem);
+    join_report_update(joining->report, &joining->calls);
+}
+
 /* Handles the reply to the INFO that judge_as_lone_node sends. False for any other reply. The seed
  * waits to join this node, or is its clone, or has a cluster of its own. A seed whose ACL forbids
  * INFO has been set up for use, so its cluster does not count as fresh. */
@@ -271,8 +288,13 @@ static bool take_info(struct joining *joining, struct seed *seed, const redisRep
     } else if (lone_node_note_answer(joining->lone, seed, is_rival ? NULL : reply)) {
         keep_own_cluster(joining);
     } else if (is_rival) {
-        seed_complain(seed, "its cluster is empty, and this node has users, functions or settings. "
-                            "Restart that node with --join, or empty this node's --state-dir");
+        const char *problem = "its cluster is empty, and this node has users, functions or "
+                              "settings. Restart that node with --join, or empty this node's "
+                              "--state-dir";
+        seed_complain(seed, problem);
+        report_seed(joining, seed, problem);
+    } else {
+        report_seed(joining, seed, NULL);
     }
     return true;
 }
@@ -282,7 +304,7 @@ static void on_seed_answered(void *context, struct seed *seed, const redisReply 
 {
     struct joining *joining = context;
     const struct log *log = &joining->thread->node->log;
-    char reason[256];
+    char reason[SEED_PROBLEM_SIZE];
     struct view *view = NULL;
     enum seed_outcome outcome = seed->foreign ? SEED_FOREIGN : SEED_LATER;
     if (joining->ended) {
@@ -325,6 +347,7 @@ static void on_seed_answered(void *context, struct seed *seed, const redisReply 
         return;
     }
     seed_complain(seed, reason);
+    report_seed(joining, seed, is_without_view(reply) ? NULL : reason);
     if (joining->lone->state == LONE_ASKS_ONCE) {
         return; /* this node can go on alone, whatever the seeds answer */
     }
@@ -360,6 +383,7 @@ static struct view *ask_seeds(struct joining *joining)
         return NULL;
     }
     bootstrap_explain(&joining->calls);
+    join_report_update(joining->report, &joining->calls);
     ev_timer timer;
     ev_timer_init(&timer, on_time, 0, TICK_SECONDS);
     ev_timer_start(joining->thread->loop, &timer);
@@ -368,6 +392,7 @@ static struct view *ask_seeds(struct joining *joining)
         ev_run(joining->thread->loop, EVRUN_ONCE);
     }
     ev_timer_stop(joining->thread->loop, &timer);
+    join_report_clear(joining->report);
     seed_calls_deinit(&joining->calls);
     return joining->view;
 }
@@ -399,11 +424,12 @@ static struct view *get_view(struct joining *joining)
 }
 
 struct view *join_cluster(struct control_thread *thread, struct lone_node *lone,
-                          const struct view *remembered)
+                          struct join_report *report, const struct view *remembered)
 {
     assert(control_thread_is_current(thread));
     assert(thread->quorum == NULL);
-    struct joining joining = {.thread = thread, .lone = lone, .remembered = remembered};
+    struct joining joining = {
+        .thread = thread, .lone = lone, .report = report, .remembered = remembered};
     struct view *view = get_view(&joining);
     assert(view == NULL || !lone->gave_up);
     return view;

@@ -8,13 +8,14 @@
 #include "ring/view/view.h"
 
 struct control_thread;
+struct join_report;
 struct lone_node;
 struct node;
 
 /* Blocks until there is a view, and returns it retained. `remembered` is the view of the state
- * file, or NULL. Returns NULL if the node must stop. */
+ * file, or NULL. Returns NULL if the node must stop. Meanwhile `report` says what it waits for. */
 struct view *join_cluster(struct control_thread *thread, struct lone_node *lone,
-                          const struct view *remembered);
+                          struct join_report *report, const struct view *remembered);
 /* True if the node may be a member of the cluster of `view`; if not, logs why. Also logs the
  * options that have no effect, because the cluster has other values. `remembered` may be NULL. */
 bool join_cluster_fits(const struct node *node, const struct view *view,

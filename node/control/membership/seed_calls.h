@@ -22,6 +22,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#define SEED_PROBLEM_SIZE 256
+
 struct control_thread;
 struct seed;
 
@@ -41,6 +43,10 @@ struct seed {
     bool is_rival; /* likewise: the last answer was the view of another cluster of this name */
     bool is_new;   /* for bootstrap.h: the last answer was that the seed has no cluster */
     bool yields;   /* for lone_node.h: the last answer lets this node keep its cluster */
+    /* For join_report.h: the last answer was that of a node that waits for a cluster too, or else
+     * what was wrong with it. Before the first answer, neither is set. */
+    bool is_waiting;
+    char problem[SEED_PROBLEM_SIZE];
 
     struct seed *next_address; /* of the same name; owned; NULL = this is the last */
     bool is_unreachable;       /* the last call could not connect */

@@ -1,12 +1,13 @@
 """A node that has only been alone, as after a package's first start, and then gets --join."""
 
 import shutil
+import socket
 
 import pytest
 
-from released import FIRST, each_of
-from ring_tool import well
-from torc_cluster import Cluster, Node, parse_info, wait_until
+from released import COMMITS, FIRST, each_of
+from ring_tool import UNREACHABLE, address, run_at, well
+from torc_cluster import PATIENCE, Cluster, Node, listening_socket, parse_info, wait_until
 
 pytestmark = pytest.mark.failover
 
@@ -185,3 +186,79 @@ def test_the_settings_outlive_a_lost_state_file(empty):
     (node.state_dir / "node.state").unlink()
     serves(node.start())
     assert b"user0" in (node.state_dir / "settings.state.former").read_bytes()
+
+
+def join_fields(node):
+    info = parse_info(node.ask("INFO", "torc"))
+    return {name: value for name, value in info.items() if name.startswith("join_seed")}
+
+
+def await_problems(node, *names):
+    """Until every seed has answered or failed, and only these have a problem."""
+    def are_reported():
+        fields = join_fields(node)
+        return (fields and "it has not answered yet" not in fields.values()
+                and [name for name in fields if name.endswith("_problem")] == list(names))
+
+    node.wait_answers()
+    wait_until(are_reported)
+
+
+def explanation(node):
+    code, _, err = run_at(address(node), "status")
+    assert code == UNREACHABLE
+    return err
+
+
+@pytest.mark.parametrize("make", [installed, new_node])
+def test_the_tool_names_the_silent_machine_and_the_cure(empty, make):
+    first, second, silent = make(empty), make(empty), new_node(empty)
+    start(first, [0, 1, 2], "--bootstrap", "yes")
+    start(second, [0, 1], "--bootstrap", "yes")  # as if only the first could not reach the third
+    await_problems(first, "join_seed2_problem")
+    await_problems(second)
+    for asked in (first, second):
+        err = explanation(asked)
+        assert [line for line in err.splitlines() if line.startswith("  ")] == [
+            f"  {address(first)} waits for {address(silent)}: cannot connect: Connection refused"]
+        assert "open that port" in err and "correct --join" in err and "rank" not in err
+
+    start(silent, [0, 1, 2], "--bootstrap", "yes")
+    empty.wait_formed()
+    assert [join_fields(node) for node in empty.nodes] == [{}] * 3
+
+
+def test_the_tool_says_that_nobody_founds_the_cluster(empty):
+    node = start(new_node(empty), [0])
+    await_problems(node)
+    assert "They all answer, but none has a cluster" in explanation(node)
+
+
+def test_the_reply_of_another_server_adds_no_field(empty):
+    with listening_socket() as server:
+        server.settimeout(10 * PATIENCE)
+        join = f"127.0.0.1:{empty.base},127.0.0.1:{server.getsockname()[1]}"
+        node = new_node(empty, "--join", join).start()
+
+        def quotes_the_reply():
+            connection, _ = server.accept()
+            with connection:
+                connection.recv(100)
+                connection.sendall(b"-ERR a=1,\x1b\nepoch:9\r\n")
+                connection.shutdown(socket.SHUT_WR)
+            return "(it says: ERR a?1,??epoch:9)" in join_fields(node).get("join_seed1_problem", "")
+
+        node.wait_answers()
+        wait_until(quotes_the_reply)
+
+
+@each_of(COMMITS[-1:])
+def test_the_tool_explains_the_rank_of_an_older_node(empty, old):
+    node = new_node(empty)
+    node.program = old.node
+    node.start().wait_answers()
+    wait_until(lambda: node.ask("DEL", "key") == 0, 20)
+    node.terminate()
+    start(node, [0, 1], "--bootstrap", "yes").wait_answers()
+    err = explanation(node)
+    assert "is alone, with the rank" in err and "Its log names those that do not answer" in err
