@@ -353,6 +353,16 @@ static void *run_writer(void *context)
 
 /* ---- reading ---- */
 
+/* As data_file_read, for aligned blocks. It first touches each page of `out`, because btrfs reads
+ * through the page cache if the memory is not resident yet. */
+static int read_direct(const struct flash_file *file, uint64_t address, char *out, size_t size)
+{
+    for (size_t at = 0; at < size; at += FLASH_BLOCK_SIZE) {
+        out[at] = 0;
+    }
+    return data_file_read(file->fd, address, out, size);
+}
+
 static bool copy_from_buffer(struct flash_file *file, uint64_t address, size_t size, char *out)
 {
     pthread_mutex_lock(&file->lock);
@@ -383,7 +393,7 @@ char *flash_file_read(struct flash_file *file, uint64_t address, size_t size, co
         return block;
     }
     atomic_fetch_add(&file->read_bytes, span);
-    if (data_file_read(file->fd, address - before, aligned, span) != TORC_OK) {
+    if (read_direct(file, address - before, aligned, span) != TORC_OK) {
         const int error = errno;
         free(block);
         errno = error;
@@ -447,13 +457,26 @@ static void remove_file(const struct flash_file *file, const char *path)
 
 /* Finds out whether the disk can read single sectors of 512 bytes. The block at that address must
  * have been written: the kernel answers a read of unwritten space by itself, whatever its
- * alignment. */
-static size_t probe_alignment(const struct flash_file *file, uint64_t address)
+ * alignment.
+ *
+ * A read that succeeds may have ignored O_DIRECT. btrfs reads less than a block through the page
+ * cache, and ext4 with data=journal reads everything that way. */
+static void probe_reads(struct flash_file *file, uint64_t address)
 {
     alignas(FLASH_BLOCK_SIZE) char block[FLASH_BLOCK_SIZE];
-    const int result =
-        data_file_read(file->fd, address + SECTOR_SIZE, block + SECTOR_SIZE, SECTOR_SIZE);
-    return result == TORC_OK ? SECTOR_SIZE : FLASH_BLOCK_SIZE;
+    file->alignment = FLASH_BLOCK_SIZE;
+    if (read_direct(file, address + SECTOR_SIZE, block + SECTOR_SIZE, SECTOR_SIZE) != TORC_OK) {
+        return;
+    }
+    if (!file->is_direct || !data_file_is_cached(file->fd, address)) {
+        file->alignment = SECTOR_SIZE;
+        return;
+    }
+    data_file_uncache(file->fd);
+    if (read_direct(file, address, block, sizeof(block)) == TORC_OK &&
+        data_file_is_cached(file->fd, address)) {
+        file->is_direct = false;
+    }
 }
 
 /* For a file without records. */
@@ -470,7 +493,10 @@ static int find_alignment(struct flash_file *file)
         return written;
     }
     /* Other errors are those of a bad disk, which the writers and the readers report. */
-    file->alignment = written == TORC_OK ? probe_alignment(file, 0) : FLASH_BLOCK_SIZE;
+    file->alignment = FLASH_BLOCK_SIZE;
+    if (written == TORC_OK) {
+        probe_reads(file, 0);
+    }
     return TORC_OK;
 }
 
@@ -484,11 +510,12 @@ static int open_and_lock(struct flash_file *file)
 {
     struct log *log = &file->node->log;
     const char *folder = file->node->config.flash_dir;
-    bool is_direct = false;
     snprintf(file->path, PATH_MAX, "%s/" FLASH_FILE_NAME, folder);
     snprintf(file->list_path, PATH_MAX, "%s/" KEY_LIST_NAME, folder);
     int result = data_folder_make(folder);
-    result = result == TORC_OK ? data_file_open_locked(file->path, &file->fd, &is_direct) : result;
+    if (result == TORC_OK) {
+        result = data_file_open_locked(file->path, &file->fd, &file->is_direct);
+    }
     if (result == TORC_EEXIST) {
         log_error(log, "another node uses %s (--flash-dir): give each node its own folder", folder);
         return result;
@@ -497,18 +524,25 @@ static int open_and_lock(struct flash_file *file)
         return fail_to_create(file);
     }
     file->is_in_memory = data_folder_is_in_memory(folder);
+    return TORC_OK;
+}
+
+static void warn_of_memory(const struct flash_file *file)
+{
+    struct log *log = &file->node->log;
+    const char *folder = file->node->config.flash_dir;
     if (file->is_in_memory) {
         log_warning(log,
                     "%s (--flash-dir) is on a file system in RAM, such as tmpfs: the file takes "
                     "%llu MiB of memory beside --memory. Use a folder on a disk",
                     folder, (unsigned long long)(size_of_pages(file) >> 20));
-    } else if (!is_direct) {
+    } else if (!file->is_direct) {
         log_warning(log,
-                    "the file system of %s (--flash-dir) has no O_DIRECT: the kernel's page "
-                    "cache will take memory beside --memory",
-                    folder);
+                    "the file system of %s (--flash-dir) refuses or ignores O_DIRECT: the kernel's "
+                    "cache of the file may take up to %llu MiB of memory beside --memory. Use XFS, "
+                    "or ext4 without data=journal",
+                    folder, (unsigned long long)(size_of_pages(file) >> 20));
     }
-    return TORC_OK;
 }
 
 static int make_empty(struct flash_file *file)
@@ -560,13 +594,13 @@ int flash_file_open(struct flash_file *file, struct node *node)
 bool flash_file_has_mark(const struct flash_file *file, uint64_t mark)
 {
     alignas(FLASH_BLOCK_SIZE) char block[FLASH_BLOCK_SIZE];
-    return data_file_read(file->fd, size_of_pages(file), block, sizeof(block)) == TORC_OK &&
+    return read_direct(file, size_of_pages(file), block, sizeof(block)) == TORC_OK &&
            memcmp(block, &mark, sizeof(mark)) == 0;
 }
 
 int flash_file_take_over(struct flash_file *file)
 {
-    file->alignment = probe_alignment(file, size_of_pages(file));
+    probe_reads(file, size_of_pages(file));
     remove_file(file, file->list_path);
     const int result = data_file_truncate(file->fd, size_of_pages(file));
     return result == TORC_OK ? data_file_sync(file->fd) : result;
@@ -575,6 +609,9 @@ int flash_file_take_over(struct flash_file *file)
 int flash_file_start(struct flash_file *file, bool is_taken_over)
 {
     const int result = is_taken_over ? TORC_OK : make_empty(file);
+    if (result == TORC_OK) {
+        warn_of_memory(file);
+    }
     for (; result == TORC_OK && file->writer_count < FLASH_WRITERS; file->writer_count++) {
         if (pthread_create(&file->writers[file->writer_count], NULL, run_writer, file) != 0) {
             return TORC_ENOMEM;

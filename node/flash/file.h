@@ -45,6 +45,7 @@ struct flash_file {
     char path[PATH_MAX], list_path[PATH_MAX];
     int fd;
     bool is_in_memory; /* as on tmpfs */
+    bool is_direct;    /* transfers bypass the kernel's cache */
     size_t alignment;  /* of reads */
     uint32_t page_count;
     struct flash_page *pages;

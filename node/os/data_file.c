@@ -9,10 +9,13 @@
 #include <linux/magic.h>
 #include <stdio.h>
 #include <sys/file.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/vfs.h>
 #include <unistd.h>
+
+#define ZFS_MAGIC 0x2fc12fc1 /* OpenZFS is no part of the kernel, so linux/magic.h lacks it */
 
 int data_folder_make(const char *folder)
 {
@@ -94,6 +97,14 @@ int data_file_open(const char *path, int *fd, uint64_t *size)
     return TORC_OK;
 }
 
+/* ZFS accepts O_DIRECT, but passes at least the writes that are not whole records through its own
+ * cache, which data_file_is_cached cannot see. */
+static bool is_on_zfs(int fd)
+{
+    struct statfs system;
+    return fstatfs(fd, &system) == 0 && system.f_type == ZFS_MAGIC;
+}
+
 int data_file_open_locked(const char *path, int *fd, bool *is_direct)
 {
     const int opened = open(path, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
@@ -106,7 +117,7 @@ int data_file_open_locked(const char *path, int *fd, bool *is_direct)
         return errno == EWOULDBLOCK ? TORC_EEXIST : TORC_EIO;
     }
     *fd = opened;
-    *is_direct = fcntl(opened, F_SETFL, O_DIRECT) == 0;
+    *is_direct = fcntl(opened, F_SETFL, O_DIRECT) == 0 && !is_on_zfs(opened);
     return TORC_OK;
 }
 
@@ -182,6 +193,20 @@ uint64_t data_file_trim(const char *path)
     }
     const off_t beyond = (off_t)file.st_blocks * S_BLKSIZE - file.st_size;
     return beyond > file.st_blksize && truncate(path, file.st_size) == 0 ? (uint64_t)beyond : 0;
+}
+
+bool data_file_is_cached(int fd, uint64_t offset)
+{
+    const size_t page_size = (size_t)sysconf(_SC_PAGESIZE);
+    void *page =
+        mmap(NULL, page_size, PROT_READ, MAP_SHARED, fd, (off_t)(offset - offset % page_size));
+    if (page == MAP_FAILED) {
+        return false;
+    }
+    unsigned char state = 0;
+    const bool is_cached = mincore(page, page_size, &state) == 0 && (state & 1) != 0;
+    munmap(page, page_size);
+    return is_cached;
 }
 
 void data_file_uncache(int fd)

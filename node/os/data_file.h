@@ -30,8 +30,9 @@ bool data_folder_is_in_memory(const char *folder);
 int data_file_create(const char *path, int *fd) TORC_MUST_USE;
 /* Opens a file for reading. May also return TORC_ENOTFOUND. */
 int data_file_open(const char *path, int *fd, uint64_t *size) TORC_MUST_USE;
-/* Opens or creates a file that only its owner may use, and locks it. With *is_direct, transfers
- * bypass the kernel's cache, and must be aligned. TORC_EEXIST: another process has the lock. */
+/* Opens or creates a file that only its owner may use, and locks it. Transfers must be
+ * aligned. *is_direct is false if they are known not to bypass the kernel's cache. TORC_EEXIST:
+ * another process has the lock. */
 int data_file_open_locked(const char *path, int *fd, bool *is_direct) TORC_MUST_USE;
 void data_file_close(int fd);
 /* The size of the file at `path`. TORC_ENOTFOUND if there is none, or if `fd` is not -1 and the
@@ -47,6 +48,9 @@ int data_file_truncate(int fd, uint64_t size) TORC_MUST_USE;
 int data_file_allocate(int fd, uint64_t offset, uint64_t size) TORC_MUST_USE;
 /* Frees the room that is allocated beyond the file's end. Returns how many bytes that was. */
 uint64_t data_file_trim(const char *path);
+/* True if the kernel's page cache has the byte at `offset`. False also if the kernel does not say.
+ */
+bool data_file_is_cached(int fd, uint64_t offset);
 /* Drops synced pages from the kernel's cache, so that the next read comes from the disk. */
 void data_file_uncache(int fd);
 /* These succeed if there is no such file. */

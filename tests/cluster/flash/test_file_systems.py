@@ -1,11 +1,15 @@
-"""Files on tmpfs and on btrfs."""
+"""Files on tmpfs, and on file systems that ignore O_DIRECT."""
 
 import pytest
 
 from disks import SmallDisk, disk_with_sectors, run
 from findings import of_status
+from forced_flash import force, wait_absent
 from ring_tool import address
-from torc_cluster import Cluster
+from seeds import generator
+from torc_cluster import Cluster, parse_info, wait_until
+
+IGNORES = "refuses or ignores O_DIRECT"
 
 
 def options(folder, size):
@@ -42,3 +46,27 @@ def test_a_killed_node_starts_again_on_btrfs_with_a_file_of_over_half_the_disk(t
                 cluster[0].kill()
                 cluster[0].start().wait_answers()
             assert "in RAM" not in cluster[0].log()
+
+
+def cached_bytes_after_cold_reads(cluster, folder):
+    rng = generator("page cache", 0)
+    values = {f"key:{index}": rng.randbytes(3000) for index in range(300)}
+    node = cluster[0]
+    node.client().mset(values)
+    force(cluster)
+    wait_absent(cluster, sum(map(len, values.values())))
+    wait_until(lambda: parse_info(node.ask("INFO", "memory"))["memory_reserved"] == "0",
+               what="the buffers are written")
+    assert [key for key, value in values.items() if node.client().get(key) != value] == []
+    largest = max((path for path in folder.iterdir() if path.is_file()), key=lambda path: path.stat().st_size)
+    return int(run("fincore", "--bytes", "--noheadings", "--output", "RES", largest))
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("file_system, mount_options, is_cached", [
+    ("ext4", "defaults", False), ("btrfs", "defaults", False), ("ext4", "data=journal", True)])
+def test_the_file_is_not_cached_or_the_log_warns(tmp_path, file_system, mount_options, is_cached):
+    with disk_with_sectors(tmp_path / "disk", file_system, 512, mount_options) as folder:
+        with Cluster(1, options(folder, "16mb")) as cluster:
+            assert (cached_bytes_after_cold_reads(cluster, folder) > 0) == is_cached
+            assert (IGNORES in cluster[0].log()) == is_cached

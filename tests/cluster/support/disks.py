@@ -15,7 +15,7 @@ def run(*command):
 
 
 @contextlib.contextmanager
-def disk_with_sectors(folder, file_system, sector_size):
+def disk_with_sectors(folder, file_system, sector_size, mount_options="defaults"):
     """Mounts a new loop device at `folder`."""
     image = folder.with_suffix(".image")
     folder.mkdir()
@@ -25,7 +25,7 @@ def disk_with_sectors(folder, file_system, sector_size):
         device = run("losetup", "--find", "--show", "--sector-size", sector_size, image)
         undo.callback(run, "losetup", "--detach", device)
         run(f"mkfs.{file_system}", "-q", device)
-        run("mount", device, folder)
+        run("mount", "-o", mount_options, device, folder)
         undo.callback(run, "umount", "-l", folder)
         yield folder
 

@@ -763,6 +763,14 @@ REPLACE(uint64_t, data_file_trim, const char *path)
     return beyond;
 }
 
+/* Only flash asks, and its transfers bypass the cache. */
+REPLACE(bool, data_file_is_cached, int fd, uint64_t offset)
+{
+    (void)offset;
+    assert(content_of(fd)->is_flash);
+    return false;
+}
+
 REPLACE(void, data_file_uncache, int fd)
 {
     drop_clean_pages(content_of(fd));
