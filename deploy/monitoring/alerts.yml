@@ -1,30 +1,31 @@
 # Prometheus alert rules for Torc. docs/alerts.md says what to do for each.
 #
-# Scrape each cluster as a job of its own. Rules on redis_* metrics join with a torc_* metric, so that
-# they ignore Redis servers in the same Prometheus.
+# A cluster is the targets with the same labels "namespace" and "job". The Prometheus Operator sets both, and names
+# the job after the Service, so releases of one name share it. Elsewhere, scrape each cluster as a job of its own.
+# Rules on redis_* metrics join with a torc_* metric, so that they ignore Redis servers in the same Prometheus.
 groups:
   - name: torc
     rules:
       - alert: TorcNodeUnreachable
-        expr: up == 0 and on (job, instance) max_over_time(torc_node_info[1d])
+        expr: up == 0 and on (namespace, job, instance) max_over_time(torc_node_info[1d])
         for: 2m
         labels: {severity: warning}
         annotations:
           summary: "Prometheus cannot scrape {{ $labels.instance }}."
 
       - alert: TorcNodeDown
-        expr: max by (job) (torc_cluster_nodes_down) > 0
+        expr: max by (namespace, job) (torc_cluster_nodes_down) > 0
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "Nodes down in {{ $labels.job }}: {{ $value }}."
+          summary: "Nodes down in {{ with $labels.namespace }}{{ . }}/{{ end }}{{ $labels.job }}: {{ $value }}."
 
       - alert: TorcNodeInTrouble
-        expr: max by (job, address, kind) (torc_cluster_node_trouble) > 0
+        expr: max by (namespace, job, address, kind) (torc_cluster_node_trouble) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "Node {{ $labels.address }} of {{ $labels.job }} is in trouble: {{ $labels.kind }}."
+          summary: "Node {{ $labels.address }} of {{ with $labels.namespace }}{{ . }}/{{ end }}{{ $labels.job }} is in trouble: {{ $labels.kind }}."
 
       - alert: TorcNoLease
         expr: torc_lease_remaining_seconds == 0
@@ -35,26 +36,26 @@ groups:
 
       - alert: TorcSlotsUnserved
         expr: >-
-          16384 - min by (job) (redis_cluster_slots_assigned
-          and on (job, instance) torc_view_epoch > 0) > 0
+          16384 - min by (namespace, job) (redis_cluster_slots_assigned
+          and on (namespace, job, instance) torc_view_epoch > 0) > 0
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} slots of {{ $labels.job }} have no primary."
+          summary: "{{ $value }} slots of {{ with $labels.namespace }}{{ . }}/{{ end }}{{ $labels.job }} have no primary."
 
       - alert: TorcSlotsBelowCopies
-        expr: max by (job) (torc_cluster_slots_below_copies) > 0
+        expr: max by (namespace, job) (torc_cluster_slots_below_copies) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} slots of {{ $labels.job }} have too few copies."
+          summary: "{{ $value }} slots of {{ with $labels.namespace }}{{ . }}/{{ end }}{{ $labels.job }} have too few copies."
 
       - alert: TorcNoMemoryForCopies
-        expr: max by (job) (torc_cluster_memory_lacking_bytes) > 0
+        expr: max by (namespace, job) (torc_cluster_memory_lacking_bytes) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "Slots of {{ $labels.job }} cannot move or get new copies: a node lacks {{ $value | humanize1024 }}B."
+          summary: "Slots of {{ with $labels.namespace }}{{ . }}/{{ end }}{{ $labels.job }} cannot move or get new copies: a node lacks {{ $value | humanize1024 }}B."
 
       - alert: TorcSlotsHeld
         expr: torc_slots_held > 0 and rate(torc_transactions_committed_total[5m]) == 0
@@ -65,19 +66,19 @@ groups:
 
       - alert: TorcViewsFlapping
         expr: >-
-          max by (job) (changes(torc_view_epoch[15m])
+          max by (namespace, job) (changes(torc_view_epoch[15m])
           unless max_over_time(torc_cluster_ring_changing[15m]) == 1) > 10
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "The view of {{ $labels.job }} keeps changing."
+          summary: "The view of {{ with $labels.namespace }}{{ . }}/{{ end }}{{ $labels.job }} keeps changing."
 
       - alert: TorcMigrationStalled
-        expr: max by (job) (torc_cluster_slots_to_move > 0 and changes(torc_cluster_slots_to_move[15m]) == 0)
+        expr: max by (namespace, job) (torc_cluster_slots_to_move > 0 and changes(torc_cluster_slots_to_move[15m]) == 0)
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} slots of {{ $labels.job }} wait to move, and none has for 20 minutes."
+          summary: "{{ $value }} slots of {{ with $labels.namespace }}{{ . }}/{{ end }}{{ $labels.job }} wait to move, and none has for 20 minutes."
 
       - alert: TorcReplicationLag
         expr: torc_replication_lag_bytes > 16 * 2^20
@@ -134,18 +135,18 @@ groups:
           summary: "{{ $labels.instance }} moves no more values to flash, because a write has failed."
 
       - alert: TorcFilesBehind
-        expr: max by (job) (torc_cluster_persist_overdue_seconds) > 10
+        expr: max by (namespace, job) (torc_cluster_persist_overdue_seconds) > 10
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "The files of {{ $labels.job }} are older than its mode allows."
+          summary: "The files of {{ with $labels.namespace }}{{ . }}/{{ end }}{{ $labels.job }} are older than its mode allows."
 
       # Only one node hears of each backup, and forgets it when it restarts. Hence the long range.
       - alert: TorcBackupOld
-        expr: time() - (max by (job) (max_over_time(torc_last_backup_timestamp_seconds[14d])) > 0) > 26 * 3600
+        expr: time() - (max by (namespace, job) (max_over_time(torc_last_backup_timestamp_seconds[14d])) > 0) > 26 * 3600
         labels: {severity: warning}
         annotations:
-          summary: "The last backup of {{ $labels.job }} is {{ $value | humanizeDuration }} old."
+          summary: "The last backup of {{ with $labels.namespace }}{{ . }}/{{ end }}{{ $labels.job }} is {{ $value | humanizeDuration }} old."
 
       - alert: TorcLogLinesDropped
         expr: increase(torc_log_lines_dropped_total[10m]) > 0
@@ -160,14 +161,14 @@ groups:
           summary: "Damaged or missing data files at {{ $labels.instance }}: {{ $value }}."
 
       - alert: TorcRecoveryWaits
-        expr: max by (job) (torc_recovery_waiting_slots + torc_recovery_stuck_slots) > 0
+        expr: max by (namespace, job) (torc_recovery_waiting_slots + torc_recovery_stuck_slots) > 0
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} slots of {{ $labels.job }} cannot be loaded."
+          summary: "{{ $value }} slots of {{ with $labels.namespace }}{{ . }}/{{ end }}{{ $labels.job }} cannot be loaded."
 
       - alert: TorcWritesRefusedForMemory
-        expr: rate(redis_errors_total{err="OOM"}[2m]) > 0 and on (job, instance) torc_node_info
+        expr: rate(redis_errors_total{err="OOM"}[2m]) > 0 and on (namespace, job, instance) torc_node_info
         for: 3m
         labels: {severity: critical}
         annotations:
@@ -182,21 +183,21 @@ groups:
 
       - alert: TorcKeptKeysFillTenant
         expr: >-
-          sum by (job, tenant) (torc_tenant_bytes)
-          / max by (job, tenant) (torc_tenant_limit_bytes > 0 and torc_tenant_kept == 1) >= 0.8
+          sum by (namespace, job, tenant) (torc_tenant_bytes)
+          / max by (namespace, job, tenant) (torc_tenant_limit_bytes > 0 and torc_tenant_kept == 1) >= 0.8
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The tenant {{ $labels.tenant }} of {{ $labels.job }} uses {{ $value | humanizePercentage }} of its limit."
+          summary: "The tenant {{ $labels.tenant }} of {{ with $labels.namespace }}{{ . }}/{{ end }}{{ $labels.job }} uses {{ $value | humanizePercentage }} of its limit."
 
       - alert: TorcTenantOverLimit
         expr: >-
-          sum by (job, tenant) (torc_tenant_bytes)
-          / max by (job, tenant) (torc_tenant_limit_bytes > 0 and torc_tenant_kept == 1) >= 1.25
+          sum by (namespace, job, tenant) (torc_tenant_bytes)
+          / max by (namespace, job, tenant) (torc_tenant_limit_bytes > 0 and torc_tenant_kept == 1) >= 1.25
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "The tenant {{ $labels.tenant }} of {{ $labels.job }} uses {{ $value | humanizePercentage }} of its limit. Look for scripts that delete before they add."
+          summary: "The tenant {{ $labels.tenant }} of {{ with $labels.namespace }}{{ . }}/{{ end }}{{ $labels.job }} uses {{ $value | humanizePercentage }} of its limit. Look for scripts that delete before they add."
 
       - alert: TorcQueuesEvicted
         expr: increase(torc_evicted_queues_total[10m]) > 0
@@ -205,7 +206,7 @@ groups:
           summary: "{{ $labels.instance }} has evicted lists or streams that have no expiry."
 
       - alert: TorcClientsNearLimit
-        expr: redis_connected_clients / redis_max_clients > 0.9 and on (job, instance) torc_node_info
+        expr: redis_connected_clients / redis_max_clients > 0.9 and on (namespace, job, instance) torc_node_info
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -231,8 +232,8 @@ groups:
 
       - alert: TorcSlowCommands
         expr: >-
-          histogram_quantile(0.99, sum by (job, instance, le) (rate(redis_commands_latencies_usec_bucket[5m]))) > 10000
-          and on (job, instance) torc_node_info
+          histogram_quantile(0.99, sum by (namespace, job, instance, le) (rate(redis_commands_latencies_usec_bucket[5m]))) > 10000
+          and on (namespace, job, instance) torc_node_info
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -282,7 +283,7 @@ groups:
           summary: "The bus port of {{ $labels.instance }} is open to anybody: secret-mode is still accept."
 
       - alert: TorcFailedLogins
-        expr: rate(redis_acl_access_denied_auth_total[5m]) > 0.1 and on (job, instance) torc_node_info
+        expr: rate(redis_acl_access_denied_auth_total[5m]) > 0.1 and on (namespace, job, instance) torc_node_info
         for: 10m
         labels: {severity: warning}
         annotations:

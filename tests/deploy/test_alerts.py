@@ -1,6 +1,7 @@
 """The alert rules, evaluated by Prometheus's own promtool."""
 
 import dataclasses
+import json
 import re
 
 import yaml
@@ -204,12 +205,13 @@ CASES = {
 }
 
 
-def input_series(job, series):
+def input_series(job, series, namespace=None):
     """Of the node a, which also has what rules join with. Each case is a job: promtool is slow to begin."""
+    target = f'job="{job}",instance="a"' + (f',namespace="{namespace}"' if namespace else "")
     found = []
     for name, values in {"torc_node_info": steady(1), "torc_view_epoch": steady(7), **series}.items():
         metric, _, labels = name.partition("{")
-        found.append({"series": f'{metric}{{job="{job}",instance="a",{labels or "}"}', "values": values})
+        found.append({"series": f'{metric}{{{target},{labels or "}"}', "values": values})
     return found
 
 
@@ -240,6 +242,28 @@ def test_no_rule_fires_for_what_is_harmless(tmp_path):
     series = [each for alert, case in CASES.items() for number, harmless in enumerate(case.harmless)
               for each in input_series(f"{alert}-{number}", {**case.bad, **harmless})]
     evaluate(tmp_path, input_series=series, promql_expr_test=NONE_HAS_FIRED)
+
+
+def test_a_cluster_of_the_same_job_in_another_namespace_changes_no_alert(tmp_path):
+    """As when the chart is installed under one name in two namespaces."""
+    series, checks = [], []
+    for alert, case in CASES.items():
+        series += input_series(alert, case.bad, "shop")
+        for number, harmless in enumerate(case.harmless):
+            series += input_series(alert, {**case.bad, **harmless}, f"other-{number}")
+        labels = {"namespace": "shop", "job": alert, **case.labels, **RULES[alert]["labels"]}
+        expected = {"exp_labels": labels,
+                    "exp_annotations": {"summary": case.summary.replace("JOB", f"shop/{alert}")}}
+        checks.append({"alertname": alert, "eval_time": f"{case.minute}m", "exp_alerts": [expected]})
+    evaluate(tmp_path, input_series=series, alert_rule_test=checks)
+
+
+def test_each_query_of_the_dashboard_selects_one_cluster():
+    dashboard = json.loads((DEPLOY / "monitoring" / "grafana.json").read_text())
+    assert "namespace" in [variable["name"] for variable in dashboard["templating"]["list"]]
+    queries = [target["expr"] for panel in dashboard["panels"] for target in panel.get("targets", [])]
+    selectors = re.findall(r"\b(?:torc|redis)_\w+(\{.*?\})?", " ".join(queries))
+    assert selectors and all('namespace="$namespace", job="$job"' in selector for selector in selectors)
 
 
 def test_the_disk_alerts_cover_the_state_directory(tmp_path):
