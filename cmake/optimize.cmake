@@ -1,7 +1,8 @@
 # The two passes of tools/optimize_node.sh. Both use one build folder, because the compiler looks for the profile of
 # an object beside that object. Such a folder builds only torc-node: libtorc shares base/ and ring/ with the node, and
 # its objects must link with any compiler.
-set(TORC_OPTIMIZE "" CACHE STRING "Build only torc-node: 'training' records a profile, 'final' uses it, and LTO")
+set(TORC_OPTIMIZE "" CACHE STRING
+    "Build only torc-node: 'training' records a profile, 'final' uses it and LTO, 'untrained' uses LTO alone")
 if(NOT TORC_OPTIMIZE)
   return()
 endif()
@@ -19,13 +20,13 @@ if(TORC_OPTIMIZE STREQUAL training)
   add_link_options(-fprofile-generate)
 elseif(TORC_OPTIMIZE STREQUAL final)
   set(CMAKE_INTERPROCEDURAL_OPTIMIZATION ON)
-  if(can_train)
-    # Partial training: what the load did not reach is optimized as usual, not for size. Correction: fibers, and
-    # threads that share a counter, leave counts that do not add up.
-    add_compile_options(-fprofile-use -fprofile-partial-training -fprofile-correction -Wno-missing-profile)
-  endif()
+  # Partial training: what the load did not reach is optimized as usual, not for size. Correction: fibers, and
+  # threads that share a counter, leave counts that do not add up.
+  add_compile_options(-fprofile-use -fprofile-partial-training -fprofile-correction -Wno-missing-profile)
+elseif(TORC_OPTIMIZE STREQUAL untrained)
+  set(CMAKE_INTERPROCEDURAL_OPTIMIZATION ON)
 else()
-  message(FATAL_ERROR "TORC_OPTIMIZE is 'training' or 'final', not '${TORC_OPTIMIZE}'")
+  message(FATAL_ERROR "TORC_OPTIMIZE is 'training', 'final' or 'untrained', not '${TORC_OPTIMIZE}'")
 endif()
 
 # A fiber may go on in another thread: see node/os/fiber.h. The compiler does not know that. If it saw that a function

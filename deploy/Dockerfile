@@ -12,6 +12,8 @@ RUN apt-get update && apt-get build-dep -y --no-install-recommends ./deploy
 COPY . ./
 ARG CFLAGS="-O2 -g"
 ARG VERSION=""
+# 1: fail if the node cannot be trained, instead of building it without a profile.
+ARG TORC_REQUIRE_PROFILE=""
 RUN set -- -DCMAKE_BUILD_TYPE=None -DTORC_HARDEN=ON \
     && cmake -G Ninja -B build -DBUILD_TESTING=OFF "$@" \
     && ninja -C build \

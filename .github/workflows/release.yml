@@ -10,6 +10,7 @@ permissions:
 
 env:
   LANG: C.UTF-8 # a bare container has no locale
+  TORC_REQUIRE_PROFILE: "1" # no published node may lack its profile
 
 jobs:
   gate:

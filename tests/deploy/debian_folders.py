@@ -77,7 +77,7 @@ def build(release, *options):
             options += ("--layers",)  # not with a build context: buildah's cache ignores changes in it
         buildah("build", "--pull-never", "--file", DEPLOY / "Dockerfile",
                 "--ignorefile", DEPLOY / "Dockerfile.dockerignore", "--build-arg", f"DEBIAN={release}",
-                "--build-arg", "CFLAGS=-O0 -w", *options, ROOT)
+                "--build-arg", "CFLAGS=-O0 -w", "--build-arg", "TORC_REQUIRE_PROFILE=1", *options, ROOT)
 
 
 @functools.cache
