@@ -83,7 +83,8 @@ static struct bytes read_text(struct rdb_walk *walk, struct buf *scratch)
 }
 
 /* Reads the attributes that may precede a key. Returns the next byte: a type or an opcode. */
-static uint8_t read_attributes(struct rdb_walk *walk, struct rdb_record *out)
+static uint8_t read_attributes(const struct rdb_file *file, struct rdb_walk *walk,
+                               struct rdb_record *out)
 {
     for (;;) {
         const uint8_t byte = (uint8_t)read_number(walk, 1);
@@ -100,6 +101,12 @@ static uint8_t read_attributes(struct rdb_walk *walk, struct rdb_record *out)
             out->idle_s = number > INT64_MAX ? -1 : (int64_t)number;
             break;
         case RDB_OPCODE_FREQUENCY: out->frequency = (int64_t)read_number(walk, 1); break;
+        case RDB_OPCODE_NO_EVICT:
+            if (file->version >= RDB_VERSION_OF_VALKEY) {
+                return byte;
+            }
+            out->is_blessed = true;
+            break;
         case RDB_OPCODE_RAM_LRU:
         case RDB_OPCODE_SLOT_NUMBER: (void)rdb_walk_length(walk); break;
         case RDB_OPCODE_DRAGONFLY_MASK:
@@ -168,7 +175,7 @@ static int read_end(const struct rdb_file *file, struct rdb_walk *walk, struct b
 static int read_record(struct rdb_file *file, struct rdb_walk *walk, struct bytes input,
                        struct rdb_record *out)
 {
-    out->type = read_attributes(walk, out);
+    out->type = read_attributes(file, walk, out);
     switch (out->type) {
     case RDB_OPCODE_END: out->kind = RDB_RECORD_END; return read_end(file, walk, input);
     case RDB_OPCODE_DATABASE: file->database = rdb_walk_length(walk); return TORC_OK;
@@ -203,6 +210,7 @@ int rdb_file_next(struct rdb_file *file, struct bytes input, struct rdb_record *
         out->idle_s = file->next_key.idle_s;
         out->frequency = file->next_key.frequency;
         out->client_flags = file->next_key.client_flags;
+        out->is_blessed = file->next_key.is_blessed;
     }
     if (input.size == 0) {
         return TORC_EAGAIN;
@@ -222,7 +230,8 @@ int rdb_file_next(struct rdb_file *file, struct bytes input, struct rdb_record *
                                              .expire_at_ms = out->expire_at_ms,
                                              .idle_s = out->idle_s,
                                              .frequency = out->frequency,
-                                             .client_flags = out->client_flags};
+                                             .client_flags = out->client_flags,
+                                             .is_blessed = out->is_blessed};
     if (result == TORC_OK && !file->unchecked) {
         file->crc = rdb_crc_continue(file->crc, (struct bytes){input.data, (size_t)out->size});
     }

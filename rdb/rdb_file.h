@@ -3,7 +3,7 @@
  * when a record is incomplete. Pure. Source: files of Redis 6.2 to 8.8 and of Valkey 9.1.
  *
  *      REDIS0012   properties   libraries   database  key  key ...   database ...   end  checksum
- *      a key:      [flags]  [expiry]  [idle time | frequency]  [properties]  type  name  value
+ *      a key:      [flags] [expiry] [idle time | frequency] [no evict] [properties] type name value
  */
 #ifndef TORC_RDB_RDB_FILE_H
 #define TORC_RDB_RDB_FILE_H
@@ -21,6 +21,7 @@ struct rdb_attributes {
     uint64_t expire_at_ms;
     int64_t idle_s, frequency;
     uint32_t client_flags;
+    bool is_blessed;
 };
 
 /* Zeroed = at the beginning of a file. */
@@ -57,6 +58,7 @@ struct rdb_record {
     int64_t idle_s;        /* -1 = unknown */
     int64_t frequency;     /* -1 = unknown */
     uint32_t client_flags; /* of a memcached item; only a string has them */
+    bool is_blessed;       /* BLESS of Redis has protected it from eviction */
     uint64_t expanded;     /* see struct rdb_walk */
     uint64_t members;
 };

@@ -44,6 +44,17 @@ static const char *missing_feature(unsigned type)
     case RDB_TEMPLATE_LISTPACK_REFERENCE:
     case RDB_TEMPLATE_STRINGS_REFERENCE: return "the hash's template is in its file; import that";
     case RDB_ARRAY: return "Torc has no arrays";
+    case RDB_BITMAP: return "Torc has no Roaring bitmaps";
+    case RDB_SET_TIMED_LISTPACK:
+    case RDB_SET_TIMED: return "Torc has no sets whose members expire";
+    case RDB_RATE_LIMITER: return "Torc has no rate limiters of the type GCRA";
+    case RDB_VALKEY_PATH_HASH: return "Torc has no path hashes";
+    case RDB_VALKEY_INLINE_COMMAND:
+        return "Torc cannot read the commands within a snapshot that Valkey sends without a fork; "
+               "import a file of BGSAVE";
+    case RDB_VALKEY_SLOT_IMPORT: return RDB_SLOTS_WERE_MOVING;
+    case RDB_OPCODE_LIBRARY_EARLY:
+        return "Torc cannot read the functions of a release candidate of Redis 7.0";
     case RDB_KEY_METADATA: return "Torc has no modules, and so no metadata of keys";
     case RDB_DRAGONFLY_SET_TIMED: return "Torc has no sets whose members expire, as Dragonfly has";
     case RDB_DRAGONFLY_BLOOM:
@@ -58,6 +69,12 @@ static const char *missing_feature(unsigned type)
                    ? "Torc reads what Dragonfly's SAVE RDB writes, but not its *.dfs snapshots"
                    : NULL;
     }
+}
+
+bool rdb_foreign_is_known(uint8_t byte, uint16_t version)
+{
+    const unsigned type = rdb_type_of(byte, version);
+    return type == RDB_MODULE || type == RDB_MODULE_UNTAGGED || missing_feature(type) != NULL;
 }
 
 void rdb_name_foreign_value(uint8_t byte, uint16_t version, struct bytes value,

@@ -53,8 +53,16 @@ enum rdb_type {
     RDB_TEMPLATE_LISTPACK_REFERENCE = 30,
     RDB_TEMPLATE_STRINGS = 31,
     RDB_TEMPLATE_STRINGS_REFERENCE = 32,
+    RDB_BITMAP = 33,             /* 33 to 36: Redis 8.12 */
+    RDB_SET_TIMED_LISTPACK = 34, /* with members that expire */
+    RDB_SET_TIMED = 35,
+    RDB_RATE_LIMITER = 36,
     RDB_KEY_METADATA = 243, /* what modules have attached to the key; the value follows */
     RDB_VALKEY_HASH_TIMED = RDB_VALKEY + 22,
+    RDB_VALKEY_PATH_HASH = RDB_VALKEY + 23,
+    /* These two are opcodes, which Redis uses for other things. */
+    RDB_VALKEY_INLINE_COMMAND = RDB_VALKEY + 242, /* in a snapshot that is sent without a fork */
+    RDB_VALKEY_SLOT_IMPORT = RDB_VALKEY + 243,    /* slots were moving to the server */
     RDB_DRAGONFLY_JSON = RDB_DRAGONFLY + 30,
     RDB_DRAGONFLY_HASH_TIMED = RDB_DRAGONFLY + 31,
     RDB_DRAGONFLY_SET_TIMED = RDB_DRAGONFLY + 32, /* with members that expire */
@@ -81,9 +89,11 @@ enum rdb_opcode {
     RDB_OPCODE_DRAGONFLY_MASK = 220,
     RDB_OPCODE_DRAGONFLY_LAST = 224,
     /* Redis and Valkey */
-    RDB_OPCODE_TEMPLATE = 242, /* only in the files of Redis */
+    RDB_OPCODE_NO_EVICT = 241, /* only Redis: BLESS protects the next key. It has no argument */
+    RDB_OPCODE_TEMPLATE = 242, /* only Redis */
     RDB_OPCODE_SLOT_SIZES = 244,
     RDB_OPCODE_LIBRARY = 245,
+    RDB_OPCODE_LIBRARY_EARLY = 246, /* of the release candidates of Redis 7.0 */
     RDB_OPCODE_MODULE_DATA = 247,
     RDB_OPCODE_IDLE = 248,
     RDB_OPCODE_FREQUENCY = 249,

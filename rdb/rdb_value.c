@@ -30,6 +30,10 @@ static const struct layout layouts[] = {
     {RDB_DRAGONFLY_SET_TIMED, RDB_KIND_SET, "", "ss"},
     {RDB_DRAGONFLY_JSON, RDB_KIND_JSON, "s", NULL},
     {RDB_DRAGONFLY_BLOOM, RDB_KIND_BLOOM, "l88lll", "ls"},
+    {RDB_SET_TIMED_LISTPACK, RDB_KIND_SET, "8s", NULL},
+    {RDB_SET_TIMED, RDB_KIND_SET, "8", "ls"},
+    {RDB_BITMAP, RDB_KIND_STRING, "ls", NULL},
+    {RDB_RATE_LIMITER, RDB_KIND_STRING, "l", NULL},
     {RDB_LIST, RDB_KIND_LIST, "", "s"},
     {RDB_LIST_ZIPLIST, RDB_KIND_LIST, "s", NULL},
     {RDB_LIST_ZIPLISTS, RDB_KIND_LIST, "", "s"},
@@ -49,6 +53,7 @@ static const struct layout layouts[] = {
     {RDB_STREAM_8_8, RDB_KIND_STREAM, "", "ss"},
     {RDB_TEMPLATE_LISTPACK, RDB_KIND_HASH, "", NULL},
     {RDB_TEMPLATE_STRINGS, RDB_KIND_HASH, "", NULL},
+    {RDB_VALKEY_PATH_HASH, RDB_KIND_HASH, "", NULL},
     {RDB_MODULE, RDB_KIND_MODULE, "", NULL},
     {RDB_ARRAY, RDB_KIND_ARRAY, "", NULL},
 };
@@ -213,6 +218,31 @@ static void walk_array(struct rdb_walk *walk)
     }
 }
 
+/* Each path has its own fields and values. */
+static void walk_path_hash(struct rdb_walk *walk)
+{
+    for (uint64_t left = rdb_walk_length(walk); left > 0 && !walk->in.failed; left--) {
+        (void)rdb_walk_string(walk);
+        walk->members += walk_repeated(walk, "ss");
+    }
+}
+
+/* True if Torc can store no value of this type. */
+static bool is_foreign(unsigned type)
+{
+    switch (type) {
+    case RDB_ARRAY:
+    case RDB_BITMAP:
+    case RDB_SET_TIMED_LISTPACK:
+    case RDB_SET_TIMED:
+    case RDB_RATE_LIMITER:
+    case RDB_VALKEY_PATH_HASH:
+    case RDB_DRAGONFLY_SET_TIMED:
+    case RDB_DRAGONFLY_BLOOM: return true;
+    default: return false;
+    }
+}
+
 struct bytes rdb_walk_value(struct rdb_walk *walk, unsigned type)
 {
     const uint8_t *begin = walk->in.at;
@@ -225,6 +255,8 @@ struct bytes rdb_walk_value(struct rdb_walk *walk, unsigned type)
     }
     if (type == RDB_TEMPLATE_LISTPACK || type == RDB_TEMPLATE_STRINGS) {
         rdb_walk_templated(walk, type);
+    } else if (type == RDB_VALKEY_PATH_HASH) {
+        walk_path_hash(walk);
     }
     switch (layout->kind) {
     case RDB_KIND_STREAM: walk_stream(walk, type); break;
@@ -232,7 +264,6 @@ struct bytes rdb_walk_value(struct rdb_walk *walk, unsigned type)
     case RDB_KIND_ARRAY: walk_array(walk); break;
     default: break;
     }
-    walk->foreign = walk->foreign || walk->kind == RDB_KIND_MODULE || type == RDB_ARRAY ||
-                    type == RDB_DRAGONFLY_SET_TIMED || type == RDB_DRAGONFLY_BLOOM;
+    walk->foreign = walk->foreign || walk->kind == RDB_KIND_MODULE || is_foreign(type);
     return since(walk, begin);
 }

@@ -58,9 +58,14 @@ int load_key(struct pass *pass, uint64_t database, struct rdb_record *key, uint1
                          place);
         key->client_flags = 0;
     }
+    const bool has_expired =
+        key->expire_at_ms != 0 && !pass->holds_expiry && key->expire_at_ms < job_unix_ms();
+    if (key->is_blessed && !has_expired && !key->foreign) {
+        tally_add_reason(pass->tally, TALLY_BLESSED, place);
+    }
     const uint64_t payload_size = key->client_flags != 0 ? key->expanded + ITEM_DUMP_OVERHEAD_MAX
                                                          : 1 + key->value.size + RDB_END_SIZE;
-    if (key->expire_at_ms != 0 && !pass->holds_expiry && key->expire_at_ms < job_unix_ms()) {
+    if (has_expired) {
         pass->tally->rows[key->value_kind].expired++;
     } else if (key->foreign) {
         rdb_name_foreign_value(key->type, version, key->value, reason);
@@ -186,10 +191,22 @@ static int load_own_property(struct pass *pass, struct load_facts *facts,
     return TORC_OK;
 }
 
+/* Redis describes a move as "id:from:to:import:state:slots", or with "migrate" at its sender. */
+static bool shows_slots_moving_in(const struct rdb_record *property)
+{
+    const struct bytes word = BYTES_LITERAL(":import:");
+    return bytes_equal_nocase(property->name, "cluster-asm-task") && property->value.size > 0 &&
+           memmem(property->value.data, property->value.size, word.data, word.size) != NULL;
+}
+
 static int load_property(struct pass *pass, const struct input *input, struct load_facts *facts,
                          const struct rdb_record *property)
 {
     char quoted[QUOTE_SIZE];
+    if (shows_slots_moving_in(property)) {
+        return job_fail(input->job, TORC_EUNSUPPORTED,
+                        "%s, byte %" PRIu64 ": " RDB_SLOTS_WERE_MOVING, input->name, input->offset);
+    }
     note_writer(facts, property);
     if (!bytes_begin_with(property->name, BYTES_LITERAL(RDB_PROPERTY_OF_TORC))) {
         note_foreign_property(pass, facts, property);
@@ -244,7 +261,9 @@ static int fail_record(const struct input *input, const struct rdb_file *file,
     case TORC_EINVAL: what = "the checksum is wrong: the file is damaged"; break;
     case TORC_EUNSUPPORTED:
         rdb_name_foreign_value(record->type, file->version, (struct bytes){NULL, 0}, foreign);
-        what = ", so it cannot read on; or the file is damaged";
+        what = rdb_foreign_is_known(record->type, file->version)
+                   ? ""
+                   : ", so it cannot read on; or the file is damaged";
         break;
     default: break;
     }

@@ -27,11 +27,18 @@ static bool is(const struct aof_command *command, const char *name)
     return bytes_equal_nocase(command->argv[0], name);
 }
 
+static bool has_subcommand(const struct aof_command *command, const char *name,
+                           const char *subcommand)
+{
+    return command->argc >= 2 && is(command, name) &&
+           bytes_equal_nocase(command->argv[1], subcommand);
+}
+
 /* True if the command need not be replayed: it changes no data, or the first shard replays it. */
 static bool is_ignored(const struct replay *replay, const struct aof_command *command)
 {
     return command->argc == 0 || is(command, "ping") || is(command, "replconf") ||
-           is(command, "publish") || is(command, "spublish") ||
+           is(command, "publish") || is(command, "spublish") || is(command, "bless") ||
            (replay->share == SHARE_OTHER_SHARD && is(command, "function"));
 }
 
@@ -173,6 +180,10 @@ static int apply(struct replay *replay)
 {
     struct aof_command *command = &replay->command;
     struct pass *pass = replay->pass;
+    if (has_subcommand(command, "bless", "set") && command->argc > 2) {
+        tally_add_reason(pass->tally, TALLY_BLESSED,
+                         (struct tally_place){replay->database, command->argv[2]});
+    }
     if (is_ignored(replay, command)) {
         return TORC_OK;
     }
@@ -185,7 +196,8 @@ static int apply(struct replay *replay)
         (is(command, "flushall") || is(command, "flushdb") || is(command, "swapdb"))) {
         return refuse(replay, "means one shard of the source, and would change all of the target");
     }
-    if (replay->share != SHARE_ALL && is(command, "restore-asking")) {
+    if ((replay->share != SHARE_ALL && is(command, "restore-asking")) ||
+        has_subcommand(command, "cluster", "syncslots")) {
         return refuse(replay, "shows that the source moves slots; import when that has ended");
     }
     const struct command_keys *keys =

@@ -7,6 +7,10 @@
 
 #define TALLY_REASONS_MAX 16 /* the last entry collects all further reasons */
 #define TALLY_REASON_SIZE 200
+/* A reason that both a snapshot and a command can give. */
+#define TALLY_BLESSED                                                                              \
+    "the protection of BLESS: the key is copied, but may be evicted unless a tenant or key group " \
+    "keeps it"
 
 struct tally_row {
     uint64_t taken;

@@ -150,6 +150,62 @@ def test_an_expiry_outlives_other_records_before_its_key(control_program, target
     assert code == PROBLEM and "left out: 1: an expiry that EXPIREMEMBER of KeyDB has set" in out
 
 
+END = b"\xff" + bytes(8)
+
+
+def test_a_blessed_key_is_copied_and_the_summary_says_that_it_may_be_evicted(target, tmp_path):
+    expiry = b"\xfc" + struct.pack("<Q", LATER_MS)
+    snapshot = b"REDIS0017\0\5first\1x" + expiry + b"\xf8\x3c\xf1\0\4kept\1y\0\4last\1z" + END
+    commands = b"".join(encode(*words.split()) for words in [
+        "SET first x", "MULTI", f"SET kept y PXAT {LATER_MS}", "BLESS SET kept NO-EVICT", "EXEC",
+        "SET last z", "BLESS CLEAR last NO-EVICT"])
+    for data in (snapshot, commands):
+        (tmp_path / "file").write_bytes(data)
+        code, out, _ = run(target, "import", tmp_path / "file")
+        assert code == PROBLEM and "left out: 1, first 'kept' in database 0: the protection of BLESS" in out
+        assert target[0].ask("PEXPIRETIME", "kept") == LATER_MS
+        assert [target[0].ask("GETDEL", key) for key in ("first", "kept", "last")] == [b"x", b"y", b"z"]
+
+
+@pytest.mark.parametrize("header, kind, value, reason", [
+    (b"REDIS0017", 33, b"\x09\3abc", "Roaring bitmaps"),
+    (b"REDIS0017", 34, bytes(8) + b"\3abc", "sets whose members expire"),
+    (b"REDIS0017", 35, bytes(8) + b"\2\0\1a\x41\0\1b", "sets whose members expire"),
+    (b"REDIS0017", 36, b"\x81" + bytes(8), "rate limiters"),
+    (b"VALKEY081", 23, b"\2\1p\2\1f\1v\1g\1w\1q\1\1f\1v", "path hashes"),
+], ids=["bitmap", "small_set", "large_set", "rate_limiter", "path_hash"])
+def test_a_newer_type_is_left_out_and_the_next_key_is_copied(target, tmp_path, header, kind, value, reason):
+    (tmp_path / "file").write_bytes(header + b"%c\3new" % kind + value + b"\0\4next\1x" + END)
+    code, out, _ = run(target, "import", tmp_path / "file")
+    assert code == PROBLEM and f"first 'new' in database 0: Torc has no {reason}" in out
+    assert target[0].ask("KEYS", "*") == [b"next"]
+
+
+def move_of_redis(task):
+    return b"REDIS0012\xfa\x10cluster-asm-task%c%s\0\1k\1v" % (len(task), task) + END
+
+
+def test_a_sound_file_that_torc_cannot_import_is_refused_with_the_cause(target, tmp_path):
+    moving = "byte 9: slots were moving to the server when it wrote this"
+    for data, message in [
+        (b"VALKEY080\xf3\x28" + b"a" * 40 + b"\1\0\7\0\1k\1v" + END, moving),
+        (move_of_redis(b"1:a:b:import:wait-stream-eof:0-7"), moving),
+        (encode("CLUSTER", "SYNCSLOTS", "CONF", "ASM-TASK", "1"), "shows that the source moves slots"),
+        (b"VALKEY081\xf2" + encode("SET", "k", "v") + END, "that Valkey sends without a fork"),
+        (b"REDIS0013\xf3\1" + END, "no metadata of keys"),
+        (b"REDIS0010\xf6\1f" + END, "a release candidate of Redis 7.0"),
+    ]:
+        (tmp_path / "file").write_bytes(data)
+        code, _, err = run(target, "import", tmp_path / "file")
+        assert code == BAD_SOURCE and message in err and "damaged" not in err, (data, err)
+    assert target[0].ask("DBSIZE") == 0
+
+    for task in (b"", b"1:a:b:migrate:send-stream:0-7"):  # the sender has all keys of the slots
+        (tmp_path / "file").write_bytes(move_of_redis(task))
+        well(target, "import", tmp_path / "file")
+        assert target[0].ask("GETDEL", "k") == b"v"
+
+
 def test_a_bad_file_is_named_with_the_place_and_changes_nothing(target, tmp_path):
     good = (KEPT / "redis-8.8.rdb").read_bytes()
     key = b"REDIS0011\0\1a\1b"
@@ -164,6 +220,7 @@ def test_a_bad_file_is_named_with_the_place_and_changes_nothing(target, tmp_path
         (key + b"\0\3lie\x80\x7f\0\0\0abc", "byte 14, key 'lie': the file ends too early"),
         (key + b"\0\1k\xc7" + bytes(20), "byte 14, key 'k': the file is damaged"),
         (key + b"\x63\1k\1v", "byte 14: Torc does not know type 99 of Redis's RDB version 11"),
+        (b"VALKEY080\xf1\0\1k\1v", "type 241 of Valkey's RDB version 80, so it cannot read on; or"),
         (key + b"\xfe\x20\0\1k\1v\xff" + bytes(8), "the source uses database 32"),
         (commands + commands[:-1], "byte 27: the file ends within a command"),
         (commands + encode("MULTI") + commands, "the file ends within a transaction"),

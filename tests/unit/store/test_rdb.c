@@ -445,7 +445,9 @@ START_TEST(what_torc_does_not_have_is_named)
         {"1e00", 15, "template is in its file"},
         {"f301", 13, "no metadata of keys"},
         {"2000", 9, "sets whose members expire"},
-        {"2400", 17, "type 36 of Redis's RDB version 17"},
+        {"2400", 17, "no rate limiters"},
+        {"170101700101660176", 81, "no path hashes"},
+        {"2500", 17, "type 37 of Redis's RDB version 17"},
         {"1800", 81, "type 24 of Valkey's RDB version 81"},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
