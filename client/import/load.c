@@ -120,6 +120,14 @@ static void note_writer(struct load_facts *facts, const struct rdb_record *prope
     }
 }
 
+/* Redis describes a move as "id:from:to:import:state:slots", or with "migrate" at its sender. */
+static bool shows_slots_moving_in(const struct rdb_record *property)
+{
+    const struct bytes word = BYTES_LITERAL(":import:");
+    return bytes_equal_nocase(property->name, "cluster-asm-task") && property->value.size > 0 &&
+           memmem(property->value.data, property->value.size, word.data, word.size) != NULL;
+}
+
 static void note_foreign_property(struct pass *pass, struct load_facts *facts,
                                   const struct rdb_record *property)
 {
@@ -139,6 +147,8 @@ static void note_foreign_property(struct pass *pass, struct load_facts *facts,
     } else if (bytes_equal_nocase(property->name, "search-index")) {
         tally_add_reason(pass->tally, "search indexes of Dragonfly: run FT.CREATE for each",
                          (struct tally_place){0});
+    } else if (shows_slots_moving_in(property)) {
+        tally_add_reason(pass->tally, RDB_SLOTS_WERE_MOVING, (struct tally_place){0});
     }
 }
 
@@ -191,22 +201,10 @@ static int load_own_property(struct pass *pass, struct load_facts *facts,
     return TORC_OK;
 }
 
-/* Redis describes a move as "id:from:to:import:state:slots", or with "migrate" at its sender. */
-static bool shows_slots_moving_in(const struct rdb_record *property)
-{
-    const struct bytes word = BYTES_LITERAL(":import:");
-    return bytes_equal_nocase(property->name, "cluster-asm-task") && property->value.size > 0 &&
-           memmem(property->value.data, property->value.size, word.data, word.size) != NULL;
-}
-
 static int load_property(struct pass *pass, const struct input *input, struct load_facts *facts,
                          const struct rdb_record *property)
 {
     char quoted[QUOTE_SIZE];
-    if (shows_slots_moving_in(property)) {
-        return job_fail(input->job, TORC_EUNSUPPORTED,
-                        "%s, byte %" PRIu64 ": " RDB_SLOTS_WERE_MOVING, input->name, input->offset);
-    }
     note_writer(facts, property);
     if (!bytes_begin_with(property->name, BYTES_LITERAL(RDB_PROPERTY_OF_TORC))) {
         note_foreign_property(pass, facts, property);

@@ -189,7 +189,6 @@ def test_a_sound_file_that_torc_cannot_import_is_refused_with_the_cause(target, 
     moving = "byte 9: slots were moving to the server when it wrote this"
     for data, message in [
         (b"VALKEY080\xf3\x28" + b"a" * 40 + b"\1\0\7\0\1k\1v" + END, moving),
-        (move_of_redis(b"1:a:b:import:wait-stream-eof:0-7"), moving),
         (encode("CLUSTER", "SYNCSLOTS", "CONF", "ASM-TASK", "1"), "shows that the source moves slots"),
         (b"VALKEY081\xf2" + encode("SET", "k", "v") + END, "that Valkey sends without a fork"),
         (b"REDIS0013\xf3\1" + END, "no metadata of keys"),
@@ -200,6 +199,12 @@ def test_a_sound_file_that_torc_cannot_import_is_refused_with_the_cause(target, 
         assert code == BAD_SOURCE and message in err and "damaged" not in err, (data, err)
     assert target[0].ask("DBSIZE") == 0
 
+
+def test_a_snapshot_of_redis_is_copied_during_a_move_but_its_receiver_is_reported(target, tmp_path):
+    (tmp_path / "file").write_bytes(move_of_redis(b"1:a:b:import:wait-stream-eof:0-7"))
+    code, out, _ = run(target, "import", tmp_path / "file")
+    assert code == PROBLEM and "slots were moving to the server" in out
+    assert target[0].ask("GETDEL", "k") == b"v"
     for task in (b"", b"1:a:b:migrate:send-stream:0-7"):  # the sender has all keys of the slots
         (tmp_path / "file").write_bytes(move_of_redis(task))
         well(target, "import", tmp_path / "file")
