@@ -4,30 +4,26 @@
 
 const struct command list_rows[] = {
     {"blmove", 6, GROW | BLOCKING, ROUTE_SLOT, TWO_KEYS, GROUP_LIST, blmove_command,
-     "Moves a value from an end of a list to an end of another list of its slot; waits for one.",
-     "6.2.0", "O(1)",
-     .syntax = "source:key destination:key (LEFT | RIGHT) (LEFT | RIGHT) timeout:double",
+     "Moves a value from an end of a list to an end of another list; waits for one.", "6.2.0",
+     "O(1)", .syntax = "source:key destination:key (LEFT | RIGHT) (LEFT | RIGHT) timeout:double",
      MOVES_VALUE},
     {"blmpop", -5, WRITE | BLOCKING | COMMAND_KEY_COUNT, ROUTE_SLOT, COUNTED_BEHIND_TIMEOUT,
      GROUP_LIST, blmpop_command,
-     "Removes and returns values from an end of the first list of several of a slot that has any; "
-     "waits for one.",
+     "Removes and returns values from an end of the first of several lists that has any; waits for "
+     "one.",
      "7.0.0", "O(N+M) where N is the number of keys and M the number of values returned.",
      .syntax = "timeout:double numkeys:int key ... (LEFT | RIGHT) [COUNT count:int]", POPS_FIRST},
     {"blpop", -3, WRITE | BLOCKING, ROUTE_SLOT, KEYS_BEFORE_TIMEOUT, GROUP_LIST, blpop_command,
-     "Removes and returns the first value of the first list of several of a slot that has any; "
-     "waits "
-     "for one.",
+     "Removes and returns the first value of the first of several lists that has any; waits for "
+     "one.",
      "2.0.0", O_N_ARGUMENTS, .syntax = "key ... timeout:double", POPS_FIRST},
     {"brpop", -3, WRITE | BLOCKING, ROUTE_SLOT, KEYS_BEFORE_TIMEOUT, GROUP_LIST, brpop_command,
-     "Removes and returns the last value of the first list of several of a slot that has any; "
-     "waits "
-     "for one.",
+     "Removes and returns the last value of the first of several lists that has any; waits for "
+     "one.",
      "2.0.0", O_N_ARGUMENTS, .syntax = "key ... timeout:double", POPS_FIRST},
     {"brpoplpush", 4, GROW | BLOCKING, ROUTE_SLOT, TWO_KEYS, GROUP_LIST, brpoplpush_command,
-     "Moves the last value of a list before the first one of another list of its slot; waits for "
-     "one.",
-     "2.2.0", "O(1)", .syntax = "source:key destination:key timeout:double", MOVES_VALUE},
+     "Moves the last value of a list before the first one of another list; waits for one.", "2.2.0",
+     "O(1)", .syntax = "source:key destination:key timeout:double", MOVES_VALUE},
     {"lindex", 3, READ, ROUTE_SLOT, ONE_KEY, GROUP_LIST, lindex_command,
      "Returns the value of a list with an index.", "1.0.0", O_LIST_PLACE,
      .syntax = "key index:int"},
@@ -38,11 +34,11 @@ const struct command list_rows[] = {
     {"llen", 2, READ | FAST, ROUTE_SLOT, ONE_KEY, GROUP_LIST, llen_command,
      "Returns the number of values of a list.", "1.0.0", "O(1)", .syntax = "key", .access = PEEKS},
     {"lmove", 5, GROW, ROUTE_SLOT, TWO_KEYS, GROUP_LIST, lmove_command,
-     "Moves a value from an end of a list to an end of another list of its slot.", "6.2.0", "O(1)",
+     "Moves a value from an end of a list to an end of another list.", "6.2.0", "O(1)",
      .syntax = "source:key destination:key (LEFT | RIGHT) (LEFT | RIGHT)", MOVES_VALUE},
     {"lmpop", -4, WRITE | COMMAND_KEY_COUNT, ROUTE_SLOT, COUNTED_KEYS, GROUP_LIST, lmpop_command,
-     "Removes and returns values from an end of the first list of several of a slot that has any.",
-     "7.0.0", "O(N+M) where N is the number of keys and M the number of values returned.",
+     "Removes and returns values from an end of the first of several lists that has any.", "7.0.0",
+     "O(N+M) where N is the number of keys and M the number of values returned.",
      .syntax = "numkeys:int key ... (LEFT | RIGHT) [COUNT count:int]", POPS_FIRST},
     {"lpop", -2, WRITE | FAST, ROUTE_SLOT, ONE_KEY, GROUP_LIST, lpop_command,
      "Removes and returns the first values of a list.", "1.0.0", O_N_VALUES,
@@ -74,8 +70,8 @@ const struct command list_rows[] = {
      "Removes and returns the last values of a list.", "1.0.0", O_N_VALUES,
      .syntax = "key [count:int]", .access = TAKES},
     {"rpoplpush", 3, GROW, ROUTE_SLOT, TWO_KEYS, GROUP_LIST, rpoplpush_command,
-     "Moves the last value of a list before the first one of another list of its slot.", "1.2.0",
-     "O(1)", .syntax = "source:key destination:key", MOVES_VALUE},
+     "Moves the last value of a list before the first one of another list.", "1.2.0", "O(1)",
+     .syntax = "source:key destination:key", MOVES_VALUE},
     {"rpush", -3, GROW | FAST, ROUTE_SLOT, ONE_KEY, GROUP_LIST, rpush_command,
      "Adds values behind the last one of a list; creates it when absent.", "1.0.0", O_N_VALUES,
      .syntax = "key element ...", .access = INSERTS},

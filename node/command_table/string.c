@@ -77,7 +77,7 @@ const struct command string_rows[] = {
      .level = 1, .access = REPLACES, .event = "set", .info = TIP_TO_KEYS | TIP_ALL_OK,
      .needs_values = needs_no_values, .ttl_ms = ttl_of_msetex},
     {"msetnx", -3, GROW, ROUTE_SLOT, KEY_VALUE_PAIRS, GROUP_STRING, msetnx_command,
-     "Sets the strings of several keys of one slot if none of them exists.", "1.0.1", O_N_ARGUMENTS,
+     "Sets the strings of several keys if none of them exists.", "1.0.1", O_N_ARGUMENTS,
      .syntax = "(key value) ...", .access = CREATES, .event = "set",
      .needs_values = needs_no_values, .traits = TRAIT_TIMELESS},
     {"psetex", 4, GROW, ROUTE_SLOT, ONE_KEY, GROUP_STRING, psetex_command,
