@@ -19,8 +19,8 @@ lint_layers() {
 }
 
 lint_docs() {
-    tools/check_docs.py && tools/make_compatibility.py --check && tools/render_chart.sh --check-digest &&
-        tools/check_workflows.sh --check-digest
+    tools/check_docs.py && tools/make_compatibility.py --check && tools/make_commands.py --check &&
+        tools/render_chart.sh --check-digest && tools/check_workflows.sh --check-digest
 }
 
 # Files from before these checks are named in .flake8 and mypy.ini.

@@ -83,10 +83,14 @@ def scope_of(name: str, route: str, flags: str, handler: str) -> Scope:
     return Scope.CLUSTER if passed_on or route.startswith("ROUTE_ALL") else Scope.PLAIN
 
 
+def table_source() -> str:
+    paths = sorted([*ROOT.glob("node/command_table/*.c"), *ROOT.glob("node/**/command_rows.c")])
+    return "".join(path.read_text(encoding="utf-8") for path in paths)
+
+
 def read_table() -> dict[str, Command]:
     """By name, as clients write it."""
-    paths = sorted([*ROOT.glob("node/command_table/*.c"), *ROOT.glob("node/**/command_rows.c")])
-    source = "".join(path.read_text(encoding="utf-8") for path in paths)
+    source = table_source()
     internal = ["COMMAND_INTERNAL", *re.findall(r"^#define (\w+) .*COMMAND_INTERNAL", source, re.MULTILINE)]
     commands = {}
     for name, _, flags, route, _, _, handler, summary in ROW.findall(source):
@@ -162,7 +166,8 @@ def own_commands_text(summaries: dict[str, str]) -> str:
     named = [name for name in summaries if name.startswith(families)]
     described = {name: summary for name, summary in summaries.items() if name not in named}
     return (table("Other commands", "what it does", described)
-            + f"`COMMAND DOCS` describes the rest:\n{listed(named)}.\n\n")
+            + "[The reference](commands.md) has their syntax, and describes the rest:\n"
+            + f"{listed(named)}.\n\n")
 
 
 NEAREST_VALUES = """
