@@ -37,15 +37,25 @@ def sources(root: Path) -> Iterator[Path]:
             yield path
 
 
+def pages(root: Path) -> list[Path]:
+    inner = [page for folder in PAGE_FOLDERS for page in (root / folder).rglob("*.md")]
+    return sorted([*root.glob("*.md"), *inner])
+
+
+def anchor_of(heading: str, taken: set[str]) -> str:
+    """The anchor that GitHub gives a heading, if those before it have these."""
+    plain = re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-")
+    anchor, number = plain, 0
+    while anchor in taken:
+        number += 1
+        anchor = f"{plain}-{number}"
+    return anchor
+
+
 def anchors(text: str) -> set[str]:
-    """The anchors that GitHub gives the headings of a page."""
     found: set[str] = set()
     for heading in HEADING.findall(FENCE.sub("", text)):
-        plain = re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-")
-        number = 0
-        while (plain if number == 0 else f"{plain}-{number}") in found:
-            number += 1
-        found.add(plain if number == 0 else f"{plain}-{number}")
+        found.add(anchor_of(heading, found))
     return found
 
 
@@ -81,8 +91,7 @@ def main() -> int:
         if path.suffix in SOURCES or path.name == "dev":
             words.update(re.findall(r"\w+", path.read_text(encoding="utf-8", errors="replace")))
     wrong = 0
-    inner = [page for folder in PAGE_FOLDERS for page in (root / folder).rglob("*.md")]
-    for page in sorted([*root.glob("*.md"), *inner]):
+    for page in pages(root):
         text = FENCE.sub("", page.read_text(encoding="utf-8"))
         for line in [*wrong_links(page, text), *wrong_names(root, text, files, words)]:
             print(f"{page.relative_to(root)}: {line}")

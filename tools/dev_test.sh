@@ -14,7 +14,7 @@ PACKAGES_QUICK=(mold g++ make openssl redis-tools redis-server python3 python3-{
 PACKAGES_GATE=(iproute2 less valgrind)
 PACKAGES_IMPORTED=(python3-{selenium,pylibmc,jsonschema}) # by the files of tests that the gate leaves out
 PACKAGES_SLOW=("${PACKAGES_GATE[@]}" "${PACKAGES_IMPORTED[@]}" chromium chromium-driver fio e2fsprogs xfsprogs
-    btrfs-progs rclone fuse3)
+    btrfs-progs rclone fuse3 "${PACKAGES_DOCS[@]}")
 PACKAGES_GO=(golang-go golang-github-{gomodule-redigo,fzambia-sentinel,mna-redisc,bradfitz-gomemcache}-dev)
 PACKAGES_RELEASED=(liblua5.1-0-dev) # released commits need these to build, whatever this one needs
 PACKAGES_DEPLOY=("${PACKAGES_DEB[@]}" python3-jsonschema docker-compose systemd zsh fish)

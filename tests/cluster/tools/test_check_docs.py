@@ -2,6 +2,7 @@
 
 import math
 import re
+import runpy
 import subprocess
 import sys
 
@@ -51,8 +52,10 @@ def test_each_kind_of_mistake_is_found_and_nothing_else(tmp_path):
 
 def test_the_index_of_the_manual_leads_to_every_page():
     docs = ROOT / "docs"
-    linked = {docs / name for name in re.findall(r"\]\(([^)#]+)", (docs / "README.md").read_text())}
-    assert set(docs.rglob("*.md")) - linked == {docs / "README.md"}
+    sections = (docs / "README.md").read_text().split("\n## ", 1)[1]
+    linked = {(docs / name).resolve() for name in re.findall(r"\]\(([^)#]+)", sections)}
+    pages = runpy.run_path(ROOT / "tools" / "check_docs.py")["pages"](ROOT)
+    assert set(pages) - linked == {docs / "README.md"}
 
 
 def test_the_page_of_options_is_what_help_prints():

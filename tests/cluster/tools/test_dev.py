@@ -168,6 +168,7 @@ def test_down_leaves_alone_what_is_not_ours(dev):
     (["test", "--all", "everything"], "asan-nodes"),
     (["hunt", "--minutes", "0"], "--minutes"),
     (["hunt", "--hours", "1"], "--minutes"),
+    (["docs", "--open"], "--serve"),
     (["help", "frobnicate"], "frobnicate"),
 ])
 def test_wrong_arguments_are_named(dev, arguments, said):
@@ -180,7 +181,7 @@ def test_help_fits_a_screen_and_explains_each_verb(dev):
     assert code == 0
     screens = [text]
     for verb in ("up", "stop", "down", "test", "lint", "bench", "fuzz", "soak", "sim", "package", "clean",
-                 "publish", "hunt", "help"):
+                 "publish", "hunt", "docs", "help"):
         assert re.search(rf"^  {verb}\b.{{20,}}$", text, re.MULTILINE)
         code, details = dev("help", verb)
         assert code == 0 and details.startswith(f"usage: ./dev {verb}")
