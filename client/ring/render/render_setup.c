@@ -28,9 +28,10 @@ static void write_ports(struct buf *out, const struct setup *setup)
     }
 }
 
-/* tar sets owners and modes on the way, and leaves no copy of a secret in a home folder. "torc:0"
- * means the machine's group torc, or root if it has no such group. */
-static void write_copy_loop(struct buf *out, const struct setup *setup)
+/* Begins a loop over the chosen machines, which packs the files of each. tar sets owners and modes
+ * on the way, and leaves no copy of a secret in a home folder. "torc:0" means the machine's group
+ * torc, or root if it has no such group. */
+static void write_loop_head(struct buf *out, const struct setup *setup)
 {
     buf_append_text(out, "    for host in");
     for (size_t i = 0; i < setup->machine_count; i++) {
@@ -40,14 +41,36 @@ static void write_copy_loop(struct buf *out, const struct setup *setup)
     }
     write_path(out, setup, "; do\n      tar -cC ",
                "$host --owner=0 --group=torc:0 --mode=g=rX,o= ");
-    if (setup->task == SETUP_RENEW) {
-        buf_append_text(out, "\\\n        node.crt ca.crt | ssh $host sudo tar -xC /etc/torc\n");
-    } else {
-        buf_append_text(out, ". |\n"
-                             "        ssh $host sudo tar -xC /etc/torc &&\n"
-                             "      ssh $host sudo systemctl restart --no-block torc-node\n");
-    }
-    buf_append_text(out, "    done\n");
+}
+
+/* New nodes wait for each other, so the loop cannot wait for a restart. It would therefore empty a
+ * running cluster, and must restart no member. The file of the secret tells a member, also while
+ * its node is down or serves nothing. A machine whose setup fails does not keep that file, so the
+ * next run tries it again. */
+static void write_first_loop(struct buf *out, const struct setup *setup)
+{
+    write_loop_head(out, setup);
+    buf_append_text(out, ". |\n"
+                         "        ssh $host \"sudo sh -ec '\n"
+                         "          cd /etc/torc\n"
+                         "          if test -e secret; then\n"
+                         "            echo $host is left alone: it has the files of a cluster\n"
+                         "            exec cat >/dev/null\n"
+                         "          fi\n"
+                         "          tar -x &&\n"
+                         "            runuser -u torc -- torc-node --config torc.conf "
+                         "--check-config &&\n"
+                         "            systemctl restart --no-block torc-node ||\n"
+                         "            { rm -f secret; echo $host is not set up; exit 1; }'\"\n"
+                         "    done\n");
+}
+
+static void write_certificate_loop(struct buf *out, const struct setup *setup)
+{
+    write_loop_head(out, setup);
+    buf_append_text(out, "\\\n"
+                         "        node.crt ca.crt | ssh $host sudo tar -xC /etc/torc\n"
+                         "    done\n");
 }
 
 /* These stand before the steps, since they ask for changes to the files. */
@@ -80,7 +103,7 @@ static void write_installation(struct buf *out, const struct setup *setup)
     buf_append_text(
         out, "\n2. Install Torc on each machine. Then copy the machine's folder to /etc/torc,\n"
              "   readable by the group torc, and restart its node:\n\n");
-    write_copy_loop(out, setup);
+    write_first_loop(out, setup);
     buf_append_text(out, "\n3. Point this shell at the cluster, and look at it:\n\n");
     write_path(out, setup, "    . ", "env\n    torc-ring status\n");
 }
@@ -117,7 +140,7 @@ static void write_renewal(struct buf *out, const struct setup *setup)
                       "Renewed the certificates of %zu machine%s for %d days.\n"
                       "Copy them to the machines. The nodes load them without a restart.\n\n",
                       setup->chosen_count, setup->chosen_count == 1 ? "" : "s", CERTIFICATE_DAYS);
-    write_copy_loop(out, setup);
+    write_certificate_loop(out, setup);
     if (setup->renews_authority) {
         buf_append_text(
             out, "\nwarning: the authority would have expired first, so it is renewed too.\n");

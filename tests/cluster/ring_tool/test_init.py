@@ -112,7 +112,7 @@ def test_the_name_of_the_folder_stays_text(tmp_path):
     folder.mkdir()  # an empty folder is accepted
     printed = init(folder.name + "/", "n1")
     commands = re.search(r"    for host.*done\n", printed, re.DOTALL)[0] + re.search(r"    \. .*", printed)[0]
-    script = f'ssh() {{ [ $3 != tar ] || tar -t; }}\n{commands}\ncd /; cat "$TORC_TLS_CA"; env'
+    script = f'ssh() {{ tar -t; }}\n{commands}\ncd /; cat "$TORC_TLS_CA"; env'
     said = subprocess.check_output(["sh", "-ec", script], text=True, timeout=30 * PATIENCE)
     assert "./torc.conf" in said and (folder / "ca.crt").read_text() in said
     assert "TORC_PASSWORD=" + (folder / "default.password").read_text() in said

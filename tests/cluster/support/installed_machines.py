@@ -1,7 +1,7 @@
 """Machines on which Torc is installed, and an operator's shell that reaches them.
 
 Each machine has a network namespace, and its own /etc, /var/lib and /usr/local/bin. Scripts stand in for ssh,
-sudo and systemctl. Services run as the user torc, with the commands of the package's units.
+sudo, runuser and systemctl. Services run as the user torc, with the commands of the package's units.
 """
 
 import contextlib
@@ -32,15 +32,32 @@ exec ip netns exec "$(cat "$machine/namespace")" unshare --mount sh -ec '
     exec env -i PATH=/usr/local/bin:/usr/bin:/bin sh -c "$1"' "$machine" "$*"
 """
 
+RUNUSER = """
+[ "$1 $2 $3" = '-u torc --' ]
+shift 3
+exec setpriv --reuid torc --regid torc --clear-groups "$@"
+"""
+
+# A node holds the lock of /var/lib/running for as long as it runs.
 SYSTEMCTL = """
-as_torc='setpriv --reuid torc --regid torc --clear-groups'
-case $* in
-'restart --no-block torc-node')
-    [ ! -e /var/lib/pid ] || kill "$(cat /var/lib/pid)"
+as_torc='runuser -u torc --'
+runs() { ! flock -n /var/lib/running true; }
+is_ready() { curl -sf -o /dev/null http://127.0.0.1:9001/readyz; }
+restart() {
+    ! runs || kill "$(cat /var/lib/pid)"
     exec 9>/var/lib/running
     flock 9  # until the old node has ended
-    $as_torc NODE_COMMAND >>/var/lib/log 2>&1 </dev/null &
-    echo $! >/var/lib/pid ;;
+    (cd /var/lib/torc; exec $as_torc NODE_COMMAND) >>/var/lib/log 2>&1 </dev/null &
+    echo $! >/var/lib/pid
+    exec 9>&-
+}
+case $* in
+'restart --no-block torc-node') restart ;;
+'restart torc-node')
+    restart
+    until is_ready; do runs; sleep 0.1; done ;;
+'-q is-active torc-node') is_ready ;;
+'-q is-failed torc-node') ! runs ;;
 'start torc-backup.service')
     export BACKUP_ENVIRONMENT
     . BACKUP_FILE
@@ -76,6 +93,7 @@ class Machines:
         backup = "torc-node.torc-backup.service"
         write_script(programs / "ssh", SSH)
         write_script(programs / "sudo", 'exec "$@"\n')
+        write_script(programs / "runuser", RUNUSER)
         write_script(programs / "systemctl", SYSTEMCTL
                      .replace("NODE_COMMAND", setting("torc-node.service", "ExecStart"))
                      .replace("BACKUP_ENVIRONMENT", setting(backup, "Environment"))
@@ -100,6 +118,23 @@ class Machines:
         probe = f"ssh {host} torc-ring -s 127.0.0.1:7001 slots k"
         wait_until(lambda: self.attempt(probe).returncode == 0, 30)
         return host
+
+    def pid(self, host: str) -> int:
+        """Of the node that was started last."""
+        return int((self.folder / host / "lib/pid").read_text())
+
+    def power_off(self, host: str) -> None:
+        """Nothing leaves the machine any more, so nobody is told."""
+        place = self.hosts.index(host)
+        self.network.isolate(place)
+        for pid in self.run(f"ip netns pids {self.network.namespaces[place].name}").split():
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(int(pid), signal.SIGKILL)
+        self.run(f"flock {host}/lib/running true")
+
+    def power_on(self, host: str) -> None:
+        self.network.heal()
+        self.run(f"ssh {host} systemctl restart --no-block torc-node")
 
     def attempt(self, script: str) -> subprocess.CompletedProcess[str]:
         """Runs commands in a new shell of the operator."""
