@@ -38,7 +38,7 @@ _torc_ring() {
         --by) skip=by ;;
         --for) skip=reader ;;
         --evict) skip=evict ;;
-        --prefix | --limit | --db | --memory) skip=value ;;
+        --prefix | --limit | --db | --memory | --shared-name | --client) skip=value ;;
         --password-file | --tls-ca | --tls-cert | --tls-key | --source-password-file | \
             --source-ca | --source-cert | --source-key) skip='file' ;;
         --user | --password | --tls-name | --source-master) skip=text ;;
@@ -80,7 +80,7 @@ _torc_ring() {
         [ "$change" != rebalance ] || choices+=' --by --pin'
         [ "$verb" != import ] || choices+=' --dry-run --replace --flush --allow-eviction --follow --switch --yes'
         [ "$verb" != delete ] || choices+=' --db --dry-run --yes'
-        [ "$verb" != init ] || choices='--memory --renew --help'
+        [ "$verb" != init ] || choices='--memory --shared-name --client --renew --help'
         [ "$verb" != report ] || choices+=' --replace'
         [ "$verb" != export ] || choices+=' --for --replace'
         [ "$verb $action" != 'group add' ] || choices+=' --keep --rest --escaped --yes'

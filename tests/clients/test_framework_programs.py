@@ -2,10 +2,13 @@
 
 import contextlib
 import importlib.util
+import re
 import socket
+import subprocess
 
 import frameworks
 import pytest
+from ring_tool import RING
 from torc_cluster import SENTINEL_PORT, Raw
 
 NAMES = ["bullmq", "celery", "rq", "sidekiq"]
@@ -43,3 +46,17 @@ def test_queues_survive_their_node(new_cluster, fault, names):
     prefixes = (*(prefix for name in names for prefix in frameworks.PREFIXES[name]), socket.gethostname())
     keys = cluster.running()[0].client().keys()
     assert keys and [key for key in keys if not key.decode().startswith(prefixes)] == []
+
+
+def test_the_user_that_init_makes_may_run_each_queue(new_cluster, tmp_path):
+    """The settings of the page have no login, so the default user gets the rules of app."""
+    subprocess.run([RING, "init", tmp_path, "machine"], check=True)
+    rules = re.search(r"^user app on #\w+ (.*)", (tmp_path / "machine/users.acl").read_text(), re.MULTILINE)
+    node = new_cluster(1, ["--sentinel-port", SENTINEL_PORT])[0]
+    with node.raw() as raw, contextlib.ExitStack() as stack:
+        raw.command("ACL", "SETUSER", "operator", "on", ">word", "+@all")
+        raw.command("AUTH", "operator", "word")
+        raw.command("ACL", "SETUSER", "default", "reset", "on", "nopass", *rules[1].split())
+        do_jobs([stack.enter_context(frameworks.running(name, [node.sentinel_port] * 3)) for name in NAMES],
+                range(3))
+        assert raw.command("ACL", "LOG") == []

@@ -37,6 +37,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (machine_parse(&machine, text) == NULL) {
         check_accepted(&machine);
     }
+    if (machine_parse_host(&machine, text) == NULL) {
+        assert(!machine.has_port);
+        check_accepted(&machine);
+    }
     if (machine_read_config(&machine, (struct bytes){(const char *)data, size}) == NULL) {
         assert(machine.address.port + MACHINE_BUS_PORT_OFFSET <= UINT16_MAX);
     }

@@ -2,6 +2,8 @@
 
 #include "base/text.h"
 
+#include <stdio.h>
+
 #define FAILOVER_MACHINES_MIN 3 /* so that a majority remains when one fails */
 
 /* Writes `before`, the cluster's folder as a shell reads it, a slash, and `rest`. */
@@ -13,29 +15,41 @@ static void write_path(struct buf *out, const struct setup *setup, const char *b
     buf_append_format(out, "/%s", rest);
 }
 
+static const char *plural(size_t count)
+{
+    return count == 1 ? "" : "s";
+}
+
 static void write_ports(struct buf *out, const struct setup *setup)
 {
     buf_append_text(out, "\n1. Open these TCP ports. The bus port needs UDP too.\n\n"
-                         "    for clients and nodes  for monitoring  bus, for nodes only  on\n");
+                         "    for clients and nodes  for clients  for monitoring  for nodes\n"
+                         "    client  direct         Sentinel     HTTP            bus        on\n");
     for (size_t i = 0; i < setup->machine_count; i++) {
-        const struct endpoint *address = &setup->machines[i].address;
-        if (setup->machines[i].is_chosen) {
-            buf_append_format(out, "    %-5d %-15d  %-14d  %-19d  %s\n", address->port,
-                              address->port + MACHINE_DIRECT_PORT_OFFSET,
-                              address->port + MACHINE_HTTP_PORT_OFFSET,
-                              address->port + MACHINE_BUS_PORT_OFFSET, address->host);
+        const struct machine *machine = &setup->machines[i];
+        if (machine->work != WORK_CREATE) {
+            continue;
         }
+        const int port = machine->address.port;
+        char sentinel[sizeof("65535")] = "off";
+        if (machine->sentinel_port != 0) {
+            (void)snprintf(sentinel, sizeof(sentinel), "%u", machine->sentinel_port);
+        }
+        buf_append_format(out, "    %-6d  %-13d  %-11s  %-14d  %-9d  %s\n", port,
+                          port + MACHINE_DIRECT_PORT_OFFSET, sentinel,
+                          port + MACHINE_HTTP_PORT_OFFSET, port + MACHINE_BUS_PORT_OFFSET,
+                          machine->address.host);
     }
 }
 
-/* Begins a loop over the chosen machines, which packs the files of each. tar sets owners and modes
- * on the way, and leaves no copy of a secret in a home folder. "torc:0" means the machine's group
- * torc, or root if it has no such group. */
-static void write_loop_head(struct buf *out, const struct setup *setup)
+/* Begins a loop over the machines with this work, which packs the files of each. tar sets owners
+ * and modes on the way, and leaves no copy of a secret in a home folder. "torc:0" means the
+ * machine's group torc, or root if it has no such group. */
+static void write_loop_head(struct buf *out, const struct setup *setup, enum setup_work work)
 {
     buf_append_text(out, "    for host in");
     for (size_t i = 0; i < setup->machine_count; i++) {
-        if (setup->machines[i].is_chosen) {
+        if (setup->machines[i].work == work) {
             buf_append_format(out, " %s", setup->machines[i].address.host);
         }
     }
@@ -49,7 +63,7 @@ static void write_loop_head(struct buf *out, const struct setup *setup)
  * next run tries it again. */
 static void write_first_loop(struct buf *out, const struct setup *setup)
 {
-    write_loop_head(out, setup);
+    write_loop_head(out, setup, WORK_CREATE);
     buf_append_text(out, ". |\n"
                          "        ssh $host \"sudo sh -ec '\n"
                          "          cd /etc/torc\n"
@@ -67,7 +81,8 @@ static void write_first_loop(struct buf *out, const struct setup *setup)
 
 static void write_certificate_loop(struct buf *out, const struct setup *setup)
 {
-    write_loop_head(out, setup);
+    buf_append_text(out, "Copy them to the machines. The nodes load them without a restart.\n\n");
+    write_loop_head(out, setup, WORK_REISSUE);
     buf_append_text(out, "\\\n"
                          "        node.crt ca.crt | ssh $host sudo tar -xC /etc/torc\n"
                          "    done\n");
@@ -96,26 +111,85 @@ static void write_warnings(struct buf *out, const struct setup *setup)
 
 static void write_installation(struct buf *out, const struct setup *setup)
 {
-    buf_append_format(out, "Wrote the files of %zu new machine%s to %s.\n", setup->chosen_count,
-                      setup->chosen_count == 1 ? "" : "s", setup->folder);
+    const size_t count = setup_count_machines(setup, WORK_CREATE);
+    buf_append_format(out, "Wrote the files of %zu new machine%s to %s.\n", count, plural(count),
+                      setup->folder);
     write_warnings(out, setup);
     write_ports(out, setup);
     buf_append_text(
         out, "\n2. Install Torc on each machine. Then copy the machine's folder to /etc/torc,\n"
-             "   readable by the group torc, and restart its node:\n\n");
+             "   readable by the group torc, and restart its node. This loop sets a machine\n"
+             "   up only once. For later edits, see "
+             "\"Change torc.conf\" in production.md.\n\n");
     write_first_loop(out, setup);
     buf_append_text(out, "\n3. Point this shell at the cluster, and look at it:\n\n");
     write_path(out, setup, "    . ", "env\n    torc-ring status\n");
 }
 
+static void write_sentinels(struct buf *out, const struct setup *setup)
+{
+    for (size_t i = 0; i < setup->machine_count; i++) {
+        struct endpoint sentinel = setup->machines[i].address;
+        sentinel.port = setup->machines[i].sentinel_port;
+        char address[ENDPOINT_TEXT_SIZE];
+        endpoint_format(&sentinel, address);
+        buf_append_format(out, "    %-11s  %s\n", i == 0 ? "sentinels" : "", address);
+    }
+}
+
+static void write_client_settings(struct buf *out, const struct setup *setup)
+{
+    buf_append_text(
+        out,
+        "\n4. Set the application up for Redis Sentinel, so that it depends on no single\n"
+        "   machine. Give it TLS and the login both for the sentinels and for the master:\n\n");
+    write_sentinels(out, setup);
+    buf_append_text(out, "    master name  mymaster\n");
+    write_path(out, setup, "    TLS          on, with the CA certificate ", "ca.crt\n");
+    buf_append_format(out, "    user         %s\n", setup_users[USER_APP].name);
+    write_path(out, setup, "    password     in the file ", setup_users[USER_APP].password_file);
+    buf_append_text(
+        out, "\n\n   A cluster client takes all the direct ports in place of the sentinels.\n");
+}
+
+/* Lists the clients with this work, if there are any. */
+static void write_clients(struct buf *out, const struct setup *setup, enum setup_work work,
+                          const char *heading)
+{
+    for (size_t i = 0; i < setup->client_count; i++) {
+        const struct setup_client *client = &setup->clients[i];
+        if (client->work != work) {
+            continue;
+        }
+        if (heading != NULL) {
+            buf_append_format(out, "%s%s\n\n", buf_size(out) > 0 ? "\n" : "", heading);
+            heading = NULL;
+        }
+        buf_append_text(out, "    ");
+        text_append_shell_word(out, setup_client_path(setup, client->name, ".crt").text);
+        buf_append_text(out, "\n");
+    }
+}
+
+static void write_all_clients(struct buf *out, const struct setup *setup)
+{
+    write_clients(
+        out, setup, WORK_CREATE,
+        "Issued these certificates for clients. The key of each is in NAME.key beside it.");
+    write_clients(out, setup, WORK_REISSUE,
+                  "Renewed these certificates. Give each to its client, whose key stays.");
+    write_clients(out, setup, WORK_NONE,
+                  "These clients have a certificate already, which stays. --renew extends it.");
+}
+
 static void write_creation(struct buf *out, const struct setup *setup)
 {
-    char address[ENDPOINT_TEXT_SIZE];
-    endpoint_format(&setup->machines[0].address, address);
     write_installation(out, setup);
-    write_path(out, setup, "\n4. Let the application trust ", "ca.crt, and give it this URL:\n\n");
-    write_path(out, setup, "    rediss://app:$(cat ", "app.password)");
-    buf_append_format(out, "@%s\n", address);
+    write_client_settings(out, setup);
+    /* The operator's own certificate needs no step, since `env` names it. */
+    if (setup->client_count > 1) {
+        write_all_clients(out, setup);
+    }
     buf_append_format(
         out,
         "\nKeep %s safe: it has all passwords, and the authority's key.\n"
@@ -125,22 +199,33 @@ static void write_creation(struct buf *out, const struct setup *setup)
 
 static void write_addition(struct buf *out, const struct setup *setup)
 {
-    if (setup->chosen_count == 0) {
-        buf_append_text(out,
-                        "Each of these machines has its folder already, so nothing is written.\n"
-                        "To change an option such as the memory, edit the machine's torc.conf.\n");
-        return;
+    const size_t named_count = setup_count_machines(setup, WORK_REISSUE);
+    const size_t new_count = setup_count_machines(setup, WORK_CREATE);
+    if (named_count > 0) {
+        buf_append_format(out, "Added the shared names to the certificates of %zu machine%s.\n",
+                          named_count, plural(named_count));
+        write_certificate_loop(out, setup);
     }
-    write_installation(out, setup);
+    if (new_count > 0) {
+        buf_append_text(out, named_count > 0 ? "\n" : "");
+        write_installation(out, setup);
+    }
+    write_all_clients(out, setup);
+    if (named_count + new_count + setup->client_count == 0) {
+        buf_append_text(
+            out,
+            "The folder has these machines and names already, so nothing is written.\n"
+            "To change an option such as the memory, see \"Change torc.conf\" in production.md.\n");
+    }
 }
 
 static void write_renewal(struct buf *out, const struct setup *setup)
 {
-    buf_append_format(out,
-                      "Renewed the certificates of %zu machine%s for %d days.\n"
-                      "Copy them to the machines. The nodes load them without a restart.\n\n",
-                      setup->chosen_count, setup->chosen_count == 1 ? "" : "s", CERTIFICATE_DAYS);
+    const size_t count = setup_count_machines(setup, WORK_REISSUE);
+    buf_append_format(out, "Renewed the certificates of %zu machine%s for %d days.\n", count,
+                      plural(count), CERTIFICATE_DAYS);
     write_certificate_loop(out, setup);
+    write_all_clients(out, setup);
     if (setup->renews_authority) {
         buf_append_text(
             out, "\nwarning: the authority would have expired first, so it is renewed too.\n");

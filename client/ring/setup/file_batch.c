@@ -11,9 +11,11 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
+enum entry_kind { ENTRY_FOLDER, ENTRY_NEW_FILE, ENTRY_REPLACEMENT };
+
 struct batch_entry {
     struct batch_entry *previous, *next;
-    bool is_folder;
+    enum entry_kind kind;
     struct buf content;
     char path[];
 };
@@ -29,7 +31,7 @@ void file_batch_deinit(struct file_batch *batch)
     text_erase(&batch->lost);
 }
 
-static struct buf *add_entry(struct file_batch *batch, const char *path, bool is_folder)
+static struct buf *add_entry(struct file_batch *batch, const char *path, enum entry_kind kind)
 {
     const size_t path_size = strlen(path) + 1;
     struct batch_entry *entry = calloc(1, sizeof(*entry) + path_size);
@@ -38,7 +40,7 @@ static struct buf *add_entry(struct file_batch *batch, const char *path, bool is
         return &batch->lost;
     }
     memcpy(entry->path, path, path_size);
-    entry->is_folder = is_folder;
+    entry->kind = kind;
     entry->previous = batch->last;
     if (batch->last == NULL) {
         batch->first = entry;
@@ -51,18 +53,23 @@ static struct buf *add_entry(struct file_batch *batch, const char *path, bool is
 
 void file_batch_add_folder(struct file_batch *batch, const char *path)
 {
-    (void)add_entry(batch, path, true);
+    (void)add_entry(batch, path, ENTRY_FOLDER);
 }
 
 struct buf *file_batch_add(struct file_batch *batch, const char *path)
 {
-    return add_entry(batch, path, false);
+    return add_entry(batch, path, ENTRY_NEW_FILE);
+}
+
+struct buf *file_batch_replace(struct file_batch *batch, const char *path)
+{
+    return add_entry(batch, path, ENTRY_REPLACEMENT);
 }
 
 /* Returns 0, or a value of errno. */
-static int write_entry(const struct batch_entry *entry, bool replaces)
+static int write_entry(const struct batch_entry *entry)
 {
-    if (entry->is_folder) {
+    if (entry->kind == ENTRY_FOLDER) {
         if (mkdir(entry->path, S_IRWXU) != 0) {
             return errno;
         }
@@ -70,7 +77,7 @@ static int write_entry(const struct batch_entry *entry, bool replaces)
         return 0;
     }
     struct new_file file = {0};
-    int result = new_file_open(&file, entry->path, replaces);
+    int result = new_file_open(&file, entry->path, entry->kind == ENTRY_REPLACEMENT);
     result = result == TORC_OK ? new_file_append(&file, buf_bytes(&entry->content)) : result;
     result = result == TORC_OK ? new_file_commit(&file) : result;
     const int error = result == TORC_EIO ? errno : EEXIST;
@@ -82,7 +89,9 @@ static void remove_before(const struct batch_entry *failed)
 {
     for (const struct batch_entry *entry = failed->previous; entry != NULL;
          entry = entry->previous) {
-        (void)remove(entry->path);
+        if (entry->kind != ENTRY_REPLACEMENT) {
+            (void)remove(entry->path);
+        }
     }
 }
 
@@ -103,9 +112,9 @@ int file_batch_write(const struct file_batch *batch, const char **failed_path)
     int error = 0;
     for (const struct batch_entry *entry = batch->first; entry != NULL && error == 0;
          entry = entry->next) {
-        error = write_entry(entry, batch->replaces);
+        error = write_entry(entry);
         *failed_path = entry->path;
-        if (error != 0 && !batch->replaces) {
+        if (error != 0) {
             remove_before(entry);
         }
     }

@@ -14,6 +14,14 @@
 #define BAD_NAME "no certificate can hold this name: "
 #define NOT_ONE_MACHINE "this is not the address of one machine"
 
+uint16_t machine_default_sentinel_port(const struct machine *machine)
+{
+    if (machine->address.port == MACHINE_DEFAULT_PORT) {
+        return MACHINE_USUAL_SENTINEL_PORT;
+    }
+    return (uint16_t)(machine->address.port + MACHINE_SENTINEL_PORT_OFFSET);
+}
+
 static const char *read_port(struct machine *machine, struct bytes text)
 {
     uint64_t port = 0;
@@ -101,6 +109,13 @@ static const char *read_host(struct machine *machine, struct bytes text)
     return NULL;
 }
 
+/* NULL without a port. The colons of an IPv6 address without brackets begin none. */
+static const char *find_colon_of_port(const char *text)
+{
+    const char *colon = strrchr(text, ':');
+    return colon != NULL && (colon == strchr(text, ':') || colon[-1] == ']') ? colon : NULL;
+}
+
 const char *machine_parse(struct machine *out, const char *text)
 {
     *out = (struct machine){.address.port = MACHINE_DEFAULT_PORT};
@@ -108,9 +123,8 @@ const char *machine_parse(struct machine *out, const char *text)
         return "give each machine as an argument of its own, HOST or HOST:PORT";
     }
     struct bytes host = bytes_of(text);
-    const char *colon = strrchr(text, ':');
-    /* The colons of an IPv6 address without brackets begin no port. */
-    if (colon != NULL && (colon == strchr(text, ':') || colon[-1] == ']')) {
+    const char *colon = find_colon_of_port(text);
+    if (colon != NULL) {
         const char *wrong = read_port(out, bytes_of(colon + 1));
         if (wrong != NULL) {
             return wrong;
@@ -121,6 +135,14 @@ const char *machine_parse(struct machine *out, const char *text)
         host = (struct bytes){host.data + 1, host.size - 2};
     }
     return read_host(out, host);
+}
+
+const char *machine_parse_host(struct machine *out, const char *text)
+{
+    if (strpbrk(text, ",/@") != NULL || find_colon_of_port(text) != NULL) {
+        return "give one host name, without a port; repeat the option for more";
+    }
+    return machine_parse(out, text);
 }
 
 /* Finds the last line of this option, as the node does. The value's data is NULL without one. */
@@ -136,6 +158,19 @@ static struct bytes find_value(struct bytes text, const char *option)
     return value;
 }
 
+static bool read_sentinel_port(struct machine *machine, struct bytes value)
+{
+    if (value.size >= 2 && (value.data[0] == '"' || value.data[0] == '\'')) {
+        value = (struct bytes){value.data + 1, value.size - 2};
+    }
+    uint64_t port = 0;
+    if (!text_parse_digits(value, &port) || port > UINT16_MAX) {
+        return false;
+    }
+    machine->sentinel_port = (uint16_t)port;
+    return true;
+}
+
 const char *machine_read_config(struct machine *machine, struct bytes text)
 {
     const struct bytes memory = find_value(text, "memory");
@@ -144,6 +179,10 @@ const char *machine_read_config(struct machine *machine, struct bytes text)
     }
     if (read_port(machine, find_value(text, "tls-port")) != NULL) {
         return "it needs a line 'tls-port', with a number from 1024 to 55535";
+    }
+    const struct bytes sentinel_port = find_value(text, "sentinel-port");
+    if (sentinel_port.data != NULL && !read_sentinel_port(machine, sentinel_port)) {
+        return "its line 'sentinel-port' needs a number up to 65535";
     }
     return NULL;
 }

@@ -3,6 +3,8 @@
 #include "base/error.h"
 #include "base/min_max.h"
 #include "base/text.h"
+#include "client/ring/setup/setup_clients.h"
+#include "client/ring/setup/setup_names.h"
 #include "client/secure/credentials.h"
 
 #include <assert.h>
@@ -21,8 +23,10 @@
 
 const struct setup_user setup_users[SETUP_USER_COUNT] = {
     [USER_DEFAULT] = {"default", "default.password", "~* &* +@all"},
-    /* Many client libraries send INFO or ROLE when they connect, and fail without a reply. */
-    [USER_APP] = {"app", "app.password", "~* &* +@all -@admin -@dangerous +info +role"},
+    /* Many client libraries send INFO or ROLE when they connect, and fail without a reply.
+     * An RQ worker looks for itself in CLIENT LIST. */
+    [USER_APP] = {"app", "app.password",
+                  "~* &* +@all -@admin -@dangerous +info +role +client|list"},
     [USER_MONITOR] = {"monitor", "monitor.password", "%R~* +info +command +torc.view"},
     [USER_BACKUP] = {"backup", "backup.password", "+sync +replconf +command +torc.view"},
 };
@@ -45,9 +49,28 @@ int setup_fail_openssl(struct setup *setup)
                       ERR_error_string(ERR_get_error(), NULL));
 }
 
-static int refuse_file(struct setup *setup, const char *path, const char *why)
+int setup_refuse_file(struct setup *setup, const char *path, const char *why)
 {
     return setup_fail(setup, TORC_EINVAL, "cannot use '%s': %s", path, why);
+}
+
+int setup_refuse_word(struct setup *setup, const char *before, const char *word, const char *why)
+{
+    char shown[ENDPOINT_TEXT_SIZE];
+    (void)snprintf(shown, sizeof(shown), "%s", url_without_login(word));
+    for (char *c = shown; *c != '\0'; c++) {
+        *c = iscntrl((unsigned char)*c) ? '?' : *c;
+    }
+    return setup_fail(setup, TORC_EINVAL, "%s'%s': %s", before, shown, why);
+}
+
+size_t setup_count_machines(const struct setup *setup, enum setup_work work)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < setup->machine_count; i++) {
+        count += setup->machines[i].work == work;
+    }
+    return count;
 }
 
 struct setup_path setup_path(const struct setup *setup, const struct machine *machine,
@@ -64,8 +87,16 @@ struct setup_path setup_path(const struct setup *setup, const struct machine *ma
     return path;
 }
 
-/* Any other error shows when the file is read or written. */
-static bool is_missing(const char *path)
+struct setup_path setup_client_path(const struct setup *setup, const char *name, const char *ending)
+{
+    struct setup_path path;
+    assert(strlen(name) <= NAME_MAX);
+    (void)snprintf(path.text, sizeof(path.text), "%s/" SETUP_CLIENTS "/%s%s", setup->folder, name,
+                   ending);
+    return path;
+}
+
+bool setup_is_missing(const char *path)
 {
     return access(path, F_OK) != 0 && (errno == ENOENT || errno == ENOTDIR);
 }
@@ -118,7 +149,7 @@ static int read_entry(struct setup *setup, const char *name)
         return TORC_OK;
     }
     const struct setup_path path = setup_path(setup, &machine, "torc.conf");
-    if (is_missing(path.text)) {
+    if (setup_is_missing(path.text)) {
         return TORC_OK;
     }
     struct buf text = {0};
@@ -127,13 +158,14 @@ static int read_entry(struct setup *setup, const char *name)
         wrong = machine_read_config(&machine, buf_bytes(&text));
     }
     buf_deinit(&text);
-    return wrong == NULL ? append_machine(setup, &machine) : refuse_file(setup, path.text, wrong);
+    return wrong == NULL ? append_machine(setup, &machine)
+                         : setup_refuse_file(setup, path.text, wrong);
 }
 
 static int read_machines(struct setup *setup, struct dirent **entries, int count)
 {
     for (const char *const *name = cluster_files; *name != NULL; name++) {
-        if (is_missing(setup_path(setup, NULL, *name).text)) {
+        if (setup_is_missing(setup_path(setup, NULL, *name).text)) {
             return setup_fail(setup, TORC_EINVAL,
                               "'%s' is neither empty nor a cluster's folder: it has no file '%s'",
                               setup->folder, *name);
@@ -162,7 +194,7 @@ static int read_folder(struct setup *setup)
     struct dirent **entries = NULL;
     const int count = scandir(setup->folder, &entries, is_content, versionsort);
     if (count < 0 && errno != ENOENT) {
-        return refuse_file(setup, setup->folder, strerror(errno));
+        return setup_refuse_file(setup, setup->folder, strerror(errno));
     }
     const int result = count > 0 ? read_machines(setup, entries, count) : TORC_OK;
     for (int i = 0; i < count; i++) {
@@ -186,7 +218,8 @@ static struct machine *find_machine(struct machine *machines, size_t count, cons
 
 static bool is_name_taken(const struct setup *setup, const char *host)
 {
-    bool is_taken = !is_missing(setup_path(setup, NULL, host).text);
+    bool is_taken =
+        strcmp(host, SETUP_CLIENTS) == 0 || !setup_is_missing(setup_path(setup, NULL, host).text);
     for (const char *const *name = cluster_files; *name != NULL; name++) {
         is_taken = is_taken || strcmp(host, *name) == 0;
     }
@@ -194,6 +227,20 @@ static bool is_name_taken(const struct setup *setup, const char *host)
         is_taken = is_taken || strcmp(host, setup_users[i].password_file) == 0;
     }
     return is_taken;
+}
+
+/* A new cluster has Sentinel on. A machine that is added follows the others. */
+static uint16_t choose_sentinel_port(const struct setup *setup, const struct machine *machine)
+{
+    bool is_on = setup->task == SETUP_CREATE;
+    for (size_t i = 0; i < setup->machine_count; i++) {
+        const struct machine *other = &setup->machines[i];
+        if (other->sentinel_port != 0 && other->address.port == machine->address.port) {
+            return other->sentinel_port;
+        }
+        is_on = is_on || other->sentinel_port != 0;
+    }
+    return is_on ? machine_default_sentinel_port(machine) : 0;
 }
 
 static int choose_new(struct setup *setup, struct machine machine)
@@ -205,8 +252,8 @@ static int choose_new(struct setup *setup, struct machine machine)
                           host);
     }
     if (is_name_taken(setup, host)) {
-        return refuse_file(setup, setup_path(setup, NULL, host).text,
-                           "something other than a machine's folder has this name");
+        return setup_refuse_file(setup, setup_path(setup, NULL, host).text,
+                                 "something other than a machine's folder has this name");
     }
     if (machine.is_loopback != first->is_loopback) {
         return setup_fail(setup, TORC_EINVAL,
@@ -216,7 +263,8 @@ static int choose_new(struct setup *setup, struct machine machine)
     if (machine.memory_bytes == 0) {
         machine.memory_bytes = first->memory_bytes;
     }
-    machine.is_chosen = true;
+    machine.sentinel_port = choose_sentinel_port(setup, &machine);
+    machine.work = WORK_CREATE;
     return append_machine(setup, &machine);
 }
 
@@ -231,18 +279,8 @@ static int choose(struct setup *setup, const struct machine *given)
         return setup_fail(setup, TORC_EINVAL, "%s has a folder already, with the port %u",
                           known->address.host, known->address.port);
     }
-    known->is_chosen = setup->task == SETUP_RENEW;
+    known->work = setup->task == SETUP_RENEW ? WORK_REISSUE : WORK_NONE;
     return TORC_OK;
-}
-
-static int refuse_host(struct setup *setup, const char *word, const char *why)
-{
-    char shown[ENDPOINT_TEXT_SIZE];
-    (void)snprintf(shown, sizeof(shown), "%s", url_without_login(word));
-    for (char *c = shown; *c != '\0'; c++) {
-        *c = iscntrl((unsigned char)*c) ? '?' : *c;
-    }
-    return setup_fail(setup, TORC_EINVAL, "'%s': %s", shown, why);
 }
 
 static int choose_hosts(struct setup *setup, const struct init_request *request)
@@ -258,8 +296,8 @@ static int choose_hosts(struct setup *setup, const struct init_request *request)
             wrong = "this host is given twice, but a machine runs one node";
         }
         given[i].memory_bytes = request->memory_bytes;
-        result =
-            wrong == NULL ? choose(setup, &given[i]) : refuse_host(setup, request->hosts[i], wrong);
+        result = wrong == NULL ? choose(setup, &given[i])
+                               : setup_refuse_word(setup, "", request->hosts[i], wrong);
     }
     free(given);
     return result;
@@ -272,18 +310,18 @@ static int choose_task(struct setup *setup, const struct init_request *request)
         setup->task = request->renews ? SETUP_RENEW : SETUP_ADD;
     } else if (request->renews) {
         return setup_fail(setup, TORC_EINVAL, "--renew: '%s' is missing or empty", setup->folder);
+    } else if (request->host_count == 0) {
+        return setup_fail(setup, TORC_EINVAL,
+                          "'%s' is missing or empty, and a new cluster needs a HOST",
+                          setup->folder);
     }
     int result = TORC_OK;
     if (request->host_count > 0) {
         result = choose_hosts(setup, request);
-    } else {
-        assert(request->renews);
+    } else if (request->renews) {
         for (size_t i = 0; i < known_count; i++) {
-            setup->machines[i].is_chosen = true;
+            setup->machines[i].work = WORK_REISSUE;
         }
-    }
-    for (size_t i = 0; i < setup->machine_count; i++) {
-        setup->chosen_count += setup->machines[i].is_chosen;
     }
     setup->seed_count =
         min_u64(known_count > 0 ? known_count : setup->machine_count, SETUP_SEEDS_MAX);
@@ -328,12 +366,19 @@ int setup_load_certificate(struct setup *setup, const struct machine *machine,
     const char *wrong_path;
     const char *wrong = certificate_load(out, path.text, key.text, &wrong_path);
     if (wrong != NULL) {
-        return refuse_file(setup, wrong_path, wrong);
+        return setup_refuse_file(setup, wrong_path, wrong);
     }
     if (is_authority && !certificate_is_root(out)) {
-        return refuse_file(setup, path.text, "it is not a root authority");
+        return setup_refuse_file(setup, path.text, "it is not a root authority");
     }
     return TORC_OK;
+}
+
+int setup_load_public(struct setup *setup, const char *path, struct certificate *out)
+{
+    const char *wrong_path;
+    const char *wrong = certificate_load(out, path, NULL, &wrong_path);
+    return wrong == NULL ? TORC_OK : setup_refuse_file(setup, wrong_path, wrong);
 }
 
 static int prepare_addition(struct setup *setup)
@@ -346,10 +391,13 @@ static int prepare_addition(struct setup *setup)
             setup, TORC_EINVAL,
             "the authority would expire before a new certificate: run init with --renew first");
     }
+    if (setup_count_machines(setup, WORK_CREATE) == 0) {
+        return TORC_OK;
+    }
     const struct setup_path path = setup_path(setup, NULL, "secret");
     const char *wrong = text_read_file(path.text, FILE_SIZE_MAX, &setup->secret);
     if (wrong != NULL || text_trim(buf_bytes(&setup->secret)).size == 0) {
-        return refuse_file(setup, path.text, wrong != NULL ? wrong : "it is empty");
+        return setup_refuse_file(setup, path.text, wrong != NULL ? wrong : "it is empty");
     }
     int result = TORC_OK;
     for (size_t i = 0; i < SETUP_USER_COUNT && result == TORC_OK; i++) {
@@ -372,6 +420,16 @@ static int prepare_renewal(struct setup *setup)
     return TORC_OK;
 }
 
+static int prepare(struct setup *setup)
+{
+    switch (setup->task) {
+    case SETUP_CREATE: return prepare_creation(setup);
+    case SETUP_ADD: return prepare_addition(setup);
+    case SETUP_RENEW: return prepare_renewal(setup);
+    }
+    return TORC_EINVAL;
+}
+
 int setup_init(struct setup *setup, const struct init_request *request)
 {
     *setup =
@@ -382,20 +440,16 @@ int setup_init(struct setup *setup, const struct init_request *request)
     int result = set_folder(setup, request->folder);
     result = result == TORC_OK ? read_folder(setup) : result;
     result = result == TORC_OK ? choose_task(setup, request) : result;
-    if (result != TORC_OK) {
-        return result;
-    }
-    switch (setup->task) {
-    case SETUP_CREATE: return prepare_creation(setup);
-    case SETUP_ADD: return prepare_addition(setup);
-    case SETUP_RENEW: return prepare_renewal(setup);
-    }
-    return TORC_EINVAL;
+    result = result == TORC_OK ? setup_choose_shared_names(setup, request) : result;
+    result = result == TORC_OK ? prepare(setup) : result;
+    return result == TORC_OK ? setup_choose_clients(setup, request) : result;
 }
 
 void setup_deinit(struct setup *setup)
 {
     free(setup->machines);
+    free(setup->clients);
+    certificate_names_deinit(&setup->shared_names);
     certificate_deinit(&setup->authority);
     text_erase(&setup->secret);
     explicit_bzero(setup->passwords, sizeof(setup->passwords));

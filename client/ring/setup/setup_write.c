@@ -49,6 +49,17 @@ static void write_memory(struct buf *out, uint64_t bytes)
     }
 }
 
+static void write_sentinel_port(struct buf *out, const struct machine *machine)
+{
+    buf_append_text(out,
+                    "# Clients that are set up for Redis Sentinel survive the loss of a node.\n");
+    if (machine->sentinel_port != 0) {
+        buf_append_format(out, "sentinel-port %u\n", machine->sentinel_port);
+    } else {
+        buf_append_format(out, "#sentinel-port %u\n", machine_default_sentinel_port(machine));
+    }
+}
+
 static void write_config(struct buf *out, const struct setup *setup, const struct machine *machine)
 {
     buf_append_text(out, "# Written by torc-ring init, which never changes this file again.\n"
@@ -73,14 +84,16 @@ static void write_config(struct buf *out, const struct setup *setup, const struc
                       "tls-ca /etc/torc/ca.crt\n"
                       "secret-file /etc/torc/secret\n"
                       "aclfile /etc/torc/users.acl\n"
-                      "\n"
-                      "# Keep the keys when all nodes stop. All nodes have the same.\n"
-                      "#persist everysec\n"
-                      "# A rack or a data centre. The copies of a key go to different zones.\n"
-                      "#zone rack-1\n"
-                      "# For clients that are set up for Redis Sentinel.\n"
-                      "#sentinel-port 26379\n",
+                      "\n",
                       machine->address.port);
+    write_sentinel_port(out, machine);
+    buf_append_text(out, "\n"
+                         "# Keep the keys when all nodes stop. All nodes have the same.\n"
+                         "#persist everysec\n"
+                         "# A rack or a data centre. The copies of a key go to different zones.\n"
+                         "#zone rack-1\n"
+                         "# Admit only clients with a certificate of `torc-ring init --client`.\n"
+                         "#tls-clients required\n");
 }
 
 /* The file has only hashes, so a machine learns no password that it does not need. */
@@ -101,14 +114,16 @@ static void write_users(struct buf *out, const struct setup *setup)
     }
 }
 
+/* The node's certificate also serves as a client's, in case the nodes require one. */
 static void write_backup_env(struct buf *out, const struct machine *machine)
 {
     char address[ENDPOINT_TEXT_SIZE];
     endpoint_format(&machine->address, address);
     buf_append_format(out,
                       "# The address and the login for torc-backup.service.\n"
-                      "OPTIONS=\"-s rediss://%s --tls-ca /etc/torc/ca.crt --user backup "
-                      "--password-file /etc/torc/backup.password\"\n",
+                      "OPTIONS=\"-s rediss://%s --tls-ca /etc/torc/ca.crt "
+                      "--tls-cert /etc/torc/node.crt --tls-key /etc/torc/node.key "
+                      "--user backup --password-file /etc/torc/backup.password\"\n",
                       address);
 }
 
@@ -133,9 +148,11 @@ static int write_shell_env(struct buf *out, struct setup *setup)
     write_seeds(out, setup);
     buf_append_text(out, "'\n"
                          "TORC_TLS_CA=$torc_folder/ca.crt\n"
+                         "TORC_TLS_CERT=$torc_folder/" SETUP_CLIENTS "/" SETUP_OPERATOR ".crt\n"
+                         "TORC_TLS_KEY=$torc_folder/" SETUP_CLIENTS "/" SETUP_OPERATOR ".key\n"
                          "TORC_PASSWORD=$(cat \"$torc_folder/default.password\")\n"
-                         "export TORC_SERVER TORC_TLS_CA TORC_PASSWORD\n"
-                         "unset torc_folder TORC_USER TORC_TLS_CERT TORC_TLS_KEY TORC_TLS_NAME\n");
+                         "export TORC_SERVER TORC_TLS_CA TORC_TLS_CERT TORC_TLS_KEY TORC_PASSWORD\n"
+                         "unset torc_folder TORC_USER TORC_TLS_NAME\n");
     return TORC_OK;
 }
 
@@ -153,6 +170,11 @@ static struct buf *add_file(const struct place *place, const char *name)
     return file_batch_add(place->batch, setup_path(place->setup, place->machine, name).text);
 }
 
+static struct buf *replace_file(const struct place *place, const char *name)
+{
+    return file_batch_replace(place->batch, setup_path(place->setup, place->machine, name).text);
+}
+
 static void add_secret(const struct place *place)
 {
     const struct buf *secret = &place->setup->secret;
@@ -165,13 +187,12 @@ static void add_password(const struct place *place, size_t user)
                       place->setup->passwords[user]);
 }
 
-static int add_certificates(const struct place *place, struct certificate *node)
+static int issue_node(const struct place *place, struct certificate *node)
 {
-    if (!certificate_issue_node(node, place->machine, &place->setup->authority)) {
-        return setup_fail_openssl(place->setup);
+    struct setup *setup = place->setup;
+    if (!certificate_issue_node(node, place->machine, &setup->shared_names, &setup->authority)) {
+        return setup_fail_openssl(setup);
     }
-    certificate_write(add_file(place, "ca.crt"), &place->setup->authority);
-    certificate_write(add_file(place, "node.crt"), node);
     return TORC_OK;
 }
 
@@ -180,8 +201,10 @@ static int add_new_machine(const struct place *place)
     const struct machine *machine = place->machine;
     struct certificate node = {0};
     file_batch_add_folder(place->batch, setup_path(place->setup, NULL, machine->address.host).text);
-    const int result = add_certificates(place, &node);
+    const int result = issue_node(place, &node);
     if (result == TORC_OK) {
+        certificate_write(add_file(place, "ca.crt"), &place->setup->authority);
+        certificate_write(add_file(place, "node.crt"), &node);
         certificate_write_key(add_file(place, "node.key"), &node);
         add_secret(place);
         write_users(add_file(place, "users.acl"), place->setup);
@@ -195,26 +218,90 @@ static int add_new_machine(const struct place *place)
 }
 
 /* The key stays, so a node never finds a certificate beside a key that does not match. */
-static int add_renewed_machine(const struct place *place)
+static int add_reissued_machine(const struct place *place)
 {
     struct certificate node = {0};
     int result = setup_load_certificate(place->setup, place->machine, &node);
-    result = result == TORC_OK ? add_certificates(place, &node) : result;
+    result = result == TORC_OK ? issue_node(place, &node) : result;
+    if (result == TORC_OK) {
+        certificate_write(replace_file(place, "ca.crt"), &place->setup->authority);
+        certificate_write(replace_file(place, "node.crt"), &node);
+    }
     certificate_deinit(&node);
     return result;
 }
 
-static int add_machines(const struct place *cluster, int (*add)(const struct place *place))
+static int add_machines(const struct place *cluster)
 {
     struct place place = *cluster;
     int result = TORC_OK;
     for (size_t i = 0; i < place.setup->machine_count && result == TORC_OK; i++) {
         place.machine = &place.setup->machines[i];
-        if (place.machine->is_chosen) {
-            result = add(&place);
+        switch (place.machine->work) {
+        case WORK_NONE: break;
+        case WORK_CREATE: result = add_new_machine(&place); break;
+        case WORK_REISSUE: result = add_reissued_machine(&place); break;
         }
     }
     return result;
+}
+
+static int add_new_client(const struct place *cluster, const char *name)
+{
+    struct setup *setup = cluster->setup;
+    struct certificate client = {0};
+    const bool is_issued = certificate_issue_client(&client, name, &setup->authority);
+    if (is_issued) {
+        const struct setup_path key = setup_client_path(setup, name, ".key");
+        const struct setup_path path = setup_client_path(setup, name, ".crt");
+        certificate_write_key(file_batch_add(cluster->batch, key.text), &client);
+        certificate_write(file_batch_add(cluster->batch, path.text), &client);
+    }
+    certificate_deinit(&client);
+    return is_issued ? TORC_OK : setup_fail_openssl(setup);
+}
+
+/* This needs no private key, which the operator may have moved to the client. */
+static int add_reissued_client(const struct place *cluster, const char *name)
+{
+    struct setup *setup = cluster->setup;
+    const struct setup_path path = setup_client_path(setup, name, ".crt");
+    struct certificate client = {0};
+    int result = setup_load_public(setup, path.text, &client);
+    if (result == TORC_OK && !certificate_issue_client(&client, name, &setup->authority)) {
+        result = setup_fail_openssl(setup);
+    }
+    if (result == TORC_OK) {
+        certificate_write(file_batch_replace(cluster->batch, path.text), &client);
+    }
+    certificate_deinit(&client);
+    return result;
+}
+
+static int add_clients(const struct place *cluster)
+{
+    const struct setup *setup = cluster->setup;
+    const struct setup_path folder = setup_path(setup, NULL, SETUP_CLIENTS);
+    if (setup->client_count > 0 && setup_is_missing(folder.text)) {
+        file_batch_add_folder(cluster->batch, folder.text);
+    }
+    int result = TORC_OK;
+    for (size_t i = 0; i < setup->client_count && result == TORC_OK; i++) {
+        const struct setup_client *client = &setup->clients[i];
+        switch (client->work) {
+        case WORK_NONE: break;
+        case WORK_CREATE: result = add_new_client(cluster, client->name); break;
+        case WORK_REISSUE: result = add_reissued_client(cluster, client->name); break;
+        }
+    }
+    return result;
+}
+
+/* The clients come first: a new file can be refused, and then no certificate is replaced yet. */
+static int add_clients_and_machines(const struct place *cluster)
+{
+    const int result = add_clients(cluster);
+    return result == TORC_OK ? add_machines(cluster) : result;
 }
 
 static int add_new_cluster(const struct place *cluster)
@@ -229,16 +316,16 @@ static int add_new_cluster(const struct place *cluster)
     for (size_t i = 0; i < SETUP_USER_COUNT; i++) {
         add_password(cluster, i);
     }
-    const int result = add_machines(cluster, add_new_machine);
+    const int result = add_clients_and_machines(cluster);
     return result == TORC_OK ? write_shell_env(add_file(cluster, "env"), setup) : result;
 }
 
 static int add_renewed_cluster(const struct place *cluster)
 {
-    const int result = add_machines(cluster, add_renewed_machine);
+    const int result = add_clients_and_machines(cluster);
     /* Last, so that after a failure the next run renews the authority again, and says so. */
     if (cluster->setup->renews_authority) {
-        certificate_write(add_file(cluster, "ca.crt"), &cluster->setup->authority);
+        certificate_write(replace_file(cluster, "ca.crt"), &cluster->setup->authority);
     }
     return result;
 }
@@ -255,12 +342,12 @@ static int write_batch(struct setup *setup, const struct file_batch *batch)
 
 int setup_write(struct setup *setup)
 {
-    struct file_batch batch = {.replaces = setup->task == SETUP_RENEW};
+    struct file_batch batch = {0};
     const struct place cluster = {.batch = &batch, .setup = setup};
     int result = TORC_OK;
     switch (setup->task) {
     case SETUP_CREATE: result = add_new_cluster(&cluster); break;
-    case SETUP_ADD: result = add_machines(&cluster, add_new_machine); break;
+    case SETUP_ADD: result = add_clients_and_machines(&cluster); break;
     case SETUP_RENEW: result = add_renewed_cluster(&cluster); break;
     }
     result = result == TORC_OK ? write_batch(setup, &batch) : result;

@@ -5,7 +5,7 @@
 #include "client/ring/setup/setup.h"
 
 /* Carries out the setup's task. Errors as setup_init. A failure leaves the folder as it was, except
- * that a renewal which fails with TORC_EIO may have replaced some certificates. */
+ * that after TORC_EIO some certificates may be replaced. */
 int setup_write(struct setup *setup) TORC_MUST_USE;
 
 #endif

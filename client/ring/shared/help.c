@@ -27,6 +27,7 @@ struct passage {
 static const struct form forms[] = {
     {"init DIR HOST[:PORT]...", "write the files for the machines of a new cluster",
      "init mycluster 10.0.0.1 10.0.0.2 10.0.0.3 --memory 4gb"},
+    {"init DIR --client NAME", "issue a certificate for a client", NULL},
     {"init DIR --renew", "renew the certificates in that folder", NULL},
     {"status", "the nodes, what each has, and what is wrong", NULL},
     {"events", "what has happened to the cluster, and when", NULL},
@@ -99,7 +100,8 @@ static const struct form forms[] = {
 static const struct passage notes[] = {
     {"init", "DIR gets a folder for each HOST, with torc.conf, the secret, the users and a\n"
              "certificate. Run init again to add a HOST. It contacts no machine, and prints\n"
-             "what to copy where. PORT is the client port; default: 7001.\n"},
+             "what to copy where. PORT is the client port; default: 7001. The Sentinel port\n"
+             "is 26379, or with another PORT that port plus 3000.\n"},
     {"plan", "CHANGE is add, drain, weight, remove, rebalance, copies, move or unpin, with\n"
              "its arguments.\n"},
     {"plan add drain weight remove move",
@@ -142,8 +144,12 @@ static const struct passage options[] = {
                "                           needed only if the export says so\n"},
     {"init", "      --memory SIZE        init: the limit of each new node, such as 4gb;\n"
              "                           default: that of the first machine in DIR, or none\n"
+             "      --shared-name NAME   init: add a load balancer's name to all nodes'\n"
+             "                           certificates; may be repeated\n"
+             "      --client NAME        init: write NAME.crt and NAME.key for a client\n"
+             "                           into DIR/clients; may be repeated\n"
              "      --renew              init: rewrite only the certificates, of all\n"
-             "                           machines or of each HOST\n"},
+             "                           machines and clients, or of each HOST\n"},
     {"", "  -h, --help               print this, or the help of VERB, and exit\n"
          "      --version            print the version and exit\n"},
     {"tenant", "\nTenant set\n"

@@ -19,7 +19,7 @@
     "-s HOST:PORT, --by WHAT, --pin, --json, --yes, --watch, --keep, --rest, --replace, --flush, " \
     "--allow-eviction, "                                                                           \
     "--dry-run, --follow, --switch, --for WHOM, --db N, --source-*, --user, --password[-file], "   \
-    "--prefix, --escaped, --evict, --limit, --memory, --renew, "                                   \
+    "--prefix, --escaped, --evict, --limit, --memory, --shared-name, --client, --renew, "          \
     "--tls[-ca|-cert|-key|-name], --help, --version"
 #define ACCEPTED_VERBS                                                                             \
     "status, slots, plan, " ACCEPTED_CHANGES ", cancel, watch, check, group, tenant, import, "     \
@@ -462,14 +462,21 @@ static int parse_tenant(struct ring_options *out, const struct words *words,
     return TORC_EINVAL;
 }
 
+/* Whether an option asks for certificates, which init also issues without a host. */
+static bool asks_for_certificates(const struct init_request *init)
+{
+    return init->renews || init->shared_names.count > 0 || init->clients.count > 0;
+}
+
 /* `words` are those behind "init". */
 static int parse_init(struct ring_options *out, const struct words *words,
                       char error[RING_ERROR_SIZE])
 {
     out->verb = RING_INIT;
-    if (words->count < (out->init.renews ? 1 : 2)) {
+    if (words->count < (asks_for_certificates(&out->init) ? 1 : 2)) {
         (void)snprintf(error, RING_ERROR_SIZE,
-                       "init: a %s is missing; accepted: init DIR HOST[:PORT]..., init DIR --renew",
+                       "init: a %s is missing; accepted: init DIR HOST[:PORT]..., "
+                       "init DIR --shared-name NAME, init DIR --client NAME, init DIR --renew",
                        words->count == 0 ? "folder" : "host");
         return TORC_EINVAL;
     }
@@ -575,10 +582,15 @@ static const char *check_init(const struct ring_options *options)
     const struct init_request *init = &options->init;
     const struct login_options *login = &options->login;
     if (options->verb != RING_INIT) {
-        return init->renews || init->memory_bytes != 0 ? "--memory, --renew: only with init" : NULL;
+        return asks_for_certificates(init) || init->memory_bytes != 0
+                   ? "--memory, --shared-name, --client, --renew: only with init"
+                   : NULL;
     }
     if (init->renews && init->memory_bytes != 0) {
         return "--memory: not with --renew, which rewrites only certificates";
+    }
+    if (init->host_count == 0 && init->memory_bytes != 0) {
+        return "--memory: only with a new HOST";
     }
     if (options->seeds != NULL || login->user != NULL || login->password != NULL ||
         login->security.password_file != NULL || credentials_want_tls(&login->security, URL_NONE)) {
@@ -710,6 +722,28 @@ static int parse_memory(struct init_request *out, const char *word, char error[R
     return TORC_OK;
 }
 
+static int add_name(struct init_names *out, const char *option, const char *word,
+                    char error[RING_ERROR_SIZE])
+{
+    if (out->count == INIT_NAMES_MAX) {
+        (void)snprintf(error, RING_ERROR_SIZE, "%s: at most %d times; run init again for more",
+                       option, INIT_NAMES_MAX);
+        return TORC_EINVAL;
+    }
+    out->names[out->count++] = word;
+    return TORC_OK;
+}
+
+static int parse_init_option(struct init_request *out, int code, const char *word,
+                             char error[RING_ERROR_SIZE])
+{
+    switch (code) {
+    case 'N': return add_name(&out->shared_names, "--shared-name", word, error);
+    case 'c': return add_name(&out->clients, "--client", word, error);
+    default: return parse_memory(out, word, error);
+    }
+}
+
 /* A URL may end with /0, as those of applications do. Then no key of another database may be
  * destroyed, and a verb that covers other databases says so. */
 static int follow_url_database(struct ring_options *out, char error[RING_ERROR_SIZE])
@@ -791,6 +825,8 @@ static const struct option long_options[] = {
     {"evict", required_argument, NULL, 'e'},
     {"limit", required_argument, NULL, 'l'},
     {"memory", required_argument, NULL, 'm'},
+    {"shared-name", required_argument, NULL, 'N'},
+    {"client", required_argument, NULL, 'c'},
     {"renew", no_argument, NULL, 'n'},
     {"help", no_argument, NULL, 'h'},
     {"version", no_argument, NULL, 'v'},
@@ -844,7 +880,9 @@ int ring_options_parse(struct ring_options *out, int argc, char **argv, char err
             }
             break;
         case 'm':
-            if (parse_memory(&out->init, optarg, error) != TORC_OK) {
+        case 'N':
+        case 'c':
+            if (parse_init_option(&out->init, code, optarg, error) != TORC_OK) {
                 return TORC_EINVAL;
             }
             break;

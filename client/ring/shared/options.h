@@ -111,12 +111,21 @@ struct export_request {
     bool replace;
 };
 
+#define INIT_NAMES_MAX 16 /* of one option; another run can add more */
+
+/* The values of an option that may be repeated. */
+struct init_names {
+    const char *names[INIT_NAMES_MAX];
+    size_t count;
+};
+
 /* The texts are borrowed from argv, and setup_init checks them. */
 struct init_request {
     const char *folder;
     char **hosts;
-    size_t host_count;     /* 0 only with `renews`: all machines */
+    size_t host_count;     /* with `renews`, 0 = all machines and clients */
     uint64_t memory_bytes; /* 0 = not given */
+    struct init_names shared_names, clients;
     bool renews;
 };
 

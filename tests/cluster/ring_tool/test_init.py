@@ -10,11 +10,13 @@ import subprocess
 
 import pytest
 
+from released import each_of, from_level, of_levels
 from ring_tool import PROBLEM, RING, USAGE, WELL
 from torc_cluster import PATIENCE, free_port_base
 
 HOSTS = ["10.0.0.1", "10.0.0.2", "10.0.0.3"]
 DAY_S = 86400
+LOOPBACK = {"localhost", "127.0.0.1", "0:0:0:0:0:0:0:1"}
 
 
 @pytest.fixture(autouse=True)
@@ -22,8 +24,8 @@ def in_an_empty_folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
-def init(*words, code=WELL, **options):
-    done = subprocess.run([RING, "init", *words], capture_output=True, text=True, timeout=30 * PATIENCE,
+def init(*words, code=WELL, ring=RING, **options):
+    done = subprocess.run([ring, "init", *words], capture_output=True, text=True, timeout=30 * PATIENCE,
                           check=False, **options)
     assert done.returncode == code, done
     return done.stdout + done.stderr
@@ -45,6 +47,23 @@ def changed(before, after):
 
 def config(folder):
     return dict(re.findall(r"^(\w\S*) (.*)", (folder / "torc.conf").read_text(), re.MULTILINE))
+
+
+def names_of(folder):
+    text = subprocess.check_output(["openssl", "x509", "-in", folder / "node.crt", "-noout", "-ext",
+                                    "subjectAltName"], text=True)
+    names = [name.split(":", 1)[1] for name in text.splitlines()[1].strip().split(", ")]
+    assert len(names) == len(set(names)) and LOOPBACK <= set(names)
+    return set(names) - LOOPBACK
+
+
+def is_client(name, folder="c"):
+    check = f"verify -x509_strict -CAfile {folder}/ca.crt -purpose %s {folder}/clients/{name}.crt"
+    return openssl(check % "sslclient") and not openssl(check % "sslserver")
+
+
+def public_key(words):
+    return subprocess.check_output(["openssl", *words.split()])
 
 
 @pytest.fixture
@@ -79,6 +98,7 @@ def test_it_contacts_no_machine():
 
 
 LONG_NAME = ".".join(["a" * 63] * 3 + ["b" * 61])
+LONG_CLIENT = "a." + "b" * 62
 
 
 @pytest.mark.parametrize("given, host, join, bind, check", [
@@ -138,8 +158,8 @@ def test_a_second_run_writes_only_the_new_folder(made):
 def test_renewal_rewrites_only_certificates(made, hosts):
     before = snapshot(made)
     assert "warning" not in init("c", "--renew", *hosts)
-    assert changed(before, snapshot(made)) == {f"{host}/{name}.crt" for host in hosts or HOSTS
-                                               for name in ("ca", "node")}
+    expected = {f"{host}/{name}.crt" for host in hosts or HOSTS for name in ("ca", "node")}
+    assert changed(before, snapshot(made)) == expected | (set() if hosts else {"clients/operator.crt"})
     assert (made / HOSTS[1] / "node.crt").read_bytes() != before[f"{HOSTS[1]}/node.crt"][0]
     assert openssl(f"x509 -in c/{HOSTS[1]}/node.crt -checkend {729 * DAY_S}")
 
@@ -154,29 +174,143 @@ def test_an_old_authority_is_renewed_and_its_clients_go_on(made):
         assert openssl(f"verify -x509_strict -CAfile {authority} c/10.0.0.1/node.crt")
 
 
+@pytest.mark.parametrize("port, sentinel", [("", 26379), (":7001", 26379), (":6380", 9380)])
+def test_a_new_cluster_has_sentinel_and_prints_all_addresses(tmp_path, port, sentinel):
+    printed = init("c", *(host + port for host in HOSTS))
+    for host in HOSTS:
+        assert config(tmp_path / "c" / host)["sentinel-port"] == str(sentinel)
+        assert f" {host}:{sentinel}\n" in printed and re.search(rf" {sentinel} .* {host}\n", printed)
+
+
+@pytest.mark.parametrize("line, same_port, other_port", [
+    ("", None, None), ("sentinel-port 0", None, None), ("sentinel-port 26379", "26379", "10002"),
+    ('sentinel-port "5000" # ours', "5000", "10002")])
+def test_an_added_machine_gets_the_sentinel_setting(made, line, same_port, other_port):
+    for path in made.glob("*/torc.conf"):
+        path.write_text(path.read_text().replace("sentinel-port 26379", line))
+    init("c", "same", "other:7002")
+    assert config(made / "same").get("sentinel-port") == same_port
+    assert config(made / "other").get("sentinel-port") == other_port
+
+
+def test_shared_names_reach_all_machines_and_stay(tmp_path):
+    folder = tmp_path / "c"
+    init("c", "a", "--shared-name", "Cache.Example")
+    init("c", "b")
+    assert names_of(folder / "b") == {"b", "cache.example"}
+    before = snapshot(folder)
+    words = ["c", "new", "--shared-name", "10.0.0.9", "--shared-name", "cache.example"]
+    assert re.findall("for host in (.*);", init(*words)) == ["a b", "new"]
+    assert {name for name in changed(before, snapshot(folder)) if not name.startswith("new")} == {
+        "a/ca.crt", "a/node.crt", "b/ca.crt", "b/node.crt"}
+    before = snapshot(folder)
+    assert "nothing is written" in init(*words) and snapshot(folder) == before
+    init("c", "--renew")
+    for host in ("a", "b", "new"):
+        assert names_of(folder / host) == {host, "cache.example", "10.0.0.9"}
+
+
+def test_a_name_that_was_added_by_hand_stays_with_its_machine(made):
+    assert openssl("req -config /dev/null -x509 -subj /CN=mine -CA c/ca.crt -CAkey c/ca.key "
+                   "-key c/10.0.0.1/node.key -out c/10.0.0.1/node.crt "
+                   "-addext subjectAltName=IP:10.0.0.1,DNS:*.mine.example,URI:spiffe://mine")
+    init("c", "--renew")
+    init("c", "--shared-name", "lb")
+    (made / "10.0.0.2/node.crt").unlink()  # a new machine does not need it
+    init("c", "new")
+    assert names_of(made / "10.0.0.1") == {"10.0.0.1", "*.mine.example", "spiffe://mine", "lb"}
+    assert names_of(made / "new") == {"new", "lb"}
+
+
+def test_a_client_gets_its_certificate_once(made):
+    before = snapshot(made)
+    assert "c/clients/shop.crt" in init("c", "--client", "Shop", "--client", "shop", "--client", LONG_CLIENT)
+    assert changed(before, snapshot(made)) == {f"clients/{name}.{kind}" for name in ("shop", LONG_CLIENT)
+                                               for kind in ("crt", "key")}
+    assert is_client("shop") and is_client(LONG_CLIENT)
+    before = snapshot(made)
+    assert "already" in init("c", "--client", "shop")
+    assert snapshot(made) == before
+
+    (made / "clients/shop.crt").unlink()
+    before = snapshot(made)
+    assert "'c/clients/shop.key'" in init("c", "--client", "shop", "--shared-name", "lb", code=PROBLEM)
+    assert snapshot(made) == before
+
+
+def test_renewal_needs_no_key_of_a_client_and_skips_other_files(made):
+    init("c", "--client", "shop")
+    init("other", "a")
+    shutil.move(made / "clients/shop.key", ".")
+    shutil.copy(made / "ca.crt", made / "clients")
+    shutil.copy("other/clients/operator.crt", made / "clients/foreign.crt")
+    before = snapshot(made / "clients")
+    assert "c/clients/shop.crt" in init("c", "--renew")
+    assert changed(before, snapshot(made / "clients")) == {"operator.crt", "shop.crt"}
+    assert is_client("shop")
+    assert public_key("x509 -in c/clients/shop.crt -noout -pubkey") == public_key("pkey -in shop.key -pubout")
+
+
+def test_what_it_prints_fits_80_columns(made):
+    for words in ("new a b c --client shop", "c 10.0.0.4 --shared-name lb --client shop", "c --client shop",
+                  "c 10.0.0.4", "c --renew", "--help"):
+        assert max(map(len, init(*words.split()).splitlines())) <= 80, words
+
+
+@pytest.mark.upgrade
+@each_of(from_level(6))
+def test_the_folder_of_a_release_takes_every_option(tmp_path, old):
+    folder = tmp_path / "c"
+    init("c", *HOSTS, ring=old.ring)
+    before = snapshot(folder)
+    init("c", "--renew")
+    init("c", "--shared-name", "lb", "--client", "shop")
+    init("c", "10.0.0.4")
+    assert all(name.endswith(".crt") for name in changed(before, snapshot(folder)) & before.keys())
+    for host in [*HOSTS, "10.0.0.4"]:
+        assert names_of(folder / host) == {host, "lb"}
+        assert config(folder / host).keys() == config(folder / HOSTS[0]).keys()
+    assert is_client("shop")
+
+
+@pytest.mark.upgrade
+@each_of(of_levels(6))
+def test_a_machine_of_a_release_may_be_named_clients(tmp_path, old):
+    init("c", "clients", ring=old.ring)
+    init("c", "--renew")
+    assert openssl("verify -purpose sslserver -CAfile c/ca.crt c/clients/node.crt")
+    assert "belongs to a machine" in init("c", "--client", "shop", code=USAGE)
+
+
 REFUSALS = {
     "given twice": ["new a b a", "new a A", "new a:7001 a:7002", "new fd00::1 [fd00:0::1]", "c n n",
                     "c 10.0.0.1 10.0.0.1"],
     "no certificate can hold": ["new a a_b", "new bücher", "new *.a", "new a..b", "new a.", "new ..",
-                                "new a-", "new :7001", "new a\nport", "new " + "a" * 64, f"new {LONG_NAME}b"],
+                                "new a-", "new :7001", "new a\nport", "new " + "a" * 64, f"new {LONG_NAME}b",
+                                "c --shared-name *.a", "c --client a_b", "c --client ..", "c --client ",
+                                "new a --shared-name $(a)", "c --client a\nb"],
+    "one host name": ["c --shared-name a,DNS:b", "c --shared-name a:443", "c --shared-name [fd00::1]:7001",
+                      "c --client ../a", "c --client a --client rediss://b"],
+    "at most 64": [f"c --client {LONG_CLIENT}b"],
+    "at most 16": ["c" + " --client a" * 17],
     "four numbers": ["new 10.0.0.256", "new 010.0.0.1", "new 10.1", "new 0x7f000001", "new a 7001"],
     "of one machine": ["new 0.0.0.0", "new ::", "new 224.0.0.1", "new fe80::1"],
     "1024 to 55535": ["new a:", "new a:x", "new a:443", "new a:55536"],
     "argument of its own": ["new a,b", "new ../a", "new rediss://a"],
     "an IPv6 address": ["new a:1:2", "new [::1"],
     "loopback": ["new a localhost", "c 127.0.0.1"],
-    "has this name": ["new env", "new app.password", "c ca.key"],
+    "has this name": ["new env", "new app.password", "c ca.key", "new clients"],
     "the folder comes first": ["10.0.0.1 10.0.0.2 10.0.0.3"],
     "the folder's path": ["a\nb a", "a\\n a", " a", "a" * 1025 + " a"],
     "neither empty nor a cluster's folder": [". a", "c/10.0.0.1 a", ". --renew"],
     "Not a directory": ["c/env a"],
     "with the port 7001": ["c 10.0.0.4 10.0.0.1:7002"],
     "has no machine 10.0.0.4": ["c --renew 10.0.0.1 10.0.0.4"],
-    "missing or empty": ["new --renew"],
+    "missing or empty": ["new --renew", "new --client a", "new --shared-name a"],
     "a host is missing": ["new", "c"],
     "is no size": ["new a --memory 4", "new a --memory much"],
     "not with": ["c --renew --memory 1gb", "new a -s a:1", "new a --password x", "new a --json"],
-    "only with": ["new a --dry-run", "new a --replace"],
+    "only with": ["new a --dry-run", "new a --replace", "c --client a --memory 1gb"],
 }
 
 
@@ -191,7 +325,8 @@ def test_bad_input_is_refused_and_nothing_is_written(made, tmp_path):
 
 @pytest.mark.parametrize("name, word", [
     ("ca.key", "--renew"), ("ca.crt", "n"), ("secret", "n"), ("app.password", "n"),
-    ("10.0.0.3/node.key", "--renew"), ("10.0.0.2/torc.conf", "n")])
+    ("10.0.0.3/node.key", "--renew"), ("10.0.0.2/torc.conf", "n"), ("10.0.0.2/node.crt", "n"),
+    ("clients/operator.crt", "--renew")])
 def test_a_damaged_file_is_named(made, name, word):
     (made / name).write_text("")
     before = snapshot(made)
