@@ -1,6 +1,7 @@
 """The life of the packages on a bare Debian that runs systemd. `./dev package --trials` runs this."""
 
 import os
+import re
 import shutil
 import subprocess
 
@@ -197,12 +198,16 @@ def test_the_manual_takes_the_machine_to_production(shell, installed):
     def follow(heading):
         return commands_in("production.md", heading).replace("10.0.0.", "127.0.0.")
 
+    def on_one_machine(heading):
+        return ". mycluster/env\n" + follow(heading).replace("127.0.0.2", "127.0.0.1")
+
     def operate(script):
         return shell(f"{AS_OPERATOR}cd {folder}\n{script}")
 
     folder = shell("mktemp -d")
     operate(follow("1. Write the files"))
-    operate(follow("2. Start the nodes").split(". mycluster/env")[0])
+    copy = follow("2. Start the nodes").split(". mycluster/env")[0]
+    operate(copy)
     for host in ("127.0.0.2", "127.0.0.3"):
         files = f"{folder}/mycluster/{host}"
         operate(f"sed -i 's|/etc/torc|{files}|' {files}/torc.conf; systemd-run --unit peer-{host} "
@@ -214,8 +219,20 @@ def test_the_manual_takes_the_machine_to_production(shell, installed):
     operate("runuser -u torc -- torc-node --config /etc/torc/torc.conf --check-config")
 
     assert operate(f"{ask} set hello saved") == "OK"
-    operate(follow("4. Back up every day"))
+    pid = service(shell, "MainPID")
+    assert "left alone" in operate(copy) and service(shell, "MainPID") == pid
+
+    for _ in range(2):
+        operate(on_one_machine("4. Back up every day"))
     assert shell("systemctl is-active torc-backup.timer") == "active"
+    hours = shell("systemctl show --property TimersCalendar torc-backup.timer")
+    assert re.findall(r"OnCalendar=\S+ (\S+)", hours) == ["15:00:00"]
     assert operate(f"{ask} set hello changed") == "OK"
-    operate(". mycluster/env\n" + follow("5. Restore the backup"))
-    assert operate(f"{ask} get hello") == "saved"
+    assert "dry run" in operate(on_one_machine("5. Check the backups"))
+
+    change = follow("Change torc.conf")
+    operate("echo 'clients-max 77' >>mycluster/127.0.0.1/torc.conf")
+    operate(change)
+    assert operate(f"{ask} config get clients-max").endswith("77")
+    assert "is up to date" in operate(change)
+    assert operate(f"{ask} get hello") == "changed"

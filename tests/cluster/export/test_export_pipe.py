@@ -101,6 +101,13 @@ def test_the_script_keeps_the_last_files_and_deletes_none_after_a_failure(new_cl
         *foreign, new, "torc-20030101T030000Z.rdb", "torc-29990101T030000Z.rdb"}
 
 
+def test_backups_in_a_row_all_stay(new_cluster, tmp_path):
+    node = new_cluster(1)[0]
+    node.client().set("key", 1)
+    assert [back_up(tmp_path, 7, address(node)) for _ in range(3)] == [WELL] * 3
+    assert len(os.listdir(tmp_path)) == 3
+
+
 def test_the_backup_of_an_emptied_cluster_does_not_displace_the_last_good_one(new_cluster, tmp_path):
     node = new_cluster(1)[0]
     # The file is large even without keys, and is written in several parts.

@@ -62,7 +62,7 @@ case $* in
     export BACKUP_ENVIRONMENT
     . BACKUP_FILE
     $as_torc BACKUP_COMMAND ;;
-'enable --now torc-backup.timer') ;;
+'enable --now torc-backup.timer' | daemon-reload) ;;
 *) exit 1 ;;
 esac
 """
