@@ -108,6 +108,20 @@ def test_systemd_accepts_the_unit_and_rates_it_as_hardened(root, tmp_path):
     run("systemd-analyze", "security", "--offline=true", "--threshold=20", unit)
 
 
+def test_the_boot_does_not_wait_for_the_node_but_the_shutdown_does(tmp_path):
+    unit = re.sub(r"ExecStart=.*", "ExecStart=/bin/true", (DEPLOY / "debian/torc-node.service").read_text())
+    (tmp_path / "torc-node.service").write_text(unit)
+    (tmp_path / "multi-user.target").write_text("[Unit]\nWants=torc-node.service\n")
+    # At this level systemd prints each unit, with the dependencies that it has added.
+    dump = run("systemd-analyze", "verify", "--man=no", "--recursive-errors=no", tmp_path / "multi-user.target",
+               tmp_path / "torc-node.service", env=dict(os.environ, SYSTEMD_LOG_LEVEL="debug"))
+    node = dump.split("-> Unit torc-node.service:")[1].split("-> Unit ")[0]
+    dependencies = set(re.findall(r"^\s+(\w+: \S+\.target) ", node, re.MULTILINE))
+    assert "Before: multi-user.target" not in dependencies
+    assert dependencies >= {"WantedBy: multi-user.target", "After: basic.target", "Requires: sysinit.target",
+                            "Conflicts: shutdown.target", "Before: shutdown.target"}
+
+
 def test_the_backup_timer_is_installed_and_not_enabled(packages, root, tmp_path):
     for packaged in root.rglob("torc-backup.*"):
         (tmp_path / packaged.name).write_text(packaged.read_text().replace("=/usr/lib", f"={root}/usr/lib"))
