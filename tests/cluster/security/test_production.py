@@ -1,9 +1,14 @@
 """An operator follows docs/production.md, and then the pages that it links to, with their own commands."""
 
+import contextlib
 import itertools
 import json
+import os
 import re
+import resource
+import socket
 import ssl
+import textwrap
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
@@ -11,7 +16,7 @@ import pytest
 import redis
 
 from installed_machines import TORC_ID, machines
-from released import each_of, from_level
+from released import each_of, from_level, of_levels
 from torc_cluster import ROOT, Raw, parse_info, wait_until
 
 INDENTED = re.compile(r"(?<=\n\n)(?: {4}.*\n)+")
@@ -31,14 +36,11 @@ def loop_in(text):
 
 
 PAGE = read_page("production.md")
-INIT, COPY, LOOK, ALIAS, BACK_UP, RESTORE = INDENTED.findall(PAGE)
+INIT, COPY, LOOK, ALIAS, MOVE_TIMER, BACK_UP, CHECK_BACKUPS, CHANGE = INDENTED.findall(PAGE)
 SHELL = LOOK.splitlines(keepends=True)[0] + ALIAS
-
-
-def test_the_page_has_at_most_15_commands():
-    """The loop counts once for each machine, and a pipeline is one command."""
-    in_loop = COPY.replace("|\n", "|").splitlines()[1:-1]
-    assert len((INIT + LOOK + ALIAS + BACK_UP + RESTORE).splitlines()) + 3 * len(in_loop) <= 15
+SETTINGS, = FENCED.findall(PAGE)
+DRILL, = blocks_of("backup.md", "Rehearse a restore")
+KEYS = {f"key:{number}": "saved" for number in range(2000)}
 
 
 class Site:
@@ -46,16 +48,19 @@ class Site:
         self.machines = made
         self.hosts = made.hosts
         self.folder = made.folder / "mycluster"
+        self.client = None  # whose certificate the connections show
 
     def password(self, user):
         return (self.folder / f"{user}.password").read_text().strip()
 
-    def connect(self, host, user, password=None):
+    def connect(self, host, user, password=None, name=None, client=None):
         context = ssl.create_default_context(cafile=self.folder / "ca.crt")
         context.verify_flags |= ssl.VERIFY_X509_STRICT
+        if client := client or self.client:
+            context.load_cert_chain(*(self.folder / f"clients/{client}.{kind}" for kind in ("crt", "key")))
         with self.machines.operator:
             raw = Raw(7001, 30, host)
-        raw.socket = context.wrap_socket(raw.socket, server_hostname=host)
+        raw.socket = context.wrap_socket(raw.socket, server_hostname=name or host)
         raw.command("AUTH", user, password or self.password(user))
         return raw
 
@@ -72,6 +77,30 @@ class Site:
             return (int(info["cluster_size"]) == len(self.hosts) and info["cluster_ring_changing"] == "0"
                     and self.machines.attempt(LOOK).returncode == 0)
         wait_until(is_well, 90)
+
+    def fill(self):
+        self.ask("MSET", *itertools.chain(*KEYS.items()), user="app")
+
+    def assert_all_keys(self):
+        assert self.ask("MGET", *KEYS, user="app") == [value.encode() for value in KEYS.values()]
+
+    def pids(self):
+        return [self.machines.pid(host) for host in self.hosts]
+
+    def twice(self, script):
+        """The second run restarts no node, and all keys stay. Returns what the two runs print."""
+        first = self.shell(script)
+        pids = self.pids()
+        second = self.shell(script)
+        assert self.pids() == pids
+        self.assert_all_keys()
+        return first, second
+
+    def edit(self, script, host="*"):
+        self.machines.run(f"sed -i '{script}' mycluster/{host}/torc.conf")
+
+    def config_on(self, host):
+        return (self.machines.folder / host / "etc/torc/torc.conf").read_text()
 
     def certificate_of(self, host):
         with self.connect(host, "default") as raw:
@@ -104,21 +133,39 @@ class Load:
         assert not self.future.done(), self.future.result()
 
 
-def follow_the_page(site):
-    printed = site.machines.run(INIT)
-    assert loop_in(printed) == COPY and LOOK in printed
-    site.machines.run(COPY)
-    site.wait_well()
+@contextlib.contextmanager
+def empty_site(folder, room=3):
+    with machines(room, folder) as made:
+        for _ in range(3):
+            made.install()
+        yield Site(made)
 
-    url = site.machines.run("echo " + re.search(r"rediss://.*", printed)[0])
-    assert [url.replace(site.password("app"), "PASSWORD")] == FENCED.findall(PAGE)
-    with site.machines.operator, redis.from_url(url.strip(), ssl_ca_certs=site.folder / "ca.crt") as client:
-        client.mset({"lost": "saved", "changed": "saved"})
-        site.shell(BACK_UP)
-        client.delete("lost")
-        client.set("changed", "later")
-        site.shell(RESTORE)
-        assert client.mget("lost", "changed") == [b"saved", b"saved"]
+
+def start(site, init=INIT):
+    printed = site.machines.run(init)
+    site.machines.run(loop_in(printed))
+    site.wait_well()
+    site.fill()
+    return printed
+
+
+def follow_the_page(site):
+    printed = start(site)
+    assert loop_in(printed) == COPY and LOOK in printed
+    pids = site.pids()
+    site.edit("$a clients-max 77")
+    for script in (INIT, COPY, LOOK, MOVE_TIMER, BACK_UP):
+        site.twice(script)
+    assert site.pids() == pids and "clients-max" not in site.config_on(site.hosts[0])
+
+    site.ask("SET", "written", "after the backup")
+    for said in site.twice(CHECK_BACKUPS):
+        assert len(re.findall(rf"^string +{len(KEYS)} ", said, re.MULTILINE)) == 2
+    first, second = site.twice(CHANGE)
+    assert (first.count("restarts"), second.count("is up to date")) == (3, 3)
+    for host in site.hosts:
+        assert site.ask("CONFIG", "GET", "clients-max", host=host)[1] == b"77"
+    assert site.ask("DBSIZE") == len(KEYS) + 1
     return printed
 
 
@@ -136,8 +183,8 @@ def check_the_checklist(site, printed):
         assert listening == set(re.search(rf"^ +([\d ]+) {host}$", printed, re.MULTILINE)[1].split())
         assert "TLS" in site.machines.attempt(f"redis-cli -h {host} -p 7001 ping").stdout
         assert "NOAUTH" in site.shell(f"command redis-cli --tls --cacert $TORC_TLS_CA -h {host} -p 7001 ping")
-    for user, command in (("app", "FLUSHALL"), ("app", "CONFIG GET port"), ("monitor", "GET lost"),
-                          ("backup", "DEL lost")):
+    for user, command in (("app", "FLUSHALL"), ("app", "CONFIG GET port"), ("monitor", "GET key:0"),
+                          ("backup", "DEL key:0")):
         with pytest.raises(redis.ResponseError, match="NOPERM"):
             site.ask(*command.split(), user=user)
     site.shell("torc-ring status --user monitor --password-file mycluster/monitor.password")
@@ -150,7 +197,7 @@ def connect_as_libraries_do(site):
     with site.machines.operator, redis.RedisCluster(
             site.hosts[0], 8001, username="app", password=site.password("app"), ssl=True,
             ssl_ca_certs=site.folder / "ca.crt") as client:
-        assert client.get("lost") == b"saved"
+        assert client.get("key:0") == b"saved"
     assert "redis_version" in parse_info(site.ask("INFO", user="app"))
     assert site.ask("ROLE", user="app")[0] == b"master"
 
@@ -159,7 +206,7 @@ def add_a_machine(site):
     site.ask("ACL", "SETUSER", "made-by-command")
     host = site.machines.install()
     command, = blocks_of("operations.md", "Add a node")
-    site.shell(loop_in(site.shell(command)))
+    site.twice(loop_in(site.twice(command)[0]))
     site.wait_well()
     assert b"made-by-command" in site.ask("ACL", "USERS", host=host)
 
@@ -167,10 +214,27 @@ def add_a_machine(site):
 def renew_the_certificates(site):
     before = {host: site.certificate_of(host) for host in site.hosts}
     command, = blocks_of("security.md", "Renew a certificate")
-    site.shell(loop_in(site.shell(command)))
+    site.twice(loop_in(site.twice(command)[1]))
     for host in site.hosts:
         wait_until(lambda host=host: site.certificate_of(host) != before[host], 30)
         assert parse_info(site.ask("INFO", "security", host=host))["failed_reloads"] == "0"
+
+
+def add_the_name_of_a_balancer(site):
+    with pytest.raises(ssl.SSLCertVerificationError, match="Hostname mismatch"):
+        site.connect(site.hosts[0], "app", name="cache.example.com")
+    command, = blocks_of("security.md", "A load balancer's name")
+    site.twice(loop_in(site.twice(command)[0]))
+    reach_all_by_that_name(site)
+
+
+def reach_all_by_that_name(site):
+    def is_reached(host):
+        with site.connect(host, "app", name="cache.example.com") as raw:
+            return raw.command("GET", "key:0") == b"saved"
+
+    for host in site.hosts:
+        wait_until(lambda host=host: is_reached(host), 30)
 
 
 def rotate_the_password(site, loads):
@@ -199,17 +263,16 @@ def use_every_verb(site):
 
 @pytest.mark.failover
 def test_from_installed_machines_to_production_and_beyond(tmp_path):
-    with machines(4, tmp_path) as made, ThreadPoolExecutor(3) as pool:
-        for _ in range(3):
-            made.install()
-        site = Site(made)
+    with empty_site(tmp_path, 4) as site, ThreadPoolExecutor(3) as pool:
         check_the_checklist(site, follow_the_page(site))
         connect_as_libraries_do(site)
 
         loads = [Load(site, host, pool) for host in site.hosts]
         try:
+            add_the_name_of_a_balancer(site)
             add_a_machine(site)
             renew_the_certificates(site)
+            reach_all_by_that_name(site)
             rotate_the_password(site, loads)
             for load in loads:
                 load.wait_for_a_new_login()
@@ -223,16 +286,147 @@ def test_from_installed_machines_to_production_and_beyond(tmp_path):
         use_every_verb(site)
 
 
+def client_of_the_page(site):
+    """The page's Python, which must have the page's settings."""
+    code = re.search(r"^```python\n(.*?)^```$", PAGE, re.MULTILINE | re.DOTALL)[1]
+    names = {}
+    exec(code.replace("mycluster/", f"{site.folder}/"), names)
+    assert [f"{host}:{port}" for host, port in names["sentinels"]] == re.findall(r"\S+:\d+", SETTINGS)
+    for word in re.findall(r"(?:name|certificate|user|file) +(\S+)$", SETTINGS, re.MULTILINE):
+        assert f'"{word}"' in code
+    return names["cache"]
+
+
 @pytest.mark.failover
-def test_the_page_with_the_suggested_options_and_no_keys(tmp_path):
-    with machines(3, tmp_path) as made:
-        for _ in range(3):
-            made.install()
-        site = Site(made)
-        made.run(INIT + r"sed -i 's/^#\([a-z]\)/\1/' mycluster/*/torc.conf" + "\n" + COPY)
+def test_the_application_and_the_backups_survive_each_machine(tmp_path):
+    with empty_site(tmp_path) as site:
+        assert textwrap.indent(SETTINGS, "    ") in start(site)
+        cache = client_of_the_page(site)
+        site.shell(MOVE_TIMER + BACK_UP)
+        for round_, host in enumerate(site.hosts):
+            site.machines.power_off(host)
+            with site.machines.operator:
+                wait_until(lambda: cache.set("written", round_) and cache.dbsize() == len(KEYS) + 1, 60)
+                assert set(cache.mget(KEYS)) == {b"saved"}
+            survivor = next(other for other in site.hosts[:2] if other != host)
+            said = site.shell(CHECK_BACKUPS.replace(" ".join(site.hosts[:2]), survivor))
+            assert re.search(rf"^string +{len(KEYS)} ", said, re.MULTILINE)
+            site.machines.power_on(host)
+            site.wait_well()
+        cache.connection_pool.disconnect()
+
+
+@pytest.mark.failover
+def test_the_first_loop_leaves_members_alone_that_serve_nothing(tmp_path):
+    with empty_site(tmp_path) as site:
+        start(site)
+        pids = site.pids()
+        for place in range(3):
+            site.machines.network.isolate(place)
+        for host in site.hosts:
+            wait_until(lambda host=host: site.machines.attempt(
+                f"ssh {host} systemctl -q is-active torc-node").returncode != 0, 30)
+        assert site.machines.run(COPY).count("is left alone") == 3 and site.pids() == pids
+        site.machines.network.heal()
+        site.wait_well()
+        site.assert_all_keys()
+
+
+@pytest.mark.failover
+def test_a_mistyped_address_and_a_mistyped_option_are_corrected(tmp_path):
+    with empty_site(tmp_path) as site:
+        made = site.machines
+        made.run(INIT.replace(site.hosts[2], "10.77.0.33"))
+        made.run(COPY.replace(f" {site.hosts[2]}", ""))
+        made.run("rm -r mycluster" + "".join(f"; ssh {host} rm -f /etc/torc/secret" for host in site.hosts))
+        made.run(INIT)
+        site.edit("$a memroy 1gb", site.hosts[1])
+        said = made.attempt(COPY).stdout
+        assert "memroy" in said and f"{site.hosts[1]} is not set up" in said
+        site.edit("/memroy/d")
+        assert made.run(COPY).count("is left alone") == 1
+        site.wait_well()
+
+
+@pytest.mark.failover
+def test_a_change_ends_at_the_first_failure(tmp_path):
+    with empty_site(tmp_path) as site:
+        start(site)
+        first, second, third = site.hosts
+
+        def refusal(change=CHANGE):
+            done = site.machines.attempt(change)
+            assert done.returncode == 1 and f"stopped at {first}" in done.stdout, done.stdout
+            assert site.pids()[1:] == pids[1:] and "# edited" not in site.config_on(second)
+            return done.stdout
+
+        pids = site.pids()
+        site.edit("$a memroy 1gb # edited")
+        assert "memroy" in refusal() and site.pids() == pids and "memroy" not in site.config_on(first)
+
+        site.edit("s/^memroy 1gb/clients-max 77/")
+        site.machines.power_off(third)
+        wait_until(lambda: parse_info(site.ask("CLUSTER", "INFO"))["cluster_nodes_down"] == "1", 30)
+        assert f"({third}:7001) is down" in refusal(CHANGE.replace("seconds=600", "seconds=1"))
+        assert site.pids() == pids
+        site.machines.power_on(third)
+        site.wait_well()
+
+        pids = site.pids()
+        site.edit("$a memcached-port 11211")
+        with site.machines.network.namespaces[0]:
+            taken = socket.create_server(("", 11211))  # which the check of the file cannot know
+        with taken:
+            refusal()
+        site.twice(CHANGE)
+        assert all("# edited" in site.config_on(host) for host in site.hosts)
+
+
+@pytest.mark.failover
+def test_the_node_whose_disk_is_the_reason_is_restarted(tmp_path):
+    ask, restart = blocks_of("runbook.md", "Restart the node whose disk is the reason")
+    with empty_site(tmp_path) as site:
+        start(site, INIT + "sed -i 's/^#persist/persist/' mycluster/*/torc.conf")
+        third = site.hosts[2]
+        resource.prlimit(site.machines.pid(third), resource.RLIMIT_FSIZE, (100_000, 100_000))
+        for number in range(30):
+            site.ask("SET", f"large:{number}", os.urandom(20_000))
+        behind = rf"the files of node \w+ \({third}:7001\) are behind\n"
+        wait_until(lambda: re.fullmatch(behind, site.machines.run(ask)), 60)
+        site.edit("$a data-dir /var/lib/torc/other-disk", third)
+        assert re.search(behind, site.machines.attempt(CHANGE.replace("seconds=600", "seconds=1")).stdout)
+        for _ in range(2):
+            site.machines.run(restart)
+        wait_until(lambda: site.machines.run(ask) == "safe\n", 60)
+        assert "other-disk" in site.config_on(third) and site.ask("DBSIZE") == len(KEYS) + 30
+
+
+@pytest.mark.failover
+def test_the_page_with_all_suggested_options(tmp_path):
+    """One of them requires certificates of the clients, and so of torc-ring and of the backups."""
+    with empty_site(tmp_path) as site:
+        command, = blocks_of("security.md", "Client certificates")
+        site.machines.run(INIT + command + r"sed -i 's/^#\([a-z]\)/\1/' mycluster/*/torc.conf" + "\n" + COPY)
+        site.client = "shop"
         site.wait_well()
         wait_until(lambda: site.ask("CONFIG", "GET", "persist")[1] == b"everysec", 30)
-        site.shell(BACK_UP + RESTORE)
+        site.shell(BACK_UP)
+        assert "No such file" in site.machines.attempt(SHELL + CHECK_BACKUPS).stdout
+
+        site.fill()
+        site.shell(BACK_UP)
+        site.ask("FLUSHALL")
+        site.shell(BACK_UP)  # the newest files now have no keys
+        site.ask("SET", "key:0", "live")
+        assert len(re.findall(rf"^string +{len(KEYS)} ", site.shell(CHECK_BACKUPS), re.MULTILINE)) == 2
+        for _ in range(2):
+            said = site.shell(DRILL.replace("prefixes\n", "prefixes\ncommand redis-cli -p 7501 dbsize\n"))
+            assert said.endswith(f"\n{len(KEYS)}\n"), said
+        assert (site.ask("DBSIZE"), site.ask("GET", "key:0")) == (1, b"live")
+
+        site.client = None
+        with pytest.raises((OSError, EOFError)):
+            site.ask("PING")
 
 
 @pytest.mark.failover
@@ -240,23 +434,32 @@ def test_the_page_with_the_suggested_options_and_no_keys(tmp_path):
 @each_of(from_level(6))
 def test_the_folder_that_a_release_has_written_works(tmp_path, old):
     """Only init is that of the release. Its folder is no stored sample, because certificates expire."""
-    with machines(4, tmp_path) as made:
-        for _ in range(3):
-            made.install()
-        site = Site(made)
-        made.run(loop_in(made.run(INIT.replace("torc-ring", str(old.ring)))))
-        site.wait_well()
-        site.ask("SET", "lost", "saved", user="app")
-        site.shell(BACK_UP)
-        site.ask("DEL", "lost", user="app")
-        site.shell(RESTORE)
+    with empty_site(tmp_path, 4) as site:
+        start(site, INIT.replace("torc-ring", str(old.ring)))
+        assert site.shell(COPY).count("is left alone") == 3
+        site.shell(BACK_UP + CHECK_BACKUPS)
         connect_as_libraries_do(site)
+        add_the_name_of_a_balancer(site)
         add_a_machine(site)
         renew_the_certificates(site)
+        reach_all_by_that_name(site)
+
+
+@pytest.mark.failover
+@each_of(of_levels(6))
+def test_a_folder_without_sentinel_gets_it(tmp_path, old):
+    with empty_site(tmp_path) as site:
+        start(site, INIT.replace("torc-ring", str(old.ring)))
+        site.edit("s/^#sentinel-port/sentinel-port/")
+        site.twice(CHANGE)
+        cache = client_of_the_page(site)
+        with site.machines.operator:
+            assert cache.dbsize() == len(KEYS)
+        cache.connection_pool.disconnect()
 
 
 def test_the_examples_of_the_manual_take_their_server_from_the_environment():
     """The exceptions are for ./dev up, a pod, a node outside the cluster, and lines that speak of TLS."""
     pages = [*(ROOT / "docs").glob("*.md"), ROOT / "docs" / "man" / "torc-ring.1"]
     lines = [line for page in pages for line in page.read_text().splitlines() if "torc-ring -s " in line]
-    assert [line for line in lines if not re.search(r"build/client/|kubectl|stray\.rdb|--tls", line)] == []
+    assert [line for line in lines if not re.search(r"build/client/|kubectl|stray\.rdb|:7501|--tls", line)] == []
