@@ -113,7 +113,7 @@ def test_the_boot_does_not_wait_for_the_node_but_the_shutdown_does(tmp_path):
     (tmp_path / "torc-node.service").write_text(unit)
     (tmp_path / "multi-user.target").write_text("[Unit]\nWants=torc-node.service\n")
     # At this level systemd prints each unit, with the dependencies that it has added.
-    dump = run("systemd-analyze", "verify", "--man=no", "--recursive-errors=no", tmp_path / "multi-user.target",
+    dump = run("systemd-analyze", "verify", "--man=no", tmp_path / "multi-user.target",
                tmp_path / "torc-node.service", env=dict(os.environ, SYSTEMD_LOG_LEVEL="debug"))
     node = dump.split("-> Unit torc-node.service:")[1].split("-> Unit ")[0]
     dependencies = set(re.findall(r"^\s+(\w+: \S+\.target) ", node, re.MULTILINE))

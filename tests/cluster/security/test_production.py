@@ -5,7 +5,6 @@ import itertools
 import json
 import os
 import re
-import resource
 import socket
 import ssl
 import textwrap
@@ -388,7 +387,7 @@ def test_the_node_whose_disk_is_the_reason_is_restarted(tmp_path):
     with empty_site(tmp_path) as site:
         start(site, INIT + "sed -i 's/^#persist/persist/' mycluster/*/torc.conf")
         third = site.hosts[2]
-        resource.prlimit(site.machines.pid(third), resource.RLIMIT_FSIZE, (100_000, 100_000))
+        site.machines.run(f"ssh {third} runuser -u torc -- prlimit --fsize=100000 --pid {site.pids()[2]}")
         for number in range(30):
             site.ask("SET", f"large:{number}", os.urandom(20_000))
         behind = rf"the files of node \w+ \({third}:7001\) are behind\n"
