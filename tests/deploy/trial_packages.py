@@ -43,7 +43,7 @@ def booted(request):
     make_packages(request.param, root)
     run(ROOT / "tools/make_tarball.sh", BUILD, root / "new")
     shutil.copy(ROOT / "client/examples/quickstart.c", root / "new")
-    run_in(root, f"apt-get update && {INSTALL} systemd redis-tools openssl && "
+    run_in(root, f"apt-get update && {INSTALL} systemd redis-tools openssl curl && "
                  f"{INSTALL} --download-only /new/*.deb gcc pkgconf")
     with open(TRIALS / "boot.log", "w") as log:
         nspawn = subprocess.Popen(
@@ -143,6 +143,15 @@ def test_a_crash_restarts_the_node_and_a_wrong_option_does_not(shell):
     shell("echo 'memory much' >>/etc/torc/torc.conf; ! systemctl restart torc-node")
     assert service(shell, "ActiveState") == "failed"
     wait_until(lambda: "memory: 'much'" in shell("journalctl --identifier torc-node"))
+
+
+def test_the_boot_ends_while_the_node_waits_for_its_cluster(shell):
+    shell(f"{INSTALL} /new/torc-node_*.deb")
+    shell("systemctl stop torc-node multi-user.target; rm -r /var/lib/torc")
+    shell("echo 'join 127.0.0.1:7002' >>/etc/torc/torc.conf")
+    shell("timeout 60 systemctl start multi-user.target")
+    wait_until(lambda: service(shell, "StatusText").startswith("Waiting for the other nodes"))
+    assert service(shell, "ActiveState") == "activating"
 
 
 def test_the_timer_is_off_until_it_is_enabled_and_then_keeps_the_last_backups(shell):

@@ -446,7 +446,8 @@ def test_the_folder_that_a_release_has_written_works(tmp_path, old):
 
 @pytest.mark.failover
 @each_of(of_levels(6))
-def test_a_folder_without_sentinel_gets_it(tmp_path, old):
+def test_an_old_folder_gets_sentinel_and_client_certificates(tmp_path, old):
+    """As upgrade.md says."""
     with empty_site(tmp_path) as site:
         start(site, INIT.replace("torc-ring", str(old.ring)))
         site.edit("s/^#sentinel-port/sentinel-port/")
@@ -456,9 +457,19 @@ def test_a_folder_without_sentinel_gets_it(tmp_path, old):
             assert cache.dbsize() == len(KEYS)
         cache.connection_pool.disconnect()
 
+        site.shell("torc-ring init mycluster --client operator; files=$PWD/mycluster/clients/operator\n"
+                   "echo export TORC_TLS_CERT=$files.crt TORC_TLS_KEY=$files.key >>mycluster/env")
+        options = re.search(r"`(--tls-cert /etc.*?)`", read_page("upgrade.md"))[1]
+        site.shell(f"""sed -i 's|"$| {options}"|' */etc/torc/backup.env""")
+        site.edit("$a tls-clients required")
+        site.client = "operator"
+        site.twice(CHANGE)
+        site.shell(BACK_UP + CHECK_BACKUPS)
+
 
 def test_the_examples_of_the_manual_take_their_server_from_the_environment():
-    """The exceptions are for ./dev up, a pod, a node outside the cluster, and lines that speak of TLS."""
+    """The exceptions are for ./dev up, a pod, nodes outside the cluster, and lines that speak of TLS."""
     pages = [*(ROOT / "docs").glob("*.md"), ROOT / "docs" / "man" / "torc-ring.1"]
     lines = [line for page in pages for line in page.read_text().splitlines() if "torc-ring -s " in line]
-    assert [line for line in lines if not re.search(r"build/client/|kubectl|stray\.rdb|:7501|--tls", line)] == []
+    exceptions = re.compile(r"build/client/|kubectl|stray\.rdb|:7501|--tls")
+    assert [line for line in lines if not exceptions.search(line)] == []
