@@ -337,12 +337,12 @@ static void take_home(struct coordinator *self, uint64_t now_ms)
     if (self->is_queued && self->looks == worker->looks && now_ms < self->queued_ms + QUEUED_MS) {
         return; /* the slot wakes this worker when it is free */
     }
-    self->looks = worker->looks;
     self->next_ms = now_ms + AGAIN_MS;
     extend_deadline_for_home(self);
     if (!slot_try_lock(slot)) {
         return;
     }
+    self->looks = worker->looks; /* not sooner: a release wakes this worker only once */
     const enum hold_result result = lock_home(self, now_ms);
     bool made = false;
     if (result == HOLD_GRANTED) {

@@ -10,8 +10,10 @@
 #include "node/resp/request_text.h"
 #include "node/transactions/batch/batch.h"
 #include "node/transactions/commit/coordinator.h"
+#include "node/transactions/commit/slot_steps.h"
 #include "node/transactions/multi/transaction.h"
 #include "node/transactions/plan/transaction_plan.h"
+#include "replication/copy_lock.h"
 #include "ring/slot.h"
 #include "tests/unit/node/support/fake_node.h"
 
@@ -137,6 +139,32 @@ START_TEST(a_silent_attempt_is_undone_although_the_home_slot_was_busy)
 }
 END_TEST
 
+/* A release wakes its waiters only once, and before the slot is unlocked. */
+START_TEST(a_queued_transaction_looks_again_if_the_released_slot_was_busy)
+{
+    struct slot *home = slot_of(own_key);
+    struct lock_request older = {.name = {.run = 1, .number = 1}};
+    uint64_t hold;
+    atomic_store(&fake->node.feature_level, FEATURE_LEVEL);
+    worker_begin(worker);
+    ck_assert_int_eq(slot_lock_for(worker, home, &older, &hold), HOLD_GRANTED);
+    begin_transaction();
+    while (!copy_has_queue(&home->copy)) {
+        turn();
+    }
+
+    ck_assert(slot_try_lock(home));
+    slot_is_long(home);
+    slot_release(worker, home, &older.name);
+    requests_tick(worker, clock_monotonic_ms());
+    turn();
+    slot_unlock_long(home);
+    ck_assert(!copy_has_writer(&home->copy));
+    turn();
+    ck_assert(copy_has_writer(&home->copy));
+}
+END_TEST
+
 /* Gives each step of the round the reply for its slot. */
 static enum plan_state answer_round(struct plan *plan, const char *own, const char *remote)
 {
@@ -175,6 +203,7 @@ int main(void)
     tcase_add_checked_fixture(tests, setup, teardown);
     tcase_set_timeout(tests, 30);
     tcase_add_test(tests, a_silent_attempt_is_undone_although_the_home_slot_was_busy);
+    tcase_add_test(tests, a_queued_transaction_looks_again_if_the_released_slot_was_busy);
     tcase_add_loop_test(tests, a_move_is_undone_if_its_push_has_no_memory, 0, 2);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
