@@ -4,6 +4,7 @@
  * by name gets exact figures: info_totals.c asks the nodes. INFO without it must not wait for
  * any other node, and estimates.
  */
+#include "base/min_max.h"
 #include "base/text.h"
 #include "node/admin/info_commands.h"
 #include "node/commands/call.h"
@@ -11,6 +12,7 @@
 #include "node/resp/info_text.h"
 #include "node/resp/number.h"
 #include "node/store/keys/databases.h"
+#include "node/store/keys/key_counts.h"
 
 #include <math.h>
 #include <stdlib.h>
@@ -39,16 +41,41 @@ static void add_mean(struct weighted_mean *all, double mean, uint64_t weight)
     }
 }
 
-/* Locks the slot only for a sample. A slot that a long command holds gives none. */
+struct sizes {
+    size_t keys, expires;
+};
+
+/* Locks the slot if keys have come or gone, so that the middle of a RENAME or of a short script
+ * does not show. A slot that a long command holds is counted as it is. */
+static struct sizes count_keyspace(struct slot *slot, struct keyspace *keys,
+                                   const struct call *call)
+{
+    struct sizes sizes = {.expires = keyspace_expiry_count(keys)};
+    if (!keyspace_last_count(keys, &sizes.keys)) {
+        const bool is_locked = slot_lock_for_report(slot, !call->inner);
+        sizes = (struct sizes){keyspace_count(keys), keyspace_expiry_count(keys)};
+        if (is_locked) {
+            /* A refill may have replaced the slot's keys meanwhile. */
+            if (keys == keyspace_find_in(slot_keys(slot), keyspace_number(keys))) {
+                keyspace_recount(keys);
+            }
+            slot_unlock(slot);
+        }
+    }
+    sizes.expires = min_u64(sizes.expires, sizes.keys);
+    return sizes;
+}
+
+/* A slot that a long command holds gives no sample. */
 static void add_keyspace(struct figures *figures, struct slot *slot, struct keyspace *keys,
                          const struct call *call)
 {
     const unsigned database = keyspace_number(keys);
-    const size_t expires = keyspace_expiry_count(keys);
-    figures->keys[database] += keyspace_count(keys);
-    figures->expires[database] += expires;
-    figures->unsampled[database] += expires;
-    if (expires > 0 &&
+    const struct sizes sizes = count_keyspace(slot, keys, call);
+    figures->keys[database] += sizes.keys;
+    figures->expires[database] += sizes.expires;
+    figures->unsampled[database] += sizes.expires;
+    if (sizes.expires > 0 &&
         figures->unsampled[database] * UNSAMPLED_SHARE >= figures->expires[database] &&
         slot_lock_for_report(slot, !call->inner)) {
         add_mean(&figures->ttl_ms[database], keyspace_mean_ttl_ms(keys, call->now_ms),

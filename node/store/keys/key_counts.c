@@ -37,6 +37,17 @@ size_t store_counted_keys(const struct store *store, unsigned database, unsigned
     return count;
 }
 
+bool keyspace_last_count(const struct keyspace *keys, size_t *count)
+{
+    const struct store *store = keyspace_store(keys);
+    const unsigned database = keyspace_database(keys)->number;
+    const unsigned word = keys->slot / 64;
+    const uint64_t bit = UINT64_C(1) << keys->slot % 64;
+    const bool has_changed = (store_counted_slots(store, database, word).changed & bit) != 0;
+    *count = store_counted_keys(store, database, word, bit);
+    return !has_changed;
+}
+
 void keyspace_recount(struct keyspace *keys)
 {
     struct key_counts *counts = &keyspace_database(keys)->counts;

@@ -9,6 +9,7 @@
 #ifndef TORC_NODE_STORE_KEYS_KEY_COUNTS_H
 #define TORC_NODE_STORE_KEYS_KEY_COUNTS_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -26,6 +27,8 @@ struct counted_slots store_counted_slots(const struct store *store, unsigned dat
 /* The sum of the last counts of some slots of a word. Any thread. */
 size_t store_counted_keys(const struct store *store, unsigned database, unsigned word,
                           uint64_t slots);
+/* The keyspace's last count. False if it may have changed since. Any thread. */
+bool keyspace_last_count(const struct keyspace *keys, size_t *count);
 /* Counts the keyspace again, unless it has uncommitted changes. Slot lock held. */
 void keyspace_recount(struct keyspace *keys);
 

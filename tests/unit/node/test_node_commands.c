@@ -2,6 +2,8 @@
  * hand: no thread runs, no socket is open, and what would wake a worker is only noted. */
 #include "tests/unit/node/support/command_fixture.h"
 
+#include <unistd.h>
+
 #define SYNTAX "-ERR syntax error\r\n"
 
 /* ---- connection ---- */
@@ -463,6 +465,39 @@ START_TEST(test_info)
 }
 END_TEST
 
+static void add_key(struct slot *slot, struct bytes key)
+{
+    ck_assert_int_eq(keyspace_set_string(slot_keys(slot), key, key_hash(key), key, 0, NULL), 0);
+}
+
+static void *finish_rename(void *slot)
+{
+    usleep(2000); /* so that INFO comes first, although either order must give the same count */
+    add_key(slot, BYTES_LITERAL("new"));
+    slot_unlock(slot);
+    return NULL;
+}
+
+START_TEST(test_info_counts_no_half_command)
+{
+    struct fixture *fixture = fixture_create();
+    struct slot *slot = &fixture->node.slots[7];
+    const struct bytes old = BYTES_LITERAL("old");
+    slot->copy.role = COPY_PRIMARY;
+    slot_roles_note(&fixture->node.slot_roles, slot);
+    add_key(slot, old);
+    expect_part(fixture, "INFO keyspace", "db0:keys=1,");
+
+    pthread_t thread;
+    ck_assert(slot_try_lock(slot));
+    (void)keyspace_delete(slot_keys(slot), old, key_hash(old));
+    ck_assert_int_eq(pthread_create(&thread, NULL, finish_rename, slot), 0);
+    expect_part(fixture, "INFO keyspace", "db0:keys=1,");
+    ck_assert_int_eq(pthread_join(thread, NULL), 0);
+    fixture_destroy(fixture);
+}
+END_TEST
+
 START_TEST(test_memory)
 {
     struct fixture *fixture = fixture_create();
@@ -592,6 +627,7 @@ int main(void)
     tcase_add_test(tests, test_server);
     tcase_add_test(tests, test_check);
     tcase_add_test(tests, test_info);
+    tcase_add_test(tests, test_info_counts_no_half_command);
     tcase_add_test(tests, test_info_commands);
     tcase_add_test(tests, test_config_resetstat);
     tcase_add_test(tests, test_command_info);
