@@ -341,7 +341,7 @@ struct worker {
     unsigned compact_slot;                  /* where compaction goes on */
     uint64_t compact_cursor;
     int64_t compact_ahead; /* bytes that compaction has passed before evictions paid for them */
-    int64_t led_after_eviction; /* node_led_memory, when a write had last evicted */
+    int64_t led_after_eviction; /* what the last write that evicted aimed at; 0 = none has */
     uint64_t accept_paused_until_ms;
     uint64_t resets_sought_ms; /* see connections_tick; monotonic clock */
     uint64_t freed_at_us;      /* when it last freed part of a big value; monotonic clock */

@@ -20,6 +20,9 @@
 #define ASK_AGAIN_MS 150 /* primaries are asked again when their deletions have arrived */
 #define SPARED_LOOKS 4   /* between two purges: the overhead needs two samples a second */
 
+/* Bytes that a write may leave for the worker's next writes to evict: see due_for_write. */
+#define UNPAID_BYTES_MAX (64 * 1024)
+
 /* With less --memory, the allowed overshoot is too small for the buffers of threads and peers. */
 #define MEMORY_BYTES_LEAST (64u * 1024 * 1024)
 
@@ -201,7 +204,16 @@ static bool may_have_victims(const struct worker *worker, struct eviction last)
  * shrinks. What exceeds the limit meanwhile is left to the ticks. */
 static int64_t due_for_write(const struct worker *worker, int64_t led, int64_t size)
 {
-    return size + (led > worker->led_after_eviction ? led - worker->led_after_eviction : 0);
+    const int64_t goal = worker->led_after_eviction;
+    return size + (goal != 0 && led > goal ? led - goal : 0);
+}
+
+/* Growth shows in lumps, and a write evicts only so many keys. So the next writes go on towards the
+ * size that this one should have reached. */
+static void note_eviction_goal(struct worker *worker, int64_t goal)
+{
+    const int64_t least = node_led_memory(worker->node) - UNPAID_BYTES_MAX;
+    worker->led_after_eviction = goal > least ? goal : least;
 }
 
 /* Evicts for a write of `size` bytes, while the led slots are at their limit. False: they have no
@@ -242,7 +254,7 @@ static __attribute__((noinline)) bool make_room(struct worker *worker, int64_t s
                                    .victim_max = INT64_MAX,
                                    .was_shrinking = was_shrinking};
     const struct eviction done = excess >= 0 ? evict(worker, wish) : (struct eviction){0};
-    worker->led_after_eviction = node_led_memory(node);
+    note_eviction_goal(worker, led - wish.bytes);
     return fits_gap || (!is_filled && may_have_victims(worker, done));
 }
 
