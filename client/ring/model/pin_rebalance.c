@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "client/ring/model/pin_change.h"
+#include "client/ring/model/pin_room.h"
 #include "ring/diagnosis/due.h"
 #include "ring/diagnosis/summary.h"
 #include "ring/view/view_pins.h"
@@ -20,12 +21,14 @@
 
 struct work {
     const struct rebalance_input *input;
+    const struct sizes *sizes;
     size_t count;
     double shares[NODES_MAX];
-    double due[NODES_MAX];   /* of the sum of all loads */
-    double has[NODES_MAX];   /* after the steps so far */
-    double bytes[NODES_MAX]; /* likewise */
-    struct pins pins;        /* likewise */
+    double due[NODES_MAX];      /* of the sum of all loads */
+    double has[NODES_MAX];      /* after the steps so far */
+    double bytes[NODES_MAX];    /* likewise */
+    double kept_led[NODES_MAX]; /* likewise */
+    struct pins pins;           /* likewise */
     struct placement placement;
 
     /* What has ruled out a step that would have helped, in the last search for one. */
@@ -116,6 +119,20 @@ static struct pin pin_of(const struct work *work, const struct step *step)
     return view_pins_make(work->input->view, step->slot, step->owners, step->owner_count);
 }
 
+/* The node that the step would fill beyond a limit; -1 = none. */
+static int find_overfilled(const struct work *work, const struct step *step)
+{
+    const double limit = work->input->limits[step->receiver];
+    if (step->bytes > 0 && limit > 0 && work->bytes[step->receiver] + step->bytes > limit) {
+        return (int)step->receiver;
+    }
+    const uint16_t primary = step->owners[0];
+    const bool is_new = primary != work->placement.owners[0][step->slot];
+    const double kept = is_new ? work->sizes->kept_most[step->slot] : 0;
+    const double led_room = work->sizes->led_rooms[primary];
+    return kept > 0 && led_room > 0 && work->kept_led[primary] + kept > led_room ? primary : -1;
+}
+
 static bool is_possible(struct work *work, const struct step *step)
 {
     const struct view *view = work->input->view;
@@ -123,9 +140,9 @@ static bool is_possible(struct work *work, const struct step *step)
     if (view_pins_state(view, &pin) != PIN_APPLIES) {
         return false;
     }
-    const double limit = work->input->limits[step->receiver];
-    if (step->bytes > 0 && limit > 0 && work->bytes[step->receiver] + step->bytes > limit) {
-        work->full_node = (int)step->receiver;
+    const int overfilled = find_overfilled(work, step);
+    if (overfilled >= 0) {
+        work->full_node = overfilled;
         return false;
     }
     if (work->pins.count == PINS_MAX && pins_find(&work->pins, step->slot) == NULL) {
@@ -172,6 +189,11 @@ static void take_step(struct work *work, size_t fullest, const struct step *step
     } else {
         const bool fits = pins_put(&work->pins, &pin);
         assert(fits); /* see is_possible */
+    }
+    const uint16_t primary = work->placement.owners[0][step->slot];
+    if (primary != step->owners[0]) {
+        work->kept_led[primary] -= work->sizes->kept[step->slot];
+        work->kept_led[step->owners[0]] += work->sizes->kept_most[step->slot];
     }
     for (size_t rank = 0; rank < step->owner_count; rank++) {
         work->placement.owners[rank][step->slot] = step->owners[rank];
@@ -235,7 +257,7 @@ static void note_obstacles(const struct work *work, struct rebalance *out)
 }
 
 int pin_rebalance_find(struct rebalance *out, struct pins *pins,
-                       const struct rebalance_input *input)
+                       const struct rebalance_input *input, const struct sizes *sizes)
 {
     const struct view *view = input->view;
     assert(!view->changing);
@@ -248,10 +270,12 @@ int pin_rebalance_find(struct rebalance *out, struct pins *pins,
         return TORC_ENOMEM;
     }
     work->input = input;
+    work->sizes = sizes;
     work->count = view->node_count;
     work->placement = *view->current;
     work->pins = *pins = view->pins_current;
     count_loads(work, out->intended);
+    pin_room_count_led(view, sizes, work->kept_led);
     search(work, out, pins);
     note_obstacles(work, out);
     free(work);

@@ -11,10 +11,12 @@
 #define TORC_CLIENT_RING_PIN_REBALANCE_H
 
 #include "client/ring/model/rebalance.h"
+#include "client/ring/model/sizes.h"
 
 /* *pins gets all pins of the next ring, and out->weights stays NULL. No node with a weight may be
  * down. 0 or TORC_ENOMEM. */
 int pin_rebalance_find(struct rebalance *out, struct pins *pins,
-                       const struct rebalance_input *input) TORC_MUST_USE;
+                       const struct rebalance_input *input,
+                       const struct sizes *sizes) TORC_MUST_USE;
 
 #endif

@@ -2,24 +2,15 @@
 
 #include <math.h>
 
-/* A node reports only the sum of its kept keys, and a tenant may have all of them in one slot. So
- * this is an upper bound: the slot has no more than any of its owners has outside of kept groups.
- */
-static double most_kept_in(const struct forecast_input *input, const struct sizes *sizes,
-                           uint16_t slot)
+static bool is_among_first(const uint16_t *owners, size_t count, size_t ranks, size_t node)
 {
-    const struct view *view = input->now;
-    double most = sizes->slots[slot];
-    uint16_t owners[COPIES_MAX];
-    for (size_t rank = view_owners(view, slot, owners); rank > 0; rank--) {
-        most = fmin(most, sizes->kept_outside_groups[owners[rank - 1]]);
-    }
-    return fmax(most, sizes->kept[slot]);
+    return view_list_has(owners, count < ranks ? count : ranks, (int)node);
 }
 
-/* By how much the node's kept keys grow. Only a slot that has a pin in either ring can move. */
+/* By how much the kept keys grow in the slots of which the node is one of the first `ranks` owners.
+ * Only a slot that has a pin in either ring can move. */
 static double count_growth(const struct forecast_input *input, const struct sizes *sizes,
-                           size_t node)
+                           size_t node, size_t ranks)
 {
     const struct pins *before = &input->next->pins_current;
     const struct pins *after = &input->next->pins_target;
@@ -33,16 +24,23 @@ static double count_growth(const struct forecast_input *input, const struct size
         }
         uint16_t owners[COPIES_MAX];
         const bool has =
-            view_list_has(owners, view_owners_placed(input->now, slot, owners), (int)node);
+            is_among_first(owners, view_owners_placed(input->now, slot, owners), ranks, node);
         const bool will_have =
-            view_list_has(owners, view_owners_target(input->next, slot, owners), (int)node);
+            is_among_first(owners, view_owners_target(input->next, slot, owners), ranks, node);
         if (will_have && !has) {
-            growth += most_kept_in(input, sizes, slot);
+            growth += sizes->kept_most[slot];
         } else if (has && !will_have) {
             growth -= sizes->kept[slot];
         }
     }
     return growth;
+}
+
+static void note_lack(struct shortage *shortage, const struct view_node *node, double bytes)
+{
+    if (bytes > (double)shortage->bytes) {
+        *shortage = (struct shortage){.node = node->id, .bytes = (uint64_t)ceil(bytes)};
+    }
 }
 
 void pin_room_find_shortage(const struct forecast_input *input, const struct sizes *sizes,
@@ -52,12 +50,37 @@ void pin_room_find_shortage(const struct forecast_input *input, const struct siz
         const struct node_info *info = &input->summary->nodes[i].info;
         const double room = (double)info_or_zero(info->memory_for_keys);
         const double kept = (double)info_or_zero(info->memory_unevictable);
-        const double growth = count_growth(input, sizes, i);
+        const double growth = count_growth(input, sizes, i, COPIES_MAX);
         const double needed = fmin(kept + growth, fullness->nodes[i].needed);
         /* A node that is too full already does not hold up a change that relieves it. */
-        if (room > 0 && growth > 0 && needed > room + (double)shortage->bytes) {
-            *shortage = (struct shortage){.node = input->now->nodes[i].id,
-                                          .bytes = (uint64_t)ceil(needed - room)};
+        if (room > 0 && growth > 0) {
+            note_lack(shortage, &input->now->nodes[i], needed - room);
+        }
+    }
+}
+
+void pin_room_count_led(const struct view *view, const struct sizes *sizes, double led[NODES_MAX])
+{
+    for (uint16_t slot = 0; slot < SLOT_COUNT; slot++) {
+        uint16_t owners[COPIES_MAX];
+        if (view_owners_placed(view, slot, owners) > 0) {
+            led[owners[0]] += sizes->kept[slot];
+        }
+    }
+}
+
+void pin_room_find_led_shortage(const struct forecast_input *input, const struct sizes *sizes,
+                                struct shortage *shortage)
+{
+    double led[NODES_MAX] = {0};
+    pin_room_count_led(input->now, sizes, led);
+    for (size_t i = 0; i < input->now->node_count; i++) {
+        const double room = sizes->led_rooms[i];
+        const double growth = count_growth(input, sizes, i, 1);
+        if (room > 0 && growth > 0) {
+            /* The slots that it leads get only their part of any memory that is added. */
+            note_lack(shortage, &input->now->nodes[i],
+                      (led[i] + growth - room) * sizes->rooms[i] / room);
         }
     }
 }

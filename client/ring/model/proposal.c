@@ -46,10 +46,11 @@ static int find_weights(struct proposal *out, const struct rebalance_input *inpu
                : result;
 }
 
-static int find_pins(struct proposal *out, const struct rebalance_input *input)
+static int find_pins(struct proposal *out, const struct rebalance_input *input,
+                     const struct sizes *sizes)
 {
     struct pins pins;
-    const int result = pin_rebalance_find(&out->rebalance, &pins, input);
+    const int result = pin_rebalance_find(&out->rebalance, &pins, input, sizes);
     return result == TORC_OK ? change_of_pins(&out->change, input->view, &pins) : result;
 }
 
@@ -80,8 +81,8 @@ static int find_balance(struct proposal *out, const struct proposal_input *input
         /* In a full cache all nodes are at their targets, and none could relieve a small one. */
         rebalance.limits = sizes->rooms;
     }
-    const int result =
-        input->request->with_pins ? find_pins(out, &rebalance) : find_weights(out, &rebalance);
+    const int result = input->request->with_pins ? find_pins(out, &rebalance, sizes)
+                                                 : find_weights(out, &rebalance);
     free(loads);
     return result;
 }
@@ -131,6 +132,9 @@ static int foretell(struct proposal *out, const struct proposal_input *input,
     }
     if (result == TORC_OK && out->change.pins != NULL) {
         pin_room_find_shortage(&forecast, sizes, &out->fullness, &out->shortage);
+        const uint64_t for_all_slots = out->shortage.bytes;
+        pin_room_find_led_shortage(&forecast, sizes, &out->shortage);
+        out->lacks_led_room = out->shortage.bytes > for_all_slots;
     }
     return result;
 }

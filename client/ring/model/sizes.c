@@ -90,6 +90,43 @@ static double immovable_part(const struct summary *summary, const struct held *n
     return immovable > 0 ? immovable / all : 0;
 }
 
+/* A slot has no more kept keys than any of its owners has outside of kept groups. */
+static double most_kept_in(const struct summary *summary, const struct held *nodes, uint16_t slot,
+                           double bytes)
+{
+    double most = bytes;
+    uint16_t owners[COPIES_MAX];
+    for (size_t rank = view_owners(summary->view, slot, owners); rank > 0; rank--) {
+        const size_t owner = owners[rank - 1];
+        const uint64_t kept = summary->nodes[owner].info.memory_unevictable;
+        if (kept != INFO_UNKNOWN) {
+            most = fmin(most, (double)kept - nodes[owner].kept_group_bytes);
+        }
+    }
+    return most;
+}
+
+/* By the ring's own order of the owners, since a ring change ends the preference for a node. */
+static void find_led_rooms(struct sizes *sizes, const struct summary *summary)
+{
+    const struct view *view = summary->view;
+    uint32_t led[NODES_MAX] = {0};
+    uint32_t held[NODES_MAX] = {0};
+    for (uint16_t slot = 0; slot < SLOT_COUNT; slot++) {
+        uint16_t owners[COPIES_MAX];
+        const size_t count = view_owners_placed(view, slot, owners);
+        for (size_t rank = 0; rank < count; rank++) {
+            led[owners[rank]] += rank == 0;
+            held[owners[rank]]++;
+        }
+    }
+    for (size_t i = 0; i < view->node_count; i++) {
+        if (held[i] > 0 && info_or_zero(summary->nodes[i].info.flash_size) == 0) {
+            sizes->led_rooms[i] = sizes->rooms[i] * led[i] / held[i];
+        }
+    }
+}
+
 struct sizes *sizes_create(const struct summary *summary, const struct measure *measure)
 {
     const struct view *view = summary->view;
@@ -106,6 +143,7 @@ struct sizes *sizes_create(const struct summary *summary, const struct measure *
         const double bytes = measure_all_bytes(has) + per_key * (double)has->keys;
         sizes->slots[slot] = bytes;
         sizes->kept[slot] = key_groups_use_slot(view->groups, slot, true) ? bytes : kept * bytes;
+        sizes->kept_most[slot] = fmax(sizes->kept[slot], most_kept_in(summary, nodes, slot, bytes));
     }
     const double immovable = fmax(immovable_part(summary, nodes), kept);
     for (size_t i = 0; i < view->node_count; i++) {
@@ -113,10 +151,7 @@ struct sizes *sizes_create(const struct summary *summary, const struct measure *
         sizes->rooms[i] = room_with_flash(room_in_memory(info), info, immovable);
         sizes->targets[i] = room_with_flash(ROOM_TARGET * room_in_memory(info), info, immovable);
         sizes->nominal[i] = room_with_flash(room_nominal(summary, i), info, immovable);
-        sizes->kept_outside_groups[i] =
-            info->memory_unevictable == INFO_UNKNOWN
-                ? INFINITY
-                : fmax((double)info->memory_unevictable - nodes[i].kept_group_bytes, 0);
     }
+    find_led_rooms(sizes, summary);
     return sizes;
 }

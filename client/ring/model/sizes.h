@@ -11,14 +11,17 @@
 struct sizes {
     double slots[SLOT_COUNT]; /* of one copy, with its part of the search indexes */
     double kept[SLOT_COUNT];  /* the part of that which may not be evicted */
+    /* A node reports only the sum of its kept keys, so `kept` is an average. But a tenant may have
+     * all of them in one slot. This is the most that the slot can have. */
+    double kept_most[SLOT_COUNT];
 
     /* For each node of the view; 0 = it has no limit, or has not answered. */
     double rooms[NODES_MAX];   /* beyond this, keys are evicted even if nobody writes */
     double targets[NODES_MAX]; /* what it holds in a full cache that is written to */
     double nominal[NODES_MAX]; /* see room_nominal */
-
-    /* For each node: what its tenants or its policy keep; INFINITY if it has not answered. */
-    double kept_outside_groups[NODES_MAX];
+    /* The part of `rooms` for the slots that it leads. Kept keys beyond that get OOM, although the
+     * node has room for them as a replica. Also 0 with flash, where they borrow the rest. */
+    double led_rooms[NODES_MAX];
 };
 
 /* The caller frees the result. NULL without memory. */

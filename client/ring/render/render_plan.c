@@ -206,19 +206,27 @@ static void render_sums(struct buf *out, const struct proposal *proposal)
                       forecast->rate_assumed ? " (assumed: there is no limit)" : " (its limit)");
 }
 
+static void render_shortage(struct buf *out, const struct proposal *proposal, const char *warning)
+{
+    char bytes[CELL_SIZE];
+    cells_number(bytes, (double)proposal->shortage.bytes, 1024);
+    buf_append_format(out, "%s node %s lacks %s bytes for keys that it may not evict.\n", warning,
+                      naming_short_id(&proposal->shortage.node).text, bytes);
+    if (proposal->lacks_led_room) {
+        buf_append_format(out, "         The slots that it leads get only 1/%u of its memory.\n",
+                          proposal->view->copies);
+    }
+    buf_append_format(out, "         %s: raise --memory, or add nodes\n",
+                      proposal->change.pins != NULL ? "This change is refused"
+                                                    : "The cluster will not begin this change");
+}
+
 static void render_memory_warning(struct buf *out, const struct proposal *proposal,
                                   const char *warning)
 {
     const struct fullness *fullness = &proposal->fullness;
     if (proposal->shortage.bytes > 0) {
-        char bytes[CELL_SIZE];
-        cells_number(bytes, (double)proposal->shortage.bytes, 1024);
-        buf_append_format(out,
-                          "%s node %s lacks %s bytes for keys that it may not evict.\n"
-                          "         %s: raise --memory, or add nodes\n",
-                          warning, naming_short_id(&proposal->shortage.node).text, bytes,
-                          proposal->change.pins != NULL ? "This change is refused"
-                                                        : "The cluster will not begin this change");
+        render_shortage(out, proposal, warning);
         return;
     }
     if (fullness->bytes_evicted > 0) {

@@ -277,6 +277,59 @@ START_TEST(memory_is_judged_by_the_real_size_of_the_slot)
 }
 END_TEST
 
+/* Nodes 0 and 1 have both slots, and each leads one. Half of a node's memory is for those. */
+static void keep_two_large_slots(uint16_t first, uint16_t second)
+{
+    fill(first, 30 * MB);
+    fill(second, 30 * MB);
+    for (size_t node = 0; node < view->node_count; node++) {
+        set_memory(node, 100 * MB, bytes_at(node));
+    }
+}
+
+START_TEST(kept_keys_must_fit_the_memory_for_primary_slots)
+{
+    begin("---", 2);
+    const uint16_t slot = slot_at("10", 0);
+    keep_two_large_slots(slot_at("01", 0), slot);
+    ck_assert_int_eq(move(slot, 0), TORC_OK);
+    ck_assert_uint_eq(proposal.forecast.plan->copies_moved, 0);
+    ck_assert_double_eq_tol((double)proposal.shortage.bytes, 20 * MB, 6 * MB);
+    shown_expect(plan(), "node 01ab0000 lacks");
+    shown_expect(plan(), "The slots that it leads get only 1/2 of its memory");
+    ck_assert_int_eq(move(slot, 2), TORC_OK);
+    ck_assert_uint_eq(proposal.shortage.bytes, 0);
+
+    set_memory(0, 100 * MB, 0); /* a cache borrows the memory of the other slots */
+    set_memory(1, 100 * MB, 0);
+    ck_assert_int_eq(move(slot, 0), TORC_OK);
+    ck_assert_uint_eq(proposal.shortage.bytes, 0);
+    end();
+}
+END_TEST
+
+START_TEST(a_rebalance_gives_no_primary_more_kept_keys_than_fit)
+{
+    begin("--", 2);
+    const uint16_t large = slot_at("10", 0);
+    keep_two_large_slots(slot_at("01", 0), large);
+    measure.slots[large].ops = 1000;
+    for (uint16_t i = 0, slot = large; i < 1000; i++) {
+        slot = slot_at("10", slot + 1);
+        measure.slots[slot].ops = 1;
+    }
+    rebalance(BALANCE_OPS, true);
+    ck_assert_ptr_null(proposal.next);
+    shown_expect(plan(), "Node 01ab0000 (n1:7001) has no room");
+    set_memory(0, 150 * MB, 60 * MB);
+    rebalance(BALANCE_OPS, true);
+    ck_assert_uint_eq(proposal.shortage.bytes, 0);
+    carry_out();
+    ck_assert(has_owners(large, "01"));
+    end();
+}
+END_TEST
+
 static void expect_no_second_move(enum balance by)
 {
     const double foretold = proposal.rebalance.imbalance_best;
@@ -481,6 +534,8 @@ int main(void)
     tcase_add_test(tests, a_move_ends_a_preference);
     tcase_add_test(tests, the_65th_pin_is_refused_but_the_others_may_change);
     tcase_add_test(tests, memory_is_judged_by_the_real_size_of_the_slot);
+    tcase_add_test(tests, kept_keys_must_fit_the_memory_for_primary_slots);
+    tcase_add_test(tests, a_rebalance_gives_no_primary_more_kept_keys_than_fit);
     tcase_add_test(tests, twenty_equal_tags_are_evened_out_on_six_nodes);
     tcase_add_test(tests, a_second_run_moves_nothing_and_no_node_is_overfilled);
     tcase_add_test(tests, a_full_node_is_named);
