@@ -10,6 +10,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 static double measured(const struct slot_measure *slot, size_t rank, enum balance by)
 {
@@ -200,6 +201,28 @@ static int check_copies(const struct proposal *out, const struct proposal_input 
     return TORC_OK;
 }
 
+/* Other changes move thousands of slots, and one unknown slot hardly matters there. */
+static int check_sizes_are_known(const struct proposal *out, const struct measure *measure,
+                                 char error[RING_ERROR_SIZE])
+{
+    for (uint16_t slot = 0; slot < SLOT_COUNT && out->fullness.has_limits; slot++) {
+        uint16_t from[COPIES_MAX];
+        uint16_t to[COPIES_MAX];
+        const size_t count = view_owners_placed(out->view, slot, from);
+        const bool stays = view_owners_target(out->next, slot, to) == count &&
+                           memcmp(from, to, count * sizeof(*from)) == 0;
+        if (!stays && !measure->slots[slot].known) {
+            (void)snprintf(error, RING_ERROR_SIZE,
+                           "%s: slot %u may not fit: %s, so its size is unknown; try again",
+                           ring_change_name(out->request.kind), slot,
+                           measure->slots[slot].is_busy ? "a long command holds it"
+                                                        : "its primary does not answer");
+            return TORC_EAGAIN;
+        }
+    }
+    return TORC_OK;
+}
+
 static int check_replicas(const struct proposal *out, const struct summary *summary,
                           char error[RING_ERROR_SIZE])
 {
@@ -238,6 +261,9 @@ int proposal_create(struct proposal *out, const struct proposal_input *input,
     free(sizes);
     if (result == TORC_OK && out->change.copies != 0) {
         result = check_copies(out, input, error);
+    }
+    if (result == TORC_OK && out->change.pins != NULL) {
+        result = check_sizes_are_known(out, input->measure, error);
     }
     if (result != TORC_OK) {
         proposal_deinit(out);

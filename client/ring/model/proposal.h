@@ -37,9 +37,9 @@ struct proposal {
 };
 
 /* 0, or the errors of change_create with one line in `error`. TORC_EINVAL also if the nodes' memory
- * does not allow a number of copies; TORC_EAGAIN if --min-replicas-to-write is in the way, or if
- * a rebalance by memory finds a node without a limit. Before a rebalance with pins, the caller
- * asks change_check_pins about the view's own pins. */
+ * does not allow a number of copies; TORC_EAGAIN if --min-replicas-to-write is in the way, if a
+ * rebalance by memory finds a node without a limit, or if a pin would move a slot of unknown size.
+ * Before a rebalance with pins, the caller asks change_check_pins about the view's own pins. */
 int proposal_create(struct proposal *out, const struct proposal_input *input,
                     char error[RING_ERROR_SIZE]) TORC_MUST_USE;
 void proposal_deinit(struct proposal *proposal);

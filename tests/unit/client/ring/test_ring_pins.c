@@ -277,6 +277,20 @@ START_TEST(memory_is_judged_by_the_real_size_of_the_slot)
 }
 END_TEST
 
+START_TEST(a_slot_of_unknown_size_is_not_moved)
+{
+    begin("---", 1);
+    const uint16_t slot = slot_at("0", 0);
+    measure.slots[slot] = (struct slot_measure){.is_busy = true};
+    ck_assert_int_eq(move(slot, 1), TORC_OK); /* it fits a node without a limit */
+    set_memory(1, 100 * MB, 0);
+    ck_assert_int_eq(move(slot, 1), TORC_EAGAIN);
+    shown_expect(error, "a long command holds it");
+    ck_assert_int_eq(move(slot_at("0", slot + 1), 1), TORC_OK);
+    end();
+}
+END_TEST
+
 /* Nodes 0 and 1 have both slots, and each leads one. Half of a node's memory is for those. */
 static void keep_two_large_slots(uint16_t first, uint16_t second)
 {
@@ -534,6 +548,7 @@ int main(void)
     tcase_add_test(tests, a_move_ends_a_preference);
     tcase_add_test(tests, the_65th_pin_is_refused_but_the_others_may_change);
     tcase_add_test(tests, memory_is_judged_by_the_real_size_of_the_slot);
+    tcase_add_test(tests, a_slot_of_unknown_size_is_not_moved);
     tcase_add_test(tests, kept_keys_must_fit_the_memory_for_primary_slots);
     tcase_add_test(tests, a_rebalance_gives_no_primary_more_kept_keys_than_fit);
     tcase_add_test(tests, twenty_equal_tags_are_evened_out_on_six_nodes);
