@@ -89,9 +89,47 @@ void render_pin_changes(struct buf *out, const struct view *next)
     }
 }
 
-void render_pin_warnings(struct buf *out, const struct view *now, const struct view *next,
-                         const char *warning)
+static bool names_removed_node(const struct pin *pin, const struct change *change)
 {
+    bool names = false;
+    for (size_t i = 0; i < change->step_count; i++) {
+        for (size_t rank = 0; rank < pin->owner_count && change->steps[i].remove; rank++) {
+            names = names || node_id_equal(&pin->owners[rank], &change->steps[i].id);
+        }
+    }
+    return names;
+}
+
+/* The pins to which a change does the same. */
+struct fate {
+    size_t count;
+    uint16_t slot; /* of the first one */
+};
+
+static void add_to_fate(struct fate *fate, const struct pin *pin)
+{
+    if (fate->count++ == 0) {
+        fate->slot = pin->slot;
+    }
+}
+
+static void render_fate(struct buf *out, struct fate fate, const char *warning, const char *what,
+                        const char *why)
+{
+    if (fate.count == 0) {
+        return;
+    }
+    buf_append_format(out, "%s the pin of slot %u %s", warning, fate.slot, what);
+    if (fate.count > 1) {
+        buf_append_format(out, ", like %zu more", fate.count - 1);
+    }
+    buf_append_format(out, ":\n         %s\n", why);
+}
+
+void render_pin_warnings(struct buf *out, const struct proposal *proposal, const char *warning)
+{
+    const struct view *now = proposal->view;
+    const struct view *next = proposal->next;
     if (!view_has_pins(now) && view_has_pins(next)) {
         buf_append_format(
             out,
@@ -99,12 +137,19 @@ void render_pin_warnings(struct buf *out, const struct view *now, const struct v
             "         Those before 0.7.0 work, but see no pins: see docs/upgrade.md\n",
             warning);
     }
+    struct fate deleted = {0};
+    struct fate idle[PIN_LOSES_ZONE + 1] = {0}; /* by state */
     for (size_t i = 0; i < next->pins_target.count; i++) {
         const struct pin *pin = &next->pins_target.items[i];
         const enum pin_state state = view_pins_state(next, pin);
-        if (state != PIN_APPLIES && view_pins_state(now, pin) == PIN_APPLIES) {
-            buf_append_format(out, "%s the pin of slot %u becomes idle:\n         %s\n", warning,
-                              pin->slot, view_pins_why_idle(state));
+        if (names_removed_node(pin, &proposal->change)) {
+            add_to_fate(&deleted, pin);
+        } else if (state != PIN_APPLIES && view_pins_state(now, pin) == PIN_APPLIES) {
+            add_to_fate(&idle[state], pin);
         }
+    }
+    render_fate(out, deleted, warning, "is deleted", "one of its nodes leaves the cluster");
+    for (enum pin_state state = 0; state <= PIN_LOSES_ZONE; state++) {
+        render_fate(out, idle[state], warning, "becomes idle", view_pins_why_idle(state));
     }
 }

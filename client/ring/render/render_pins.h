@@ -6,18 +6,17 @@
 #define TORC_CLIENT_RING_RENDER_PINS_H
 
 #include "base/buf.h"
+#include "client/ring/model/proposal.h"
 #include "client/ring/shared/cells.h"
-#include "ring/view/view.h"
 
 /* The pins of the target ring; nothing if it has none. */
 void render_pins(struct buf *out, const struct view *view, struct look look);
 
-/* In the following, `next` is the view in which a planned change has begun. */
-
-/* For each slot whose pin changes: its owners before and after. */
+/* For each slot whose pin changes: its owners before and after. `next` is the view in which a
+ * planned change has begun. */
 void render_pin_changes(struct buf *out, const struct view *next);
-/* Warns of a first pin, and of pins that become idle. Each line begins with `warning`. */
-void render_pin_warnings(struct buf *out, const struct view *now, const struct view *next,
-                         const char *warning);
+/* Warns of a first pin, and of pins that become idle or are deleted. Each warning begins with
+ * `warning`. */
+void render_pin_warnings(struct buf *out, const struct proposal *proposal, const char *warning);
 
 #endif

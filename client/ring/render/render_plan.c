@@ -284,7 +284,7 @@ static void render_warnings(struct buf *out, const struct proposal *proposal, st
                           proposal->forecast.one_zone_after);
     }
     render_memory_warning(out, proposal, warning);
-    render_pin_warnings(out, proposal->view, next, warning);
+    render_pin_warnings(out, proposal, warning);
     if (proposal->change.copies != 0) {
         render_copies_warnings(out, proposal, warning);
     }

@@ -202,7 +202,8 @@ def test_a_pin_is_idle_without_its_node_and_is_deleted_with_it(new_cluster):
         change(cluster, *undo)
         assert cluster.primary(key) is cluster[3]
     cluster[3].expected_to_end = True
-    well(cluster, "remove", address(cluster[3]), "--yes", "--watch")
+    plan = well(cluster, "remove", address(cluster[3]), "--yes", "--watch")
+    assert "is deleted" in plan and "idle" not in plan
     cluster[0].wait_for_log(f"the pin of slot {slot_of(key)} is deleted")
     assert not pinned(cluster[0]) and ok(cluster[0], "GET", key) == b"1"
 

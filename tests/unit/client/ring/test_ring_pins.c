@@ -239,6 +239,9 @@ START_TEST(the_65th_pin_is_refused_but_the_others_may_change)
     shown_expect(error, "has 64 pins");
     ck_assert_int_eq(move(slot, 3), TORC_OK);
 
+    ck_assert_int_eq(propose((struct change_request){.kind = CHANGE_COPIES, .copies = 3}), TORC_OK);
+    shown_expect(plan(), " becomes idle, like 63 more:\n");
+
     const uint16_t heavy = slot_at("01", 0);
     fill(heavy, MB);
     fill(slot_at("01", heavy + 1), MB);
@@ -533,6 +536,10 @@ START_TEST(idle_pins_are_foretold_and_shown)
     shown_expect(shown_text(&text), "12182 idle ");
     shown_expect(shown_text(&text), "one of its nodes has no weight\n");
     shown_expect(shown_text(&text), " (idle pin)\n");
+    ck_assert_int_eq(propose((struct change_request){
+                         .kind = CHANGE_REMOVE, .nodes = proposal.request.nodes, .node_count = 1}),
+                     TORC_OK);
+    shown_expect(plan(), "the pin of slot 12182 is deleted:\n");
     ck_assert_int_eq(move(1, node), TORC_EAGAIN);
     shown_expect(error, "has no weight, so it cannot be the primary");
     end();
