@@ -419,7 +419,11 @@ static void render_obstacles(struct buf *out, const struct proposal *proposal)
     }
     const enum balance by = proposal->request.by;
     if (rebalance->lacks_pins) {
-        buf_append_format(out, "\nMore pins would help, but a ring has at most %d.\n", PINS_MAX);
+        buf_append_format(
+            out,
+            "\nMore pins would help, but a ring has at most %d, and idle ones count.\n"
+            "Unpin slots that no longer need it, or `unpin all`, and run this again.\n",
+            PINS_MAX);
     } else if (!proposal->request.with_pins && (by == BALANCE_BYTES || by == BALANCE_OPS) &&
                rebalance->imbalance_best >= IMBALANCE_MAX) {
         buf_append_format(out,
