@@ -546,6 +546,22 @@ START_TEST(idle_pins_are_foretold_and_shown)
 }
 END_TEST
 
+START_TEST(slots_fits_the_screen_with_a_pin_and_a_long_key)
+{
+    char key[] = "{foo}:a-key-that-is-wider-than-its-column"; /* in slot 12182 */
+    begin("---", 2);
+    ck_assert_int_eq(move(12182, view->owners[12182][1]), TORC_OK);
+    struct view *moving = view_clone(proposal.next);
+    strcpy(moving->nodes[view->owners[12182][1]].host, "192.168.100.200");
+    ck_assert_int_eq(view_seal(moving), TORC_OK);
+    render_slots(&text, moving, (char *[]){key}, 1);
+    shown_expect(shown_text(&text), " (moving pin)\n");
+    shown_expect_fits(shown_text(&text));
+    view_release(moving);
+    end();
+}
+END_TEST
+
 int main(void)
 {
     TCase *tests = tcase_create("ring_pins");
@@ -566,6 +582,7 @@ int main(void)
     tcase_add_test(tests, reads_at_replicas_count);
     tcase_add_test(tests, weights_are_chosen_with_the_pins_in_place);
     tcase_add_test(tests, idle_pins_are_foretold_and_shown);
+    tcase_add_test(tests, slots_fits_the_screen_with_a_pin_and_a_long_key);
     Suite *suite = suite_create("client/ring_pins");
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
