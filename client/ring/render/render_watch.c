@@ -44,9 +44,10 @@ void render_end(struct buf *out, const struct progress *progress, double seconds
 {
     char duration[CELL_SIZE];
     cells_duration(duration, seconds);
-    buf_append_format(out, "%s: %u slots, watched for %s.\n",
+    buf_append_format(out, "%s: %u %s, watched for %s.\n",
                       progress->turned_back ? "The change was turned back" : "The change is done",
-                      progress->slots.slots_total, duration);
+                      progress->slots.slots_total,
+                      progress->slots.slots_total == 1 ? "slot" : "slots", duration);
     /* The nodes count from their start on. */
     if (progress->pause_us_max != INFO_UNKNOWN && progress->pause_us_p99 != INFO_UNKNOWN) {
         buf_append_format(out,
