@@ -188,15 +188,19 @@ static void lacks_writing_voters(const struct summary *summary, struct findings 
     }
 }
 
-/* Appends the names of the groups that keep their keys, and that the node leads. */
-static void list_kept_groups(const struct view *view, size_t index, struct buf *out)
+/* Appends the names of the groups that keep their keys, and that the node leads. Returns how many.
+ */
+static size_t list_kept_groups(const struct view *view, size_t index, struct buf *out)
 {
+    size_t count = 0;
     for (const struct group_prefix *at = key_groups_after(view->groups, NULL); at != NULL;
          at = key_groups_after(view->groups, at)) {
         if (at->keep && view_is_primary(view, at->slot, &view->nodes[index].id)) {
-            buf_append_format(out, "%s%s", buf_size(out) > 0 ? ", " : "", at->name);
+            buf_append_format(out, "%s%s", count > 0 ? ", " : "", at->name);
+            count++;
         }
     }
+    return count;
 }
 
 static void list_kept_tenants(const struct summary *summary, struct buf *out)
@@ -229,7 +233,7 @@ static void is_full(const struct summary *summary, size_t index, struct findings
     }
     struct buf groups = {0};
     struct buf tenants = {0};
-    list_kept_groups(summary->view, index, &groups);
+    const size_t group_count = list_kept_groups(summary->view, index, &groups);
     list_kept_tenants(summary, &tenants);
     const bool has_groups = buf_size(&groups) > 0;
     const bool has_tenants = buf_size(&tenants) > 0;
@@ -241,7 +245,13 @@ static void is_full(const struct summary *summary, size_t index, struct findings
         (int)buf_size(&groups), has_groups ? buf_head(&groups) : "",
         has_tenants ? ". Tenants that never evict: " : "", (int)buf_size(&tenants),
         has_tenants ? buf_head(&tenants) : "");
-    if (has_groups) {
+    if (group_count > 1 && summary->view->node_count > 1) {
+        finding_step(
+            finding,
+            "Give one of those groups another primary: see `torc-ring plan move group NAME NODE`. "
+            "Or delete keys of those groups%s, or raise --memory",
+            has_tenants ? " or tenants" : "");
+    } else if (has_groups) {
         finding_step(finding,
                      "Delete keys of those groups%s, or raise --memory. More nodes do not help a "
                      "group, because it is one slot",
