@@ -14,7 +14,7 @@ from node_figures import counter
 from persisted import kill_all, ok, persisting, start_all
 from pins import id_of, owners_of, pin_elsewhere, pinned, propose, tag_without_pins
 from recovery import epoch, status, wait_recovered
-from released import NEW, each_of, of_levels
+from released import each_of, of_levels
 from ring_tool import NOT_BEGUN, REFUSED, USAGE, address, begin, end, run, well
 from torc_cluster import USUAL_OVERHEAD, key_for, pairs, slot_of, wait_until
 from zones import in_zones
@@ -284,6 +284,11 @@ def use_released_libtorc(cluster, old, keys):
             shell.wait_for_hits(key)
             ok(cluster[0], "SET", key, 3)
             wait_until(lambda: shell.get(key) == "3", what=f"{key} is invalidated")
+        # The slot moves while the key is cached, and the client's view does not show that.
+        shell.wait_for_hits(keys[1])
+        change(cluster, "move", "key", keys[1], address(owners_of(cluster)[slot_of(keys[1])][1]))
+        ok(cluster[0], "SET", keys[1], 4)
+        wait_until(lambda: shell.get(keys[1]) == "4", what="the moved key is invalidated")
     with Shell(seeds_of(cluster), command=old.shell) as shell:
         for policy in range(2, 7):
             shell.ask(f".read {policy}")
@@ -311,7 +316,7 @@ def test_released_programs_work_with_64_pins(new_cluster, old, tmp_path):
         old.run_ring(cluster[0], "check")
 
     values = cluster[0].client().mget(keys)
-    NEW.run_ring(cluster[0], "export", tmp_path / "all.rdb")
+    old.run_ring(cluster[0], "export", tmp_path / "all.rdb")
     old.run_ring(cluster[0], "import", tmp_path / "all.rdb", "--flush", "--yes")
     assert cluster[1].client().mget(keys) == values
 
