@@ -201,15 +201,30 @@ static bool may_have_victims(const struct worker *worker, struct eviction last)
 
 /* The most that a write of `size` bytes evicts. Its arguments do not tell what it will add, so it
  * pays for what the last writes have added. It evicts its own size too, so that an older excess
- * shrinks. What exceeds the limit meanwhile is left to the ticks. */
+ * shrinks. What exceeds the limit meanwhile is left to the ticks. So is more growth than a small
+ * write can cause: that comes from slots that the node has begun to lead. */
 static int64_t due_for_write(const struct worker *worker, int64_t led, int64_t size)
 {
     const int64_t goal = worker->led_after_eviction;
-    return size + (goal != 0 && led > goal ? led - goal : 0);
+    const int64_t growth = goal != 0 && led > goal ? led - goal : 0;
+    return size + (growth < BUDGET_LARGE ? growth : BUDGET_LARGE);
 }
 
-/* Growth shows in lumps, and a write evicts only so many keys. So the next writes go on towards the
- * size that this one should have reached. */
+/* One eviction takes only so many keys. Writes that each add more than those would outrun it. */
+static struct eviction evict_for_write(struct worker *worker, struct room_wish wish)
+{
+    struct eviction done = evict(worker, wish);
+    for (int64_t last = (int64_t)done.bytes; last > 0 && wish.bytes - last > UNPAID_BYTES_MAX;) {
+        wish.bytes -= last;
+        wish.urgent_bytes = wish.urgent_bytes > last ? wish.urgent_bytes - last : 0;
+        last = (int64_t)evict(worker, wish).bytes;
+        done.bytes += (uint64_t)last;
+    }
+    return done;
+}
+
+/* Growth shows in lumps, and a write need not pay a whole lump. So the next writes go on towards
+ * the size that this one should have reached. */
 static void note_eviction_goal(struct worker *worker, int64_t goal)
 {
     const int64_t least = node_led_memory(worker->node) - UNPAID_BYTES_MAX;
@@ -253,7 +268,7 @@ static __attribute__((noinline)) bool make_room(struct worker *worker, int64_t s
                                    .urgent_bytes = fits_gap ? 0 : size,
                                    .victim_max = INT64_MAX,
                                    .was_shrinking = was_shrinking};
-    const struct eviction done = excess >= 0 ? evict(worker, wish) : (struct eviction){0};
+    const struct eviction done = excess >= 0 ? evict_for_write(worker, wish) : (struct eviction){0};
     note_eviction_goal(worker, led - wish.bytes);
     return fits_gap || (!is_filled && may_have_victims(worker, done));
 }

@@ -8,8 +8,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define KEYS 20000
-#define LUMP 300 /* keys; a write evicts at most 64 */
+#define KEYS 200000
+#define LUMP 300 /* keys; one eviction takes at most 64 */
+#define UNPAID_BYTES_MAX (64 * 1024)
 #define WRITES 10
 
 static struct fake_node *fake;
@@ -19,7 +20,7 @@ static void add_keys(unsigned from, unsigned count)
 {
     for (unsigned i = from; i < from + count; i++) {
         char key[16];
-        snprintf(key, sizeof(key), "many:%05u", i);
+        snprintf(key, sizeof(key), "many:%06u", i);
         fake_set(fake, led, key, "value", 0);
     }
 }
@@ -67,6 +68,18 @@ START_TEST(the_next_writes_evict_what_one_write_could_not)
 }
 END_TEST
 
+START_TEST(writes_that_each_add_a_lump_do_not_outrun_eviction)
+{
+    admit_write();
+    const int64_t before = node_led_memory(&fake->node);
+    for (unsigned i = 0; i < 4 * WRITES; i++) {
+        add_keys(KEYS + i * LUMP, LUMP);
+        admit_write();
+    }
+    ck_assert_int_le(node_led_memory(&fake->node), before + 2 * UNPAID_BYTES_MAX);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("unpaid growth");
@@ -74,6 +87,7 @@ int main(void)
     tcase_add_checked_fixture(tests, setup, teardown);
     tcase_set_timeout(tests, 60);
     tcase_add_test(tests, the_next_writes_evict_what_one_write_could_not);
+    tcase_add_test(tests, writes_that_each_add_a_lump_do_not_outrun_eviction);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);
