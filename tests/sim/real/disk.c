@@ -771,9 +771,15 @@ REPLACE(bool, data_file_is_cached, int fd, uint64_t offset)
     return false;
 }
 
+/* posix_fadvise frees pages, but never changes the size of a file. Only a power cut shows the size
+ * that the disk has. */
 REPLACE(void, data_file_uncache, int fd)
 {
-    drop_clean_pages(content_of(fd));
+    struct content *content = content_of(fd);
+    const size_t size = buf_size(&content->cached);
+    drop_clean_pages(content);
+    content->may_differ = buf_size(&content->cached) != size;
+    resize(&content->cached, size);
 }
 
 static int move(const char *path, const char *new_path)
