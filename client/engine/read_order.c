@@ -47,12 +47,15 @@ static bool is_marked(const struct read_order *order, uint64_t token)
     return ticket != NULL;
 }
 
-static bool must_wait(const struct read_order *order, const struct call *call)
+static bool must_wait(const struct torc *handle, const struct call *call)
 {
+    const struct read_order *order = &handle->read_order;
     if (order->moved_count > 0 && is_marked(order, token_of(call, MOVED_READ))) {
         return true;
     }
-    if (call->route.readonly) {
+    /* Without request IDs, a write that may have been executed is never retried, so retries cannot
+     * reorder it with a read. It may then come here late, and must not wait for a later read. */
+    if (call->route.readonly || !handle->table.once) {
         return false;
     }
     return call->route.key_hash == 0 ? is_marked(order, token_of(call, ANY_KEY))
@@ -137,14 +140,12 @@ static void dequeue(struct read_order *order, struct wait_queue *queue, struct c
 bool read_order_defer(struct torc *handle, struct call *call)
 {
     struct read_order *order = &handle->read_order;
-    /* Without request IDs, a write that may have been executed is never retried, so retries cannot
-     * reorder it with a read. */
     const bool is_needed = handle->table.once || order->moved_count > 0 || order->queue_count > 0;
     if (call->admitted || !call_is_ordered(call) || !is_needed) {
         return false;
     }
     struct wait_queue *queue = find_queue(order, call);
-    if (queue == NULL && !must_wait(order, call)) {
+    if (queue == NULL && !must_wait(handle, call)) {
         admit(order, call);
         return false;
     }
@@ -196,7 +197,7 @@ void read_order_release(struct torc *handle)
     while (order->due != NULL && !handle->closing) {
         struct wait_queue *queue = order->due;
         struct call *call = queue->calls.first;
-        if (must_wait(order, call)) {
+        if (must_wait(handle, call)) {
             set_due(order, queue, false);
         } else {
             dequeue(order, queue, call);

@@ -1,6 +1,7 @@
 """A call that waits at a node holds up no other thread's reads, and each thread keeps its order."""
 
 import contextlib
+import re
 
 import pytest
 
@@ -91,6 +92,29 @@ def test_a_write_stays_behind_a_read_of_its_thread_that_has_moved(relay):
         assert writer.command("GET", "{a}1") == b"old" and relay.count(b"new") == 0
         relay.release()
         assert ordered.reply() == b"OK"
+
+
+@pytest.mark.parametrize("relay", ["redis"], indirect=True)
+def test_a_read_that_has_moved_changes_the_order_of_no_other_thread(relay):
+    """Behind a script that is retried, a write is submitted before that read moves, and a read after it."""
+    script = "return redis.call('GET', KEYS[1]) or redis.error_reply('TRYAGAIN not yet')"
+    with threads_behind(relay, 2) as (ordered, reader), Raw(relay.target) as raw:
+        ordered.command(".forget", "EVAL", script, 1, "{a}ready")
+        relay.wait_for(b"not yet", 2)
+        ordered.command(".forget", "SET", "{a}1", "new")
+        relay.hold(b"not yet")
+        wait_until(lambda: relay.has_held)
+        assert reader.command("GET", "b") == b"old"
+        first_hold = relay.released
+        relay.hold(b"slow")
+        get_stuck(reader, relay, "blocking", "GET slow")
+        ordered.command(".forget", "STRLEN", "{a}1")
+        raw.command("SET", "{a}ready", "yes")
+        first_hold.set()
+        assert ordered.command("GET", "{a}1") == b"new"
+        relay.release()
+        assert reader.reply() is None
+    assert re.findall(b"new|STRLEN", b"".join(data for _, data in relay.arrived)) == [b"new", b"STRLEN"]
 
 
 def test_reads_pass_more_waiting_reads_than_there_are_spares(relay):

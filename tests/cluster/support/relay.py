@@ -20,6 +20,7 @@ class Relay(socketserver.ThreadingTCPServer):
         self.arrived = []  # (connection, bytes)
         self.connections = []
         self.words = ()
+        self.has_held = False  # since the last call of `hold`
         self.released = threading.Event()
         threading.Thread(target=self.serve_forever, args=(0.01,), daemon=True).start()
 
@@ -30,7 +31,7 @@ class Relay(socketserver.ThreadingTCPServer):
 
     def hold(self, *words):
         """From now on, holds what contains one of these words."""
-        self.released = threading.Event()
+        self.released, self.has_held = threading.Event(), False
         self.words = words
 
     def release(self):
@@ -71,6 +72,7 @@ class Connection(socketserver.BaseRequestHandler):
             self.awaits_reply = True
             relay.arrived.append((self, data))
             if is_held:
+                relay.has_held = True
                 released.wait()
             threading.Event().wait(relay.delay_s)
             upstream.sendall(data)
