@@ -342,6 +342,9 @@ void dispatch(struct torc *handle, struct call *call)
         discovery_start(handle);
         return;
     }
+    if (TORC_UNLIKELY(call->has_moved) && read_order_delay_moved(handle, call)) {
+        return;
+    }
     /* A reply may come before the send has returned. A retry would rewrite that send's prefix. */
     if (TORC_UNLIKELY(call->pins > 0) && call->request_id != 0) {
         outcome_postpone(handle, call);

@@ -144,12 +144,18 @@ int engine_submit(struct torc *handle, struct call *call)
     }
     if (call->due_ms == 0) {
         dispatch_in_order(handle, call);
-        return TORC_OK;
+    } else {
+        engine_delay(handle, call, call->due_ms);
     }
-    call->place = CALL_DELAYED;
-    call_list_append(&handle->delayed, call);
-    engine_schedule(handle, call->due_ms);
     return TORC_OK;
+}
+
+void engine_delay(struct torc *handle, struct call *call, uint64_t due_ms)
+{
+    call->place = CALL_DELAYED;
+    call->due_ms = due_ms;
+    call_list_append(&handle->delayed, call);
+    engine_schedule(handle, due_ms);
 }
 
 void engine_complete(struct torc *handle, struct call *call)

@@ -25,6 +25,8 @@ void engine_step(struct torc *handle, const struct waiter *waiter, uint64_t unti
  * TORC_EOVERLOAD: too many calls are outstanding; then the call is not taken and has an error text.
  * Long-lived calls are always taken. */
 int engine_submit(struct torc *handle, struct call *call) TORC_MUST_USE;
+/* Dispatches a call that is in no list at due_ms, after the calls that are due then already. */
+void engine_delay(struct torc *handle, struct call *call, uint64_t due_ms);
 /* Sends what has been submitted, even while a batch is being gathered. */
 void engine_flush_now(struct torc *handle);
 /* For a blocking call: waits briefly for the next calls of the threads that were answered together

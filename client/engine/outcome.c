@@ -41,12 +41,9 @@ static void retry_or_finish(struct torc *handle, struct call *call)
     call->connection = NULL;
     if (delay_ms == 0) {
         dispatch(handle, call);
-        return;
+    } else if (!call->has_moved || !read_order_delay_moved(handle, call)) {
+        engine_delay(handle, call, now_ms + delay_ms);
     }
-    call->place = CALL_DELAYED;
-    call->due_ms = now_ms + delay_ms;
-    call_list_append(&handle->delayed, call);
-    engine_schedule(handle, call->due_ms);
 }
 
 static void want_view(struct torc *handle, bool urgent)

@@ -102,6 +102,33 @@ void read_order_note_move(struct torc *handle, struct call *call)
     order->moved_count++;
 }
 
+/* The reads of one origin and slot move together, so their tickets are in their order. */
+static const struct call *find_moved_before(const struct read_order *order, const struct call *call)
+{
+    const struct read_ticket *ticket = &call->tickets[0];
+    const uint64_t token = ticket->token;
+    while (ticket != order->tickets[bucket_of(token)]) {
+        ticket = ticket->previous;
+        if (ticket->token == token) {
+            return (const struct call *)(const void *)((const char *)ticket -
+                                                       offsetof(struct call, tickets));
+        }
+    }
+    return NULL;
+}
+
+bool read_order_delay_moved(struct torc *handle, struct call *call)
+{
+    assert(call->has_moved);
+    const struct call *earlier =
+        call_is_ordered(call) ? find_moved_before(&handle->read_order, call) : NULL;
+    if (earlier == NULL || earlier->place != CALL_DELAYED) {
+        return false;
+    }
+    engine_delay(handle, call, earlier->due_ms);
+    return true;
+}
+
 /* ---- wait queues ---- */
 
 static struct wait_queue *find_queue(const struct read_order *order, const struct call *call)

@@ -34,6 +34,9 @@ struct read_order {
 bool read_order_defer(struct torc *handle, struct call *call);
 /* To be called when a read moves to a spare connection. */
 void read_order_note_move(struct torc *handle, struct call *call);
+/* For the retry of a read that has moved. True: an earlier read of its origin and slot waits for
+ * its own retry, and this one is delayed until then. */
+bool read_order_delay_moved(struct torc *handle, struct call *call);
 /* To be called when a call is completed. */
 void read_order_completed(struct torc *handle, struct call *call);
 /* Removes a call that waits here. */

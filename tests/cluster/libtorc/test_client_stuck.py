@@ -2,6 +2,7 @@
 
 import contextlib
 import re
+import socket
 
 import pytest
 
@@ -92,6 +93,26 @@ def test_a_write_stays_behind_a_read_of_its_thread_that_has_moved(relay):
         assert writer.command("GET", "{a}1") == b"old" and relay.count(b"new") == 0
         relay.release()
         assert ordered.reply() == b"OK"
+
+
+def test_reads_that_have_moved_keep_their_order_when_their_spare_breaks(relay):
+    keys = [b"{a}moved%d" % number for number in range(30)]
+    with threads_behind(relay, 2) as (writer, ordered):
+        get_stuck(writer, relay, "blocking", "SET c slow")
+        assert ordered.command("GET", "b") == b"old"
+        first_hold = relay.released
+        relay.hold(b"moved")
+        ordered.send_batch("pipeline", *[("GET", key) for key in keys])
+        relay.wait_for(b"moved", len(keys))
+        spare = relay.arrived[-1][0]
+        first_hold.set()
+        assert writer.reply() == b"OK"
+        relay.words = ()
+        relay.arrived.clear()
+        spare.request.shutdown(socket.SHUT_RDWR)
+        assert [ordered.reply() for _ in keys] == [None] * len(keys)
+    retried = b"".join(data for connection, data in relay.arrived if connection is relay.connections[0])
+    assert re.findall(rb"{a}moved\d+", retried) == keys
 
 
 @pytest.mark.parametrize("relay", ["redis"], indirect=True)
