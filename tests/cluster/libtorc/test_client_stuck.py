@@ -182,14 +182,14 @@ def test_reads_pass_calls_that_wait_for_a_frozen_replica(new_cluster):
     untouched = [untouched_key, "{%s}untouched" % written[0]]
     for key in untouched:
         healthy.ask("SET", key, "value")
-    with Driver(seeds_of(cluster), "near", threads=2 * len(written) + 1) as process, healthy.raw() as raw:
-        writers, readers, script = process.threads[:6], process.threads[6:-1], process.threads[-1]
+    with Driver(seeds_of(cluster), "near", threads=len(written) + 2) as process, healthy.raw() as raw:
+        writer, *readers, script = process.threads
         assert process.command(".get", untouched[0]) == b"value"
         pause(frozen)
         try:
             writes = count_calls(raw, b"set")
-            for writer, key in zip(writers, written):
-                writer.send(encode("SET", key, "new"))
+            # In one piece: a node begins no later request of a connection that waits.
+            writer.send_batch("pipeline", *[("SET", key, "new") for key in written])
             wait_until(lambda: count_calls(raw, b"set") >= writes + len(written))
             script.send(encode("EVAL", "return 1", 1, written[0]))  # it holds the slot
             for reader, key in zip(readers, written):
@@ -199,7 +199,8 @@ def test_reads_pass_calls_that_wait_for_a_frozen_replica(new_cluster):
             assert not any(thread.has_replied() for thread in process.threads)
         finally:
             frozen.resume()
-        assert [thread.reply() for thread in process.threads] == [b"OK"] * 6 + [b"new"] * 6 + [1]
+        assert [writer.reply() for _ in written] == [b"OK"] * 6
+        assert [thread.reply() for thread in (*readers, script)] == [b"new"] * 6 + [1]
 
 
 def count_calls(raw, command):

@@ -66,8 +66,8 @@ bool answer(struct fake *fake, unsigned connection, const struct arguments *argu
     } else if (script.breaks) {
         script.broken++;
         open = false;
-    } else if (script.holds_back && fake_said(arguments, 0, "get")) {
-        script.held_back++;
+    } else if (script.holds_back) {
+        script.held_back += fake_said(arguments, 0, "get");
     } else if (script.silent || connection < script.silent_below) {
     } else if (fake_said(arguments, 0, "asking")) {
         script.asked++;
