@@ -75,8 +75,8 @@ target_link_libraries(torc PUBLIC PkgConfig::HIREDIS PRIVATE PkgConfig::XXHASH P
 # "crc16" or "buf_append". Its section groups are dissolved, or the linker would drop them for those of the program.
 set(merged ${CMAKE_CURRENT_BINARY_DIR}/libtorc-merged.o)
 add_custom_command(OUTPUT ${merged}
-  COMMAND ${CMAKE_LINKER} -r --force-group-allocation -o ${merged} ${objects}
-  COMMAND ${CMAKE_OBJCOPY} --keep-global-symbols=${exports} ${merged}
+  COMMAND ${CMAKE_LINKER} -r -o ${merged} ${objects}
+  COMMAND ${CMAKE_OBJCOPY} --remove-section=.group --keep-global-symbols=${exports} ${merged}
   DEPENDS ${objects} ${exports} COMMAND_EXPAND_LISTS VERBATIM)
 add_library(torc_archive STATIC ${merged})
 set_target_properties(torc_archive PROPERTIES OUTPUT_NAME torc EXPORT_NAME static LINKER_LANGUAGE C)

@@ -53,9 +53,10 @@ def test_another_project_contains_the_library(tmp_path):
     (tmp_path / "main.c").write_text(PROGRAM)
     (tmp_path / "base").mkdir()
     (tmp_path / "base" / "error.h").write_text("#error this is the header of the other project\n")
-    # A warning is no error there.
-    run("cmake", "-G", "Ninja", "-S", tmp_path, "-B", tmp_path / "build", "-DCMAKE_C_FLAGS=-Wunused-macros")
-    run("ninja", "-C", tmp_path / "build", "user")
+    # A warning is no error there, and the linker may lack options of GNU ld, as gold and clang's lld do.
+    run("cmake", "-G", "Ninja", "-S", tmp_path, "-B", tmp_path / "build", "-DCMAKE_C_FLAGS=-Wunused-macros",
+        "-DCMAKE_LINKER=ld.gold")
+    run("ninja", "-C", tmp_path / "build")
     assert run(tmp_path / "build" / "user") == "invalid argument\n"
 
 
