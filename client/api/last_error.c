@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "client/engine/call.h"
 #include "client/engine/handle.h"
+#include "client/rules/hiredis_compat.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -50,6 +51,12 @@ int last_error_of_call(const struct torc *handle, const struct call *call)
 
 int last_error_of_options(const struct torc *handle)
 {
+    if (hiredis_check() == TORC_EVERSION) {
+        return last_error_set(handle, TORC_EVERSION,
+                              "libtorc was built with hiredis %d.%d, but the process has a hiredis "
+                              "with other structs: use one hiredis for both",
+                              HIREDIS_MAJOR, HIREDIS_MINOR);
+    }
     return last_error_set(handle, TORC_EINVAL, "the handle was given options that are not valid");
 }
 

@@ -18,7 +18,7 @@ int last_error_set(const struct torc *handle, int error, const char *format, ...
 int last_error_plain(const struct torc *handle, int error);
 /* ... as the completed call has it, ... */
 int last_error_of_call(const struct torc *handle, const struct call *call);
-/* ... for a handle whose options were invalid. */
+/* ... for a handle whose options were invalid, or whose hiredis was refused. */
 int last_error_of_options(const struct torc *handle);
 /* For an error of callbacks_start_thread or callbacks_promise_thread. Returns it. */
 int last_error_of_callbacks(const struct torc *handle, int error);

@@ -89,16 +89,6 @@ static int read_options(struct torc *handle, const struct torc_options *options,
     return result;
 }
 
-static int check_hiredis(char error[ERROR_TEXT_SIZE])
-{
-    const int result = hiredis_check();
-    (void)snprintf(error, ERROR_TEXT_SIZE,
-                   "libtorc was built with hiredis %d.%d, but the process has a hiredis with other "
-                   "structs: use one hiredis for both",
-                   HIREDIS_MAJOR, HIREDIS_MINOR);
-    return result;
-}
-
 int torc_connect(const struct torc_options *options, struct torc **out)
 {
     return torc_connect_secure(options, NULL, out);
@@ -123,9 +113,9 @@ int torc_connect_secure(const struct torc_options *options, const struct torc_se
     prng_init(&handle->prng, handle->instance_id);
     retry_budget_init(&handle->budget, clock_now_ms());
     last_error_begin(handle);
-    int result = read_options(handle, options, security, text);
+    int result = hiredis_check();
     if (result == TORC_OK) {
-        result = check_hiredis(text);
+        result = read_options(handle, options, security, text);
     }
     handle->loads = loads_create();
     if (handle->loads == NULL) {
@@ -142,6 +132,9 @@ int torc_connect_secure(const struct torc_options *options, const struct torc_se
         torc_close(handle);
         *out = NULL;
         return result;
+    }
+    if (result == TORC_EVERSION) {
+        return last_error_of_options(handle);
     }
     if (result != TORC_OK) {
         return last_error_set(handle, result, "%s", text);

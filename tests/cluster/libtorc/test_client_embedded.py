@@ -88,6 +88,8 @@ int main(void)
     struct torc *torc;
     printf("%d ", torc_connect(&(struct torc_options){.seeds = "SEEDS"}, &torc));
     puts(torc_error(torc));
+    torc_reply_free(torc_command(torc, "PING"));
+    printf("%d %s\\n", torc_error_code(torc), torc_error(torc));
     torc_close(torc);
 }
 """
@@ -114,13 +116,14 @@ def test_a_hiredis_with_other_structs_is_refused(cluster, tmp_path):
     command = ["cc", f"-I{tmp_path}/include", tmp_path / "main.c", LIBRARY, f"-Wl,-rpath,{LIBRARY.parent}",
                "-o", tmp_path / "user"]
     run(*command, tmp_path / "parser.c")
-    assert run(tmp_path / "user").startswith("-4 libtorc was built with hiredis ")
+    of_connect, of_command = run(tmp_path / "user").splitlines()
+    assert of_connect.startswith("-4 libtorc was built with hiredis ") and of_command == of_connect
 
     system = run("pkg-config", "--variable=includedir", "hiredis").strip().removesuffix("/hiredis")
     header = shutil.copytree(f"{system}/hiredis", tmp_path / "include" / "hiredis") / "hiredis.h"
     header.write_text(header.read_text().replace("#define HIREDIS_MINOR ", "#define HIREDIS_MINOR 9"))
     run(*command)
-    assert run(tmp_path / "user") == "0 \n"
+    assert run(tmp_path / "user") == "0 \n0 \n"
     header.write_text(header.read_text().replace("} redisReply;", "double more; } redisReply;"))
     refused = subprocess.run(command, capture_output=True, text=True, check=False)
     assert refused.returncode != 0 and "a hiredis whose redisReply differs" in refused.stderr
