@@ -11,8 +11,14 @@ struct line {
     char text[ERROR_TEXT_SIZE];
 };
 
+static void free_line(struct line **line)
+{
+    free(*line);
+}
+
 static void deliver(struct torc *handle, struct delivery *delivery)
 {
+    ON_EXIT(free_line)
     struct line *line = (struct line *)(void *)((char *)delivery - offsetof(struct line, delivery));
     handle_lock(handle);
     const struct log log = handle->log;
@@ -20,7 +26,6 @@ static void deliver(struct torc *handle, struct delivery *delivery)
     if (log.callback != NULL) {
         log.callback(handle, line->text, log.context);
     }
-    free(line);
 }
 
 void log_line(struct torc *handle, const struct node *node, const char *format, ...)
