@@ -47,6 +47,7 @@ static struct torc *torc;
 static unsigned lease_ms;
 static int row_count;
 static _Atomic(bool) stop;
+static _Atomic(long) last_load_began[ROWS_MAX]; /* in this process */
 
 static long next_event(void)
 {
@@ -61,6 +62,7 @@ static int load(struct torc *handle, struct torc_bytes key, struct torc_value *v
     (void)handle;
     (void)key;
     reading->waited_until = next_event();
+    last_load_began[row] = reading->waited_until;
     const long version = database->versions[row];
     (void)poll(NULL, 0, row == SLOW_ROW ? SLOW_LOAD_MS : rand_r(reading->seed) % 40);
     printf("load %d %ld %ld\n", row, reading->waited_until, next_event());
@@ -81,8 +83,12 @@ static void read_row(struct torc_bytes key, struct reading reading)
     const long began = next_event();
     const long invalidated = database->invalidated[reading.row];
     const int result = torc_get_or_load_leased(torc, key, &options, lease_ms, &value);
-    printf("read %d %ld %ld %ld %ld %d %s\n", reading.row, began,
-           reading.waited_until > 0 ? reading.waited_until : next_event(), invalidated,
+    if (reading.waited_until == 0) {
+        /* Threads that have waited together share the load that ends their wait. */
+        const long shared_began = last_load_began[reading.row];
+        reading.waited_until = shared_began > began ? shared_began : next_event();
+    }
+    printf("read %d %ld %ld %ld %ld %d %s\n", reading.row, began, reading.waited_until, invalidated,
            (long)database->versions[reading.row], result, result == 0 ? value.data : "-1");
     torc_value_free(&value);
 }

@@ -118,7 +118,8 @@ def check_history(fleet):
     loads = [load for member in fleet.members for load in member.events("load") if load[0] == SLOW_ROW]
     loads.sort(key=lambda load: load[2])
     awaited = collections.Counter(count_awaited(read, loads) for read in reads if read.row == SLOW_ROW)
-    assert 1 <= max(awaited) <= 3, awaited  # two of others, and the one that its process makes for it
+    # Two that it has waited for. Another one may fit into its reads of the cache and its pauses.
+    assert 1 <= max(awaited) <= 3, awaited
     print(f"{len(reads)} reads; loads awaited: {awaited}")
 
 
