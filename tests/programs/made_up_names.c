@@ -2,8 +2,8 @@
  * Preloaded: a name server for tests. All its addresses are loopback.
  *
  *      two.test        127.0.0.2, and then 127.0.0.1
- *      locking.test    127.0.0.1, after 50 ms with a lock held, as glibc holds one to sort
- * addresses late.test       127.0.0.1, once the process has read a byte from its standard input
+ *      locking.test    127.0.0.1, after 50 ms with a lock held, as glibc holds one
+ *      late.test       127.0.0.1, once the process has read a byte from its standard input
  *
  * The last two first write a dot to standard output.
  */

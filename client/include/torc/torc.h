@@ -31,8 +31,7 @@
 #include <stdint.h>
 #include <string.h>
 
-/* The size of a redisReply in the hiredis that libtorc was built with. hiredis 1.0 has changed it.
- */
+/* The size of a redisReply in the hiredis that libtorc was built with. It has changed in 1.0. */
 #ifdef TORC_REPLY_SIZE
 #define TORC_OTHER_HIREDIS                                                                         \
     "libtorc was built with a hiredis whose redisReply differs: use that hiredis, or rebuild "     \
