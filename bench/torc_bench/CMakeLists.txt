@@ -2,9 +2,9 @@
 find_library(LIBEV_LIBRARY ev REQUIRED)
 
 add_library(torc_bench_core STATIC address.c chart.c comparison.c costs.c dataset.c history.c ledger.c
-            mix.c options.c options_help.c page.c reply.c report.c report_html.c report_json.c
-            request.c schedule.c series.c sizes.c slot_map.c stats.c template.c timeline.c trace.c
-            trace_csv.c trace_monitor.c values.c zipf.c)
+            mix.c options.c options_help.c page.c printable.c reply.c report.c report_html.c
+            report_json.c request.c schedule.c series.c sizes.c slot_map.c stats.c template.c
+            timeline.c trace.c trace_csv.c trace_monitor.c values.c zipf.c)
 target_link_libraries(torc_bench_core PUBLIC torc_client_secure torc_expander torc_resp PkgConfig::HIREDIS
                       PkgConfig::JANSSON PkgConfig::XXHASH m)
 add_library(torc_bench ALIAS torc_bench_core)

@@ -5,8 +5,10 @@
 #include "bench/torc_bench/comparison.h"
 #include "bench/torc_bench/options.h"
 #include "bench/torc_bench/output.h"
+#include "bench/torc_bench/printable.h"
 
 #include <getopt.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -23,7 +25,9 @@ struct arguments {
 
 static int complain(const char *subject, const char *text)
 {
-    (void)fprintf(stderr, "torc-bench: %s: %s\n", subject, text);
+    char shown[OPTION_NAME_SIZE];
+    (void)fprintf(stderr, "torc-bench: %s: %s\n",
+                  printable_copy(shown, sizeof(shown), bytes_of(subject)), text);
     return TORC_EINVAL;
 }
 
@@ -93,7 +97,9 @@ static int read_run(struct saved_run *run, const struct arguments *arguments, si
     }
     buf_deinit(&text);
     if (failure != NULL) {
-        (void)fprintf(stderr, "torc-bench: cannot read '%s': %s\n", arguments->paths[index],
+        char path[PATH_MAX];
+        (void)fprintf(stderr, "torc-bench: cannot read '%s': %s\n",
+                      printable_copy(path, sizeof(path), bytes_of(arguments->paths[index])),
                       failure);
         return TORC_EINVAL;
     }

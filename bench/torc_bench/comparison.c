@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "base/text.h"
 #include "bench/torc_bench/page.h"
+#include "bench/torc_bench/printable.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -12,19 +13,6 @@
 #define LABEL_WIDTH 22
 #define NO_CELL "-"
 
-/* A name must not move the cursor of a terminal. UTF-8 has further controls from C2 80 to C2 9F. */
-static void copy_printable(char *out, size_t size, const char *text)
-{
-    (void)snprintf(out, size, "%s", text);
-    for (unsigned char *at = (unsigned char *)out; *at != '\0'; at++) {
-        if (*at < ' ' || *at == 0x7f) {
-            *at = '?';
-        } else if (at[0] == 0xc2 && at[1] >= 0x80 && at[1] <= 0x9f) {
-            at[0] = at[1] = '?';
-        }
-    }
-}
-
 /* ---- reading ---- */
 
 int saved_run_init(struct saved_run *run, const char *name, struct bytes json,
@@ -33,7 +21,7 @@ int saved_run_init(struct saved_run *run, const char *name, struct bytes json,
     json_error_t failure;
     *run = (struct saved_run){
         .json = json_loadb(json.size > 0 ? json.data : "", json.size, 0, &failure)};
-    copy_printable(run->name, sizeof(run->name), name);
+    (void)printable_copy(run->name, sizeof(run->name), bytes_of(name));
     if (run->json == NULL) {
         (void)snprintf(error, SAVED_RUN_ERROR_SIZE, "it is no JSON, from line %d on", failure.line);
         return TORC_EINVAL;
@@ -127,7 +115,7 @@ static void write_software(const struct row *row, const json_t *json, char cell[
         if (software != NULL && version != NULL) {
             char text[CELL_SIZE];
             (void)snprintf(text, sizeof(text), "%s %s", software, version);
-            copy_printable(cell, CELL_SIZE, text);
+            (void)printable_copy(cell, CELL_SIZE, bytes_of(text));
             return;
         }
     }
@@ -297,7 +285,7 @@ static void warn_if_different(const struct pair *pair, const char *option)
     char name[CELL_SIZE];
     char values[2][CELL_SIZE];
     char text[WARNING_SIZE];
-    copy_printable(name, sizeof(name), option);
+    (void)printable_copy(name, sizeof(name), bytes_of(option));
     (void)snprintf(text, sizeof(text), "the loads differ: %s is %s in %s, but %s in %s", name,
                    describe(first, values[0]), pair->first->name, describe(second, values[1]),
                    pair->second->name);

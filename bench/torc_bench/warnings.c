@@ -2,12 +2,13 @@
 
 #include "base/attributes.h"
 #include "base/min_max.h"
+#include "bench/torc_bench/printable.h"
 #include "bench/torc_bench/retries.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 
-#define SHOWN_LINE_SIZE_MAX 40
+#define SHOWN_LINE_SIZE 41
 /* A cache that is only warm does not hit so often in a row by chance. */
 #define SUSPECT_HITS 100
 
@@ -77,10 +78,10 @@ void warn_before_run(const struct run *run)
     }
     warn_of_idle_value_options(run);
     if (run->trace.may_have_columns) {
-        const struct bytes line = trace_key(&run->trace, 0);
+        char line[SHOWN_LINE_SIZE];
         warn("the trace seems to have columns, but each whole line is taken as a key, such as "
-             "'%.*s'; --trace-column N takes the Nth column",
-             (int)min_u64(line.size, SHOWN_LINE_SIZE_MAX), line.data);
+             "'%s'; --trace-column N takes the Nth column",
+             printable_copy(line, sizeof(line), trace_key(&run->trace, 0)));
     }
 }
 

@@ -113,6 +113,9 @@ def test_names_stay_text(save, tmp_path):
     page = (tmp_path / "page").read_text()
     assert "<b>&?[2J%s" in out and "\033" not in out + warnings + page
     assert "&lt;b&gt;&amp;?[2J%s" in page and "ECHO &lt;b&gt;" in page and "<b>" not in page
+    for name in "gone\033[2J\n", "--\033[2J":
+        said = compare("a", name, code=2)[1]
+        assert "?[2J" in said and said.rstrip("\n").isprintable()
 
 
 def test_what_cannot_be_compared_is_named(save, tmp_path):

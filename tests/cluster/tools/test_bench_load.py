@@ -92,6 +92,8 @@ def test_a_trace_with_blanks_is_split_only_on_request(cluster, bench, tmp_path):
     assert report["hits"] == 0 and "seems to have columns" in text and "'1 a 0'" in text
     report, text = bench("--trace", tmp_path / "trace", "--trace-column", 2, "--trace-sizes", 3)
     assert (report["hits"], cluster[0].ask("STRLEN", "a")) == (1, 10) and "columns" not in text
+    (tmp_path / "trace").write_text("1 \x9b2J\n2 b\n")
+    assert "'1 ??2J'" in bench("--trace", tmp_path / "trace")[1]
 
 
 def test_values_from_memcached_are_filled_and_verified(new_cluster, tmp_path):
