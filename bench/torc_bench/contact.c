@@ -2,7 +2,7 @@
 
 #include "base/error.h"
 #include "bench/torc_bench/routing.h"
-#include "bench/torc_bench/survey.h"
+#include "bench/torc_bench/same_keys.h"
 #include "bench/torc_bench/topology.h"
 #include "bench/torc_bench/warnings.h"
 
@@ -40,24 +40,6 @@ static int prepare_direct_mode(struct run *run)
     return result;
 }
 
-/* A client would miss what another has written elsewhere, and --check would call that lost. */
-static int refuse_separate_servers(struct run *run)
-{
-    survey_take(run, MOMENT_BEFORE);
-    size_t count = 0;
-    for (size_t i = 0; i < run->costs.count; i++) {
-        const struct server *server = &run->costs.servers[i];
-        count += !server->is_alias && server->readings[MOMENT_BEFORE].stands_alone;
-    }
-    costs_deinit(&run->costs);
-    if (count > 1) {
-        complain("--check: not with several servers that each have their own keys; give one of "
-                 "them to -s");
-        return TORC_EINVAL;
-    }
-    return TORC_OK;
-}
-
 int contact_servers(struct run *run)
 {
     char error[TOPOLOGY_ERROR_SIZE];
@@ -82,5 +64,9 @@ int contact_servers(struct run *run)
     if (run->options->mode == MODE_DIRECT) {
         return prepare_direct_mode(run);
     }
-    return run->check != NULL && run->seeds.count > 1 ? refuse_separate_servers(run) : TORC_OK;
+    const int result = run->check != NULL ? same_keys_require(run, error) : TORC_OK;
+    if (result != TORC_OK) {
+        complain(error);
+    }
+    return result;
 }

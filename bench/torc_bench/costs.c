@@ -141,7 +141,6 @@ static void read_software(struct reading *reading, struct bytes text)
 static void read_stats(struct reading *reading, struct bytes text)
 {
     copy_printable(reading->process, sizeof(reading->process), field(text, "pid"));
-    reading->stands_alone = strcmp(reading->software, "memcached") == 0;
     reading->uptime_seconds = number(text, "uptime");
     reading->cpu_seconds = number(text, "rusage_user") + number(text, "rusage_system");
     reading->memory_bytes = number(text, "bytes");
@@ -150,7 +149,6 @@ static void read_stats(struct reading *reading, struct bytes text)
 
 static void read_info(struct reading *reading, struct bytes text)
 {
-    const bool is_torc = strcmp(reading->software, "torc") == 0;
     const struct bytes run_id = field(text, "run_id");
     const struct bytes node_id = field(text, "node_id");
     const struct bytes incarnation = field(text, "incarnation");
@@ -162,9 +160,6 @@ static void read_info(struct reading *reading, struct bytes text)
         copy_printable(reading->process, sizeof(reading->process), run_id);
     }
     reading->is_process_unique = run_id.size > 0;
-    reading->stands_alone = !is_torc &&
-                            bytes_equal(field(text, "cluster_enabled"), BYTES_LITERAL("0")) &&
-                            bytes_equal(field(text, "role"), BYTES_LITERAL("master"));
     reading->uptime_seconds = number(text, "uptime_in_seconds");
     reading->cpu_seconds = number(text, "used_cpu_user") + number(text, "used_cpu_sys");
     reading->memory_bytes = number(text, "used_memory");

@@ -22,7 +22,6 @@ enum moment { MOMENT_BEFORE, MOMENT_AFTER, MOMENT_COUNT };
  * are printable ASCII. */
 struct reading {
     bool has_answered;
-    bool stands_alone; /* it takes writes, and shares them with no other primary */
     char software[COSTS_WORD_SIZE];
     char version[COSTS_WORD_SIZE];
     char process[2 * COSTS_WORD_SIZE]; /* changes with a restart */

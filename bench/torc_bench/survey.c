@@ -11,6 +11,7 @@
 
 /* With an argument, Torc tells of one node, even if its plain INFO sums up the cluster. */
 #define INFO_REQUEST BYTES_LITERAL("*2\r\n$4\r\nINFO\r\n$7\r\ndefault\r\n")
+#define STATS_REQUEST BYTES_LITERAL("stats\r\n")
 #define NODES_REQUEST BYTES_LITERAL("*2\r\n$7\r\nCLUSTER\r\n$5\r\nNODES\r\n")
 
 /* Appends the reply if that is a string. False if the server is silent. */
@@ -28,6 +29,15 @@ static bool ask(const struct run *run, const struct address *address, struct byt
     }
     freeReplyObject(reply);
     return true;
+}
+
+/* Appends the reply. False if the server is silent. */
+static bool ask_memcached(const struct run *run, const struct address *address,
+                          struct bytes request, struct buf *text)
+{
+    const struct topology_server server = {address, &run->credentials, TIMEOUT_MS};
+    char error[TOPOLOGY_ERROR_SIZE];
+    return topology_ask_memcached(&server, request, text, error) == TORC_OK;
 }
 
 static void find_other_servers(struct run *run, struct address seed, struct bytes info)
@@ -52,10 +62,10 @@ static void find_other_servers(struct run *run, struct address seed, struct byte
 static bool read_server(struct run *run, size_t index, enum moment moment, bool is_seed)
 {
     const struct address address = run->costs.servers[index].address;
-    const struct topology_server server = {&address, &run->credentials, TIMEOUT_MS};
     struct buf text = {0};
-    const bool has_answered = run->options->memcached ? topology_stats(&server, &text) == TORC_OK
-                                                      : ask(run, &address, INFO_REQUEST, &text);
+    const bool has_answered = run->options->memcached
+                                  ? ask_memcached(run, &address, STATS_REQUEST, &text)
+                                  : ask(run, &address, INFO_REQUEST, &text);
     if (has_answered) {
         costs_read(&run->costs, index, moment, buf_bytes(&text));
     }

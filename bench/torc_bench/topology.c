@@ -11,7 +11,7 @@
 #include <sys/time.h>
 
 #define READ_SIZE 16384
-#define STATS_SIZE_MAX (1u << 20) /* memcached's have a few kilobytes */
+#define MEMCACHED_REPLY_SIZE_MAX (1u << 20) /* `stats` has a few kilobytes */
 
 /* hiredis connects and parses. Its TLS is not used: version 0.14 has none. */
 struct probe {
@@ -186,37 +186,45 @@ int topology_ask(const struct topology_server *server, struct bytes request, red
     return result;
 }
 
-/* The reply to `stats` ends with the first line that is no statistic. */
-static bool has_all_stats(struct bytes text)
+/* A list ends with the line END. Any other reply is one line. */
+static bool is_whole_reply(struct bytes text)
 {
     if (text.size == 0 || text.data[text.size - 1] != '\n') {
         return false;
     }
+    const bool is_list = bytes_begin_with(text, BYTES_LITERAL("STAT ")) ||
+                         bytes_begin_with(text, BYTES_LITERAL("VALUE "));
     struct bytes line = {0};
     while (text.size > 0) {
         line = text_take_line(&text);
     }
-    return !bytes_begin_with(line, BYTES_LITERAL("STAT "));
+    return !is_list || bytes_equal(text_trim(line), BYTES_LITERAL("END"));
 }
 
-int topology_stats(const struct topology_server *server, struct buf *text)
+int topology_ask_memcached(const struct topology_server *server, struct bytes request,
+                           struct buf *text, char error[TOPOLOGY_ERROR_SIZE])
 {
     struct probe probe;
-    char error[TOPOLOGY_ERROR_SIZE];
-    if (probe_open(&probe, server, error) != TORC_OK) {
-        return TORC_ECONNECT;
+    int result = probe_open(&probe, server, error);
+    if (result != TORC_OK) {
+        return result;
     }
-    ssize_t size = client_tls_send_bytes(probe.tls, probe.context->fd, BYTES_LITERAL("stats\r\n"));
-    while (size > 0 && !has_all_stats(buf_bytes(text)) && buf_size(text) < STATS_SIZE_MAX &&
-           !text->failed) {
+    ssize_t size = client_tls_send_bytes(probe.tls, probe.context->fd, request);
+    while (size > 0 && !is_whole_reply(buf_bytes(text)) &&
+           buf_size(text) < MEMCACHED_REPLY_SIZE_MAX && !text->failed) {
         char bytes[READ_SIZE];
         size = client_tls_receive(probe.tls, probe.context->fd, bytes, sizeof(bytes));
         if (size > 0) {
             buf_append(text, bytes, (size_t)size);
         }
     }
+    if (!is_whole_reply(buf_bytes(text))) {
+        result = TORC_ECONNECT;
+        (void)snprintf(error, TOPOLOGY_ERROR_SIZE, "no answer from %s: %s", probe.name,
+                       size > 0 ? "its reply is too long" : explain(&probe, size));
+    }
     probe_close(&probe);
-    return has_all_stats(buf_bytes(text)) ? TORC_OK : TORC_ECONNECT;
+    return result;
 }
 
 int topology_slots(const struct topology_server *server, struct slot_map *map,

@@ -32,8 +32,10 @@ int topology_probe(struct address *address, const struct credentials *credential
 int topology_ask(const struct topology_server *server, struct bytes request, redisReply **reply,
                  char error[TOPOLOGY_ERROR_SIZE]) TORC_MUST_USE;
 
-/* Appends the reply to memcached's `stats`, which may be an error. 0 or TORC_ECONNECT. */
-int topology_stats(const struct topology_server *server, struct buf *text) TORC_MUST_USE;
+/* Sends one request of memcached's protocol, and appends the reply, which may be an error, to the
+ * empty `text`. 0, or TORC_ECONNECT with a sentence in `error`. */
+int topology_ask_memcached(const struct topology_server *server, struct bytes request,
+                           struct buf *text, char error[TOPOLOGY_ERROR_SIZE]) TORC_MUST_USE;
 
 /* Fills the map by CLUSTER SLOTS. 0, or TORC_ECONNECT, TORC_EREPLY, TORC_EPROTOCOL, TORC_ENOMEM,
  * TORC_ETOOBIG with a sentence in `error`. */

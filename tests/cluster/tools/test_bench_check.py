@@ -10,7 +10,7 @@ import pytest
 
 from bench_tool import commands, run_bench, run_bench_at, running_bench
 from mock_cache import HangUp, MockCache, Refusal, Silence
-from other_servers import redis_cluster, server_program, serving
+from other_servers import redis_cluster, replica_of, server_program, serving
 from torc_cluster import MEMCACHED_PORT, free_port_base, parse_info, wait_until
 
 COUNTS = ["lost_writes", "stale_reads", "missing_keys", "unread_keys"]
@@ -254,6 +254,7 @@ def test_torc_passes_by_each_port(new_cluster, tmp_path):
 @pytest.mark.long
 def test_a_cluster_passes_and_each_of_its_nodes_is_asked(program, tmp_path):
     with redis_cluster(tmp_path, program) as (ports, _):
+        assert "add --mode direct" in run_bench_at(ports[0], tmp_path, *HOT, code=2)[1]
         report, _ = run_bench_at(ports[0], tmp_path, "--mode", "direct", *HOT)
     assert {each["address"] for each in report["server_costs"]} == {f"127.0.0.1:{port}" for port in ports}
 
@@ -308,6 +309,33 @@ def test_memcached_passes_but_separate_servers_are_refused(control_program, tmp_
         both = ["-s", f"127.0.0.1:{first.port},127.0.0.1:{second.port}"]
         assert "their own keys" in run_bench_at(first.port, tmp_path, *both, *HOT, code=2)[1]
         run_bench_at(first.port, tmp_path, "-s", f"127.0.0.1:{first.port},localhost:{first.port}", *HOT)
+
+
+def test_separate_clusters_and_replicas_are_refused_and_not_accused(new_cluster, control_program, tmp_path):
+    def refusal(ports, *words):
+        servers = ",".join(f"127.0.0.1:{port}" for port in ports)
+        return run_bench_at(ports[0], tmp_path, "-s", servers, *HOT, *words, code=2)[1]
+
+    nodes = [new_cluster(1, ["--memcached-port", MEMCACHED_PORT])[0] for _ in range(2)]
+    assert "their own keys" in refusal([node.port for node in nodes])
+    assert "their own keys" in refusal([node.memcached_port for node in nodes], "--memcached")
+    with MockCache() as first, MockCache() as second:  # they have no INFO
+        assert "their own keys" in refusal([first.port, second.port])
+    with serving(control_program) as primary, replica_of(control_program, primary) as replica:
+        assert "their own keys" in refusal([primary.port, nodes[0].port])
+        assert f":{replica.port} refuses a write: READONLY" in refusal([primary.port, replica.port])
+
+
+def test_a_server_that_redirects_needs_direct_mode(tmp_path):
+    class Redirecting(MockCache):
+        def other(self, words):
+            if words == [b"EXISTS", b"key:7"]:
+                raise Refusal("MOVED 1 127.0.0.1:1")
+            return super().other(words)
+
+    with Redirecting() as cache:
+        assert "add --mode direct" in run_bench_at(cache.port, tmp_path, "--check", "--keys", 8, code=2)[1]
+    assert cache.values == {}
 
 
 def test_what_cannot_be_checked_is_refused_with_the_reason(cluster, tmp_path):
