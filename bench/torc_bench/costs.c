@@ -97,6 +97,33 @@ void costs_add_replicas(struct costs *costs, struct bytes info)
     }
 }
 
+/* The third line is "NAME|IP|PORT NAME|IP|PORT ...". */
+void costs_add_memcached_nodes(struct costs *costs, size_t index, enum moment moment,
+                               struct bytes reply)
+{
+    assert(index < costs->count);
+    const struct address asked = costs->servers[index].address;
+    const bool is_list = bytes_begin_with(text_take_line(&reply), BYTES_LITERAL("CONFIG "));
+    (void)text_take_line(&reply);
+    struct bytes nodes = text_trim(text_take_line(&reply));
+    if (!is_list || nodes.size == 0) {
+        costs->is_incomplete = true;
+        return;
+    }
+    bool names_asked = false;
+    while (nodes.size > 0) {
+        struct bytes node = text_take_until(&nodes, ' ');
+        const struct bytes host = text_take_until(&node, '|');
+        (void)text_take_until(&node, '|');
+        add_host(costs, host, node);
+        names_asked |= bytes_equal(host, bytes_of(asked.host)) && port_of(node) == asked.port;
+    }
+    /* A node that has left the list since the start has still paid. */
+    if (moment == MOMENT_BEFORE) {
+        costs->servers[index].is_alias = !names_asked;
+    }
+}
+
 /* ---- readings ---- */
 
 /* The value of a line "name:value" of INFO, or "STAT name value" of stats. Empty if there is none.

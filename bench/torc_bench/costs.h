@@ -34,14 +34,14 @@ struct reading {
 
 struct server {
     struct address address;
-    bool is_alias; /* another address of a server that is earlier in the list */
+    bool is_alias; /* another address of a server in the list */
     struct reading readings[MOMENT_COUNT];
 };
 
 struct costs {
     struct server *servers; /* owned */
     size_t count;
-    bool is_incomplete; /* a server has not fit into the list */
+    bool is_incomplete; /* a server was not found, or has not fit into the list */
 };
 
 /* Of one server. Unknown values are as in a reading. */
@@ -56,12 +56,16 @@ struct cost {
 
 void costs_deinit(struct costs *costs);
 
-/* These three add the servers that are new. They move costs->servers. */
+/* These four add the servers that are new. They move costs->servers. */
 void costs_add(struct costs *costs, const struct address *address);
 /* From a reply to CLUSTER NODES. A node without a host is on that of `asked`. */
 void costs_add_nodes(struct costs *costs, struct bytes nodes, struct address asked);
 /* From a reply to INFO. */
 void costs_add_replicas(struct costs *costs, struct bytes info);
+/* From the reply to memcached's `config get cluster` of the server with that index. `stats` cannot
+ * tell two addresses of one server, so that server is an alias unless the reply names it. */
+void costs_add_memcached_nodes(struct costs *costs, size_t index, enum moment moment,
+                               struct bytes reply);
 
 /* Takes the reply to INFO or stats of the server with that index. It is empty after a refusal. */
 void costs_read(struct costs *costs, size_t index, enum moment moment, struct bytes text);

@@ -4,6 +4,8 @@
 #include "bench/torc_bench/clock.h"
 #include "bench/torc_bench/topology.h"
 
+#include <string.h>
+
 #define TIMEOUT_MS 2000 /* a server may still be working off an overload */
 /* A cluster may announce addresses that cannot be reached from here. After so much time with silent
  * servers, the others are not asked. */
@@ -12,6 +14,7 @@
 /* With an argument, Torc tells of one node, even if its plain INFO sums up the cluster. */
 #define INFO_REQUEST BYTES_LITERAL("*2\r\n$4\r\nINFO\r\n$7\r\ndefault\r\n")
 #define STATS_REQUEST BYTES_LITERAL("stats\r\n")
+#define MEMCACHED_NODES_REQUEST BYTES_LITERAL("config get cluster\r\n")
 #define NODES_REQUEST BYTES_LITERAL("*2\r\n$7\r\nCLUSTER\r\n$5\r\nNODES\r\n")
 
 /* Appends the reply if that is a string. False if the server is silent. */
@@ -58,6 +61,22 @@ static void find_other_servers(struct run *run, struct address seed, struct byte
     buf_deinit(&nodes);
 }
 
+/* Only Torc's nodes work for each other's clients. */
+static void find_other_memcached_ports(struct run *run, size_t seed, enum moment moment)
+{
+    const struct server *server = &run->costs.servers[seed];
+    if (strcmp(server->readings[moment].software, "torc") != 0) {
+        return;
+    }
+    struct buf reply = {0};
+    if (ask_memcached(run, &server->address, MEMCACHED_NODES_REQUEST, &reply)) {
+        costs_add_memcached_nodes(&run->costs, seed, moment, buf_bytes(&reply));
+    } else {
+        run->costs.is_incomplete = true;
+    }
+    buf_deinit(&reply);
+}
+
 /* False if the server is silent. */
 static bool read_server(struct run *run, size_t index, enum moment moment, bool is_seed)
 {
@@ -69,7 +88,9 @@ static bool read_server(struct run *run, size_t index, enum moment moment, bool 
     if (has_answered) {
         costs_read(&run->costs, index, moment, buf_bytes(&text));
     }
-    if (has_answered && is_seed && !run->options->memcached) {
+    if (has_answered && is_seed && run->options->memcached) {
+        find_other_memcached_ports(run, index, moment);
+    } else if (has_answered && is_seed) {
         find_other_servers(run, address, buf_bytes(&text));
     }
     buf_deinit(&text);

@@ -193,7 +193,8 @@ static bool is_whole_reply(struct bytes text)
         return false;
     }
     const bool is_list = bytes_begin_with(text, BYTES_LITERAL("STAT ")) ||
-                         bytes_begin_with(text, BYTES_LITERAL("VALUE "));
+                         bytes_begin_with(text, BYTES_LITERAL("VALUE ")) ||
+                         bytes_begin_with(text, BYTES_LITERAL("CONFIG "));
     struct bytes line = {0};
     while (text.size > 0) {
         line = text_take_line(&text);

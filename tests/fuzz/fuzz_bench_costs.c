@@ -16,6 +16,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     costs_add(&costs, &seed);
     costs_add_nodes(&costs, text, seed);
     costs_add_replicas(&costs, text);
+    costs_add_memcached_nodes(&costs, 0, MOMENT_BEFORE, text);
     (void)costs_direct_port(text, size % 2 == 0);
     costs_read(&costs, 0, MOMENT_BEFORE, (struct bytes){text.data, size / 2});
     costs_read(&costs, 0, MOMENT_AFTER, (struct bytes){text.data + size / 2, size - size / 2});

@@ -76,6 +76,21 @@ def test_servers_of_memcached_may_have_the_same_pid(tmp_path, pid, told):
     assert report.get("server_cpu_ns_per_operation") == (4e7 if told else None)
 
 
+@pytest.mark.parametrize("is_listed", [True, False])
+def test_a_balancer_before_memcached_ports_is_not_counted_as_a_node(tmp_path, is_listed):
+    class Balancer(Teller):
+        def other(self, words):
+            if words[0] == b"config" and is_listed:
+                return b"CONFIG cluster 0 28\r\n1\n127.0.0.1|127.0.0.1|%d\n\r\nEND\r\n" % node.port
+            return super().other(words)
+
+    replies = [b"STAT torc_version 0.7.0\r\n" + stats(1, seconds) for seconds in (1, 2)]
+    with Teller(*replies) as node, Balancer(*replies) as balancer:
+        report, text = run_bench_at(balancer.port, tmp_path, "--memcached", *LOAD)
+    assert [each["address"] for each in report["server_costs"]] == [(node if is_listed else balancer).address]
+    assert report.get("server_cpu_ns_per_operation") == (1e7 if is_listed else None), text
+
+
 def test_a_primary_and_its_replica(control_program, tmp_path):
     with serving(control_program) as primary, replica_of(control_program, primary) as replica:
         report, _ = run_bench_at(primary.port, tmp_path, *LOAD)
@@ -103,6 +118,7 @@ def test_each_node_of_torc_counts_once_by_any_port(new_cluster, tmp_path):
     assert costs([first.direct_port], "--mode", "direct") == 3
     assert costs([first.replica_port, first.port], "--ratio", "0:1", "--no-load") == 3
     assert costs([node.memcached_port for node in cluster.nodes], "--memcached") == 3
+    assert costs([first.memcached_port], "--memcached") == 3
     first.ask("CONFIG", "SET", "cluster-commands", "no")
     assert costs([first.port]) == 3
 
