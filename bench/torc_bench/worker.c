@@ -85,8 +85,13 @@ void worker_abandon(struct client *client)
 {
     for (size_t i = 0; i < client->connection_capacity; i++) {
         struct connection *connection = client->connections[i];
-        if (connection != NULL && connection->count > 0) {
-            connection_abandon(connection);
+        if (connection == NULL || connection->count == 0) {
+            continue;
+        }
+        /* A closed connection has turned to the next server already, and has not tried it yet. */
+        const bool has_tried = connection->state != CONNECTION_CLOSED;
+        connection_abandon(connection);
+        if (has_tried) {
             answer_look_elsewhere(connection);
         }
     }

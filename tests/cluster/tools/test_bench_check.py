@@ -135,6 +135,31 @@ def test_a_write_that_times_out_is_sent_again_and_may_reappear(tmp_path, words):
     assert sum(second["in_time"] for second in report["timeline"]) <= report["operations"] - 2
 
 
+def test_a_short_timeout_does_not_keep_a_client_at_a_dead_server(tmp_path):
+    """The timeout ends before the pause between two attempts to connect does."""
+    class Dying(MockCache):
+        def set(self, key, value):
+            if version_of(value) >= 2:
+                self.__exit__()
+                raise HangUp
+            return super().set(key, value)
+
+    class Stumbling(MockCache):
+        has_stumbled = False
+
+        def set(self, key, value):
+            if version_of(value) == 3 and not self.has_stumbled:
+                self.has_stumbled = True
+                raise Silence
+            return super().set(key, value)
+
+    with Dying() as first, Stumbling() as second:
+        second.values = first.values
+        report, _ = run_bench_at(first.port, tmp_path, "-s", f"{first.address},{second.address}", *ONE_KEY,
+                                 "--ratio", "1:0", "--requests", 4, "--timeout", 40)
+    assert report["check"]["acknowledged_writes"] == 5 and second.has_stumbled
+
+
 def test_a_redirected_write_keeps_its_version_and_is_not_excused(tmp_path):
     class Redirecting(Forgetful):
         redirected = set()
