@@ -145,6 +145,9 @@ static void fail_attempt(struct client *client, const struct operation *operatio
 static bool passes_check(struct client *client, const struct operation *operation)
 {
     struct worker *worker = client->worker;
+    if (operation->is_retry) {
+        retries_take_acknowledgement(worker);
+    }
     const char *failure = check_end(worker, operation);
     if (failure != NULL) {
         answer_count_failure(worker, operation, failure);

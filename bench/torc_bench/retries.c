@@ -6,12 +6,16 @@
 #include "bench/torc_bench/issue.h"
 #include "bench/torc_bench/patience.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 
 #define NS_PER_S UINT64_C(1000000000)
 /* Without a pause, a server that answers each write with an error at once would be flooded. */
 #define PAUSE_S 0.05
+/* Of one worker. Each attempt after a timeout opens a connection. Hundreds at once can make each
+ * other time out again, and so keep a server busy long after its failover. */
+#define UNDER_WAY_MAX 32
 
 struct retry {
     struct client *client;
@@ -30,21 +34,29 @@ static struct retry take_oldest(struct worker *worker)
     return retry;
 }
 
+static void send_due(struct worker *worker)
+{
+    for (; worker->retries_due > 0 && worker->retries_under_way < UNDER_WAY_MAX;
+         worker->retries_due--) {
+        struct retry retry = take_oldest(worker);
+        retry.operation.attempts = 0;
+        retry.operation.earlier_replies = worker->run->options->memcached;
+        retry.operation.found = FOUND_FOREIGN;
+        retry.operation.is_retry = true;
+        worker->retries_under_way++;
+        issue_operation(retry.client, &retry.operation);
+        patience_go_on(retry.client);
+    }
+}
+
 static void on_pause_over(struct ev_loop *loop, ev_timer *watcher, int revents)
 {
     struct worker *worker = watcher->data;
     (void)loop;
     (void)revents;
     worker->context.now_ns = clock_now_ns();
-    while (buf_size(&worker->retries) > 0) {
-        struct retry retry = take_oldest(worker);
-        retry.operation.attempts = 0;
-        retry.operation.earlier_replies = worker->run->options->memcached;
-        retry.operation.found = FOUND_FOREIGN;
-        retry.operation.is_retry = true;
-        issue_operation(retry.client, &retry.operation);
-        patience_go_on(retry.client);
-    }
+    worker->retries_due = buf_size(&worker->retries) / sizeof(struct retry);
+    send_due(worker);
     worker_proceed(worker, NULL);
 }
 
@@ -57,6 +69,7 @@ void retries_init(struct worker *worker)
 bool retries_take(struct client *client, const struct operation *operation, const char *error)
 {
     struct worker *worker = client->worker;
+    worker->retries_under_way -= operation->is_retry;
     const uint64_t waited_ns = check_fail_attempt(worker, operation, error);
     if (waited_ns >= RETRIES_LIMIT_S * NS_PER_S && !ev_is_active(&worker->deadline)) {
         atomic_store(&worker->run->is_stuck, true);
@@ -86,8 +99,16 @@ bool retries_take(struct client *client, const struct operation *operation, cons
     return true;
 }
 
+void retries_take_acknowledgement(struct worker *worker)
+{
+    assert(worker->retries_under_way > 0);
+    worker->retries_under_way--;
+    send_due(worker);
+}
+
 void retries_give_up(struct worker *worker)
 {
+    worker->retries_due = 0;
     ev_timer_stop(worker->loop, &worker->retry_pause);
     while (buf_size(&worker->retries) > 0) {
         const struct retry retry = take_oldest(worker);

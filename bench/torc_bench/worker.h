@@ -93,7 +93,9 @@ struct worker {
     size_t dirty_count;
     size_t dirty_capacity;
     size_t connecting;  /* PHASE_CONNECT: connections not up yet */
-    struct buf retries; /* bench/torc_bench/retries.c */
+    struct buf retries; /* these four: bench/torc_bench/retries.c */
+    size_t retries_due; /* the oldest of those, whose pause is over */
+    size_t retries_under_way;
     ev_timer retry_pause;
     struct last_reads last_reads;
     struct prng prng;

@@ -160,6 +160,26 @@ def test_a_short_timeout_does_not_keep_a_client_at_a_dead_server(tmp_path):
     assert report["check"]["acknowledged_writes"] == 5 and second.has_stumbled
 
 
+@pytest.mark.long
+def test_few_writes_are_sent_again_at_once(tmp_path):
+    class Frozen(MockCache):
+        """Refuses each key's first attempt, and answers no second one."""
+
+        refused, waiting = set(), set()
+
+        def set(self, key, value):
+            if key not in self.refused:
+                self.refused.add(key)
+                raise Refusal("CLUSTERDOWN")
+            self.waiting.add(key)
+            raise Silence
+
+    with Frozen() as cache:
+        with running_bench([cache.port], "--check", "--keys", 50, "--clients", 50) as report:
+            wait_until(lambda: len(cache.refused) == 50 and len(cache.waiting) >= 32)
+    assert len(cache.waiting) == 32 and report["errors"] == {"CLUSTERDOWN": 18, "(unanswered)": 32}
+
+
 def test_a_redirected_write_keeps_its_version_and_is_not_excused(tmp_path):
     class Redirecting(Forgetful):
         redirected = set()
