@@ -124,7 +124,8 @@ static void stage(struct client *client, struct connection *connection,
         run_fail(worker->run, "out of memory");
         return;
     }
-    if (connection->abandoned) {
+    /* A write that is sent again has had its pause. Another one would use up its timeout. */
+    if (connection->state == CONNECTION_CLOSED && (connection->abandoned || operation->is_retry)) {
         connection_open(connection);
     }
     append_request(worker, &connection->out, operation);

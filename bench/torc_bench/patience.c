@@ -71,7 +71,9 @@ void patience_start(struct client *client, uint64_t due_ns)
 
 void patience_go_on(struct client *client)
 {
-    if (client->busy && !ev_is_active(&client->patience)) {
+    /* The time of an earlier attempt goes on only for the sake of other operations. */
+    if (client->busy && client->outstanding - client->pausing == 1) {
+        ev_timer_stop(client->worker->loop, &client->patience);
         start_timer(client);
     }
 }

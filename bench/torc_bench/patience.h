@@ -23,7 +23,8 @@ void patience_init(struct worker *worker);
 struct client *patience_take_client(struct worker *worker, bool may_connect);
 /* The client has taken operations that were due at `due_ns`. */
 void patience_start(struct client *client, uint64_t due_ns);
-/* The client has sent a write again. If its time was over, it begins anew. */
+/* The client has sent a write again. Its time begins anew, unless other operations are under way.
+ */
 void patience_go_on(struct client *client);
 /* If a busy client waits for nothing any more, it becomes idle. */
 void patience_settle(struct client *client);

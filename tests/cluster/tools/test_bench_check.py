@@ -135,8 +135,9 @@ def test_a_write_that_times_out_is_sent_again_and_may_reappear(tmp_path, words):
     assert sum(second["in_time"] for second in report["timeline"]) <= report["operations"] - 2
 
 
-def test_a_short_timeout_does_not_keep_a_client_at_a_dead_server(tmp_path):
-    """The timeout ends before the pause between two attempts to connect does."""
+@pytest.mark.parametrize("timeout_ms", [40, 50, 51])
+def test_a_short_timeout_does_not_keep_a_client_at_a_dead_server(tmp_path, timeout_ms):
+    """The timeout ends within the pause between two attempts to connect, or with that before a retry."""
     class Dying(MockCache):
         def set(self, key, value):
             if version_of(value) >= 2:
@@ -156,7 +157,7 @@ def test_a_short_timeout_does_not_keep_a_client_at_a_dead_server(tmp_path):
     with Dying() as first, Stumbling() as second:
         second.values = first.values
         report, _ = run_bench_at(first.port, tmp_path, "-s", f"{first.address},{second.address}", *ONE_KEY,
-                                 "--ratio", "1:0", "--requests", 4, "--timeout", 40)
+                                 "--ratio", "1:0", "--requests", 4, "--timeout", timeout_ms)
     assert report["check"]["acknowledged_writes"] == 5 and second.has_stumbled
 
 
