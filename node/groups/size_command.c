@@ -31,6 +31,7 @@ struct survey {
     uint64_t held_bytes;    /* of the moving keys, at this node's replicas too */
     uint64_t lasting_bytes; /* in the target slot, and in led slots of KEEP groups */
     uint64_t group_memory;  /* of the group's slot, with its tables */
+    uint64_t kept_memory;   /* of the slots of KEEP groups, as primary or replica */
 };
 
 static void visit(void *context, const struct object *object)
@@ -68,6 +69,9 @@ static void survey_slot(struct call *call, struct survey *survey, uint16_t index
             (index == survey->target ||
              (survey->leads && key_groups_use_slot(node_groups(node), index, true)))) {
             survey->lasting_bytes += databases_memory(slot_keys(slot));
+        }
+        if (cursor == 0 && key_groups_use_slot(node_groups(node), index, true)) {
+            survey->kept_memory += databases_memory(slot_keys(slot));
         }
         if (cursor == 0 && is_held && index == key_groups_moving(survey->planned)->slot) {
             survey->group_memory = databases_memory(slot_keys(slot));
@@ -125,7 +129,10 @@ static uint64_t room_for_good(struct node *node, const struct survey *survey,
 
 static uint64_t room_of(struct node *node, const struct survey *survey)
 {
-    const struct capacity capacity = memory_capacity(node);
+    struct capacity capacity = memory_capacity(node);
+    if (survey->kept_memory > capacity.unevictable_bytes) {
+        capacity.unevictable_bytes = survey->kept_memory; /* the last count lacks new writes */
+    }
     const bool spreads = survey->target == GROUPS_OWN_SLOTS;
     if (capacity.bytes_max == 0 || (spreads && survey->held_slots == 0)) {
         return GROUP_ROOM_UNLIMITED;

@@ -129,6 +129,19 @@ def test_a_group_fills_its_node_and_is_evicted_as_far_as_its_removal_needs(new_c
     assert held(node) / before == pytest.approx(1 - foretold, abs=0.06)
 
 
+def test_the_room_for_a_group_counts_the_kept_keys_that_were_just_written(new_cluster):
+    node = pinned(new_cluster, count=1)[0]
+    assert node.ask("TORC.GROUP", "ADD", "others", "KEEP", "PREFIXES", "other:") == b"OK"
+    assert node.ask("TORC.GROUP", "ADD", "large", "PREFIXES", "large:") == b"OK"
+    fill(node, keys("large:", 0.3), VALUE)
+    rooms = [node.ask("TORC.GROUP", "SIZE", "large")[3]]
+    for number in range(10):
+        assert node.ask("SETRANGE", f"other:{number}", 400_000, "x") == 400_001
+        rooms.append(node.ask("TORC.GROUP", "SIZE", "large")[3])
+    # The group's keys are there twice while they move.
+    assert all(before - after > 150_000 for before, after in zip(rooms, rooms[1:])), rooms
+
+
 @pytest.mark.parametrize("count, keeps_others, others_part, large_part",
                          [(1, True, 0.4, 0.5), (3, False, 0.25, 0.8)])
 def test_a_large_group_is_removed_beside_other_keys(new_cluster, count, keeps_others, others_part,
