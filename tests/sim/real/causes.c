@@ -24,7 +24,7 @@ static const struct rule {
     bool delays_recovery; /* from other faults, which needs votes and files */
 } rules[CAUSES] = {
     [CAUSE_NODE_AWAY] = {.anywhere = UNAVAILABLE, .pause = SUPPORT_PAUSE},
-    [CAUSE_PLANNED_CHANGE] = {.at_its_host = UNAVAILABLE},
+    [CAUSE_PLANNED_CHANGE] = {.anywhere = SYMPTOM_SILENT_NODE, .at_its_host = UNAVAILABLE},
     [CAUSE_NETWORK] = {.anywhere = UNAVAILABLE, .pause = RESEND_PAUSE},
     [CAUSE_FREEZE] = {.anywhere = UNAVAILABLE, .pause = SUPPORT_PAUSE},
     [CAUSE_EXCLUSION] = {.at_its_host = UNAVAILABLE},

@@ -32,7 +32,8 @@ enum symptom {
     SYMPTOM_TRYAGAIN = 2,    /* also BUSY */
     SYMPTOM_UNCERTAIN = 4,   /* also CRASHED */
     SYMPTOM_MISCONF = 8,
-    SYMPTOM_NO_MEMORY = 16, /* however far the node is from its limit */
+    SYMPTOM_NO_MEMORY = 16,   /* however far the node is from its limit */
+    SYMPTOM_SILENT_NODE = 32, /* a command that concerns every node lacks one node's reply */
 };
 
 /* The fault is at that host now, and lasts for `time` more. */

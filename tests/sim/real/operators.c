@@ -1,5 +1,7 @@
 /* What else reaches a node in production: the commands of operators and tools, large values, and
  * clients that do not read. They must end, and must not disturb what the other checkers see. */
+#include "tests/sim/real/causes.h"
+#include "tests/sim/real/machines.h"
 #include "tests/sim/real/network.h"
 #include "tests/sim/real/scenario.h"
 
@@ -7,6 +9,30 @@
 
 #define OTHER_DATABASE 7
 #define LARGE_WRITES_MAX 6 /* in a run: they take most of its time */
+
+static bool concerns_every_node(const char *command)
+{
+    return strcmp(command, "FLUSHDB") == 0 || strcmp(command, "CLIENT LIST") == 0 ||
+           strcmp(command, "PUBSUB NUMSUB news") == 0;
+}
+
+/* Such a command waits for the view that takes a stopped node out, and on slow disks that may take
+ * too long: see "A slow or full disk" in docs/operations.md. */
+static bool has_waited_for_stopped_node(const struct reply *reply)
+{
+    return reply != NULL && reply->type == REPLY_FAILURE && machines_have_slow_syncs() &&
+           (strncmp(reply->text, "UNCERTAIN", strlen("UNCERTAIN")) == 0 ||
+            strncmp(reply->text, "TRYAGAIN", strlen("TRYAGAIN")) == 0) &&
+           causes_explain(SYMPTOM_SILENT_NODE, reply->asking.host, reply->asking.began);
+}
+
+static void call(struct client *client, const char *command)
+{
+    const struct reply *reply = client_call(client, "%s", command);
+    if (!concerns_every_node(command) || !has_waited_for_stopped_node(reply)) {
+        (void)outcome_of(client, reply);
+    }
+}
 
 static void operate(struct client *client)
 {
@@ -28,14 +54,14 @@ static void operate(struct client *client)
                                            "MGET padding:0 queue:0 set:0",
                                            "WAIT 1 10"};
     scenario.has_pauses = true;
-    (void)outcome_of(client, client_call(client, "%s", commands[draw_index(COUNT_OF(commands))]));
+    call(client, commands[draw_index(COUNT_OF(commands))]);
 }
 
 static void use_other_database(struct client *client)
 {
     if (outcome_of(client, client_call(client, "SELECT %d", OTHER_DATABASE)) == OUTCOME_DONE) {
         (void)outcome_of(client, client_call(client, "MSET list:{a}0 1 queue:0 1 set:0 1"));
-        (void)outcome_of(client, client_call(client, chance(0.5) ? "FLUSHDB" : "DEL list:{a}0"));
+        call(client, chance(0.5) ? "FLUSHDB" : "DEL list:{a}0");
     }
     client_close(client);
 }
