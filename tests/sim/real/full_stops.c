@@ -1,6 +1,7 @@
 #include "tests/sim/real/full_stops.h"
 
 #include "node/core/node.h"
+#include "tests/sim/real/causes.h"
 #include "tests/sim/real/healing.h"
 #include "tests/sim/real/ledgers.h"
 #include "tests/sim/real/losses.h"
@@ -234,6 +235,7 @@ void full_stops_down_to_one_voter(struct client *client)
     start_all_but(plan.lost);
     fiber_sleep(4 * LEASE);
     client_connect(client);
+    causes_note(CAUSE_NODE_AWAY, plan.lost, 0); /* it stopped in order, but cannot be spared */
     if (outcome_of(client, client_call(client, "DBSIZE")) == OUTCOME_DONE) {
         fail("losses", "the cluster serves without its only voter");
     }
