@@ -25,7 +25,10 @@
  */
 struct writer_names {
     uint64_t asked, done;
-    uint64_t untried[UNTRIED_MAX]; /* was not made, it was told */
+    struct untried_change {
+        uint64_t value;
+        uint64_t reign;     /* no set of this reign or a later one may have it */
+    } untried[UNTRIED_MAX]; /* was not made, it was told */
     size_t untried_count;
 };
 
@@ -204,7 +207,7 @@ static void check_names(struct cluster *cluster, const struct sim_node *node,
                      (unsigned long long)c);
     }
     for (size_t i = 0; i < names->untried_count && i < UNTRIED_MAX; i++) {
-        if (a == names->untried[i]) {
+        if (a == names->untried[i].value && settings->number.reign >= names->untried[i].reign) {
             cluster_fail(cluster, "settings: a%zu became %llu, which was said not to be made",
                          index, (unsigned long long)a);
         }
@@ -311,7 +314,11 @@ void check_settings_outcome(struct cluster *cluster, const struct sim_node *node
             }
         }
     } else if (outcome == SETTINGS_UNTRIED || outcome == SETTINGS_OUTDATED) {
-        names->untried[names->untried_count++ % UNTRIED_MAX] = names->asked;
+        /* An earlier leader may have written the change to its own disk just before it crashed.
+         * That set is superseded, and check_answered sees it if a node serves with it. */
+        const uint64_t reign = settings_agreement_settings(node->settings)->number.reign;
+        names->untried[names->untried_count++ % UNTRIED_MAX] =
+            (struct untried_change){names->asked, outcome == SETTINGS_OUTDATED ? reign : 0};
         watch->untried++;
     } else {
         watch->unknown++;
