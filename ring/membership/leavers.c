@@ -113,7 +113,9 @@ bool leavers_wait_for_bad_node(const struct view *view, size_t index)
     for (size_t i = 0; i < view->node_count && !any_is_bad; i++) {
         any_is_bad = i != index && view->nodes[i].trouble.kind != TROUBLE_NONE;
     }
-    return any_is_bad && leaves_with_last_copies(view, index);
+    /* A leaver that had to give way is not up, but may still be the last holder of some slots. */
+    return any_is_bad && view->nodes[index].leaving &&
+           (leaves_with_last_copies(view, index) || leavers_count_last_copies(view, index) > 0);
 }
 
 uint32_t leavers_count_last_copies(const struct view *view, size_t index)

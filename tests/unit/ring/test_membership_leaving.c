@@ -1,5 +1,6 @@
 /* Nodes that leave in an orderly way just when the voters come to count on them. */
 #include "ring/feature_level.h"
+#include "ring/membership/leavers.h"
 #include "ring/membership/voters.h"
 #include "ring/view/waits.h"
 #include "tests/unit/ring/support/membership_rig.h"
@@ -61,6 +62,21 @@ START_TEST(slots_wait_for_the_owner_that_a_leaver_relied_on)
     ck_assert_uint_eq(count_unserved(rig.view), shared);
     add_fact(&rig, 5, 11, WEIGHT_UNIT); /* it is back without its keys, and the wait ends */
     ck_assert_uint_eq(count_unserved(next_of(&rig)), 0);
+    rig_deinit(&rig);
+}
+END_TEST
+
+START_TEST(a_leaver_that_gives_way_with_last_copies_still_waits_for_the_bad_node)
+{
+    struct rig rig;
+    rig_init(&rig, 4);
+    CHANGE_VIEW(&rig, (view->level = FEATURE_LEVEL, view->nodes[0].trouble.kind = TROUBLE_SLOW));
+    CHANGE_VIEW(&rig, (view->nodes[1].leaving = true, view->nodes[1].status = NODE_SYNCING,
+                       view->nodes[1].last_up = 9));
+    ck_assert(!leavers_wait_for_bad_node(rig.view, 1)); /* the bad node has its copies */
+    CHANGE_VIEW(&rig, (view->nodes[0].status = NODE_SYNCING, view->nodes[0].last_up = 8));
+    ck_assert_uint_gt(leavers_count_last_copies(rig.view, 1), 0);
+    ck_assert(leavers_wait_for_bad_node(rig.view, 1));
     rig_deinit(&rig);
 }
 END_TEST
@@ -291,6 +307,7 @@ int main(void)
     TCase *tcase = tcase_create("membership_leaving");
     tcase_add_test(tcase, one_that_left_before_it_knew_a_view_served_nothing_under_it);
     tcase_add_test(tcase, slots_wait_for_the_owner_that_a_leaver_relied_on);
+    tcase_add_test(tcase, a_leaver_that_gives_way_with_last_copies_still_waits_for_the_bad_node);
     tcase_add_test(tcase, one_that_left_knowing_the_view_was_up_in_it);
     tcase_add_test(tcase, with_persistence_a_node_that_could_not_be_drained_is_not_replaced);
     tcase_add_loop_test(tcase, with_persistence_a_death_waits_for_news_of_the_other_nodes, 0, 3);
