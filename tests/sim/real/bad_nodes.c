@@ -165,7 +165,8 @@ static void follow_node(const struct host *host, const struct view_node *node)
     const struct view_node *before = &standing->now;
     const bool is_excluded = node->status != NODE_UP && before->status == NODE_UP;
     const bool is_set_aside = node->trouble.set_aside && !before->trouble.set_aside;
-    if (seen.is_checking && !seen.is_bad[host->index] && (is_excluded || is_set_aside)) {
+    const bool is_healthy = !seen.is_bad[host->index] && !causes_show_in_flash_probes(host);
+    if (seen.is_checking && is_healthy && (is_excluded || is_set_aside)) {
         fail("blame", "view %llu %s %s, which is healthy", (unsigned long long)seen.epoch,
              is_excluded ? "excludes" : "sets aside", host->name);
     }

@@ -104,12 +104,16 @@ void causes_note_disk(const struct host *host, uint64_t time)
     causes_note(scenario.persist == PERSIST_ALWAYS ? CAUSE_AWAITED_DISK : CAUSE_DISK, host, time);
 }
 
+bool causes_show_in_flash_probes(const struct host *host)
+{
+    return is_recent(ends[CAUSE_FLASH][host->index], beyond(world_now(), BAD_NODE_FADE_TIME));
+}
+
 void causes_note_exclusion(const struct host *host, bool is_excluded)
 {
     const uint64_t probed_at = beyond(world_now(), BAD_NODE_FADE_TIME);
-    /* Probes also measure the flash file. */
-    const bool has_cause = causes_explain(SYMPTOM_CLUSTERDOWN, host, probed_at) ||
-                           is_recent(ends[CAUSE_FLASH][host->index], probed_at);
+    const bool has_cause =
+        causes_explain(SYMPTOM_CLUSTERDOWN, host, probed_at) || causes_show_in_flash_probes(host);
     excluded[host->index] = is_excluded && has_cause;
 }
 

@@ -42,6 +42,9 @@ void causes_note(enum cause cause, const struct host *host, uint64_t time);
 void causes_note_disk(const struct host *host, uint64_t time);
 /* Call it when the host's process has ended, and before the next one starts. */
 void causes_note_absence(const struct host *host);
+/* Probes also measure the flash file. True if a fault of that file may still count against the
+ * node. */
+bool causes_show_in_flash_probes(const struct host *host);
 /* Call it at each view. An excluded node returns only when it has been well for a while. */
 void causes_note_exclusion(const struct host *host, bool is_excluded);
 /* The damage lasts until causes_note_healing says that the cluster is whole. */
