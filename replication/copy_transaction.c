@@ -240,6 +240,7 @@ enum transaction_vote copy_prepare(struct copy *copy, const struct copy_host *ho
     if (!copy_is_held(copy, name, hold == 0 && copy->hold != NULL ? copy->hold->number : hold)) {
         return VOTE_NO;
     }
+    assert(copy->hold != NULL); /* a share has voted above */
     const bool waits = stays || buf_size(&copy->hold->effects) > 0;
     if (waits) {
         keep_unapplied(copy, host);

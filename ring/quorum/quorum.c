@@ -381,7 +381,7 @@ void quorum_send_to_voters(struct quorum *quorum, const struct quorum_wire *wire
 static bool takes_groups(const struct quorum *quorum, const struct key_groups *groups)
 {
     const struct key_groups *asked = quorum->asked_groups;
-    if (key_groups_version(groups) != key_groups_version(quorum->view->groups) + 1) {
+    if (groups == NULL || groups->version != key_groups_version(quorum->view->groups) + 1) {
         return false;
     }
     const bool has_objection = key_groups_version(asked) == groups->version &&

@@ -80,7 +80,7 @@ END_TEST
 START_TEST(what_is_written_meanwhile_does_not_matter)
 {
     struct copy_check check = {.run = RUN};
-    for (char key = 'a'; key < 'a' + 4; key++) {
+    for (char key = 'a'; key <= (char)'d'; key++) {
         fake_write(&cluster, 0, slot, key, '5');
         (void)step(&check);
         fake_write(&cluster, 0, slot, 'a', key);
