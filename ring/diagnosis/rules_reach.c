@@ -1,6 +1,7 @@
 /* Why a node that runs cannot be reached. Such a node looks dead, so these findings come first. */
 #include "ring/diagnosis/rules.h"
 
+#include "ring/membership/trouble.h"
 #include "ring/view/naming.h"
 
 /* Gossip gets an answer twice a second. */
@@ -72,14 +73,14 @@ static void has_deaf_nodes(const struct summary *summary, struct findings *out)
     }
 }
 
-/* Primaries connect to a node as soon as it is to get their slots. Probes find a closed port only
- * at a node that has its slots already. */
+/* Primaries connect to a node as soon as it is to get their slots. If the port is closed, probes
+ * fail too, and may get the node excluded. */
 static void gets_no_connection(const struct summary *summary, size_t index, struct findings *out)
 {
     const struct view_node *node = &summary->view->nodes[index];
     const struct node_info *info = &summary->nodes[index].info;
     const bool awaits_slots =
-        node->status == NODE_SYNCING ||
+        node->status == NODE_SYNCING || trouble_is_excluded(node) ||
         (node->status == NODE_UP && node->weight_target > node->weight_current);
     if (awaits_slots && summary->slots_served > 0 && info->loaded_percent == INFO_UNKNOWN &&
         info->bus_connections == 0 && info_is_above(info->uptime_s, UNCONNECTED_S_MAX)) {

@@ -17,8 +17,8 @@ static const struct {
     [TROUBLE_SLOW_DISK] = {"slow-disk", "has a slow disk", "had a slow disk",
                            "Check its disk, and what else uses that disk"},
     [TROUBLE_UNREACHABLE] = {"unreachable", "is unreachable", "was unreachable",
-                             "Check the MTU of its link, and whether its /healthz says that it is "
-                             "stuck"},
+                             "Check the MTU of its link, whether its bus port is open for TCP, and "
+                             "whether its /healthz says that it is stuck"},
     [TROUBLE_UNSTABLE] = {"unstable", "is unstable", "was unstable",
                           "Check its machine for pauses, swapping and packet loss"},
 };

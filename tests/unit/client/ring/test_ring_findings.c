@@ -271,6 +271,29 @@ START_TEST(silence_is_blamed_on_udp_only_if_another_node_should_be_heard)
 }
 END_TEST
 
+START_TEST(an_excluded_node_that_nobody_has_connected_to_has_a_closed_port)
+{
+    static const char *const infos[] = {"uptime_in_seconds:60\r\nbus_connections_admitted:0",
+                                        "uptime_in_seconds:60\r\nbus_connections_admitted:1"};
+    static const char *const kinds[] = {"unconnected", "trouble"};
+    struct view *plain = made_view(3, 3, 2, 2);
+    view = view_clone(plain);
+    view_release(plain);
+    view->level = FEATURE_LEVEL;
+    view->nodes[1].trouble = (struct trouble){
+        .kind = TROUBLE_UNREACHABLE, .set_aside = true, .witnesses = 2, .return_after_s = 5};
+    ck_assert_int_eq(view_seal(view), 0);
+    ck_assert_int_eq(summary_init(&summary, view), 0);
+    for (size_t i = 0; i < 3; i++) {
+        answer(&summary, i, i == 1 ? infos[_i] : "");
+    }
+    shown_expect_fits(render());
+    ck_assert_str_eq(summary.findings.items[0].kind, kinds[_i]);
+    ck_assert_ptr_nonnull(strstr(summary.findings.items[0].step, "for TCP"));
+    end();
+}
+END_TEST
+
 START_TEST(a_node_that_answers_only_as_a_seed_is_not_called_dead)
 {
     char info[200];
@@ -318,6 +341,8 @@ int main(void)
     tcase_add_test(tests, the_advised_tenant_has_each_prefix_once_and_replaces_no_tenant);
     tcase_add_loop_test(tests, silence_is_blamed_on_udp_only_if_another_node_should_be_heard, 0,
                         sizeof(silences) / sizeof(silences[0]));
+    tcase_add_loop_test(tests, an_excluded_node_that_nobody_has_connected_to_has_a_closed_port, 0,
+                        2);
     tcase_add_test(tests, a_node_that_answers_only_as_a_seed_is_not_called_dead);
     tcase_add_test(tests, a_node_with_too_little_memory_for_its_slots_is_named);
     Suite *suite = suite_create("client/ring_findings");
