@@ -32,6 +32,7 @@ import statistics
 import struct
 import subprocess
 import tempfile
+import threading
 import time
 from collections.abc import Callable, Iterable, Iterator
 
@@ -52,6 +53,7 @@ LIVE_SHARE = 0.75  # of the file, in a bulk load before it is full, and under ov
 ZIPF_EXPONENT = 0.9
 STALL_SECONDS = 0.5
 FILLS = 3
+FLUSH_SECONDS = 0.1
 
 
 @dataclasses.dataclass
@@ -167,16 +169,38 @@ def memcached_counter(server: Server, name: str) -> int:
 
 
 @contextlib.contextmanager
+def flushing(path: str) -> Iterator[None]:
+    """Keeps writing a file's dirty pages to the disk.
+
+    Cgroup v1 does not slow a writer down. If dirty pages fill the cgroup, the kernel may kill the writer."""
+    done = threading.Event()
+
+    def flush(descriptor: int) -> None:
+        while not done.wait(FLUSH_SECONDS):
+            os.fdatasync(descriptor)
+
+    with open(path, "rb") as file:
+        flusher = threading.Thread(target=flush, args=[file.fileno()])
+        flusher.start()
+        try:
+            yield
+        finally:
+            done.set()
+            flusher.join()
+
+
+@contextlib.contextmanager
 def limited_extstore(setup: Setup, keys: int) -> Iterator[Cache]:
     with memory_cgroup(setup.memory + CGROUP_EXTRA_BYTES) as runner, setup.new_folder() as folder:
         if os.geteuid() == 0:
             shutil.chown(folder, "nobody")
+        path = f"{folder}/extstore"
         # memcached's wiki advises the last two for heavy writes.
         program = [*runner, "memcached", "-o",
-                   f"ext_page_size=16,ext_path={folder}/extstore:{setup.flash // MIB}m,"
+                   f"ext_page_size=16,ext_path={path}:{setup.flash // MIB}m,"
                    f"ext_threads={setup.options.ext_threads},"
                    "ext_max_sleep=10000,slab_automove_freeratio=0.10"]
-        with servers.Memcached(megabytes=setup.memory // MIB, program=program) as server:
+        with servers.Memcached(megabytes=setup.memory // MIB, program=program) as server, flushing(path):
             server.options = ["--memcached"]
             # The keys of values on flash need slabs of a small class, which memcached reassigns only slowly.
             # Small items take those slabs now, and are evicted first.
