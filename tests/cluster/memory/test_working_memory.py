@@ -28,8 +28,9 @@ class Cache:
 
     def settle(self):
         """A node that has just filled up still learns its overhead, and evicts for that.
+        It takes several steps, about 3 s apart, since each leaves holes that are overhead too.
         Compaction leaves holes of up to 3 % of the keys, which is 2 % of MEMORY."""
-        wait_until(lambda: self.node.size_bytes() < 1.02 * MEMORY)
+        wait_until(lambda: self.node.size_bytes() < 1.02 * MEMORY, 30, "the node has learned its overhead")
         self.count = self.ask(("DBSIZE",))
 
     def ask(self, *requests):
