@@ -17,6 +17,10 @@
 #define SUPPORT_PAUSE SECOND     /* a voter that had to refuse a view: see quorum_lease.c */
 #define DISK_RETRY (DISK_PAUSE_MAX + SECOND) /* and a node looks for room once a second */
 
+/* A full node of 4 MiB sends about 1 MB a second. One slot may take most of that node, and a new
+ * view begins its refill again. */
+#define WHOLE_SLOTS_TIME (8 * SECOND)
+
 /* A fault explains its symptoms until its pause and the recovery have passed after its end. */
 static const struct rule {
     unsigned anywhere, at_its_host; /* symptoms */
@@ -37,6 +41,8 @@ static const struct rule {
                             .pause = DISK_RETRY,
                             .delays_recovery = true},
     [CAUSE_DAMAGE] = {.anywhere = SYMPTOM_MISCONF | UNAVAILABLE},
+    /* The other copies of its slots no longer equal its own, and must be replaced. */
+    [CAUSE_EVICTING_LOAD] = {.anywhere = UNAVAILABLE, .pause = WHOLE_SLOTS_TIME},
     /* Changes of settings and of key groups need votes. */
     [CAUSE_STATE_DIRECTORY] = {.anywhere = SYMPTOM_TRYAGAIN | SYMPTOM_UNCERTAIN,
                                .pause = WRITE_AGAIN,

@@ -19,6 +19,7 @@ enum cause {
     CAUSE_DISK,            /* with the data files: it stalls, fails or is full */
     CAUSE_AWAITED_DISK,    /* the same with --persist always */
     CAUSE_DAMAGE,          /* of data files: their slots wait for an operator */
+    CAUSE_EVICTING_LOAD,   /* a node has evicted keys while it loaded its files */
     CAUSE_STATE_DIRECTORY, /* it hangs or is full */
     CAUSE_FLASH,           /* a transfer fails or is slow */
     CAUSE_OVERLOAD,        /* the clients offer more than the nodes can execute */

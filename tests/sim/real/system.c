@@ -253,20 +253,27 @@ REPLACE(void, cgroup_limits_read, const char *root, struct cgroup_limits *out)
 
 /* ---- the log ---- */
 
+static bool says(const void *line, size_t size, const char *text)
+{
+    return memmem(line, size, text, strlen(text)) != NULL;
+}
+
 REPLACE(ssize_t, write, int fd, const void *data, size_t size)
 {
     if (fd != STDERR_FILENO && state_files_write(fd, data, size)) {
         return (ssize_t)size;
     }
     assert(fd == STDERR_FILENO && size > LOG_PREFIX_SIZE);
-    if (memmem(data, size, "Slots that need it", strlen("Slots that need it")) != NULL) {
+    if (says(data, size, "Slots that need it")) {
         process_self()->has_logged_damage = true;
         if (disks_have_misbehaved()) { /* a failed write shows only at the next start */
             causes_note_damage(host_self());
         }
     }
-    if (memmem(data, size, "cannot write to", strlen("cannot write to")) != NULL &&
-        process_self()->lacked_memory) {
+    if (says(data, size, "do not fit --memory") && says(data, size, "were evicted")) {
+        causes_note(CAUSE_EVICTING_LOAD, host_self(), 0);
+    }
+    if (says(data, size, "cannot write to") && process_self()->lacked_memory) {
         disk_note_failing_writer(host_self(), 0);
     }
     trace("%s logs %.*s", host_self()->name, (int)(size - LOG_PREFIX_SIZE - 1),
