@@ -469,6 +469,9 @@ void flash_at_a_full_replica(struct client *client)
 #define COLD_SIZE 32000
 #define COLD_KEYS (2 * ROOMY_MEMORY / COLD_SIZE) /* a half more than the memory holds */
 #define OVERSIZED_BYTES (2 * MEMORY_LIMIT)       /* as much as the memory and the file of a node */
+/* The credit of a node of 1 MiB is less than one value, so it gets one with each credit: ten a
+ * second. */
+#define OVERSIZED_REFILL_LIMIT (OVERSIZED_BYTES / COLD_SIZE * SECOND / 10)
 #define HOT_KEYS 20
 #define FLOOD_ROUNDS 50
 #define WRITE_RATE (ROOMY_MEMORY / 8)
@@ -576,6 +579,9 @@ void flash_refilled_with_a_slot_beyond_its_file(struct client *client)
     host_kill(owner_of(0, COPY_FOLLOWER), false);
     if (shrinks) {
         APPEND(scenario.options, " --memory %ld", MEMORY_LIMIT / 4);
+    }
+    if (!healing_succeeds(client, OVERSIZED_REFILL_LIMIT)) {
+        fail("flash", "the node does not get its slot");
     }
     scenario_end_load(client);
     const size_t after = count_cold_keys(client);
