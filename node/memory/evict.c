@@ -117,11 +117,28 @@ static bool spares_all(const struct evictor_filter *base, const struct keyspace 
     return rule == EVICT_NEVER || (rule == EVICT_EXPIRING && keyspace_expiry_count(keys) == 0);
 }
 
+/* A plan may ask for all keys but those that a request is about to read, whose size is an estimate.
+ * Nobody waits for the last bytes of a plan, so they must not cost those keys. Other workers evict
+ * for the same plan, so the answer can change during a search. */
+static bool must_spare_last_resorts(const struct node *node, const struct evict_scope *scope)
+{
+    if (scope->cause != EVICTED_FOR_REQUEST) {
+        return scope->spares_last_resorts;
+    }
+    assert(scope->led_max != NULL);
+    return node_led_memory(node) - atomic_load(scope->led_max) <=
+           budget_tolerance((int64_t)ledger_watermark(node, WATERMARK_LIMIT));
+}
+
 static inline struct filter filter_of(const struct worker *worker, struct evictor *evictor,
                                       const struct evict_scope *scope, const struct slot *slot)
 {
     assert(scope->tenant == NULL || worker->tenancy != NULL);
     const struct node *node = worker->node;
+    if (TORC_UNLIKELY(evictor->last_resorts == LAST_RESORTS_TAKEN) &&
+        must_spare_last_resorts(node, scope)) {
+        evictor->last_resorts = LAST_RESORTS_SPARED;
+    }
     struct filter filter = {.base = {.spares = spares, .spares_all = spares_all},
                             .rules = worker_keep_rules(worker),
                             .tenant = scope->tenant,
@@ -163,7 +180,8 @@ static enum evict_progress end_fruitless_round(const struct worker *worker, stru
     const bool may_have_others = evictor->doubtful_rounds > 0 || node_has_busy_slots(worker->node);
     evictor->fruitless = 0;
     evictor->doubtful_rounds -= evictor->doubtful_rounds > 0;
-    if (evictor->last_resorts == LAST_RESORTS_SPARED && !scope->spares_last_resorts) {
+    if (evictor->last_resorts == LAST_RESORTS_SPARED &&
+        !must_spare_last_resorts(worker->node, scope)) {
         evictor->last_resorts = may_have_others ? LAST_RESORTS_UNSEEN : LAST_RESORTS_TAKEN;
         evictor->is_dry = false;
         return EVICT_MORE;

@@ -131,7 +131,6 @@ struct room_wish {
     int64_t bytes;                  /* to free now */
     int64_t urgent_bytes;           /* the part that cannot wait for compression or flash */
     int64_t victim_max;
-    bool spares_last_resorts;
     bool was_shrinking; /* before the excess was computed, which may be gone by now */
 };
 
@@ -159,7 +158,6 @@ static struct eviction evict(struct worker *worker, struct room_wish wish)
                                       .slot_bytes_max = UINT64_MAX,
                                       .value_bytes_max = (uint64_t)wish.victim_max,
                                       .led_max = wish.led_max,
-                                      .spares_last_resorts = wish.spares_last_resorts,
                                       .waits_for_disk = freed >= wish.urgent_bytes};
     struct eviction done = {0};
     if (freed < wish.bytes) {
@@ -344,16 +342,11 @@ static bool evict_for_a_while(struct worker *worker)
             is_behind = bytes > 0 || will_shrink(node, true);
             break;
         }
-        /* A plan may ask for all keys but those that a request is about to read, whose size is an
-         * estimate. Nobody waits for the last bytes of a plan, so they must not cost those keys. */
-        const bool plan_is_nearly_met =
-            !is_over && led - allowed <= budget_tolerance((int64_t)limit_of(node));
         /* All workers see this excess, so each takes only its part. */
         const struct room_wish wish = {.cause = is_over ? EVICTED_FOR_MEMORY : EVICTED_FOR_REQUEST,
                                        .led_max = most,
                                        .bytes = (led - allowed) / node->worker_count + 1,
                                        .victim_max = is_over ? INT64_MAX : LOAD(ledger->victim_max),
-                                       .spares_last_resorts = plan_is_nearly_met,
                                        .was_shrinking = was_shrinking};
         const struct eviction done = evict(worker, wish);
         if (done.is_needless) {
