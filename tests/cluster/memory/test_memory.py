@@ -133,24 +133,30 @@ def full_pair(new_cluster):
     return nodes
 
 
-def test_they_find_room_at_every_node_that_they_pass(full_pair):
-    """From any node to the one that leads the slot, and from there to its replica."""
+def test_they_find_room_at_every_node_that_they_pass(new_cluster):
+    """From any node to the one that leads the slot, and from there to its replica. The nodes have the least
+    memory for which memory.md promises 110 %."""
+    memory = 256 * MEGABYTE
+    quarter = random_bytes(MEGABYTE) * 64
+    nodes = new_cluster(2, ["--memory", memory, "--threads", 2]).nodes
+    fill(nodes[0], numbered("small:", 253_000))
+    wait_resident(nodes, memory=memory)
 
-    def write(number, value=LARGE):
-        client = full_pair[number % 2].client(socket_timeout=60)
+    def write(number, value=quarter):
+        client = nodes[number % 2].client(socket_timeout=60)
         key = f"large:{number}"
         assert client.set(key, value)
         return client.strlen(key) == len(value)
 
-    with watched(full_pair) as peaks:
+    with watched(nodes, memory) as peaks:
         assert all(write(number) for number in range(3)), "what was answered OK is there"
         with concurrent.futures.ThreadPoolExecutor(4) as pool:
             # Two that cross may evict each other. Each node then holds three: as the node that a client
             # asks, as a primary and as a replica. Three quarters would not fit beside the overhead.
-            list(pool.map(write, range(3, 7), [FIFTH] * 4))
+            list(pool.map(write, range(3, 7), [quarter[:memory // 5]] * 4))
         assert write(7)
     assert max(peaks) <= 1.10
-    wait_resident(full_pair, 1.02)
+    wait_resident(nodes, 1.02, memory)
 
 
 def test_copies_find_room_at_a_replica_and_at_a_node_that_forwards(full_pair):

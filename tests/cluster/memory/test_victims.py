@@ -100,7 +100,10 @@ def test_a_few_cold_hashes_stay_while_strings_can_move(new_cluster):
     node = start(new_cluster, 1, *flash_options("512mb"))[0]
     hashes = numbered("hash:", 1500)
     send_well(node, (["HSET", key, "field", PAGE] for key in hashes))
-    fill(node, numbered("page:", 12_000), PAGE)
+    for batch in range(60):  # a node whose disk is 0.2 s behind evicts keys of any type
+        fill(node, numbered(f"page:{batch}:", 200), PAGE)
+        admitted = flash_metric(node.cluster, "admitted_bytes")
+        wait_until(lambda: flash_metric(node.cluster, "written_bytes") >= admitted, 60)
     assert node.ask("EXISTS", *hashes) == len(hashes)
 
 
