@@ -470,7 +470,8 @@ static void check_seed(uint64_t seed, unsigned states[PIN_LOSES_ZONE + 1])
 START_TEST(owners_follow_from_the_view_alone_and_no_pin_costs_a_copy_or_a_zone)
 {
     const char *given = getenv("TORC_SEEDS");
-    const uint64_t seeds = given != NULL ? strtoull(given, NULL, 10) : SEEDS(12);
+    /* No fewer under a sanitizer: they must reach every state. */
+    const uint64_t seeds = given != NULL ? strtoull(given, NULL, 10) : 12;
     unsigned states[PIN_LOSES_ZONE + 1] = {0};
     for (uint64_t seed = 1; seed <= seeds; seed++) {
         check_seed(seed, states);
