@@ -4,7 +4,6 @@
 #include "ring/view/view_pins.h"
 #include "ring/view/view_places.h"
 #include "tests/unit/ring/support/membership_rig.h"
-#include "tests/unit/seeds.h"
 
 #define SLOT 4711
 #define STEPS 12 /* views of one seed */
