@@ -70,9 +70,10 @@ def test_a_stopped_node_keeps_its_connections_while_streams_move(new_cluster, tm
         return sum(map(int, re.findall(rb"streams-moved=(\d+)", node.ask("DEBUG", "WORKERS"))))
 
     assert node.ask("DEBUG", "WORKERS", 8, 1) == b"OK"
-    write_to_all_streams()
-    wait_until(lambda: moves() >= 7)
-    write_to_all_streams()  # a stream that has not connected again yet cannot move
+    # The count of moves would not do: the refills of the join may have moved streams back and forth.
+    wait_until(lambda: node.ask("DEBUG", "WORKERS").count(b"sender=1") == 1)
+    write_to_all_streams()  # each stream begins to move
+    write_to_all_streams()  # and has connected again, or it could not move once more
     moves_before, connections = moves(), bus_connections(cluster)
     assert len(connections) >= 8
     stopped.pause()
