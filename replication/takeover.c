@@ -27,6 +27,8 @@
 #define BEHIND_AGAIN_MS 1  /* retry delay while effects are in flight to the peer */
 #define FILES_AGAIN_MS 50  /* retry delay while nodes load their files */
 #define SEND_AGAIN_MS 3000 /* until a requested copy that has not come is requested again */
+/* For each request a peer sends only what its stream takes, so this delay limits a fetch's rate. */
+#define MORE_AGAIN_MS 1
 /* How long to wait for the old primary's effects in flight, before fetching the slot instead. */
 #define CATCH_UP_MS 1000
 #define BACKOFF_MS_MAX 100 /* added to ASK_AGAIN_MS, for a node that has long lacked the view */
@@ -49,6 +51,7 @@ struct ask {
     uint8_t kind; /* of that request; enum request_kind */
     bool acting;  /* the peer has answered that it still serves some of the slots */
     bool behind;  /* the peer still awaits effects from an old primary: ask again */
+    bool has_more; /* the peer has answered that it has yet to send some of the slots */
     uint64_t again_ms;
     uint64_t refused_ms; /* when a request first failed under this view; 0 = never */
     size_t count;        /* slots in the REQUEST_SEND that is under way */
@@ -209,6 +212,7 @@ int takeover_begin(struct takeover *takeover, const struct copy_view *installed)
         if (takeover->asks[i] != NULL) {
             takeover->asks[i]->wanted = false;
             takeover->asks[i]->acting = false;
+            takeover->asks[i]->has_more = false;
             takeover->asks[i]->asked =
                 false; /* so that the answer to an older request is ignored */
             takeover->asks[i]->again_ms = 0;
@@ -311,6 +315,7 @@ enum takeover_request takeover_request(struct takeover *takeover, uint16_t peer,
     } else if (takeover->unresolved == 0) {
         ask->kind = REQUEST_SEND;
         ask->asked = write_send(takeover, ask, peer, now_ms, out);
+        ask->has_more = ask->has_more && ask->asked;
     }
     if (!ask->asked) {
         out->end = out->start + before;
@@ -360,12 +365,28 @@ void takeover_answered(struct takeover *takeover, uint16_t peer, uint64_t epoch,
         }
         return;
     }
+    const bool is_valid = answer.data != NULL && answer.size == ask->count;
+    ask->has_more = false;
     for (size_t i = 0; i < ask->count; i++) {
-        if (answer.data == NULL || answer.size != ask->count || answer.data[i] != SEND_DONE) {
+        if (!is_valid || answer.data[i] != SEND_DONE) {
             takeover->sent_for[ask->slots[i]] = 0;
+            ask->has_more = is_valid;
         }
     }
     ask->count = 0;
+    if (ask->has_more) {
+        ask->again_ms = now_ms + MORE_AGAIN_MS;
+    }
+}
+
+bool takeover_is_fetching(const struct takeover *takeover)
+{
+    for (size_t i = 0; i < takeover->ask_count; i++) {
+        if (takeover->asks[i] != NULL && takeover->asks[i]->has_more) {
+            return true;
+        }
+    }
+    return false;
 }
 
 bool takeover_waits_for(const struct takeover *takeover, uint16_t peer)

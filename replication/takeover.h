@@ -64,6 +64,9 @@ enum takeover_request takeover_request(struct takeover *takeover, uint16_t peer,
  * when the request was sent. data NULL = there was no answer. */
 void takeover_answered(struct takeover *takeover, uint16_t peer, uint64_t epoch,
                        struct bytes answer, uint64_t now_ms);
+/* True while a peer sends copies part by part. Each part takes a request, so call takeover_request
+ * often. */
+bool takeover_is_fetching(const struct takeover *takeover);
 /* Returns the epoch of the view under which slots are being taken over; 0 before the first. */
 uint64_t takeover_epoch(const struct takeover *takeover);
 /* True if slots wait for an answer of that peer. */

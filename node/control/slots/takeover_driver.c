@@ -168,12 +168,13 @@ void takeover_driver_ask_again(struct takeover_driver *driver)
 
 bool takeover_driver_is_busy(const struct takeover_driver *driver)
 {
-    return driver->unresolved > 0;
+    return driver->unresolved > 0 || takeover_is_fetching(driver->takeover);
 }
 
 bool takeover_driver_is_urgent(const struct takeover_driver *driver, uint64_t now_ms)
 {
-    return takeover_driver_is_busy(driver) && now_ms < driver->restarted_ms + URGENT_MS;
+    return takeover_is_fetching(driver->takeover) ||
+           (driver->unresolved > 0 && now_ms < driver->restarted_ms + URGENT_MS);
 }
 
 bool takeover_driver_waits_for(const struct takeover_driver *driver, uint16_t peer)

@@ -24,8 +24,8 @@ void takeover_driver_tick(struct takeover_driver *driver, uint64_t now_ms);
 
 /* True while some slot is still being taken over. */
 bool takeover_driver_is_busy(const struct takeover_driver *driver);
-/* True for a moment after a new view, while slots are taken over. Nobody serves those slots yet, so
- * the control thread ticks faster and puts off writing files. */
+/* True while slots are taken over just after a new view, and while their copies are fetched. Nobody
+ * serves those slots yet, so the control thread ticks faster. */
 bool takeover_driver_is_urgent(const struct takeover_driver *driver, uint64_t now_ms);
 /* True while slots cannot be taken over because this peer has not answered. */
 bool takeover_driver_waits_for(const struct takeover_driver *driver, uint16_t peer);

@@ -17,9 +17,9 @@
 #define SUPPORT_PAUSE SECOND     /* a voter that had to refuse a view: see quorum_lease.c */
 #define DISK_RETRY (DISK_PAUSE_MAX + SECOND) /* and a node looks for room once a second */
 
-/* A full node of 4 MiB sends about 1 MB a second. One slot may take most of that node, and a new
- * view begins its refill again. */
-#define WHOLE_SLOTS_TIME (8 * SECOND)
+/* A full node that drops a copy has that memory back within a second. Refills of unserved slots do
+ * not wait for its disk, so it may need another second to open its log again. */
+#define REPLACEMENT_PAUSE (2 * SECOND)
 
 /* A fault explains its symptoms until its pause and the recovery have passed after its end. */
 static const struct rule {
@@ -42,7 +42,7 @@ static const struct rule {
                             .delays_recovery = true},
     [CAUSE_DAMAGE] = {.anywhere = SYMPTOM_MISCONF | UNAVAILABLE},
     /* The other copies of its slots no longer equal its own, and must be replaced. */
-    [CAUSE_EVICTING_LOAD] = {.anywhere = UNAVAILABLE, .pause = WHOLE_SLOTS_TIME},
+    [CAUSE_EVICTING_LOAD] = {.anywhere = UNAVAILABLE, .pause = REPLACEMENT_PAUSE},
     /* Changes of settings and of key groups need votes. */
     [CAUSE_STATE_DIRECTORY] = {.anywhere = SYMPTOM_TRYAGAIN | SYMPTOM_UNCERTAIN,
                                .pause = WRITE_AGAIN,

@@ -561,6 +561,55 @@ START_TEST(the_syncing_leader_takes_what_another_holder_has)
 }
 END_TEST
 
+static uint64_t log_nothing(void *context, const struct op *op, bool is_checkpoint)
+{
+    (void)context;
+    (void)op;
+    (void)is_checkpoint;
+    return 0;
+}
+
+/* After a restart of all nodes, requests are repeated slowly, because the peers may still load
+ * their files. That must not limit the rate of a peer that sends. */
+START_TEST(the_next_part_of_a_copy_is_requested_at_once)
+{
+    run(7);
+    fake_write(&cluster, 0, slot, 'a', '1');
+    fake_deliver_all(&cluster);
+    fake_copy(&cluster, 1, slot)->sequence++; /* the replica's files have more */
+    struct view *next = fake_next(view);
+    for (size_t i = 0; i < 3; i++) {
+        next->nodes[i].status = NODE_SYNCING;
+        next->nodes[i].last_up = 5;
+        cluster.nodes[i]->host.disk_add = log_nothing;
+    }
+    next->persistence =
+        (struct persistence){.mode = PERSIST_EVERYSEC, .mode_epoch = 1, .on_epoch = 1};
+    fake_seal(next);
+    for (uint16_t i = 0; i < 3; i++) {
+        begin(i, next, true);
+    }
+    ck_assert(ask(0, 1) && ask(0, 2));
+    ck_assert_uint_eq(takeover_tick(takeovers[0], now_ms), 0);
+    ck_assert_int_eq(fake_copy(&cluster, 0, slot)->stage, COPY_FETCHING);
+    ck_assert(!takeover_is_fetching(takeovers[0]));
+
+    busy = fake_copy(&cluster, 1, slot); /* the peer answers as it does when its stream is full */
+    for (int part = 0; part < 3; part++) {
+        ck_assert(ask(0, 1));
+        ck_assert(takeover_is_fetching(takeovers[0]));
+        ck_assert(!ask(0, 1));
+        now_ms++;
+    }
+    busy = NULL;
+    ck_assert(ask(0, 1));
+    ck_assert(!takeover_is_fetching(takeovers[0]));
+    fake_deliver_all(&cluster);
+    ck_assert_int_eq(fake_copy(&cluster, 0, slot)->stage, COPY_JOINING);
+    view_release(next);
+}
+END_TEST
+
 /* ---- current copies ---- */
 
 /* The next view has the node with that status, and without its data. */
@@ -644,6 +693,7 @@ int main(void)
     tcase_add_test(tcase, who_lacks_the_view_is_asked_less_and_less_often);
     tcase_add_test(tcase, strange_requests_are_refused);
     tcase_add_test(tcase, the_syncing_leader_takes_what_another_holder_has);
+    tcase_add_test(tcase, the_next_part_of_a_copy_is_requested_at_once);
     tcase_add_loop_test(tcase, a_confirmed_copy_counts_if_nobody_can_have_served_since, 0,
                         sizeof(lost_sources) / sizeof(lost_sources[0]));
     suite_add_tcase(suite, tcase);
