@@ -46,11 +46,11 @@ enum position_flag {
 };
 
 struct ask {
-    bool wanted;  /* no slot is resolved before this peer has answered */
-    bool asked;   /* a request is under way */
-    uint8_t kind; /* of that request; enum request_kind */
-    bool acting;  /* the peer has answered that it still serves some of the slots */
-    bool behind;  /* the peer still awaits effects from an old primary: ask again */
+    bool wanted;   /* no slot is resolved before this peer has answered */
+    bool asked;    /* a request is under way */
+    uint8_t kind;  /* of that request; enum request_kind */
+    bool acting;   /* the peer has answered that it still serves some of the slots */
+    bool behind;   /* the peer still awaits effects from an old primary: ask again */
     bool has_more; /* the peer has answered that it has yet to send some of the slots */
     uint64_t again_ms;
     uint64_t refused_ms; /* when a request first failed under this view; 0 = never */
