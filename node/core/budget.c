@@ -663,6 +663,15 @@ static bool gains_by_waiting(const struct pass *pass, const struct budget_waiter
     return owed_to_work(budget, waiter->more) - smaller(transit, rise(budget)) > tolerance(budget);
 }
 
+/* True if a transaction that takes the process to `size` would share the margin with the steps of
+ * others. The size of steps is an estimate, and other requests cannot wait for steps. So if several
+ * transactions filled the margin, the next request would have keys evicted for all of them. */
+static bool would_share_margin(const struct pass *pass, const struct need *need, int64_t size)
+{
+    return need->account == ACCOUNT_STEPS && size > pass->budget->limit &&
+           running(pass, ONLY(ACCOUNT_STEPS)) > tolerance(pass->budget);
+}
+
 /* A loan gets one of four answers. It fits: grant it. It would not fit even alone, and eviction
  * helps: make room. Others will give bytes back: wait. Else it overdraws, or is refused. */
 static enum room_verdict decide_for_loan(struct pass *pass, const struct budget_waiter *waiter,
@@ -673,7 +682,7 @@ static enum room_verdict decide_for_loan(struct pass *pass, const struct budget_
     const struct victims victims = victims_for(pass, waiter);
     const int64_t size = size_after(pass, waiter);
     if (size <= ceiling(budget) && victims.for_share <= tolerance(budget)) {
-        return VERDICT_GRANT;
+        return would_share_margin(pass, need, size) ? VERDICT_WAIT : VERDICT_GRANT;
     }
     if (need->peak > 0 && need->peak > budget_loan_max(budget, need->spared)) {
         return VERDICT_REFUSE;

@@ -466,6 +466,38 @@ START_TEST(transactions_take_turns_in_order_and_evict_for_one)
 }
 END_TEST
 
+/* Both would fit below the ceiling. But the reply would then have keys evicted for both. */
+START_TEST(transactions_do_not_share_the_margin)
+{
+    struct budget_waiter first, second, other;
+    ask(&first, steps(25 * MB));
+    ask(&second, steps(25 * MB));
+    ck_assert_int_eq(plan_at(1).evict, 0);
+    ck_assert_int_eq(first.verdict, VERDICT_GRANT);
+    ck_assert_int_eq(second.verdict, VERDICT_WAIT);
+    ask(&other, reply(5 * MB));
+    ck_assert_int_eq(plan_at(2).evict, 25 * MB + 5 * MB);
+    ck_assert_int_eq(other.verdict, VERDICT_GRANT);
+    budget.balance[ACCOUNT_COPIES] = 0;
+    budget.balance[ACCOUNT_STEPS] -= 20 * MB; /* what is left might be of small transactions */
+    ck_assert_int_eq(plan_at(3).evict, 0);
+    ck_assert_int_eq(second.verdict, VERDICT_GRANT);
+}
+END_TEST
+
+START_TEST(transactions_run_together_in_free_memory)
+{
+    struct budget_waiter first, second;
+    evict(50 * MB);
+    compact();
+    ask(&first, steps(25 * MB));
+    ask(&second, steps(25 * MB));
+    (void)plan_at(1);
+    ck_assert_int_eq(first.verdict, VERDICT_GRANT);
+    ck_assert_int_eq(second.verdict, VERDICT_GRANT);
+}
+END_TEST
+
 START_TEST(a_transaction_without_room_runs_alone_and_is_never_refused)
 {
     struct budget_waiter first, second;
@@ -1078,6 +1110,8 @@ static void add_tests_of_work(TCase *tests)
 static void add_tests_of_steps(TCase *tests)
 {
     tcase_add_test(tests, transactions_take_turns_in_order_and_evict_for_one);
+    tcase_add_test(tests, transactions_do_not_share_the_margin);
+    tcase_add_test(tests, transactions_run_together_in_free_memory);
     tcase_add_test(tests, a_transaction_without_room_runs_alone_and_is_never_refused);
     tcase_add_test(tests, no_write_fails_for_steps);
     tcase_add_test(tests, a_request_does_not_wait_for_steps);
