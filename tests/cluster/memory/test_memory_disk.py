@@ -10,7 +10,7 @@ import threading
 import pytest
 
 from filling import fill, numbered
-from memory_limit import MEGABYTE, MEMORY, wait_resident, watched
+from memory_limit import MEGABYTE, MEMORY, wait_for_overhead, wait_resident, watched
 from persisted import MODES, info, kill_all, ok, persisting, probe, start_all
 from seeds import random_bytes
 from torc_cluster import BUILD, encode, key_for, parse_info, wait_until
@@ -210,7 +210,8 @@ def test_resident_size_while_a_large_value_is_logged(new_cluster, count, mode):
 def test_resident_size_and_cuts_of_a_full_node_under_a_flood(hanging, new_cluster, mode):
     node = persisting(new_cluster, 1, mode, "--memory", MEMORY)[0]
     fill(node, numbered("small:", 100_000))
-    wait_resident([node], 1.02)  # until it has learned its overhead, and evicted for that
+    wait_for_overhead(node)
+    assert overwrite(node, 10) == set()  # only writes free the 4 % that a full node leaves unused
     ended = threading.Event()
     errors = []
 

@@ -6,6 +6,7 @@ import json
 
 import pytest
 
+from memory_limit import wait_for_overhead
 from torc_cluster import encode, parse_info, wait_until
 
 MEGABYTE = 1 << 20
@@ -30,7 +31,7 @@ class Cache:
         """A node that has just filled up still learns its overhead, and evicts for that.
         It takes several steps, about 3 s apart, since each leaves holes that are overhead too.
         Compaction leaves holes of up to 3 % of the keys, which is 2 % of MEMORY."""
-        wait_until(lambda: self.node.size_bytes() < 1.02 * MEMORY, 30, "the node has learned its overhead")
+        wait_for_overhead(self.node, MEMORY)
         self.count = self.ask(("DBSIZE",))
 
     def ask(self, *requests):

@@ -45,6 +45,21 @@ def wait_resident(nodes, part=1.05, memory=MEMORY, limit=10):
         pytest.fail("\n".join([f"not all nodes are below {part} of --memory:", *figures]))
 
 
+def wait_for_overhead(node, memory=MEMORY):
+    """Until a node that has just filled up has learned its overhead, and has evicted for that.
+
+    The overhead follows the resident size seconds late (rule 6 of node/memory/README.md). The size alone does
+    not tell: a node whose overhead is 4 % too low may have just as much as one that has a few holes."""
+    def is_explained():
+        info = parse_info(node.ask("INFO", "memory"))
+        holes = int(info["allocator_active"]) - int(info["allocator_allocated"])
+        explained = int(info["used_memory"]) + int(info["used_memory_overhead"]) + holes
+        return int(info["used_memory_rss"]) - explained < 0.005 * memory
+
+    wait_until(lambda: node.is_pinned or is_explained(), 30, "the node has learned its overhead")
+    wait_resident([node], 1.02, memory, limit=30)
+
+
 def expect_peaks_of_searches(nodes, memory):
     """The counters of a search include the ends of its buffers, which are never touched. So they have a wider
     bound than the resident size."""
