@@ -117,17 +117,25 @@ static bool spares_all(const struct evictor_filter *base, const struct keyspace 
     return rule == EVICT_NEVER || (rule == EVICT_EXPIRING && keyspace_expiry_count(keys) == 0);
 }
 
-/* A plan may ask for all keys but those that a request is about to read, whose size is an estimate.
- * Nobody waits for the last bytes of a plan, so they must not cost those keys. Other workers evict
- * for the same plan, so the answer can change during a search. */
+/* By how much the led slots exceed the scope's limit; 0 if it has none. */
+static int64_t excess_of(const struct node *node, const struct evict_scope *scope)
+{
+    return scope->led_max == NULL ? 0 : node_led_memory(node) - atomic_load(scope->led_max);
+}
+
 static bool must_spare_last_resorts(const struct node *node, const struct evict_scope *scope)
 {
-    if (scope->cause != EVICTED_FOR_REQUEST) {
-        return scope->spares_last_resorts;
+    return scope->last_resorts_excess > 0 && excess_of(node, scope) < scope->last_resorts_excess;
+}
+
+/* Other workers evict for the same excess, so it can become too small during a search. */
+static void reconsider_last_resorts(const struct node *node, struct evictor *evictor,
+                                    const struct evict_scope *scope)
+{
+    if (TORC_UNLIKELY(evictor->last_resorts == LAST_RESORTS_TAKEN) &&
+        must_spare_last_resorts(node, scope)) {
+        evictor->last_resorts = LAST_RESORTS_SPARED;
     }
-    assert(scope->led_max != NULL);
-    return node_led_memory(node) - atomic_load(scope->led_max) <=
-           budget_tolerance((int64_t)ledger_watermark(node, WATERMARK_LIMIT));
 }
 
 static inline struct filter filter_of(const struct worker *worker, struct evictor *evictor,
@@ -135,10 +143,6 @@ static inline struct filter filter_of(const struct worker *worker, struct evicto
 {
     assert(scope->tenant == NULL || worker->tenancy != NULL);
     const struct node *node = worker->node;
-    if (TORC_UNLIKELY(evictor->last_resorts == LAST_RESORTS_TAKEN) &&
-        must_spare_last_resorts(node, scope)) {
-        evictor->last_resorts = LAST_RESORTS_SPARED;
-    }
     struct filter filter = {.base = {.spares = spares, .spares_all = spares_all},
                             .rules = worker_keep_rules(worker),
                             .tenant = scope->tenant,
@@ -227,6 +231,7 @@ static enum evict_progress look(struct worker *worker, struct evictor *evictor,
         evictor->doubtful_rounds = DOUBTFUL_ROUNDS;
     }
     if (may_delete && is_in_scope(slot, scope)) {
+        reconsider_last_resorts(node, evictor, scope);
         struct filter filter = filter_of(worker, evictor, scope, slot);
         if (!key_groups_hold_keys(filter.rules.groups) &&
             !key_groups_use_slot(filter.rules.groups, (uint16_t)index, true)) {
@@ -281,7 +286,7 @@ bool evict_one(struct worker *worker, struct slot *slot, struct keyspace *keys,
 /* Other threads may have made the room meanwhile, or found that the excess is working memory. */
 static bool has_excess(const struct node *node, const struct evict_scope *scope)
 {
-    return scope->led_max == NULL || node_led_memory(node) >= atomic_load(scope->led_max);
+    return excess_of(node, scope) >= 0;
 }
 
 /* Large values are evicted one at a time, so that each worker sees what the last one has freed.
@@ -356,6 +361,7 @@ static enum evict_progress take(struct worker *worker, struct evictor *evictor,
     struct keyspace *keys = slot_keys(slot);
     const struct object *victim =
         maintenance_may_delete(worker, slot) ? evictor_claim(evictor, &keys) : NULL;
+    reconsider_last_resorts(node, evictor, scope);
     const struct filter filter = filter_of(worker, evictor, scope, slot);
     if (victim != NULL && (object_memory(victim) > scope->value_bytes_max ||
                            spares(&filter.base, keys, victim) || !tenancy_is_current(worker))) {

@@ -27,10 +27,12 @@ struct evict_scope {
     /* Keys are evicted only while the led slots exceed this limit; NULL = always. Many
      * workers see the same excess, and one large value may be enough for all of them. */
     const _Atomic int64_t *led_max;
+    /* The least excess over led_max for which last resorts may go, if no other key may: see struct
+     * filter in evict.c. 0 = they need no excess; INT64_MAX = they always stay. */
+    int64_t last_resorts_excess;
     const struct tenant *tenant; /* only its keys; NULL = all */
     bool only_on_flash;          /* only keys whose values are */
     bool waits_for_disk;         /* a value that flash will take in a moment is not evicted */
-    bool spares_last_resorts;    /* even if no other key may go: see struct filter in evict.c */
 };
 
 struct eviction {

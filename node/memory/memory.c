@@ -131,7 +131,8 @@ struct room_wish {
     int64_t bytes;                  /* to free now */
     int64_t urgent_bytes;           /* the part that cannot wait for compression or flash */
     int64_t victim_max;
-    bool was_shrinking; /* before the excess was computed, which may be gone by now */
+    int64_t last_resorts_excess; /* see struct evict_scope */
+    bool was_shrinking;          /* before the excess was computed, which may be gone by now */
 };
 
 /* Compresses some values, moves them to flash, or evicts them. The result counts all those bytes.
@@ -158,6 +159,7 @@ static struct eviction evict(struct worker *worker, struct room_wish wish)
                                       .slot_bytes_max = UINT64_MAX,
                                       .value_bytes_max = (uint64_t)wish.victim_max,
                                       .led_max = wish.led_max,
+                                      .last_resorts_excess = wish.last_resorts_excess,
                                       .waits_for_disk = freed >= wish.urgent_bytes};
     struct eviction done = {0};
     if (freed < wish.bytes) {
@@ -342,11 +344,15 @@ static bool evict_for_a_while(struct worker *worker)
             is_behind = bytes > 0 || will_shrink(node, true);
             break;
         }
+        /* A plan may ask for all keys but those that a request is about to read, whose size is an
+         * estimate. Nobody waits for the last bytes of a plan, so they must not cost those keys. */
+        const int64_t last_bytes = budget_tolerance((int64_t)limit_of(node));
         /* All workers see this excess, so each takes only its part. */
         const struct room_wish wish = {.cause = is_over ? EVICTED_FOR_MEMORY : EVICTED_FOR_REQUEST,
                                        .led_max = most,
                                        .bytes = (led - allowed) / node->worker_count + 1,
                                        .victim_max = is_over ? INT64_MAX : LOAD(ledger->victim_max),
+                                       .last_resorts_excess = is_over ? 0 : last_bytes + 1,
                                        .was_shrinking = was_shrinking};
         const struct eviction done = evict(worker, wish);
         if (done.is_needless) {

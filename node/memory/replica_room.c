@@ -166,8 +166,8 @@ static void evict_excess(struct worker *worker, struct peer *peer)
                                       .replica = peer->index,
                                       .slot_bytes_max = room->slot_bytes_max,
                                       .value_bytes_max = UINT64_MAX,
-                                      .spares_last_resorts =
-                                          room->failures < LAST_RESORTS_SPARED_FOR};
+                                      .last_resorts_excess =
+                                          room->failures < LAST_RESORTS_SPARED_FOR ? INT64_MAX : 0};
     const uint64_t until_us = clock_monotonic_us() + MEMORY_SLICE_US;
     struct eviction done = {0};
     uint64_t bytes = 0;

@@ -431,6 +431,45 @@ START_TEST(one_lack_costs_one_large_value)
 }
 END_TEST
 
+/* False if a whole round finds no key to evict. */
+static bool evicts_a_key(const struct evict_scope *scope)
+{
+    struct eviction done = {0};
+    for (unsigned calls = 0; done.bytes == 0 && !done.found_none; calls++) {
+        ck_assert_uint_lt(calls, CALLS_MAX);
+        done = evict_some(&fake->worker, &fake->worker.evictor, scope, 1);
+    }
+    return done.bytes > 0;
+}
+
+/* A large MGET is about to read all keys. The search has begun to take them, and then other workers
+ * meet nearly all of the plan. */
+START_TEST(a_search_spares_last_resorts_again_once_the_excess_is_small)
+{
+    struct node *node = &fake->node;
+    atomic_store(&node->config.eviction, EVICTION_LRU);
+    sized_keys_add(&node->sized_keys, key_hash(big), fake->worker.now_monotonic_ms);
+    for (unsigned i = 0; i < SMALL_KEYS; i++) {
+        char key[16];
+        snprintf(key, sizeof(key), "small:%u", i);
+        sized_keys_add(&node->sized_keys, key_hash(bytes_of(key)), fake->worker.now_monotonic_ms);
+    }
+    _Atomic int64_t led_max = 0;
+    const struct evict_scope scope = {.cause = EVICTED_FOR_REQUEST,
+                                      .replica = COPY_PEER_NONE,
+                                      .slot_bytes_max = UINT64_MAX,
+                                      .value_bytes_max = UINT64_MAX,
+                                      .led_max = &led_max,
+                                      .last_resorts_excess = 100};
+    ck_assert(evicts_a_key(&scope));
+    ck_assert_int_eq(fake->worker.evictor.last_resorts, LAST_RESORTS_TAKEN);
+    led_max = node_led_memory(node) - 99;
+    ck_assert(!evicts_a_key(&scope));
+    led_max = node_led_memory(node) - 100;
+    ck_assert(evicts_a_key(&scope));
+}
+END_TEST
+
 START_TEST(a_replicas_request_waits_for_the_lease)
 {
     struct replica_room *room = &peers_at(fake->node.peers, fake_peer(fake, 1))->room;
@@ -490,6 +529,7 @@ int main(void)
     tcase_add_test(tests, writes_that_add_more_than_their_arguments_pay_for_that);
     tcase_add_test(tests, eviction_has_its_memory_before_it_begins);
     tcase_add_test(tests, one_lack_costs_one_large_value);
+    tcase_add_test(tests, a_search_spares_last_resorts_again_once_the_excess_is_small);
     tcase_add_test(tests, a_replicas_request_waits_for_the_lease);
     tcase_add_test(tests, a_full_node_lacks_memory_also_for_slots_that_have_arrived);
     suite_add_tcase(suite, tests);
