@@ -126,21 +126,22 @@ def test_compound_commands_wait_for_room(full_node, value, writes, reads):
 
 @pytest.fixture
 def full_pair(new_cluster):
-    """Two nodes that lead and copy half of the keys each, and are full."""
-    nodes = new_cluster(2, ["--memory", "96mb", "--threads", 2]).nodes
-    fill(nodes[0], numbered("small:", 95_000))
-    wait_resident(nodes)
-    return nodes
+    """full_pair(memory) starts two nodes that lead and copy half of the keys each, and fills them."""
+    def start(memory):
+        nodes = new_cluster(2, ["--memory", memory, "--threads", 2]).nodes
+        fill(nodes[0], numbered("small:", 95_000 * memory // MEMORY))
+        wait_resident(nodes, memory=memory)
+        return nodes
+
+    return start
 
 
-def test_they_find_room_at_every_node_that_they_pass(new_cluster):
+def test_they_find_room_at_every_node_that_they_pass(full_pair):
     """From any node to the one that leads the slot, and from there to its replica. The nodes have the least
     memory for which memory.md promises 110 %."""
     memory = 256 * MEGABYTE
     quarter = random_bytes(MEGABYTE) * 64
-    nodes = new_cluster(2, ["--memory", memory, "--threads", 2]).nodes
-    fill(nodes[0], numbered("small:", 253_000))
-    wait_resident(nodes, memory=memory)
+    nodes = full_pair(memory)
 
     def write(number, value=quarter):
         client = nodes[number % 2].client(socket_timeout=60)
@@ -161,8 +162,9 @@ def test_they_find_room_at_every_node_that_they_pass(new_cluster):
 
 def test_copies_find_room_at_a_replica_and_at_a_node_that_forwards(full_pair):
     value = LARGE[:16 * MEGABYTE]
-    clients = [node.client(socket_timeout=60) for node in full_pair]
-    with watched(full_pair) as peaks:
+    nodes = full_pair(MEMORY)
+    clients = [node.client(socket_timeout=60) for node in nodes]
+    with watched(nodes) as peaks:
         assert clients[0].rpush("large", value) == 1
         assert all(client.lindex("large", 0) == value for client in clients)
     assert max(peaks) <= 1.10
