@@ -297,19 +297,19 @@ static void survey(struct worker *worker, uint64_t now_ms)
                                            LOAD(counts->values) * STUB_OVERHEAD,
                                   .memory = budget.limit == 0 ? INT64_MAX : budget_target(&budget)};
     const bool is_forced = LOAD(flash->is_forced);
+    const int64_t excess = is_forced ? 0 : space_excess(&space, &use);
     atomic_store(&flash->memory_max, find_memory_max(node, &budget));
-    atomic_store(&flash->is_full, !is_forced && space_is_full(&space, &use));
+    atomic_store(&flash->is_full, excess > 0);
+    atomic_store(&flash->excess, excess);
     atomic_store(&flash->has_copies, use.led_permille < 1000 ||
                                          budget.kept - budget.led > budget_tolerance(budget.limit));
     atomic_store(&flash->takes_copies, is_forced || space_takes_copies(&space, &use));
     atomic_store(&flash->live_bytes, space.live_bytes);
     atomic_store(&flash->capacity, (uint64_t)space_capacity(&space, &use));
     atomic_store(&flash->free_bytes, space.free_pages * space.page_size + space.collectable_bytes);
-    /* A node that is being refilled cannot evict. Its debt would grow, and cost many keys at once
-     * when it leads again. */
-    if (!LOAD(flash->is_full) || use.led == 0) {
-        atomic_store(&flash->debt, 0);
-    }
+    /* Debt beyond the excess is forgiven. So is that of a node that is being refilled, and cannot
+     * evict: it would cost many keys at once when the node leads again. */
+    atomic_store(&flash->debt, use.led <= 0 ? 0 : flash_debt(node));
     weigh_stubs(node, &budget, &use);
     pace_refills(node, &budget, now_ms);
     if (awaits_slots(&budget) && has_leaver(worker_view(worker))) {
@@ -379,7 +379,9 @@ bool flash_holds_writes(const struct node *node)
 
 int64_t flash_debt(const struct node *node)
 {
-    return LOAD(node->flash->debt);
+    const int64_t debt = LOAD(node->flash->debt);
+    const int64_t excess = LOAD(node->flash->excess);
+    return debt < excess ? debt : excess;
 }
 
 struct evictor *flash_debt_evictor(struct worker *worker)
@@ -390,7 +392,8 @@ struct evictor *flash_debt_evictor(struct worker *worker)
 void flash_note_evicted(struct node *node, uint32_t value_size)
 {
     atomic_fetch_add(&node->flash->evicted, 1);
-    if (flash_debt(node) > 0) {
+    flash_note_led_growth(node->flash, -(int64_t)value_size);
+    if (LOAD(node->flash->debt) > 0) {
         atomic_fetch_sub(&node->flash->debt, value_size);
     }
 }

@@ -133,7 +133,8 @@ bool flash_can_drop_spare_keys(const struct slot *slot);
 /* Tells flash whether that is so for any slot. */
 void flash_note_spare_keys(struct node *node, bool can_drop);
 
-/* The bytes of values on flash that must be evicted, because the file is full. */
+/* The bytes of values on flash that must be evicted, because the file is full. Moves ask for more
+ * than they add, so this is never more than the file has too much. */
 int64_t flash_debt(const struct node *node);
 /* The worker's evictor for that, which has only such keys as candidates. */
 struct evictor *flash_debt_evictor(struct worker *worker);
@@ -146,7 +147,8 @@ uint64_t flash_moved_count(const struct node *node);
  * without flash. */
 uint64_t flash_absent_in(const struct node *node, uint16_t slot);
 uint64_t flash_absent(const struct node *node);
-/* Tells flash how many of those bytes are in led slots, and how many may no longer be evicted. */
+/* Tells flash how many of those bytes are in led slots, and how many may no longer be evicted.
+ * Between two counts, moves and evictions correct the former. */
 void flash_count_slots(struct node *node, uint64_t led_bytes, uint64_t kept_bytes);
 /* The latter. Any thread; also without flash. */
 uint64_t flash_kept_bytes(const struct node *node);

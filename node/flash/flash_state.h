@@ -63,7 +63,8 @@ struct flash {
 
     /* any thread */
     _Atomic int64_t led_bytes, kept_bytes;          /* see flash_count_slots */
-    _Atomic int64_t debt;                           /* see flash_debt */
+    _Atomic int64_t debt;                           /* what moves to a full file have asked for */
+    _Atomic int64_t excess;                         /* space_excess, kept up between surveys */
     _Atomic bool found_none[FLASH_SIDES];           /* a whole round has found no value to move */
     _Atomic int last_append[FLASH_SIDES];           /* enum append_result */
     _Atomic bool copy_was_delayed, rate_cost_a_key; /* see struct pace_facts */
@@ -90,6 +91,14 @@ static inline uint32_t flash_now_ms(void)
 static inline struct flash_thread *flash_thread_of(const struct worker *thread)
 {
     return &thread->node->flash->threads[thread->index];
+}
+
+/* For a value of a led slot that has moved to the file, or was evicted from it. A flood can do that
+ * to much of a small file between two surveys. */
+static inline void flash_note_led_growth(struct flash *flash, int64_t bytes)
+{
+    atomic_fetch_add(&flash->led_bytes, bytes);
+    atomic_fetch_add(&flash->excess, bytes);
 }
 
 /* The object of the slot whose stub has this address, in any database or in a refill; or NULL. Slot

@@ -162,6 +162,9 @@ static enum append_result move(struct node *node, const struct slot *slot, struc
         atomic_fetch_add(&flash->moved, 1);
         tenancy_want_census(node); /* on flash a value is neither rounded up nor compressed */
     }
+    if (result == APPENDED && leads) {
+        flash_note_led_growth(flash, (int64_t)record.value.size);
+    }
     /* Also for a value that finds no page: evictions must then free one. */
     if (result != APPEND_BUSY && LOAD(flash->is_full)) {
         atomic_fetch_add(&flash->debt, DEBT_TIMES * (int64_t)record.value.size);

@@ -48,12 +48,36 @@ static int64_t share_of(const struct space *space, int64_t permille)
     return (int64_t)(space->page_size * space->pages / 1000) * permille;
 }
 
-bool space_is_full(const struct space *space, const struct space_use *use)
+static int64_t larger(int64_t a, int64_t b)
 {
+    return a > b ? a : b;
+}
+
+static int64_t beyond_share(const struct space *space, const struct space_use *use)
+{
+    return use->led - share_of(space, use->led_permille) / 100 * CAPACITY_FLASH_PERCENT;
+}
+
+static int64_t lack_of_pages(const struct space *space)
+{
+    const int64_t wanted = FLASH_PAGES_FOR_COLLECTOR + space->pages / SPARE_SHARE + 1;
     const uint64_t spare = space->free_pages + space->collectable_bytes / space->page_size;
-    return use->led > share_of(space, use->led_permille) / 100 * CAPACITY_FLASH_PERCENT ||
-           spare <= FLASH_PAGES_FOR_COLLECTOR + space->pages / SPARE_SHARE ||
-           use->stubs > use->memory / 100 * STUBS_PERCENT;
+    return (wanted - (int64_t)spare) * (int64_t)space->page_size;
+}
+
+/* The led values whose stubs are too many, if all values have the same size. */
+static int64_t beyond_stubs(const struct space_use *use)
+{
+    const int64_t too_much = use->stubs - use->memory / 100 * STUBS_PERCENT;
+    if (too_much <= 0) {
+        return 0;
+    }
+    return (int64_t)((double)use->led * (double)too_much / (double)use->stubs) + 1;
+}
+
+int64_t space_excess(const struct space *space, const struct space_use *use)
+{
+    return larger(larger(beyond_share(space, use), lack_of_pages(space)), beyond_stubs(use));
 }
 
 int64_t space_capacity(const struct space *space, const struct space_use *use)

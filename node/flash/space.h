@@ -47,9 +47,10 @@ struct space_use {
     int64_t memory;       /* the memory for all keys */
 };
 
-/* True if the primary must evict keys that are on flash: the led slots have more than their share,
- * no page is worth collecting, or the stubs leave too little memory for hot values. */
-bool space_is_full(const struct space *space, const struct space_use *use);
+/* The most bytes of values on flash that the primary needs to evict; 0 = the file is not full. It
+ * is full if the led slots have more than their share, if too few pages are free or worth
+ * collecting, or if the stubs leave too little memory for hot values. */
+int64_t space_excess(const struct space *space, const struct space_use *use);
 /* About how many bytes of such values as it has now the file will hold when it is full. */
 int64_t space_capacity(const struct space *space, const struct space_use *use);
 /* False if replicas' values must stay in memory. A replica cannot evict, so they would take the

@@ -11,7 +11,7 @@ enum eviction_cause {
     EVICTED_FOR_REQUEST,    /* a loan does not fit: see core/budget.h */
     EVICTED_FOR_REPLICA,    /* a replica of the slot is full */
     EVICTED_FOR_TENANT,     /* the key's tenant is at its limit */
-    EVICTED_FOR_FLASH_FILE, /* the file is full: see space_is_full */
+    EVICTED_FOR_FLASH_FILE, /* the file is full: see space_excess */
     EVICTED_FOR_SLOW_DISK,  /* the memory is full, and the file has room but takes no value now */
     EVICTED_FOR_LOST_VALUE, /* the value cannot be read from flash */
     EVICTION_CAUSES

@@ -8,7 +8,7 @@ import time
 import pytest
 
 from copy_check import Checked
-from filling import fill
+from filling import fill, numbered
 from forced_flash import (fill_all, flash_dir, flash_metric, flash_options, force, wait_absent,
                           wait_nothing_left)
 from input_tables import in_multi
@@ -105,6 +105,20 @@ def test_beyond_the_write_rate_keys_are_evicted(new_cluster):
     written = flash_metric(cluster, "written_bytes")
     store(cluster[0], values_of(2000, 50_000, "later:"))
     assert flash_metric(cluster, "written_bytes") > written + LIMIT
+
+
+@pytest.mark.long
+def test_a_flood_does_not_empty_a_full_file(new_cluster):
+    """The node surveys its file every 50 ms, and in that time a flood writes a large part of this one."""
+    cluster = new_cluster(1, ["--threads", 1, "--memory", LIMIT, "--eviction", "lru", *flash_options("64mb")])
+    cluster[0].pin_overhead(USUAL_OVERHEAD)
+    value, used = random_bytes(100_000), []
+    for batch in range(200):
+        fill(cluster[0], numbered(f"{batch}:", 20), value)
+        if used or flash_metric(cluster, "full"):
+            used.append(flash_metric(cluster, "value_bytes") / flash_metric(cluster, "size"))
+    assert flash_metric(cluster, "evicted_keys") > 0
+    assert min(used) > 0.75  # the node evicts above 85 %
 
 
 # ---- a full node ----

@@ -202,7 +202,7 @@ static void measure_kept(unsigned host)
     }
 }
 
-/* A file has three limits: see space_is_full. */
+/* A file has three limits: see space_excess. */
 static void measure_file(unsigned host)
 {
     const struct node *node = node_at(host);

@@ -2,6 +2,8 @@
 
 #include "tests/unit/store/support.h"
 
+#include <stdlib.h>
+
 #define PAGE (UINT64_C(1) << 20)
 #define PAGES 200
 #define FILE_SIZE ((int64_t)(PAGES * PAGE))
@@ -21,7 +23,7 @@ static struct space file_with(unsigned free_pages, uint64_t live_bytes)
 
 static bool is_full(struct space space, struct space_use use)
 {
-    return space_is_full(&space, &use);
+    return space_excess(&space, &use) > 0;
 }
 
 static bool wants_collection(struct space space)
@@ -104,6 +106,29 @@ START_TEST(stubs_may_not_take_all_memory)
 }
 END_TEST
 
+/* Evicting the excess is just enough, for each of the three limits. */
+START_TEST(the_excess_is_what_ends_fullness)
+{
+    const struct space empty = file_with(PAGES, 0);
+    struct space_use use = idle;
+    ck_assert_int_eq(space_excess(&empty, &use), 0);
+    use.led = FILE_SIZE / 2;
+    use.led -= space_excess(&empty, &use);
+    ck_assert(!is_full(empty, use));
+    use.led++;
+    ck_assert(is_full(empty, use));
+
+    const struct space filled = file_with(0, PAGE);
+    const unsigned pages = (unsigned)((uint64_t)space_excess(&filled, &idle) / PAGE);
+    ck_assert(!is_full(file_with(pages, PAGE), idle));
+    ck_assert(is_full(file_with(pages - 1, PAGE), idle));
+
+    use.led = FILE_SIZE / 4;
+    use.stubs = use.memory; /* a quarter of them are too many */
+    ck_assert_int_le(llabs(space_excess(&empty, &use) - use.led / 4), (int64_t)PAGE / 1000);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("space");
@@ -114,6 +139,7 @@ int main(void)
     tcase_add_test(tests, without_a_page_for_new_values_it_collects_or_evicts);
     tcase_add_test(tests, a_primary_evicts_before_its_replicas_refuse_values);
     tcase_add_test(tests, stubs_may_not_take_all_memory);
+    tcase_add_test(tests, the_excess_is_what_ends_fullness);
     suite_add_tcase(suite, tests);
     return run_suite(suite);
 }
