@@ -300,16 +300,17 @@ static void survey(struct worker *worker, uint64_t now_ms)
     const int64_t excess = is_forced ? 0 : space_excess(&space, &use);
     atomic_store(&flash->memory_max, find_memory_max(node, &budget));
     atomic_store(&flash->is_full, excess > 0);
-    atomic_store(&flash->excess, excess);
+    atomic_store(&flash->excess, use.led > 0 ? excess : 0);
     atomic_store(&flash->has_copies, use.led_permille < 1000 ||
                                          budget.kept - budget.led > budget_tolerance(budget.limit));
     atomic_store(&flash->takes_copies, is_forced || space_takes_copies(&space, &use));
     atomic_store(&flash->live_bytes, space.live_bytes);
     atomic_store(&flash->capacity, (uint64_t)space_capacity(&space, &use));
     atomic_store(&flash->free_bytes, space.free_pages * space.page_size + space.collectable_bytes);
-    /* Debt beyond the excess is forgiven. So is that of a node that is being refilled, and cannot
-     * evict: it would cost many keys at once when the node leads again. */
-    atomic_store(&flash->debt, use.led <= 0 ? 0 : flash_debt(node));
+    /* A node that leads no value on flash cannot pay, as while it is refilled. Its debt would cost
+     * many keys at once when it leads again. */
+    atomic_store(&flash->debt, use.led > 0 && flash->led_values ? flash_debt(node) : 0);
+    flash->led_values = use.led > 0;
     weigh_stubs(node, &budget, &use);
     pace_refills(node, &budget, now_ms);
     if (awaits_slots(&budget) && has_leaver(worker_view(worker))) {

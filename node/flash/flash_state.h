@@ -46,6 +46,7 @@ struct flash {
 
     /* worker 0 */
     uint64_t survey_at_ms;
+    bool led_values; /* the last survey found values of led slots on flash */
     struct pace pace;
     unsigned aged_slot; /* where mover_forget goes on */
     uint64_t sample_at_ms;
