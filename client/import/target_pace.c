@@ -53,9 +53,9 @@ static int wait_for_room(struct target *target)
     return result;
 }
 
-int target_await_room(struct target *target)
+int target_await_room(struct target *target, uint64_t bytes)
 {
-    if (target->room_bytes > 0) {
+    if (target->room_bytes > bytes) {
         return TORC_OK;
     }
     /* An answer to INFO does not show that writes work again, so a doubt keeps its deadline. */

@@ -155,7 +155,7 @@ int target_put_key(void *context, const struct dumped_key *key)
     struct note note = {.kind = NOTE_KEY, .value_kind = key->kind, .database = key->database};
     note.is_evictable =
         !keep_rules_keep(target->rules, key->database, key->name, key->expire_at_ms != 0);
-    int result = target_await_room(target);
+    int result = target_await_room(target, key->memory_bytes);
     target_use_room(target, key->memory_bytes);
     result = result == TORC_OK ? begin_request(target, lane, key->database, 4 + count) : result;
     result = result == TORC_OK ? put_arguments(target, lane, head, 3) : result;

@@ -104,8 +104,9 @@ int target_put_command(struct target *target, struct lane *lane, const struct by
 
 /* ---- target_pace.c ---- */
 
-/* Waits until the nodes can take more. No transaction may be open. */
-int target_await_room(struct target *target) TORC_MUST_USE;
+/* Unless the last answers leave room for `bytes`, asks again, and waits until the nodes can take
+ * more. They may never offer enough for one large value. No transaction may be open. */
+int target_await_room(struct target *target, uint64_t bytes) TORC_MUST_USE;
 /* Counts the memory that a request will take. */
 void target_use_room(struct target *target, uint64_t bytes);
 /* Reads the reply to a request with NOTE_ROOM. */

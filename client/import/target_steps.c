@@ -71,7 +71,7 @@ int target_begin_step(struct target *target, const struct footprint *footprint)
 {
     size_t lane = NO_LANE;
     end_step(target);
-    int result = target_await_room(target);
+    int result = target_await_room(target, 0);
     while (result == TORC_OK && !find_earlier_steps(target, footprint, &lane)) {
         result = target_poll_lanes(target);
     }

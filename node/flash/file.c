@@ -23,7 +23,8 @@
 #define COPIES_FIRST_MS 20
 #define STALLED_MS 200 /* neither writes nor eviction wait for a disk that takes longer */
 #define BUFFERED_BYTES_MAX (16 * 1024 * 1024)
-#define BURST_MS 1000 /* unused allowance of the write rate is saved up for so long */
+#define BACKLOG_SHARE 4 /* see flash_file_has_backlog */
+#define BURST_MS 1000   /* unused allowance of the write rate is saved up for so long */
 
 struct flash_buffer {
     struct flash_buffer *next, *previous;
@@ -150,14 +151,19 @@ static void free_buffer(struct flash_file *file, struct flash_buffer *buffer)
     set_crowded(file, false);
 }
 
-/* Each stream may fill one buffer, and the disk gets what a full node can spare. The last buffer is
- * for values that cannot be evicted here instead. */
-static bool has_buffers(const struct flash_file *file, enum flash_stream stream)
+/* The bytes of buffers that may wait for the disk: what a full node can spare. */
+static uint64_t backlog_max(const struct flash_file *file)
 {
     const int64_t spare = budget_allowance((int64_t)ledger_watermark(file->node, WATERMARK_LIMIT));
+    return (uint64_t)(spare < BUFFERED_BYTES_MAX ? spare : BUFFERED_BYTES_MAX);
+}
+
+/* Each stream may fill one buffer beside the backlog. The last buffer is for values that cannot be
+ * evicted here instead. */
+static bool has_buffers(const struct flash_file *file, enum flash_stream stream)
+{
     return file->buffered_bytes + (stream == STREAM_LED ? BUFFER_SIZE : 0) <
-           FLASH_STREAMS * BUFFER_SIZE +
-               (uint64_t)(spare < BUFFERED_BYTES_MAX ? spare : BUFFERED_BYTES_MAX);
+           FLASH_STREAMS * BUFFER_SIZE + backlog_max(file);
 }
 
 /* Gives the stream an empty buffer for a record of that size. */
@@ -294,6 +300,17 @@ uint64_t flash_file_write_wait_ms(struct flash_file *file, uint64_t now_ms)
     pthread_mutex_unlock(&file->lock);
     /* After a failure, buffers stay for good. */
     return atomic_load(&file->write_error) != 0 ? 0 : wait_ms;
+}
+
+bool flash_file_has_backlog(struct flash_file *file)
+{
+    uint64_t waiting = 0;
+    pthread_mutex_lock(&file->lock);
+    for (const struct flash_buffer *at = file->buffers; at != NULL; at = at->next) {
+        waiting += at->state == BUFFER_OPEN ? 0 : at->capacity;
+    }
+    pthread_mutex_unlock(&file->lock);
+    return waiting > backlog_max(file) / BACKLOG_SHARE && atomic_load(&file->write_error) == 0;
 }
 
 /* ---- the writers ---- */

@@ -114,6 +114,9 @@ enum append_result flash_file_append(struct flash_file *file, enum flash_stream 
 void flash_file_flush(struct flash_file *file, uint64_t before_ms);
 /* For how long the oldest full buffer has been waiting for the disk. */
 uint64_t flash_file_write_wait_ms(struct flash_file *file, uint64_t now_ms);
+/* True while over a quarter of the buffers that may wait for the disk are waiting for it. False
+ * after a write has failed, since those buffers stay for good. */
+bool flash_file_has_backlog(struct flash_file *file);
 
 /* Reads from a page that cannot be reused meanwhile. Returns a block for the caller to free, with
  * the bytes at *data; or NULL, with errno set. A record that is still in a buffer comes from there.

@@ -499,12 +499,16 @@ uint64_t flash_wait_ms(const struct node *node, uint64_t now_ms)
 /* ---- INFO ---- */
 
 /* The bytes that an import may send before it asks again; 0 = it is to wait for the disk. That is
- * half of the free memory, because the import only estimates what its keys will take. */
+ * half of the free memory, because the import only estimates what its keys will take. One value may
+ * need more than that. Other values then move into the buffers, so those must be nearly free. */
 static uint64_t import_room(const struct node *node)
 {
     const int64_t limit = (int64_t)LOAD(node->config.memory_bytes_max);
     if (limit == 0) {
         return INT64_MAX;
+    }
+    if (flash_file_has_backlog(&node->flash->file)) {
+        return 0;
     }
     const int64_t for_all = LOAD(node->ledger.all_max) - node_kept_memory(node);
     const int64_t for_led = LOAD(node->ledger.led_max) - node_led_memory(node);

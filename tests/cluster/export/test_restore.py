@@ -6,12 +6,12 @@ import struct
 import pytest
 
 from filling import fill, numbered
-from forced_flash import fill_all, flash_metric, flash_options
+from forced_flash import fill_all, flash_metric, flash_options, force
 from memory_limit import MEGABYTE
 from persisted import ok
 from ring_tool import BAD_SOURCE, PROBLEM, REFUSED, UNFINISHED, WELL, run, well
 from seeds import random_bytes
-from torc_cluster import pairs, parse_info, wait_until
+from torc_cluster import BUILD, pairs, parse_info, wait_until
 
 MEMORY = 64 * MEGABYTE
 RESTORE = ("--flush", "--allow-eviction", "--yes")  # as in the runbook
@@ -162,6 +162,30 @@ def test_an_import_waits_for_flash(new_cluster, tmp_path, nodes):
     cluster = with_room(new_cluster, nodes, 12, *flash_options("128mb"), "--flash-write-rate", "4mb")
     well(cluster, "import", write_file(tmp_path / "file", dict.fromkeys(numbered("page:", 2500), PAGE)))
     assert (count(cluster, "page:"), evicted(cluster)) == (2500, 0)
+
+
+@pytest.mark.long
+def test_a_value_beyond_the_room_waits_for_a_disk_that_pauses(new_cluster, tmp_path, monkeypatch):
+    """On a full node, only free buffers could make room for that value without eviction."""
+    monkeypatch.setenv("LD_PRELOAD", str(BUILD / "tests" / "programs" / "libhanging-disk.so"))
+    monkeypatch.setenv("TORC_TEST_HANG_FILE", str(tmp_path / "hang"))
+    cluster = with_room(new_cluster, 1, 12, *flash_options("128mb"))
+    force(cluster)
+    wait_until(lambda: flash_metric(cluster, "room_bytes") < 6 * MEGABYTE)
+    pages = (flash_metric(cluster, "room_bytes") - MEGABYTE // 2) // (len(PAGE) + 500)
+    values = dict.fromkeys(numbered("page:", pages), PAGE) | {"large": random_bytes(MEGABYTE)}
+    hang = tmp_path / f"hang.{cluster[0].process.pid}"
+    hang.touch()
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        importing = pool.submit(well, cluster, "import", write_file(tmp_path / "file", values))
+        try:
+            wait_until(lambda: count(cluster, "page:") == pages)
+            assert not concurrent.futures.wait([importing], timeout=1).done
+            assert count(cluster, "large") == 0
+        finally:
+            hang.unlink()
+        importing.result()
+    assert (count(cluster, ""), evicted(cluster)) == (len(values), 0)
 
 
 @pytest.mark.long
