@@ -23,6 +23,7 @@ struct bound {
     double evictable; /* of `bytes`, in slots that are not settled */
     double limit;     /* eviction begins beyond it; 0 = never */
     double target;    /* and ends here */
+    double key_bias;  /* see key_bias */
 };
 
 struct node_bounds {
@@ -53,6 +54,23 @@ static size_t list_bounds(struct node_bounds *nodes, const struct view *view, ui
     return count + 1;
 }
 
+/* What a node keeps of `bytes`, if it begins to evict at `room`. While its flash file has space, it
+ * evicts only values that cannot move there. So the more it gets, the more it keeps on flash. */
+static double grown_room(const struct sizes *sizes, size_t node, double room, double bytes)
+{
+    const double at_room = fmin(sizes->files[node], sizes->movable * room);
+    const double at_bytes = fmin(sizes->files[node], sizes->movable * bytes);
+    return room + fmax(at_bytes - at_room, 0);
+}
+
+/* By how much the evicted part of the keys may exceed that of the bytes. Only large values move to
+ * flash, so the growth of the room may save very few keys. */
+static double key_bias(const struct bound *bound, double ungrown_target)
+{
+    const double evicted = bound->bytes - bound->target;
+    return evicted > 0 ? (bound->target - ungrown_target) / evicted : 0;
+}
+
 static void fill_bounds(struct node_bounds *nodes, const struct view *view,
                         const struct sizes *sizes)
 {
@@ -68,11 +86,13 @@ static void fill_bounds(struct node_bounds *nodes, const struct view *view,
     for (size_t i = 0; i < view->node_count; i++) {
         struct node_bounds *node = &nodes[i];
         const double led_share = node->held.slots > 0 ? node->led.slots / node->held.slots : 0;
-        node->held.limit = sizes->rooms[i];
-        node->held.target = sizes->targets[i];
+        node->held.limit = grown_room(sizes, i, sizes->rooms[i], node->held.bytes);
+        node->held.target = grown_room(sizes, i, sizes->targets[i], node->held.bytes);
+        node->held.key_bias = key_bias(&node->held, sizes->targets[i]);
         if (!level_has(view->level, FEATURE_BORROWING)) {
-            node->led.limit = led_share * sizes->rooms[i];
-            node->led.target = led_share * sizes->targets[i];
+            node->led.limit = led_share * node->held.limit;
+            node->led.target = led_share * node->held.target;
+            node->led.key_bias = node->held.key_bias;
         }
     }
 }
@@ -115,6 +135,7 @@ static void settle(struct work *work, struct bound *tightest, struct fullness *o
 {
     const struct sizes *sizes = work->sizes;
     const double part = fmin(part_to_evict(tightest), 1);
+    const double part_of_keys = fmin(part * (1 + tightest->key_bias), 1);
     for (uint16_t slot = 0; slot < SLOT_COUNT; slot++) {
         const double evictable = sizes->slots[slot] - sizes->kept[slot];
         if (work->is_settled[slot] || evictable <= 0) {
@@ -136,8 +157,8 @@ static void settle(struct work *work, struct bound *tightest, struct fullness *o
         }
         work->is_settled[slot] = true;
         out->bytes_evicted += evicted;
-        out->keys_evicted +=
-            (double)work->input->measure->slots[slot].keys * evicted / sizes->slots[slot];
+        out->keys_evicted += (double)work->input->measure->slots[slot].keys * part_of_keys *
+                             evictable / sizes->slots[slot];
     }
     tightest->evictable = 0; /* a rounding error must not make it the tightest again */
 }
@@ -148,11 +169,12 @@ static void predict(struct work *work, struct fullness *out)
     fill_bounds(work->before, work->input->now, work->sizes);
     fill_bounds(work->after, work->input->next, work->sizes);
     for (size_t i = 0; i < count; i++) {
-        allow_present_excess(&work->after[i].held, &work->before[i].held);
-        allow_present_excess(&work->after[i].led, &work->before[i].led);
-        out->nodes[i] = (struct node_fullness){.room = work->sizes->rooms[i],
+        out->nodes[i] = (struct node_fullness){.room = work->after[i].held.limit,
+                                               .room_before = work->before[i].held.limit,
                                                .before = work->before[i].held.bytes,
                                                .needed = work->after[i].held.bytes};
+        allow_present_excess(&work->after[i].held, &work->before[i].held);
+        allow_present_excess(&work->after[i].led, &work->before[i].led);
         out->has_limits = out->has_limits || out->nodes[i].room > 0;
         out->bytes += work->before[i].led.bytes;
     }

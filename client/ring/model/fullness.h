@@ -10,7 +10,8 @@
 
 /* Bytes, as in struct sizes. */
 struct node_fullness {
-    double room; /* 0 = it has no limit, or has not answered */
+    double room;        /* after the change; 0 = it has no limit, or has not answered */
+    double room_before; /* differs only with flash */
     double before;
     double needed; /* by its new slots, if nothing were evicted */
     double after;  /* exceeds the room if too little may be evicted */

@@ -146,8 +146,10 @@ struct sizes *sizes_create(const struct summary *summary, const struct measure *
         sizes->kept_most[slot] = fmax(sizes->kept[slot], most_kept_in(summary, nodes, slot, bytes));
     }
     const double immovable = fmax(immovable_part(summary, nodes), kept);
+    sizes->movable = fmax(1 - immovable, 0);
     for (size_t i = 0; i < view->node_count; i++) {
         const struct node_info *info = &summary->nodes[i].info;
+        sizes->files[i] = room_with_flash(room_in_memory(info), info, 0) - room_in_memory(info);
         sizes->rooms[i] = room_with_flash(room_in_memory(info), info, immovable);
         sizes->targets[i] = room_with_flash(ROOM_TARGET * room_in_memory(info), info, immovable);
         sizes->nominal[i] = room_with_flash(room_nominal(summary, i), info, immovable);

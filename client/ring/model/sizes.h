@@ -14,11 +14,13 @@ struct sizes {
     /* A node reports only the sum of its kept keys, so `kept` is an average. But a tenant may have
      * all of them in one slot. This is the most that the slot can have. */
     double kept_most[SLOT_COUNT];
+    double movable; /* the part of all bytes, 0 to 1, that can move to flash */
 
     /* For each node of the view; 0 = it has no limit, or has not answered. */
     double rooms[NODES_MAX];   /* beyond this, keys are evicted even if nobody writes */
     double targets[NODES_MAX]; /* what it holds in a full cache that is written to */
     double nominal[NODES_MAX]; /* see room_nominal */
+    double files[NODES_MAX];   /* the most that its flash file adds to those */
     /* The part of `rooms` for the slots that it leads. Kept keys beyond that get OOM, although the
      * node has room for them as a replica. Also 0 with flash, where they borrow the rest. */
     double led_rooms[NODES_MAX];

@@ -167,7 +167,7 @@ static json_t *fullness_json(const struct node_fullness *node)
         return json_null();
     }
     return json_pack("{s:I, s:f, s:f, s:f}", "room_bytes", (json_int_t)node->room, "before",
-                     node->before / node->room, "after", node->after / node->room,
+                     node->before / node->room_before, "after", node->after / node->room,
                      "without_eviction", node->needed / node->room);
 }
 

@@ -140,7 +140,7 @@ static void render_node_fullness(struct buf *out, const struct node_fullness *no
     char needed[CELL_SIZE] = "-";
     if (node->room > 0) {
         cells_number(room, node->room, 1024);
-        format_percent(before, node->before / node->room);
+        format_percent(before, node->before / node->room_before);
         format_percent(after, node->after / node->room);
         format_percent(needed, node->needed / node->room);
     }

@@ -5,16 +5,21 @@ import json
 import pytest
 
 from memory_peak import send, send_well
-from node_figures import counter
 from ring_tool import NOT_BEGUN, address, begin, end, run, well
 from seeds import generator, random_bytes
-from torc_cluster import pairs, wait_until
+from torc_cluster import pairs, parse_info, wait_until
 
 pytestmark = [pytest.mark.long, pytest.mark.counted]
 
 # LRU ignores sizes, so the number of evicted keys can be foretold too.
 SMALL_NODES = ["--threads", 1, "--memory", "64mb", "--eviction", "lru"]
 BYTES = random_bytes(20000)
+
+
+def evicted_for_room(node):
+    """A node whose disk pauses evicts keys long before its flash file is full: see docs/flash.md."""
+    info = parse_info(node.ask("INFO", "everything"))
+    return int(info["evicted_keys"]) - int(info["evicted_for_slow_disk"].removeprefix("keys="))
 
 
 class Writer:
@@ -38,7 +43,7 @@ class Writer:
         send_well(self.cluster[0], self.commands(count, prefix))
 
     def fill(self):
-        while not all(counter(node, "evicted_keys") > 300 for node in self.cluster.nodes):
+        while not all(evicted_for_room(node) > 300 for node in self.cluster.nodes):
             assert self.count < 500_000
             self.write(2000)
 
@@ -121,7 +126,7 @@ def test_flash_adds_room_only_for_what_can_move(new_cluster, tmp_path, types):
     writer = Writer(cluster, types.split())
     writer.fill()
     # docs/memory.md says why the estimate is rougher for values that move.
-    expect_forecast(cluster, writer, "drain", address(cluster[2]), error=0.07 if types == "hash" else 0.25)
+    expect_forecast(cluster, writer, "drain", address(cluster[2]), error=0.07 if types == "hash" else 0.2)
 
 
 def test_without_eviction_the_plan_says_what_is_lacking(new_cluster):

@@ -3,6 +3,7 @@
 #include "client/ring/render/render_json.h"
 #include "client/ring/render/render_plan.h"
 #include "ring/feature_level.h"
+#include "ring/membership/capacity.h"
 #include "tests/unit/client/support/made.h"
 #include "tests/unit/client/support/shown.h"
 #include "torc/torc.h"
@@ -419,6 +420,38 @@ START_TEST(evictions_are_foretold)
 }
 END_TEST
 
+/* Half of the data can move to flash, and the other half fills the memory. The file has room for
+ * `file_part` of the node's data. */
+static void set_flash(double file_part)
+{
+    set_limits(2 * 0.96, 0);
+    for (size_t i = 0; i < view->node_count; i++) {
+        struct node_info *info = &summary.nodes[i].info;
+        const double bytes = (double)info->memory_bytes;
+        info->flash_size = (uint64_t)(file_part * bytes * 100 / CAPACITY_FLASH_PERCENT);
+        info->flash_movable_bytes = info->memory_bytes / 4; /* it leads half of its slots */
+        info->flash_failed = 0;
+        info->flash_write_failed = 0;
+    }
+}
+
+START_TEST(what_can_move_to_flash_is_evicted_only_from_a_full_file)
+{
+    begin(made_view(3, 5, 2, 0));
+    set_flash(0.5);
+    ck_assert_double_eq_tol(part_evicted_by_a_drain(), 0.2, 0.02);
+    const struct fullness *fullness = &proposal.fullness;
+    ck_assert_double_eq_tol(fullness->bytes_evicted / fullness->bytes, 0.2, 0.02);
+    set_flash(2);
+    ck_assert_double_eq_tol(part_evicted_by_a_drain(), 0.2, 0.02);
+    ck_assert_double_eq_tol(fullness->bytes_evicted / fullness->bytes, 0.1, 0.02);
+    const struct node_fullness *node = &fullness->nodes[0];
+    ck_assert_double_eq_tol(node->before / node->room_before, 0.96, 0.02);
+    ck_assert_double_eq_tol(node->after / node->room, 0.96, 0.03);
+    end();
+}
+END_TEST
+
 /* The slot's next primary has room for all its slots, but leads more than its share. */
 START_TEST(a_large_slot_is_evicted_only_where_nodes_cannot_borrow)
 {
@@ -544,6 +577,7 @@ int main(void)
     tcase_add_test(tests, what_is_no_slot_stats_is_passed_over);
     tcase_add_test(tests, several_nodes_are_checked_as_a_whole);
     tcase_add_test(tests, evictions_are_foretold);
+    tcase_add_test(tests, what_can_move_to_flash_is_evicted_only_from_a_full_file);
     tcase_add_loop_test(tests, a_large_slot_is_evicted_only_where_nodes_cannot_borrow, 0, 2);
     tcase_add_test(tests, a_zone_that_becomes_too_light_is_warned_of);
     tcase_add_test(tests, weights_follow_the_limits_as_far_as_the_data_fits);
