@@ -48,8 +48,18 @@ static int plan_key(struct pass *pass, uint64_t database, const struct rdb_recor
     return TORC_OK;
 }
 
+static bool is_selected(const struct pass *pass, uint64_t database, const struct rdb_record *key)
+{
+    return pass->selection == SELECT_ALL ||
+           target_keeps_key(pass->target, database, key->name, key->expire_at_ms) ==
+               (pass->selection == SELECT_KEPT_KEYS);
+}
+
 int load_key(struct pass *pass, uint64_t database, struct rdb_record *key, uint16_t version)
 {
+    if (!is_selected(pass, database, key)) {
+        return TORC_OK;
+    }
     const struct tally_place place = {database, key->name};
     const bool is_of_module = key->value_kind == RDB_KIND_JSON || key->value_kind == RDB_KIND_BLOOM;
     char reason[RDB_FOREIGN_SIZE];
@@ -302,7 +312,9 @@ static int load_snapshot(struct pass *pass, struct input *input, enum share shar
             break;
         }
         facts->is_shard = facts->is_shard || record.type == RDB_OPCODE_SLOT_SIZES;
-        if (record.kind == RDB_RECORD_PROPERTY) {
+        if (pass->selection == SELECT_KEPT_KEYS) {
+            result = record.kind == RDB_RECORD_KEY ? load_record(pass, &file, &record) : TORC_OK;
+        } else if (record.kind == RDB_RECORD_PROPERTY) {
             result = load_property(pass, input, facts, &record);
         } else if (record.kind != RDB_RECORD_LIBRARY || share != SHARE_OTHER_SHARD) {
             result = load_record(pass, &file, &record);
@@ -365,6 +377,7 @@ int load_input(struct pass *pass, struct input *input, enum share share, struct 
     } else {
         result = TORC_OK;
     }
+    has_commands = has_commands && pass->selection == SELECT_ALL;
     result = result == TORC_OK && has_commands ? load_commands(pass, input, is_of_redis_6) : result;
     buf_reset(&input->window, 0);
     return result;

@@ -1,7 +1,7 @@
 /*
  * Makes one pass over a file: an RDB, commands, or an RDB followed by commands. An import makes two
  * passes. The first only checks and counts, so that a truncated or damaged file changes nothing.
- * One thread.
+ * If the cluster may evict, the kept keys get a pass of their own. One thread.
  */
 #ifndef TORC_CLIENT_IMPORT_LOAD_H
 #define TORC_CLIENT_IMPORT_LOAD_H

@@ -13,11 +13,19 @@
 #include "client/import/target.h"
 #include "rdb/aof.h"
 
+/* What a pass copies. Only a source without commands may be copied in two passes. */
+enum selection {
+    SELECT_ALL,
+    SELECT_KEPT_KEYS, /* only the keys that the cluster may not evict */
+    SELECT_THE_REST,
+};
+
 /* One pass of an import over all its inputs: either the plan or the copy. */
 struct pass {
     struct job *job;
     struct target *target;
     struct tally *tally;
+    enum selection selection;
     bool planning;     /* only check and count */
     bool holds_expiry; /* commands will be replayed */
     struct holder holder;

@@ -149,6 +149,9 @@ static int load_item(struct pass *pass, const struct item *item, struct bytes na
 {
     struct rdb_record key = {
         .name = name, .expire_at_ms = item->expire_at_ms, .idle_s = -1, .frequency = -1};
+    if (pass->selection == SELECT_KEPT_KEYS && item->kind != ITEM_KEY) {
+        return TORC_OK;
+    }
     switch ((enum item_kind)item->kind) {
     case ITEM_KEY:
         return rdb_record_of_dump(value, &key)

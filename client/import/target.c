@@ -154,6 +154,13 @@ void target_set_rules(struct target *target, const struct keep_rules *rules)
     target->rules = rules;
 }
 
+bool target_keeps_key(const struct target *target, uint64_t database, struct bytes name,
+                      uint64_t expire_at_ms)
+{
+    return database < DATABASES_MAX &&
+           keep_rules_keep(target->rules, (unsigned)database, name, expire_at_ms != 0);
+}
+
 bool target_has_feature(const struct target *target, enum feature feature)
 {
     return level_has(target->newest->level, feature);

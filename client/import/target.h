@@ -50,6 +50,9 @@ int target_reopen(struct target *target) TORC_MUST_USE;
 /* Says which keys the cluster keeps. Call it before target_restore. The rules are borrowed until
  * target_destroy. */
 void target_set_rules(struct target *target, const struct keep_rules *rules);
+/* True if the cluster may not evict such a key, by those rules. */
+bool target_keeps_key(const struct target *target, uint64_t database, struct bytes name,
+                      uint64_t expire_at_ms);
 
 /* Retains a newer view. The caller has checked that no slot has lost its data. */
 void target_note_view(struct target *target, const struct view *view);

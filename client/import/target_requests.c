@@ -153,8 +153,7 @@ int target_put_key(void *context, const struct dumped_key *key)
         options[count++] = link_decimal((uint64_t)key->frequency, use);
     }
     struct note note = {.kind = NOTE_KEY, .value_kind = key->kind, .database = key->database};
-    note.is_evictable =
-        !keep_rules_keep(target->rules, key->database, key->name, key->expire_at_ms != 0);
+    note.is_evictable = !target_keeps_key(target, key->database, key->name, key->expire_at_ms);
     int result = target_await_room(target, key->memory_bytes);
     target_use_room(target, key->memory_bytes);
     result = result == TORC_OK ? begin_request(target, lane, key->database, 4 + count) : result;

@@ -592,12 +592,13 @@ static int copy_input(struct import *import, size_t index, struct load_facts *fa
     }
 }
 
-static int copy(struct import *import)
+static int copy_selected(struct import *import, enum selection selection)
 {
     struct transfer *transfer = &import->transfer;
     int result = TORC_OK;
     import->pass = (struct pass){.job = &transfer->job,
                                  .target = transfer->target,
+                                 .selection = selection,
                                  .tally = &transfer->tally,
                                  .holds_expiry = import->replays};
     for (size_t i = 0; i < import->inputs.count && result == TORC_OK; i++) {
@@ -609,6 +610,19 @@ static int copy(struct import *import)
         }
     }
     return result;
+}
+
+/* A flood of other keys can fill a replica for a moment, and its primaries may then refuse kept
+ * keys. So those go first, while there is room. Commands must keep their order. */
+static int copy(struct import *import)
+{
+    const uint64_t kept_keys = import->demands.kept.keys;
+    if (!import->request->allows_eviction || import->replays || kept_keys == 0 ||
+        kept_keys == import->demands.all.keys) {
+        return copy_selected(import, SELECT_ALL);
+    }
+    const int result = copy_selected(import, SELECT_KEPT_KEYS);
+    return result == TORC_OK ? copy_selected(import, SELECT_THE_REST) : result;
 }
 
 static int release_expiries(struct import *import)

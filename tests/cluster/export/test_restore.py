@@ -89,6 +89,19 @@ def test_a_full_cluster_is_restored_also_into_less_memory(new_cluster, tmp_path,
     assert limits(small) == limits(full) == {b"sessions": 12 * MEGABYTE}
 
 
+def test_kept_keys_are_restored_before_the_others_fill_the_cluster(new_cluster, tmp_path):
+    cluster = with_room(new_cluster, 1, 12)
+    set_tenant(cluster, KEPT)
+    sessions, pages = SESSIONS[:100], numbered("page:", 100)
+    path = write_file(tmp_path / "file", dict.fromkeys(pages + sessions, b"value"))
+    ok(cluster[0], "CONFIG", "SET", "notify-keyspace-events", "Eg")
+    with cluster[0].raw() as listener:
+        listener.command("SUBSCRIBE", "__keyevent@0__:restore")
+        assert "copied 200 keys" in well(cluster, "import", path, *RESTORE)
+        order = [listener.reply()[2].decode() for _ in range(200)]
+    assert (sorted(order[:100]), sorted(order[100:])) == (sorted(sessions), sorted(pages))
+
+
 def test_a_restore_that_would_lose_kept_keys_changes_nothing(new_cluster, tmp_path):
     cluster, path = with_room(new_cluster, 1, 12), tmp_path / "backup.rdb"
 
