@@ -32,6 +32,7 @@ VALUE_MAX = 65536
 FLIGHT_SHARE = 64  # of the objects that fit, at most one is in flight: order is what matters
 FLIGHT_MAX = 64
 SETTLE_SECONDS = 0.5  # after which a server knows what it takes when empty
+OVERHEAD_SECONDS = 2.5  # Torc's overhead follows a change once all samples of a second agree
 CURVE_COLUMNS = ("`--memory`, MiB", "half: predicted", "half: real", "twice: predicted", "twice: real")
 
 
@@ -65,8 +66,10 @@ class Trace:
         if options.corpus:
             self.values = ["--values", corpora.path(options.corpus)]
         with servers.start_torc() as server:
+            time.sleep(SETTLE_SECONDS)
             empty = used_bytes(server)
             replay(server, path, self.values, self.objects)
+            time.sleep(OVERHEAD_SECONDS)
             self.object_bytes = (used_bytes(server) - empty) / self.objects
 
     def miss_ratio(self, server: servers.Server, percent: float) -> float:
