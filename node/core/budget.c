@@ -523,6 +523,13 @@ static int64_t stuck_buffers(const struct budget *budget, const struct need *nee
     return are_stuck ? budget->balance[ACCOUNT_CLIENT_BUFFERS] : 0;
 }
 
+/* The part of the overhead's lag that is left to the margin. No keys are evicted for it. */
+static int64_t hidden_by_margin(const struct budget *budget)
+{
+    const int64_t error = budget->sample - budget->overhead;
+    return smaller(larger(error, 0), margin(budget) - tolerance(budget));
+}
+
 /* The size that the waiter's room is made for: the keys, its own bytes, and the loans and `stuck`
  * buffers that it cannot wait for. So many waiters together evict no more than the largest of them
  * does. `overdue`: its queue has stood still for long, so the others count too. */
@@ -535,8 +542,7 @@ static int64_t size_with(const struct pass *pass, const struct budget_waiter *wa
     const int64_t others =
         overdue ? sum(budget->balance, BELOW(ACCOUNTS) - ELASTIC) : loans + stuck;
     /* The sample corrects bytes that are counted twice, and those that the margin cannot hide. */
-    const int64_t error = budget->sample - budget->overhead;
-    const int64_t uncounted = larger(error - margin(budget) + tolerance(budget), smaller(error, 0));
+    const int64_t uncounted = budget->sample - budget->overhead - hidden_by_margin(budget);
     return budget->overhead + budget->kept + others + waiter->more +
            smaller(uncounted, UNCOUNTED_TIMES *
                                   larger(waiter->need.bytes - budget_allowance(budget->limit), 0));
@@ -625,9 +631,10 @@ static bool plan_eviction(struct pass *pass, int64_t size, struct victims victim
     const struct budget *budget = pass->budget;
     const int64_t excess = larger(size - budget->limit, victims.for_share);
     const int64_t evict = smaller(excess, victims.led);
-    const int64_t ask =
-        smaller(excess - margin(budget) + budget_allowance(budget->limit), victims.all) -
-        victims.led;
+    /* Other nodes evict only what the margin cannot take beside the overhead's lag. */
+    const int64_t spare =
+        margin(budget) - larger(budget_allowance(budget->limit), hidden_by_margin(budget));
+    const int64_t ask = smaller(excess - spare, victims.all) - victims.led;
     pass->plan.evict = larger(pass->plan.evict, evict);
     pass->plan.ask = larger(pass->plan.ask, ask);
     return larger(evict, ask) > tolerance(budget);

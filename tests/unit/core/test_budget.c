@@ -118,6 +118,23 @@ START_TEST(what_fits_evicts_what_it_needs_once_and_waits_for_the_pages)
 }
 END_TEST
 
+/* If the lag and the copy both counted on the margin, the process would pass its stop, and yet no
+ * node would evict. */
+START_TEST(others_are_asked_for_what_does_not_fit_into_the_margin_beside_the_lag)
+{
+    struct budget_waiter waiter;
+    evict(budget.led);
+    compact();
+    budget.sample += 100 * MB;
+    ask(&waiter, copy(NEED_LOAN, 375 * MB));
+    ck_assert_int_lt(plan_at(0).copied_permille, 1000);
+    ck_assert_int_eq(waiter.verdict, VERDICT_MAKE_ROOM);
+    budget.kept -= 25 * MB;
+    (void)plan_at(1);
+    ck_assert_int_eq(waiter.verdict, VERDICT_GRANT);
+}
+END_TEST
+
 START_TEST(a_primary_keeps_to_its_part_although_the_copied_slots_leave_room)
 {
     struct budget_waiter waiter;
@@ -1126,6 +1143,7 @@ int main(void)
     tcase_add_checked_fixture(tests, setup, NULL);
     tcase_add_test(tests, what_fits_into_the_margin_costs_no_key);
     tcase_add_test(tests, what_fits_evicts_what_it_needs_once_and_waits_for_the_pages);
+    tcase_add_test(tests, others_are_asked_for_what_does_not_fit_into_the_margin_beside_the_lag);
     tcase_add_loop_test(tests, a_primary_keeps_to_its_part_although_the_copied_slots_leave_room, 0,
                         2);
     tcase_add_loop_test(tests, a_copy_that_nearly_fits_is_made_once_all_keys_are_gone, 0, 2);
