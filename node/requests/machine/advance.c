@@ -211,6 +211,14 @@ static void send_client_away(const struct request *request)
     }
 }
 
+/* True if an earlier request for the slot may still be with a helper or a coordinator here. If the
+ * slot has moved, it comes back unexecuted, and must be the first to go to the new primary. */
+static bool has_local_work(const struct worker *worker, uint16_t slot)
+{
+    return worker_is_behind(worker, slot) &&
+           (worker->coordinated[slot] > 0 || slot_is_busy(&worker->node->slots[slot]));
+}
+
 /* Fails a request that no node has answered in time. */
 static bool give_up(struct request *request)
 {
@@ -234,12 +242,15 @@ static bool give_up(struct request *request)
     if (is_reachable && request->awaited.slot_plus_one != 0) {
         return fail(request, FLASH_FAILED_ERROR);
     }
-    if (is_reachable) { /* what it has waited for has only just ended */
-        snprintf(error, sizeof(error), "TRYAGAIN slot %u was not ready in time", request->slot);
-    } else if (is_locked(slot)) {
+    /* A request that has waited behind work at this node has not tried to reach the owner. */
+    const bool has_waited_here =
+        node_has_lease(request->worker->node) && has_local_work(request->worker, request->slot);
+    if (!is_reachable && is_locked(slot)) {
         snprintf(error, sizeof(error),
                  "BUSY a script or a transaction still has slot %u; SCRIPT KILL ends a script",
                  request->slot);
+    } else if (is_reachable || has_waited_here) {
+        snprintf(error, sizeof(error), "TRYAGAIN slot %u was not ready in time", request->slot);
     } else {
         snprintf(error, sizeof(error), "CLUSTERDOWN the owner of slot %u is not reachable",
                  request->slot);
@@ -429,14 +440,6 @@ static bool wait_for_value(struct request *request)
     }
     claim_timer_start(request->blocked);
     return wait_for(request, WAIT_VALUE);
-}
-
-/* True if an earlier request for the slot may still be with a helper or a coordinator here. If the
- * slot has moved, it comes back unexecuted, and must be the first to go to the new primary. */
-static bool has_local_work(const struct worker *worker, uint16_t slot)
-{
-    return worker_is_behind(worker, slot) &&
-           (worker->coordinated[slot] > 0 || slot_is_busy(&worker->node->slots[slot]));
 }
 
 /* This node does not serve the slot now: forwards the request to the primary, or holds it. */
