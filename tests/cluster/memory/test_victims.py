@@ -104,7 +104,8 @@ def test_a_few_cold_hashes_stay_while_strings_can_move(new_cluster):
         fill(node, numbered(f"page:{batch}:", 200), PAGE)
         admitted = flash_metric(node.cluster, "admitted_bytes")
         wait_until(lambda: flash_metric(node.cluster, "written_bytes") >= admitted, 60)
-    assert node.ask("EXISTS", *hashes) == len(hashes)
+    causes = [line for line in node.ask("INFO", "stats").split() if line.startswith(b"evicted_for_")]
+    assert node.ask("EXISTS", *hashes) == len(hashes), b" ".join(causes).decode()
 
 
 @pytest.mark.long

@@ -54,7 +54,8 @@ def wait_for_overhead(node, memory=MEMORY):
         info = parse_info(node.ask("INFO", "memory"))
         holes = int(info["allocator_active"]) - int(info["allocator_allocated"])
         explained = int(info["used_memory"]) + int(info["used_memory_overhead"]) + holes
-        return int(info["used_memory_rss"]) - explained < 0.005 * memory
+        # INFO does not show the spare buffers of the log, which take up to 0.9 %.
+        return int(info["used_memory_rss"]) - explained < 0.015 * memory
 
     wait_until(lambda: node.is_pinned or is_explained(), 30, "the node has learned its overhead")
     wait_resident([node], 1.02, memory, limit=30)
