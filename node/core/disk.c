@@ -83,6 +83,16 @@ void disk_limit_queue(struct disk *disk)
     }
 }
 
+/* What writes that have begun may add to a crowded queue. Transactions cannot wait once they have
+ * their locks, and on a full node a few dozen of them exceed the bound, however fast the disk. */
+static uint64_t overshoot_max(const struct disk *disk)
+{
+    const int64_t limit = (int64_t)ledger_watermark(disk->node, WATERMARK_LIMIT);
+    const uint64_t allowance = (uint64_t)budget_allowance(limit);
+    const uint64_t bound = disk_bound(disk);
+    return bound > allowance ? bound : allowance;
+}
+
 /* `lock` held. True if the queue is crowded. */
 static bool follow_bound_locked(struct disk *disk)
 {
@@ -102,7 +112,7 @@ static bool follow_bound_locked(struct disk *disk)
         return false;
     }
     disk->crowded_until = log->end;
-    disk->held_max = log->held + disk_bound(disk);
+    disk->held_max = log->held + overshoot_max(disk);
     return log->done < log->end;
 }
 
