@@ -57,7 +57,7 @@ struct flash {
     _Atomic bool is_full, has_copies, takes_copies;
     _Atomic bool moves_kept_copies;                /* see admit_kept_copies */
     _Atomic uint64_t movable_estimate;             /* bytes, for INFO: see sample.c */
-    _Atomic bool has_few_movable;                  /* see sample.c */
+    _Atomic int64_t few_movable_below;             /* see sample.c */
     _Atomic bool stubs_take_half, relieves_copies; /* see flash.h */
     _Atomic uint64_t live_bytes, free_bytes;
     _Atomic uint64_t capacity; /* see space_capacity */
@@ -155,8 +155,10 @@ void mover_forget(struct flash *flash, unsigned slot_count);
 /* True if a value without a stub has a type, a size and an expiry with which it may move. */
 bool mover_is_worth_writing(const struct worker *thread, struct keyspace *keys,
                             const struct object *object);
-/* Decides has_few_movable. Worker 0, at each survey. */
+/* Worker 0, at each survey. */
 void sample_values(struct worker *worker, uint64_t now_ms);
+/* True if too few led values can move to make room by moving alone. Any thread. */
+bool sample_has_few_movable(const struct node *node);
 /* The collector's thread; `node` is a struct node. */
 void *collector_run(void *node);
 

@@ -386,7 +386,7 @@ void flash_step(struct worker *worker)
                                         ? search(worker, SIDE_COPIED, wanted)
                                         : (struct moved){.has_ended = true};
         /* The last movable values are the hot ones. */
-        struct moved led = {.has_ended = LOAD(node->flash->has_few_movable)};
+        struct moved led = {.has_ended = sample_has_few_movable(node)};
         if (!led.has_ended && copied.bytes < wanted) {
             led = search(worker, SIDE_LED, wanted - copied.bytes);
         }

@@ -4,6 +4,9 @@
  *
  * The mover's own walk cannot tell that. It passes over the slots in which nothing can move, and it
  * looks at as many keys of a huge slot as of a small one. So this samples the slots by their sizes.
+ *
+ * Bytes that no sample has seen count as movable. A burst of strings can fill a node between two
+ * samples, and must not evict the keys that the last sample saw.
  */
 #include "node/flash/flash_state.h"
 
@@ -89,6 +92,18 @@ static void sample_led_slots(struct worker *worker)
     }
 }
 
+/* The size that the led slots would have, if strings were added until they have their share. */
+static int64_t find_few_movable_below(const struct node *node, double movable, double immovable)
+{
+    const double lacking = immovable / (MOVABLE_SHARE - 1) - movable;
+    return lacking > 0 ? node_led_memory(node) + (int64_t)lacking : INT64_MIN;
+}
+
+bool sample_has_few_movable(const struct node *node)
+{
+    return node_led_memory(node) < LOAD(node->flash->few_movable_below);
+}
+
 void sample_values(struct worker *worker, uint64_t now_ms)
 {
     struct node *node = worker->node;
@@ -99,6 +114,7 @@ void sample_values(struct worker *worker, uint64_t now_ms)
         /* Without a sample, all values count as movable. */
         const int64_t led_bytes = node_led_memory(node);
         atomic_store(&flash->movable_estimate, led_bytes > 0 ? (uint64_t)led_bytes : 0);
+        atomic_store(&flash->few_movable_below, INT64_MIN);
     } else if (now_ms >= flash->sample_at_ms && !node_rests(node) && !node_has_busy_slots(node)) {
         /* Earlier samples fade. A busy slot cannot be sampled, and may have all movable values. */
         flash->sample_at_ms = now_ms + SAMPLE_MS;
@@ -106,9 +122,9 @@ void sample_values(struct worker *worker, uint64_t now_ms)
         flash->immovable_bytes /= 2;
         sample_led_slots(worker);
         /* The fading samples add up to twice the size of one. */
-        atomic_store(&flash->movable_estimate, (uint64_t)(flash->movable_bytes / 2));
+        const double movable = flash->movable_bytes / 2;
+        const double immovable = flash->immovable_bytes / 2;
+        atomic_store(&flash->movable_estimate, (uint64_t)movable);
+        atomic_store(&flash->few_movable_below, find_few_movable_below(node, movable, immovable));
     }
-    atomic_store(&flash->has_few_movable,
-                 flash->movable_bytes <
-                     (flash->movable_bytes + flash->immovable_bytes) / MOVABLE_SHARE);
 }

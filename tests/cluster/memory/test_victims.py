@@ -108,6 +108,20 @@ def test_a_few_cold_hashes_stay_while_strings_can_move(new_cluster):
     assert node.ask("EXISTS", *hashes) == len(hashes), b" ".join(causes).decode()
 
 
+def test_a_burst_of_strings_evicts_none_of_the_hashes_that_were_alone_before(new_cluster):
+    """The burst fills the node before it samples its values again."""
+    node = start(new_cluster, 1, *flash_options("512mb"))[0]
+    hashes = numbered("hash:", 2400)
+    send_well(node, (["HSET", key, "field", PAGE] for key in hashes))
+    wait_until(lambda: flash_metric(node.cluster, "movable_bytes") == 0)
+    for batch in range(50):
+        fill(node, numbered(f"page:{batch}:", 100), PAGE)
+        if flash_metric(node.cluster, "values") > 0:
+            break  # further strings could outrun the disk
+    assert flash_metric(node.cluster, "values") > 0
+    assert node.ask("EXISTS", *hashes) == len(hashes)
+
+
 @pytest.mark.long
 def test_keys_on_flash_go_if_no_other_key_may(new_cluster):
     cluster = start(new_cluster, 1, "--eviction", "volatile-lru", *flash_options("512mb"))
