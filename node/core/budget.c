@@ -1,6 +1,7 @@
 #include "node/core/budget.h"
 
 #include "base/linked_list.h"
+#include "base/min_max.h"
 #include "node/core/budget_brake.h"
 #include "ring/membership/capacity.h"
 
@@ -29,16 +30,6 @@
 #define ELASTIC (BELOW(ACCOUNTS) - BELOW(ACCOUNT_SNAPSHOT))
 #define NEVER_FILL ONLY(ACCOUNT_STEPS) /* no write fails for these: it may be one of the steps */
 #define UNREAD (ONLY(ACCOUNT_REPLIES) | ONLY(ACCOUNT_PUSHES))
-
-static int64_t smaller(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
-
-static int64_t larger(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
 
 static int64_t ceiling(const struct budget *budget)
 {
@@ -80,14 +71,14 @@ static int64_t sum(const int64_t bytes[ACCOUNTS], unsigned accounts)
 static int64_t overhead_sample(const struct budget *budget)
 {
     const int64_t gap = budget_room_for_keys(budget->limit, budget->overhead) - budget->kept;
-    const int64_t most = budget->may_evict ? smaller(gap, budget_allowance(budget->limit)) : 0;
-    return budget->sample - smaller(budget->holes, larger(most, 0));
+    const int64_t most = budget->may_evict ? min_i64(gap, budget_allowance(budget->limit)) : 0;
+    return budget->sample - min_i64(budget->holes, max_i64(most, 0));
 }
 
 /* By how much the sample is ahead of the overhead. */
 static int64_t rise(const struct budget *budget)
 {
-    return larger(overhead_sample(budget) - budget->overhead, 0);
+    return max_i64(overhead_sample(budget) - budget->overhead, 0);
 }
 
 /* The resident size once freeing and compaction have ended. */
@@ -105,7 +96,7 @@ int64_t budget_taken(const struct budget *budget)
 
 int64_t budget_room_for_keys(int64_t size, int64_t overhead)
 {
-    return larger(size - overhead, size / CAPACITY_KEYS_SHARE_MIN);
+    return max_i64(size - overhead, size / CAPACITY_KEYS_SHARE_MIN);
 }
 
 static int64_t room_below(const struct budget *budget, int64_t size)
@@ -121,7 +112,7 @@ int64_t budget_target(const struct budget *budget)
 
 static int64_t permille(const struct budget *budget, bool may_pass)
 {
-    return larger(budget->slots.led_permille, may_pass ? budget->slots.even_permille : 0);
+    return max_i64(budget->slots.led_permille, may_pass ? budget->slots.even_permille : 0);
 }
 
 static int64_t with_some_keys(int64_t value)
@@ -140,8 +131,8 @@ static int64_t value_max(const struct budget *budget, bool may_pass)
 static int64_t led_share(const struct budget *budget, int64_t room)
 {
     const int64_t large = with_some_keys(budget->newest_large);
-    return larger(room / 1000 * permille(budget, false),
-                  large > value_max(budget, false) ? 0 : large);
+    return max_i64(room / 1000 * permille(budget, false),
+                   large > value_max(budget, false) ? 0 : large);
 }
 
 /* By how much the copied slots exceed their share of `room`. Negative: they leave so much free. */
@@ -154,7 +145,7 @@ static int64_t copied_excess(const struct budget *budget, int64_t room, bool may
 static int64_t keys_excess(const struct budget *budget)
 {
     return budget->kept + budget->balance[ACCOUNT_REFILLS] + budget->refused -
-           smaller(budget->slots.leaving, margin(budget)) - room_below(budget, budget->limit);
+           min_i64(budget->slots.leaving, margin(budget)) - room_below(budget, budget->limit);
 }
 
 /* What the keys will give back once the overhead has reached the sample. */
@@ -173,14 +164,14 @@ bool budget_fills_share(int64_t unevictable, int64_t share)
 /* The part of their share that the copied slots do not use. */
 static int64_t unused_by_copies(const struct budget *budget)
 {
-    return larger(-copied_excess(budget, budget_target(budget), false), 0);
+    return max_i64(-copied_excess(budget, budget_target(budget), false), 0);
 }
 
 /* What led keys of any kind may borrow. Such keys may never be given back, so they leave room for
  * the slots that are to come. */
 static int64_t borrowed_for_good(const struct budget *budget)
 {
-    return larger(unused_by_copies(budget) - budget->slots.awaited - budget->slots.missing, 0);
+    return max_i64(unused_by_copies(budget) - budget->slots.awaited - budget->slots.missing, 0);
 }
 
 /* The size up to which the led slots may borrow for keys that can be evicted; 0 = they may not.
@@ -197,21 +188,21 @@ static int64_t borrowing_max(const struct budget *budget)
     if (!slots->may_keep) {
         return INT64_MAX;
     }
-    return slots->led + larger(share - slots->unevictable_led - slots->unsorted, 0);
+    return slots->led + max_i64(share - slots->unevictable_led - slots->unsorted, 0);
 }
 
 /* The led slots' share of `room`, and what they may borrow. */
 static int64_t share_with_borrowed(const struct budget *budget, int64_t room)
 {
     const int64_t share = led_share(budget, room);
-    return larger(share, smaller(share + unused_by_copies(budget), borrowing_max(budget)));
+    return max_i64(share, min_i64(share + unused_by_copies(budget), borrowing_max(budget)));
 }
 
 /* What the led slots have borrowed, and would evict for the copied slots. */
 static int64_t borrowed_now(const struct budget *budget)
 {
     const int64_t share = led_share(budget, room_below(budget, budget->limit));
-    return larger(smaller(budget->led, borrowing_max(budget)) - share, 0);
+    return max_i64(min_i64(budget->led, borrowing_max(budget)) - share, 0);
 }
 
 int64_t budget_led_permille(const struct budget *budget)
@@ -220,7 +211,7 @@ int64_t budget_led_permille(const struct budget *budget)
     const int64_t all = budget->kept - slots->protected_led - slots->protected_copied;
     const int64_t led = budget->led - slots->protected_led;
     const bool borrows = borrowing_max(budget) > 0 && all > 0;
-    return larger(slots->led_permille, borrows ? smaller(led * 1000 / all, 1000) : 0);
+    return max_i64(slots->led_permille, borrows ? min_i64(led * 1000 / all, 1000) : 0);
 }
 
 /* ---- the limits of keys ---- */
@@ -233,11 +224,11 @@ static int64_t full_size(const struct budget *budget)
     const bool awaits_keys =
         slots->gains_slots || slots->keys_move || slots->awaited + slots->missing > 0;
     /* Without eviction no key can be taken back, so new overhead counts at once. */
-    const int64_t early = budget->may_evict ? 0 : smaller(rise(budget), margin(budget));
+    const int64_t early = budget->may_evict ? 0 : min_i64(rise(budget), margin(budget));
     const int64_t usual = budget->limit + tolerance(budget) - early + borrowed_now(budget);
-    const int64_t size = awaits_keys ? ceiling(budget) : smaller(usual, ceiling(budget));
+    const int64_t size = awaits_keys ? ceiling(budget) : min_i64(usual, ceiling(budget));
     const int64_t all_else = settled(budget) - budget->kept - sum(budget->balance, NEVER_FILL);
-    return smaller(room_below(budget, size),
+    return min_i64(room_below(budget, size),
                    budget_room_for_keys(ceiling(budget) + tolerance(budget), all_else));
 }
 
@@ -251,8 +242,8 @@ static int64_t write_limit(const struct budget *budget)
 {
     const int64_t target = budget_target(budget);
     if (budget->may_evict) {
-        return larger(led_share(budget, target) + borrowed_by_all(budget),
-                      share_with_borrowed(budget, target));
+        return max_i64(led_share(budget, target) + borrowed_by_all(budget),
+                       share_with_borrowed(budget, target));
     }
     /* Shares only divide the evictions. But a key group must leave room for its own move. */
     const int64_t borrowed =
@@ -265,7 +256,7 @@ static int64_t write_limit(const struct budget *budget)
 static int64_t free_limit(const struct budget *budget)
 {
     const int64_t pool = sum(budget->balance, BELOW(ACCOUNTS) - LOANS - ELASTIC);
-    const int64_t unplanned = larger(pool + rise(budget) - budget_allowance(budget->limit), 0);
+    const int64_t unplanned = max_i64(pool + rise(budget) - budget_allowance(budget->limit), 0);
     return budget_target(budget) - sum(budget->balance, LOANS - NEVER_FILL) - unplanned;
 }
 
@@ -278,9 +269,9 @@ struct key_limits budget_key_limits(const struct budget *budget)
     assert(budget->slots.led_permille <= 1000);
     const int64_t room = room_below(budget, budget->limit);
     const int64_t share = led_share(budget, room) + borrowed_by_all(budget);
-    const int64_t idle = larger(led_share(budget, room), budget->led - keys_excess(budget));
+    const int64_t idle = max_i64(led_share(budget, room), budget->led - keys_excess(budget));
     return (struct key_limits){.led = write_limit(budget),
-                               .gap_end = larger(share, share_with_borrowed(budget, room)),
+                               .gap_end = max_i64(share, share_with_borrowed(budget, room)),
                                .share = share,
                                .idle = idle,
                                .all = free_limit(budget),
@@ -305,9 +296,9 @@ bool budget_never_holds(const struct budget *budget, int64_t size, int64_t block
 static int64_t evictable(const struct budget *budget, int64_t spared, int64_t copied)
 {
     const int64_t most = budget->kept - budget->led - budget->slots.protected_copied;
-    const int64_t elsewhere = budget->may_ask ? larger(smaller(copied, most), 0) : 0;
+    const int64_t elsewhere = budget->may_ask ? max_i64(min_i64(copied, most), 0) : 0;
     const int64_t bytes = budget->led - budget->slots.protected_led + elsewhere - spared;
-    return budget->may_evict ? larger(bytes, 0) : 0;
+    return budget->may_evict ? max_i64(bytes, 0) : 0;
 }
 
 static int64_t beyond_share(const struct budget *budget)
@@ -318,7 +309,7 @@ static int64_t beyond_share(const struct budget *budget)
 int64_t budget_loan_max(const struct budget *budget, int64_t spared)
 {
     return budget->limit == 0 ? INT64_MAX
-                              : ceiling(budget) - smaller(budget->overhead, budget->sample) -
+                              : ceiling(budget) - min_i64(budget->overhead, budget->sample) -
                                     budget->kept + evictable(budget, spared, beyond_share(budget));
 }
 
@@ -332,7 +323,7 @@ bool budget_work_fits(const struct budget *budget, int64_t bytes)
 static bool keys_cover_lag(const struct budget *budget)
 {
     const int64_t victims =
-        smaller(evictable(budget, 0, INT64_MAX), budget->kept - budget->slots.unevictable);
+        min_i64(evictable(budget, 0, INT64_MAX), budget->kept - budget->slots.unevictable);
     return budget->may_evict && overhead_lag(budget) <= victims;
 }
 
@@ -342,14 +333,14 @@ static bool keys_cover_lag(const struct budget *budget)
 static int64_t owed_to_work(const struct budget *budget, int64_t more)
 {
     const bool is_promised = budget->balance[ACCOUNT_WORK] + more <= margin(budget);
-    return is_promised && keys_cover_lag(budget) ? larger(overhead_lag(budget), 0) : 0;
+    return is_promised && keys_cover_lag(budget) ? max_i64(overhead_lag(budget), 0) : 0;
 }
 
 /* How much of the working memory, and of so many bytes of copies, holds the overhead back even
  * while work waits for the overhead. */
 static int64_t work_beyond_margin(const struct budget *budget, int64_t copies)
 {
-    return larger(budget->balance[ACCOUNT_WORK] + copies - margin(budget), 0);
+    return max_i64(budget->balance[ACCOUNT_WORK] + copies - margin(budget), 0);
 }
 
 /* The part of the sample that may never become overhead. */
@@ -372,19 +363,19 @@ int64_t budget_follow_overhead(const struct budget *budget, struct overhead_wind
                                uint64_t now_ms)
 {
     /* The allocator counts a large value as up to a quarter larger than it is. */
-    const int64_t sample = larger(overhead_sample(budget), -budget->limit / UNDER_SHARE_MAX);
+    const int64_t sample = max_i64(overhead_sample(budget), -budget->limit / UNDER_SHARE_MAX);
     const int64_t transit = transit_of(budget);
-    const int64_t least = window->least = smaller(window->least, sample - transit);
+    const int64_t least = window->least = min_i64(window->least, sample - transit);
     /* A backlog may share its values with the keys, and stays for as long as a replica hangs. */
     const int64_t unshared = sample + budget->balance[ACCOUNT_BACKLOG];
-    const int64_t most = window->most = larger(window->most, unshared);
+    const int64_t most = window->most = max_i64(window->most, unshared);
     const bool is_first = window->since_ms == 0;
     if (!is_first && now_ms < window->since_ms + OVERHEAD_MS) {
         return budget->overhead;
     }
     *window = (struct overhead_window){sample - transit, unshared, now_ms};
     const int64_t highest = budget->limit == 0 ? INT64_MAX : budget->overhead + margin(budget);
-    return is_first ? sample : smaller(larger(budget->overhead, least), smaller(most, highest));
+    return is_first ? sample : min_i64(max_i64(budget->overhead, least), min_i64(most, highest));
 }
 
 /* ---- slots that arrive ---- */
@@ -420,7 +411,7 @@ int64_t budget_credit(const struct budget *budget)
         const int64_t reserve = budget_refill_reserve(budget->limit);
         const int64_t free =
             budget_target(budget) - reserve - budget->kept - sum(budget->balance, LOANS);
-        return larger(smaller(free, resident), 0);
+        return max_i64(min_i64(free, resident), 0);
     }
     /* A syncing node that is full must still get all its slots. Most replace its old copies. */
     const int64_t replaced = budget->slots.missing > 0 && budget->full_bytes > 0
@@ -428,7 +419,7 @@ int64_t budget_credit(const struct budget *budget)
                                  : 0;
     /* With flash, a large slot needs credit also for the bytes that it has reserved. */
     const int64_t reserved = budget->has_flash ? budget->balance[ACCOUNT_REFILLS] : 0;
-    return larger(larger(smaller(counted, resident) + reserved, replaced), 0);
+    return max_i64(max_i64(min_i64(counted, resident) + reserved, replaced), 0);
 }
 
 /* ---- one waiter ---- */
@@ -464,7 +455,7 @@ static int64_t patience_ms(const struct budget_waiter *waiter)
 {
     const struct need *need = &waiter->need;
     if (need->kind == NEED_SOON) {
-        return smaller(larger(waiter->more / SOON_BYTES_PER_MS, BURST_MS), INSIDE_MS);
+        return min_i64(max_i64(waiter->more / SOON_BYTES_PER_MS, BURST_MS), INSIDE_MS);
     }
     if (need->account == ACCOUNT_STEPS) {
         return TURN_MS;
@@ -502,7 +493,7 @@ struct pass {
 /* The bytes in these accounts that no waiter holds. */
 static int64_t running(const struct pass *pass, unsigned accounts)
 {
-    return larger(sum(pass->budget->balance, accounts) - sum(pass->queues->held, accounts), 0);
+    return max_i64(sum(pass->budget->balance, accounts) - sum(pass->queues->held, accounts), 0);
 }
 
 /* For how much of its wait the waiter's queue has stood still. */
@@ -510,7 +501,7 @@ static int64_t still_ms(const struct pass *pass, const struct budget_waiter *wai
                         int64_t waited_ms)
 {
     const uint64_t moved_ms = pass->queues->moved_ms[waiter->need.account];
-    return smaller(waited_ms, (int64_t)(pass->review.now_ms - moved_ms));
+    return min_i64(waited_ms, (int64_t)(pass->review.now_ms - moved_ms));
 }
 
 /* The client buffers that will not return while the waiter waits. A helper has locked a slot, and
@@ -527,7 +518,7 @@ static int64_t stuck_buffers(const struct budget *budget, const struct need *nee
 static int64_t hidden_by_margin(const struct budget *budget)
 {
     const int64_t error = budget->sample - budget->overhead;
-    return smaller(larger(error, 0), margin(budget) - tolerance(budget));
+    return min_i64(max_i64(error, 0), margin(budget) - tolerance(budget));
 }
 
 /* The size that the waiter's room is made for: the keys, its own bytes, and the loans and `stuck`
@@ -544,8 +535,8 @@ static int64_t size_with(const struct pass *pass, const struct budget_waiter *wa
     /* The sample corrects bytes that are counted twice, and those that the margin cannot hide. */
     const int64_t uncounted = budget->sample - budget->overhead - hidden_by_margin(budget);
     return budget->overhead + budget->kept + others + waiter->more +
-           smaller(uncounted, UNCOUNTED_TIMES *
-                                  larger(waiter->need.bytes - budget_allowance(budget->limit), 0));
+           min_i64(uncounted, UNCOUNTED_TIMES *
+                                  max_i64(waiter->need.bytes - budget_allowance(budget->limit), 0));
 }
 
 /* What is to be evicted for loans that could not wait, such as messages that nobody reads. */
@@ -553,9 +544,9 @@ static int64_t loans_excess(const struct budget *budget)
 {
     const int64_t loans = sum(budget->balance, LOANS);
     const int64_t beyond =
-        smaller(budget->overhead, budget->sample) + budget->kept + loans - ceiling(budget);
-    const int64_t bytes = smaller(beyond + budget_allowance(budget->limit), loans);
-    return beyond > 0 ? smaller(bytes, evictable(budget, 0, 0)) : 0;
+        min_i64(budget->overhead, budget->sample) + budget->kept + loans - ceiling(budget);
+    const int64_t bytes = min_i64(beyond + budget_allowance(budget->limit), loans);
+    return beyond > 0 ? min_i64(bytes, evictable(budget, 0, 0)) : 0;
 }
 
 /* The size of the process once the waiter has its bytes, and those before it have theirs. */
@@ -583,7 +574,7 @@ static enum room_verdict decide_for_pool(const struct pass *pass,
     const struct budget *budget = pass->budget;
     assert(waiter->need.kind >= NEED_IN_TURN);
     /* Small input must pass while the keys exceed a limit that was lowered. */
-    const int64_t ignored = larger(keys_excess(budget), 0);
+    const int64_t ignored = max_i64(keys_excess(budget), 0);
     if (size_after(pass, waiter) - ignored <= ceiling(budget)) {
         return VERDICT_GRANT;
     }
@@ -592,7 +583,8 @@ static enum room_verdict decide_for_pool(const struct pass *pass,
         return VERDICT_WAIT;
     }
     const struct overdraft overdraft = {.size = budget_taken(budget) + waiter->more - ignored,
-                                        .lag = returns + larger(rise(budget), loans_excess(budget)),
+                                        .lag =
+                                            returns + max_i64(rise(budget), loans_excess(budget)),
                                         .waited_ms = waited_ms};
     return budget_brakes(budget->limit, overdraft) ? VERDICT_WAIT : VERDICT_GRANT;
 }
@@ -622,22 +614,22 @@ static struct victims victims_for(const struct pass *pass, const struct budget_w
     }
     const int64_t coming = budget->balance[need->account] + waiter->more;
     const int64_t lack = need->is_stored ? budget->led + coming - budget_key_limits(budget).led : 0;
-    return (struct victims){.led = led, .all = all, .for_share = smaller(lack, led)};
+    return (struct victims){.led = led, .all = all, .for_share = min_i64(lack, led)};
 }
 
 /* Plans the eviction that brings `size` within the limit. False: none is needed, or possible. */
 static bool plan_eviction(struct pass *pass, int64_t size, struct victims victims)
 {
     const struct budget *budget = pass->budget;
-    const int64_t excess = larger(size - budget->limit, victims.for_share);
-    const int64_t evict = smaller(excess, victims.led);
+    const int64_t excess = max_i64(size - budget->limit, victims.for_share);
+    const int64_t evict = min_i64(excess, victims.led);
     /* Other nodes evict only what the margin cannot take beside the overhead's lag. */
     const int64_t spare =
-        margin(budget) - larger(budget_allowance(budget->limit), hidden_by_margin(budget));
-    const int64_t ask = smaller(excess - spare, victims.all) - victims.led;
-    pass->plan.evict = larger(pass->plan.evict, evict);
-    pass->plan.ask = larger(pass->plan.ask, ask);
-    return larger(evict, ask) > tolerance(budget);
+        margin(budget) - max_i64(budget_allowance(budget->limit), hidden_by_margin(budget));
+    const int64_t ask = min_i64(excess - spare, victims.all) - victims.led;
+    pass->plan.evict = max_i64(pass->plan.evict, evict);
+    pass->plan.ask = max_i64(pass->plan.ask, ask);
+    return max_i64(evict, ask) > tolerance(budget);
 }
 
 /* True if a request that has not begun, and cannot fit now, is to wait. It waits only briefly for
@@ -657,7 +649,7 @@ static int64_t size_max_for(const struct budget *budget, const struct budget_wai
     }
     /* Work gets at once what it is owed within the tolerance. With more the node would be full, and
      * writes would then evict for working memory. */
-    return ceiling(budget) + smaller(owed_to_work(budget, waiter->more), tolerance(budget));
+    return ceiling(budget) + min_i64(owed_to_work(budget, waiter->more), tolerance(budget));
 }
 
 /* True if the keys will give back memory while this work waits. What the waiters themselves keep in
@@ -667,7 +659,7 @@ static bool gains_by_waiting(const struct pass *pass, const struct budget_waiter
 {
     const struct budget *budget = pass->budget;
     const int64_t transit = stuck + work_beyond_margin(budget, pass->queues->held[ACCOUNT_COPIES]);
-    return owed_to_work(budget, waiter->more) - smaller(transit, rise(budget)) > tolerance(budget);
+    return owed_to_work(budget, waiter->more) - min_i64(transit, rise(budget)) > tolerance(budget);
 }
 
 /* True if a transaction that takes the process to `size` would share the margin with the steps of
@@ -703,7 +695,7 @@ static enum room_verdict decide_for_loan(struct pass *pass, const struct budget_
     /* Large transactions mostly need the same slots, so room for a second one gains nothing. */
     const bool overdue =
         need->account != ACCOUNT_STEPS &&
-        3 * still_ms(pass, waiter, waited_ms) >= smaller(patience_ms(waiter), INSIDE_MS);
+        3 * still_ms(pass, waiter, waited_ms) >= min_i64(patience_ms(waiter), INSIDE_MS);
     if (can_fit && plan_eviction(pass, size_with(pass, waiter, stuck, overdue), victims)) {
         return VERDICT_MAKE_ROOM;
     }
@@ -772,7 +764,7 @@ static void review_queue(struct pass *pass, enum account account)
     bool is_blocked = false;
     for (struct budget_waiter *at = pass->queues->first[account], *next; at != NULL; at = next) {
         next = at->next;
-        const int64_t waited_ms = larger((int64_t)(review->now_ms - at->since_ms), 0);
+        const int64_t waited_ms = max_i64((int64_t)(review->now_ms - at->since_ms), 0);
         if (is_blocked && !grows(at) && !review->is_exact && !review->is_stopping) {
             return; /* the next exact review sees to the deadlines of the rest */
         }
@@ -812,17 +804,17 @@ struct room_plan budget_review(struct budget *budget, struct budget_queues *queu
     if (!review.is_exact || budget->limit == 0 || !budget->may_evict) {
         return *plan;
     }
-    plan->evict = larger(plan->evict, loans_excess(budget));
-    plan->victim_max = larger(BUDGET_LARGE, VICTIM_TIMES * larger(plan->wanted, plan->evict));
+    plan->evict = max_i64(plan->evict, loans_excess(budget));
+    plan->victim_max = max_i64(BUDGET_LARGE, VICTIM_TIMES * max_i64(plan->wanted, plan->evict));
     /* The primaries evict the excess that the led slots do not have beyond their own share. Keys
      * that a group moves may be all of that, and cannot be evicted. */
     const int64_t beyond = budget->led - led_share(budget, room_below(budget, budget->limit));
-    const int64_t own = budget->slots.keys_move ? 0 : larger(beyond, 0);
-    plan->ask = larger(plan->ask, keys_excess(budget) - own);
+    const int64_t own = budget->slots.keys_move ? 0 : max_i64(beyond, 0);
+    plan->ask = max_i64(plan->ask, keys_excess(budget) - own);
     const int64_t copied = budget->kept - budget->led + budget->refused +
                            sum(budget->balance, ONLY(ACCOUNT_EFFECTS) | ONLY(ACCOUNT_REFILLS));
-    if (budget->may_ask && smaller(plan->ask, copied) > tolerance(budget)) {
-        plan->copied_permille = larger(copied - plan->ask, 0) * 999 / copied;
+    if (budget->may_ask && min_i64(plan->ask, copied) > tolerance(budget)) {
+        plan->copied_permille = max_i64(copied - plan->ask, 0) * 999 / copied;
     }
     return *plan;
 }

@@ -88,9 +88,7 @@ void disk_limit_queue(struct disk *disk)
 static uint64_t overshoot_max(const struct disk *disk)
 {
     const int64_t limit = (int64_t)ledger_watermark(disk->node, WATERMARK_LIMIT);
-    const uint64_t allowance = (uint64_t)budget_allowance(limit);
-    const uint64_t bound = disk_bound(disk);
-    return bound > allowance ? bound : allowance;
+    return max_u64(disk_bound(disk), (uint64_t)budget_allowance(limit));
 }
 
 /* `lock` held. True if the queue is crowded. */

@@ -1,5 +1,6 @@
 #include "node/core/headroom.h"
 
+#include "base/min_max.h"
 #include "node/commands/call.h"
 #include "node/commands/command.h"
 #include "node/commands/common.h"
@@ -26,16 +27,6 @@
 #define ARGUMENT_BYTES 64 /* what an argument takes besides its bytes, in Lua or in a value */
 #define REPLY_TIMES 16    /* a reply of short elements takes so many times its size in Lua */
 #define OVERDRAFT_SHARE 4 /* of --memory: an entitlement beyond that must fit */
-
-static int64_t larger(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
-
-static int64_t smaller(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
 
 static int64_t limit_of(const struct worker *thread)
 {
@@ -66,7 +57,7 @@ static struct need need_for(enum need_kind kind, uint64_t size, uint64_t kept)
 
 static int64_t held_by(const struct work_memory *work)
 {
-    return larger(allocator_thread_bytes() - work->baseline, 0);
+    return max_i64(allocator_thread_bytes() - work->baseline, 0);
 }
 
 /* By how much the work has grown the slot that it has locked. */
@@ -82,11 +73,11 @@ static void settle(struct worker *thread)
     const struct work_memory *work = &thread->headroom.work;
     struct reservation before = thread->headroom.reservation;
     const int64_t held =
-        work->is_open ? smaller(held_by(work), work->entitled) - larger(slot_growth(work), 0) : 0;
-    if (before.bytes > before.filled || (int64_t)before.bytes > larger(2 * held, 0)) {
+        work->is_open ? min_i64(held_by(work), work->entitled) - max_i64(slot_growth(work), 0) : 0;
+    if (before.bytes > before.filled || (int64_t)before.bytes > max_i64(2 * held, 0)) {
         thread->headroom.reservation = (struct reservation){0};
         ledger_adopt(thread->node, &thread->headroom.reservation, ACCOUNT_COPIES,
-                     (uint64_t)larger(held, 0));
+                     (uint64_t)max_i64(held, 0));
         ledger_grow(thread->node, before.bytes - before.filled);
         ledger_release(thread->node, &before);
     }
@@ -109,7 +100,7 @@ static bool await_room(struct worker *helper, struct need need)
             ledger_grow(helper->node, headroom->reservation.bytes - headroom->reservation.filled);
             ledger_fill(helper->node, &headroom->reservation, headroom->reservation.bytes);
         }
-        need.bytes = is_work ? (int64_t)headroom->unasked : larger(need.bytes, small);
+        need.bytes = is_work ? (int64_t)headroom->unasked : max_i64(need.bytes, small);
         need.bytes += (int64_t)headroom->reservation.bytes;
         headroom->unasked = 0;
     } else if (need.kind == NEED_IN_TURN && ledger_is_under_pressure(&helper->node->ledger)) {
@@ -195,7 +186,7 @@ static void enter_working(struct worker *helper, int64_t working, int64_t coming
     if (working == 0 && work->working == 0) {
         return;
     }
-    const int64_t stored = smaller(larger(slot_growth(work) + coming, 0), working);
+    const int64_t stored = min_i64(max_i64(slot_growth(work) + coming, 0), working);
     atomic_fetch_add(&node->ledger.uncommitted, stored - work->stored);
     ledger_enter(node, ACCOUNT_WORK, working - work->working);
     if (working > work->working) {
@@ -238,9 +229,9 @@ static void entitle(struct worker *helper, int64_t bytes)
         /* Not all copies exist at once. But if far too few fit, eviction would be in vain. */
         const int64_t most = loan_max(helper->node, 0);
         const bool may_do = bytes / VALUE_COPIES * (VALUE_COPIES - 1) <= most;
-        bytes = may_do ? larger(smaller(bytes, most), overdraft) : overdraft;
+        bytes = may_do ? max_i64(min_i64(bytes, most), overdraft) : overdraft;
     }
-    work->entitled = larger(work->entitled, work->of_request + bytes);
+    work->entitled = max_i64(work->entitled, work->of_request + bytes);
 }
 
 void headroom_entitle(struct worker *thread, uint64_t size)
@@ -269,7 +260,7 @@ uint64_t headroom_close(struct worker *helper)
 uint64_t headroom_free_bytes(const struct node *node)
 {
     const int64_t limit = (int64_t)ledger_watermark(node, WATERMARK_LIMIT);
-    return limit == 0 ? INT64_MAX : (uint64_t)larger(limit / 100, WORK_FREE_BYTES);
+    return limit == 0 ? INT64_MAX : (uint64_t)max_i64(limit / 100, WORK_FREE_BYTES);
 }
 
 static bool is_free(const struct node *node, int64_t working)
@@ -361,10 +352,10 @@ static bool allow(struct worker *helper, enum meter_need need, struct need room,
     if (need == METER_MEMORY && room.bytes == 0) {
         settle(helper);
     }
-    room.bytes = larger(wanted - work->expected, 0);
+    room.bytes = max_i64(wanted - work->expected, 0);
     work->expected += room.bytes;
-    work->entitled = is_certain ? larger(work->entitled, wanted) : work->entitled;
-    enter_working(helper, limit == 0 ? 0 : larger(held - work->entitled, 0), 0);
+    work->entitled = is_certain ? max_i64(work->entitled, wanted) : work->entitled;
+    enter_working(helper, limit == 0 ? 0 : max_i64(held - work->entitled, 0), 0);
     const bool needs_room = !is_free(helper->node, wanted - work->entitled);
     if (needs_room && !may_wait && wanted > held &&
         !may_write_at_once(helper->node, wanted - held)) {
@@ -450,17 +441,17 @@ static enum need_kind kind_of(const struct call *call)
 static bool count_copy(struct call *call, enum meter_need need, int64_t bytes)
 {
     struct work_memory *work = &call->worker->headroom.work;
-    work->written = need == METER_REPLY ? larger(work->written, bytes) : work->written;
+    work->written = need == METER_REPLY ? max_i64(work->written, bytes) : work->written;
     work->announced += need == METER_COPY ? bytes : 0;
     work->adds_data = work->adds_data || (call->command->flags & COMMAND_DENYOOM) != 0;
-    const int64_t size = larger(work->announced, work->written);
-    const int64_t known = larger(work->arguments, work->sized + work->sized / 4);
+    const int64_t size = max_i64(work->announced, work->written);
+    const int64_t known = max_i64(work->arguments, work->sized + work->sized / 4);
     if (limit_of(call->worker) != 0 && size > known + small_size(call->worker)) {
         work->is_sizing = true;
     }
     /* Buffers have spare room, and a journal has the old values. */
     work->entitled =
-        work->is_sizing ? work->entitled : larger(work->entitled, work->of_request + 2 * size);
+        work->is_sizing ? work->entitled : max_i64(work->entitled, work->of_request + 2 * size);
     call->is_sizing = work->is_sizing;
     return !work->is_sizing;
 }
@@ -484,12 +475,12 @@ static bool check_on_helper(struct call *call, enum meter_need need, int64_t byt
         if (!call->inner && !call_is_read(call)) {
             struct work_memory *work = &helper->headroom.work;
             const int64_t copies = need == METER_COPY ? VALUE_COPIES * bytes : 0;
-            work->entitled = larger(work->entitled, work->of_request + copies);
+            work->entitled = max_i64(work->entitled, work->of_request + copies);
         } else if (!count_copy(call, need, bytes)) {
             return false;
         }
     }
-    bytes = need == METER_REPLY ? larger(bytes - held_by(&headroom->work), 0) : bytes;
+    bytes = need == METER_REPLY ? max_i64(bytes - held_by(&headroom->work), 0) : bytes;
     const struct need room = need_for(kind_of(call), (uint64_t)bytes, spared_for(call));
     /* A command without a slot may have locked one briefly, and the workers must evict. An EXEC
      * leaves waiting to its commands, since some of them must not be refused. */
@@ -585,16 +576,16 @@ static void call_entitled(struct call *call, command_handler *run)
     const int64_t held = held_by(work);
     const size_t replied = buf_size(call->reply->out);
     const uint64_t changes = call->changes;
-    entitle(helper, smaller(work->named.weight, work->fetched + weight));
+    entitle(helper, min_i64(work->named.weight, work->fetched + weight));
     run(call);
     if (call->changes > changes && call->inner) {
         named_values_exclude(&work->named, call);
     }
     if (helper->headroom.can_undo) {
-        const int64_t reply = larger((int64_t)(buf_size(call->reply->out) - replied), 0);
-        work->fetched += smaller(REPLY_TIMES * reply + larger(held_by(work) - held, 0), weight);
+        const int64_t reply = max_i64((int64_t)(buf_size(call->reply->out) - replied), 0);
+        work->fetched += min_i64(REPLY_TIMES * reply + max_i64(held_by(work) - held, 0), weight);
         work->entitled = entitled;
-        entitle(helper, smaller(work->named.weight, work->fetched));
+        entitle(helper, min_i64(work->named.weight, work->fetched));
     }
 }
 
@@ -611,7 +602,7 @@ static void call_with_room(struct call *call, command_handler *run)
     }
     const uint64_t members = stores_arguments(call) ? member_memory_of_call(call) : 0;
     const uint64_t copies = stores_arguments(call) ? argument_copies(call) + members : 0;
-    work->entitled = larger(work->entitled, work->of_request + (int64_t)members);
+    work->entitled = max_i64(work->entitled, work->of_request + (int64_t)members);
     work->arguments += (int64_t)copies;
     call->meter = (struct meter){HELPER_STEPS, headroom_check};
     call->copies_values = call->is_sizing = false;
@@ -631,9 +622,9 @@ static bool admit_sized(struct call *call)
 {
     struct worker *helper = call->worker;
     struct work_memory *work = &helper->headroom.work;
-    const int64_t size = larger(work->announced, work->written);
-    const bool fits = work->adds_data ? size <= larger(small_size(helper),
-                                                       loan_max(helper->node, spared_for(call)))
+    const int64_t size = max_i64(work->announced, work->written);
+    const bool fits = work->adds_data ? size <= max_i64(small_size(helper),
+                                                        loan_max(helper->node, spared_for(call)))
                                       : size <= limit_of(helper);
     work->sized = size;
     work->announced = work->written = work->arguments = 0;

@@ -1,5 +1,7 @@
 #include "node/flash/space.h"
 
+#include "base/min_max.h"
+
 #define PAGE_SHIFT_MIN 16
 #define PAGE_SHIFT_MAX 24
 #define PAGES_WANTED 128
@@ -48,11 +50,6 @@ static int64_t share_of(const struct space *space, int64_t permille)
     return (int64_t)(space->page_size * space->pages / 1000) * permille;
 }
 
-static int64_t larger(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
-
 static int64_t beyond_share(const struct space *space, const struct space_use *use)
 {
     return use->led - share_of(space, use->led_permille) / 100 * CAPACITY_FLASH_PERCENT;
@@ -77,7 +74,7 @@ static int64_t beyond_stubs(const struct space_use *use)
 
 int64_t space_excess(const struct space *space, const struct space_use *use)
 {
-    return larger(larger(beyond_share(space, use), lack_of_pages(space)), beyond_stubs(use));
+    return max_i64(max_i64(beyond_share(space, use), lack_of_pages(space)), beyond_stubs(use));
 }
 
 int64_t space_capacity(const struct space *space, const struct space_use *use)

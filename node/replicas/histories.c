@@ -1,5 +1,6 @@
 #include "node/replicas/histories.h"
 
+#include "base/min_max.h"
 #include "node/core/node.h"
 #include "node/core/worker.h"
 #include "node/store/keys/databases.h"
@@ -31,16 +32,6 @@
  * node has time to trim them when keys need the room. */
 #define MEMORY_SHARE 32
 
-static uint64_t smaller(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
-static uint64_t larger(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
-
 /* A slot's part of the memory for long histories. It comes from free memory only, so it causes no
  * eviction and no refused write. */
 static uint64_t spare_bytes(const struct node *node, uint64_t slot_bytes)
@@ -50,23 +41,23 @@ static uint64_t spare_bytes(const struct node *node, uint64_t slot_bytes)
         return UINT64_MAX;
     }
     const int64_t unused = (int64_t)atomic_load(&node->ledger.histories) + ledger_free(node);
-    const uint64_t for_all = smaller(unused > 0 ? (uint64_t)unused / 2 : 0, limit / MEMORY_SHARE);
-    return for_all / 1000 * smaller(1000, slot_bytes * 1000 / (node_memory(node) + 1));
+    const uint64_t for_all = min_u64(unused > 0 ? (uint64_t)unused / 2 : 0, limit / MEMORY_SHARE);
+    return for_all / 1000 * min_u64(1000, slot_bytes * 1000 / (node_memory(node) + 1));
 }
 
 struct history_limits histories_limits(const struct node *node, uint64_t slot_bytes)
 {
     const uint64_t usual =
-        larger(smaller(slot_bytes / USUAL_SHARE, USUAL_BYTES_MAX), HISTORY_USUAL_BYTES_MIN);
-    const uint64_t needed = smaller(smaller(slot_bytes / NEEDED_SHARE, NEEDED_BYTES_MAX),
+        max_u64(min_u64(slot_bytes / USUAL_SHARE, USUAL_BYTES_MAX), HISTORY_USUAL_BYTES_MIN);
+    const uint64_t needed = min_u64(min_u64(slot_bytes / NEEDED_SHARE, NEEDED_BYTES_MAX),
                                     spare_bytes(node, slot_bytes));
-    return (struct history_limits){usual, larger(needed, 2 * usual)};
+    return (struct history_limits){usual, max_u64(needed, 2 * usual)};
 }
 
 static uint64_t large_from(const struct node *node)
 {
-    return larger(smaller(node_memory(node) / NODE_SHARE, SLOT_BYTES_ALWAYS),
-                  HISTORY_SLOT_BYTES_MIN);
+    return max_u64(min_u64(node_memory(node) / NODE_SHARE, SLOT_BYTES_ALWAYS),
+                   HISTORY_SLOT_BYTES_MIN);
 }
 
 static void look_at(struct worker *worker, uint32_t place, uint64_t large_bytes)
@@ -107,7 +98,7 @@ void histories_tick(struct worker *worker, uint64_t now_ms)
     }
     const uint32_t places =
         (SLOT_COUNT - worker->index + node->worker_count - 1) / node->worker_count;
-    const uint64_t looks = smaller(places, LOOK_PLACES / node->worker_count);
+    const uint64_t looks = min_u64(places, LOOK_PLACES / node->worker_count);
     for (uint32_t i = 0; i < looks && node_memory(node) >= large_bytes; i++) {
         histories->place = (histories->place + 1) % places;
         look_at(worker, histories->place, large_bytes);

@@ -1,15 +1,11 @@
 #include "node/store/table/directory.h"
 
+#include "base/min_max.h"
 #include "node/store/allocate.h"
 
 static size_t slot_count(const struct directory *directory)
 {
     return (size_t)1 << directory->depth;
-}
-
-static uint64_t smaller(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
 }
 
 /* Takes over the segments of another depth, each where the high bits of its hashes say. */
@@ -32,7 +28,7 @@ static void copy_segments(struct directory *to, const struct directory *from)
         slot += width;
     }
     for (size_t node = slot_count(to) - 1; node > 0; node--) {
-        to->soonest[node] = smaller(to->soonest[2 * node], to->soonest[2 * node + 1]);
+        to->soonest[node] = min_u64(to->soonest[2 * node], to->soonest[2 * node + 1]);
     }
 }
 
@@ -84,7 +80,7 @@ void directory_update_soonest(struct directory *directory, const struct segment 
     size_t node = slot_count(directory) + directory_first_slot(directory, segment, hash);
     soonest[node] = segment->next_expiry_ms;
     for (node /= 2; node > 0; node /= 2) {
-        uint64_t minimum = smaller(soonest[2 * node], soonest[2 * node + 1]);
+        uint64_t minimum = min_u64(soonest[2 * node], soonest[2 * node + 1]);
         if (soonest[node] == minimum) {
             break;
         }

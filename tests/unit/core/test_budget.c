@@ -1134,6 +1134,24 @@ static void add_tests_of_steps(TCase *tests)
     tcase_add_test(tests, a_request_does_not_wait_for_steps);
 }
 
+static void add_tests_of_loans(TCase *tests)
+{
+    tcase_add_loop_test(tests, a_loan_waits_for_the_overhead_before_it_overdraws_past_the_stop,
+                        NEED_IN_TURN, NEED_SOON + 1);
+    tcase_add_loop_test(tests, a_loan_overdraws_if_the_overhead_does_not_catch_up, NEED_IN_TURN,
+                        NEED_SOON + 1);
+}
+
+static void add_tests_of_the_overhead(TCase *tests)
+{
+    tcase_add_loop_test(tests, the_overhead_ignores_what_lasts_less_than_a_second, 0, 2);
+    tcase_add_test(tests, values_that_a_backlog_shares_do_not_lower_the_overhead);
+    tcase_add_test(tests, the_overhead_rises_slowly_and_falls_at_once);
+    tcase_add_test(tests, the_holes_that_eviction_leaves_cost_no_further_keys);
+    tcase_add_loop_test(tests, holes_for_which_the_gap_has_no_room_are_overhead, 0, 3);
+    tcase_add_test(tests, what_work_leaves_behind_is_no_overhead);
+}
+
 int main(void)
 {
     const char *seeds = getenv("TORC_SEEDS");
@@ -1177,21 +1195,13 @@ int main(void)
     tcase_add_test(tests, without_eviction_the_led_slots_take_what_the_copied_ones_leave);
     tcase_add_loop_test(tests, a_request_that_has_waited_long_outlasts_a_value_that_is_arriving, 0,
                         2);
-    tcase_add_loop_test(tests, a_loan_waits_for_the_overhead_before_it_overdraws_past_the_stop,
-                        NEED_IN_TURN, NEED_SOON + 1);
-    tcase_add_loop_test(tests, a_loan_overdraws_if_the_overhead_does_not_catch_up, NEED_IN_TURN,
-                        NEED_SOON + 1);
+    add_tests_of_loans(tests);
     add_tests_of_work(tests);
     add_tests_of_borrowing(tests);
     tcase_add_test(tests, writes_do_not_fill_the_margin_or_the_room_of_a_reply);
     tcase_add_test(tests, growing_requests_do_not_wait_long_for_each_other);
     tcase_add_test(tests, full_nodes_do_not_wait_for_the_clients_of_each_other);
-    tcase_add_loop_test(tests, the_overhead_ignores_what_lasts_less_than_a_second, 0, 2);
-    tcase_add_test(tests, values_that_a_backlog_shares_do_not_lower_the_overhead);
-    tcase_add_test(tests, the_overhead_rises_slowly_and_falls_at_once);
-    tcase_add_test(tests, the_holes_that_eviction_leaves_cost_no_further_keys);
-    tcase_add_loop_test(tests, holes_for_which_the_gap_has_no_room_are_overhead, 0, 3);
-    tcase_add_test(tests, what_work_leaves_behind_is_no_overhead);
+    add_tests_of_the_overhead(tests);
     tcase_add_loop_test(tests, the_pool_never_evicts, 0, ACCOUNTS - ACCOUNT_CLIENT_BUFFERS);
     tcase_add_loop_test(tests, random_waiters_keep_the_limit_and_all_get_an_answer, 0,
                         seeds != NULL ? (int)strtol(seeds, NULL, 10) : 30);
