@@ -35,6 +35,15 @@ void buf_reset(struct buf *buf, size_t keep_bytes)
     buf->failed = false;
 }
 
+void buf_shrink(struct buf *buf)
+{
+    char *data = buf->end > 0 && buf->end < BUF_CAPACITY_MIN ? realloc(buf->data, buf->end) : NULL;
+    if (data != NULL) {
+        buf->data = data;
+        buf->capacity = buf->end;
+    }
+}
+
 /* Moves the readable bytes to the front when that alone makes the room, so that a queue which is
  * consumed as fast as it is filled never grows. Only when at least a quarter as many were consumed
  * before them: so a byte that passes through costs at most four moved ones. */

@@ -39,6 +39,9 @@ static inline void buf_trim(struct buf *buf, size_t keep_bytes)
     }
 }
 
+/* Frees the unused room of a short buffer. For texts of which thousands are kept at once. */
+void buf_shrink(struct buf *buf);
+
 /* Makes room for `size` more bytes at buf_tail(). 0 or TORC_ENOMEM (also sets failed). */
 int buf_reserve(struct buf *buf, size_t size);
 

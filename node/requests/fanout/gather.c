@@ -262,6 +262,7 @@ static void take_size(struct gather *gather, size_t index, struct bytes reply)
 void gather_keep_reply(struct gather *gather, size_t index, struct buf *reply)
 {
     assert(gather->parts.items[index].data == NULL);
+    buf_shrink(reply);
     gather->parts.items[index] = *reply;
     gather->reply_bytes += buf_size(reply);
     gather->failed = gather->failed || part_is_error(reply);
@@ -406,6 +407,16 @@ static uint64_t bytes_here(const struct gather *gather)
     return gather->here.bytes.end + flash_bytes_lacked(gather->join.worker) - gather->lacked_before;
 }
 
+/* Only a part with a known route can leave in a bundle, and each new view erases the routes. Parts
+ * that leave alone take 1 KB each. */
+static void learn_route(struct worker *worker, const struct execution *part)
+{
+    if (worker_known_leader(worker, part->slot) == PEER_NONE &&
+        admit(worker, part->command, part->slot, false) == WAIT_NOTHING) {
+        requests_learn_route(worker, part->slot);
+    }
+}
+
 /* Takes one prefetch batch of parts, from `first` on, and executes those that need not wait. Their
  * items record where their replies are. Returns the index of the next part. */
 static size_t execute_batch(struct gather *gather, struct execution *part, size_t first,
@@ -437,6 +448,8 @@ static size_t execute_batch(struct gather *gather, struct execution *part, size_
             gather->items[indexes[i]].start = start;
             gather->items[indexes[i]].end = replies->end;
             gather->missing--;
+        } else if (executed == EXECUTE_ELSEWHERE) {
+            learn_route(worker, part);
         }
         if (TORC_UNLIKELY(executed != EXECUTED || replies->end >= LEDGER_SMALL) &&
             !gather->is_large &&
@@ -570,6 +583,7 @@ static bool write_requests(struct gather *gather)
             size_t count = 0;
             const struct bytes *arguments = split_arguments_of(&gather->split, i, &count);
             request_append(&gather->items[i], count, arguments);
+            buf_shrink(&gather->items[i]);
         }
         if (gather->items[i].failed) {
             return false;

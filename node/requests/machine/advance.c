@@ -442,6 +442,24 @@ static bool wait_for_value(struct request *request)
     return wait_for(request, WAIT_VALUE);
 }
 
+void requests_learn_route(struct worker *worker, uint16_t slot)
+{
+    const struct view *view = worker_view(worker);
+    uint16_t owners[COPIES_MAX];
+    const size_t count = view == NULL ? 0 : view_owners(view, slot, owners);
+    const struct node_id *own_id = &worker->node->id;
+    if (count == 0 || node_id_equal(&view->nodes[owners[0]].id, own_id) ||
+        has_local_work(worker, slot)) {
+        return;
+    }
+    const struct peer *leader = peers_get(worker->node->peers, &view->nodes[owners[0]].id);
+    struct slot_route *route = &worker->routes[slot];
+    route->leader = leader == NULL ? 0 : (uint16_t)(leader->index + 1);
+    route->has_copy = view_list_has(owners, count, view_find(view, own_id));
+    worker->knows_leaders = true;
+    zone_read_learn_route(worker, slot);
+}
+
 /* This node does not serve the slot now: forwards the request to the primary, or holds it. */
 static bool find_leader(struct request *request)
 {
@@ -476,15 +494,7 @@ static bool find_leader(struct request *request)
                                 : may_pass_others(request);
         return passes ? send_to_peer(request, leader) : wait_for(request, WAIT_EARLIER);
     }
-    struct slot_route *route = &worker->routes[request->slot];
-    route->leader = leader == NULL ? 0 : (uint16_t)(leader->index + 1);
-    route->has_copy = false;
-    for (size_t i = 1; i < count; i++) {
-        route->has_copy =
-            route->has_copy || node_id_equal(&view->nodes[owners[i]].id, &worker->node->id);
-    }
-    worker->knows_leaders = true;
-    zone_read_learn_route(worker, request->slot);
+    requests_learn_route(worker, request->slot);
     return send_to_peer(request, leader);
 }
 

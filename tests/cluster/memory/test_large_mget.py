@@ -1,5 +1,6 @@
 """A full cache answers a large MGET over many slots, and stays within its limit."""
 
+import contextlib
 import threading
 
 import pytest
@@ -41,6 +42,22 @@ def test_a_full_cache_answers_within_its_limit(new_cluster, nodes, count, size, 
     for each in cluster.nodes:
         assert_within(each, MEMORY)
     wait_until(lambda: counter(node, "memory_reserved") == 0)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("count, clients, bytes_per_key", [
+    (12_000, 1, 350),  # a worker splits it; a child request for each slot would take 700 bytes a key
+    (40_000, 8, 145)])  # a helper splits it; a whole buffer for each slot would take 180 bytes a key
+def test_the_first_requests_over_many_slots_take_little_memory(new_cluster, count, clients, bytes_per_key):
+    node = new_cluster(3, ["--memory", 1024 * MIB, "--threads", 2])[0]
+    request, before = encode("EXISTS", *numbered("wanted:", count)), peak(node)
+    with contextlib.ExitStack() as stack:
+        connections = [stack.enter_context(node.raw()) for _ in range(clients)]
+        for connection in connections:
+            connection.send(request)
+        assert [connection.reply() for connection in connections] == [0] * clients
+    print((peak(node) - before) // (count * clients), "bytes a key")
+    assert peak(node) - before <= bytes_per_key * count * clients
 
 
 @pytest.mark.long

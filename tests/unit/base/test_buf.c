@@ -160,6 +160,22 @@ START_TEST(reset_keeps_or_frees)
 END_TEST
 
 /* After a failure nothing is appended, not even what would fit, until the reset. */
+START_TEST(a_short_buffer_shrinks_and_can_grow_again)
+{
+    struct buf buf = {0};
+    buf_shrink(&buf);
+    ck_assert_ptr_null(buf.data);
+    buf_append_text(&buf, "head text");
+    buf_consume(&buf, strlen("head "));
+    buf_shrink(&buf);
+    ck_assert_uint_eq(buf_room(&buf), 0);
+    expect(&buf, "text");
+    buf_append_text(&buf, " that is longer than the first");
+    expect(&buf, "text that is longer than the first");
+    buf_deinit(&buf);
+}
+END_TEST
+
 START_TEST(failure_sticks)
 {
     struct buf buf = {0};
@@ -221,6 +237,7 @@ int main(void)
     tcase_add_test(tcase, steady_queue_does_not_grow);
     tcase_add_test(tcase, full_queue_moves_little);
     tcase_add_test(tcase, reset_keeps_or_frees);
+    tcase_add_test(tcase, a_short_buffer_shrinks_and_can_grow_again);
     tcase_add_test(tcase, failure_sticks);
     tcase_add_test(tcase, random_operations_keep_the_order);
     suite_add_tcase(suite, tcase);
