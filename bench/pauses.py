@@ -40,7 +40,7 @@ def expiry(target: Target, count: int) -> Event:
     target.repeat(f"SET __key__ __value__ PXAT {int(1000 * instant)}", count)
     if time.time() > instant:
         raise servers.Failed("the keys have expired while they were written")
-    time.sleep(max(0, instant - time.time() - 2 * servers.CONNECT_SECONDS))
+    time.sleep(max(0, instant - time.time() - 2 * servers.LEAD_SECONDS))
     return lambda: torc_cluster.wait_until(lambda: target.command("DBSIZE") == 0, servers.LIMIT_SECONDS)
 
 

@@ -12,6 +12,7 @@ import socket
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 from collections.abc import Iterator, Sequence
 from typing import Any
@@ -32,7 +33,7 @@ LOOPBACK = "127.0.0.1"
 VALUE_SIZE = 64
 LIMIT_SECONDS = 600  # for whatever takes as long as the data is large
 WRONG_DATA = 4  # the exit status of torc-bench --check after a lost write or a stale read
-CONNECT_SECONDS = 0.3  # for the handshakes of torc-bench, once it has its sockets
+LEAD_SECONDS = 0.3  # for which a load runs before the event beside it begins
 
 Words = Sequence[object]
 Process = subprocess.Popen[Any]
@@ -119,20 +120,20 @@ class Target:
     def info(self, *sections: str) -> dict[str, str]:
         return dict(torc_cluster.parse_info(self.command("INFO", *sections)))
 
-    def _start_bench(self, words: Words) -> Process:
+    def _start_bench(self, words: Words, errors: int = subprocess.PIPE) -> Process:
         inside = ["ip", "netns", "exec", self.namespace.name] if self.namespace else []
         addresses = ",".join(f"{host}:{port}" for host, port in self.addresses)
-        line = [*inside, *self.runner, torc_cluster.BENCH, "-s", addresses, "--quiet", "--json", "-",
+        line = [*inside, *self.runner, torc_cluster.BENCH, "-s", addresses, "--json", "-",
                 "--size", VALUE_SIZE, "--no-load", *self.options, *words]
         return subprocess.Popen(list(map(str, line)), stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                                stderr=subprocess.PIPE, text=True)
+                                stderr=errors, text=True)
 
     def bench(self, *words: object, may_fail: bool = False) -> Figures:
         """Runs torc-bench. "cpu_us" is added: what the servers took for an operation."""
         before = self.cpu_ns()
         with self._start_bench(words) as load:
             try:
-                figures = figures_of(load, may_fail)
+                figures = figures_of(*load.communicate(), load.returncode, may_fail)
             finally:
                 load.kill()
         return figures | {"cpu_us": (self.cpu_ns() - before) / 1e3 / max(1, figures["operations"])}
@@ -141,15 +142,16 @@ class Target:
     def under_load(self, *words: object, may_fail: bool = False) -> Iterator[Figures]:
         """Runs torc-bench during the block. Its figures are there afterwards."""
         figures: Figures = {}
-        with self._start_bench([*words, "--seconds", 86400]) as load:
+        with Terminal() as terminal, self._start_bench([*words, "--seconds", 86400], terminal.fd) as load:
             try:
-                clients = int(str(words[words.index("--clients") + 1])) if "--clients" in words else 1
-                torc_cluster.wait_until(lambda: load.poll() is not None or socket_count(load) >= clients,
-                                        LIMIT_SECONDS, "torc-bench has read its files, and connects")
-                time.sleep(CONNECT_SECONDS * torc_cluster.PATIENCE)
+                # It first reads its files, connects, and waits for the INFO of each server.
+                torc_cluster.wait_until(lambda: load.poll() is not None or "measuring" in terminal.lines,
+                                        LIMIT_SECONDS, "torc-bench measures")
+                time.sleep(LEAD_SECONDS * torc_cluster.PATIENCE)
                 yield figures
                 load.send_signal(signal.SIGINT)
-                figures |= figures_of(load, may_fail)
+                out, _ = load.communicate()
+                figures |= figures_of(out, terminal.finish(), load.returncode, may_fail)
             finally:
                 load.kill()
 
@@ -169,17 +171,36 @@ class Target:
                           "--clients", 4, "--pipeline", 64, *words)
 
 
-def socket_count(process: Process) -> int:
-    descriptors = pathlib.Path(f"/proc/{process.pid}/fd").iterdir()
-    return sum(descriptor.is_socket() for descriptor in descriptors)
+class Terminal(contextlib.AbstractContextManager["Terminal"]):
+    """Collects the lines that a program writes to `fd`. torc-bench shows its progress only on a terminal."""
+
+    def __init__(self) -> None:
+        self.lines: list[str] = []
+        self.screen, self.fd = os.openpty()
+        self.reader = threading.Thread(target=self._read, daemon=True)
+        self.reader.start()
+
+    def _read(self) -> None:
+        with open(self.screen, errors="replace") as screen, contextlib.suppress(OSError):  # EIO is its end
+            for line in screen:
+                self.lines.append(line.strip())
+
+    def finish(self) -> str:
+        """Call it once the program has ended. Returns all that it has written."""
+        if self.reader.is_alive():
+            os.close(self.fd)
+            self.reader.join()
+        return "\n".join(self.lines)
+
+    def __exit__(self, *_: object) -> None:
+        self.finish()
 
 
-def figures_of(load: Process, may_fail: bool = False) -> Figures:
-    """Waits for torc-bench. No operation may have failed, unless `may_fail`."""
-    out, errors = load.communicate()
-    if may_fail and load.returncode == WRONG_DATA:
+def figures_of(out: str, errors: str, status: int, may_fail: bool) -> Figures:
+    """Takes the result of torc-bench. No operation may have failed, unless `may_fail`."""
+    if may_fail and status == WRONG_DATA:
         return dict(json.loads(out))
-    if load.returncode not in (0, int(may_fail)):
+    if status not in (0, int(may_fail)):
         raise Failed(f"torc-bench: {json.loads(out)['first_error'] if out else errors.strip()[-500:]}")
     return dict(json.loads(out))
 

@@ -169,6 +169,9 @@ static void watch(struct session *session)
         if (atomic_load(&run->measuring) && session->measure_began_ns == 0) {
             session->measure_began_ns = now_ns;
             session->shown_ns = now_ns;
+            if (session->progress) {
+                (void)fputs("measuring\n", stderr);
+            }
         }
         if (atomic_load(&run->map_wanted) && now_ns - session->map_asked_ns >= MAP_REFRESH_MIN_NS) {
             refresh_map(session);

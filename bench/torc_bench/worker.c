@@ -386,6 +386,7 @@ static void *worker_main(void *argument)
     }
     if (go_on && !run->options->only_load && survey(worker, MOMENT_BEFORE)) {
         atomic_store(&run->measuring, true);
+        run_wake_main(run);
         run_measured(worker);
     }
     hand_over_stats(worker);

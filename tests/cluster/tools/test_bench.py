@@ -225,6 +225,19 @@ def test_a_measurement_waits_for_a_load_that_starts_slowly(cluster, monkeypatch)
 
 
 @pytest.mark.long
+def test_a_measurement_waits_for_a_load_that_asks_a_frozen_node(new_cluster, monkeypatch):
+    """Before it measures, torc-bench waits 2 s for the INFO of each node. PING needs no other node."""
+    monkeypatch.syspath_prepend(ROOT / "bench")
+    servers, cluster = importlib.import_module("servers"), new_cluster(3)
+    cluster[2].pause()
+    with servers.Target([], [(cluster[0].host, cluster[0].port)]).under_load(
+            "--command", "PING", "--rate", 500) as figures:
+        pass
+    cluster[2].resume()
+    assert figures["operations"] > 0
+
+
+@pytest.mark.long
 @pytest.mark.failover
 def test_the_failovers_have_all_their_figures(tables, control_program):
     rows = ["kill -9", "dies", "3 nodes", "000 nodes", "late", "sync", "requests"]
