@@ -567,6 +567,13 @@ static int64_t doubt(const struct pass *pass)
     return pass->review.is_exact ? 0 : rise(pass->budget);
 }
 
+/* The part of the overhead's lag that a waiter of the pool can wait for. What half-read requests
+ * keep in transit holds the overhead back (see budget_follow_overhead) until they are read on. */
+static int64_t rise_to_await(const struct pass *pass, const struct budget_waiter *waiter)
+{
+    return rise(pass->budget) - (grows(waiter) ? pass->queues->held[waiter->need.account] : 0);
+}
+
 /* The pool evicts nothing, so a waiter goes on when nobody is left to wait for. */
 static enum room_verdict decide_for_pool(const struct pass *pass,
                                          const struct budget_waiter *waiter, int64_t waited_ms)
@@ -582,9 +589,9 @@ static enum room_verdict decide_for_pool(const struct pass *pass,
     if (returns + doubt(pass) > tolerance(budget)) {
         return VERDICT_WAIT;
     }
+    const int64_t lag = max_i64(rise_to_await(pass, waiter), loans_excess(budget));
     const struct overdraft overdraft = {.size = budget_taken(budget) + waiter->more - ignored,
-                                        .lag =
-                                            returns + max_i64(rise(budget), loans_excess(budget)),
+                                        .lag = returns + lag,
                                         .waited_ms = waited_ms};
     return budget_brakes(budget->limit, overdraft) ? VERDICT_WAIT : VERDICT_GRANT;
 }

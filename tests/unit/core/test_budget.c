@@ -254,6 +254,20 @@ START_TEST(buffers_wait_for_each_other_and_cost_no_key)
 }
 END_TEST
 
+/* Two such requests hold 40 MB, and so may explain as much of the lag, but not more. */
+START_TEST(half_read_requests_do_not_wait_for_an_overhead_that_they_hold_back)
+{
+    struct budget_waiter waiters[2];
+    budget.balance[ACCOUNT_CLIENT_BUFFERS] = 40 * MB;
+    budget.sample += (_i == 0 ? 40 : 60) * MB;
+    grow(&waiters[0], buffer(35 * MB), 20 * MB);
+    grow(&waiters[1], buffer(35 * MB), 20 * MB);
+    (void)plan_at(0);
+    ck_assert_int_eq(waiters[1].verdict, _i == 0 ? VERDICT_GRANT : VERDICT_WAIT);
+    ck_assert_int_eq(waiters[0].verdict, VERDICT_WAIT);
+}
+END_TEST
+
 /* Or a long DEL could not relieve the node. */
 START_TEST(one_buffer_gets_through_whatever_fills_the_node)
 {
@@ -1144,6 +1158,8 @@ static void add_tests_of_loans(TCase *tests)
 
 static void add_tests_of_the_overhead(TCase *tests)
 {
+    tcase_add_loop_test(tests, half_read_requests_do_not_wait_for_an_overhead_that_they_hold_back,
+                        0, 2);
     tcase_add_loop_test(tests, the_overhead_ignores_what_lasts_less_than_a_second, 0, 2);
     tcase_add_test(tests, values_that_a_backlog_shares_do_not_lower_the_overhead);
     tcase_add_test(tests, the_overhead_rises_slowly_and_falls_at_once);
