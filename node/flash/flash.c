@@ -150,7 +150,7 @@ static struct outlook_facts facts_of(const struct node *node, enum flash_side si
     const enum append_result last = (enum append_result)LOAD(flash->last_append[side]);
     const bool leads = side == SIDE_LED;
     return (struct outlook_facts){
-        .has_values = leads ? !sample_has_few_movable(node) : LOAD(flash->has_copies),
+        .has_values = leads ? !LOAD(flash->has_few_movable) : LOAD(flash->has_copies),
         .has_space = last != APPEND_REFUSED && flash_failure(node) == NULL &&
                      (leads || LOAD(flash->takes_copies)),
         .is_delayed = last == APPEND_LATER || LOAD(flash->file.is_stalled)};

@@ -50,14 +50,18 @@ struct flash {
     struct pace pace;
     unsigned aged_slot; /* where mover_forget goes on */
     uint64_t sample_at_ms;
-    double movable_bytes, immovable_bytes; /* in the led slots: see sample.c */
+
+    /* the worker that has set `is_sampling`: see sample.c */
+    _Atomic bool is_sampling;
+    double movable_bytes, immovable_bytes; /* in the led slots */
+    _Atomic int64_t sampled_bytes;         /* of all keys at the last sample; any thread */
 
     /* any thread; worker 0 decides these at its ticks */
     _Atomic int64_t memory_max; /* with more keys and values, values move out */
     _Atomic bool is_full, has_copies, takes_copies;
     _Atomic bool moves_kept_copies;                /* see admit_kept_copies */
     _Atomic uint64_t movable_estimate;             /* bytes, for INFO: see sample.c */
-    _Atomic int64_t few_movable_below;             /* see sample.c */
+    _Atomic bool has_few_movable;                  /* see sample.c */
     _Atomic bool stubs_take_half, relieves_copies; /* see flash.h */
     _Atomic uint64_t live_bytes, free_bytes;
     _Atomic uint64_t capacity; /* see space_capacity */
@@ -155,10 +159,10 @@ void mover_forget(struct flash *flash, unsigned slot_count);
 /* True if a value without a stub has a type, a size and an expiry with which it may move. */
 bool mover_is_worth_writing(const struct worker *thread, struct keyspace *keys,
                             const struct object *object);
-/* Worker 0, at each survey. */
+/* Decides has_few_movable. Worker 0, at each survey. */
 void sample_values(struct worker *worker, uint64_t now_ms);
-/* True if too few led values can move to make room by moving alone. Any thread. */
-bool sample_has_few_movable(const struct node *node);
+/* Decides it again at once if the keys have grown much. Any worker. */
+void sample_after_growth(struct worker *worker);
 /* The collector's thread; `node` is a struct node. */
 void *collector_run(void *node);
 

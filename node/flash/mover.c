@@ -375,6 +375,7 @@ void flash_step(struct worker *worker)
     struct node *node = worker->node;
     const bool is_forced = LOAD(node->flash->is_forced);
     move_used(worker);
+    sample_after_growth(worker);
     for (uint64_t until_us = 0;;) {
         const int64_t excess =
             is_forced ? ROUND_BYTES : node_kept_memory(node) - LOAD(node->flash->memory_max);
@@ -386,7 +387,7 @@ void flash_step(struct worker *worker)
                                         ? search(worker, SIDE_COPIED, wanted)
                                         : (struct moved){.has_ended = true};
         /* The last movable values are the hot ones. */
-        struct moved led = {.has_ended = sample_has_few_movable(node)};
+        struct moved led = {.has_ended = LOAD(node->flash->has_few_movable)};
         if (!led.has_ended && copied.bytes < wanted) {
             led = search(worker, SIDE_LED, wanted - copied.bytes);
         }

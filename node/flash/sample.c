@@ -5,8 +5,8 @@
  * The mover's own walk cannot tell that. It passes over the slots in which nothing can move, and it
  * looks at as many keys of a huge slot as of a small one. So this samples the slots by their sizes.
  *
- * Bytes that no sample has seen count as movable. A burst of strings can fill a node between two
- * samples, and must not evict the keys that the last sample saw.
+ * A burst of writes can fill a small node between two regular samples, and change the answer. So
+ * growth causes a sample too.
  */
 #include "node/flash/flash_state.h"
 
@@ -20,7 +20,15 @@
 /* The most that a rare large value adds to the points of its keyspace. */
 #define OUTLIER_POINTS 16
 #define MOVABLE_SHARE 4
+#define GROWTH_SHARE                                                                               \
+    8 /* earlier samples are outdated once the keys have grown by an eighth                        \
+       */
 #define LOAD(field) atomic_load_explicit(&(field), memory_order_relaxed)
+
+/* Bytes in the led slots. */
+struct estimate {
+    double movable, immovable;
+};
 
 /* What some keys of one keyspace take of the memory. */
 struct tally {
@@ -49,7 +57,7 @@ static void count_object(void *context, const struct object *object)
 
 /* The keyspace stands for `points` times `point_bytes`. Slot lock held. */
 static void sample_keyspace(struct worker *worker, struct keyspace *keys, size_t points,
-                            double point_bytes)
+                            double point_bytes, struct estimate *found)
 {
     struct tally tally = {.worker = worker, .keys = keys};
     const size_t wanted = points * KEYS_PER_POINT;
@@ -67,13 +75,14 @@ static void sample_keyspace(struct worker *worker, struct keyspace *keys, size_t
     const double scale = to_all_keys * (double)points * point_bytes / (double)keyspace_memory(keys);
     const double immovable = scale * (double)tally.immovable_bytes;
     const double most = (double)(points + OUTLIER_POINTS) * point_bytes;
-    worker->node->flash->movable_bytes += scale * (double)tally.movable_bytes;
-    worker->node->flash->immovable_bytes += immovable < most ? immovable : most;
+    found->movable += scale * (double)tally.movable_bytes;
+    found->immovable += immovable < most ? immovable : most;
 }
 
-static void sample_led_slots(struct worker *worker)
+static struct estimate sample_led_slots(struct worker *worker)
 {
     struct node *node = worker->node;
+    struct estimate found = {0};
     const size_t point_bytes = node_memory(node) / POINTS + 1;
     size_t passed = prng_below(&worker->prng, point_bytes); /* bytes since the last point */
     for (struct slot *slot = node->slots; slot < node->slots + SLOT_COUNT; slot++) {
@@ -84,47 +93,69 @@ static void sample_led_slots(struct worker *worker)
         for (; keys != NULL; keys = keyspace_next(keys)) {
             passed += keyspace_memory(keys);
             if (passed >= point_bytes) {
-                sample_keyspace(worker, keys, passed / point_bytes, (double)point_bytes);
+                sample_keyspace(worker, keys, passed / point_bytes, (double)point_bytes, &found);
                 passed %= point_bytes;
             }
         }
         slot_unlock(slot);
     }
+    return found;
 }
 
-/* The size that the led slots would have, if strings were added until they have their share. */
-static int64_t find_few_movable_below(const struct node *node, double movable, double immovable)
+static bool needs_samples(const struct node *node)
 {
-    const double lacking = immovable / (MOVABLE_SHARE - 1) - movable;
-    return lacking > 0 ? node_led_memory(node) + (int64_t)lacking : INT64_MIN;
+    const struct flash *flash = node->flash;
+    return node_kept_memory(node) >= LOAD(flash->memory_max) / 2 && !LOAD(flash->is_forced);
 }
 
-bool sample_has_few_movable(const struct node *node)
+static bool has_grown(const struct node *node)
 {
-    return node_led_memory(node) < LOAD(node->flash->few_movable_below);
+    const int64_t sampled = LOAD(node->flash->sampled_bytes);
+    return node_kept_memory(node) > sampled + sampled / GROWTH_SHARE;
+}
+
+/* A sample counts as much as all earlier ones together, unless those are outdated. */
+static void take_sample(struct worker *worker)
+{
+    struct flash *flash = worker->node->flash;
+    if (atomic_exchange(&flash->is_sampling, true)) {
+        return;
+    }
+    const double weight = has_grown(worker->node) ? 1 : 0.5;
+    atomic_store(&flash->sampled_bytes, node_kept_memory(worker->node));
+    const struct estimate found = sample_led_slots(worker);
+    flash->movable_bytes += weight * (found.movable - flash->movable_bytes);
+    flash->immovable_bytes += weight * (found.immovable - flash->immovable_bytes);
+    atomic_store(&flash->movable_estimate, (uint64_t)flash->movable_bytes);
+    atomic_store(&flash->has_few_movable,
+                 flash->movable_bytes <
+                     (flash->movable_bytes + flash->immovable_bytes) / MOVABLE_SHARE);
+    atomic_store(&flash->is_sampling, false);
 }
 
 void sample_values(struct worker *worker, uint64_t now_ms)
 {
     struct node *node = worker->node;
     struct flash *flash = node->flash;
-    if (node_kept_memory(node) < LOAD(flash->memory_max) / 2 || LOAD(flash->is_forced)) {
-        flash->movable_bytes = 0;
-        flash->immovable_bytes = 0;
+    if (!needs_samples(node)) {
         /* Without a sample, all values count as movable. */
         const int64_t led_bytes = node_led_memory(node);
         atomic_store(&flash->movable_estimate, led_bytes > 0 ? (uint64_t)led_bytes : 0);
-        atomic_store(&flash->few_movable_below, INT64_MIN);
+        atomic_store(&flash->has_few_movable, false);
+        atomic_store(&flash->sampled_bytes, 0);
     } else if (now_ms >= flash->sample_at_ms && !node_rests(node) && !node_has_busy_slots(node)) {
-        /* Earlier samples fade. A busy slot cannot be sampled, and may have all movable values. */
+        /* A busy slot cannot be sampled, and may have all movable values. */
         flash->sample_at_ms = now_ms + SAMPLE_MS;
-        flash->movable_bytes /= 2;
-        flash->immovable_bytes /= 2;
-        sample_led_slots(worker);
-        /* The fading samples add up to twice the size of one. */
-        const double movable = flash->movable_bytes / 2;
-        const double immovable = flash->immovable_bytes / 2;
-        atomic_store(&flash->movable_estimate, (uint64_t)movable);
-        atomic_store(&flash->few_movable_below, find_few_movable_below(node, movable, immovable));
+        take_sample(worker);
+    }
+}
+
+void sample_after_growth(struct worker *worker)
+{
+    const struct node *node = worker->node;
+    /* If has_few_movable is set already, a sample that misses a busy slot can do no harm. */
+    if (has_grown(node) && needs_samples(node) &&
+        (LOAD(node->flash->has_few_movable) || !node_has_busy_slots(node))) {
+        take_sample(worker);
     }
 }

@@ -109,9 +109,9 @@ def test_a_few_cold_hashes_stay_while_strings_can_move(new_cluster):
 
 
 def test_a_burst_of_strings_evicts_none_of_the_hashes_that_were_alone_before(new_cluster):
-    """The burst fills the node before it samples its values again."""
+    """The burst fills the node before its next regular sample of the values."""
     node = start(new_cluster, 1, *flash_options("512mb"))[0]
-    hashes = numbered("hash:", 2400)
+    hashes = numbered("hash:", 2000)
     send_well(node, (["HSET", key, "field", PAGE] for key in hashes))
     wait_until(lambda: flash_metric(node.cluster, "movable_bytes") == 0)
     for batch in range(50):
@@ -120,6 +120,17 @@ def test_a_burst_of_strings_evicts_none_of_the_hashes_that_were_alone_before(new
             break  # further strings could outrun the disk
     assert flash_metric(node.cluster, "values") > 0
     assert node.ask("EXISTS", *hashes) == len(hashes)
+
+
+def test_a_burst_of_hashes_leaves_the_few_hot_strings_in_memory(new_cluster):
+    node, hot = start(new_cluster, 1, *flash_options("512mb"))[0], numbered("hot:", 100)
+    fill(node, hot, PAGE)
+    send_well(node, (["HSET", key, "field", PAGE] for key in numbered("hash:", 2000)))
+    for number in range(40):
+        send_well(node, FLOODS["hashes"](f"flood:{number}:"))
+        assert count_hits(node, hot) == len(hot)
+    assert counter(node, "evicted_keys") > 0
+    assert flash_metric(node.cluster, "reads") == 0
 
 
 @pytest.mark.long

@@ -159,7 +159,6 @@ START_TEST(reset_keeps_or_frees)
 }
 END_TEST
 
-/* After a failure nothing is appended, not even what would fit, until the reset. */
 START_TEST(a_short_buffer_shrinks_and_can_grow_again)
 {
     struct buf buf = {0};
@@ -176,6 +175,7 @@ START_TEST(a_short_buffer_shrinks_and_can_grow_again)
 }
 END_TEST
 
+/* After a failure nothing is appended, not even what would fit, until the reset. */
 START_TEST(failure_sticks)
 {
     struct buf buf = {0};
