@@ -35,6 +35,7 @@ static void setup(void)
     slot = &fake->node.slots[SLOT];
     flash = calloc(1, sizeof(*flash) + sizeof(flash->threads[0]));
     ck_assert_ptr_nonnull(flash);
+    flash->file.counts.page_shift = 20; /* a value must fit a page to be movable */
     for (size_t side = 0; side < FLASH_SIDES; side++) {
         evictor_init(&flash->threads[0].searches[side].evictor, 1);
     }
