@@ -16,7 +16,6 @@ CHECKS = {measure.name for measure in MEASURES} | {
     "history", "collections", "transactions", "features", "errors", "copies", "lasting keys", "memory limit",
     "service", "stopped"}
 STEPS = 20
-HELD_BYTES = 1 << 20
 
 
 def worsen(faults: Faults, held: contextlib.ExitStack, step: int) -> None:
@@ -27,14 +26,12 @@ def worsen(faults: Faults, held: contextlib.ExitStack, step: int) -> None:
     for node in others:  # keys, hit ratio
         ok(node, "CONFIG", "SET", "memory", f"{cluster.megabytes * (200 - 3 * step) // 200}mb")
     # At the direct port, since a lapse of the lease disconnects the clients of the other one.
-    for _ in range(4):  # descriptors, memory: requests that never end
-        sender = held.enter_context(first.raw(direct=True))
-        sender.send(b"*2\r\n$4\r\nECHO\r\n$%d\r\n" % HELD_BYTES + bytes(HELD_BYTES))
-    channels = [f"{step}:{number:01000}" for number in range(1000)]  # overhead
-    subscriber = held.enter_context(first.raw(direct=True, limit=60))
-    subscriber.send(encode("SUBSCRIBE", *channels))
-    for _ in channels:
-        subscriber.reply()
+    for client in range(4):  # descriptors, memory, overhead
+        channels = [f"{step}:{client}:{number:01000}" for number in range(1000)]
+        subscriber = held.enter_context(first.raw(direct=True, limit=60))
+        subscriber.send(encode("SUBSCRIBE", *channels))
+        for _ in channels:
+            subscriber.reply()
     with open(first.state_dir / f"stray-{step}", "wb") as stray:  # files, data files
         stray.truncate(cluster.megabytes << 20)
     with open(first.log_path, "a") as log:
