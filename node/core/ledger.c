@@ -308,6 +308,19 @@ void ledger_follow_overhead(struct node *node, uint64_t now_ms)
     spin_unlock(&ledger->lock);
 }
 
+void ledger_lower_overhead(struct node *node)
+{
+    struct ledger *ledger = &node->ledger;
+    spin_lock(&ledger->lock);
+    const struct budget budget = budget_locked(node);
+    const int64_t measured = budget_follow_overhead(&budget, &(struct overhead_window){0}, 0);
+    if (measured < budget.overhead && !LOAD(ledger->is_pinned)) {
+        STORE(ledger->overhead, measured);
+    }
+    spin_unlock(&ledger->lock);
+    ledger_review(node);
+}
+
 static void measure_if_old(struct node *node)
 {
     if (limit_of(node) != 0 && clock_monotonic_us() > LOAD(node->ledger.measured_us) + MEASURE_US) {

@@ -215,6 +215,8 @@ static inline void ledger_release(struct node *node, struct reservation *reserva
 void ledger_measure(struct node *node);
 /* Passes the last measurement to budget_follow_overhead. */
 void ledger_follow_overhead(struct node *node, uint64_t now_ms);
+/* Lowers the overhead to the last measurement, without waiting until a second of them agrees. */
+void ledger_lower_overhead(struct node *node);
 /* For tests: fixes the overhead, and ignores the resident size, so that only counters decide.
  * Negative: measures again. */
 void ledger_pin(struct node *node, int64_t overhead);

@@ -653,6 +653,15 @@ void load_await_settings(const struct node *node)
     }
 }
 
+/* While the passes ran, the node may have taken the pages that they freed for overhead. It would
+ * evict for those as soon as it serves. */
+static void forget_freed_pages(struct node *node)
+{
+    allocator_purge_fully();
+    ledger_measure(node);
+    ledger_lower_overhead(node);
+}
+
 int load_targets(struct loader *loader, struct worker *helper,
                  const struct disk_target targets[SLOT_COUNT])
 {
@@ -674,6 +683,7 @@ int load_targets(struct loader *loader, struct worker *helper,
         choose_rules(load);
         result = survey(load);
         result = result == TORC_OK ? fill(load) : result;
+        forget_freed_pages(load->node);
     }
     allocator_resume_background();
     if (load->compresses) {
