@@ -20,9 +20,8 @@
 /* The most that a rare large value adds to the points of its keyspace. */
 #define OUTLIER_POINTS 16
 #define MOVABLE_SHARE 4
-#define GROWTH_SHARE                                                                               \
-    8 /* earlier samples are outdated once the keys have grown by an eighth                        \
-       */
+/* Earlier samples are outdated once the keys have grown by an eighth. */
+#define GROWTH_SHARE 8
 #define LOAD(field) atomic_load_explicit(&(field), memory_order_relaxed)
 
 /* Bytes in the led slots. */
