@@ -80,7 +80,7 @@ _torc_ring() {
         [ "$change" != rebalance ] || choices+=' --by --pin'
         [ "$verb" != import ] || choices+=' --dry-run --replace --flush --allow-eviction --follow --switch --yes'
         [ "$verb" != delete ] || choices+=' --db --dry-run --yes'
-        [ "$verb" != init ] || choices='--memory --shared-name --client --renew --help'
+        [ "$verb" != init ] || choices='--memory --hide-cluster --shared-name --client --renew --help'
         [ "$verb" != report ] || choices+=' --replace'
         [ "$verb" != export ] || choices+=' --for --replace'
         [ "$verb $action" != 'group add' ] || choices+=' --keep --rest --escaped --yes'

@@ -241,4 +241,10 @@ void render_setup(struct buf *out, const struct setup *setup)
     case SETUP_ADD: write_addition(out, setup); break;
     case SETUP_RENEW: write_renewal(out, setup); break;
     }
+    if (setup->is_hiding_ignored) {
+        buf_append_text(
+            out,
+            "\nwarning: --hide-cluster has no effect on a folder that exists. To hide a running\n"
+            "cluster, send this command to any node: CONFIG SET cluster-commands no\n");
+    }
 }

@@ -145,6 +145,13 @@ const char *machine_parse_host(struct machine *out, const char *text)
     return machine_parse(out, text);
 }
 
+static struct bytes without_quotes(struct bytes value)
+{
+    const bool is_quoted = value.size >= 2 && (value.data[0] == '"' || value.data[0] == '\'') &&
+                           value.data[value.size - 1] == value.data[0];
+    return is_quoted ? (struct bytes){value.data + 1, value.size - 2} : value;
+}
+
 /* Finds the last line of this option, as the node does. The value's data is NULL without one. */
 static struct bytes find_value(struct bytes text, const char *option)
 {
@@ -152,7 +159,7 @@ static struct bytes find_value(struct bytes text, const char *option)
     while (text.size > 0) {
         struct bytes line = text_trim(text_take_line(&text));
         if (text_take_prefix(&line, option) && line.size > 0 && text_is_space(line.data[0])) {
-            value = text_trim(text_take_until(&line, '#'));
+            value = without_quotes(text_trim(text_take_until(&line, '#')));
         }
     }
     return value;
@@ -160,9 +167,6 @@ static struct bytes find_value(struct bytes text, const char *option)
 
 static bool read_sentinel_port(struct machine *machine, struct bytes value)
 {
-    if (value.size >= 2 && (value.data[0] == '"' || value.data[0] == '\'')) {
-        value = (struct bytes){value.data + 1, value.size - 2};
-    }
     uint64_t port = 0;
     if (!text_parse_digits(value, &port) || port > UINT16_MAX) {
         return false;
@@ -184,5 +188,6 @@ const char *machine_read_config(struct machine *machine, struct bytes text)
     if (sentinel_port.data != NULL && !read_sentinel_port(machine, sentinel_port)) {
         return "its line 'sentinel-port' needs a number up to 65535";
     }
+    machine->hides_cluster = bytes_equal_nocase(find_value(text, "cluster-commands"), "no");
     return NULL;
 }

@@ -27,6 +27,7 @@ struct machine {
     bool has_port;          /* the port was given, and is not just the default */
     uint64_t memory_bytes;  /* 0 = no limit */
     uint16_t sentinel_port; /* 0 = none */
+    bool hides_cluster;     /* it has `cluster-commands no` */
     enum setup_work work;
 };
 
@@ -39,8 +40,8 @@ uint16_t machine_default_sentinel_port(const struct machine *machine);
 const char *machine_parse(struct machine *out, const char *text) TORC_MUST_USE;
 /* Parses the same without a port: a name for a certificate. */
 const char *machine_parse_host(struct machine *out, const char *text) TORC_MUST_USE;
-/* Takes the ports and the memory from the machine's torc.conf, which an operator may have edited.
- */
+/* Takes the ports, the memory and `hides_cluster` from the machine's torc.conf, which an operator
+ * may have edited. */
 const char *machine_read_config(struct machine *machine, struct bytes text) TORC_MUST_USE;
 
 #endif

@@ -303,6 +303,25 @@ static int choose_hosts(struct setup *setup, const struct init_request *request)
     return result;
 }
 
+/* Only a new cluster takes --hide-cluster. A machine that is added follows the others, because a
+ * client that reaches a single node that shows the cluster finds all nodes. */
+static void choose_hiding(struct setup *setup, const struct init_request *request)
+{
+    bool hides = setup->task == SETUP_CREATE && request->hides_cluster;
+    for (size_t i = 0; i < setup->machine_count; i++) {
+        hides = hides || setup->machines[i].hides_cluster;
+    }
+    for (size_t i = 0; i < setup->machine_count; i++) {
+        struct machine *machine = &setup->machines[i];
+        if (machine->work == WORK_CREATE) {
+            machine->hides_cluster = hides;
+        }
+        if (request->hides_cluster && !machine->hides_cluster) {
+            setup->is_hiding_ignored = true;
+        }
+    }
+}
+
 static int choose_task(struct setup *setup, const struct init_request *request)
 {
     const size_t known_count = setup->machine_count;
@@ -323,6 +342,7 @@ static int choose_task(struct setup *setup, const struct init_request *request)
             setup->machines[i].work = WORK_REISSUE;
         }
     }
+    choose_hiding(setup, request);
     setup->seed_count =
         min_u64(known_count > 0 ? known_count : setup->machine_count, SETUP_SEEDS_MAX);
     return result;

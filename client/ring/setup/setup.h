@@ -52,6 +52,7 @@ struct setup {
     struct certificate_names shared_names; /* what each node's new certificate gets */
     struct certificate authority;
     bool renews_authority;
+    bool is_hiding_ignored; /* --hide-cluster is given, but a machine shows the cluster */
     /* These two are empty unless a machine is new. */
     struct buf secret;
     char passwords[SETUP_USER_COUNT][LOGIN_TEXT_SIZE];

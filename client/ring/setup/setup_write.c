@@ -87,6 +87,11 @@ static void write_config(struct buf *out, const struct setup *setup, const struc
                       "\n",
                       machine->address.port);
     write_sentinel_port(out, machine);
+    buf_append_format(
+        out,
+        "# The client port looks like one server. Cluster clients use the direct port.\n"
+        "%scluster-commands no\n",
+        machine->hides_cluster ? "" : "#");
     buf_append_text(out, "\n"
                          "# Keep the keys when all nodes stop. All nodes have the same.\n"
                          "#persist everysec\n"

@@ -144,6 +144,8 @@ static const struct passage options[] = {
                "                           needed only if the export says so\n"},
     {"init", "      --memory SIZE        init: the limit of each new node, such as 4gb;\n"
              "                           default: that of the first machine in DIR, or none\n"
+             "      --hide-cluster       init: make a new cluster look like one server on its\n"
+             "                           client ports, as StackExchange.Redis needs\n"
              "      --shared-name NAME   init: add a load balancer's name to all nodes'\n"
              "                           certificates; may be repeated\n"
              "      --client NAME        init: write NAME.crt and NAME.key for a client\n"

@@ -20,7 +20,7 @@
     "--allow-eviction, "                                                                           \
     "--dry-run, --follow, --switch, --for WHOM, --db N, --source-*, --user, --password[-file], "   \
     "--prefix, --escaped, --evict, --limit, --memory, --shared-name, --client, --renew, "          \
-    "--tls[-ca|-cert|-key|-name], --help, --version"
+    "--hide-cluster, --tls[-ca|-cert|-key|-name], --help, --version"
 #define ACCEPTED_VERBS                                                                             \
     "status, slots, plan, " ACCEPTED_CHANGES ", cancel, watch, check, group, tenant, import, "     \
     "compare, export, prefixes, curve, links, delete, events, report, init"
@@ -462,10 +462,11 @@ static int parse_tenant(struct ring_options *out, const struct words *words,
     return TORC_EINVAL;
 }
 
-/* Whether an option asks for certificates, which init also issues without a host. */
-static bool asks_for_certificates(const struct init_request *init)
+/* Whether an option concerns the whole folder, so that init needs no host. */
+static bool concerns_whole_folder(const struct init_request *init)
 {
-    return init->renews || init->shared_names.count > 0 || init->clients.count > 0;
+    return init->renews || init->hides_cluster || init->shared_names.count > 0 ||
+           init->clients.count > 0;
 }
 
 /* `words` are those behind "init". */
@@ -473,7 +474,7 @@ static int parse_init(struct ring_options *out, const struct words *words,
                       char error[RING_ERROR_SIZE])
 {
     out->verb = RING_INIT;
-    if (words->count < (asks_for_certificates(&out->init) ? 1 : 2)) {
+    if (words->count < (concerns_whole_folder(&out->init) ? 1 : 2)) {
         (void)snprintf(error, RING_ERROR_SIZE,
                        "init: a %s is missing; accepted: init DIR HOST[:PORT]..., "
                        "init DIR --shared-name NAME, init DIR --client NAME, init DIR --renew",
@@ -582,8 +583,8 @@ static const char *check_init(const struct ring_options *options)
     const struct init_request *init = &options->init;
     const struct login_options *login = &options->login;
     if (options->verb != RING_INIT) {
-        return asks_for_certificates(init) || init->memory_bytes != 0
-                   ? "--memory, --shared-name, --client, --renew: only with init"
+        return concerns_whole_folder(init) || init->memory_bytes != 0
+                   ? "--memory, --hide-cluster, --shared-name, --client, --renew: only with init"
                    : NULL;
     }
     if (init->renews && init->memory_bytes != 0) {
@@ -828,7 +829,9 @@ static const struct option long_options[] = {
     {"shared-name", required_argument, NULL, 'N'},
     {"client", required_argument, NULL, 'c'},
     {"renew", no_argument, NULL, 'n'},
+    {"hide-cluster", no_argument, NULL, 'H'},
     {"help", no_argument, NULL, 'h'},
+    {"h", no_argument, NULL, 'h'}, /* getopt would find this short form of --help ambiguous */
     {"version", no_argument, NULL, 'v'},
     {"replace", no_argument, NULL, 'R'},
     {"flush", no_argument, NULL, 'E'},
@@ -887,6 +890,7 @@ int ring_options_parse(struct ring_options *out, int argc, char **argv, char err
             }
             break;
         case 'n': out->init.renews = true; break;
+        case 'H': out->init.hides_cluster = true; break;
         case 'i': out->change.with_pins = true; break;
         case 'j': out->json = true; break;
         case 'y': out->yes = true; break;

@@ -127,6 +127,7 @@ struct init_request {
     uint64_t memory_bytes; /* 0 = not given */
     struct init_names shared_names, clients;
     bool renews;
+    bool hides_cluster;
 };
 
 struct ring_options {

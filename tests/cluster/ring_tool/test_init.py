@@ -193,6 +193,36 @@ def test_an_added_machine_gets_the_sentinel_setting(made, line, same_port, other
     assert config(made / "other").get("sentinel-port") == other_port
 
 
+def hiding(folder):
+    return {path.parent.name for path in folder.glob("*/torc.conf")
+            if config(path.parent).get("cluster-commands") == "no"}
+
+
+def test_a_hidden_cluster_stays_hidden_when_it_grows(tmp_path):
+    words = ["c", *HOSTS, "--memory", "4gb", "--hide-cluster"]
+    for _ in range(2):
+        assert "warning" not in init(*words)
+    assert "--hide-cluster" not in init("c", "plain") + init("c", "flagged", "--hide-cluster")
+    assert hiding(tmp_path / "c") == {*HOSTS, "plain", "flagged"}
+
+
+@pytest.mark.parametrize("line, hides", [
+    ("", False), ("cluster-commands yes", False), ("cluster-commands no\ncluster-commands yes", False),
+    ("cluster-commands no", True), ('cluster-commands "No" # for the shop', True)])
+def test_an_added_machine_follows_a_cluster_that_was_hidden_by_hand(made, line, hides):
+    for path in made.glob("*/torc.conf"):
+        path.write_text(path.read_text().replace("#cluster-commands no", line))
+    init("c", "new")
+    assert ("new" in hiding(made)) == hides
+
+
+@pytest.mark.parametrize("words", [[], HOSTS, ["new"], ["--renew"], ["--client", "shop"]], ids=" ".join)
+def test_it_says_when_hiding_comes_too_late(made, words):
+    printed = init("c", *words, "--hide-cluster")
+    assert "--hide-cluster has no effect" in printed and "CONFIG SET cluster-commands no" in printed
+    assert hiding(made) == set()
+
+
 def test_shared_names_reach_all_machines_and_stay(tmp_path):
     folder = tmp_path / "c"
     init("c", "a", "--shared-name", "Cache.Example")
@@ -253,7 +283,7 @@ def test_renewal_needs_no_key_of_a_client_and_skips_other_files(made):
 
 def test_what_it_prints_fits_80_columns(made):
     for words in ("new a b c --client shop", "c 10.0.0.4 --shared-name lb --client shop", "c --client shop",
-                  "c 10.0.0.4", "c --renew", "--help"):
+                  "c 10.0.0.4", "c --renew", "c --hide-cluster", "--help", "--h"):
         assert max(map(len, init(*words.split()).splitlines())) <= 80, words
 
 
@@ -306,7 +336,7 @@ REFUSALS = {
     "Not a directory": ["c/env a"],
     "with the port 7001": ["c 10.0.0.4 10.0.0.1:7002"],
     "has no machine 10.0.0.4": ["c --renew 10.0.0.1 10.0.0.4"],
-    "missing or empty": ["new --renew", "new --client a", "new --shared-name a"],
+    "missing or empty": ["new --renew", "new --client a", "new --shared-name a", "new --hide-cluster"],
     "a host is missing": ["new", "c"],
     "is no size": ["new a --memory 4", "new a --memory much"],
     "not with": ["c --renew --memory 1gb", "new a -s a:1", "new a --password x", "new a --json"],

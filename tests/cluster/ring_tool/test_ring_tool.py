@@ -210,7 +210,7 @@ OPTIONS = ("--server --json --help --version "
     ("torc-ring ", "status slots prefixes curve links plan add drain weight remove rebalance copies "
                    "move unpin cancel watch check group tenant delete import compare export events report "
                    "init"),
-    ("torc-ring init x --", "--memory --shared-name --client --renew --help"),
+    ("torc-ring init x --", "--memory --hide-cluster --shared-name --client --renew --help"),
     ("torc-ring delete x --dr", "--dry-run"),
     ("torc-ring tenant ", "set list remove"),
     ("torc-ring tenant set a --evict ", "any expiring never"),
