@@ -44,6 +44,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (machine_read_config(&machine, (struct bytes){(const char *)data, size}) == NULL) {
         assert(machine.address.port + MACHINE_BUS_PORT_OFFSET <= UINT16_MAX);
     }
+    if (machine_read_announced(&machine, (struct bytes){(const char *)data, size})) {
+        check_accepted(&machine);
+    }
     free(text);
     return 0;
 }

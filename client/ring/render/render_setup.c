@@ -88,6 +88,22 @@ static void write_certificate_loop(struct buf *out, const struct setup *setup)
                          "    done\n");
 }
 
+/* A password is never trimmed, since it may really end with a blank. */
+static void write_password_doubts(struct buf *out, const struct setup *setup)
+{
+    for (size_t i = 0; i < SETUP_USER_COUNT; i++) {
+        const char *doubt = text_password_doubt(bytes_of(setup->passwords[i]));
+        if (doubt != NULL) {
+            buf_append_format(
+                out,
+                "\nwarning: the password in %s %s.\n"
+                "New machines get it as it is. If that is a mistake, correct the file, delete\n"
+                "their folders, and run init again.\n",
+                setup_users[i].password_file, doubt);
+        }
+    }
+}
+
 /* These stand before the steps, since they ask for changes to the files. */
 static void write_warnings(struct buf *out, const struct setup *setup)
 {
@@ -96,6 +112,7 @@ static void write_warnings(struct buf *out, const struct setup *setup)
             out, "\nwarning: if you have rotated the secret, first copy /etc/torc/secret from a\n"
                  "running node into each new folder. Also repeat any edits of torc.conf there.\n");
     }
+    write_password_doubts(out, setup);
     /* The new machines come last, and all have the same limit. */
     if (setup->machines[setup->machine_count - 1].memory_bytes == 0) {
         buf_append_text(
@@ -234,12 +251,15 @@ static void write_renewal(struct buf *out, const struct setup *setup)
     }
 }
 
-void render_setup(struct buf *out, const struct setup *setup)
+/* Warns of what this run has left out, whatever its task. */
+static void write_omissions(struct buf *out, const struct setup *setup)
 {
-    switch (setup->task) {
-    case SETUP_CREATE: write_creation(out, setup); break;
-    case SETUP_ADD: write_addition(out, setup); break;
-    case SETUP_RENEW: write_renewal(out, setup); break;
+    for (struct bytes rest = buf_bytes(&setup->copies); rest.size > 0;) {
+        const struct bytes name = text_take_line(&rest);
+        buf_append_format(out,
+                          "\nwarning: the folder %.*s is skipped as a copy,\n"
+                          "because its torc.conf announces the host of another folder.\n",
+                          (int)name.size, name.data);
     }
     if (setup->is_hiding_ignored) {
         buf_append_text(
@@ -247,4 +267,14 @@ void render_setup(struct buf *out, const struct setup *setup)
             "\nwarning: --hide-cluster has no effect on a folder that exists. To hide a running\n"
             "cluster, send this command to any node: CONFIG SET cluster-commands no\n");
     }
+}
+
+void render_setup(struct buf *out, const struct setup *setup)
+{
+    switch (setup->task) {
+    case SETUP_CREATE: write_creation(out, setup); break;
+    case SETUP_ADD: write_addition(out, setup); break;
+    case SETUP_RENEW: write_renewal(out, setup); break;
+    }
+    write_omissions(out, setup);
 }

@@ -191,3 +191,15 @@ const char *machine_read_config(struct machine *machine, struct bytes text)
     machine->hides_cluster = bytes_equal_nocase(find_value(text, "cluster-commands"), "no");
     return NULL;
 }
+
+bool machine_read_announced(struct machine *out, struct bytes text)
+{
+    const struct bytes value = find_value(text, "announce");
+    char word[ENDPOINT_TEXT_SIZE];
+    if (value.size == 0 || value.size >= sizeof(word)) {
+        return false;
+    }
+    memcpy(word, value.data, value.size);
+    word[value.size] = '\0';
+    return machine_parse(out, word) == NULL;
+}

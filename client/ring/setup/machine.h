@@ -44,4 +44,7 @@ const char *machine_parse_host(struct machine *out, const char *text) TORC_MUST_
  * may have edited. */
 const char *machine_read_config(struct machine *machine, struct bytes text) TORC_MUST_USE;
 
+/* Reads the host that a torc.conf announces. False if it names none that init would accept. */
+bool machine_read_announced(struct machine *out, struct bytes text) TORC_MUST_USE;
+
 #endif

@@ -141,6 +141,29 @@ static int append_machine(struct setup *setup, const struct machine *machine)
     return TORC_OK;
 }
 
+/* A folder such as 10.0.0.1.bak announces the host of another folder. That it announces a host
+ * other than its own name is not enough: an operator may have edited a real machine's line. */
+static bool is_copy(const struct setup *setup, const char *name, struct bytes config)
+{
+    struct machine announced;
+    return machine_read_announced(&announced, config) &&
+           strcmp(announced.address.host, name) != 0 &&
+           !setup_is_missing(setup_path(setup, &announced, "torc.conf").text);
+}
+
+static int read_config(struct setup *setup, struct machine *machine, const char *path,
+                       struct bytes config)
+{
+    if (is_copy(setup, machine->address.host, config)) {
+        buf_append_format(&setup->copies, "%s\n", machine->address.host);
+        return setup->copies.failed
+                   ? setup_fail(setup, TORC_ENOMEM, "%s", torc_strerror(TORC_ENOMEM))
+                   : TORC_OK;
+    }
+    const char *wrong = machine_read_config(machine, config);
+    return wrong == NULL ? append_machine(setup, machine) : setup_refuse_file(setup, path, wrong);
+}
+
 /* Skips an entry that is no machine's folder: operators keep other things here too. */
 static int read_entry(struct setup *setup, const char *name)
 {
@@ -154,12 +177,10 @@ static int read_entry(struct setup *setup, const char *name)
     }
     struct buf text = {0};
     const char *wrong = text_read_file(path.text, FILE_SIZE_MAX, &text);
-    if (wrong == NULL) {
-        wrong = machine_read_config(&machine, buf_bytes(&text));
-    }
+    const int result = wrong == NULL ? read_config(setup, &machine, path.text, buf_bytes(&text))
+                                     : setup_refuse_file(setup, path.text, wrong);
     buf_deinit(&text);
-    return wrong == NULL ? append_machine(setup, &machine)
-                         : setup_refuse_file(setup, path.text, wrong);
+    return result;
 }
 
 static int read_machines(struct setup *setup, struct dirent **entries, int count)
@@ -468,6 +489,7 @@ int setup_init(struct setup *setup, const struct init_request *request)
 void setup_deinit(struct setup *setup)
 {
     free(setup->machines);
+    buf_deinit(&setup->copies);
     free(setup->clients);
     certificate_names_deinit(&setup->shared_names);
     certificate_deinit(&setup->authority);

@@ -47,6 +47,7 @@ struct setup {
     struct machine *machines;               /* owned; first those that have a folder already */
     size_t machine_count;
     size_t seed_count;            /* the first machines, through which others find the cluster */
+    struct buf copies;            /* the names of folders that copy a machine's, one on each line */
     struct setup_client *clients; /* owned; those that the request concerns */
     size_t client_count;
     struct certificate_names shared_names; /* what each node's new certificate gets */

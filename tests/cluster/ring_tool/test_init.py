@@ -154,6 +154,44 @@ def test_a_second_run_writes_only_the_new_folder(made):
     assert config(made / "10.0.0.5")["memory"] == "1536mb"
 
 
+@pytest.mark.parametrize("edit", ["", "memory much\n", 'announce "10.0.0.1" # quoted\n'],
+                         ids=["same", "damaged", "quoted"])
+def test_a_copy_of_a_folder_is_no_machine(made, edit):
+    copies = ["10.0.0.1.bak", "0-old"]
+    for name in copies:
+        shutil.copytree(made / HOSTS[0], made / name)
+        with open(made / name / "torc.conf", "a") as file:
+            file.write(edit)
+    before = snapshot(made)
+    for words in ("10.0.0.4", "--renew", "--shared-name lb", "--client shop"):
+        printed = init("c", *words.split())
+        assert max(map(len, printed.splitlines())) <= 80
+        for name in copies:
+            assert f"warning: the folder {name} is skipped" in printed and printed.count(name) == 1
+    assert config(made / "10.0.0.4")["join"] == config(made / HOSTS[0])["join"]
+    assert not any(name.startswith(tuple(copies)) for name in changed(before, snapshot(made)))
+
+
+@pytest.mark.parametrize("line", ["announce 192.0.2.1", "announce clients", "announce ../c/10.0.0.1", ""])
+def test_a_machine_whose_announce_was_edited_is_still_renewed(made, line):
+    path = made / "10.0.0.2/torc.conf"
+    path.write_text(path.read_text().replace("announce 10.0.0.2", line))
+    printed = init("c", "--renew")
+    assert f"for host in {' '.join(HOSTS)};" in printed and "warning" not in printed
+
+
+@pytest.mark.parametrize("user, password, doubt", [
+    ("app", "hush ", "ends with a blank"), ("backup", "\thush", "begins with a blank"),
+    ("default", '"hush"', "includes the quotes")])
+def test_a_doubtful_password_is_named_and_kept(made, user, password, doubt):
+    (made / f"{user}.password").write_text(password + "\n")
+    printed = init("c", "new")
+    assert re.findall(rf"warning: the password in (\S+) {doubt}", printed) == [f"{user}.password"]
+    assert "hush" not in printed and max(map(len, printed.splitlines())) <= 80
+    digest = hashlib.sha256(password.encode()).hexdigest()
+    assert f"user {user} on #{digest} " in (made / "new/users.acl").read_text()
+
+
 @pytest.mark.parametrize("hosts", [[], HOSTS[1:2]])
 def test_renewal_rewrites_only_certificates(made, hosts):
     before = snapshot(made)
