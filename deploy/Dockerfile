@@ -27,6 +27,7 @@ COPY --from=build /packages /
 FROM debian:${DEBIAN}-slim
 # The user has a fixed number, so that volumes fit every later image. curl is for torc-kubernetes.
 # torc-ring needs the public CAs to import from a hosted Redis.
+# A pod may run as another user, who must reach the secrets that are mounted under /etc/torc.
 RUN --mount=from=build,source=/packages,target=/mnt \
     groupadd --gid 10001 torc \
     && useradd --uid 10001 --gid torc --home-dir /var/lib/torc --shell /usr/sbin/nologin torc \
@@ -35,6 +36,7 @@ RUN --mount=from=build,source=/packages,target=/mnt \
         /mnt/torc-node_*.deb /mnt/torc-tools_*.deb \
     && apt-get clean \
     && rm -rf /var/lib/apt/lists/* \
+    && chmod o+x /etc/torc \
     && install -d -o torc -g torc -m 0700 /var/lib/torc /etc/torc/secrets
 COPY deploy/torc-probe deploy/torc-kubernetes /usr/bin/
 USER 10001:10001

@@ -14,10 +14,12 @@ import yaml
 from deployment import DEPLOY, Chart, run
 from torc_cluster import PATIENCE, ROOT
 
+CHART = DEPLOY / "helm/torc"
 AS_UPGRADE = ["template", "--is-upgrade", "--dry-run=server", "--kube-version=1.35.0"]
 KINDS = {"v1": ["Pod", "Secret", "Service", "ConfigMap", "ServiceAccount"],
          "apps/v1": ["StatefulSet", "Deployment"], "rbac.authorization.k8s.io/v1": ["Role", "RoleBinding"],
-         "policy/v1": ["PodDisruptionBudget"], "networking.k8s.io/v1": ["NetworkPolicy"]}
+         "policy/v1": ["PodDisruptionBudget"], "networking.k8s.io/v1": ["NetworkPolicy"],
+         "batch/v1": ["CronJob"]}
 DISCOVERY = {
     "/version": {"major": "1", "minor": "35", "gitVersion": "v1.35.0"},
     "/api": {"kind": "APIVersions", "versions": ["v1"]},
@@ -70,12 +72,12 @@ def upgrade(helm, tmp_path):
             "clusters": [{"name": "test", "cluster": {"server": f"http://127.0.0.1:{server.server_port}"}}],
             "contexts": [{"name": "test", "context": {"cluster": "test"}}]}))
 
-        def render(states, *arguments, verb=AS_UPGRADE):
+        def render(states, *arguments, verb=AS_UPGRADE, chart=CHART):
             server.objects = DISCOVERY | {
                 f"/api/v1/namespaces/shop/pods/cache-torc-{index}": pod(state)
                 for index, state in enumerate(states.split()) if state != "missing"}
             return subprocess.run(
-                [helm, *verb, "cache", DEPLOY / "helm/torc", "--namespace=shop",
+                [helm, *verb, "cache", chart, "--namespace=shop",
                  "--disable-openapi-validation", "--set=image.repository=torc", *arguments],
                 env={"HOME": str(tmp_path), "KUBECONFIG": str(tmp_path / "config")},
                 capture_output=True, text=True, timeout=60 * PATIENCE, check=False)
@@ -109,8 +111,37 @@ def test_the_values_of_the_released_chart_get_the_new_defaults(upgrade):
                 if each["kind"] != "Secret"]
 
     without_new = objects("--set=announce=null,rbac=null,healthPod=null,shutdown.removeSeconds=null",
-                          "--set=flash=null,backup=null,service.preferSameZone=null")
+                          "--set=flash=null,backup=null,service.preferSameZone=null,podSecurityContext=null")
     assert without_new == objects() != []
+
+
+def security_contexts(rendered):
+    specs = {each["kind"]: each.get("spec") for each in yaml.safe_load_all(rendered)}
+    return [spec["template"]["spec"]["securityContext"]
+            for spec in (specs["StatefulSet"], specs["Deployment"], specs["CronJob"]["jobTemplate"]["spec"])]
+
+
+@pytest.mark.parametrize("reuses_values", [False, True])
+@pytest.mark.parametrize("given", [
+    {}, {"runAsUser": None, "runAsGroup": None, "fsGroup": None}, {"runAsGroup": None},
+    {"runAsUser": 1000660000, "runAsGroup": 0}, {"fsGroup": 2000, "fsGroupChangePolicy": "OnRootMismatch"},
+], ids=["defaults", "openshift", "drop-one", "replace", "add"])
+def test_each_id_of_the_pods_can_be_replaced_or_dropped(upgrade, tmp_path, given, reuses_values):
+    chart = shutil.copytree(CHART, tmp_path / "torc")
+    if reuses_values:  # of a release that had no podSecurityContext
+        defaults = yaml.safe_load((chart / "values.yaml").read_text())
+        del defaults["podSecurityContext"]
+        (chart / "values.yaml").write_text(yaml.safe_dump(defaults))
+    values = {"backup": {"enabled": True, "existingClaim": "own"}}
+    if given:
+        values["podSecurityContext"] = given
+    (tmp_path / "own.yaml").write_text(yaml.safe_dump(values))
+    done = upgrade("up up up", "--values", tmp_path / "own.yaml", chart=chart)
+    assert done.returncode == 0, done.stderr
+    wanted = {"runAsNonRoot": True, "runAsUser": 10001, "runAsGroup": 10001, "fsGroup": 10001,
+              "seccompProfile": {"type": "RuntimeDefault"}} | given
+    assert security_contexts(done.stdout) == 3 * [{field: value for field, value in wanted.items()
+                                                   if value is not None}]
 
 
 @pytest.mark.parametrize("values, threads", [

@@ -174,6 +174,7 @@ def test_a_node_sets_the_tenants_of_the_values(new_cluster, tmp_path):
     {"replicas": -1}, {"replicaCount": 3}, {"options": {"port": 6379}}, {"options": {"--copies": 3}},
     {"tls": {"clients": "yes"}}, {"persist": True}, {"options": {"persist": "always"}},
     {"options": {"memcached-port": 11211}}, {"memcachedUser": "$(POD_NAME)"}, {"backup": {"keep": 0}},
+    {"podSecurityContext": {"runAsUser": "torc"}}, {"podSecurityContext": {"fsGroup": -1}},
 ], ids=str)
 def test_wrong_values_are_refused(values):
     with pytest.raises(jsonschema.ValidationError):

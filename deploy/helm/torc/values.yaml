@@ -140,6 +140,16 @@ spread:
   zones: ScheduleAnyway
   machines: ScheduleAnyway
 
+# Of all pods. You may add any field of Kubernetes, and null drops one, except runAsNonRoot.
+# OpenShift assigns the ids itself, and needs {runAsUser: null, runAsGroup: null, fsGroup: null}.
+# Elsewhere keep an fsGroup: without one, a pod cannot read its Secrets.
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 10001
+  runAsGroup: 10001
+  fsGroup: 10001
+  seccompProfile: {type: RuntimeDefault}
+
 clusterDomain: cluster.local
 podAnnotations: {}
 priorityClassName: ""

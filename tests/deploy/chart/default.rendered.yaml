@@ -1,4 +1,4 @@
-# Made by tools/render_chart.sh from sources with the digest 4655478a571dc7884f76293e08b18bb9. Do not edit.
+# Made by tools/render_chart.sh from sources with the digest 07d38b6e6449fa1392400d0e837f932d. Do not edit.
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -200,12 +200,7 @@ spec:
       annotations: {}
     spec:
       enableServiceLinks: false
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 10001
-        runAsGroup: 10001
-        fsGroup: 10001
-        seccompProfile: {type: RuntimeDefault}
+      securityContext: {"fsGroup":10001,"runAsGroup":10001,"runAsNonRoot":true,"runAsUser":10001,"seccompProfile":{"type":"RuntimeDefault"}}
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 1
       containers:
@@ -264,12 +259,7 @@ spec:
       annotations: {"kubectl.kubernetes.io/default-container":"torc"}
     spec:
       enableServiceLinks: false
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 10001
-        runAsGroup: 10001
-        fsGroup: 10001
-        seccompProfile: {type: RuntimeDefault}
+      securityContext: {"fsGroup":10001,"runAsGroup":10001,"runAsNonRoot":true,"runAsUser":10001,"seccompProfile":{"type":"RuntimeDefault"}}
       serviceAccountName: cache-torc
       terminationGracePeriodSeconds: 960
       topologySpreadConstraints:

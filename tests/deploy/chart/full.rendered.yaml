@@ -1,4 +1,4 @@
-# Made by tools/render_chart.sh from sources with the digest 08545ec97e226cedee92a77c6215cdad. Do not edit.
+# Made by tools/render_chart.sh from sources with the digest cf2da92208cad6d7f204ad6a51a0a972. Do not edit.
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -153,12 +153,7 @@ spec:
       annotations: {"team":"shop"}
     spec:
       enableServiceLinks: false
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 10001
-        runAsGroup: 10001
-        fsGroup: 10001
-        seccompProfile: {type: RuntimeDefault}
+      securityContext: {"fsGroup":10001,"runAsGroup":10001,"runAsNonRoot":true,"runAsUser":10001,"seccompProfile":{"type":"RuntimeDefault"}}
       imagePullSecrets:
         - name: "registry"
       nodeSelector: {"pool":"memory"}
@@ -221,12 +216,7 @@ spec:
       annotations: {"checksum/tenants":"ffdf30ebe509457ea10f48a26c61dada2a8f775c56aebd0fcff9daf600928be8","kubectl.kubernetes.io/default-container":"torc","team":"shop"}
     spec:
       enableServiceLinks: false
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 10001
-        runAsGroup: 10001
-        fsGroup: 10001
-        seccompProfile: {type: RuntimeDefault}
+      securityContext: {"fsGroup":10001,"runAsGroup":10001,"runAsNonRoot":true,"runAsUser":10001,"seccompProfile":{"type":"RuntimeDefault"}}
       imagePullSecrets:
         - name: "registry"
       nodeSelector: {"pool":"memory"}
@@ -389,12 +379,7 @@ spec:
           annotations: {"team":"shop"}
         spec:
           enableServiceLinks: false
-          securityContext:
-            runAsNonRoot: true
-            runAsUser: 10001
-            runAsGroup: 10001
-            fsGroup: 10001
-            seccompProfile: {type: RuntimeDefault}
+          securityContext: {"fsGroup":10001,"runAsGroup":10001,"runAsNonRoot":true,"runAsUser":10001,"seccompProfile":{"type":"RuntimeDefault"}}
           imagePullSecrets:
             - name: "registry"
           nodeSelector: {"pool":"memory"}
@@ -409,6 +394,7 @@ spec:
                 allowPrivilegeEscalation: false
                 readOnlyRootFilesystem: true
                 capabilities: {drop: [ALL]}
+              workingDir: /backups
               env:
                 - name: JOIN
                   valueFrom:

@@ -92,15 +92,24 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- if or (eq $choice "true") (and (eq $choice "auto") $readsReplicas) }}true{{ end }}
 {{- end }}
 
+{{/* helm upgrade --reuse-values may bring values without the defaults of values.yaml. They then lack runAsNonRoot,
+and get the defaults here. Otherwise a missing field is one that the user has dropped with null. */}}
+{{- define "torc.podSecurityContext" -}}
+{{- $given := .Values.podSecurityContext | default dict }}
+{{- $context := dict }}
+{{- if not (hasKey $given "runAsNonRoot") }}
+{{- $context = dict "runAsNonRoot" true "runAsUser" 10001 "runAsGroup" 10001 "fsGroup" 10001 "seccompProfile" (dict "type" "RuntimeDefault") }}
+{{- end }}
+{{- range $field, $value := $given }}
+{{- $context = kindIs "invalid" $value | ternary (omit $context $field) (set $context $field $value) }}
+{{- end }}
+{{- toJson $context }}
+{{- end }}
+
 {{/* What all pods of the chart have in common. */}}
 {{- define "torc.pod" -}}
 enableServiceLinks: false
-securityContext:
-  runAsNonRoot: true
-  runAsUser: 10001
-  runAsGroup: 10001
-  fsGroup: 10001
-  seccompProfile: {type: RuntimeDefault}
+securityContext: {{ include "torc.podSecurityContext" . }}
 {{- with .Values.image.pullSecrets }}
 imagePullSecrets:
   {{- range . }}

@@ -30,6 +30,8 @@ spec:
           containers:
             - name: backup
               {{- include "torc.container" . | nindent 14 }}
+              # Only the user 10001 may enter the image's working directory, and find fails in one that it cannot enter.
+              workingDir: /backups
               env:
                 - name: JOIN
                   valueFrom:
