@@ -161,6 +161,8 @@ class Reader:
                                                 "--memcached-port", MEMCACHED_PORT])
             self.cluster.add("--auto-rebalance", "no")
             wait_until(lambda: is_settled(self.cluster), 30)  # a new view would end an export
+            # As on the cluster of production.md, which refuses more than others do.
+            assert self.cluster[0].ask("CONFIG", "SET", "cluster-commands", "no") == b"OK"
         return self.cluster[MACHINES[machine]].port + port - 7001
 
     def translate(self, code, own):

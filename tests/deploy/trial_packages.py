@@ -221,9 +221,10 @@ def test_the_manual_takes_the_machine_to_production(shell, installed):
         files = f"{folder}/mycluster/{host}"
         operate(f"sed -i 's|/etc/torc|{files}|' {files}/torc.conf; systemd-run --unit peer-{host} "
                 f"torc-node --config {files}/torc.conf --state-dir {files}/state")
-    ask = '. mycluster/env; REDISCLI_AUTH=$TORC_PASSWORD redis-cli --tls --cacert "$TORC_TLS_CA" -p 7001'
+    cli = '. mycluster/env; REDISCLI_AUTH=$TORC_PASSWORD redis-cli --tls --cacert "$TORC_TLS_CA"'
+    ask = f"{cli} -p 7001"
     whole = {"cluster_size:3", "cluster_ring_changing:0", "cluster_nodes_syncing:0"}
-    wait_until(lambda: whole <= set(operate(f"{ask} cluster info || true").split()), 60)
+    wait_until(lambda: whole <= set(operate(f"{cli} -p 8001 cluster info || true").split()), 60)
     wait_until(lambda: service(shell, "ActiveState") == "active")
     operate("runuser -u torc -- torc-node --config /etc/torc/torc.conf --check-config")
 

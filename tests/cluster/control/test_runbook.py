@@ -43,13 +43,16 @@ class Section:
         pattern = ".*".join(map(re.escape, self.lines[line].split("…")))
         wait_until(lambda: re.search(pattern, node.log()), 30, self.lines[line])
 
+    def translate_address(self, match):
+        node = self.machines[match[1]]
+        return f"127.0.0.1{match[2]}{node.port if match[3] == '7001' else node.direct_port}"
+
     def translate(self, line):
         line, _, machine = line.partition("# on ")
         node = self.machines[machine] if machine else next(iter(self.machines.values()))
         line = re.sub(r"^ *torc-ring (?!-s )", "TORC_SERVER=10.0.0.1:7001 torc-ring ", line)
         line = line.replace(". newcluster/env", "export TORC_SERVER=10.0.1.1:7001")
-        line = re.sub(r"(10\.0\.\d\.\d)( -p |:)7001",
-                      lambda match: f"127.0.0.1{match[2]}{self.machines[match[1]].port}", line)
+        line = re.sub(r"(10\.0\.\d\.\d)( -p |:)([78]001)", self.translate_address, line)
         for name, value in {"/var/lib/torc": node.state_dir, **self.names}.items():
             line = line.replace(name, str(value))
         assert not re.search(r"10\.0\.|/var/|/mnt/|<", line), line

@@ -52,13 +52,13 @@ class Site:
     def password(self, user):
         return (self.folder / f"{user}.password").read_text().strip()
 
-    def connect(self, host, user, password=None, name=None, client=None):
+    def connect(self, host, user, password=None, name=None, client=None, port=7001):
         context = ssl.create_default_context(cafile=self.folder / "ca.crt")
         context.verify_flags |= ssl.VERIFY_X509_STRICT
         if client := client or self.client:
             context.load_cert_chain(*(self.folder / f"clients/{client}.{kind}" for kind in ("crt", "key")))
         with self.machines.operator:
-            raw = Raw(7001, 30, host)
+            raw = Raw(port, 30, host)
         raw.socket = context.wrap_socket(raw.socket, server_hostname=name or host)
         raw.command("AUTH", user, password or self.password(user))
         return raw
@@ -67,12 +67,16 @@ class Site:
         with self.connect(host or self.hosts[0], user) as raw:
             return raw.command(*words)
 
+    def cluster_info(self):
+        with self.connect(self.hosts[0], "default", port=8001) as raw:
+            return parse_info(raw.command("CLUSTER", "INFO"))
+
     def shell(self, script):
         return self.machines.run(SHELL + script)
 
     def wait_well(self):
         def is_well():
-            info = parse_info(self.ask("CLUSTER", "INFO"))
+            info = self.cluster_info()
             return (int(info["cluster_size"]) == len(self.hosts) and info["cluster_ring_changing"] == "0"
                     and self.machines.attempt(LOOK).returncode == 0)
         wait_until(is_well, 90)
@@ -148,6 +152,11 @@ def start(site, init=INIT):
     return printed
 
 
+def init_of(release):
+    """The page's command, with the options that every release has."""
+    return INIT.replace("torc-ring", str(release.ring)).replace(" --hide-cluster", "")
+
+
 def follow_the_page(site):
     printed = start(site)
     assert loop_in(printed) == COPY and LOOK in printed
@@ -199,6 +208,23 @@ def connect_as_libraries_do(site):
         assert client.get("key:0") == b"saved"
     assert "redis_version" in parse_info(site.ask("INFO", user="app"))
     assert site.ask("ROLE", user="app")[0] == b"master"
+
+
+def see_one_server(site):
+    """StackExchange.Redis takes a server for a cluster if INFO says so, or if CLUSTER NODES is answered."""
+    for host in site.hosts:
+        with site.connect(host, "app") as raw:
+            assert str(raw.attempt("CLUSTER", "NODES")) == "ERR This instance has cluster support disabled"
+            info = parse_info(raw.command("INFO"))
+            assert (info["redis_mode"], info["role"]) == ("standalone", "master")
+
+
+def run_the_cluster_commands_of_other_pages(site):
+    pages = read_page("operations.md") + read_page("runbook.md")
+    lines = re.findall(r"^ +(redis-cli .* cluster (?:info|nodes|slots|shards))$", pages, re.MULTILINE)
+    assert lines
+    for line in lines:
+        assert re.search("cluster_state:ok|myself,master", site.shell(line)), line
 
 
 def add_a_machine(site):
@@ -265,6 +291,7 @@ def test_from_installed_machines_to_production_and_beyond(tmp_path):
     with empty_site(tmp_path, 4) as site, ThreadPoolExecutor(3) as pool:
         check_the_checklist(site, follow_the_page(site))
         connect_as_libraries_do(site)
+        run_the_cluster_commands_of_other_pages(site)
 
         loads = [Load(site, host, pool) for host in site.hosts]
         try:
@@ -283,6 +310,7 @@ def test_from_installed_machines_to_production_and_beyond(tmp_path):
             assert set(site.ask("MGET", *load.keys, user="app", host=site.hosts[3])) == {b"1"}
         print(sum(len(load.keys) for load in loads), "writes")
         use_every_verb(site)
+        see_one_server(site)  # also at the added machine
 
 
 def client_of_the_page(site):
@@ -365,7 +393,7 @@ def test_a_change_ends_at_the_first_failure(tmp_path):
 
         site.edit("s/^memroy 1gb/clients-max 77/")
         site.machines.power_off(third)
-        wait_until(lambda: parse_info(site.ask("CLUSTER", "INFO"))["cluster_nodes_down"] == "1", 30)
+        wait_until(lambda: site.cluster_info()["cluster_nodes_down"] == "1", 30)
         assert f"({third}:7001) is down" in refusal(CHANGE.replace("seconds=600", "seconds=1"))
         assert site.pids() == pids
         site.machines.power_on(third)
@@ -434,7 +462,7 @@ def test_the_page_with_all_suggested_options(tmp_path):
 def test_the_folder_that_a_release_has_written_works(tmp_path, old):
     """Only init is that of the release. Its folder is no stored sample, because certificates expire."""
     with empty_site(tmp_path, 4) as site:
-        start(site, INIT.replace("torc-ring", str(old.ring)))
+        start(site, init_of(old))
         assert site.shell(COPY).count("is left alone") == 3
         site.shell(BACK_UP + CHECK_BACKUPS)
         connect_as_libraries_do(site)
@@ -449,7 +477,7 @@ def test_the_folder_that_a_release_has_written_works(tmp_path, old):
 def test_an_old_folder_gets_sentinel_and_client_certificates(tmp_path, old):
     """As upgrade.md says."""
     with empty_site(tmp_path) as site:
-        start(site, INIT.replace("torc-ring", str(old.ring)))
+        start(site, init_of(old))
         site.edit("s/^#sentinel-port/sentinel-port/")
         site.twice(CHANGE)
         cache = client_of_the_page(site)
