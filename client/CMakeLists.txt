@@ -20,21 +20,18 @@ target_compile_definitions(torc_client_api PRIVATE TORC_VERSION="${PROJECT_VERSI
 foreach(layer secure rules engine api)
   torc_check_layer(torc_client_${layer})
 endforeach()
+set(parts torc_client_secure torc_client_rules torc_client_engine torc_client_api torc_ring torc_pem torc_base)
 # The library is given away: neither its asserts nor its debug information name folders of this machine. Only
 # reports of coverage need them.
 if(NOT TORC_COVERAGE)
-  foreach(part torc_base torc_pem torc_ring torc_client_secure torc_client_rules torc_client_engine
-               torc_client_api)
+  foreach(part ${parts})
     target_compile_options(${part} PRIVATE -ffile-prefix-map=${PROJECT_SOURCE_DIR}=torc
                            -ffile-prefix-map=${PROJECT_BINARY_DIR}=torc/build)
   endforeach()
 endif()
 
 # What users link is made of the same objects; only the names in exports.txt are to be seen in it.
-set(objects $<TARGET_OBJECTS:torc_client_secure>
-    $<TARGET_OBJECTS:torc_client_rules> $<TARGET_OBJECTS:torc_client_engine>
-    $<TARGET_OBJECTS:torc_client_api> $<TARGET_OBJECTS:torc_ring> $<TARGET_OBJECTS:torc_pem>
-    $<TARGET_OBJECTS:torc_base>)
+list(TRANSFORM parts REPLACE ".+" "$<TARGET_OBJECTS:\\0>" OUTPUT_VARIABLE objects)
 set(exports ${CMAKE_CURRENT_SOURCE_DIR}/exports.txt)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${exports})
 file(STRINGS ${exports} exported)
@@ -79,6 +76,7 @@ add_custom_command(OUTPUT ${merged}
   COMMAND ${CMAKE_OBJCOPY} --remove-section=.group --keep-global-symbols=${exports} ${merged}
   DEPENDS ${objects} ${exports} COMMAND_EXPAND_LISTS VERBATIM)
 add_library(torc_archive STATIC ${merged})
+add_dependencies(torc_archive ${parts}) # make has no rule for the object files of another target
 set_target_properties(torc_archive PROPERTIES OUTPUT_NAME torc EXPORT_NAME static LINKER_LANGUAGE C)
 set_source_files_properties(${merged} PROPERTIES EXTERNAL_OBJECT TRUE GENERATED TRUE)
 target_include_directories(torc_archive PUBLIC ${public_include})

@@ -60,6 +60,17 @@ def test_another_project_contains_the_library(tmp_path):
     assert run(tmp_path / "build" / "user") == "invalid argument\n"
 
 
+@pytest.mark.long
+def test_make_builds_the_objects_before_it_merges_them(tmp_path):
+    """Unlike Ninja, make has no rule for a file of another target. In a whole build, luck may hide that."""
+    (tmp_path / "CMakeLists.txt").write_text(PROJECT.format(root=ROOT))
+    (tmp_path / "main.c").write_text(PROGRAM)
+    run("cmake", "-G", "Unix Makefiles", "-S", tmp_path, "-B", tmp_path / "build")
+    run("make", "-C", tmp_path / "build", "-j2", "torc_archive")
+    run("make", "-C", tmp_path / "build", "-j2")
+    assert run(tmp_path / "build" / "user") == "invalid argument\n"
+
+
 def test_the_library_does_not_name_the_machine_that_built_it():
     """Debug information and asserts name source files as seen from the project."""
     assert os.fsencode(ROOT) not in LIBRARY.read_bytes()
