@@ -33,6 +33,7 @@ struct trace {
     size_t lines_left_out;  /* of the output of MONITOR */
     size_t wrong_line;      /* after an error: its line in the file, from 1 on; 0 = no one line */
     bool may_have_columns;  /* whole lines were taken as keys, but they look like a table */
+    bool may_have_cut_keys; /* each line's first word was taken, but the line may be one key */
 };
 
 /* Reads a file, which may be compressed (see base/expander.h). With a column of keys it is CSV

@@ -224,6 +224,10 @@ int trace_csv_keys(struct trace *trace, struct trace_columns columns, const char
 {
     struct table table = {.reader = {buf_head(&trace->text), buf_tail(&trace->text), false, ','}};
     *reason = read_head(&table, columns);
+    /* A header or a line "sep= " has been read if the file itself says that blanks separate. */
+    const bool has_guessed_blanks =
+        table.reader.separator == ' ' && table.reader.at == buf_head(&trace->text);
+    trace->may_have_cut_keys = has_guessed_blanks && table.key_column == 0 && columns.size == NULL;
     while (*reason == NULL && table.reader.at < table.reader.end) {
         const char *line = table.reader.at;
         *reason = read_line(&table);

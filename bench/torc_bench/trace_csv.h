@@ -11,9 +11,9 @@
 
 #include <stdbool.h>
 
-/* Replaces trace->text by the keys, one a line, and fills trace->value_sizes. If the columns are
- * numbers, the first line has a key too. 0, TORC_ENOMEM; TORC_EINVAL: *reason says why, and
- * trace->wrong_line where. */
+/* Replaces trace->text by the keys, one a line, and sets trace->value_sizes and
+ * trace->may_have_cut_keys. If the columns are numbers, the first line has a key too. 0,
+ * TORC_ENOMEM; TORC_EINVAL: *reason says why, and trace->wrong_line where. */
 int trace_csv_keys(struct trace *trace, struct trace_columns columns,
                    const char **reason) TORC_MUST_USE;
 /* True if the file is called CSV, compressed or not, and has several columns; or has tabs;

@@ -83,6 +83,12 @@ void warn_before_run(const struct run *run)
              "'%s'; --trace-column N takes the Nth column",
              printable_copy(line, sizeof(line), trace_key(&run->trace, 0)));
     }
+    if (run->trace.may_have_cut_keys) {
+        char key[SHOWN_LINE_SIZE];
+        warn("only the first word of each line is taken as a key, such as '%s'; if each whole line "
+             "is a key, omit --trace-column",
+             printable_copy(key, sizeof(key), trace_key(&run->trace, 0)));
+    }
 }
 
 void warn_after_run(const struct run *run, const struct stats *stats, uint64_t first_hits)

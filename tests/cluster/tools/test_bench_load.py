@@ -96,6 +96,18 @@ def test_a_trace_with_blanks_is_split_only_on_request(cluster, bench, tmp_path):
     assert "'1 ??2J'" in bench("--trace", tmp_path / "trace")[1]
 
 
+def test_keys_that_are_cut_at_a_blank_get_a_warning(bench, tmp_path):
+    lines = "GET /page/7\nGET /page/8\n"
+    (tmp_path / "trace").write_text(lines)
+    report, text = bench("--trace", tmp_path / "trace", "--trace-column", 1)
+    assert report["hits"] == 1 and "such as 'GET'" in text and "omit --trace-column" in text
+    assert bench("--trace", tmp_path / "trace")[0]["hits"] == 0
+    tables = {"sep= \n" + lines: [], "a 10\nb 20\n": ["--trace-sizes", 2], "a b,1\nc d,2\n": []}
+    for trace, words in tables.items():
+        (tmp_path / "trace").write_text(trace)
+        assert "--trace-column" not in bench("--trace", tmp_path / "trace", "--trace-column", 1, *words)[1]
+
+
 def test_values_from_memcached_are_filled_and_verified(new_cluster, tmp_path):
     cluster = new_cluster(1, ["--memcached-port", MEMCACHED_PORT])
     words = ["-s", f"127.0.0.1:{cluster[0].memcached_port}", "--memcached", "--keys", 10, "--requests", 100,
