@@ -184,7 +184,7 @@ static bool is_late(const struct torc *handle, const struct call *call)
     return !is_in_round(&handle->discovery) || call->sequence <= handle->discovery.round_sequence;
 }
 
-/* An attempt has failed, so the next one begins at once. True: all have failed. */
+/* An attempt has ended, so the next one begins at once. True: all have ended. */
 static bool end_attempt(struct torc *handle, attempt_starter *ask_next)
 {
     struct discovery *discovery = &handle->discovery;
@@ -218,11 +218,31 @@ static void dispatch_unrouted(struct torc *handle)
 
 /* ------------------------------------------------------------------------------------- joining */
 
-/* All seeds have failed: asks them again later if that may help, else fails the unrouted
- * calls with what the seeds said. */
+/* The index of the first seed with that endpoint; seed_count if there is none. */
+static size_t find_seed(const struct torc *handle, const struct endpoint *endpoint)
+{
+    size_t seed = 0;
+    while (seed < handle->options.seed_count &&
+           endpoint_compare(&handle->options.seeds[seed], endpoint) != 0) {
+        seed++;
+    }
+    return seed;
+}
+
+static void discard_answer(struct seed_answer *answer)
+{
+    topology_destroy(answer->topology);
+    command_table_deinit(&answer->table);
+    listed_seeds_deinit(&answer->listed);
+    *answer = (struct seed_answer){0};
+}
+
+/* No seed has won: asks them again later if that may help, else fails the unrouted calls with what
+ * the seeds said. */
 static void end_round(struct torc *handle)
 {
     struct discovery *discovery = &handle->discovery;
+    discard_answer(&discovery->best);
     if (discovery->asks_again && handle->unrouted.count > 0) {
         discovery->state = DISCOVERY_PAUSING;
         discovery->due_ms = clock_now_ms() + 1 + prng_below(&handle->prng, RETRY_DELAY_MS_MAX);
@@ -240,8 +260,20 @@ static void end_round(struct torc *handle)
     }
 }
 
-/* Notes the error of a seed, and asks the next one. */
-static void seed_failed(struct torc *handle, int error, const char *text)
+/* An attempt has ended, and the choice knows it. Asks the next seed, if that is still of use. */
+static void continue_joining(struct torc *handle)
+{
+    const bool all_have_ended = end_attempt(handle, ask_next_seed);
+    if (seed_choice_due_ms(&handle->discovery.choice, 0) != UINT64_MAX) {
+        /* The timers choose the winner: they first read all replies that have arrived, and they may
+         * close any connection. */
+        engine_schedule(handle, 0);
+    } else if (all_have_ended) {
+        end_round(handle);
+    }
+}
+
+static void note_error(struct torc *handle, int error, const char *text)
 {
     struct discovery *discovery = &handle->discovery;
     /* Until now the text was that of the last round, for calls that have timed out meanwhile. */
@@ -252,20 +284,26 @@ static void seed_failed(struct torc *handle, int error, const char *text)
     discovery->has_text = true;
     (void)snprintf(discovery->text + size, sizeof(discovery->text) - size, "%s%s",
                    size == 0 ? "" : "; ", text != NULL ? text : torc_strerror(error));
-    if (end_attempt(handle, ask_next_seed)) {
-        end_round(handle);
-    }
+}
+
+static void seed_failed(struct torc *handle, const struct endpoint *seed, int error,
+                        const char *text)
+{
+    note_error(handle, error, text);
+    (void)seed_choice_end_attempt(&handle->discovery.choice, find_seed(handle, seed),
+                                  error == TORC_EAGAIN ? SEED_NOT_READY : SEED_FAILED);
+    continue_joining(handle);
 }
 
 static void got_seed_topology(struct torc *handle, struct call *call);
 static void got_commands(struct torc *handle, struct call *call);
 
-/* The connection of another attempt than the one at `winner`. NULL: there is none. */
-static struct connection *find_loser(const struct torc *handle, const struct connection *winner)
+/* The connection of an attempt that is still running. NULL: there is none. */
+static struct connection *find_loser(const struct torc *handle)
 {
     for (const struct call *call = handle->live; call != NULL; call = call->live_next) {
         if ((call->on_complete == got_seed_topology || call->on_complete == got_commands) &&
-            call->connection != winner && !call->connection->failed) {
+            !call->connection->failed) {
             return call->connection;
         }
     }
@@ -283,37 +321,76 @@ static struct connection *find_receiving(const struct node *node)
     return node->connections[i];
 }
 
-/* Takes the topology over, which the seed has given. */
-static void finish_joining(struct torc *handle, const struct node *seed, struct topology *topology)
+/* The best answer has won. */
+static void finish_joining(struct torc *handle)
 {
-    struct connection *winner = find_receiving(seed);
-    const int result = dispatch_use_topology(handle, topology);
+    struct discovery *discovery = &handle->discovery;
+    struct seed_answer *best = &discovery->best;
+    const int result = dispatch_use_topology(handle, best->topology);
     if (result != TORC_OK) {
-        topology_destroy(topology);
-        seed_failed(handle, result, NULL);
+        note_error(handle, result, NULL);
+        end_round(handle);
         return;
     }
-    handle->discovery.state = DISCOVERY_IDLE;
-    connection_leave_hint(handle, winner, false);
+    assert(atomic_load_explicit(&handle->commands, memory_order_relaxed) == NULL);
+    handle->table = best->table;
+    atomic_store_explicit(&handle->commands, &handle->table, memory_order_release);
+    listed_seeds_deinit(&best->listed);
+    *best = (struct seed_answer){0};
+    discovery->state = DISCOVERY_IDLE;
     /* Commands must not queue behind a question that may never be answered. */
-    for (struct connection *loser; (loser = find_loser(handle, winner)) != NULL;) {
+    for (struct connection *loser; (loser = find_loser(handle)) != NULL;) {
         connection_fail(loser, TORC_OK, "another seed has answered");
         outcome_connection_failed(handle, loser);
-    }
-    if (seed->use == NODE_SEED) {
-        connection_fail(winner, TORC_OK, "it has done its work");
     }
     schedule_check(handle, clock_now_ms());
     handle->next_any = (size_t)prng_next(&handle->prng);
     dispatch_unrouted(handle);
 }
 
+static void choose_winner(struct torc *handle, uint64_t now_ms)
+{
+    const struct seed_choice *choice = &handle->discovery.choice;
+    struct seed_answer *best = &handle->discovery.best;
+    const uint64_t awaited = seed_choice_awaited(choice);
+    if (awaited != 0) {
+        listed_seeds_search(&best->listed, &handle->options, best->topology, awaited,
+                            handle->event_fd);
+    }
+    const uint64_t due_ms = seed_choice_due_ms(choice, best->listed.found);
+    if (now_ms < due_ms) {
+        engine_schedule(handle, due_ms);
+    } else {
+        finish_joining(handle);
+    }
+}
+
+/* Takes the answer over, which has just arrived from the seed. */
+static void seed_answered(struct torc *handle, const struct node *seed, struct seed_answer *answer)
+{
+    struct discovery *discovery = &handle->discovery;
+    struct connection *connection = find_receiving(seed);
+    connection_leave_hint(handle, connection, false);
+    if (seed->use == NODE_SEED) {
+        connection_fail(connection, TORC_OK, "it has done its work");
+    }
+    const bool has_keys = command_table_find(&answer->table, &BYTES_LITERAL("GET"), 1) != NULL;
+    if (seed_choice_end_attempt(&discovery->choice, find_seed(handle, &seed->endpoint),
+                                has_keys ? SEED_ANSWERED : SEED_SENTINEL)) {
+        discard_answer(&discovery->best);
+        discovery->best = *answer;
+    } else {
+        discard_answer(answer);
+    }
+    continue_joining(handle);
+}
+
 /* The call's context is the seed's topology. */
 static void got_commands(struct torc *handle, struct call *call)
 {
-    struct command_table table = {0};
+    struct seed_answer answer = {.topology = call->context};
     if (handle->closing || is_late(handle, call)) {
-        topology_destroy(call->context);
+        discard_answer(&answer);
         return;
     }
     int result = call->error;
@@ -323,23 +400,17 @@ static void got_commands(struct torc *handle, struct call *call)
         result = TORC_EREPLY;
         call_set_error(call, result, &call->target->endpoint, text);
     } else if (result == TORC_OK) {
-        result = command_table_read(&table, call->reply);
+        result = command_table_read(&answer.table, call->reply);
         if (result != TORC_OK) {
             call_set_error(call, result, &call->target->endpoint, "not understood");
         }
     }
     if (result != TORC_OK) {
-        topology_destroy(call->context);
-        seed_failed(handle, result, call->text);
+        discard_answer(&answer);
+        seed_failed(handle, &call->target->endpoint, result, call->text);
         return;
     }
-    if (atomic_load_explicit(&handle->commands, memory_order_relaxed) == NULL) {
-        handle->table = table;
-        atomic_store_explicit(&handle->commands, &handle->table, memory_order_release);
-    } else {
-        command_table_deinit(&table);
-    }
-    finish_joining(handle, call->target, call->context);
+    seed_answered(handle, call->target, &answer);
 }
 
 /* For a user who may not run CLUSTER. HELLO needs no permission, and tells whether this is a
@@ -395,7 +466,7 @@ static void got_seed_topology(struct torc *handle, struct call *call)
     }
     if (result != TORC_OK) {
         topology_destroy(found);
-        seed_failed(handle, result, call->text);
+        seed_failed(handle, &call->target->endpoint, result, call->text);
     }
 }
 
@@ -410,6 +481,9 @@ static struct node *pass_over_address(struct torc *handle)
             continue;
         }
         const struct endpoint *seed = &silent->node->endpoint;
+        if (!seed_choice_is_worth_asking(&handle->discovery.choice, find_seed(handle, seed))) {
+            continue;
+        }
         struct node *others = nodes_get_for(&handle->nodes, seed, NODE_SEED, SEED_ADDRESSES_MAX);
         if (others != NULL && others->outstanding < SEED_ADDRESSES_MAX &&
             others->outstanding < silent->address_count - 1 &&
@@ -425,18 +499,24 @@ static struct node *pass_over_address(struct torc *handle)
 static bool ask_next_seed(struct torc *handle)
 {
     struct discovery *discovery = &handle->discovery;
+    const uint64_t now_ms = clock_now_ms();
+    const struct endpoint *seed;
     struct node *node;
-    if (discovery->index < handle->options.seed_count) {
-        node = node_at(handle, &handle->options.seeds[discovery->index++]);
+    if (discovery->index < handle->options.seed_count &&
+        seed_choice_is_worth_asking(&discovery->choice, discovery->index)) {
+        seed = &handle->options.seeds[discovery->index++];
+        node = node_at(handle, seed);
     } else {
-        node = clock_now_ms() < discovery->deadline_ms ? pass_over_address(handle) : NULL;
+        node = now_ms < discovery->deadline_ms ? pass_over_address(handle) : NULL;
         if (node == NULL) {
             return false;
         }
+        seed = &node->endpoint;
     }
     discovery->running_count++;
+    seed_choice_begin_attempt(&discovery->choice, find_seed(handle, seed), now_ms);
     if (ask_for_view(handle, node, false, discovery->deadline_ms, got_seed_topology) != TORC_OK) {
-        seed_failed(handle, TORC_ENOMEM, NULL);
+        seed_failed(handle, seed, TORC_ENOMEM, NULL);
     }
     return true;
 }
@@ -448,6 +528,7 @@ static void ask_seeds(struct torc *handle)
     /* One more attempt may be at another address. */
     begin_round(handle, DISCOVERY_JOINING,
                 stagger_delay_ms(options->timeout_ms, options->seed_count + 1));
+    seed_choice_init(&discovery->choice, options->seed_count, options->timeout_ms);
     discovery->has_text = false;
     discovery->asks_again = false;
     discovery->error = TORC_OK;
@@ -469,6 +550,13 @@ void discovery_start(struct torc *handle)
     } else {
         handle->discovery.text[0] = '\0';
         ask_seeds(handle);
+    }
+}
+
+void discovery_wake(struct torc *handle)
+{
+    if (handle->discovery.best.listed.resolution != NULL) {
+        engine_schedule(handle, 0);
     }
 }
 
@@ -523,12 +611,7 @@ static void candidate_failed(struct torc *handle)
 
 static bool is_seed(const struct torc *handle, const struct endpoint *endpoint)
 {
-    for (size_t i = 0; i < handle->options.seed_count; i++) {
-        if (endpoint_compare(&handle->options.seeds[i], endpoint) == 0) {
-            return true;
-        }
-    }
-    return false;
+    return find_seed(handle, endpoint) < handle->options.seed_count;
 }
 
 static void got_topology(struct torc *handle, struct call *call)
@@ -696,6 +779,9 @@ void discovery_run(struct torc *handle, uint64_t now_ms)
     }
     begin_due_attempts(
         handle, discovery->state == DISCOVERY_JOINING ? ask_next_seed : ask_next_candidate, now_ms);
+    if (discovery->best.topology != NULL) {
+        choose_winner(handle, now_ms);
+    }
     if (discovery->state != DISCOVERY_IDLE || handle->routing.topology == NULL) {
         return;
     }
@@ -713,6 +799,8 @@ void discovery_run(struct torc *handle, uint64_t now_ms)
 void discovery_inherit(struct torc *handle)
 {
     const struct topology *topology = handle->routing.topology;
+    listed_seeds_abandon(&handle->discovery.best.listed);
+    discard_answer(&handle->discovery.best);
     handle->discovery =
         (struct discovery){.check_ms = handle->discovery.check_ms,
                            .is_inherited = topology != NULL && topology->kind != TOPOLOGY_SINGLE &&
@@ -721,5 +809,6 @@ void discovery_inherit(struct torc *handle)
 
 void discovery_deinit(struct discovery *discovery)
 {
+    discard_answer(&discovery->best);
     topology_destroy(discovery->foreign);
 }

@@ -5,26 +5,34 @@
  * no thread waits here.
  *
  * A *round* asks the seeds or nodes in turn, until one answers. It begins the next attempt when one
- * fails, or after a short delay (rules/stagger.h), and keeps the earlier ones. Requires the
- * handle's lock.
+ * fails, or after a short delay (rules/stagger.h), and keeps the earlier ones. In a refresh the
+ * first answer wins. Among seeds, rules/seed_choice.h decides. Requires the handle's lock.
  */
 #ifndef TORC_CLIENT_ENGINE_DISCOVERY_H
 #define TORC_CLIENT_ENGINE_DISCOVERY_H
 
 #include "client/engine/call.h"
+#include "client/engine/listed_seeds.h"
+#include "client/rules/command_table.h"
 #include "client/rules/limits.h"
+#include "client/rules/seed_choice.h"
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
-
-struct topology;
 
 enum discovery_state {
     DISCOVERY_IDLE,
     DISCOVERY_JOINING,    /* asking the seeds */
     DISCOVERY_PAUSING,    /* the seeds have no view yet; they are asked again at due_ms */
     DISCOVERY_REFRESHING, /* asking for a newer topology */
+};
+
+/* What a seed has answered. Zeroed = nothing. */
+struct seed_answer {
+    struct topology *topology; /* owned */
+    struct command_table table;
+    struct listed_seeds listed; /* the seeds that are nodes of `topology` */
 };
 
 struct discovery {
@@ -44,6 +52,8 @@ struct discovery {
     bool answered;              /* a node of this cluster answered the last refresh */
     struct waiter *waiter;      /* for the end of the next refresh; may be NULL */
     struct topology *foreign;   /* REFRESHING: of another cluster, to which a seed belongs now */
+    struct seed_choice choice;  /* JOINING */
+    struct seed_answer best;    /* JOINING: the answer that waits to win */
     int error;                  /* of the last seed */
     char text[ERROR_TEXT_SIZE]; /* what each seed said */
 };
@@ -52,8 +62,11 @@ struct discovery {
  * are sent; when it fails they fail with what the seeds said. An inherited topology is
  * refreshed instead, and used in any case. */
 void discovery_start(struct torc *handle);
-/* Timers: asks the seeds again, or asks for a newer topology if one is wanted and due. */
+/* Timers: uses the answer of the seed that has won, asks the seeds again, or asks for a newer
+ * topology if one is wanted and due. */
 void discovery_run(struct torc *handle, uint64_t now_ms);
+/* Call this when the handle's event_fd was written: the lookup of a host name may have ended. */
+void discovery_wake(struct torc *handle);
 /* Finds out about new key groups, whose keys the nodes forward without a MOVED. Call this when
  * check_ms has passed. It queues a request for the node's epoch just before `call`, on the same
  * connection. So an idle handle sends nothing, and the thread that waits for the call reads both

@@ -27,6 +27,7 @@
  *      own_writes      outdates what the handle knows of the keys that it writes
  *      outage          keeps torc_get_or_load from waiting for a dead node
  *      discovery       finds the cluster's topology and its table of commands
+ *      listed_seeds    finds out which seeds are nodes of the cluster that has answered
  *      view_watch      takes calls away from a node that the cluster has taken down
  *      subscription    SUBSCRIBE, and making it again after a failure
  *      near_cache      near_table: the values; tracking: nodes that report changes

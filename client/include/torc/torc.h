@@ -192,6 +192,11 @@ TORC_API const char *torc_version(void);
  * torc_close; a command on it tries the seeds again. Only when there is no memory for a handle, or
  * when `out` is NULL, there is none (*out = NULL).
  *
+ * The order of the seeds decides, not their speed. An answer waits until each earlier seed has
+ * failed, or has had timeout_ms divided by the number of seeds. It does not wait for nodes of its
+ * own cluster. A Sentinel port ranks behind all other seeds. With only Sentinel ports the handle
+ * connects to the first one, where SENTINEL works, and commands on keys get "unknown command".
+ *
  * 0; TORC_EINVAL (options: what is wrong is in the text, and such a handle stays unusable),
  * TORC_ENOMEM; TORC_ECONNECT, TORC_ERESOLVE, TORC_ECLOSED, TORC_ETIMEOUT,
  * TORC_EPROTOCOL (of the last seed); TORC_EREPLY: it answered with an error; TORC_EIO: there are no

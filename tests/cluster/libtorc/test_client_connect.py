@@ -45,7 +45,7 @@ def test_torc_ring_tries_the_next_address(cluster, accepts):
 def test_the_next_seed_is_asked_beside_silent_ones(cluster):
     with listening_socket() as first, listening_socket() as second:
         ports = [first.getsockname()[1], second.getsockname()[1], cluster[0].port]
-        with Driver(",".join(f"127.0.0.1:{port}" for port in ports), timeout_ms=NEVER_MS) as driver:
+        with Driver(",".join(f"127.0.0.1:{port}" for port in ports), timeout_ms=4000) as driver:
             assert driver.command("PING") == b"PONG"
             with first.accept()[0] as loser:
                 loser.settimeout(60 * PATIENCE)

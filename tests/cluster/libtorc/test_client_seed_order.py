@@ -1,0 +1,99 @@
+"""The order of the seeds decides which server a handle uses. test_seed_choice.c checks the times."""
+
+import contextlib
+
+import pytest
+
+from libtorc import pause
+from libtorc_driver import Driver
+from placement import led_by
+from relay import Relay
+from torc_cluster import SENTINEL_PORT, Raw, listening_socket, running_server, wait_until
+
+NEVER_MS = 3_600_000  # a call that waits for a share of this runs into the limit of the test
+
+
+def seeds_at(*ports):
+    return ",".join(f"127.0.0.1:{port}" for port in ports)
+
+
+@contextlib.contextmanager
+def first_seed_answers_last(first_port, second_port):
+    """A handle whose first seed was held until the second one had answered."""
+    with Relay(first_port) as first, Relay(second_port) as second:
+        first.hold(b"")
+        with Driver(seeds_at(first.port, second.port), timeout_ms=NEVER_MS) as driver:
+            second.wait_for(b"COMMAND")
+            wait_until(second.is_answered)
+            first.release()
+            yield driver
+
+
+def test_a_primary_wins_against_its_quicker_replica():
+    with running_server("redis-server") as primary:
+        with running_server("redis-server", "--replicaof", "127.0.0.1", primary) as replica:
+            with first_seed_answers_last(primary, replica) as driver:
+                assert driver.attempt("SET", "k", "value") == b"OK"
+
+
+def test_the_first_cluster_wins_against_a_quicker_one(cluster, new_cluster):
+    other = new_cluster(1)
+    with first_seed_answers_last(cluster[0].port, other[0].port) as driver:
+        driver.command("SET", "k", "value")
+    assert (cluster[0].ask("GET", "k"), other[0].ask("GET", "k")) == (b"value", None)
+
+
+def test_the_table_of_commands_is_that_of_the_winner(cluster):
+    """With Torc's table, the write would carry a request ID, which Redis refuses."""
+    with running_server("redis-server") as port, Raw(port) as raw:
+        with first_seed_answers_last(port, cluster[0].port) as driver:
+            assert driver.attempt("INCR", "k") == 1
+        assert raw.command("GET", "k") == b"1"
+
+
+def test_a_waiting_answer_wins_when_the_earlier_seed_fails(cluster):
+    with listening_socket() as first, Relay(cluster[0].port) as second:
+        port = first.getsockname()[1]
+        with Driver(seeds_at(port, port, second.port), timeout_ms=NEVER_MS) as driver:
+            second.wait_for(b"COMMAND")
+            wait_until(second.is_answered)
+            first.close()
+            assert driver.command("PING") == b"PONG"
+
+
+@pytest.mark.parametrize("announced", ["127.0.0.1", "localhost"])
+def test_an_answer_does_not_wait_for_a_frozen_node_of_its_own_cluster(new_cluster, announced):
+    cluster = new_cluster(2, ["--announce", announced])
+    healthy, frozen = cluster.nodes
+    key = led_by(cluster, healthy)
+    seeds = (f"127.0.0.1:{frozen.port}", f"localhost:{frozen.port}", f"127.0.0.1:{frozen.direct_port}")
+    pause(frozen)
+    try:
+        for seed in seeds:
+            with Driver(f"{seed},{seeds_at(healthy.port)}", timeout_ms=NEVER_MS) as driver:
+                assert driver.command("GET", key) is None
+    finally:
+        frozen.resume()
+
+
+def test_a_seed_at_a_listed_port_of_another_machine_is_awaited(cluster):
+    with running_server("redis-server") as port, Raw(port) as raw:
+        with Relay(port, "127.0.0.2", cluster[0].port) as first, Relay(cluster[0].port) as second:
+            first.hold(b"")
+            with Driver(f"127.0.0.2:{first.port},{seeds_at(second.port)}", timeout_ms=NEVER_MS) as driver:
+                second.wait_for(b"COMMAND")
+                wait_until(second.is_answered)
+                first.release()
+                driver.command("SET", "k", "value")
+        assert raw.command("GET", "k") == b"value"
+
+
+def test_a_sentinel_port_is_used_only_if_no_other_seed_answers(new_cluster):
+    node = new_cluster(1, ["--sentinel-port", SENTINEL_PORT])[0]
+    with Driver(seeds_at(node.sentinel_port, node.port), timeout_ms=NEVER_MS) as driver:
+        assert driver.attempt("SET", "k", "value") == b"OK"
+    with listening_socket() as closed:
+        dead = closed.getsockname()[1]
+    for ports in ([node.sentinel_port], [node.sentinel_port, dead], [dead, node.sentinel_port] * 2):
+        with Driver(seeds_at(*ports), timeout_ms=NEVER_MS) as driver:
+            assert len(driver.command("SENTINEL", "MASTERS")) == 1
