@@ -438,6 +438,7 @@ static void take_event(struct torc *handle, const struct epoll_event *event)
     if (event->data.ptr == &handle->event_fd) {
         drain_counter(handle->event_fd);
         advance_connections(handle);
+        discovery_wake(handle);
         return;
     }
     if (event->data.ptr == &handle->timer_fd) {
