@@ -609,14 +609,24 @@ static void candidate_failed(struct torc *handle)
     }
 }
 
-static bool is_seed(const struct torc *handle, const struct endpoint *endpoint)
+/* Takes over the topology of another cluster. Only that of the earliest seed is kept. */
+static void note_foreign(struct torc *handle, const struct endpoint *from,
+                         struct topology *topology)
 {
-    return find_seed(handle, endpoint) < handle->options.seed_count;
+    struct discovery *discovery = &handle->discovery;
+    const size_t seed = find_seed(handle, from);
+    if (seed >=
+        (discovery->foreign == NULL ? handle->options.seed_count : discovery->foreign_seed)) {
+        topology_destroy(topology);
+        return;
+    }
+    topology_destroy(discovery->foreign);
+    discovery->foreign = topology;
+    discovery->foreign_seed = seed;
 }
 
 static void got_topology(struct torc *handle, struct call *call)
 {
-    struct discovery *discovery = &handle->discovery;
     struct topology *topology = NULL;
     if (is_late(handle, call)) {
         return;
@@ -635,9 +645,8 @@ static void got_topology(struct torc *handle, struct call *call)
             finish_refresh(handle, true);
             return;
         }
-        if (verdict == ROUTING_FOREIGN && is_seed(handle, &call->target->endpoint) &&
-            discovery->foreign == NULL) {
-            discovery->foreign = topology;
+        if (verdict == ROUTING_FOREIGN) {
+            note_foreign(handle, &call->target->endpoint, topology);
         } else {
             topology_destroy(topology);
         }

@@ -3,8 +3,9 @@
  * requests from standard input, and writes RESP replies. An error of the library is written as the
  * error reply "!CODE text".
  *
- *      client-driver SEEDS TIMEOUT_MS [near | replica | fallback | seed_only | DESCRIPTOR] ...
+ *      client-driver SEEDS TIMEOUT_MS [OPTION | DESCRIPTOR] ...
  *
+ * An OPTION is near, replica, fallback, seed_only or long_connect_timeout.
  * Each DESCRIPTOR is a socket, whose requests another thread serves with the same handle.
  *
  *      .batch FORM COUNT       sends the next COUNT requests in that form; a reply for each
@@ -408,6 +409,8 @@ int main(int argc, char **argv)
             options.read_from = TORC_READ_REPLICA;
         } else if (strcmp(argv[i], "seed_only") == 0) {
             security.seed_only = 1;
+        } else if (strcmp(argv[i], "long_connect_timeout") == 0) {
+            options.connect_timeout_ms = options.timeout_ms;
         } else {
             assert(strcmp(argv[i], "fallback") == 0);
             options.fallback = fall_back;

@@ -88,6 +88,23 @@ def test_a_seed_at_a_listed_port_of_another_machine_is_awaited(cluster):
         assert raw.command("GET", "k") == b"value"
 
 
+def test_the_first_seed_also_wins_when_the_cluster_is_replaced(cluster, new_cluster):
+    old, other = new_cluster(1), new_cluster(1)
+    with Relay(old[0].port) as first, Relay(other[0].port) as second:
+        with Driver(seeds_at(first.port, second.port), "long_connect_timeout", timeout_ms=NEVER_MS) as driver:
+            driver.command("PING")
+            first.target = cluster[0].port
+            first.hold(b"")
+            old[0].terminate()
+            asked = second.count(b"TORC.VIEW")
+            driver.send_batch("blocking", "GET k")
+            second.wait_for(b"TORC.VIEW", asked + 1)
+            wait_until(lambda: first.has_held and not second.connections[-1].awaits_reply)
+            cluster[0].ask("SET", "k", "value")
+            first.release()
+            assert driver.reply() == b"value"
+
+
 def test_a_sentinel_port_is_used_only_if_no_other_seed_answers(new_cluster):
     node = new_cluster(1, ["--sentinel-port", SENTINEL_PORT])[0]
     with Driver(seeds_at(node.sentinel_port, node.port), timeout_ms=NEVER_MS) as driver:
