@@ -20,7 +20,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define FEATURE_LEVEL 7 /* of this software; fits 16 bits */
+#define FEATURE_LEVEL 8 /* of this software; fits 16 bits */
 
 /* The values are never sent or stored. */
 enum feature {

@@ -54,7 +54,7 @@ class Programs:
         return done.stdout
 
 
-NEW = Programs("new", BUILD, level=7)
+NEW = Programs("new", BUILD, level=8)
 NEW.node = NODE
 
 

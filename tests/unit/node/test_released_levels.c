@@ -11,7 +11,7 @@
 #include <string.h>
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
-#define NEWEST_RELEASED 6
+#define NEWEST_RELEASED 7
 
 static const enum feature features_of_level_1[] = {
     FEATURE_FULL_VIEW,      FEATURE_TLS_PORTS,       FEATURE_LEFT_OUT_NODES,
@@ -87,6 +87,11 @@ static const enum feature features_of_level_6[] = {
     FEATURE_KEPT_FLASH,       FEATURE_SCRIPTS_ONCE,
 };
 
+static const enum feature features_of_level_7[] = {
+    FEATURE_FILES_BEHIND, FEATURE_STEP_TTL,        FEATURE_FILES_RECHECK, FEATURE_WAIT_AT_PEERS,
+    FEATURE_BORROWING,    FEATURE_SETTLED_SENDERS, FEATURE_PINS,
+};
+
 static const struct {
     const enum feature *list;
     size_t count;
@@ -97,6 +102,7 @@ static const struct {
     [4] = {features_of_level_4, COUNT(features_of_level_4)},
     [5] = {features_of_level_5, COUNT(features_of_level_5)},
     [6] = {features_of_level_6, COUNT(features_of_level_6)},
+    [7] = {features_of_level_7, COUNT(features_of_level_7)},
 };
 
 /* A command that nodes never forward, or forward only after they have asked for a feature, may be
@@ -196,6 +202,7 @@ static const struct {
     {5, "debug|flash-all debug|overhead torc.tenant torc.tenant|help torc.tenant|list"},
     {5, "torc.tenant|remove torc.tenant|set torc.tenant|size torc.tenants"},
     {6, "debug|settle"},
+    {7, "torc.ring|pin torc.wait"},
 };
 
 static bool is_listed(enum feature feature, const enum feature *list, size_t count)
