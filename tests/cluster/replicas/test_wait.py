@@ -10,7 +10,7 @@ import redis
 
 from libtorc_driver import Driver
 from recovery import epoch, fast_arguments, wait_recovered
-from released import NEW, each_of, of_levels
+from released import NEW, each_of, from_level
 from torc_cluster import Cluster, encode, key_for, slot_of, wait_until
 
 # Long enough that a node that is stopped for a moment is not taken for down meanwhile.
@@ -283,9 +283,9 @@ def test_the_acks_of_the_primary_count(new_cluster):
         assert raw.command("WAITAOF", 1, 1, LONG_MS) == [1, 1]
 
 
-@each_of(of_levels(6))
+@each_of(from_level(6))
 def test_beside_an_older_node_only_writes_that_waited_for_replicas_count(new_cluster, old):
-    cluster = new_cluster(1, fast_arguments(), program=old.node)
+    cluster = new_cluster(1, [*fast_arguments(), "--feature-level-max", 6], program=old.node)
     cluster.program = NEW.node
     new = cluster.add()
     key = beside_one_lax_node(cluster, old.node).key
