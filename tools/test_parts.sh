@@ -28,7 +28,7 @@ SANITIZED_CLIENTS+='|paused_replica|unconfirmed_replies|unwritable_state'
 SANITIZED_FAULTS='node_faults|formation|once|replication'
 SANITIZED_LIBTORC=(tests/cluster/libtorc/test_client_{differential,every_command,loads,scripts,transactions}.py
     tests/cluster/libtorc/test_client_{databases,fork,freeze,rotation,stuck}.py
-    'tests/cluster/libtorc/test_client_fleet.py::test_a_fleet_keeps_its_promises[small]')
+    tests/cluster/libtorc/test_client_fleet.py::test_a_fleet_keeps_its_promises)
 # Features with threads of their own, or with state that all workers share. Their steady tests of the gate run under
 # both sanitizers, and so does the long test of flash's collector.
 THREADED_FOLDERS=(tests/cluster/flash tests/cluster/tenants)

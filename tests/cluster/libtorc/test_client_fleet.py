@@ -12,7 +12,7 @@ import pytest
 import seeds
 from libtorc import ENOTFOUND, PROGRAMS, pause, seeds_of
 from libtorc_driver import EIO
-from released import released_library
+from released import each_of, from_level
 from torc_cluster import PATIENCE, ROOT, wait_until
 
 pytestmark = pytest.mark.failover
@@ -123,13 +123,8 @@ def check_history(fleet):
     print(f"{len(reads)} reads; loads awaited: {awaited}")
 
 
-@pytest.mark.parametrize("steady, harmed, old_count", [(4, 2, 0), (26, 12, 12)], ids=["small", "fifty"])
-def test_a_fleet_keeps_its_promises(new_cluster, tmp_path, steady, harmed, old_count):
-    programs = [PROGRAMS / "client-fleet"] * harmed + [tmp_path / "old-fleet"] * old_count
-    if old_count:
-        library = released_library()
-        subprocess.run(["cc", f"-I{ROOT}/client/include", f"{ROOT}/tests/programs/client_fleet.c",
-                        f"-L{library}", f"-Wl,-rpath,{library}", "-ltorc", "-o", programs[-1]], check=True)
+def run_fleet(new_cluster, tmp_path, steady, programs):
+    """Of so many members that are never harmed, and one that is harmed for each of the programs."""
     cluster = new_cluster(3, ["--lease-ms", int(2000 * PATIENCE)])
     with contextlib.ExitStack() as stack:
         fleet = Fleet(cluster, tmp_path, stack)
@@ -153,3 +148,15 @@ def test_a_fleet_keeps_its_promises(new_cluster, tmp_path, steady, harmed, old_c
             member.process.stdin.close()
             assert member.process.wait(30 * PATIENCE) == 0
     check_history(fleet)
+
+
+def test_a_fleet_keeps_its_promises(new_cluster, tmp_path):
+    run_fleet(new_cluster, tmp_path, 4, [PROGRAMS / "client-fleet"] * 2)
+
+
+@each_of(from_level(6))
+def test_a_fleet_of_fifty_keeps_them_beside_a_released_library(new_cluster, tmp_path, old):
+    program = tmp_path / "old-fleet"
+    subprocess.run(["cc", f"-I{ROOT}/client/include", f"{ROOT}/tests/programs/client_fleet.c", old.library,
+                    f"-Wl,-rpath,{old.library.parent}", "-o", program], check=True)
+    run_fleet(new_cluster, tmp_path, 26, [PROGRAMS / "client-fleet"] * 12 + [program] * 12)

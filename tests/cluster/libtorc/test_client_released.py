@@ -1,4 +1,4 @@
-"""A program that was built with the last release's libtorc runs with this one."""
+"""A program that was built with the libtorc of 0.6.0, or of a later release, runs with this one."""
 
 import os
 import re
@@ -7,7 +7,7 @@ import subprocess
 import pytest
 
 from libtorc import LIBRARY, seeds_of
-from released import COMMITS
+from released import each_of, from_level
 from torc_cluster import ROOT
 
 
@@ -18,11 +18,9 @@ def run(*words, **options):
     return done.stdout
 
 
-@pytest.fixture(scope="module")
-def source(tmp_path_factory):
-    """The library's part of the last release."""
-    folder = tmp_path_factory.mktemp("released")
-    run("git", "-C", ROOT, "archive", "-o", folder / "source.tar", COMMITS[-1],
+def unpack(commit, folder):
+    """The library's part of a release."""
+    run("git", "-C", ROOT, "archive", "-o", folder / "source.tar", commit,
         "CMakeLists.txt", "base", "client", "cmake", "ring", "tests/programs")
     run("tar", "-xf", "source.tar", cwd=folder)
     return folder
@@ -43,7 +41,9 @@ def facts_of(header):
         yield from re.findall(r"TORC_\w+", body)
 
 
-def test_released_structs_constants_and_functions_are_unchanged(source, tmp_path):
+@pytest.mark.parametrize("commit", from_level(6), ids=lambda commit: commit[:12])
+def test_released_structs_constants_and_functions_are_unchanged(commit, tmp_path):
+    source = unpack(commit, tmp_path)
     header = run("cc", "-E", "-P", *includes(source), source / "client/include/torc/torc.h")
     facts = list(facts_of(header))
     functions = re.findall(r'^(?:__attribute__\(\(visibility|typedef \w+ \*?torc_)[^;]*;', header,
@@ -61,19 +61,16 @@ def test_released_structs_constants_and_functions_are_unchanged(source, tmp_path
     assert set((source / "client/exports.txt").read_text().split()) <= set(exported)
 
 
-@pytest.mark.slow
 @pytest.mark.long
-def test_programs_linked_with_the_released_library_print_the_same_with_this_one(cluster, source, tmp_path):
-    run("cmake", "-G", "Ninja", "-S", source, "-B", tmp_path, "-DTORC_PROGRAMS=OFF",
-        "-DCMAKE_BUILD_TYPE=None", "-DCMAKE_C_FLAGS=-w")
-    run("ninja", "-C", tmp_path, "-j2", "torc")
-    old, program = tmp_path / "client", tmp_path / "program"
+@each_of(from_level(6))
+def test_programs_linked_with_the_released_library_print_the_same_with_this_one(cluster, old, tmp_path):
+    source, program = unpack(old.commit, tmp_path), tmp_path / "program"
     examples = ("quickstart", "futures", "async_libev", "blocking", "from_hiredis", "get_or_load", "hashes")
     for name in (*(f"client/examples/{example}.c" for example in examples), "tests/programs/client_secure.c"):
-        run("cc", "-D_GNU_SOURCE", *includes(source), source / name, f"-L{old}", "-ltorc", "-lhiredis",
-            "-lev", "-o", program)
+        run("cc", "-D_GNU_SOURCE", *includes(source), source / name, old.library, "-lhiredis", "-lev",
+            "-o", program)
         printed = []
-        for folder in (old, LIBRARY.parent):
+        for folder in (old.library.parent, LIBRARY.parent):
             environment = os.environ | {"LD_LIBRARY_PATH": str(folder), "LD_BIND_NOW": "1"}
             assert f"{folder}/libtorc.so.0" in run("ldd", program, env=environment)
             assert cluster[0].ask("FLUSHALL") == b"OK"

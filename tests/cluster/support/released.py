@@ -28,13 +28,15 @@ FIRST, LATER = of_levels(0), from_level(1)
 class Programs:
     """The programs of one version, in a build folder."""
 
-    def __init__(self, name, folder, level):
+    def __init__(self, name, folder, level, commit=None):
         self.name = name
+        self.commit = commit
         self.level = level
         self.node = folder / "node" / "torc-node"
         self.ring = folder / "client" / "torc-ring"
         self.bench = folder / "bench" / "torc-bench"
         self.load = folder / "tests" / "programs" / "client-load"
+        self.library = folder / "client" / "libtorc.so.0"
         # The command of the interactive example, with this version's libtorc.
         self.shell = ["env", f"LD_LIBRARY_PATH={folder / 'client'}", folder / "client" / "examples" / "shell"]
 
@@ -63,25 +65,10 @@ def released(commit):
     done = subprocess.run([ROOT / "tools" / "build_released.sh", commit], stdin=subprocess.DEVNULL,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
     assert done.returncode == 0, done.stdout
-    return Programs("released", ROOT / "build-released" / commit, LEVELS[commit])
+    return Programs("released", ROOT / "build-released" / commit, LEVELS[commit], commit)
 
 
 def each_of(commits):
     """Runs a test for each of the commits; its fixture `old` is the programs of one. Tests get released
     programs in no other way, so that the gate knows which of them need an earlier release than the last."""
     return pytest.mark.parametrize("old", commits, indirect=True, ids=lambda commit: commit[:12])
-
-
-def released_library():
-    """The folder of the last release's libtorc.so. Builds it if it is not there yet."""
-    folder = BUILD / f"libtorc-{COMMITS[-1][:12]}"
-    if not (folder / "client" / "libtorc.so").exists():
-        (folder / "source").mkdir(parents=True, exist_ok=True)
-        for command in (["git", "-C", ROOT, "archive", "-o", folder / "source.tar", COMMITS[-1],
-                         "CMakeLists.txt", "base", "client", "cmake", "ring", "docs/man"],
-                        ["tar", "-xf", "source.tar", "-C", "source"],
-                        ["cmake", "-G", "Ninja", "-S", "source", "-B", ".", "-DTORC_PROGRAMS=OFF",
-                         "-DBUILD_TESTING=OFF", "-DCMAKE_BUILD_TYPE=None", "-DCMAKE_C_FLAGS=-w"],
-                        ["ninja", "-j2", "torc"]):
-            subprocess.run(command, cwd=folder, check=True)
-    return folder / "client"
