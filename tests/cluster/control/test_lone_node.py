@@ -5,7 +5,7 @@ import socket
 
 import pytest
 
-from released import COMMITS, FIRST, each_of
+from released import FIRST, each_of, of_levels
 from ring_tool import UNREACHABLE, address, run_at, well
 from torc_cluster import PATIENCE, Cluster, Node, listening_socket, parse_info, wait_until
 
@@ -252,7 +252,7 @@ def test_the_reply_of_another_server_adds_no_field(empty):
         wait_until(quotes_the_reply)
 
 
-@each_of(COMMITS[-1:])
+@each_of(of_levels(6))
 def test_the_tool_explains_the_rank_of_an_older_node(empty, old):
     node = new_node(empty)
     node.program = old.node

@@ -8,7 +8,7 @@ import subprocess
 
 import pytest
 
-from data_samples import STATE_FOLDER
+from data_samples import STATE_FOLDER, expect_pins
 from disks import SmallDisk
 from history import History, endpoints
 from node_state import checksum
@@ -76,6 +76,8 @@ def test_a_state_file_of_a_release_opens(new_cluster, commit):
         expect_tenants(node)
     if LEVELS[commit] >= 6:
         expect_level_6_settings(node)
+    if LEVELS[commit] >= 7:
+        expect_pins(node)
 
 
 DAMAGE = {

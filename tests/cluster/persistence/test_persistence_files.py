@@ -7,7 +7,8 @@ import subprocess
 
 import pytest
 
-from data_samples import ENDS, PARTS, PORT, expect_level_3, expect_level_4, FOLDER as SAMPLES
+from data_samples import (ENDS, PARTS, PORT, expect_level_3, expect_level_4, expect_pins,
+                          refuses_settled_write, FOLDER as SAMPLES)
 from disks import SmallDisk
 from http_port import scrape
 from node_state import checksum
@@ -468,3 +469,6 @@ def test_the_files_of_a_release_are_opened(new_cluster, commit, mode, end):
         expect_tenants(node)
     if LEVELS[commit] >= 6:
         expect_level_6_settings(node)
+    if LEVELS[commit] >= 7:
+        expect_pins(node)
+        assert refuses_settled_write(node)

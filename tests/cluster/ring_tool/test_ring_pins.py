@@ -14,7 +14,7 @@ from node_figures import counter
 from persisted import kill_all, ok, persisting, start_all
 from pins import id_of, owners_of, pin_elsewhere, pinned, propose, tag_without_pins
 from recovery import epoch, status, wait_recovered
-from released import each_of, of_levels
+from released import each_of, from_level
 from ring_tool import NOT_BEGUN, REFUSED, USAGE, address, begin, end, run, well
 from torc_cluster import USUAL_OVERHEAD, key_for, pairs, slot_of, wait_until
 from zones import in_zones
@@ -296,7 +296,7 @@ def use_released_libtorc(cluster, old, keys):
 
 
 @pytest.mark.upgrade
-@each_of(of_levels(6))
+@each_of(from_level(6))
 def test_released_programs_work_with_64_pins(new_cluster, old, tmp_path):
     cluster = new_cluster(4, [*ONE_WORKER, "--replica-reads", "yes"])
     ok(cluster[0], "TORC.GROUP", "ADD", "jobs", "PREFIXES", "q:")
@@ -312,15 +312,18 @@ def test_released_programs_work_with_64_pins(new_cluster, old, tmp_path):
     check_counters(counters, cluster[0].client().get)
     assert not any(unknown or refused for _, _, unknown, refused in counters)
     use_released_libtorc(cluster, old, keys)
-    with pytest.raises(AssertionError, match="64 slots are led by other nodes than the view says"):
+    if old.level >= 7:
         old.run_ring(cluster[0], "check")
+    else:
+        with pytest.raises(AssertionError, match="64 slots are led by other nodes than the view says"):
+            old.run_ring(cluster[0], "check")
 
     values = cluster[0].client().mget(keys)
     old.run_ring(cluster[0], "export", tmp_path / "all.rdb")
     old.run_ring(cluster[0], "import", tmp_path / "all.rdb", "--flush", "--yes")
     assert cluster[1].client().mget(keys) == values
 
-    # It cancels a change of pins that it cannot see.
+    # It cancels a change of pins, also if it cannot see them.
     fill(cluster[0], numbered("q:large:", 2000))
     before = pinned(cluster[0])
     set_rate(cluster, "10kb")

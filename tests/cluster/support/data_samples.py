@@ -13,7 +13,9 @@ From level 5 on, all three have the tenants of released_tenants.py. Those of the
 state_files/COMMIT.settings.
 From level 6 on, the state directories have the options of released_settings.py, and the logs have a script
 with a request ID. flash_files/COMMIT.tar.xz has the flash file that a node has kept at its stop, and the
-state directory of the only other node, after the first was removed."""
+state directory of the only other node, after the first was removed.
+From level 7 on, the state file and the state directories have pins, and the checkpoints have a sender whose
+request IDs are settled."""
 
 import itertools
 import pathlib
@@ -27,7 +29,8 @@ from forced_flash import flash_dir, flash_options, force, wait_absent
 from libtorc import Writer
 from memcached_wire import Memcached
 from persisted import FAR, MODES, arguments, contents, fill, kill_all, ok, start_all, stop_all
-from recovery import fast_arguments
+from pins import id_of, pinned, propose
+from recovery import fast_arguments, status
 from released import released
 from released_settings import set_level_6_settings
 from released_tenants import set_tenants
@@ -46,6 +49,9 @@ FLASH_OPTIONS = ["--lease-ms", 5000, "--threads", 2, "--copies", 2, *flash_optio
 FLASH_VALUES = {f"cold:{number}": b"%8d" % number * 250 for number in range(100)}
 FLASH_KEY_COUNT = 2 * len(FLASH_VALUES) + 1
 ITEM_VALUE = "item" * 500
+PINNED_SLOTS = (0, 4711, 16383)
+SENDER = "7" * 32
+SETTLED_WRITE = ("TORC.ONCE", SENDER, 1, 1, 0, "INCR", "settled")
 
 
 def vector(number):
@@ -107,6 +113,32 @@ def expect_level_4(node, part):
                   "PARAMS", 2, "v", vector(2), "DIALECT", 2) == [1, f"shop:{part}:2".encode()]
 
 
+def write_pins(node):
+    """The node must be alone: the removal of a node deletes the pins that name it."""
+    assert propose(node, [(slot, [node]) for slot in PINNED_SLOTS]) == b"OK"
+    wait_until(lambda: (now := status(node))["pins"] and not now["changing"], 30)
+    expect_pins(node)
+
+
+def expect_pins(node):
+    assert {slot: (pin["nodes"], pin["idle"]) for slot, pin in pinned(node).items()} == {
+        slot: ([id_of(node)], False) for slot in PINNED_SLOTS}
+
+
+def refuses_settled_write(node):
+    return str(node.ask(*SETTLED_WRITE)).startswith("UNCERTAIN ")
+
+
+def write_settled_sender(node):
+    """A write to another slot settles the first one, whose slot forgets the outcome when it needs
+    the room for other senders."""
+    ok(node, *SETTLED_WRITE)
+    ok(node, "TORC.ONCE", SENDER, 2, 2, 0, "INCR", "settler")
+    for _ in range(8):
+        ok(node, *Writer().name("INCR", "settled"))
+    assert refuses_settled_write(node)
+
+
 def write_part(node, part, level):
     if level >= 3:
         write_level_3(node, part)
@@ -125,6 +157,9 @@ def write_history(cluster, mode, level):
         ok(node, "SET", "session:1", "kept")
     if level >= 6:
         set_level_6_settings(node)
+    if level >= 7:
+        write_pins(node)
+        write_settled_sender(node)
     ok(node, "RPUSH", "in pieces", *["element" * 20] * 5000)
     ok(node, "CONFIG", "SET", "persist", mode, "timeout", 777)
     ok(node, "ACL", "SETUSER", "reader", "on", ">word", "~*", "+get", "db=0")
@@ -167,6 +202,8 @@ def make_state_file(programs, name):
             programs.run_ring(cluster[0], "remove", address(node), "--yes", "--watch")
             node.kill()
             cluster.wait_formed()
+        if programs.level >= 7:
+            write_pins(cluster[0])
         assert cluster[0].terminate() == 0
         shutil.copyfile(cluster[0].state_dir / "node.state", STATE_FOLDER / f"{name}.state")
         if programs.level >= 5:

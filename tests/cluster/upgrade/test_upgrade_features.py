@@ -1,6 +1,6 @@
 """Transactions, scripts, messages, tracking and the cluster's settings go on working at every step of an
-upgrade, between any two nodes. So do persistence, key groups and tenants. test_upgrade.py has faults
-and tools."""
+upgrade, between any two nodes. So do persistence, key groups, tenants and pins. test_upgrade.py has
+faults and tools."""
 
 import itertools
 import subprocess
@@ -10,10 +10,12 @@ import pytest
 from libtorc import Writer
 from memcached_wire import Memcached, storing
 from persisted import MODES, Bank, contents, data_files, fill, kill_all, ok, persisting, setting, start_all
+from pins import owners_of, pin_elsewhere, pinned
 from recovery import epoch, fast_arguments, wait_recovered
 from released import LATER, NEW, each_of, from_level
 from released_settings import LEVEL_6_SETTINGS, expect_level_6_settings, set_level_6_settings
 from released_tenants import MEGABYTE, expect_tenants, listed, set_tenants
+from ring_tool import address
 from server_dumps import recorded, value_of
 from torc_cluster import MEMCACHED_PORT, PATIENCE, key_for, slot_of, wait_until
 from tracking_client import resp3
@@ -276,6 +278,31 @@ def expect_level_6_works(cluster, step):
             assert [node.ask(*request) for node in (first, *cluster.nodes)] == [[count]] * 4
 
 
+def expect_pins_work(cluster, old, step):
+    """The torc-ring of each version moves a slot with a key, and every node follows."""
+    expected = set(pinned(cluster[0]))
+    assert len(expected) == 2 * step, "the upgrade has kept the earlier pins"
+    for programs, node in ((old, cluster[step]), (NEW, cluster[step - 1])):
+        key = f"pinned:{programs.name}:{step}"
+        expected.add(slot_of(key))
+        ok(node, "SET", key, programs.name)
+        stranger = next(each for each in cluster.nodes if each not in owners_of(cluster)[slot_of(key)])
+        programs.run_ring(node, "move", "key", key, address(stranger), "--yes", "--watch")
+        cluster.settle()
+        assert cluster.primary(key) is stranger
+        assert [ok(each, "GET", key) for each in cluster.nodes] == [programs.name.encode()] * 3
+    assert [set(pinned(node)) for node in cluster.nodes] == [expected] * 3
+
+
+def expect_wait_asks_peers(cluster):
+    """Each node counts the replica of a write that any node has executed."""
+    table = cluster.primaries()
+    for node, owner in itertools.product(cluster.nodes, repeat=2):
+        with node.raw() as raw:
+            assert raw.command("SET", key_for(lambda slot: table[slot] is owner, prefix="waited"), 1) == b"OK"
+            assert raw.command("WAIT", 1, 0) == 1
+
+
 @each_of(LATER)
 @pytest.mark.upgrade
 def test_features_work_between_any_two_nodes_at_every_step(new_cluster, old):
@@ -289,6 +316,9 @@ def test_features_work_between_any_two_nodes_at_every_step(new_cluster, old):
         set_tenants(cluster[0])
     for node in cluster.nodes:
         upgrade(cluster, node)
+        if old.level >= 7:
+            expect_pins_work(cluster, old, node.index)
+            expect_wait_asks_peers(cluster)
         if old.level >= 6 or node is cluster.nodes[-1]:
             expect_level_6_works(cluster, node.index)
         if old.level >= 5:
@@ -397,6 +427,7 @@ def test_persistence_and_key_groups_work_at_every_step(new_cluster, old, mode):
         set_tenants(cluster[0])
     if old.level >= 6:
         set_level_6_settings(cluster[0])
+    pins = pin_elsewhere(cluster, [slot_of("group0")]) if old.level >= 7 else {}
     written = contents(cluster[0])
     bank = Bank(cluster)
     for step, node in enumerate(cluster.nodes, 1):
@@ -422,6 +453,7 @@ def test_persistence_and_key_groups_work_at_every_step(new_cluster, old, mode):
         if old.level >= 6:
             for each in cluster.nodes:
                 expect_level_6_settings(each)
+        assert list(pinned(node)) == list(pins)
         for name in list(groups)[:step + 1]:
             expect_group(cluster, name, groups[name])
     assert old.run_ring(cluster[0], "check").endswith("\nAll is well.\n")

@@ -6,7 +6,7 @@ import redis
 
 from libtorc import Writer
 from recovery import epoch, fast_arguments, wait_recovered
-from released import COMMITS, each_of
+from released import each_of, from_level
 from torc_cluster import wait_until
 
 pytestmark = pytest.mark.failover
@@ -22,7 +22,7 @@ def restart(cluster, node, program):
     wait_until(lambda: cluster.primaries() == led, 15, "it leads its slots again")
 
 
-@each_of(COMMITS[-1:])
+@each_of(from_level(6))
 @pytest.mark.upgrade
 def test_duplicates_are_refused_beside_an_older_node(new_cluster, old):
     cluster = new_cluster(3, fast_arguments(lease_ms=1000) + ["--feature-level-max", old.level])
