@@ -75,16 +75,19 @@ def pytest_generate_tests(metafunc):
         metafunc.parametrize("measure", cases, indirect=True)
 
 
+def add_tier_marks(items):
+    for item in items:
+        if is_quick(item):
+            item.add_marker("quick")
+        if not gate.has(item):
+            item.add_marker("nightly")
+
+
 @pytest.hookimpl(tryfirst=True)  # before -m looks at the marks
 def pytest_collection_modifyitems(config, items):
-    config.collected_tests = list(items)  # for the fixture `tests`
-    for item in filter(is_quick, items):
-        item.add_marker("quick")
-    outside = [item for item in items if not gate.has(item)]
-    for item in outside:
-        item.add_marker("nightly")
+    add_tier_marks(items)
     if config.option.gate:
-        config.hook.pytest_deselected(items=outside)
+        config.hook.pytest_deselected(items=[item for item in items if item.get_closest_marker("nightly")])
         items[:] = [item for item in items if not item.get_closest_marker("nightly")]
 
 
@@ -204,13 +207,16 @@ def useless_sentinel(new_cluster):
     return node.sentinel_port
 
 
-@pytest.fixture
+@pytest.fixture(scope="session")
 def tests(request):
-    """All tests of the gate's files, also those that this run has deselected."""
-    config = request.config
-    assert {"clients", "cluster"} <= {path.rstrip("/").rsplit("/", 1)[-1] for path in config.args}, \
-        f"this test looks at all others: run it with ./dev test {request.path.stem}"
-    return config.collected_tests
+    """All tests of the gate's files, whichever files this run was given."""
+    session = request.session
+    modules = [pytest.Module.from_parent(session, path=path)
+               for path in sorted(gate.TESTS.glob("*/**/test_*.py"))
+               if gate.has_file(path) and "node_modules" not in path.parts]
+    items = [item for module in modules for item in session.genitems(module)]
+    add_tier_marks(items)
+    return items
 
 
 @pytest.fixture
