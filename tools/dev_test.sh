@@ -1,25 +1,31 @@
 # shellcheck shell=bash
-# `./dev test`, which reads this file: how a stage runs, the quick tier, and the tests that match a pattern. Each stage
-# leaves $RESULTS/STAGE.xml, and tools/test_totals.py decides from those whether the run has passed.
+# `./dev test`, which reads this file: how a stage runs, and the quick tier. Each stage leaves $RESULTS/STAGE.xml,
+# and tools/test_totals.py decides from those whether the run has passed.
 #
 # Nobody lists tests here. The quick tier has the unit tests without a label, the simulations that CMake labels
 # `quick`, and the tests in Python that tests/conftest.py marks `quick`. All others are in the slow tier. The gate is
 # the quick tier and some of the slow one: what has the label `gate`, and the tests in Python by tests/gate.txt.
-# tools/test_parts.sh divides both tiers into parts, of which the gate is one.
+# tools/test_parts.sh divides both tiers into parts, of which the gate is one. tools/dev_choice.sh runs the tests of a
+# path or a pattern.
 
 # g++ and make: users' projects that link libtorc. xz and zstd: traces.
 PACKAGES_QUICK=(mold g++ make openssl redis-tools redis-server python3 python3-{pytest,pytest-xdist,redis}
     python3-{prometheus-client,pymemcache,yaml} xz-utils zstd lz4 libuv1-dev memcached libmemcached-tools
     git curl ca-certificates)
+PACKAGES_CTEST=(mold python3 xz-utils zstd) # enough for unit tests and simulations
 PACKAGES_GATE=(iproute2 less valgrind)
 PACKAGES_IMPORTED=(python3-{selenium,pylibmc,jsonschema}) # by the files of tests that the gate leaves out
-PACKAGES_SLOW=("${PACKAGES_GATE[@]}" "${PACKAGES_IMPORTED[@]}" chromium chromium-driver fio e2fsprogs xfsprogs
-    btrfs-progs rclone fuse3 "${PACKAGES_DOCS[@]}")
+PACKAGES_BROWSER=(python3-selenium chromium chromium-driver)
+PACKAGES_FILE_SYSTEMS=(e2fsprogs xfsprogs btrfs-progs)
+PACKAGES_RCLONE=(rclone fuse3)
+PACKAGES_SLOW=("${PACKAGES_GATE[@]}" "${PACKAGES_IMPORTED[@]}" "${PACKAGES_BROWSER[@]}" fio
+    "${PACKAGES_FILE_SYSTEMS[@]}" "${PACKAGES_RCLONE[@]}" "${PACKAGES_DOCS[@]}")
 PACKAGES_GO=(golang-go golang-github-{gomodule-redigo,fzambia-sentinel,mna-redisc,bradfitz-gomemcache}-dev)
 PACKAGES_RELEASED=(liblua5.1-0-dev) # released commits need these to build, whatever this one needs
 PACKAGES_DEPLOY=("${PACKAGES_DEB[@]}" python3-jsonschema docker-compose systemd zsh fish)
 
 PYTEST_FOLDERS=(tests/clients tests/deploy tests/cluster)
+PYTEST_TARGETS=(node/all client/all bench/all tests/programs/all) # what the tests in Python run
 ANY='quick or not quick' # as marks for pytest
 # Most tests wait much of the time, so one more runs than there are cores.
 JOBS=${TORC_TEST_JOBS:-$((CORES < 8 ? CORES + 1 : 8))}
@@ -35,6 +41,8 @@ LAST_IDLE_JOB=''
 source tools/test_parts.sh
 # shellcheck source=tools/dev_parts.sh
 source tools/dev_parts.sh
+# shellcheck source=tools/dev_choice.sh
+source tools/dev_choice.sh
 
 # ---------------------------------------------------------------------------------- stages
 
@@ -166,7 +174,7 @@ build_tests() {
 build_programs() {
     $PYTHON -m pytest -q -p no:cacheprovider --collect-only --gate "${PYTEST_FOLDERS[@]}" &>/dev/null </dev/null &
     local compiler=$!
-    build "$1" node/all client/all bench/all tests/programs/all
+    build "$1" "${PYTEST_TARGETS[@]}"
     wait $compiler || true # the tests say what is wrong
 }
 
@@ -177,7 +185,7 @@ build_quietly() {
     say "== building $1 took $((SECONDS - started)) s"
 }
 
-# ---------------------------------------------------------------------------------- the quick tier, and patterns
+# ---------------------------------------------------------------------------------- the quick tier
 
 run_quick_tier() {
     local preset
@@ -194,52 +202,19 @@ run_quick_tier() {
     totals "${STAGES[@]}"
 }
 
-# list_pytests MARKS PATTERN
-list_pytests() {
-    $PYTHON -m pytest -q -p no:cacheprovider --collect-only -m "$1" -k "$2" "${PYTEST_FOLDERS[@]}" </dev/null |
-        grep '::' || true
-}
-
-# Installs, builds and runs no more than the tests whose names match a pattern, in either tier.
-run_matching() {
-    local pattern=$1 steady failover pytests preset usual commit
-    need_packages "${PACKAGES_BUILD[@]}" "${PACKAGES_QUICK[@]}" "${PACKAGES_IMPORTED[@]}"
-    begin_results
-    usual=$(usual_preset)
-    for preset in "$usual" debug; do
-        build_tests "$preset" -R "$pattern" || break
-        stage "unit-$preset" run_ctest "$preset" -R "$pattern"
-    done
-    steady=$(list_pytests 'not failover' "$pattern")
-    failover=$(list_pytests failover "$pattern")
-    pytests=$steady$failover
-    if [ -n "$pytests" ]; then
-        need_packages "${PACKAGES_SLOW[@]}" "${PACKAGES_RELEASED[@]}"
-        build_programs "$usual"
-        [[ $pytests != *_programs* ]] || need_packages "${PACKAGES_PROGRAMS[@]}"
-        [[ $pytests != *'[go'[]-]* ]] || need_packages "${PACKAGES_GO[@]}"
-        [[ $pytests != *deploy/* ]] || need_packages "${PACKAGES_DEPLOY[@]}"
-        [[ ! $pytests =~ (test_containers|test_ioredis|test_examples|_programs) ]] || need_node_modules
-        while read -r commit; do
-            [[ $pytests != *"${commit:0:12}"* ]] || tools/build_released.sh "$commit" || true # the test says why
-        done < <(releases)
-        [ -z "$steady" ] || run_steady nodes "$usual" "$ANY" "${PYTEST_FOLDERS[@]}" -k "$pattern"
-        [ -z "$failover" ] || run_failover failover "$usual" "$ANY" "${PYTEST_FOLDERS[@]}" -k "$pattern"
-    fi
-    [ ${#STAGES[@]} -gt 0 ] || die "no test has a name that matches '$pattern'"
-    totals "${STAGES[@]}"
-}
-
 verb_test() {
-    [[ $# -le 1 || $* == '--gate --no-failover' || ($# -eq 2 && $1 == --all) ]] ||
-        die "test takes --gate [--no-failover], --all [PART] or one pattern"
     [[ $JOBS =~ ^[1-8]$ ]] || die "TORC_TEST_JOBS wants a number from 1 to 8, not '$JOBS'"
     unset PYTHONDONTWRITEBYTECODE # or each process of pytest compiles all tests again, for ten seconds
     case ${1:-} in
     '') run_quick_tier ;;
-    --gate) run_gate "${@:2}" ;;
-    --all) if [ $# -eq 1 ]; then run_all_parts; else run_part "$2"; fi ;;
-    -*) die "test: unknown argument '$1'; accepted: --gate, --all, a pattern" ;;
-    *) run_matching "$1" ;;
+    --gate)
+        [[ $# -eq 1 || $* == '--gate --no-failover' ]] || die "test --gate takes only --no-failover"
+        run_gate "${@:2}"
+        ;;
+    --all)
+        [ $# -le 2 ] || die "test --all takes only one part"
+        if [ $# -eq 1 ]; then run_all_parts; else run_part "$2"; fi
+        ;;
+    *) run_choice "$@" ;;
     esac
 }

@@ -170,7 +170,7 @@ part_packages() {
 
 # prepare_ctest PRESET [CTEST ARGUMENTS...]
 prepare_ctest() {
-    need_packages "${PACKAGES_BUILD[@]}" mold python3 xz-utils zstd
+    need_packages "${PACKAGES_BUILD[@]}" "${PACKAGES_CTEST[@]}"
     build_tests "$@"
 }
 
@@ -225,11 +225,15 @@ part_asan_simulations() {
 
 # ---------------------------------------------------------------------------------- real nodes under sanitizers
 
+allow_for_asan() {
+    export TORC_TEST_PATIENCE=3 TORC_TEST_OPTIONS='--stuck-after-ms 20000'
+    export ASAN_OPTIONS=verify_asan_link_order=0 # some tests preload a library that imitates a disk or a clock
+}
+
 prepare_asan() {
     need_for_nodes "${PACKAGES_GATE[@]}"
     build_programs debug
-    export TORC_TEST_PATIENCE=3 TORC_TEST_OPTIONS='--stuck-after-ms 20000'
-    export ASAN_OPTIONS=verify_asan_link_order=0 # some tests preload a library that imitates a disk or a clock
+    allow_for_asan
 }
 
 # The preset uses clang: gcc 12 has an older runtime of TSan, under which nodes are much slower.

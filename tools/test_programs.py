@@ -15,13 +15,23 @@ ADDED = re.compile(r'^add_test\((?:\[=\[)?(.+?)(?:\]=\])? "([^"]+)"', re.MULTILI
 LISTED = re.compile(r"^ *Test +#\d+: (.+)$", re.MULTILINE)
 
 
-def programs(build: Path, arguments: list[str]) -> set[str]:
+def names_of(build: Path, arguments: list[str]) -> set[str]:
+    """The tests that ctest would run."""
     listed = subprocess.run(["ctest", "--test-dir", str(build), "-N", *arguments],
                             stdout=subprocess.PIPE, text=True, check=True).stdout
-    names = set(LISTED.findall(listed))
-    return {str(Path(program).relative_to(build))
-            for file in build.rglob("CTestTestfile.cmake")
-            for name, program in ADDED.findall(file.read_text(encoding="utf-8")) if name in names}
+    return set(LISTED.findall(listed))
+
+
+def program_of_each_test(build: Path) -> dict[str, Path]:
+    """As seen from the build folder."""
+    return {name: Path(program).relative_to(build)
+            for file in (build / "tests").rglob("CTestTestfile.cmake")
+            for name, program in ADDED.findall(file.read_text(encoding="utf-8"))}
+
+
+def programs(build: Path, arguments: list[str]) -> set[str]:
+    program_of = program_of_each_test(build)
+    return {str(program_of[name]) for name in names_of(build, arguments)}
 
 
 if __name__ == "__main__":

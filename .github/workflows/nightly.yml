@@ -1,4 +1,4 @@
-# What takes too long for the gate. See docs/internals/contributing.md.
+# What takes too long for the gate. See docs/internals/releasing.md.
 name: Nightly
 
 on:

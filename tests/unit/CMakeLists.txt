@@ -6,8 +6,9 @@
 add_compile_options(-O0)
 set_source_files_properties(store/test_stream.c PROPERTIES COMPILE_OPTIONS -O2) # its model is slow
 
-add_library(unit_mark_point OBJECT mark_point.c)
-add_link_options(-Wl,--wrap=_mark_point)
+add_library(unit_check_hooks OBJECT mark_point.c named_test.c)
+target_link_libraries(unit_check_hooks PRIVATE PkgConfig::CHECK)
+add_link_options(-Wl,--wrap=_mark_point,--wrap=_tcase_add_test)
 
 # What tests share: archives, so that a test may define a symbol itself.
 foreach(library replication commands node client)
@@ -35,7 +36,7 @@ foreach(library base ring replication os resp store index rdb config security co
     if(NOT TARGET "${support}")
       set(support "") # headers alone
     endif()
-    add_executable(${target} ${source} $<TARGET_OBJECTS:unit_mark_point>)
+    add_executable(${target} ${source} $<TARGET_OBJECTS:unit_check_hooks>)
     target_link_libraries(${target} PRIVATE ${support} torc_${library} PkgConfig::CHECK PkgConfig::XXHASH m)
     add_test(NAME ${library}/${name} COMMAND ${target})
   endforeach()

@@ -145,6 +145,6 @@ def test_the_workflow_the_help_and_the_manual_name_each_part(plan):
     assert [job.removeprefix("test --all ") for job in jobs if job.startswith("test ")] == parts
     assert any(job.startswith("hunt ") for job in jobs)
     said = subprocess.check_output([ROOT / "dev", "help", "test"], text=True)
-    assert f": {', '.join(parts)} PATTERN" in " ".join(said.split())
-    manual = (ROOT / "docs" / "internals" / "contributing.md").read_text()
+    assert f": {', '.join(parts)} Results" in " ".join(said.split())
+    manual = (ROOT / "docs" / "internals" / "releasing.md").read_text()
     assert [part for part in parts if f"`{part}`" not in manual] == []
