@@ -324,6 +324,19 @@ REPLACE(struct room_plan, ledger_plan, struct node *node, bool is_stuck)
     return plan;
 }
 
+/* A loan that causes a refusal may begin and end between two plans. */
+enum admission __real_memory_admit(struct worker *worker, uint16_t slot, const struct bytes *argv,
+                                   size_t argc, uint64_t reserved);
+REPLACE(enum admission, memory_admit, struct worker *worker, uint16_t slot,
+        const struct bytes *argv, size_t argc, uint64_t reserved)
+{
+    const enum admission admission = __real_memory_admit(worker, slot, argv, argc, reserved);
+    if (admission != ADMITS_ALL) {
+        measure_memory(host_self()->index);
+    }
+    return admission;
+}
+
 struct key_limits __real_budget_key_limits(const struct budget *budget);
 REPLACE(struct key_limits, budget_key_limits, const struct budget *budget)
 {
