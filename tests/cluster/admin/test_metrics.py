@@ -77,6 +77,7 @@ def test_every_metric_that_is_named_anywhere_exists(secured):
     named = {name for name in named if not name.startswith("torc_tenant_")}
     # Those need flash: see flash/test_seen.py.
     named = {name for name in named if not name.startswith("torc_flash_")}
+    named.remove("redis_slowlog_last_id")  # of redis_exporter alone; monitoring.md warns of it
     # A field of INFO in the table, and a metric that needs persistence: see test_persistence_commands.py.
     assert named - metrics.names == {"torc_feature_level", "torc_cluster_persist_age_seconds"}
     assert all(family.documentation and family.samples for family in metrics.families)
