@@ -7,18 +7,14 @@
 #include "node/compression/compression.h"
 #include "node/core/helpers.h"
 #include "node/core/peers.h"
-#include "node/core/rest.h"
 #include "node/core/value_notes.h"
 #include "node/export/export.h"
 #include "node/flash/flash.h"
 #include "node/groups/group_steps.h"
-#include "node/groups/room_check.h"
+#include "node/jobs.h"
 #include "node/memcached_port/delayed_flush.h"
-#include "node/memory/compaction.h"
 #include "node/memory/deferred_free.h"
-#include "node/memory/maintenance.h"
 #include "node/memory/memory.h"
-#include "node/memory/replica_room.h"
 #include "node/observe/observe.h"
 #include "node/os/clock.h"
 #include "node/os/net.h"
@@ -28,7 +24,6 @@
 #include "node/persistence/files/checkpoint.h"
 #include "node/pubsub/pubsub.h"
 #include "node/pubsub/pubsub_hooks.h"
-#include "node/replicas/snapshot.h"
 #include "node/replicas/stream_receiver.h"
 #include "node/replicas/stream_sender.h"
 #include "node/requests/client/accepted_socket.h"
@@ -36,28 +31,20 @@
 #include "node/requests/client/client_batch.h"
 #include "node/requests/client/client_socket.h"
 #include "node/requests/client/drain.h"
-#include "node/requests/client/large_request.h"
 #include "node/requests/client/lingering_close.h"
 #include "node/requests/client/listening.h"
-#include "node/requests/client/read_ahead.h"
 #include "node/requests/execute/key_uses.h"
 #include "node/requests/fanout/bundle.h"
-#include "node/requests/fanout/room_request.h"
 #include "node/requests/machine/advance.h"
 #include "node/requests/machine/blocking.h"
 #include "node/requests/machine/client_review.h"
 #include "node/requests/machine/connection.h"
 #include "node/requests/machine/forward.h"
-#include "node/requests/machine/outcome_upkeep.h"
-#include "node/requests/machine/pause.h"
 #include "node/requests/machine/request.h"
-#include "node/requests/machine/zone_read.h"
 #include "node/requests/peer/bus_server.h"
 #include "node/requests/replies/async_reply.h"
-#include "node/requests/replies/cork.h"
 #include "node/requests/replies/order.h"
 #include "node/requests/replies/replies.h"
-#include "node/requests/replies/unread.h"
 #include "node/scripts/script_worker.h"
 #include "node/search/search.h"
 #include "node/sentinel/moving.h"
@@ -67,7 +54,6 @@
 #include "node/store/compression/expansions.h"
 #include "node/store/keys/expiry_hints.h"
 #include "node/store/keys/store_thread.h"
-#include "node/tenants/tenants.h"
 #include "node/tracking/invalidation.h"
 #include "node/tracking/remote_changes.h"
 #include "node/tracking/tracking.h"
@@ -77,23 +63,10 @@
 #include "node/transactions/blocking/pop_queue.h"
 #include "node/transactions/commit/coordinator.h"
 #include "node/transactions/multi/transaction_commands.h"
-#include "node/usage/usage.h"
-#include "replication/outcome_pool.h"
 
 #include <stdlib.h>
-#include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
-
-/* Expiry then takes a third of the time, and commands get the rest. */
-#define SWEEP_TICK_SECONDS 0.00075 /* while expiry is behind, or compaction is urgent */
-#define FREEING_TICK_SECONDS 0.005 /* while big values wait to be freed */
-#define TICK_SECONDS 0.01          /* while there is regular work: held requests, refills ... */
-/* While keys expire, or transactions have ended. */
-#define SLOW_TICK_SECONDS 0.04
-#define IDLE_TICK_SECONDS 0.1 /* otherwise */
-#define REST_TICK_SECONDS 0.5 /* see rest.h */
-#define TRIM_MS 90            /* at each tick, new buffers would cost a busy worker 2 % */
 
 const struct key_listener *const node_listeners[] = {&tracking_listener, &watched_keys_listener,
                                                      &blocking_listener, NULL};
@@ -137,11 +110,6 @@ static void close_abandoned(struct worker *worker)
     }
 }
 
-static void give_credit(struct worker *worker, uint64_t now_ms)
-{
-    room_request_tick(worker, now_ms, disk_credit_now(worker->node, now_ms));
-}
-
 static void retry_held(struct worker *worker)
 {
     if (atomic_load(&worker->view_came) && atomic_exchange(&worker->view_came, false)) {
@@ -149,7 +117,7 @@ static void retry_held(struct worker *worker)
         worker_follow_view(worker);
         /* The view may begin refills, and until the first credit nothing holds them back. */
         if (worker->index == 0 && disk_credit_is_wanted(worker->node)) {
-            give_credit(worker, clock_monotonic_ms());
+            jobs_give_credit(worker, clock_monotonic_ms());
         }
         group_steps_tick(worker, clock_monotonic_ms());
         requests_tick(worker, clock_monotonic_ms());
@@ -186,52 +154,17 @@ static void on_wake(struct ev_loop *loop, ev_async *watcher, int events)
     }
 }
 
-/* ---- before each sleep, and regularly ---- */
+/* ---- before each sleep ---- */
 
-/* True if no client waits for a deadline that only a tick would notice. */
-static bool may_rest(const struct worker *worker)
-{
-    return node_rests(worker->node) && worker->sent_total == 0 && worker->unread == NULL &&
-           worker->reading_ahead == NULL && atomic_load(&worker->node->pause_until_ms) == 0 &&
-           !worker->holds_clients && !maintenance_sweep_is_due(worker, REST_TICK_SECONDS);
-}
-
-static bool awaits_replicas(const struct worker *worker)
-{
-    return atomic_load_explicit(&worker->waiting_count, memory_order_relaxed) > worker->lazy_count;
-}
-
-/* Sets how often the worker ticks: as often as it has a reason to. */
+/* Sets how often the worker ticks: as often as one of its jobs asks for. */
 static void set_tick(struct worker *worker)
 {
-    bool expires = maintenance_sweep_is_due(worker, IDLE_TICK_SECONDS);
-    const enum compression_pace compression = compression_pace(worker);
-    bool busy = worker->waits.held != NULL || compression == COMPRESSION_BUSY ||
-                refills_wanted(worker->refills) || checkpoint_is_wanted(worker) ||
-                (worker->index == 0 && disk_credit_is_wanted(worker->node)) ||
-                awaits_replicas(worker) || worker->bus_held > 0 || worker->corked != NULL ||
-                worker->newcomers != NULL || worker->puts_clients_off || worker->has_full_link ||
-                pubsub_waits(worker) || search_has_work(worker->node) ||
-                outcome_pool_is_crowded(worker->node->outcome_pool) ||
-                atomic_load_explicit(&worker->compacting, memory_order_relaxed) ||
-                copy_audit_is_due(worker) ||
-                atomic_load_explicit(&worker->node->values_kept, memory_order_relaxed);
-    bool waits = worker->waits.unacknowledged != NULL;
-    bool frees = deferred_free_needs_ticks(worker->node);
-    bool hurry = worker->sweep_behind || memory_needs_haste(worker) || tenants_need_haste(worker) ||
-                 room_check_needs_haste(worker) || compression == COMPRESSION_HURRIED ||
-                 (frees && deferred_free_is_behind(worker->node));
-    double wanted = hurry              ? SWEEP_TICK_SECONDS
-                    : frees            ? FREEING_TICK_SECONDS
-                    : busy             ? TICK_SECONDS
-                    : expires || waits ? SLOW_TICK_SECONDS
-                    : may_rest(worker) ? REST_TICK_SECONDS
-                                       : IDLE_TICK_SECONDS;
-    if (worker->tick.repeat != wanted) {
-        worker->tick.repeat = wanted;
-        /* Never delay a tick that is already due sooner: the wanted interval may change with each
-         * batch. */
-        if (ev_timer_remaining(worker->loop, &worker->tick) > wanted) {
+    const enum job_pace pace = jobs_pace(worker);
+    if (worker->pace != pace) {
+        worker->pace = pace;
+        worker->tick.repeat = pace / 1e6;
+        /* Never delay a tick that is already due sooner: the pace may change with each batch. */
+        if (ev_timer_remaining(worker->loop, &worker->tick) > worker->tick.repeat) {
             ev_timer_again(worker->loop, &worker->tick);
         }
     }
@@ -338,14 +271,6 @@ static void measure_load(struct worker *worker, struct ev_loop *loop)
     }
 }
 
-/* A node has trunks, links and streams for each worker and each peer, and most of them are idle. */
-static void trim_bus_buffers(struct worker *worker)
-{
-    links_trim(worker->links);
-    bus_connections_trim(worker);
-    stream_senders_trim(worker);
-}
-
 /* Refills fill the buffers of all workers for all peers at once, and long before the next tick.
  * Once a buffer is freed, any thread that finds the node too large can give its pages back. */
 static void send_output(struct worker *worker)
@@ -353,7 +278,7 @@ static void send_output(struct worker *worker)
     transports_send(&worker->transports);
     if (TORC_UNLIKELY(worker->has_refilled)) {
         worker->has_refilled = false;
-        trim_bus_buffers(worker);
+        jobs_trim_bus_buffers(worker);
     }
 }
 
@@ -415,7 +340,7 @@ static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int event
         invalidation_collect(worker);
     }
     if (worker->key_uses_due) {
-        key_uses_send(worker);
+        key_uses_send(worker, clock_monotonic_ms());
     }
     pubsub_step(worker);
     if (!mailbox_is_empty(&worker->dirty_streams)) {
@@ -436,153 +361,60 @@ static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int event
     plan_next_turn(worker, loop);
 }
 
-/* Resumes the clients whose hold has ended. */
-static void look_at_held(struct worker *worker)
+/* ---- ticks ---- */
+
+static void count_step(struct worker *worker, const struct job *job, uint64_t time_us)
 {
-    worker->holds_clients = hold_lasts(worker, HOLD_START) || hold_lasts(worker, HOLD_SETTINGS);
-    for (struct connection *at = worker->connections; at != NULL; at = at->next) {
-        if (at->hold != HOLD_NONE) {
-            worker->holds_clients = true;
-            connection_want_flush(at);
+    struct node *node = worker->node;
+    const size_t row = (size_t)(job - node->jobs);
+    stat_add(&worker->stats.job_calls[row], 1);
+    stat_add(&worker->stats.job_us[row], time_us);
+    uint64_t longest_us = stat_read(&node->job_longest_us[row]);
+    while (time_us > longest_us &&
+           !atomic_compare_exchange_weak(&node->job_longest_us[row], &longest_us, time_us)) {
+    }
+    if (job->latency_event != NULL) {
+        observe_job(node, job->latency_event, time_us);
+    }
+}
+
+void worker_run_jobs(struct worker *worker)
+{
+    uint64_t now_us = clock_monotonic_us();
+    const uint64_t now_ms = now_us / 1000;
+    struct tick tick = {.jobs = worker->node->jobs,
+                        .schedule = &worker->schedule,
+                        .worker = worker,
+                        .is_first_worker = worker->index == 0,
+                        .is_beyond_limit = memory_is_beyond_limit(worker->node),
+                        .began_us = now_us};
+    tick_begin(&tick);
+    uint64_t deadline_us = 0;
+    for (const struct job *job; (job = tick_next(&tick, now_us, &deadline_us)) != NULL;) {
+        const uint64_t began_us = now_us;
+        if (job->sliced_step != NULL) {
+            job->sliced_step(worker, now_ms, deadline_us);
+        } else {
+            job->step(worker, now_ms);
         }
+        now_us = clock_monotonic_us();
+        count_step(worker, job, now_us - began_us);
     }
 }
 
-static void close_idle(struct worker *worker, uint32_t idle_seconds)
-{
-    uint64_t now = clock_monotonic_ms();
-    struct connection *connection = worker->connections;
-    while (connection != NULL) {
-        struct connection *next = connection->next;
-        unsigned tracking = atomic_load_explicit(&connection->session.modes, memory_order_relaxed);
-        bool has_new_reply = buf_size(&connection->out) > 0 && !connection->transport.blocked;
-        bool waits = connection->first != NULL || connection->hold != HOLD_NONE ||
-                     connection->queued.queue != NULL || has_new_reply;
-        if (!waits && (tracking & SESSION_SUBSCRIBED) == 0 &&
-            now > connection->session.last_active_ms + (uint64_t)idle_seconds * 1000) {
-            connection_close(connection);
-        }
-        connection = next;
-    }
-}
-
-/* The transport has switched to recv and send by itself; this tells the operator. */
-static void drop_failed_ring(struct worker *worker)
-{
-    struct io_ring *ring = worker->transports.ring;
-    if (ring != NULL && io_ring_failure(ring) != 0) {
-        log_warning(&worker->node->log, "io_uring failed (%s): worker %u now uses recv and send",
-                    strerror(io_ring_failure(ring)), worker->index);
-        io_ring_destroy(ring);
-        worker->transports.ring = NULL;
-        atomic_store(&worker->node->uses_uring, false);
-    }
-}
-
-/* The work that worker 0 does for the whole node. */
-static void tick_for_node(struct worker *worker, uint64_t now_ms)
-{
-    balancer_tick(worker->node);
-    give_credit(worker, now_ms);
-    replica_room_tick(worker, now_ms);
-    snapshot_tick(worker->node, now_ms);
-    delayed_flush_tick(worker, now_ms);
-    usage_tick(worker->node);
-}
-
-static void tick_for_sockets(struct worker *worker, uint64_t now_ms)
-{
-    if (now_ms >= worker->links->trim_at_ms) {
-        worker->links->trim_at_ms = now_ms + TRIM_MS;
-        trim_bus_buffers(worker);
-    }
-    connections_tick(worker, now_ms);
-    cork_tick(worker);
-    unread_tick(worker, now_ms, connection_close);
-    read_ahead_tick(worker, now_ms);
-}
-
-/* Keeps the keys within their limits, and their indexes up to date. */
-static void tick_for_keys(struct worker *worker, uint64_t now_ms)
-{
-    worker->sweep_behind = maintenance_sweep(worker);
-    deferred_free_tick(worker);
-    compression_tick(worker, now_ms);
-    search_tick(worker);
-    tenants_tick(worker, now_ms);
-    memory_tick(worker, now_ms);
-    if (worker->node->flash != NULL) {
-        flash_tick(worker, now_ms);
-    }
-}
-
+/* What comes before the jobs is none of them: each job relies on it, in every tick. */
 static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
 {
     (void)loop;
     (void)events;
     struct worker *worker = watcher->data;
-    uint64_t now_ms = clock_monotonic_ms();
     peers_note_tick(worker->node->peers, worker->index);
     worker_begin(worker);
     if (!worker->has_lease) {
         close_abandoned(worker);
     }
     worker_follow_view(worker);
-    if (zone_avoid_silent_replicas(worker)) {
-        requests_follow_view(worker);
-        bundles_follow_view(worker);
-    }
-    refills_step(worker, 0);
-    outcome_upkeep_tick(worker, now_ms);
-    histories_tick(worker, now_ms);
-    copy_audit_step(worker, now_ms);
-    tick_for_keys(worker, now_ms);
-    if (worker->index == 0) {
-        tick_for_node(worker, now_ms);
-    }
-    large_requests_tick(worker);
-    /* Skip compaction while expiry is behind: keys that expire soon need not be moved, and one tick
-     * should not do both. */
-    if (!worker->sweep_behind) {
-        compaction_tick(worker);
-    }
-    if (worker->index == 0) {
-        blocking_tick(worker, now_ms);
-    }
-    group_steps_tick(worker, now_ms);
-    requests_tick(worker, now_ms);
-    coordinators_tick(worker, now_ms);
-    script_worker_tick(worker, now_ms);
-    bus_connections_tick(worker, now_ms);
-    stream_senders_tick(worker, now_ms);
-    key_uses_send(worker);
-    remote_reads_tick(worker, now_ms);
-    remote_changes_tick(worker, now_ms);
-    pubsub_tick(worker, now_ms);
-    sentinel_tick(worker, now_ms);
-    moving_tick(worker, now_ms);
-    lingering_close_tick(worker, now_ms);
-    worker->tracking.is_over_limit =
-        worker->tracking.is_over_limit || tracking_is_over(worker->node);
-    tick_for_sockets(worker, now_ms);
-    worker_trim_arguments(worker);
-    drop_failed_ring(worker);
-    if (node_rests(worker->node)) {
-        requests_free_spare(worker);
-    }
-    /* Replies may be waiting only for the lease, and nothing wakes the worker when it returns. */
-    worker->acks_arrived = worker->acks_arrived || worker->waits.unacknowledged != NULL;
-    links_expire(worker->links, now_ms);
-    accepting_tick(worker, now_ms);
-    pause_end(worker->node, worker->now_monotonic_ms);
-    if (worker->holds_clients) {
-        look_at_held(worker);
-    }
-    uint32_t idle =
-        atomic_load_explicit(&worker->node->config.idle_timeout_s, memory_order_relaxed);
-    if (idle != 0) {
-        close_idle(worker, idle);
-    }
+    worker_run_jobs(worker);
 }
 
 /* ---- start and stop ---- */
@@ -669,7 +501,8 @@ struct worker *worker_create(struct node *node, unsigned index)
     ev_async_init(&worker->wake, on_wake);
     ev_prepare_init(&worker->before_sleep, on_before_sleep);
     ev_idle_init(&worker->more_to_do, on_idle);
-    ev_timer_init(&worker->tick, on_tick, TICK_SECONDS, TICK_SECONDS);
+    worker->pace = PACE_BUSY;
+    ev_timer_init(&worker->tick, on_tick, worker->pace / 1e6, worker->pace / 1e6);
     worker->wake.data = worker;
     worker->before_sleep.data = worker;
     worker->tick.data = worker;

@@ -1,7 +1,7 @@
 /*
  * A worker's event loop: accepts connections, handles wake-ups and ticks, and before each sleep
- * gives every module its turn. loop.c and process.c are the only files that know all modules of
- * node/.
+ * gives every module its turn. loop.c, jobs.c and process.c are the only files that know all
+ * modules of node/.
  */
 #ifndef TORC_NODE_LOOP_H
 #define TORC_NODE_LOOP_H
@@ -47,6 +47,9 @@ void worker_close_all(struct worker *worker);
 void worker_destroy(struct worker *worker);
 /* The thread's function: runs until the node stops. */
 void *worker_run(void *worker);
+
+/* Runs the background jobs that are due, and times them. Each tick does so. */
+void worker_run_jobs(struct worker *worker);
 
 /* Switches to the node's present view. In the same step it recalls requests that were sent to nodes
  * which no longer lead the slot, so that no later request can overtake them. */

@@ -19,6 +19,7 @@
 #include "node/flash/flash.h"
 #include "node/flash/folder.h"
 #include "node/hotkeys/key_stats.h"
+#include "node/jobs.h"
 #include "node/loop.h"
 #include "node/memory/compaction.h"
 #include "node/memory/evict.h"
@@ -588,6 +589,7 @@ static void init_node(struct node *node)
 {
     node->listeners = node_listeners;
     node->filters = node_filters;
+    node->jobs = node_jobs;
     node->coordinate = transaction_coordinate;
     node->only_reads = arguments_only_read;
     pthread_mutex_init(&node->view_lock, NULL);

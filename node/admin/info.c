@@ -615,6 +615,7 @@ static const struct {
     {"cluster", "Cluster", write_cluster, false},
     {"torc", "Torc", write_torc, false},
     {"load", "Load", info_write_load, false},
+    {"jobs", "Jobs", info_write_jobs, true},
     {"links", "Links", info_write_links, true},
     {"curve", "Curve", info_write_curve, true},
     {"flash", "Flash", flash_write_info, false},

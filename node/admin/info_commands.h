@@ -24,6 +24,7 @@ void info_write_errors(struct buf *out, struct node *node, const struct call *ca
 void info_write_advice(struct buf *out, struct node *node);
 void info_write_latencies(struct buf *out, struct node *node, const struct call *call);
 void info_write_load(struct buf *out, struct node *node, const struct call *call);
+void info_write_jobs(struct buf *out, struct node *node, const struct call *call);
 void info_write_links(struct buf *out, struct node *node, const struct call *call);
 void info_write_curve(struct buf *out, struct node *node, const struct call *call);
 /* True if the call is INFO prefixes. It has then replied, or was deferred to a helper. */

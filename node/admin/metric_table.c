@@ -327,6 +327,7 @@ const struct plain_metric plain_metrics[] = {
 };
 
 #define CURVE_POINT "curve_point", "factor", "factor"
+#define JOB "job_", "job_name", NULL /* Prometheus reserves the label `job` */
 #define TENANT "tenant_", "tenant", NULL
 #define LINK "link", "peer", "address"
 #define NAMED_PREFIX "named_prefix", "prefix", "prefix"
@@ -347,6 +348,9 @@ const struct labeled_metric labeled_metrics[] = {
      {"failed_calls", "redis_commands_failed_calls_total", COUNTER, "Calls that failed."}},
     {"errorstat_", "err", NULL, {"count", "redis_errors_total", COUNTER, "Error replies."}},
     {"evicted_for_", "cause", NULL, {"keys", "torc_evictions_total", COUNTER, "Evicted keys."}},
+    {JOB, {"calls", "torc_job_calls_total", COUNTER, "Steps of the background job."}},
+    {JOB, {"usec", "torc_job_duration_seconds_total", COUNTER, "Time of those steps.", MICRO}},
+    {JOB, {"max_usec", "torc_job_longest_seconds", GAUGE, "Time of the longest step.", MICRO}},
     {TENANT,
      {"bytes", "torc_tenant_bytes", GAUGE, "The tenant's keys that the node leads, with flash."}},
     {TENANT,

@@ -188,6 +188,7 @@ void metrics_write(struct buf *out, struct node *node)
 {
     struct buf text = {0};
     figures_write(&text, node, true);
+    info_write_jobs(&text, node, NULL);
     info_write_links(&text, node, NULL);
     /* INFO omits an empty database, but a graph should show 0 and not a gap. */
     if (info_text_find(buf_bytes(&text), "db0").data == NULL) {

@@ -20,7 +20,6 @@ struct links {
     bool (*is_abandoned)(const struct link_request *request);
     struct link *by_peer[NODES_MAX]; /* by the peer's index; NULL until needed */
     size_t count;                    /* links that were made */
-    uint64_t trim_at_ms;             /* when the owner calls links_trim next; monotonic clock */
 };
 
 /* The link to that peer; NULL without memory. */

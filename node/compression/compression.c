@@ -9,11 +9,9 @@
 #include "node/os/thread.h"
 #include "node/store/keys/observer.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
-/* A tick walks for so long. The shorter slice takes 1 % of the time, and few clients notice it. */
-#define SLICE_US 100
-#define HURRIED_SLICE_US 250
 #define STEPS_PER_CALL 8
 #define FILL_MAX 1000
 
@@ -314,10 +312,9 @@ static enum walk_goal choose_walk(const struct node *node, int fill, enum walk_n
     return chosen;
 }
 
-enum compression_pace compression_pace(const struct worker *worker)
+enum compression_pace compression_pace(const struct node *node)
 {
-    const struct node *node = worker->node;
-    if (!LOAD(node->uses_compression) || worker->index != 0) {
+    if (!LOAD(node->uses_compression)) {
         return COMPRESSION_IDLE;
     }
     const int fill = compression_fill(node);
@@ -328,12 +325,11 @@ enum compression_pace compression_pace(const struct worker *worker)
                                                        : COMPRESSION_IDLE;
 }
 
-static void walk_for_a_while(struct worker *worker)
+void compression_walk(struct worker *worker, uint64_t now_ms, uint64_t deadline_us)
 {
-    const enum compression_pace pace = compression_pace(worker);
-    const uint64_t until_us =
-        clock_monotonic_us() + (pace == COMPRESSION_HURRIED ? HURRIED_SLICE_US : SLICE_US);
-    for (bool goes_on = pace != COMPRESSION_IDLE; goes_on;) {
+    (void)now_ms;
+    assert(worker->index == 0);
+    for (bool goes_on = true; goes_on;) {
         struct compressor *compressor = compressor_begin(worker);
         if (compressor == NULL) {
             return;
@@ -345,7 +341,7 @@ static void walk_for_a_while(struct worker *worker)
         }
         compressor_end(compressor);
         goes_on = goal != WALKS && !LOAD(worker->node->compression->is_training) &&
-                  clock_monotonic_us() < until_us;
+                  clock_monotonic_us() < deadline_us;
     }
 }
 
@@ -374,7 +370,6 @@ void compression_tick(struct worker *worker, uint64_t now_ms)
     if (LOAD(node->uses_compression) || compression_is_on(node)) {
         follow_options(node, compression_fill(node));
         watch_growth(node, now_ms);
-        walk_for_a_while(worker);
     }
 }
 

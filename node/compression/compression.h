@@ -38,10 +38,14 @@ void compression_end_thread(struct worker *thread);
 
 /* Acts on worker->compression->notes. Call it before the worker sleeps, if there are any. */
 void compression_step(struct worker *worker);
+/* A job of each worker: tries its late notes again. Worker 0 also decides which walks are needed.
+ */
 void compression_tick(struct worker *worker, uint64_t now_ms);
 enum compression_pace { COMPRESSION_IDLE, COMPRESSION_BUSY, COMPRESSION_HURRIED };
-/* How often the worker should tick. */
-enum compression_pace compression_pace(const struct worker *worker);
+/* How much the walks are needed. */
+enum compression_pace compression_pace(const struct node *node);
+/* A job of worker 0: goes on with the walks that are needed. */
+void compression_walk(struct worker *worker, uint64_t now_ms, uint64_t deadline_us);
 /* Compresses for a moment, until the led slots have shrunk by `wanted` bytes. Returns by how many
  * they have. Call it before evicting. */
 int64_t compression_make_room(struct worker *thread, int64_t wanted);

@@ -511,7 +511,8 @@ static const struct config_option options[] = {
      .changeable = true,
      .shared = true,
      .initial = "0",
-     .help = "LATENCY records commands that run for this many milliseconds; 0: none (default 0)"},
+     .help = "LATENCY records commands and background work that take this many milliseconds; "
+             "0: none (default 0)"},
     {.name = "info-scope",
      .argument = "SCOPE",
      .group = CONFIG_GROUP_OPERATION,

@@ -106,8 +106,10 @@ static void publish(struct node *node, bool may_tell)
     }
 }
 
-void balancer_tick(struct node *node)
+void balancer_tick(struct worker *worker, uint64_t now_ms)
 {
+    (void)now_ms;
+    struct node *node = worker->node;
     struct balancer *balancer = &node->balancer;
     if (node->worker_count == 1) {
         return;

@@ -54,8 +54,8 @@ struct worker_moves {
 
 /* Each worker's thread calls it first. */
 void balancer_enter(struct worker *worker);
-/* Worker 0. */
-void balancer_tick(struct node *node);
+/* A job of worker 0. */
+void balancer_tick(struct worker *worker, uint64_t now_ms);
 /* Any thread. */
 struct width balancer_width(const struct node *node);
 /* Decodes worker_moves.order. *round tells it from the orders of other rounds. */

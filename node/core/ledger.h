@@ -156,6 +156,19 @@ static inline uint64_t ledger_unread(const struct ledger *ledger)
 }
 /* True if replies that clients have not read have put the node under pressure. */
 bool ledger_lacks_for_replies(const struct node *node);
+/* True while the last plan asks for eviction. */
+static inline bool ledger_has_plan(const struct ledger *ledger)
+{
+    return atomic_load_explicit(&ledger->planned_max, memory_order_relaxed) != INT64_MAX;
+}
+
+/* True while somebody waits for memory, or a plan for eviction is due or under way. */
+static inline bool ledger_is_making_room(const struct ledger *ledger)
+{
+    return ledger_has_waiters(ledger) || ledger_has_plan(ledger) ||
+           atomic_load_explicit(&ledger->plan_is_due, memory_order_relaxed);
+}
+
 /* True while the node may have more keys than it can keep. It sends no slots to others then. */
 static inline bool ledger_is_behind(const struct ledger *ledger)
 {

@@ -48,6 +48,7 @@ struct credentials;
 struct flash;
 struct handshaker;
 struct helpers;
+struct job;
 struct key_listener;
 struct key_stats;
 struct observe;
@@ -139,6 +140,7 @@ struct node {
     struct ev_loop *control_loop;
     const struct key_listener *const *listeners; /* ends with NULL: see key_listener.h */
     const struct session_filter *const *filters; /* ends with NULL: see session_filter.h */
+    const struct job *jobs;                      /* see job_schedule.h */
     /* Executes a request whose keys are in several slots; request_returned follows. False:
      * there is no memory. See transactions/commit/coordinator.h. */
     bool (*coordinate)(struct request *request);
@@ -257,6 +259,7 @@ struct node {
      * (monotonic ms) * 1000 + the thousandths of its copied slots that may stay. */
     _Atomic uint64_t room_request;
     _Atomic int64_t overrun_max;                  /* the most of any call: see call.overrun */
+    _Atomic uint64_t job_longest_us[JOBS_MAX];    /* of one step, by row of `jobs` */
     _Atomic uint64_t replica_room_until_ms;       /* see memory/replica_room.h; monotonic clock */
     _Atomic bool evicts_for_replica;              /* worker 0 has more to evict for a replica */
     _Atomic uint32_t waiting_commands;            /* queued in this node's slots: see blocking.h */
@@ -268,7 +271,7 @@ struct node {
     _Atomic bool compact_tables;   /* the present round of compaction moves only tables */
     _Atomic size_t helper_freeing; /* bytes that a helper is to free: see deferred_free.h */
     _Atomic bool compact_pressed;  /* memory is short: compact with the shortest ticks */
-    _Atomic bool compact_urgent;   /* a fifth of the pages is unused: compact for longer */
+    _Atomic bool compact_urgent;   /* a fifth of the pages is unused: compact more often */
     _Atomic uint64_t memory_peak;  /* peak bytes of keys and values, sampled each second */
     _Atomic uint64_t allocator_allocated, allocator_active;     /* see allocator.h; each second */
     _Atomic uint32_t operations_per_second;                     /* commands in the last second */

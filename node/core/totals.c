@@ -222,6 +222,9 @@ void node_stats_reset(struct node *node)
     sum_errors(node, &base->errors);
     base->objects_freed = count_freed(node);
     atomic_store(&node->overrun_max, 0);
+    for (size_t row = 0; row < JOBS_MAX; row++) {
+        atomic_store(&node->job_longest_us[row], 0);
+    }
     pthread_mutex_unlock(&base->lock);
     node_restart_timing(node);
 }

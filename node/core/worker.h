@@ -14,6 +14,7 @@
 #include "node/core/answer.h"
 #include "node/core/call_tally.h"
 #include "node/core/headroom.h"
+#include "node/core/job_schedule.h"
 #include "node/core/node.h"
 #include "node/core/overload.h"
 #include "node/core/overruns.h"
@@ -127,7 +128,7 @@ struct slot_route {
 /* Each request that waits is in one of these lists, by its reason: see requests/machine/request.h.
  */
 struct wait_lists {
-    struct request *held;           /* retried at each tick, and when a view comes */
+    struct request *held;           /* retried every 10 ms, and when a view comes */
     struct request *unacknowledged; /* wait for the replicas' acknowledgements */
     struct request *publishers;     /* whose messages are due, in order: see replies.h */
     struct request *others;         /* each is woken by an event of advance.h */
@@ -243,6 +244,7 @@ struct worker {
     ev_prepare before_sleep;
     ev_idle more_to_do; /* active: the loop does not sleep */
     ev_timer tick;
+    enum job_pace pace;      /* of `tick` */
     const struct view *view; /* the view it works with; NULL before it has one */
     uint64_t view_epoch;
     struct worker_groups groups;
@@ -295,7 +297,6 @@ struct worker {
     struct connection *pushing;           /* clients with messages to send, the oldest first */
     struct connection *corked;            /* see requests/replies/cork.h */
     struct connection *unread;            /* clients that have not read all their replies */
-    uint64_t unread_look_at_ms;           /* when to check them next; monotonic clock */
     struct read_ahead *reading_ahead;     /* see requests/client/read_ahead.h */
     uint64_t moving_until_ms;        /* 0 = its clients were not told to move; monotonic clock */
     struct connection *room_holders; /* clients with memory for a request: see large_request.h */
@@ -334,8 +335,9 @@ struct worker {
     bool key_uses_due;
     uint32_t sent_total;   /* sum of all `sent`: usually 0, and then the table is not read */
     uint16_t sweep_slot;   /* where the expiry sweep goes on */
-    uint64_t sweep_due_ms; /* when that sweep has work again, as of its last tick; wall clock */
-    bool sweep_behind;     /* the expiry sweep has more to do than its budget allows */
+    uint64_t sweep_due_ms; /* when that sweep has work again, as of its last step; wall clock */
+    bool sweep_behind;     /* the expiry sweep has more to do than its slice allows */
+    struct job_schedule schedule;
     struct evictor evictor;
     struct compression_thread *compression; /* see value_notes.h */
     unsigned compact_slot;                  /* where compaction goes on */
@@ -343,8 +345,7 @@ struct worker {
     int64_t compact_ahead; /* bytes that compaction has passed before evictions paid for them */
     int64_t led_after_eviction; /* what the last write that evicted aimed at; 0 = none has */
     uint64_t accept_paused_until_ms;
-    uint64_t resets_sought_ms; /* see connections_tick; monotonic clock */
-    uint64_t freed_at_us;      /* when it last freed part of a big value; monotonic clock */
+    uint64_t freed_at_us; /* when it last freed part of a big value; monotonic clock */
     /* Worker 0: node->room_request as last sent. */
     uint64_t room_request;
     struct flush_run *flush; /* of worker 0; usually NULL: see delayed_flush.h */

@@ -324,6 +324,9 @@ static void survey(struct worker *worker, uint64_t now_ms)
 void flash_tick(struct worker *worker, uint64_t now_ms)
 {
     struct flash *flash = worker->node->flash;
+    if (flash == NULL) {
+        return;
+    }
     loads_retry_failures(flash_thread_of(worker), worker);
     if (worker->index == 0 && now_ms >= flash->survey_at_ms) {
         flash->survey_at_ms = now_ms + SURVEY_MS;

@@ -11,7 +11,7 @@
 
 struct worker;
 
-/* Call it at each tick, and after each new view. */
+/* A job of each worker. Also call it after each new view. */
 void group_steps_tick(struct worker *worker, uint64_t now_ms);
 /* Call it when the worker ends. */
 void group_steps_stop(struct worker *worker);

@@ -4,7 +4,6 @@
 #include "node/core/peers.h"
 #include "node/core/worker.h"
 #include "node/memory/evict.h"
-#include "node/memory/memory.h"
 #include "node/os/clock.h"
 #include "node/requests/machine/advance.h"
 #include "node/requests/machine/join.h"
@@ -96,22 +95,35 @@ static void begin_eviction(struct room_check *self, uint64_t excess)
     self->evictor.ignores_turnover = true;
 }
 
-/* Gives up when the slot has stopped shrinking: no victim is left, or clients write too fast. */
-static void evict_for_a_while(struct room_check *self, uint64_t now_ms)
+static bool step_in_slot(void *context, uint64_t freed, struct eviction *done)
 {
-    struct worker *worker = self->join.worker;
+    (void)freed;
+    struct room_check *self = context;
     const struct evict_scope scope = {.cause = EVICTED_FOR_MEMORY,
                                       .replica = COPY_PEER_NONE,
                                       .slot_plus_one = (uint16_t)(group_of(self)->slot + 1),
                                       .slot_bytes_max = UINT64_MAX,
                                       .value_bytes_max = UINT64_MAX};
-    const uint64_t until_us = clock_monotonic_us() + MEMORY_SLICE_US;
-    uint64_t bytes = UINT64_MAX;
-    while (measure_slot(self, &bytes) && bytes > self->slot_bytes_max &&
-           clock_monotonic_us() < until_us) {
-        if (evict_some(worker, &self->evictor, &scope, bytes - self->slot_bytes_max).found_none) {
-            break;
-        }
+    uint64_t bytes = 0;
+    if (!measure_slot(self, &bytes)) {
+        *done = (struct eviction){.met_lock = true};
+        return true;
+    }
+    if (bytes <= self->slot_bytes_max) {
+        return false;
+    }
+    *done = evict_some(self->join.worker, &self->evictor, &scope, bytes - self->slot_bytes_max);
+    return true;
+}
+
+/* Gives up when the slot has stopped shrinking: no victim is left, or clients write too fast. */
+static void shrink_slot(struct room_check *self, uint64_t now_ms, uint64_t deadline_us)
+{
+    struct worker *worker = self->join.worker;
+    (void)evict_until((struct evict_goal){step_in_slot, self}, deadline_us);
+    uint64_t bytes = 0;
+    if (!measure_slot(self, &bytes)) {
+        bytes = UINT64_MAX;
     }
     if (bytes < self->least_bytes) {
         self->least_bytes = bytes;
@@ -196,19 +208,26 @@ void room_check_destroy(struct worker *worker)
     }
 }
 
+void room_check_evict(struct worker *worker, uint64_t now_ms, uint64_t deadline_us)
+{
+    assert(worker->index == 0);
+    struct room_check *self = worker->groups.room_check;
+    if (self == NULL || self->epoch != worker->view_epoch || self->slot_bytes_max == 0) {
+        return;
+    }
+    shrink_slot(self, now_ms, deadline_us);
+    if (self->awaits_eviction && !self->is_evicting) {
+        self->awaits_eviction = false;
+        worker->groups.begun_ms = now_ms; /* the time for failed checks begins anew */
+        ask_nodes(self);
+    }
+}
+
 void room_check_tick(struct worker *worker, uint64_t now_ms)
 {
     assert(worker->index == 0);
     const struct key_groups *groups = worker->groups.now;
     struct room_check *self = worker->groups.room_check;
-    if (self != NULL && self->epoch == worker->view_epoch && self->slot_bytes_max != 0) {
-        evict_for_a_while(self, now_ms);
-        if (self->awaits_eviction && !self->is_evicting) {
-            self->awaits_eviction = false;
-            worker->groups.begun_ms = now_ms; /* the time for failed checks begins anew */
-            ask_nodes(self);
-        }
-    }
     if (self != NULL && self->epoch == worker->view_epoch &&
         (!self->failed || self->join.children != NULL)) {
         return;

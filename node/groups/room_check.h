@@ -13,7 +13,9 @@
 struct worker;
 
 void room_check_tick(struct worker *worker, uint64_t now_ms);
-/* True while the worker should tick as often as it can. Any worker. */
+/* A job of worker 0: evicts keys of the group that is to be removed. */
+void room_check_evict(struct worker *worker, uint64_t now_ms, uint64_t deadline_us);
+/* True while that job should run as often as it can. */
 bool room_check_needs_haste(const struct worker *worker);
 void room_check_destroy(struct worker *worker);
 

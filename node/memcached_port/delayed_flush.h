@@ -15,7 +15,7 @@
 struct node;
 struct worker;
 
-/* Worker 0 calls it at each tick. `now_ms` is of the monotonic clock. */
+/* A job of worker 0. `now_ms` is of the monotonic clock. */
 void delayed_flush_tick(struct worker *worker, uint64_t now_ms);
 /* When the worker ends. */
 void delayed_flush_stop(struct worker *worker);

@@ -16,7 +16,7 @@
  * not for fewer bytes than COMPACT_BYTES_MIN. */
 #define COMPACT_PERCENT 8
 #define COMPACT_SHORT_PERCENT 3   /* while holes would cost keys */
-#define COMPACT_URGENT_PERCENT 20 /* from there on compaction gets twice the time */
+#define COMPACT_URGENT_PERCENT 20 /* from there on compaction runs twice as often */
 #define COMPACT_BYTES_MIN (8u * 1024 * 1024)
 #define COMPACT_LOOKS 10  /* measurements between two reads of the allocator's statistics */
 #define COMPACT_PAUSE 300 /* measurements that a pause lasts at least, unless memory is short */
@@ -98,10 +98,8 @@ void compaction_follow_eviction(struct worker *worker, uint64_t bytes)
         !is_compacting(worker)) {
         return;
     }
-    const bool is_beyond_limit =
-        atomic_load_explicit(&node->ledger.resident, memory_order_relaxed) >
-        (int64_t)ledger_watermark(node, WATERMARK_LIMIT);
-    worker->compact_ahead -= (int64_t)bytes * (is_beyond_limit ? PACE_BEYOND_LIMIT : PACE);
+    worker->compact_ahead -=
+        (int64_t)bytes * (memory_is_beyond_limit(node) ? PACE_BEYOND_LIMIT : PACE);
     if (worker->compact_ahead < 0) {
         const int64_t passed = (int64_t)step(worker);
         /* What one step cannot catch up on is left to the ticks. */
@@ -110,14 +108,12 @@ void compaction_follow_eviction(struct worker *worker, uint64_t bytes)
     }
 }
 
-void compaction_tick(struct worker *worker)
+void compaction_tick(struct worker *worker, uint64_t now_ms, uint64_t deadline_us)
 {
+    (void)now_ms;
     struct node *node = worker->node;
-    const bool is_urgent = atomic_load_explicit(&node->compact_urgent, memory_order_relaxed);
-    const uint64_t until_us =
-        clock_monotonic_us() + (uint64_t)MEMORY_SLICE_US * (is_urgent ? 2 : 1);
     for (bool has_time = true; has_time && is_compacting(worker);
-         has_time = clock_monotonic_us() < until_us) {
+         has_time = clock_monotonic_us() < deadline_us) {
         (void)step(worker);
     }
     /* Moved values touch new pages, while their old pages stay resident until a purge. Measuring

@@ -22,8 +22,8 @@ void compaction_watch(struct node *node, int64_t needed, bool pressed);
  * may be too rare for that. So the round goes on in proportion, by at most a thousand keys. No slot
  * lock may be held. */
 void compaction_follow_eviction(struct worker *worker, uint64_t bytes);
-/* Takes steps for a part of the worker's tick. */
-void compaction_tick(struct worker *worker);
+/* A job of each worker: goes on with its part of the round. */
+void compaction_tick(struct worker *worker, uint64_t now_ms, uint64_t deadline_us);
 /* Frees what the last round has used. No worker may be compacting. */
 void compaction_deinit(struct node *node);
 

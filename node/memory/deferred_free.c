@@ -8,8 +8,9 @@
 
 #include <stdlib.h>
 
-#define STEP_BLOCKS 256u /* about 50 us */
-#define WRITE_US (2 * (uint64_t)MEMORY_SLICE_US)
+#define STEP_BLOCKS 256u   /* about 50 us */
+#define HELPER_TURN_US 450 /* a helper frees for so long, and then sleeps for as long */
+#define WRITE_US 900u
 #define KEEP_UP_US (250u * 1000)
 #define BEHIND_BYTES (128u * 1024 * 1024)
 
@@ -41,8 +42,8 @@ static void run(struct task *task, struct worker *helper, bool stopping)
         atomic_store(&node->helper_freeing, left);
         /* Yield the core between steps. Otherwise the scheduler would preempt a step, perhaps under
          * a lock of the allocator that a worker needs. */
-        if (clock_monotonic_us() - rested_us >= MEMORY_SLICE_US) {
-            helpers_sleep(helper, MEMORY_SLICE_US * 1000L);
+        if (clock_monotonic_us() - rested_us >= HELPER_TURN_US) {
+            helpers_sleep(helper, HELPER_TURN_US * 1000L);
             rested_us = clock_monotonic_us();
         }
     }
@@ -99,13 +100,21 @@ void deferred_free_arguments(struct worker *worker, struct argument_list *list)
 
 /* ---- on the workers ---- */
 
-static void free_for(struct worker *worker, uint64_t started_us, uint64_t budget_us)
+/* The first step does not depend on the clock. */
+static void free_until(struct worker *worker, uint64_t deadline_us)
 {
-    uint64_t now_us = started_us;
-    while (now_us - started_us < budget_us && free_step(worker->node) > 0) {
-        now_us = clock_monotonic_us();
+    bool has_more = true;
+    do {
+        has_more = free_step(worker->node) > 0;
+        worker->freed_at_us = clock_monotonic_us();
+    } while (has_more && worker->freed_at_us < deadline_us);
+}
+
+static void free_for(struct worker *worker, uint64_t now_us, uint64_t time_us)
+{
+    if (time_us > 0) {
+        free_until(worker, now_us + time_us);
     }
-    worker->freed_at_us = now_us;
 }
 
 bool deferred_free_is_behind(const struct node *node)
@@ -115,11 +124,12 @@ bool deferred_free_is_behind(const struct node *node)
            (waiting > atomic_load(&node->helper_freeing) + BEHIND_BYTES || memory_is_short(node));
 }
 
-void deferred_free_tick(struct worker *worker)
+void deferred_free_tick(struct worker *worker, uint64_t now_ms, uint64_t deadline_us)
 {
+    (void)now_ms;
     start_helper(worker);
     if (deferred_free_needs_ticks(worker->node)) {
-        free_for(worker, clock_monotonic_us(), MEMORY_SLICE_US);
+        free_until(worker, deadline_us);
     }
 }
 

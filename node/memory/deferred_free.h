@@ -1,8 +1,8 @@
 /*
  * Frees big values in small steps, like lazy freeing in Redis. A value is first unlinked from its
  * slot, so it delays nobody (see store_free_some). All workers share the rest of the work: each
- * spends half a millisecond of every tick on it, and more while memory is short or much is waiting
- * to be freed. Huge amounts go to a helper, if one is idle.
+ * has a job for it, which runs more often while memory is short or much is waiting to be freed.
+ * Huge amounts go to a helper, if one is idle.
  */
 #ifndef TORC_NODE_MEMORY_DEFERRED_FREE_H
 #define TORC_NODE_MEMORY_DEFERRED_FREE_H
@@ -24,9 +24,8 @@ static inline uint64_t node_objects_freeing(const struct node *node)
 bool deferred_free_is_behind(const struct node *node);
 /* True if memory waits to be freed, and the workers have to do it. Any thread. */
 bool deferred_free_needs_ticks(const struct node *node);
-/* Called at each tick of a worker. No slot lock may be held; the same holds for the functions
- * below. */
-void deferred_free_tick(struct worker *worker);
+/* A job of each worker. No slot lock may be held; the same holds for the functions below. */
+void deferred_free_tick(struct worker *worker, uint64_t now_ms, uint64_t deadline_us);
 /* Called before a write while memory is short. Takes at most a millisecond, and at most half of the
  * time if writes follow one another closely. */
 void deferred_free_make_room(struct worker *worker);

@@ -24,7 +24,8 @@
 
 #define CLEANING_MS_MAX 10000 /* a change of key groups that is stuck must not stop eviction */
 
-enum evict_progress { EVICT_DONE, EVICT_MORE, EVICT_NONE, EVICT_NEEDLESS };
+/* The last two end a search. */
+enum evict_progress { EVICT_DONE, EVICT_MORE, EVICT_LOCKED, EVICT_NONE, EVICT_NEEDLESS };
 
 /* Slot lock held. */
 static bool is_in_scope(struct slot *slot, const struct evict_scope *scope)
@@ -224,10 +225,11 @@ static enum evict_progress look(struct worker *worker, struct evictor *evictor,
             return EVICT_NEEDLESS;
         }
         evictor_skip(evictor);
-        return EVICT_MORE;
+        return EVICT_LOCKED;
     }
     const bool may_delete = maintenance_may_delete(worker, slot);
-    if (!may_delete && slot->copy.role == COPY_PRIMARY) {
+    const bool is_held = !may_delete && slot->copy.role == COPY_PRIMARY;
+    if (is_held) {
         evictor->doubtful_rounds = DOUBTFUL_ROUNDS;
     }
     if (may_delete && is_in_scope(slot, scope)) {
@@ -244,7 +246,7 @@ static enum evict_progress look(struct worker *worker, struct evictor *evictor,
         evictor_skip(evictor);
     }
     slot_unlock(slot);
-    return EVICT_MORE;
+    return is_held ? EVICT_LOCKED : EVICT_MORE;
 }
 
 /* A list or stream without an expiry is seldom a cache: it usually is a queue of accepted jobs. */
@@ -356,7 +358,7 @@ static enum evict_progress take(struct worker *worker, struct evictor *evictor,
     struct slot *slot = &node->slots[evictor_choose(evictor, node->store)];
     /* A long command may be waiting for room to read this very key. */
     if (slot_is_busy(slot) || !slot_try_lock(slot)) {
-        return EVICT_MORE;
+        return EVICT_LOCKED;
     }
     struct keyspace *keys = slot_keys(slot);
     const struct object *victim =
@@ -410,6 +412,7 @@ struct eviction evict_some(struct worker *worker, struct evictor *evictor,
     enum evict_progress progress = EVICT_DONE;
     uint64_t bytes = 0;
     unsigned evicted = 0;
+    bool met_lock = false;
     for (unsigned step = 0; step < (evictor->is_dry ? DRY_STEPS_MAX : STEPS_MAX) &&
                             evicted < EVICTIONS_MAX && bytes < wanted && progress < EVICT_NONE;
          step++) {
@@ -422,7 +425,31 @@ struct eviction evict_some(struct worker *worker, struct evictor *evictor,
         progress = evictor_must_look(evictor) ? look(worker, evictor, scope)
                                               : take(worker, evictor, scope, &bytes);
         evicted += progress == EVICT_DONE;
+        met_lock |= progress == EVICT_LOCKED;
     }
-    return (struct eviction){bytes, progress == EVICT_NONE, evictor->is_dry,
-                             progress == EVICT_NEEDLESS};
+    return (struct eviction){.bytes = bytes,
+                             .found_none = progress == EVICT_NONE,
+                             .is_dry = evictor->is_dry,
+                             .is_needless = progress == EVICT_NEEDLESS,
+                             .met_lock = met_lock};
+}
+
+struct evict_result evict_until(struct evict_goal goal, uint64_t deadline_us)
+{
+    uint64_t bytes = 0;
+    struct eviction done;
+    while (goal.step(goal.context, bytes, &done)) {
+        bytes += done.bytes;
+        if (done.found_none) {
+            return (struct evict_result){EVICT_FOUND_NONE, bytes};
+        }
+        if (done.is_needless) {
+            return (struct evict_result){EVICT_MUST_WAIT, bytes};
+        }
+        /* The transaction that has locked the slot may need this worker to end. */
+        if ((done.bytes == 0 && done.met_lock) || clock_monotonic_us() >= deadline_us) {
+            return (struct evict_result){EVICT_PAUSED, bytes};
+        }
+    }
+    return (struct evict_result){EVICT_REACHED_GOAL, bytes};
 }

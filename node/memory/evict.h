@@ -40,6 +40,7 @@ struct eviction {
     bool found_none;  /* a whole round has found no more keys that may be evicted; or no lease */
     bool is_dry;      /* neither this search nor the last whole round has found such a key */
     bool is_needless; /* another worker is making the room, or the disk is */
+    bool met_lock;    /* the search had to skip a slot that is locked, or that is not served now */
 };
 
 /* True while a search index has yet to free the entries of many deleted keys. Entries are often
@@ -61,5 +62,30 @@ bool evict_one(struct worker *worker, struct slot *slot, struct keyspace *keys,
  * held. */
 struct eviction evict_some(struct worker *worker, struct evictor *evictor,
                            const struct evict_scope *scope, uint64_t wanted);
+
+/* What evict_until works towards. Other threads write and evict meanwhile, so each step measures
+ * the excess anew. */
+struct evict_goal {
+    /* Frees a part of the excess, as a rule by one call of evict_some, and sets *done. False if
+     * there is no excess. `freed`: the bytes of the earlier steps. */
+    bool (*step)(void *context, uint64_t freed, struct eviction *done);
+    void *context;
+};
+
+enum evict_end {
+    EVICT_REACHED_GOAL,
+    EVICT_FOUND_NONE,
+    EVICT_MUST_WAIT, /* for whatever else is making the room */
+    EVICT_PAUSED,    /* at the deadline, or at a locked slot */
+};
+
+struct evict_result {
+    enum evict_end end;
+    uint64_t bytes; /* of all steps */
+};
+
+/* Takes steps until the goal is reached, or the deadline has passed on the monotonic clock. It
+ * always takes the first step. No slot lock may be held. */
+struct evict_result evict_until(struct evict_goal goal, uint64_t deadline_us);
 
 #endif

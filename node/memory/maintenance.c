@@ -20,7 +20,6 @@
 #include <string.h>
 
 #define SWEEP_KEYS_PER_SLOT 64 /* deleted while holding a slot's lock */
-#define SWEEP_BUDGET_US 350    /* of each tick: a command may have to wait so long */
 /* A write is acknowledged only after the deletions ahead of it in the stream. So if a replica's
  * backlog is larger than this, a tick deletes only one batch in that slot. */
 #define SWEEP_BACKLOG_BYTES (128u * 1024)
@@ -71,7 +70,8 @@ struct sweep {
     struct worker *worker;
     struct slot *slot;
     struct expiry_hints *hints;
-    uint64_t ends_us; /* monotonic clock; 0 = no slot was due yet */
+    uint64_t deadline_us; /* monotonic clock */
+    bool has_begun;       /* it has come to a slot that is due */
 };
 
 /* Removes some expired fields of a hash, or messages of a stream, and tells the replicas. */
@@ -153,12 +153,12 @@ void maintenance_renew_hint(struct node *node, const struct slot *slot)
     expiry_hints_set(store_expiry_hints(node->store), slot->copy.index, soonest_ms);
 }
 
-/* The budget begins with the first slot, so each tick makes progress. */
+/* The first batch does not depend on the clock, so each sweep makes progress. */
 static bool is_out_of_time(struct sweep *sweep)
 {
-    const uint64_t now_us = clock_monotonic_us();
-    sweep->ends_us = sweep->ends_us == 0 ? now_us + SWEEP_BUDGET_US : sweep->ends_us;
-    return now_us > sweep->ends_us;
+    const bool is_first = !sweep->has_begun;
+    sweep->has_begun = true;
+    return !is_first && clock_monotonic_us() > sweep->deadline_us;
 }
 
 /* Sweeps a slot that is due. False: the sweep must pause, and go on with this slot. */
@@ -201,20 +201,17 @@ static bool may_sweep(const struct worker *worker)
            !atomic_load_explicit(&worker->node->keeps_expired, memory_order_relaxed);
 }
 
-bool maintenance_sweep_is_due(const struct worker *worker, double seconds)
-{
-    return worker->sweep_due_ms <= worker->now_wall_ms + (uint64_t)(seconds * 1000);
-}
-
 /* A worker sweeps the groups whose number modulo the number of workers is its own index. */
-bool maintenance_sweep(struct worker *worker)
+bool maintenance_sweep(struct worker *worker, uint64_t deadline_us)
 {
     const unsigned workers = worker->node->worker_count;
     worker->sweep_due_ms = HINT_NEVER;
     if (!may_sweep(worker)) {
         return false;
     }
-    struct sweep sweep = {.worker = worker, .hints = store_expiry_hints(worker->node->store)};
+    struct sweep sweep = {.worker = worker,
+                          .hints = store_expiry_hints(worker->node->store),
+                          .deadline_us = deadline_us};
     for (unsigned passed = worker->index; passed < HINT_GROUPS; passed += workers) {
         const unsigned group = worker->sweep_slot / HINT_GROUP_SLOTS;
         /* The hint from before the sweep: where keys have just expired, new ones may soon. */

@@ -7,14 +7,15 @@
 
 #include "base/attributes.h"
 #include "node/config/event_classes.h"
+#include "node/core/worker.h"
 
 #include <stdbool.h>
+#include <stdint.h>
 
 struct keyspace;
 struct node;
 struct object;
 struct slot;
-struct worker;
 
 /* True if this node may expire or evict keys of the slot. As with any write, it must serve the slot
  * and have a lease. Slot lock held. */
@@ -24,12 +25,15 @@ bool maintenance_may_delete(const struct worker *worker, const struct slot *slot
  * primary. Slot lock held. */
 void maintenance_delete(struct worker *worker, struct slot *slot, struct keyspace *keys,
                         const struct object *object, enum event_class why);
-/* Deletes expired keys in this worker's share of the slots, within a time budget. It visits only
- * the slots that are due: see store/keys/expiry_hints.h. True if the budget ran out, so that there
- * is probably more to delete. */
-bool maintenance_sweep(struct worker *worker);
-/* True if the worker's last sweep found work, or a key that expires within so many seconds. */
-bool maintenance_sweep_is_due(const struct worker *worker, double seconds);
+/* Deletes expired keys in this worker's share of the slots, until the deadline. It visits only the
+ * slots that are due: see store/keys/expiry_hints.h. True if it had to pause, so that there is
+ * probably more to delete. */
+bool maintenance_sweep(struct worker *worker, uint64_t deadline_us);
+/* True if the worker's last sweep found work, or a key that expires within that time. */
+static inline bool maintenance_sweep_is_due(const struct worker *worker, uint64_t within_ms)
+{
+    return worker->sweep_due_ms <= worker->now_wall_ms + within_ms;
+}
 /* Sets the slot's hint of expiry by its keys. Only a primary deletes keys, so other slots get no
  * hint, and this must be called when a slot becomes primary. Slot lock held. */
 void maintenance_renew_hint(struct node *node, const struct slot *slot);

@@ -15,10 +15,11 @@
 
 #include <assert.h>
 
-#define COUNT_MS 100     /* between two looks at the slots and at the process */
-#define HURRIED_MS 10    /* between two looks at the process, while room is being made */
-#define ASK_AGAIN_MS 150 /* primaries are asked again when their deletions have arrived */
-#define SPARED_LOOKS 4   /* between two purges: the overhead needs two samples a second */
+#define COUNT_MS 100       /* between two looks at the slots and at the process */
+#define HURRIED_MS 10      /* between two looks at the process, while room is being made */
+#define ASK_AGAIN_MS 150   /* primaries are asked again when their deletions have arrived */
+#define FLASH_SLICE_US 450 /* of eviction for the flash file, in one round of the loop */
+#define SPARED_LOOKS 4     /* between two purges: the overhead needs two samples a second */
 
 /* Bytes that a write may leave for the worker's next writes to evict: see due_for_write. */
 #define UNPAID_BYTES_MAX (64 * 1024)
@@ -46,6 +47,11 @@ static bool will_shrink(const struct node *node, bool in_led)
 bool memory_is_short(const struct node *node)
 {
     return limit_of(node) != 0 && ledger_free(node) < (int64_t)node_freeing(node);
+}
+
+bool memory_is_beyond_limit(const struct node *node)
+{
+    return limit_of(node) != 0 && LOAD(node->ledger.resident) > (int64_t)limit_of(node);
 }
 
 bool memory_never_holds(struct node *node, uint64_t size, bool may_pass)
@@ -318,74 +324,103 @@ enum admission memory_admit(struct worker *worker, uint16_t slot, const struct b
     return admit_within_limits(worker, slot, argv, argc, reserved);
 }
 
-/* Evicts down to the limit, and what the ledger's plan asks for. True if more is to be evicted. */
-static bool evict_for_a_while(struct worker *worker)
+/* ---- evicting in the background ---- */
+
+struct memory_goal {
+    struct worker *worker;
+    bool has_searched;
+};
+
+/* A step down to the limit, or to what the ledger's plan asks for. */
+static bool step_to_limit(void *context, uint64_t freed, struct eviction *done)
 {
+    (void)freed;
+    struct memory_goal *goal = context;
+    struct worker *worker = goal->worker;
     struct node *node = worker->node;
     struct ledger *ledger = &node->ledger;
-    uint64_t until_us = 0;
-    uint64_t bytes = 0;
-    bool is_behind = false;
-    while (limit_of(node) != 0 && node_may_evict(node)) {
-        const bool was_shrinking = will_shrink(node, true);
-        const int64_t led = node_led_memory(node);
-        const bool is_over = led > LOAD(ledger->idle_max);
-        const _Atomic int64_t *most = is_over ? &ledger->idle_max : &ledger->planned_max;
-        const int64_t allowed = LOAD(*most);
-        if (led <= allowed) {
-            break;
-        }
-        if (evict_should_wait(node) || evict_awaits_cleaning(worker)) {
-            return true;
-        }
-        const uint64_t now_us = clock_monotonic_us();
-        until_us = until_us == 0 ? now_us + MEMORY_SLICE_US : until_us;
-        if (now_us >= until_us) {
-            is_behind = bytes > 0 || will_shrink(node, true);
-            break;
-        }
-        /* A plan may ask for all keys but those that a request is about to read, whose size is an
-         * estimate. Nobody waits for the last bytes of a plan, so they must not cost those keys. */
-        const int64_t last_bytes = budget_tolerance((int64_t)limit_of(node));
-        /* All workers see this excess, so each takes only its part. */
-        const struct room_wish wish = {.cause = is_over ? EVICTED_FOR_MEMORY : EVICTED_FOR_REQUEST,
-                                       .led_max = most,
-                                       .bytes = (led - allowed) / node->worker_count + 1,
-                                       .victim_max = is_over ? INT64_MAX : LOAD(ledger->victim_max),
-                                       .last_resorts_excess = is_over ? 0 : last_bytes + 1,
-                                       .was_shrinking = was_shrinking};
-        const struct eviction done = evict(worker, wish);
-        if (done.is_needless) {
-            return true;
-        }
-        bytes += done.bytes;
-        if (done.found_none) {
-            break;
-        }
+    const bool was_shrinking = will_shrink(node, true);
+    const int64_t led = node_led_memory(node);
+    const bool is_over = led > LOAD(ledger->idle_max);
+    const _Atomic int64_t *most = is_over ? &ledger->idle_max : &ledger->planned_max;
+    const int64_t allowed = LOAD(*most);
+    if (led <= allowed) {
+        return false;
     }
-    /* A search that finds nothing must not hold up refills, nor take a core until the next plan. */
-    if (until_us != 0 && bytes == 0) {
-        atomic_store(&ledger->planned_max, INT64_MAX);
+    if (evict_should_wait(node) || evict_awaits_cleaning(worker)) {
+        *done = (struct eviction){.is_needless = true};
+        return true;
     }
-    return is_behind;
+    /* A plan may ask for all keys but those that a request is about to read, whose size is an
+     * estimate. Nobody waits for the last bytes of a plan, so they must not cost those keys. */
+    const int64_t last_bytes = budget_tolerance((int64_t)limit_of(node));
+    /* All workers see this excess, so each takes only its part. */
+    const struct room_wish wish = {.cause = is_over ? EVICTED_FOR_MEMORY : EVICTED_FOR_REQUEST,
+                                   .led_max = most,
+                                   .bytes = (led - allowed) / node->worker_count + 1,
+                                   .victim_max = is_over ? INT64_MAX : LOAD(ledger->victim_max),
+                                   .last_resorts_excess = is_over ? 0 : last_bytes + 1,
+                                   .was_shrinking = was_shrinking};
+    goal->has_searched = true;
+    *done = evict(worker, wish);
+    return true;
 }
 
-void memory_use_flash(struct worker *worker)
+/* True if more is to be evicted. */
+static bool evict_to_limit(struct worker *worker, uint64_t deadline_us)
 {
+    struct node *node = worker->node;
+    struct memory_goal goal = {.worker = worker};
+    const struct evict_result result =
+        evict_until((struct evict_goal){step_to_limit, &goal}, deadline_us);
+    if (result.end == EVICT_MUST_WAIT) {
+        return true;
+    }
+    /* A search that finds nothing must not hold up refills, nor take a core until the next plan. */
+    if (goal.has_searched && result.bytes == 0) {
+        atomic_store(&node->ledger.planned_max, INT64_MAX);
+    }
+    return result.end == EVICT_PAUSED && (result.bytes > 0 || will_shrink(node, true));
+}
+
+void memory_evict(struct worker *worker, uint64_t now_ms, uint64_t deadline_us)
+{
+    (void)now_ms;
+    struct node *node = worker->node;
+    assert(!worker->is_helper);
+    const bool is_behind =
+        limit_of(node) != 0 && node_may_evict(node) && evict_to_limit(worker, deadline_us);
+    if (worker->index == 0) {
+        (void)ledger_is_full(node);
+        atomic_store_explicit(&node->ledger.is_shrinking, is_behind, memory_order_relaxed);
+    }
+}
+
+static bool step_to_flash_limit(void *context, uint64_t freed, struct eviction *done)
+{
+    (void)freed;
+    struct worker *worker = context;
     const struct evict_scope scope = {.cause = EVICTED_FOR_FLASH_FILE,
                                       .replica = COPY_PEER_NONE,
                                       .slot_bytes_max = UINT64_MAX,
                                       .value_bytes_max = UINT64_MAX,
                                       .only_on_flash = true};
+    const int64_t debt = flash_debt(worker->node);
+    if (debt <= 0) {
+        return false;
+    }
+    *done = evict_some(worker, flash_debt_evictor(worker), &scope, (uint64_t)debt);
+    /* This runs in each round of the loop, so a long search would slow down every request. */
+    done->found_none = done->bytes == 0;
+    return true;
+}
+
+void memory_use_flash(struct worker *worker)
+{
     flash_step(worker);
-    uint64_t until_us = 0;
-    for (int64_t debt; (debt = flash_debt(worker->node)) > 0;) {
-        const uint64_t now_us = clock_monotonic_us();
-        until_us = until_us == 0 ? now_us + MEMORY_SLICE_US : until_us;
-        if (now_us >= until_us ||
-            evict_some(worker, flash_debt_evictor(worker), &scope, (uint64_t)debt).bytes == 0) {
-            return;
-        }
+    if (flash_debt(worker->node) > 0) {
+        (void)evict_until((struct evict_goal){step_to_flash_limit, worker},
+                          clock_monotonic_us() + FLASH_SLICE_US);
     }
 }
 
@@ -425,12 +460,6 @@ static int64_t needed_size(const struct ledger *ledger)
 {
     return LOAD(ledger->resident) + LOAD(ledger->unfilled) + LOAD(ledger->wanted) +
            LOAD(ledger->refused);
-}
-
-static bool is_hurried(const struct ledger *ledger)
-{
-    return ledger_has_waiters(ledger) || LOAD(ledger->planned_max) != INT64_MAX ||
-           LOAD(ledger->plan_is_due);
 }
 
 /* True if the process is larger than its keys and its overhead explain, and would have to evict. */
@@ -500,14 +529,16 @@ static void prepare_eviction(struct node *node)
     }
 }
 
-static void watch(struct worker *worker, uint64_t now_ms)
+void memory_watch(struct worker *worker, uint64_t now_ms)
 {
+    assert(worker->index == 0);
     struct node *node = worker->node;
     struct memory_watch *watch = &node->memory_watch;
     struct ledger *ledger = &node->ledger;
+    memory_follow_config(node);
     const bool is_due = now_ms >= watch->count_at_ms;
     if (atomic_load(&ledger->count_is_due)) {
-        atomic_store(&ledger->is_shrinking, true); /* until this tick has shown otherwise */
+        atomic_store(&ledger->is_shrinking, true); /* until memory_evict has shown otherwise */
     }
     const bool has_new_view = atomic_exchange(&ledger->count_is_due, false);
     if (limit_of(node) != 0 && (has_new_view || (is_due && memory_count_is_wanted(node, now_ms)))) {
@@ -526,33 +557,7 @@ static void watch(struct worker *worker, uint64_t now_ms)
         watch->was_evicting = look_at_process(node, now_ms, is_stuck);
         watch->evicted = evicted;
     } else if (LOAD(ledger->plan_is_urgent) ||
-               (is_hurried(ledger) && now_ms >= watch->looked_ms + HURRIED_MS)) {
+               (ledger_is_making_room(ledger) && now_ms >= watch->looked_ms + HURRIED_MS)) {
         watch->was_evicting &= look_at_process(node, now_ms, false);
     }
-}
-
-void memory_tick(struct worker *worker, uint64_t now_ms)
-{
-    struct node *node = worker->node;
-    assert(!worker->is_helper);
-    if (worker->index == 0) {
-        memory_follow_config(node);
-        watch(worker, now_ms);
-    }
-    const bool is_behind = evict_for_a_while(worker);
-    if (worker->index == 0) {
-        (void)ledger_is_full(node);
-        atomic_store_explicit(&node->ledger.is_shrinking, is_behind, memory_order_relaxed);
-    }
-}
-
-bool memory_needs_haste(const struct worker *worker)
-{
-    const struct node *node = worker->node;
-    /* Worker 0 plans. The others evict, and watch their clients that hold room. */
-    const bool watches = worker->index == 0 || worker->room_holders != NULL;
-    return (watches && is_hurried(&node->ledger)) || LOAD(node->ledger.planned_max) != INT64_MAX ||
-           ledger_is_behind(&node->ledger) ||
-           (worker->index == 0 && LOAD(node->evicts_for_replica)) ||
-           (LOAD(worker->compacting) && LOAD(node->compact_pressed));
 }

@@ -1,6 +1,6 @@
 /*
  * Keeps this node within --memory: measures the process, and evicts as much as core/budget.h
- * decides. A write evicts for itself. The workers evict for everything else in their ticks.
+ * decides. A write evicts for itself. The workers evict for everything else in a background job.
  */
 #ifndef TORC_NODE_MEMORY_MEMORY_H
 #define TORC_NODE_MEMORY_MEMORY_H
@@ -14,9 +14,6 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* How long a tick evicts, compacts or frees at a time. A command may have to wait so long. */
-#define MEMORY_SLICE_US 450
-
 struct node;
 struct worker;
 
@@ -28,6 +25,8 @@ enum admission memory_admit(struct worker *worker, uint16_t slot, const struct b
 /* True while keys and values (led, copied, and waiting to be freed) exceed what --memory leaves for
  * them. Any thread. */
 bool memory_is_short(const struct node *node);
+/* True while the process was larger than --memory when it was last measured. Any thread. */
+bool memory_is_beyond_limit(const struct node *node);
 /* The most that a command over several slots may allocate at once. Any thread. */
 size_t memory_allocation_max(struct node *node);
 /* True if a value of that size can never be stored: see budget_never_holds. Any thread. */
@@ -42,13 +41,13 @@ struct capacity memory_capacity(struct node *node);
 /* How much of the memory for the led slots holds keys that may not be evicted. At 100 the node
  * refuses writes. 0 without a limit. */
 uint64_t memory_unevictable_percent(struct node *node);
-/* Measures, plans and evicts. Call it at each tick of a worker. */
-void memory_tick(struct worker *worker, uint64_t now_ms);
+/* A job of worker 0: follows the options, measures the process, and plans eviction. */
+void memory_watch(struct worker *worker, uint64_t now_ms);
+/* A job of each worker: evicts down to the limit, and what the plan asks for. */
+void memory_evict(struct worker *worker, uint64_t now_ms, uint64_t deadline_us);
 /* Moves values to flash while the node is nearly full, and evicts keys while the flash file is.
  * Call it before the worker sleeps, if the node has flash. */
 void memory_use_flash(struct worker *worker);
-/* True while the worker should tick as often as it can. */
-bool memory_needs_haste(const struct worker *worker);
 /* Applies what the next write must see of a new --eviction or --memory. Any thread, so that CONFIG
  * SET can do it before it replies. */
 void memory_follow_policy(struct node *node);

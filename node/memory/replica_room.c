@@ -8,7 +8,6 @@
 #include "node/core/worker.h"
 #include "node/flash/flash.h"
 #include "node/memory/evict.h"
-#include "node/memory/memory.h"
 #include "node/os/clock.h"
 #include "node/resp/number.h"
 #include "node/store/keys/databases.h"
@@ -159,41 +158,50 @@ static void begin_request(struct worker *worker, struct peer *peer, uint64_t now
     evictor_init(&room->evictor, prng_next(&worker->prng));
 }
 
-static void evict_excess(struct worker *worker, struct peer *peer)
+struct replica_goal {
+    struct worker *worker;
+    struct peer *peer;
+};
+
+static bool step_for_replica(void *context, uint64_t freed, struct eviction *done)
 {
-    struct replica_room *room = &peer->room;
+    const struct replica_goal *goal = context;
+    struct replica_room *room = &goal->peer->room;
     const struct evict_scope scope = {.cause = EVICTED_FOR_REPLICA,
-                                      .replica = peer->index,
+                                      .replica = goal->peer->index,
                                       .slot_bytes_max = room->slot_bytes_max,
                                       .value_bytes_max = UINT64_MAX,
                                       .last_resorts_excess =
                                           room->failures < LAST_RESORTS_SPARED_FOR ? INT64_MAX : 0};
-    const uint64_t until_us = clock_monotonic_us() + MEMORY_SLICE_US;
-    struct eviction done = {0};
-    uint64_t bytes = 0;
-    assert(room->excess > 0);
-    while (bytes < room->excess && !done.found_none && !evict_should_wait(worker->node) &&
-           clock_monotonic_us() < until_us) {
-        done = evict_some(worker, &room->evictor, &scope, room->excess - bytes);
-        bytes += done.bytes;
-        /* The search had to skip a slot, and its transaction may need this worker to end. */
-        if (done.bytes == 0 && room->evictor.doubtful_rounds > 0) {
-            break;
-        }
+    if (freed >= room->excess) {
+        return false;
     }
-    if (done.found_none) {
+    *done = evict_should_wait(goal->worker->node)
+                ? (struct eviction){.is_needless = true}
+                : evict_some(goal->worker, &room->evictor, &scope, room->excess - freed);
+    return true;
+}
+
+static void evict_excess(struct worker *worker, struct peer *peer, uint64_t deadline_us)
+{
+    struct replica_room *room = &peer->room;
+    assert(room->excess > 0);
+    struct replica_goal goal = {worker, peer};
+    const struct evict_result result =
+        evict_until((struct evict_goal){step_for_replica, &goal}, deadline_us);
+    if (result.end == EVICT_FOUND_NONE) {
         room->has_failed = true;
         room->excess = 0;
-    } else if (bytes >= room->excess) {
+    } else if (result.bytes >= room->excess) {
         room->has_failed = false;
         room->failures = 0;
         room->excess = 0;
     } else {
-        room->excess -= bytes;
+        room->excess -= result.bytes;
     }
 }
 
-void replica_room_tick(struct worker *worker, uint64_t now_ms)
+void replica_room_tick(struct worker *worker, uint64_t now_ms, uint64_t deadline_us)
 {
     struct node *node = worker->node;
     assert(worker->index == 0);
@@ -216,7 +224,7 @@ void replica_room_tick(struct worker *worker, uint64_t now_ms)
             peer->room.excess = 0;
         }
         if (peer->room.excess > 0) {
-            evict_excess(worker, peer);
+            evict_excess(worker, peer, deadline_us);
         }
         more = more || peer->room.excess > 0;
     }

@@ -38,9 +38,9 @@ struct worker;
  * flash could have filled its memory, or many slots the queue of its log. So a node with flash or
  * persistence assumes a small credit. Any thread. */
 void replica_room_expect_credit(const struct node *node, struct peer *peer, size_t node_count);
-/* Evicts for a short time; node->evicts_for_replica says whether more is due. Worker 0, at each
- * tick. */
-void replica_room_tick(struct worker *worker, uint64_t now_ms);
+/* A job of worker 0: evicts for the replicas that have asked. node->evicts_for_replica says whether
+ * more is due. */
+void replica_room_tick(struct worker *worker, uint64_t now_ms, uint64_t deadline_us);
 /* Before a write of about `size` bytes, if ledger_any_is_full. Evicts for it if this node or a
  * replica of the slot is full. False: nothing may be evicted. No slot lock may be held. */
 bool replica_room_admit(struct worker *worker, uint16_t slot, uint64_t size) TORC_MUST_USE;

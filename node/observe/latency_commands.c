@@ -8,14 +8,16 @@
 #define NAME_SHOWN_MAX 128
 #define FIRST_BOUND_NS 1024 /* Redis's first bucket; each further one is twice as wide */
 
-static const struct {
-    const char *name;
-    const char *advice;
-} events[SPIKE_EVENTS] = {
-    [SPIKE_COMMAND] = {"command", "SLOWLOG GET names the commands. Look for large values, long "
-                                  "scripts, and KEYS where SCAN would do."},
-    [SPIKE_FAST_COMMAND] = {"fast-command", "Unless their values are very large, the node was not "
-                                            "running: look for CPU throttling and swapping."},
+#define JOB_ADVICE "INFO jobs shows the longest step of each background job. "
+static const char *const advice[SPIKE_EVENTS] = {
+    [SPIKE_COMMAND] = "SLOWLOG GET names the commands. Look for large values, long scripts, and "
+                      "KEYS where SCAN would do.",
+    [SPIKE_FAST_COMMAND] = "Unless their values are very large, the node was not running: look for "
+                           "CPU throttling and swapping.",
+    [SPIKE_EXPIRE_CYCLE] = JOB_ADVICE "Look for large keys that expire together, and for CPU "
+                                      "throttling.",
+    [SPIKE_EVICTION_CYCLE] = JOB_ADVICE "Look for large keys, and for CPU throttling.",
+    [SPIKE_DEFRAG_CYCLE] = JOB_ADVICE "Look for CPU throttling and swapping.",
 };
 
 /* ---- spikes ---- */
@@ -26,16 +28,6 @@ static void copy_spikes(const struct call *call, struct spikes out[SPIKE_EVENTS]
     pthread_mutex_lock(&observe->logs_lock);
     memcpy(out, observe->spikes, sizeof(observe->spikes));
     pthread_mutex_unlock(&observe->logs_lock);
-}
-
-/* SPIKE_EVENTS if there is none of that name. */
-static size_t find_event(struct bytes name)
-{
-    size_t event = 0;
-    while (event < SPIKE_EVENTS && !bytes_equal(name, bytes_of(events[event].name))) {
-        event++;
-    }
-    return event;
 }
 
 static void reply_spike(struct reply_writer *reply, struct spike spike)
@@ -56,7 +48,7 @@ void latency_latest_command(struct call *call)
     for (size_t i = 0; i < SPIKE_EVENTS; i++) {
         if (all[i].count > 0) {
             reply_array(call->reply, 4);
-            reply_bulk_text(call->reply, events[i].name);
+            reply_bulk_text(call->reply, spike_event_name(i));
             reply_spike(call->reply, all[i].kept[all[i].count - 1]);
             reply_integer(call->reply, (int64_t)all[i].worst_ms);
         }
@@ -67,7 +59,7 @@ void latency_history_command(struct call *call)
 {
     struct spikes all[SPIKE_EVENTS];
     copy_spikes(call, all);
-    const size_t event = find_event(call->argv[2]);
+    const size_t event = spike_event_find(call->argv[2]);
     const size_t count = event < SPIKE_EVENTS ? all[event].count : 0;
     reply_array(call->reply, count);
     for (size_t i = 0; i < count; i++) {
@@ -79,7 +71,7 @@ void latency_history_command(struct call *call)
 static void write_summary(struct buf *out, size_t event, const struct spikes *spikes)
 {
     buf_append_format(out, "%s: spikes in %zu s, the latest %llu ms, the worst %llu ms.\n",
-                      events[event].name, spikes->count,
+                      spike_event_name(event), spikes->count,
                       (unsigned long long)spikes->kept[spikes->count - 1].time_ms,
                       (unsigned long long)spikes->worst_ms);
 }
@@ -89,7 +81,7 @@ void latency_graph_command(struct call *call)
     struct spikes all[SPIKE_EVENTS];
     struct buf text = {0};
     const struct bytes name = call->argv[2];
-    const size_t event = find_event(name);
+    const size_t event = spike_event_find(name);
     copy_spikes(call, all);
     if (event == SPIKE_EVENTS || all[event].count == 0) {
         reply_error(call->reply, "ERR No samples available for event '%.*s'",
@@ -109,7 +101,7 @@ void latency_doctor_command(struct call *call)
     for (size_t i = 0; i < SPIKE_EVENTS; i++) {
         if (all[i].count > 0) {
             write_summary(&text, i, &all[i]);
-            buf_append_format(&text, "  %s\n", events[i].advice);
+            buf_append_format(&text, "  %s\n", advice[i]);
         }
     }
     if (stat_read(&worker_node(call->worker)->config.spike_threshold_ms) == 0) {
@@ -127,7 +119,7 @@ void latency_reset_command(struct call *call)
     bool named[SPIKE_EVENTS + 1] = {false};
     int64_t count = 0;
     for (size_t i = 2; i < call->argc; i++) {
-        named[find_event(call->argv[i])] = true;
+        named[spike_event_find(call->argv[i])] = true;
     }
     pthread_mutex_lock(&observe->logs_lock);
     for (size_t i = 0; i < SPIKE_EVENTS; i++) {

@@ -8,6 +8,7 @@
 #include "node/observe/monitored.h"
 #include "node/os/clock.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 static bool is_of_client(const struct session *session)
@@ -52,6 +53,18 @@ static bool is_asked_by_node(const struct call *call)
            call->worker->activity.client_label.size == 0;
 }
 
+static void note_spike(struct node *node, enum spike_event event, uint64_t time_us)
+{
+    assert(event < SPIKE_EVENTS);
+    const uint64_t threshold_ms = stat_read(&node->config.spike_threshold_ms);
+    if (threshold_ms != 0 && time_us / 1000 >= threshold_ms) {
+        pthread_mutex_lock(&node->observe->logs_lock);
+        spikes_add(&node->observe->spikes[event],
+                   (struct spike){.at_s = clock_wall_ms() / 1000, .time_ms = time_us / 1000});
+        pthread_mutex_unlock(&node->observe->logs_lock);
+    }
+}
+
 static void note_slow_call(const struct call *call, uint64_t time_us)
 {
     struct node *node = call->worker->node;
@@ -68,13 +81,14 @@ static void note_slow_call(const struct call *call, uint64_t time_us)
                   &words, time_us);
         buf_deinit(&words);
     }
-    const uint64_t threshold_ms = stat_read(&node->config.spike_threshold_ms);
-    if (threshold_ms != 0 && time_us / 1000 >= threshold_ms) {
-        const bool fast = (call->command->flags & COMMAND_FAST) != 0;
-        pthread_mutex_lock(&node->observe->logs_lock);
-        spikes_add(&node->observe->spikes[fast ? SPIKE_FAST_COMMAND : SPIKE_COMMAND],
-                   (struct spike){.at_s = clock_wall_ms() / 1000, .time_ms = time_us / 1000});
-        pthread_mutex_unlock(&node->observe->logs_lock);
+    const bool fast = (call->command->flags & COMMAND_FAST) != 0;
+    note_spike(node, fast ? SPIKE_FAST_COMMAND : SPIKE_COMMAND, time_us);
+}
+
+void observe_job(struct node *node, const char *latency_event, uint64_t time_us)
+{
+    if (time_us >= 1000) { /* LATENCY counts whole milliseconds */
+        note_spike(node, spike_event_find(bytes_of(latency_event)), time_us);
     }
 }
 

@@ -32,6 +32,9 @@ struct observe {
 int observe_create(struct node *node) TORC_MUST_USE; /* 0 or TORC_ENOMEM */
 void observe_destroy(struct node *node);             /* after the workers */
 
+/* Tells LATENCY of one step of a background job. The event is one of spikes.h, by its name. */
+void observe_job(struct node *node, const char *latency_event, uint64_t time_us);
+
 /* Feeds monitors. List it behind the filters that refuse commands, and before those that queue. */
 extern const struct session_filter monitor_filter;
 

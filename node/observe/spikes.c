@@ -3,6 +3,29 @@
 #include <assert.h>
 #include <string.h>
 
+static const char *const names[SPIKE_EVENTS] = {
+    [SPIKE_COMMAND] = "command",
+    [SPIKE_FAST_COMMAND] = "fast-command",
+    [SPIKE_EXPIRE_CYCLE] = "expire-cycle",
+    [SPIKE_EVICTION_CYCLE] = "eviction-cycle",
+    [SPIKE_DEFRAG_CYCLE] = "active-defrag-cycle",
+};
+
+const char *spike_event_name(enum spike_event event)
+{
+    assert(event < SPIKE_EVENTS);
+    return names[event];
+}
+
+enum spike_event spike_event_find(struct bytes name)
+{
+    enum spike_event event = 0;
+    while (event < SPIKE_EVENTS && !bytes_equal(name, bytes_of(names[event]))) {
+        event++;
+    }
+    return event;
+}
+
 void spikes_add(struct spikes *spikes, struct spike spike)
 {
     assert(spike.time_ms > 0);

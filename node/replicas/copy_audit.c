@@ -13,7 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define STEP_US 250              /* of a worker's time in each tick of 10 ms */
+#define RESUME_US 250            /* of a worker's time, when reads from flash have ended */
 #define RANGE_BYTES (16u * 1024) /* of a slot, under its lock: some hundred small keys */
 #define ACKS_LIMIT_MS 10000      /* a replica that no reply waits for may be out of reach */
 #define BUSY_LIMIT_MS 5000       /* for a slot that a long command or a transaction holds */
@@ -183,11 +183,10 @@ static bool leave_out(struct worker *worker, uint64_t now_ms)
 }
 
 /* True if all slots are done. */
-static bool walk_slots(struct worker *worker, uint64_t now_ms)
+static bool walk_slots(struct worker *worker, uint64_t now_ms, uint64_t deadline_us)
 {
     struct copy_audit *check = worker->node->copy_audit;
     struct copy_audit_walk *walk = worker->audit_walk;
-    uint64_t until_us = clock_monotonic_us() + STEP_US;
     while (walk->slot < SLOT_COUNT) {
         bool led = (check->led[walk->slot / 8] >> (walk->slot % 8) & 1) != 0;
         bool is_busy = false;
@@ -202,7 +201,7 @@ static bool walk_slots(struct worker *worker, uint64_t now_ms)
             walk->slot += worker->node->worker_count;
             walk->copy.place = (struct op_place){0};
         }
-        if (led && clock_monotonic_us() >= until_us) {
+        if (led && clock_monotonic_us() >= deadline_us) {
             break;
         }
     }
@@ -225,7 +224,7 @@ static bool all_acknowledged(const struct worker *worker)
     return true;
 }
 
-void copy_audit_step(struct worker *worker, uint64_t now_ms)
+void copy_audit_step(struct worker *worker, uint64_t now_ms, uint64_t deadline_us)
 {
     struct copy_audit *check = worker->node->copy_audit;
     struct copy_audit_walk *walk = worker->audit_walk;
@@ -242,7 +241,7 @@ void copy_audit_step(struct worker *worker, uint64_t now_ms)
         const bool waits = walk->acked_ms < now_ms && now_ms < walk->acked_ms + FLASH_ACKS_MS;
         walk->credit = waits ? 0 : FLASH_STEP_BYTES;
     }
-    if (walk->acks_until_ms == 0 && walk_slots(worker, now_ms)) {
+    if (walk->acks_until_ms == 0 && walk_slots(worker, now_ms, deadline_us)) {
         walk->acks_until_ms = now_ms + ACKS_LIMIT_MS;
     }
     if (walk->acks_until_ms != 0 && (all_acknowledged(worker) || now_ms >= walk->acks_until_ms)) {
@@ -254,7 +253,9 @@ void copy_audit_step(struct worker *worker, uint64_t now_ms)
 void copy_audit_resume(struct worker *worker)
 {
     if (worker->audit_walk->credit > 0 && copy_audit_is_due(worker)) {
-        (void)walk_slots(worker, clock_monotonic_ms()); /* the next step notices the end */
+        const uint64_t now_us = clock_monotonic_us();
+        /* The next step notices the end. */
+        (void)walk_slots(worker, now_us / 1000, now_us + RESUME_US);
     }
 }
 

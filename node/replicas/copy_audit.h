@@ -79,10 +79,10 @@ int copy_audit_start(struct node *node, uint64_t *run) TORC_MUST_USE;
  * seconds after the last check if one of them does not. Any thread. */
 bool copy_audit_is_running(const struct copy_audit *check);
 
-/* copy_audit_is_due is true while this worker has work left in a run. copy_audit_step does up to a
- * quarter of a millisecond of that work. */
+/* True while this worker has work left in a run. */
 bool copy_audit_is_due(const struct worker *worker);
-void copy_audit_step(struct worker *worker, uint64_t now_ms);
+/* A job of each worker: goes on with that work. */
+void copy_audit_step(struct worker *worker, uint64_t now_ms, uint64_t deadline_us);
 /* Goes on between two steps, after reads from flash have ended. */
 void copy_audit_resume(struct worker *worker);
 

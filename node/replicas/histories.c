@@ -8,7 +8,6 @@
 
 #define MIB (UINT64_C(1) << 20)
 
-#define LOOK_MS 90      /* less than the tick of an idle worker */
 #define LOOK_PLACES 512 /* slots that all workers together check at a time: all within 3 s */
 
 /* A slot is large if it has HISTORY_SLOT_BYTES_MIN and also 1/NODE_SHARE of the node's data, so
@@ -84,12 +83,9 @@ static void look_at(struct worker *worker, uint32_t place, uint64_t large_bytes)
 
 void histories_tick(struct worker *worker, uint64_t now_ms)
 {
+    (void)now_ms;
     struct histories *histories = worker->histories;
     const struct node *node = worker->node;
-    if (now_ms < histories->look_at_ms) {
-        return;
-    }
-    histories->look_at_ms = now_ms + LOOK_MS;
     const uint64_t large_bytes = large_from(node);
     for (uint32_t i = 0; i < SLOT_COUNT / 64; i++) {
         for (uint64_t left = histories->kept[i]; left != 0; left &= left - 1) {

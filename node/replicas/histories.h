@@ -21,12 +21,11 @@ struct worker;
 struct histories {
     uint64_t kept[SLOT_COUNT / 64]; /* places that had a history at the last check */
     uint32_t place;                 /* where the search for large slots goes on */
-    uint64_t look_at_ms;            /* monotonic clock */
 };
 
 /* The history limits for a large slot of that size, given the node's free memory now. */
 struct history_limits histories_limits(const struct node *node, uint64_t slot_bytes);
-/* Called at each tick of the worker. No slot lock may be held. */
+/* A job of each worker: begins, resizes and ends the histories of its share of the slots. */
 void histories_tick(struct worker *worker, uint64_t now_ms);
 
 #endif

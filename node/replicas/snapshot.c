@@ -356,8 +356,9 @@ static bool drop_remains(struct node *node)
     return all;
 }
 
-void snapshot_tick(struct node *node, uint64_t now_ms)
+void snapshot_tick(struct worker *worker, uint64_t now_ms)
 {
+    struct node *node = worker->node;
     struct snapshot *snapshot = node->snapshot;
     const uint64_t cut = atomic_load(&node->snapshot_cut);
     if (snapshot == NULL) {

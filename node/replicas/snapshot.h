@@ -82,9 +82,8 @@ struct snapshot_read {
 enum snapshot_progress snapshot_read(struct worker *worker, struct snapshot_read *read,
                                      struct answer *answer);
 void snapshot_end(struct node *node, uint64_t id);
-/* Ends a snapshot that cannot continue, and frees what it has left. One worker calls it
- * regularly. */
-void snapshot_tick(struct node *node, uint64_t now_ms);
+/* Ends a snapshot that cannot continue, and frees what it has left. A job of worker 0. */
+void snapshot_tick(struct worker *worker, uint64_t now_ms);
 
 /* ---- for whoever changes keys; the slot's lock is held ---- */
 

@@ -171,8 +171,9 @@ static void follow_compaction(struct search *search)
     atomic_store(&search->observer.is_compacting, search->is_compacting);
 }
 
-void search_tick(struct worker *worker)
+void search_tick(struct worker *worker, uint64_t now_ms)
 {
+    (void)now_ms;
     catalog_follow(worker->node->search);
     if (worker->index == 0 && store_derived_is_compacting(worker->node->store)) {
         follow_compaction(worker->node->search);

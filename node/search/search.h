@@ -16,6 +16,7 @@
 #include "base/attributes.h"
 
 #include <stdbool.h>
+#include <stdint.h>
 
 struct buf;
 struct node;
@@ -28,9 +29,9 @@ void search_destroy(struct node *node);
 
 /* A worker calls it before it sleeps, if node.indexing_is_due is set. */
 void search_step(struct worker *worker);
-/* Follows the definitions, and retries what was blocked. Call it at each tick of a worker. */
-void search_tick(struct worker *worker);
-/* True while workers should tick often. Any thread. */
+/* Follows the definitions, and retries what was blocked. A job of each worker. */
+void search_tick(struct worker *worker, uint64_t now_ms);
+/* True while that job should run often. Any thread. */
 bool search_has_work(const struct node *node);
 
 /* Appends this node's lines of INFO search. Any thread. */

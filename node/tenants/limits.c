@@ -1,6 +1,5 @@
 /* Keeps each tenant within its limit, with an evictor that is confined to the tenant. */
 #include "node/memory/evict.h"
-#include "node/memory/memory.h"
 #include "node/os/clock.h"
 #include "node/tenants/watch.h"
 
@@ -54,8 +53,9 @@ static int64_t find_excess(const struct worker *thread, const struct tenant *ten
     return tenant_excess(tenant->limit, target, size, added);
 }
 
-/* Evicts some of the excess. False: there is none, or this node has no key to evict for it. */
-static bool evict(struct worker *thread, const struct tenant *tenant, int64_t added)
+/* Evicts some of the excess, and sets *done. False: there is no excess, or no memory to search. */
+static bool evict(struct worker *thread, const struct tenant *tenant, int64_t added,
+                  struct eviction *done)
 {
     const int64_t excess = find_excess(thread, tenant, added);
     struct evictor **evictor = &thread->tenancy->tallies[tenant->id].evictor;
@@ -74,12 +74,12 @@ static bool evict(struct worker *thread, const struct tenant *tenant, int64_t ad
                                       .slot_bytes_max = UINT64_MAX,
                                       .value_bytes_max = UINT64_MAX,
                                       .tenant = tenant};
-    const struct eviction done = evict_some(thread, *evictor, &scope, (uint64_t)excess);
+    *done = evict_some(thread, *evictor, &scope, (uint64_t)excess);
     _Atomic bool *is_dry = &thread->node->tenancy->accounts[tenant->id].is_dry;
-    if ((done.bytes > 0 || done.is_dry) && atomic_load(is_dry) != (done.bytes == 0)) {
-        atomic_store(is_dry, done.bytes == 0);
+    if ((done->bytes > 0 || done->is_dry) && atomic_load(is_dry) != (done->bytes == 0)) {
+        atomic_store(is_dry, done->bytes == 0);
     }
-    return done.bytes > 0 || !(done.found_none || done.is_dry);
+    return true;
 }
 
 void tenants_make_room(struct worker *thread, unsigned database, const struct command *command,
@@ -98,24 +98,43 @@ void tenants_make_room(struct worker *thread, unsigned database, const struct co
     for (; written != 0; written &= written - 1) {
         const struct tenant *tenant = &tenants->items[__builtin_ctzll(written)];
         if (tenant->limit != 0) {
-            (void)evict(thread, tenant,
-                        is_batch ? 0
-                                 : tenancy_added(thread, tenant, database, command, argv, argc));
+            const int64_t added =
+                is_batch ? 0 : tenancy_added(thread, tenant, database, command, argv, argc);
+            struct eviction done;
+            (void)evict(thread, tenant, added, &done);
         }
     }
 }
 
-bool tenants_evict_excess(struct worker *worker)
+struct tenant_goal {
+    struct worker *worker;
+    const struct tenant *tenant;
+};
+
+static bool step_for_tenant(void *context, uint64_t freed, struct eviction *done)
+{
+    (void)freed;
+    const struct tenant_goal *goal = context;
+    if (!evict(goal->worker, goal->tenant, 0, done)) {
+        return false;
+    }
+    /* A tenant whose keys are all kept must not keep the worker busy. */
+    done->found_none = done->bytes == 0 && (done->found_none || done->is_dry);
+    return true;
+}
+
+bool tenants_evict_excess(struct worker *worker, uint64_t deadline_us)
 {
     const struct tenants *tenants = worker->tenancy->tenants;
-    const uint64_t until_us = clock_monotonic_us() + MEMORY_SLICE_US;
     bool has_more = false;
     for (const struct tenant *at = tenants->items; at < tenants->items + tenants->count; at++) {
-        bool goes_on = at->limit != 0 &&
-                       tenancy_own_size(worker, at).total > at->limit + at->limit / NOISE_SHARE;
-        while (goes_on && (goes_on = evict(worker, at, 0)) && clock_monotonic_us() < until_us) {
+        if (at->limit != 0 &&
+            tenancy_own_size(worker, at).total > at->limit + at->limit / NOISE_SHARE) {
+            struct tenant_goal goal = {worker, at};
+            const enum evict_end end =
+                evict_until((struct evict_goal){step_for_tenant, &goal}, deadline_us).end;
+            has_more = has_more || end == EVICT_PAUSED || end == EVICT_MUST_WAIT;
         }
-        has_more = has_more || goes_on;
     }
     return has_more;
 }

@@ -216,7 +216,7 @@ static void end_census(struct tenancy *tenancy, uint64_t now_ms)
 
 /* ---- ticks ---- */
 
-void tenants_tick(struct worker *worker, uint64_t now_ms)
+void tenants_tick(struct worker *worker, uint64_t now_ms, uint64_t deadline_us)
 {
     struct tenancy *tenancy = worker->node->tenancy;
     struct tenant_watch *watch = tenancy->watch;
@@ -251,7 +251,7 @@ void tenants_tick(struct worker *worker, uint64_t now_ms)
     }
     if (worker->tenancy != NULL) {
         tenants_exchange(worker, now_ms, has_news);
-        watch->is_evicting = tenants_evict_excess(worker);
+        watch->is_evicting = tenants_evict_excess(worker, deadline_us);
     }
 }
 

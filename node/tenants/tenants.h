@@ -17,9 +17,10 @@ int tenancy_create(struct node *node, unsigned thread_count) TORC_MUST_USE;
 /* After all threads have ended. */
 void tenancy_destroy(struct node *node);
 
-/* Call it at each tick of a worker. */
-void tenants_tick(struct worker *worker, uint64_t now_ms);
-/* True while the worker should tick as often as it can. */
+/* A job of each worker: posts its charges. Worker 0 also counts the tenants' keys, reports to the
+ * other nodes, and evicts what tenants have beyond their limits. */
+void tenants_tick(struct worker *worker, uint64_t now_ms, uint64_t deadline_us);
+/* True while that job should run as often as it can. */
 bool tenants_need_haste(const struct worker *worker);
 
 /* INFO's maxmemory_policy, for the client's database. Any thread. */

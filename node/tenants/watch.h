@@ -61,7 +61,7 @@ uint64_t tenants_sum_counter(struct worker *worker, unsigned id, enum tenant_cou
 void tenants_make_room(struct worker *thread, unsigned database, const struct command *command,
                        const struct bytes *argv, size_t argc);
 /* Evicts this node's part of what tenants have beyond their limits. True if more is due. */
-bool tenants_evict_excess(struct worker *worker);
+bool tenants_evict_excess(struct worker *worker, uint64_t deadline_us);
 
 /* changes.c. Sets the tenants of the config file, one at a time. Worker 0. */
 void tenants_follow_config(struct worker *worker, uint64_t now_ms);

@@ -15,7 +15,6 @@
 #define MEMORY_MAX 0x1p50 /* more than any machine has, and far from an overflow */
 #define PLAIN_PER_KEPT_MAX 1000
 #define OVERHEAD_SHARE 16 /* of further memory, about one part in so many goes to the overhead */
-#define TICK_MS 50        /* a worker may tick a thousand times a second */
 
 static_assert(CONFIG_PREFIX_SIZE_MAX <= PATTERN_NAME_SIZE, "a sample has so much of a name");
 
@@ -226,18 +225,14 @@ static bool leads(const void *context, uint16_t slot)
            node_id_equal(&worker->view->nodes[owners[0]].id, &worker->node->id);
 }
 
-void usage_tick(struct node *node)
+void usage_tick(struct worker *worker, uint64_t now_ms)
 {
+    (void)now_ms;
+    struct node *node = worker->node;
     struct usage *usage = node->usage;
-    const uint64_t now_ms = clock_monotonic_ms();
-    if (now_ms < usage->tick_at_ms) {
-        return;
-    }
     const struct curve_setting setting = setting_of(node);
     if (pthread_mutex_trylock(&usage->lock) == 0) {
-        usage->tick_at_ms = now_ms + TICK_MS;
         follow_locked(node, &setting);
-        const struct worker *worker = node->workers[0];
         if (worker->view != NULL && worker->view->epoch != usage->epoch) {
             usage->epoch = worker->view->epoch;
             hit_curve_keep_slots(usage->curve, leads, worker);

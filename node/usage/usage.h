@@ -17,8 +17,8 @@ struct worker;
 /* Sets node->usage. 0 or TORC_ENOMEM. */
 int usage_create(struct node *node) TORC_MUST_USE;
 void usage_destroy(struct node *node);
-/* Follows the node's options and counters. Worker 0, at each tick. */
-void usage_tick(struct node *node);
+/* A job of worker 0: follows the node's options and counters. */
+void usage_tick(struct worker *worker, uint64_t now_ms);
 /* Call it when the keys of a database were flushed or swapped. It takes no lock. */
 void usage_forget(struct node *node, unsigned database);
 /* CONFIG RESETSTAT. */

@@ -29,7 +29,6 @@ struct usage {
     struct bytes names[CONFIG_PREFIXES_MAX]; /* of --metrics-prefixes */
 
     _Atomic uint8_t gap; /* `lock` to write; it seldom changes */
-    uint64_t tick_at_ms; /* worker 0; monotonic clock */
     uint64_t epoch;      /* worker 0: of the view whose slots the curve has */
 
     /* any thread */

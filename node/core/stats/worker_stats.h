@@ -11,6 +11,8 @@
 #include <stdatomic.h>
 #include <stdint.h>
 
+#define JOBS_MAX 64 /* rows in the table of background jobs */
+
 /* How a copy comes up to date: by a refill, by catching up, or not as it was offered. */
 enum resync_kind { RESYNC_FULL, RESYNC_PARTIAL, RESYNC_DECLINED, RESYNC_KIND_COUNT };
 
@@ -41,7 +43,8 @@ struct worker_stats {
     _Atomic uint64_t clients_moved, streams_moved; /* to other workers */
     _Atomic uint64_t wakes; /* by other threads, which have handed it something */
     _Atomic uint64_t memcached[MEMCACHED_COUNTER_COUNT];
-    _Atomic uint64_t evicted_for[EVICTION_CAUSES]; /* their sum is `evicted` */
+    _Atomic uint64_t evicted_for[EVICTION_CAUSES];          /* their sum is `evicted` */
+    _Atomic uint64_t job_calls[JOBS_MAX], job_us[JOBS_MAX]; /* by row: see job_schedule.h */
 };
 
 /* Each counter has one writer, so that adding needs no locked instruction. */

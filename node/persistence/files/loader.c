@@ -11,7 +11,7 @@
 #include <stdlib.h>
 
 /* A scan, a recheck or a load, while it runs. */
-struct job {
+struct load_job {
     struct loader *loader;
     struct worker *helper;
     struct disk_target *targets; /* of a load, by slot */
@@ -28,7 +28,7 @@ bool loader_note_read(struct loader *loader, struct worker *helper, size_t size)
 
 static bool before_read(void *context, size_t size)
 {
-    const struct job *job = context;
+    const struct load_job *job = context;
     return loader_note_read(job->loader, job->helper, size);
 }
 
@@ -36,7 +36,7 @@ static void scan(struct task *task, struct worker *helper, bool stopping)
 {
     struct loader *loader = (struct loader *)task;
     const struct manifest *manifest = &loader->manifest;
-    struct job job = {.loader = loader, .helper = helper};
+    struct load_job job = {.loader = loader, .helper = helper};
     struct folder_source files;
     assert(loader_is_busy(loader));
     folder_source_init(&files, loader->node->config.data_dir);
@@ -60,7 +60,7 @@ static void scan(struct task *task, struct worker *helper, bool stopping)
 static void recheck(struct task *task, struct worker *helper, bool stopping)
 {
     struct loader *loader = (struct loader *)task;
-    struct job job = {.loader = loader, .helper = helper};
+    struct load_job job = {.loader = loader, .helper = helper};
     struct folder_source files;
     size_t count;
     const struct disk_damage *damages = disk_index_damages(loader->index, &count);
@@ -105,7 +105,7 @@ bool loader_finds_keys(const struct node *node, const struct manifest *manifest)
 
 /* ---- loading ---- */
 
-static void begin_slot(struct job *job, uint16_t index)
+static void begin_slot(struct load_job *job, uint16_t index)
 {
     struct loader *loader = job->loader;
     const enum load_kind kind = (enum load_kind)loader->plan.loads[index];
@@ -125,7 +125,7 @@ static void begin_slot(struct job *job, uint16_t index)
 }
 
 /* Logs that the slot's chain continues from the loaded state. Slot lock held. */
-static void log_loaded(const struct job *job, uint16_t index)
+static void log_loaded(const struct load_job *job, uint16_t index)
 {
     struct loader *loader = job->loader;
     struct disk *disk = &loader->node->disk;
@@ -151,7 +151,7 @@ static void log_loaded(const struct job *job, uint16_t index)
     disk_unlock(disk);
 }
 
-static void end_slot(const struct job *job, uint16_t index)
+static void end_slot(const struct load_job *job, uint16_t index)
 {
     struct loader *loader = job->loader;
     if (loader->plan.loads[index] == LOAD_NOTHING) {
@@ -206,7 +206,7 @@ static void end_chains_of_thinned(struct loader *loader)
 static void load_slots(struct task *task, struct worker *helper, bool stopping)
 {
     struct loader *loader = (struct loader *)task;
-    struct job job = {.loader = loader, .helper = helper};
+    struct load_job job = {.loader = loader, .helper = helper};
     assert(loader_is_busy(loader));
     helper->headroom.loads = true;
     job.targets = stopping ? NULL : calloc(SLOT_COUNT, sizeof(*job.targets));

@@ -40,7 +40,7 @@
 #define VALUE_HEAD_MAX 1024
 #define VALUE_TAIL_SIZE 128 /* room for the options after it */
 
-#define RESETS_PERIOD_MS 200 /* see connections_tick */
+#define LONG_WAIT_MS 200 /* see connections_tick */
 
 static const struct transport_owner client_owner;
 
@@ -253,8 +253,8 @@ static void seek_resets(const struct request *list, uint64_t now_ms)
 {
     for (const struct request *at = list; at != NULL; at = at->wait_next) {
         struct connection *client = at->connection;
-        if (client == NULL || at->began_ms + RESETS_PERIOD_MS > now_ms ||
-            client->unfinished != at || client->transport.reading) {
+        if (client == NULL || at->began_ms + LONG_WAIT_MS > now_ms || client->unfinished != at ||
+            client->transport.reading) {
             continue;
         }
         if (client->gone || net_is_reset(client->transport.fd)) {
@@ -282,13 +282,10 @@ static uint32_t count_given_up(const struct request *list)
 
 void connections_tick(struct worker *worker, uint64_t now_ms)
 {
-    if (now_ms >= worker->resets_sought_ms + RESETS_PERIOD_MS) {
-        worker->resets_sought_ms = now_ms;
-        seek_resets(worker->waits.others, now_ms);
-        seek_resets(worker->waits.held, now_ms);
-        worker->overload.given_up =
-            count_given_up(worker->waits.others) + count_given_up(worker->waits.held);
-    }
+    seek_resets(worker->waits.others, now_ms);
+    seek_resets(worker->waits.held, now_ms);
+    worker->overload.given_up =
+        count_given_up(worker->waits.others) + count_given_up(worker->waits.held);
 }
 
 /* ---- writing ---- */

@@ -404,9 +404,8 @@ static void watch_stall(struct connection *connection, struct reservation *held,
     }
 }
 
-void large_requests_tick(struct worker *worker)
+void large_requests_tick(struct worker *worker, uint64_t now_ms)
 {
-    const uint64_t now_ms = worker->room_holders == NULL ? 0 : clock_monotonic_ms();
     for (struct connection *at = worker->room_holders, *next; at != NULL; at = next) {
         next = at->large.next;
         struct large_request *large = &at->large;

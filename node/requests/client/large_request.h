@@ -40,8 +40,8 @@ bool large_request_must_wait_for_upgrade(struct connection *connection,
                                          size_t argument_count) TORC_MUST_USE;
 /* Releases the connection's reservations. */
 void large_request_end(struct connection *connection);
-/* Takes memory back from clients that stall within a request while others wait. Call it at each
- * tick. */
-void large_requests_tick(struct worker *worker);
+/* Takes memory back from clients that stall within a request while others wait. A job of each
+ * worker. */
+void large_requests_tick(struct worker *worker, uint64_t now_ms);
 
 #endif

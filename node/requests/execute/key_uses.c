@@ -84,11 +84,11 @@ void key_uses_add(struct worker *worker, const struct slot *slot)
     worker->key_uses_due = worker->key_uses_due || buf_size(&primary->batch) >= BATCH_BYTES;
 }
 
-void key_uses_send(struct worker *worker)
+void key_uses_send(struct worker *worker, uint64_t now_ms)
 {
     worker->key_uses_due = false;
     if (worker->key_uses != NULL) {
-        broadcast_send(worker->key_uses, clock_monotonic_ms());
+        broadcast_send(worker->key_uses, now_ms);
     }
 }
 

@@ -12,9 +12,9 @@ struct worker;
 
 /* Adds worker->used_keys, which a call in the slot has filled, to the batch. Slot lock held. */
 void key_uses_add(struct worker *worker, const struct slot *slot);
-/* Sends the batches. Call it at each tick, and when worker->key_uses_due is set, with no slot
- * lock. */
-void key_uses_send(struct worker *worker);
+/* Sends the batches. A job of each worker. Also call it when worker->key_uses_due is set, with no
+ * slot lock. */
+void key_uses_send(struct worker *worker, uint64_t now_ms);
 /* Call it after the worker's links are closed. */
 void key_uses_destroy(struct worker *worker);
 

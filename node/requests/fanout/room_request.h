@@ -7,7 +7,7 @@
 
 struct worker;
 
-/* Sends node->room_request if it is new, and credits. Worker 0 calls this at each tick.
+/* Sends node->room_request if it is new, and credits. A job of worker 0.
  * `disk_credit`: the bytes of refills that the node's disk can take; INT64_MAX = it logs none. */
 void room_request_tick(struct worker *worker, uint64_t now_ms, int64_t disk_credit);
 

@@ -324,7 +324,8 @@ static bool send_to_peer(struct request *request, struct peer *peer)
         return fail(request, "ERR this command can be used " ONCE_UPGRADED);
     }
     if (TORC_UNLIKELY((request->command->flags & COMMAND_AT_PRIMARY) != 0)) {
-        key_uses_send(request->worker); /* OBJECT IDLETIME must know of the client's reads */
+        /* OBJECT IDLETIME must know of the client's reads. */
+        key_uses_send(request->worker, clock_monotonic_ms());
     }
     request->link_request.done = on_response;
     if (TORC_UNLIKELY(request->worker->knows_zone_replicas) && send_in_zone(request)) {

@@ -94,7 +94,7 @@ void blocking_pass_on(const struct call *call, struct bytes key, uint16_t ticket
 void blocking_serve_key(struct worker *worker, struct slot *slot, uint16_t database,
                         struct bytes key);
 
-/* Worker 0 calls it at each tick. Serves the next waiters of values that were kept for too long. */
+/* A job of worker 0. Serves the next waiters of values that were kept for too long. */
 void blocking_tick(struct worker *worker, uint64_t now_ms);
 
 /* Serves waiting commands when keys change, and releases them when this node stops serving their

@@ -9,7 +9,7 @@
 
 struct worker;
 
-/* Call it at each tick of the worker, with the monotonic clock. */
+/* A job of each worker. `now_ms` is of the monotonic clock. */
 void outcome_upkeep_tick(struct worker *worker, uint64_t now_ms);
 
 #endif

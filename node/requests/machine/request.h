@@ -57,7 +57,7 @@ enum request_state {
  * What a request waits for. To add a reason, list it under its state and give it a name in
  * request.c. Call request_wait where the request has to stop, and an event of advance.h when it can
  * continue. The reasons from WAIT_GROUPS to WAIT_LEADER need no event: such a request is *held*,
- * and the worker retries it at each tick.
+ * and the worker retries it every 10 ms.
  */
 enum wait_reason {
     WAIT_NOTHING,
@@ -309,7 +309,7 @@ static inline enum request_state state_of_wait(enum wait_reason reason)
                                      : STATE_READY;
 }
 
-/* True if a request that waits for this reason is held: the worker retries it at each tick. */
+/* True if a request that waits for this reason is held: the worker retries it every 10 ms. */
 static inline bool wait_is_held(enum wait_reason reason)
 {
     return reason >= WAIT_GROUPS && reason <= WAIT_LEADER;

@@ -7,7 +7,7 @@
 
 struct bus_connection;
 
-/* Call it at each tick. */
+/* Call it regularly. */
 void bus_report_long_requests(struct bus_connection *bus, uint64_t now_ms);
 
 #endif

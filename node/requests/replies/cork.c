@@ -11,8 +11,9 @@ void cork_update_list(struct connection *connection)
     }
 }
 
-void cork_tick(struct worker *worker)
+void cork_tick(struct worker *worker, uint64_t now_ms)
 {
+    (void)now_ms;
     while (worker->corked != NULL) {
         struct connection *connection = worker->corked;
         cork_forget(connection);

@@ -50,7 +50,7 @@ static inline void cork_note_sent(struct connection *connection)
 }
 
 /* Has all corked output sent. */
-void cork_tick(struct worker *worker);
+void cork_tick(struct worker *worker, uint64_t now_ms);
 /* Call it before the connection is freed. */
 void cork_forget(struct connection *connection);
 

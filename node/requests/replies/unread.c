@@ -7,7 +7,7 @@
 #include "node/os/clock.h"
 #include "node/requests/machine/connection.h"
 
-#define LOOK_MS 100
+/* unread_tick checks the clients ten times a second. */
 #define STOPPED_LOOKS 2  /* checks without a read, after which the client counts as stopped */
 #define STALLED_LOOKS 10 /* checks after which it may be disconnected to free memory */
 #define PEAK_MS 4000     /* the recent maximum covers the last one or two such periods */
@@ -238,10 +238,6 @@ static void turn_peaks(struct node *node, uint64_t now_ms)
 
 void unread_tick(struct worker *worker, uint64_t now_ms, void (*disconnect)(struct connection *))
 {
-    if (now_ms < worker->unread_look_at_ms) {
-        return;
-    }
-    worker->unread_look_at_ms = now_ms + LOOK_MS;
     if (worker->index == 0) {
         turn_peaks(worker->node, now_ms);
     }

@@ -18,7 +18,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define LOOK_MS 100      /* between two scans of the slots */
 #define SILENCE_MS 200   /* until a slot asks for the outcome, and a commit is resent */
 #define UNANSWERED_MAX 5 /* unanswered queries until a slot that has not voted aborts */
 #define COMMIT_SLOTS 256 /* a commit reaches so many slots in SILENCE_MS, even under load */
@@ -49,8 +48,7 @@ struct seen {
 struct settling {
     struct worker *worker;
     struct seen *seen[SEEN_LISTS]; /* hashed by the attempt number */
-    uint64_t look_at_ms;
-    struct join queries; /* to home slots */
+    struct join queries;           /* to home slots */
 };
 
 static void take_state(void *owner, struct request *child);
@@ -325,10 +323,6 @@ void settling_tick(struct settling *settling, uint64_t now_ms)
 {
     struct worker *worker = settling->worker;
     struct node *node = worker->node;
-    if (now_ms < settling->look_at_ms || !node_may_use(node, FEATURE_TRANSACTIONS)) {
-        return;
-    }
-    settling->look_at_ms = now_ms + LOOK_MS;
     for (uint32_t i = 0; i < SLOT_COUNT / 64; i++) {
         uint64_t left = atomic_load_explicit(&node->transacting[i], memory_order_relaxed);
         for (; left != 0; left &= left - 1) {

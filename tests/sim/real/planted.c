@@ -55,6 +55,7 @@ const struct planted_fault planted_faults[] = {
     [COUNT_OUTDATED] = {"count-outdated", "expiry-after-commands"},
     [WAKE_UP_LOST] = {"wake-up-lost", "wake-ups-at-a-release"},
     [ALL_WOKEN] = {"all-woken", "wake-ups-at-a-release"},
+    [HURRIED_ALONE] = {"hurried-alone", "full-memory"},
     [NO_TURNS] = {"no-turns", "write-between-transactions"},
     [LEASE_IGNORED] = {"lease-ignored", "read-at-a-cut-off-replica"},
     [PREPARED_IGNORED] = {"prepared-ignored", "read-everywhere-after-writes"},
@@ -611,8 +612,8 @@ static void expire_key(void *worker, struct keyspace *keys, struct object *objec
     maintenance_delete(worker, slot, keys, object, EVENT_EXPIRED);
 }
 
-bool __real_maintenance_sweep(struct worker *worker);
-REPLACE(bool, maintenance_sweep, struct worker *worker)
+bool __real_maintenance_sweep(struct worker *worker, uint64_t deadline_us);
+REPLACE(bool, maintenance_sweep, struct worker *worker, uint64_t deadline_us)
 {
     for (unsigned i = 0; is_planted(EXPIRY_IN_HOLD) && i < SLOT_COUNT; i++) {
         struct slot *slot = &worker->node->slots[i];
@@ -623,7 +624,7 @@ REPLACE(bool, maintenance_sweep, struct worker *worker)
             slot_unlock(slot);
         }
     }
-    return __real_maintenance_sweep(worker);
+    return __real_maintenance_sweep(worker, deadline_us);
 }
 
 void __real_settling_commit(struct worker *worker, const struct transaction_head *head,

@@ -147,6 +147,7 @@ enum {
     COUNT_OUTDATED,     /* DBSIZE counts a slot again when its keys have changed */
     WAKE_UP_LOST,       /* a released slot wakes the workers that wait for it */
     ALL_WOKEN,          /* and no other worker */
+    HURRIED_ALONE,      /* a due job runs also while another one is hurried */
     NO_WITNESSES,       /* an accuser whom witnesses contradict gives way */
     KEPT_EVICTED,       /* eviction and loads spare the keys of a tenant that never evicts */
     ACTING_COUNTED,     /* in a hand-over, a tenant's keys count only at the new primary */

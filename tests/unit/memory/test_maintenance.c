@@ -90,16 +90,17 @@ START_TEST(expiry_does_not_outrun_a_member)
         copy_publish(&slot->copy, &worker->adapter->copies,
                      &(struct effects){.text = {large, sizeof(large)}});
     }
-    ck_assert(maintenance_sweep(worker));
+    ck_assert(maintenance_sweep(worker, NO_DEADLINE));
     ck_assert_uint_eq(stat_read(&worker->stats.expired), 64);
-    ck_assert(maintenance_sweep(worker)); /* it never stops, however long the backlog is */
+    ck_assert(
+        maintenance_sweep(worker, NO_DEADLINE)); /* it never stops, however long the backlog is */
     ck_assert_uint_eq(stat_read(&worker->stats.expired), 128);
 }
 END_TEST
 
 static void sweep_all(void)
 {
-    while (maintenance_sweep(&fake->worker)) {
+    while (maintenance_sweep(&fake->worker, NO_DEADLINE)) {
     }
 }
 
@@ -110,13 +111,13 @@ START_TEST(the_worker_ticks_for_expiry_only_when_a_key_is_about_to_expire)
     fake_set(fake, SLOT, "later", "value", worker->now_wall_ms + 60000);
     sweep_all(); /* the slots that have just been refilled */
     sweep_all();
-    ck_assert(!maintenance_sweep_is_due(worker, 59));
-    ck_assert(maintenance_sweep_is_due(worker, 60));
+    ck_assert(!maintenance_sweep_is_due(worker, 59000));
+    ck_assert(maintenance_sweep_is_due(worker, 60000));
     worker->now_wall_ms += 60000;
     sweep_all();
     ck_assert_uint_eq(stat_read(&worker->stats.expired), 1);
     sweep_all();
-    ck_assert(!maintenance_sweep_is_due(worker, 1e6));
+    ck_assert(!maintenance_sweep_is_due(worker, 1000000000));
 }
 END_TEST
 
@@ -159,7 +160,7 @@ START_TEST(a_replica_does_not_keep_its_worker_ticking)
     fake_set(fake, followed, "old", "value", 1);
     sweep_all();
     sweep_all();
-    ck_assert(!maintenance_sweep_is_due(&fake->worker, 1e6));
+    ck_assert(!maintenance_sweep_is_due(&fake->worker, 1000000000));
     ck_assert_uint_eq(keyspace_count(slot_keys(&fake->node.slots[followed])), 1);
 }
 END_TEST

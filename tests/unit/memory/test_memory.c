@@ -286,7 +286,7 @@ START_TEST(ticks_free_it_all)
     delete_big();
     keyspace_discard(led_keys());
     while (node_freeing(&fake->node) > 0) {
-        deferred_free_tick(&fake->worker);
+        deferred_free_tick(&fake->worker, NOW_MS, PAST_DEADLINE);
         ck_assert_uint_lt(++ticks, CALLS_MAX);
     }
     ck_assert_uint_eq(store_memory(fake->node.store), 0);
@@ -395,7 +395,8 @@ START_TEST(eviction_has_its_memory_before_it_begins)
         ck_assert_uint_lt(i, CALLS_MAX);
         if (i % 200 == 0) {
             node->ledger.count_is_due = true;
-            memory_tick(&fake->worker, now_ms += 100);
+            memory_watch(&fake->worker, now_ms += 100);
+            memory_evict(&fake->worker, now_ms, NO_DEADLINE);
         }
         prepared = store_eviction_memory(node->store);
         if (node_led_memory(node) < node->ledger.led_max / 2) {
@@ -470,6 +471,73 @@ START_TEST(a_search_spares_last_resorts_again_once_the_excess_is_small)
 }
 END_TEST
 
+struct key_goal {
+    uint64_t bytes;
+    unsigned steps;
+};
+
+/* Evicts one small key at a time. */
+static bool step_by_keys(void *context, uint64_t freed, struct eviction *done)
+{
+    struct key_goal *goal = context;
+    const struct evict_scope scope = {
+        .replica = COPY_PEER_NONE, .slot_bytes_max = UINT64_MAX, .value_bytes_max = 1000};
+    if (freed >= goal->bytes) {
+        return false;
+    }
+    ck_assert_uint_lt(++goal->steps, CALLS_MAX);
+    *done = evict_some(&fake->worker, &fake->worker.evictor, &scope, 1);
+    return true;
+}
+
+static struct evict_result evict_by_keys(struct key_goal *goal, uint64_t deadline_us)
+{
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+        fake_set(fake, (uint16_t)slot, "key", "value", 0);
+    }
+    atomic_store(&fake->node.config.eviction, EVICTION_LRU);
+    return evict_until((struct evict_goal){step_by_keys, goal}, deadline_us);
+}
+
+static void change_stages(enum copy_stage from, enum copy_stage to)
+{
+    for (struct slot *slot = fake->node.slots; slot < fake->node.slots + SLOT_COUNT; slot++) {
+        if (slot->copy.role == COPY_PRIMARY && slot->copy.stage == from) {
+            slot->copy.stage = to;
+        }
+    }
+}
+
+START_TEST(eviction_goes_on_until_its_goal)
+{
+    struct key_goal goal = {.bytes = 5000};
+    const struct evict_result result = evict_by_keys(&goal, NO_DEADLINE);
+    ck_assert_int_eq(result.end, EVICT_REACHED_GOAL);
+    ck_assert_uint_ge(result.bytes, 5000);
+    ck_assert_uint_lt(result.bytes, 5100);
+}
+END_TEST
+
+START_TEST(eviction_takes_one_step_after_its_deadline)
+{
+    struct key_goal goal = {.bytes = 5000};
+    ck_assert_int_eq(evict_by_keys(&goal, PAST_DEADLINE).end, EVICT_PAUSED);
+    ck_assert_uint_eq(goal.steps, 1);
+}
+END_TEST
+
+START_TEST(eviction_does_not_spin_on_slots_that_a_transaction_holds)
+{
+    const enum copy_stage serving = fake->node.slots[led].copy.stage;
+    struct key_goal goal = {.bytes = 5000};
+    change_stages(serving, COPY_HELD);
+    ck_assert_int_eq(evict_by_keys(&goal, NO_DEADLINE).end, EVICT_PAUSED);
+    ck_assert_uint_eq(goal.steps, 1);
+    ck_assert_uint_eq(stat_read(&fake->worker.stats.evicted), 0);
+    change_stages(COPY_HELD, serving);
+}
+END_TEST
+
 START_TEST(a_replicas_request_waits_for_the_lease)
 {
     struct replica_room *room = &peers_at(fake->node.peers, fake_peer(fake, 1))->room;
@@ -477,10 +545,10 @@ START_TEST(a_replicas_request_waits_for_the_lease)
     room->request = 1500;
     room->until_ms = fake->node.replica_room_until_ms = NOW_MS + 1;
     fake->worker.has_lease = false;
-    replica_room_tick(&fake->worker, NOW_MS);
+    replica_room_tick(&fake->worker, NOW_MS, PAST_DEADLINE);
     ck_assert_uint_eq(room->served, 0);
     fake->worker.has_lease = true;
-    replica_room_tick(&fake->worker, NOW_MS);
+    replica_room_tick(&fake->worker, NOW_MS, PAST_DEADLINE);
     ck_assert_uint_eq(room->served, 1500);
 }
 END_TEST
@@ -530,6 +598,9 @@ int main(void)
     tcase_add_test(tests, eviction_has_its_memory_before_it_begins);
     tcase_add_test(tests, one_lack_costs_one_large_value);
     tcase_add_test(tests, a_search_spares_last_resorts_again_once_the_excess_is_small);
+    tcase_add_test(tests, eviction_goes_on_until_its_goal);
+    tcase_add_test(tests, eviction_takes_one_step_after_its_deadline);
+    tcase_add_test(tests, eviction_does_not_spin_on_slots_that_a_transaction_holds);
     tcase_add_test(tests, a_replicas_request_waits_for_the_lease);
     tcase_add_test(tests, a_full_node_lacks_memory_also_for_slots_that_have_arrived);
     suite_add_tcase(suite, tests);

@@ -44,7 +44,7 @@ static void walk(void)
 {
     unsigned steps = 0;
     do {
-        copy_audit_step(&fake->worker, NOW_MS);
+        copy_audit_step(&fake->worker, NOW_MS, NO_DEADLINE);
     } while (fake->worker.audit_walk->acks_until_ms == 0 && ++steps < STEPS_MAX);
     ck_assert_uint_ne(fake->worker.audit_walk->acks_until_ms, 0);
 }
@@ -60,7 +60,7 @@ static void finish(void)
 {
     walk();
     acknowledge();
-    copy_audit_step(&fake->worker, NOW_MS);
+    copy_audit_step(&fake->worker, NOW_MS, NO_DEADLINE);
     ck_assert(!copy_audit_is_running(check));
     ck_assert(!copy_audit_is_due(&fake->worker));
 }
@@ -111,7 +111,7 @@ START_TEST(a_run_goes_through_all_slots_that_are_led)
     ck_assert_uint_eq(atomic_load(&check->ranges_sent), sent);
     ck_assert_uint_eq(stat_read(&fake->worker.stats.check_ranges_sent), sent);
     acknowledge();
-    copy_audit_step(&fake->worker, NOW_MS);
+    copy_audit_step(&fake->worker, NOW_MS, NO_DEADLINE);
     ck_assert(!copy_audit_is_running(check));
     ck_assert_int_eq(copy_audit_start(&fake->node, &other), TORC_OK);
     ck_assert_uint_eq(other, run + 1);
@@ -124,13 +124,13 @@ START_TEST(a_run_ends_when_all_is_acknowledged)
 {
     start();
     walk();
-    copy_audit_step(&fake->worker, NOW_MS + LONG_MS - 1);
+    copy_audit_step(&fake->worker, NOW_MS + LONG_MS - 1, NO_DEADLINE);
     ck_assert(copy_audit_is_running(check));
     fake_acknowledge(fake_stream(fake, 1));
-    copy_audit_step(&fake->worker, NOW_MS + LONG_MS - 1);
+    copy_audit_step(&fake->worker, NOW_MS + LONG_MS - 1, NO_DEADLINE);
     ck_assert(copy_audit_is_running(check)); /* the third node has not */
     atomic_store(&fake_stream(fake, 2)->closing, true);
-    copy_audit_step(&fake->worker, NOW_MS + LONG_MS - 1);
+    copy_audit_step(&fake->worker, NOW_MS + LONG_MS - 1, NO_DEADLINE);
     ck_assert(!copy_audit_is_running(check)); /* and is waited for no more */
 }
 END_TEST
@@ -139,7 +139,7 @@ START_TEST(a_run_ends_without_those_who_never_answer)
 {
     start();
     walk();
-    copy_audit_step(&fake->worker, NOW_MS + LONG_MS);
+    copy_audit_step(&fake->worker, NOW_MS + LONG_MS, NO_DEADLINE);
     ck_assert(!copy_audit_is_running(check));
 }
 END_TEST
@@ -155,7 +155,7 @@ START_TEST(a_slot_that_went_elsewhere_is_counted)
 {
     start();
     set_backlogs(100u << 20);
-    copy_audit_step(&fake->worker, NOW_MS); /* in the midst of it */
+    copy_audit_step(&fake->worker, NOW_MS, NO_DEADLINE); /* in the midst of it */
     set_backlogs(0);
     fake->worker.audit_walk->copy.place = (struct op_place){5, 7};
     fake->node.slots[led].copy.role = COPY_FOLLOWER;
@@ -179,7 +179,7 @@ START_TEST(a_slot_waits_for_room)
     start();
     set_backlogs(100u << 20);
     for (unsigned i = 0; i < 10; i++) {
-        copy_audit_step(&fake->worker, NOW_MS);
+        copy_audit_step(&fake->worker, NOW_MS, NO_DEADLINE);
     }
     ck_assert_uint_eq(atomic_load(&check->slots_checked), 0);
     ck_assert_uint_eq(fake->worker.audit_walk->slot, led);

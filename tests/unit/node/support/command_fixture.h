@@ -16,6 +16,7 @@
 #include "node/core/peers.h"
 #include "node/core/worker.h"
 #include "node/hotkeys/key_stats.h"
+#include "node/jobs.h"
 #include "node/loop.h"
 #include "node/persistence/persistence.h"
 #include "node/pubsub/pubsub.h"
@@ -105,6 +106,7 @@ static inline void make_threads(struct fixture *fixture)
     node->control_loop = fixture->control.thread.loop;
     node->listeners = node_listeners;
     node->filters = node_filters;
+    node->jobs = node_jobs;
     fixture->control.twins.thread = &fixture->control.thread;
     fixture->control.groups.thread = &fixture->control.thread;
     fixture->control.readiness = (struct readiness){.thread = &fixture->control.thread,

@@ -6,6 +6,7 @@
 #include "node/compression/compression.h"
 #include "node/control/slots/view_install.h"
 #include "node/hotkeys/key_stats.h"
+#include "node/jobs.h"
 #include "node/os/clock.h"
 #include "node/pubsub/pubsub.h"
 #include "node/requests/machine/advance.h"
@@ -76,6 +77,7 @@ struct fake_node *fake_node_create(void)
     node->ledger.slots.led_permille = 0; /* so that tests see what a view grants */
     node->listeners = node_listeners;
     node->filters = node_filters;
+    node->jobs = node_jobs;
     node->coordinate = transaction_coordinate;
     node->only_reads = arguments_only_read;
     node->id = fake_id(FAKE_SELF);

@@ -21,6 +21,9 @@
 #define FAKE_SELF 0
 #define FAKE_LEASE_MS 1000
 #define FAKE_LONG_MS 600000 /* no test takes as long */
+/* For the steps of background jobs. */
+#define PAST_DEADLINE 0
+#define NO_DEADLINE UINT64_MAX
 
 struct fake_node {
     struct node node;
