@@ -13,22 +13,22 @@
 
 /* Goes through the keys that a call has used: its arguments, or those of the commands that it has
  * executed. */
-struct key_walk {
+struct used_keys {
     const struct call *call;
     size_t at, end;
 };
 
-static struct key_walk walk_keys(const struct call *call)
+static struct used_keys walk_keys(const struct call *call)
 {
     const struct command *command = call->command;
     if ((command->flags & (COMMAND_BATCH | COMMAND_ANY_KEY)) != 0) {
-        return (struct key_walk){call, 0, 0};
+        return (struct used_keys){call, 0, 0};
     }
-    return (struct key_walk){call, (size_t)command->first_key,
-                             command_keys_end(command, call->argv, call->argc)};
+    return (struct used_keys){call, (size_t)command->first_key,
+                              command_keys_end(command, call->argv, call->argc)};
 }
 
-static bool next_key(struct key_walk *walk, struct key_log_entry *out)
+static bool next_key(struct used_keys *walk, struct key_log_entry *out)
 {
     const struct call *call = walk->call;
     if ((call->command->flags & COMMAND_BATCH) != 0) {
@@ -52,7 +52,7 @@ static size_t count_keys(const struct call *call)
 {
     struct key_log_entry entry;
     size_t count = 0;
-    for (struct key_walk walk = walk_keys(call); next_key(&walk, &entry);) {
+    for (struct used_keys walk = walk_keys(call); next_key(&walk, &entry);) {
         count++;
     }
     return count;
@@ -86,7 +86,7 @@ static void record_all_keys(struct profile *profile, const struct call *call,
     use.cost[PROFILE_CPU] = timed->time_ns / key_count;
     use.cost[PROFILE_NET] = (request_size(call) + timed->reply_size) / key_count;
     struct key_log_entry entry;
-    for (struct key_walk walk = walk_keys(call); next_key(&walk, &entry);) {
+    for (struct used_keys walk = walk_keys(call); next_key(&walk, &entry);) {
         use.key = entry.key;
         use.hash = key_hash(entry.key);
         profile_record(profile, call->worker->is_helper ? PROFILE_HELPERS : call->worker->index,
@@ -114,7 +114,7 @@ static void sample_one_key(struct key_stats *stats, const struct call *call, uin
     if (key_count == 0) {
         return;
     }
-    struct key_walk walk = walk_keys(call);
+    struct used_keys walk = walk_keys(call);
     struct key_log_entry entry = {0};
     for (uint64_t left = 1 + (key_count == 1 ? 0 : prng_below(call->prng, key_count)); left > 0;
          left--) {
