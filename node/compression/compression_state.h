@@ -3,6 +3,7 @@
 #define TORC_NODE_COMPRESSION_COMPRESSION_STATE_H
 
 #include "node/compression/compression.h"
+#include "node/core/key_walk.h"
 #include "node/core/worker.h"
 #include "node/store/compression/kinds.h"
 
@@ -14,13 +15,6 @@ enum fill {
     FILL_LED = 90,
     FILL_HURRIED = 97,
     FILL_FULL = 100,
-};
-
-/* A place in the keys of all slots. */
-struct walk_place {
-    unsigned slot;
-    bool in_incoming; /* among the keys of the slot's refill */
-    uint64_t cursor;  /* see store/keys/databases.h */
 };
 
 enum walk_goal {
@@ -43,7 +37,7 @@ struct walk {
     _Atomic int64_t yield;        /* bytes that a step has freed lately, on average */
 
     /* the thread that has set is_walking */
-    struct walk_place place;
+    struct key_walk place;
     bool takes_hot;
     int64_t hot_bytes;     /* that this round has spared */
     int64_t freed_bytes;   /* by this round */
@@ -54,7 +48,7 @@ struct walk {
 struct estimate {
     bool is_sampling, is_training;
     uint64_t due_ms, evicted;
-    struct walk_place place;
+    struct key_walk place;
     uint64_t steps;
     /* Of the keys that were visited: their memory, the values that could be compressed, and what
      * would stay as it is. */

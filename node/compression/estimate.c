@@ -63,54 +63,52 @@ static void post_training(struct worker *worker)
     helpers_post(worker, &self->task);
 }
 
-static void collect(void *context, const struct object *object)
-{
-    buf_append(context, (const void *)&object, sizeof(const struct object *));
-}
+struct sampler {
+    const struct worker *worker;
+    bool has_enough;
+};
 
-/* Slot lock held. True: there are enough samples. */
-static bool sample_slot(const struct worker *worker, struct slot *slot)
+static void sample(void *context, const struct object *object)
 {
-    struct estimate *estimate = &worker->node->compression->estimate;
-    struct buf found = {0};
-    struct keyspace *keys = walk_visit(slot, &estimate->place, collect, &found);
-    const struct object *const *objects = (const struct object *const *)buf_head(&found);
-    bool is_enough = false;
-    for (size_t i = 0; i < buf_size(&found) / sizeof(const struct object *) && !is_enough; i++) {
-        const struct bytes plain = compression_candidate(worker, keys, objects[i]);
-        const struct bytes key = object_key(objects[i]);
-        /* Values on flash are plain, so compression gains nothing for them. */
-        const size_t memory = object_memory(objects[i]) + object_absent_size(objects[i]);
-        const bool is_candidate = plain.size > 0 && kind_of(0, key, plain) != KIND_NOISE;
-        estimate->all_bytes += ENTRY_SIZE + memory;
-        estimate->fixed_bytes += ENTRY_SIZE + (is_candidate ? HEAD_SIZE + key.size : memory);
-        if (is_candidate) {
-            estimate->value_bytes += plain.size;
-            is_enough = samples_add(&estimate->samples, plain);
-        }
+    struct sampler *sampler = context;
+    if (sampler->has_enough) {
+        return;
     }
-    buf_deinit(&found);
-    return is_enough;
+    struct estimate *estimate = &sampler->worker->node->compression->estimate;
+    const struct bytes plain = compression_candidate(sampler->worker, estimate->place.keys, object);
+    const struct bytes key = object_key(object);
+    /* Values on flash are plain, so compression gains nothing for them. */
+    const size_t memory = object_memory(object) + object_absent_size(object);
+    const bool is_candidate = plain.size > 0 && kind_of(0, key, plain) != KIND_NOISE;
+    estimate->all_bytes += ENTRY_SIZE + memory;
+    estimate->fixed_bytes += ENTRY_SIZE + (is_candidate ? HEAD_SIZE + key.size : memory);
+    if (is_candidate) {
+        estimate->value_bytes += plain.size;
+        sampler->has_enough = samples_add(&estimate->samples, plain);
+    }
 }
 
 static void sample_some(struct worker *worker)
 {
     struct node *node = worker->node;
     struct estimate *estimate = &node->compression->estimate;
+    struct sampler sampler = {.worker = worker};
+    const struct key_visitor visitor = {sample, &sampler, .step_bytes = WALK_STEP_BYTES,
+                                        .wants_incoming = true};
     for (unsigned i = 0; i < STEPS_PER_TICK; i++) {
         /* No value may be sampled twice, or the dictionary would know the ones that test it. */
-        if (++estimate->steps > STEPS_MAX || !walk_find_slot(node, &estimate->place)) {
+        if (++estimate->steps > STEPS_MAX || !key_walk_find_keys(&estimate->place, node)) {
             finish(node, 1000);
             return;
         }
         struct slot *slot = &node->slots[estimate->place.slot];
         if (!slot_try_lock(slot)) {
-            walk_skip_slot(&estimate->place);
+            key_walk_skip_slot(&estimate->place);
             continue;
         }
-        const bool is_enough = sample_slot(worker, slot);
+        key_walk_step(&estimate->place, slot, &visitor);
         slot_unlock(slot);
-        if (is_enough) {
+        if (sampler.has_enough) {
             post_training(worker);
             return;
         }

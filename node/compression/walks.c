@@ -1,51 +1,15 @@
 #include "node/compression/walks.h"
 
 #include "node/store/keys/compress.h"
-#include "node/store/keys/databases.h"
 
-#define STEP_BYTES (4u * 1024) /* of plain values: about 30 microseconds to compress */
-#define YIELD_STEPS 64         /* over which the yield is averaged */
-#define YIELD_MIN (STEP_BYTES / 16)
+#define YIELD_STEPS 64 /* over which the yield is averaged */
+#define YIELD_MIN (WALK_STEP_BYTES / 16)
 /* Shares of --memory */
 #define HOT_SHARE 32     /* hot values may stay plain */
 #define SKIPPED_SHARE 64 /* busy slots are worth another round */
 #define LOCKED_SHARE 256 /* the guess for a slot whose size cannot be read */
 
 #define LOAD(field) atomic_load_explicit(&(field), memory_order_relaxed)
-
-/* ---- places ---- */
-
-bool walk_find_slot(const struct node *node, struct walk_place *place)
-{
-    const unsigned slot = node_next_filled(node, place->slot);
-    if (slot != place->slot) {
-        *place = (struct walk_place){.slot = slot};
-    }
-    return slot < SLOT_COUNT;
-}
-
-void walk_skip_slot(struct walk_place *place)
-{
-    *place = (struct walk_place){.slot = place->slot + 1};
-}
-
-struct keyspace *walk_visit(struct slot *slot, struct walk_place *place, keyspace_visitor *visit,
-                            void *context)
-{
-    uint64_t cursor;
-    struct keyspace *keys =
-        databases_at(place->in_incoming ? slot->incoming : slot_keys(slot), place->cursor, &cursor);
-    place->cursor =
-        keys == NULL
-            ? 0
-            : databases_cursor(keys, keyspace_scan_bytes(keys, cursor, STEP_BYTES, visit, context));
-    if (place->cursor == 0 && !place->in_incoming && databases_memory(slot->incoming) > 0) {
-        place->in_incoming = true;
-    } else if (place->cursor == 0) {
-        walk_skip_slot(place);
-    }
-    return keys;
-}
 
 /* ---- one step ---- */
 
@@ -87,12 +51,14 @@ static int64_t step_in_slot(struct compressor *compressor, struct walk *walk, bo
 {
     struct buf *found = &compressor->found;
     buf_reset(found, WORKER_BUFFER_KEPT);
-    struct keyspace *keys = walk_visit(slot, &walk->place, find, &(struct finder){found, expands});
+    const struct key_visitor visitor = {find, &(struct finder){found, expands},
+                                        .step_bytes = WALK_STEP_BYTES, .wants_incoming = true};
+    struct keyspace *keys = key_walk_step(&walk->place, slot, &visitor);
     if (buf_size(found) == 0) {
         return 0;
     }
     if (!keyspace_may_compress(keys)) {
-        walk->skipped_bytes += STEP_BYTES;
+        walk->skipped_bytes += WALK_STEP_BYTES;
         return 0;
     }
     const size_t before = keyspace_memory(keys);
@@ -113,14 +79,14 @@ static int64_t step(struct compressor *compressor, struct walk *walk, enum walk_
     struct slot *slot = &node->slots[walk->place.slot];
     if (!slot_try_lock(slot)) {
         walk->skipped_bytes += compression_limit(node) / LOCKED_SHARE;
-        walk_skip_slot(&walk->place);
+        key_walk_skip_slot(&walk->place);
         return 0;
     }
     int64_t freed = 0;
     if (!slot->copy.is_loading && (goal == WALK_EXPAND || goal == walk_of_slot(slot))) {
         freed = step_in_slot(compressor, walk, goal == WALK_EXPAND, slot);
     } else {
-        walk_skip_slot(&walk->place);
+        key_walk_skip_slot(&walk->place);
     }
     slot_unlock(slot);
     return freed;
@@ -184,7 +150,7 @@ static void end_round(const struct node *node, struct walk *walk)
     if (!walk->takes_hot) {
         atomic_store(&walk->present, NEED_NONE);
     }
-    walk->place = (struct walk_place){0};
+    walk->place = (struct key_walk){0};
     walk->hot_bytes = walk->skipped_bytes = walk->freed_bytes = 0;
 }
 
@@ -204,7 +170,7 @@ int64_t walk_some(struct compressor *compressor, enum walk_goal goal, unsigned s
     for (; steps > 0 && freed < wanted &&
            (LOAD(walk->present) != NEED_NONE || begin_round(shared, goal));
          steps--) {
-        if (walk_find_slot(node, &walk->place)) {
+        if (key_walk_find_keys(&walk->place, node)) {
             const int64_t more = step(compressor, walk, goal);
             const int64_t yield = LOAD(walk->yield);
             atomic_store_explicit(&walk->yield, yield + (more - yield) / YIELD_STEPS,

@@ -11,6 +11,8 @@
 
 #include "node/compression/compressor.h"
 
+#define WALK_STEP_BYTES (4u * 1024) /* of plain values: about 30 microseconds to compress */
+
 /* How much the walk is needed at this fill. Any thread. */
 enum walk_need walk_need(const struct node *node, enum walk_goal goal, int fill);
 /* False if steps would most likely find nothing. Those are left to the ticks, so that writes do not
@@ -22,15 +24,5 @@ int64_t walk_some(struct compressor *compressor, enum walk_goal goal, unsigned s
                   int64_t wanted);
 /* Compresses all values of a slot, whose lock the caller holds. */
 void walk_whole_slot(struct compressor *compressor, struct slot *slot);
-
-/* ---- for other walks ---- */
-
-/* Moves to the first slot with keys, from here on. False: the round has ended. */
-bool walk_find_slot(const struct node *node, struct walk_place *place);
-/* Visits a few objects of that slot, whose lock the caller holds, and moves on. Returns the
- * keyspace that has them, or NULL. */
-struct keyspace *walk_visit(struct slot *slot, struct walk_place *place, keyspace_visitor *visit,
-                            void *context);
-void walk_skip_slot(struct walk_place *place);
 
 #endif

@@ -7,6 +7,7 @@
 #include "base/error.h"
 #include "base/min_max.h"
 #include "node/commands/handlers.h"
+#include "node/core/key_walk.h"
 #include "node/core/tenancy.h"
 #include "node/core/worker.h"
 #include "node/memory/memory.h"
@@ -22,10 +23,9 @@
 struct survey {
     const struct key_groups *planned; /* the groups after the change would begin */
     uint16_t target;                  /* see key_groups_target_slot */
-    uint16_t slot;                    /* that is being scanned */
-    bool leads;                       /* that slot */
+    struct key_walk walk;
+    bool leads; /* the slot that is being scanned */
     struct keep_rules rules;
-    unsigned database; /* that is being scanned */
     struct group_size size;
     size_t held_slots;
     uint64_t held_bytes;    /* of the moving keys, at this node's replicas too */
@@ -40,51 +40,57 @@ static void visit(void *context, const struct object *object)
     const struct bytes key = object_key(object);
     survey->size.scanned += survey->leads;
     if (key_groups_move_key(survey->planned, key) &&
-        key_groups_next_slot(survey->planned, key) != survey->slot) {
+        key_groups_next_slot(survey->planned, key) != survey->walk.slot) {
         const size_t bytes = object_plain_memory(object);
         survey->held_bytes += bytes;
         survey->size.keys += survey->leads;
         survey->size.bytes += survey->leads ? bytes : 0;
-        if (survey->leads &&
-            !keep_rules_keep(&survey->rules, survey->database, key, object_expires(object))) {
+        if (survey->leads && !keep_rules_keep(&survey->rules, keyspace_number(survey->walk.keys),
+                                              key, object_expires(object))) {
             survey->size.evictable += bytes;
         }
     }
 }
 
-static void survey_slot(struct call *call, struct survey *survey, uint16_t index)
+/* Counts what does not depend on single keys. Slot lock held. */
+static void count_slot(const struct node *node, struct survey *survey, const struct slot *slot)
+{
+    const uint16_t index = (uint16_t)survey->walk.slot;
+    const size_t memory = databases_memory(slot_keys(slot));
+    const bool is_held = slot->copy.role != COPY_NONE;
+    const bool is_kept = key_groups_use_slot(node_groups(node), index, true);
+    survey->held_slots += is_held;
+    survey->kept_memory += is_kept ? memory : 0;
+    if (index == survey->target || (survey->leads && is_kept)) {
+        survey->lasting_bytes += memory;
+    }
+    if (is_held && index == key_groups_moving(survey->planned)->slot) {
+        survey->group_memory = memory;
+    }
+}
+
+/* False: the call is deferred. */
+static bool survey_slots(struct call *call, struct survey *survey)
 {
     struct node *node = call->worker->node;
-    struct slot *slot = &node->slots[index];
-    uint64_t cursor = 0;
-    do {
+    const struct key_visitor visitor = {visit, survey, .step_keys = KEYS_BATCH};
+    while (survey->walk.slot < SLOT_COUNT) {
+        struct slot *slot = &node->slots[survey->walk.slot];
         if (!slot_lock_or_defer(call, slot)) {
-            return;
+            return false;
         }
-        const bool is_held = slot->copy.role != COPY_NONE;
-        survey->slot = index;
         survey->leads = slot_leads(slot);
-        survey->held_slots += cursor == 0 && is_held;
-        if (cursor == 0 &&
-            (index == survey->target ||
-             (survey->leads && key_groups_use_slot(node_groups(node), index, true)))) {
-            survey->lasting_bytes += databases_memory(slot_keys(slot));
+        if (survey->walk.cursor == 0) {
+            count_slot(node, survey, slot);
         }
-        if (cursor == 0 && key_groups_use_slot(node_groups(node), index, true)) {
-            survey->kept_memory += databases_memory(slot_keys(slot));
+        if (slot->copy.role != COPY_NONE) {
+            key_walk_step(&survey->walk, slot, &visitor);
+        } else {
+            key_walk_skip_slot(&survey->walk);
         }
-        if (cursor == 0 && is_held && index == key_groups_moving(survey->planned)->slot) {
-            survey->group_memory = databases_memory(slot_keys(slot));
-        }
-        uint64_t place = 0;
-        struct keyspace *keys = is_held ? databases_at(slot_keys(slot), cursor, &place) : NULL;
-        survey->database = keys == NULL ? 0 : keyspace_number(keys);
-        cursor =
-            keys == NULL
-                ? 0
-                : databases_cursor(keys, keyspace_scan(keys, place, KEYS_BATCH, visit, survey));
         slot_unlock(slot);
-    } while (cursor != 0);
+    }
+    return true;
 }
 
 static bool is_removal(const struct survey *survey)
@@ -188,10 +194,7 @@ void torc_group_size_command(struct call *call)
         return;
     }
     survey.target = key_groups_target_slot(survey.planned);
-    for (uint16_t i = 0; i < SLOT_COUNT && !call_is_deferred(call); i++) {
-        survey_slot(call, &survey, i);
-    }
-    if (!call_is_deferred(call)) {
+    if (survey_slots(call, &survey)) {
         const bool tells_evictable = call->argc == 3;
         reply_array(call->reply, tells_evictable ? GROUP_REMOVAL_SIZE_FIELDS : GROUP_SIZE_FIELDS);
         reply_integer(call->reply, (int64_t)survey.size.keys);

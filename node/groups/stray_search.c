@@ -1,8 +1,8 @@
 #include "node/groups/stray_search.h"
 
+#include "node/core/key_walk.h"
 #include "node/core/worker.h"
 #include "node/requests/execute/slot_visit.h"
-#include "node/store/keys/databases.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -11,11 +11,11 @@
 #define PAUSE_NS 50000  /* between batches: the lock is not fair, and a group's slot is large */
 
 struct search {
+    struct key_walk walk;
     const struct key_groups *groups;
-    uint16_t slot;
     bool is_served; /* so the slot follows the change under way, and may have its moving keys */
     bool has_found;
-    size_t read; /* keys, since the last pause */
+    size_t read; /* keys of the slot, since the last pause */
 };
 
 static void visit(void *context, const struct object *object)
@@ -23,34 +23,36 @@ static void visit(void *context, const struct object *object)
     struct search *search = context;
     const struct bytes key = object_key(object);
     search->read++;
-    if (key_groups_slot(search->groups, key) != search->slot &&
+    if (key_groups_slot(search->groups, key) != search->walk.slot &&
         !(search->is_served && key_groups_move_key(search->groups, key))) {
         search->has_found = true;
     }
 }
 
-static bool has_stray(struct worker *helper, const struct view *view, uint16_t index)
+static bool has_stray(struct worker *helper, const struct view *view)
 {
     struct node *node = helper->node;
-    struct slot *slot = &node->slots[index];
-    struct search search = {.slot = index, .is_served = view_slot_is_served(view, index)};
-    uint64_t cursor = 0;
-    do {
-        uint64_t place = 0;
+    struct search search = {0};
+    const struct key_visitor visitor = {visit, &search, .step_keys = BATCH_KEYS};
+    while (search.walk.slot < SLOT_COUNT && !search.has_found && !atomic_load(&node->stopping)) {
+        struct slot *slot = &node->slots[search.walk.slot];
+        if (search.walk.cursor == 0) {
+            search.is_served = view_slot_is_served(view, (uint16_t)search.walk.slot);
+            search.read = 0;
+        }
         slot_lock_on_helper(helper, slot);
         search.groups = node_groups(node);
-        struct keyspace *keys =
-            slot->copy.role == COPY_NONE ? NULL : databases_at(slot_keys(slot), cursor, &place);
-        cursor =
-            keys == NULL
-                ? 0
-                : databases_cursor(keys, keyspace_scan(keys, place, BATCH_KEYS, visit, &search));
+        if (slot->copy.role != COPY_NONE) {
+            key_walk_step(&search.walk, slot, &visitor);
+        } else {
+            key_walk_skip_slot(&search.walk);
+        }
         slot_unlock(slot);
         if (search.is_served && search.read >= BATCH_KEYS) {
             search.read = 0;
             helpers_sleep(helper, PAUSE_NS);
         }
-    } while (cursor != 0 && !search.has_found && !atomic_load(&node->stopping));
+    }
     return search.has_found;
 }
 
@@ -60,11 +62,7 @@ static void run(struct task *task, struct worker *helper, bool stopping)
     (void)stopping; /* node->stopping is set too */
     struct node *node = helper->node;
     const struct view *view = node_view(node);
-    bool has_found = false;
-    for (uint32_t slot = 0; slot < SLOT_COUNT && !has_found && !atomic_load(&node->stopping);
-         slot++) {
-        has_found = has_stray(helper, view, (uint16_t)slot);
-    }
+    const bool has_found = has_stray(helper, view);
     view_release(view);
     if (!atomic_load(&node->stopping)) {
         atomic_store(&node->strays.search, has_found ? STRAYS_FOUND : STRAYS_ABSENT);

@@ -90,47 +90,29 @@ static void measure_again(struct big_keys *big, struct slot *slots, const struct
     slot_unlock(slot);
 }
 
-struct scan {
-    struct big_keys *big;
-    struct keyspace *keys;
-    size_t steps;
-};
-
 static void visit(void *context, const struct object *object)
 {
-    struct scan *scan = context;
-    scan->steps++;
-    big_keys_offer(scan->big, scan->keys, object);
-}
-
-/* Returns the next cursor; 0 = the slot is done. */
-static uint64_t scan_slot_locked(struct scan *scan, struct slot *slot, uint64_t cursor)
-{
-    if (!slot_leads(slot) || databases_memory(slot_keys(slot)) < BIG_KEY_BYTES_MIN) {
-        return 0;
-    }
-    uint64_t place = 0;
-    scan->keys = databases_at(slot_keys(slot), cursor, &place);
-    if (scan->keys == NULL) {
-        return 0;
-    }
-    return databases_cursor(scan->keys,
-                            keyspace_scan(scan->keys, place, SCAN_KEYS_PER_LOCK, visit, scan));
+    struct big_keys *big = context;
+    big->steps++;
+    big_keys_offer(big, big->walk.keys, object);
 }
 
 static void scan_some(struct big_keys *big, struct slot *slots)
 {
-    for (struct scan scan = {.big = big}; scan.steps < SCAN_STEPS; scan.steps++) {
-        struct slot *slot = &slots[big->scan_slot];
-        uint64_t next = 0;
-        if (slot_try_lock(slot)) {
-            next = scan_slot_locked(&scan, slot, big->scan_cursor);
-            slot_unlock(slot);
+    const struct key_visitor visitor = {visit, big, .step_keys = SCAN_KEYS_PER_LOCK};
+    for (big->steps = 0; big->steps < SCAN_STEPS; big->steps++) {
+        big->walk.slot %= SLOT_COUNT; /* at its end, the walk begins again */
+        struct slot *slot = &slots[big->walk.slot];
+        if (!slot_try_lock(slot)) {
+            key_walk_skip_slot(&big->walk);
+            continue;
         }
-        big->scan_cursor = next;
-        if (next == 0) {
-            big->scan_slot = (big->scan_slot + 1) % SLOT_COUNT;
+        if (slot_leads(slot) && databases_memory(slot_keys(slot)) >= BIG_KEY_BYTES_MIN) {
+            key_walk_step(&big->walk, slot, &visitor);
+        } else {
+            key_walk_skip_slot(&big->walk);
         }
+        slot_unlock(slot);
     }
 }
 

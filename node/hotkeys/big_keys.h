@@ -6,7 +6,7 @@
 #ifndef TORC_NODE_HOTKEYS_BIG_KEYS_H
 #define TORC_NODE_HOTKEYS_BIG_KEYS_H
 
-#include "node/core/slot.h"
+#include "node/core/key_walk.h"
 
 #define BIG_KEYS_MAX 10
 #define BIG_KEY_BYTES_MIN (64u * 1024)
@@ -30,8 +30,8 @@ struct big_keys {
     struct spinlock lock;     /* may be taken under a slot's lock */
     struct big_key_list list; /* lock; in no order */
     _Atomic bool scanning;    /* the thread that sets it owns the next two fields */
-    unsigned scan_slot;
-    uint64_t scan_cursor; /* see databases_at */
+    struct key_walk walk;
+    size_t steps; /* slots and keys of the present report */
 };
 
 /* Lists the object if it is among the biggest. Its slot's lock is held. */
