@@ -5,6 +5,7 @@
 #include "node/admin/http.h"
 #include "node/command_table/command_table.h"
 #include "node/compression/compression.h"
+#include "node/config/announce.h"
 #include "node/config/config_machine.h"
 #include "node/config/version.h"
 #include "node/control/commands/cluster_text.h"
@@ -29,7 +30,6 @@
 #include "node/os/clock.h"
 #include "node/os/file_limit.h"
 #include "node/os/folder_access.h"
-#include "node/os/net.h"
 #include "node/os/signals.h"
 #include "node/persistence/files/writer.h"
 #include "node/persistence/persistence.h"
@@ -240,18 +240,6 @@ static int identify(struct node *node, struct node_state *state)
                   "this node starts, with the id %s and version " TORC_VERSION,
                   naming_short_id(&node->id).text);
     return state_file_write(&control->thread.state_file, &node->log, state);
-}
-
-static void find_announce(struct node *node)
-{
-    const struct config *config = &node->config;
-    const char *bound = node->bind.main;
-    bool wildcard = strcmp(bound, "0.0.0.0") == 0 || strcmp(bound, "::") == 0;
-    if (!wildcard || !net_own_address(node->own_host, sizeof(node->own_host))) {
-        snprintf(node->own_host, sizeof(node->own_host), "%s", wildcard ? "127.0.0.1" : bound);
-    }
-    snprintf(node->announce, sizeof(node->announce), "%s",
-             config->announce[0] == '\0' ? node->own_host : config->announce);
 }
 
 /* Reads the cluster's settings, the cluster secret and the certificates. */
@@ -615,11 +603,16 @@ static int start_log(struct node *node, struct log_history *history, struct node
     node->log.address = address->text;
     *address = naming_host_port(config->announce, port);
     const int result = bind_addresses_find(&node->bind, config, &node->log);
-    if (result == TORC_OK) {
-        find_announce(node);
-        *address = naming_host_port(node->announce, port);
+    if (result != TORC_OK) {
+        return result;
     }
-    return result;
+    announce_choose(config, &node->bind, node->own_host);
+    snprintf(node->announce, sizeof(node->announce), "%s",
+             config->announce[0] == '\0' ? node->own_host : config->announce);
+    *address = naming_host_port(node->announce, port);
+    bind_addresses_report(&node->bind, config, &node->log);
+    announce_check(config, &node->bind, node->announce, &node->log);
+    return TORC_OK;
 }
 
 /* *sequel is what the previous run has asked for, and becomes what this run asks for. */

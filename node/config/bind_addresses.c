@@ -12,8 +12,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#define ALL_IPV4 "0.0.0.0"
-#define ALL_ADDRESSES "::" /* also those of IPv4 */
 #define HOST_SIZE (IP_TEXT_SIZE_MAX + 1)
 #define WHY_SIZE 128
 
@@ -31,8 +29,8 @@ bool bind_next_word(struct bytes *list, struct bind_word *out)
     }
     out->is_optional = word.size > 1 && word.data[0] == '-';
     word = (struct bytes){word.data + out->is_optional, word.size - out->is_optional};
-    word = bytes_equal(word, BYTES_LITERAL("*"))     ? BYTES_LITERAL(ALL_IPV4)
-           : bytes_equal(word, BYTES_LITERAL("::*")) ? BYTES_LITERAL(ALL_ADDRESSES)
+    word = bytes_equal(word, BYTES_LITERAL("*"))     ? BYTES_LITERAL(BIND_ALL_IPV4)
+           : bytes_equal(word, BYTES_LITERAL("::*")) ? BYTES_LITERAL(BIND_ALL_ADDRESSES)
                                                      : word;
     snprintf(out->host, sizeof(out->host), "%.*s", (int)word.size, word.data);
     return true;
@@ -70,12 +68,16 @@ const char *bind_addresses_outside(const struct bind_addresses *addresses)
     return NULL;
 }
 
-/* True if a socket at `host` also gets the connections to `other`. */
-static bool includes(const char *host, const char *other)
+bool bind_host_is_wildcard(const char *host)
 {
-    const char *wildcard = strchr(other, ':') == NULL ? ALL_IPV4 : NET_ALL_IPV6;
+    return strcmp(host, BIND_ALL_IPV4) == 0 || strcmp(host, BIND_ALL_ADDRESSES) == 0;
+}
+
+bool bind_host_includes(const char *host, const char *other)
+{
+    const char *wildcard = strchr(other, ':') == NULL ? BIND_ALL_IPV4 : NET_ALL_IPV6;
     return strcmp(host, other) == 0 || strcmp(host, wildcard) == 0 ||
-           strcmp(host, ALL_ADDRESSES) == 0;
+           strcmp(host, BIND_ALL_ADDRESSES) == 0;
 }
 
 /* The kernel refuses a second socket on a port if the addresses overlap. */
@@ -83,10 +85,10 @@ static void add_host(struct bind_addresses *addresses, const char *host)
 {
     size_t kept = 0;
     for (size_t i = 0; i < addresses->count; i++) {
-        if (includes(addresses->hosts[i], host)) {
+        if (bind_host_includes(addresses->hosts[i], host)) {
             return;
         }
-        if (!includes(host, addresses->hosts[i])) {
+        if (!bind_host_includes(host, addresses->hosts[i])) {
             memmove(addresses->hosts[kept++], addresses->hosts[i], HOST_SIZE);
         }
     }
@@ -129,8 +131,14 @@ static bool find_address(const char *word, char address[HOST_SIZE], char why[WHY
     return result == TORC_OK;
 }
 
-static void report(const struct bind_addresses *addresses, const struct log *log)
+void bind_addresses_report(const struct bind_addresses *addresses, const struct config *config,
+                           const struct log *log)
 {
+    struct bytes rest = bytes_of(config->bind);
+    (void)config_next_word(&rest);
+    if (config_next_word(&rest).size == 0) {
+        return;
+    }
     char list[BIND_ADDRESSES_MAX * (HOST_SIZE + 1)] = "";
     for (size_t i = 0, used = 0; i < addresses->count; i++) {
         used += (size_t)snprintf(list + used, sizeof(list) - used, " %s", addresses->hosts[i]);
@@ -158,13 +166,14 @@ static bool add_word(struct bind_addresses *out, const struct config *config,
         return false;
     }
     /* As the first address, "::" serves IPv4 too. Later it is IPv6 only, as in Redis. */
-    const char *host = index > 0 && strcmp(address, ALL_ADDRESSES) == 0 ? NET_ALL_IPV6 : address;
+    const char *host =
+        index > 0 && strcmp(address, BIND_ALL_ADDRESSES) == 0 ? NET_ALL_IPV6 : address;
     if (index > 0 && config->bind_is_lenient && !has_free_ports(config, host, why)) {
         return false;
     }
     const bool is_announced =
         strcmp(config->announce, word->host) == 0 || strcmp(config->announce, address) == 0;
-    if (out->count == 0 || (is_announced && !includes(out->main, address))) {
+    if (out->count == 0 || (is_announced && !bind_host_includes(out->main, address))) {
         memcpy(out->main, address, sizeof(out->main));
     }
     add_host(out, host);
@@ -177,8 +186,7 @@ int bind_addresses_find(struct bind_addresses *out, const struct config *config,
     *out = (struct bind_addresses){0};
     struct bytes rest = bytes_of(config->bind);
     struct bind_word word;
-    size_t index = 0;
-    for (; bind_next_word(&rest, &word); index++) {
+    for (size_t index = 0; bind_next_word(&rest, &word); index++) {
         char why[WHY_SIZE];
         if (add_word(out, config, &word, index, why)) {
             continue;
@@ -193,9 +201,6 @@ int bind_addresses_find(struct bind_addresses *out, const struct config *config,
     if (out->count == 0) {
         log_error(log, "cannot listen on any address of --bind");
         return TORC_EIO;
-    }
-    if (index > 1) {
-        report(out, log);
     }
     return TORC_OK;
 }

@@ -16,12 +16,14 @@
 #include <stddef.h>
 
 #define BIND_ADDRESSES_MAX 16 /* as in Redis */
+#define BIND_ALL_IPV4 "0.0.0.0"
+#define BIND_ALL_ADDRESSES "::" /* also those of IPv4 */
 
 struct config;
 struct log;
 
 struct bind_addresses {
-    /* Of the bus, and announced by default: the one that --announce names, or else the first. */
+    /* Of the bus: the one that --announce names, or else the first. See also announce.h. */
     char main[IP_TEXT_SIZE_MAX + 1];
     /* For net_listen. They do not overlap: a wildcard replaces the addresses that it includes. */
     char hosts[BIND_ADDRESSES_MAX][IP_TEXT_SIZE_MAX + 1];
@@ -42,8 +44,14 @@ bool bind_check(struct bytes list);
  * TORC_EIO, with the reason logged. */
 int bind_addresses_find(struct bind_addresses *out, const struct config *config,
                         const struct log *log) TORC_MUST_USE;
+/* Logs where the node listens, if --bind has several words. */
+void bind_addresses_report(const struct bind_addresses *addresses, const struct config *config,
+                           const struct log *log);
 /* True if only processes on this machine reach an address of bind_addresses. */
 bool bind_host_is_loopback(const char *host);
+bool bind_host_is_wildcard(const char *host);
+/* True if a socket at `host` also gets the connections to `other`. */
+bool bind_host_includes(const char *host, const char *other);
 /* The first address that other machines may reach; NULL if there is none. Borrowed. */
 const char *bind_addresses_outside(const struct bind_addresses *addresses);
 

@@ -72,7 +72,7 @@ struct config {
     /* The list is from a file, and only its first address must work. Releases up to 0.4.0 ignored
      * the others, and their files must go on starting nodes. */
     bool bind_is_lenient;
-    char announce[HOST_SIZE_MAX + 1]; /* "" = use `bind`, or the address that others see */
+    char announce[HOST_SIZE_MAX + 1];              /* "" = the default: see announce.h */
     char announce_client_ip[IP_TEXT_SIZE_MAX + 1]; /* "" = clients are sent to `announce` */
     uint16_t announce_port;                        /* where others reach `port`; default the same */
     uint16_t announce_direct_port;                 /* likewise for `direct_port` */

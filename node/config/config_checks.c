@@ -6,6 +6,8 @@
 #include "node/store/types/json/json_character.h"
 
 #include <arpa/inet.h>
+#include <assert.h>
+#include <stdio.h>
 #include <string.h>
 
 static bool is_letter_or_digit(char c)
@@ -97,6 +99,24 @@ static bool check_list(struct bytes text, bool (*check_item)(struct bytes item))
 bool config_check_join(struct bytes text)
 {
     return check_list(text, check_host_port);
+}
+
+bool config_next_seed(struct bytes *list, struct config_seed *out)
+{
+    if (list->size == 0) {
+        return false;
+    }
+    const struct bytes entry = text_take_until(list, ',');
+    const char *colon = memrchr(entry.data, ':', entry.size);
+    const int brackets = entry.data[0] == '[';
+    snprintf(out->host, sizeof(out->host), "%.*s", (int)(colon - entry.data) - 2 * brackets,
+             entry.data + brackets);
+    uint64_t port = 0;
+    const size_t port_size = (size_t)(entry.data + entry.size - colon) - 1;
+    const bool is_number = parse_uint64((struct bytes){colon + 1, port_size}, &port);
+    assert(is_number);
+    out->port = (uint16_t)port;
+    return true;
 }
 
 bool config_check_http_hosts(struct bytes text)

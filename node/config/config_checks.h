@@ -6,8 +6,10 @@
 #define TORC_NODE_CONFIG_CONFIG_CHECKS_H
 
 #include "base/bytes.h"
+#include "base/limits.h"
 
 #include <stdbool.h>
+#include <stdint.h>
 
 /* An IPv4 or IPv6 address. */
 bool config_check_address(struct bytes text);
@@ -25,5 +27,13 @@ bool config_check_join(struct bytes text);
 bool config_check_http_hosts(struct bytes text);
 /* Up to CONFIG_PREFIXES_MAX different words, with commas between them. */
 bool config_check_prefixes(struct bytes text);
+
+struct config_seed {
+    char host[HOST_SIZE_MAX + 1]; /* without brackets */
+    uint16_t port;
+};
+
+/* Takes the next entry from a list that config_check_join has accepted. False at its end. */
+bool config_next_seed(struct bytes *list, struct config_seed *out);
 
 #endif

@@ -5,12 +5,14 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <ifaddrs.h>
+#include <linux/if_addr.h>
 #include <linux/sockios.h>
 #include <net/if.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
@@ -21,10 +23,12 @@
 #define BUS_IDLE_SECONDS 15
 #define BUS_KEEP_ALIVE_PROBES 8 /* one in 5 s; so many that a lossy link does not lose them all */
 #define BUS_UNACKNOWLEDGED_MS_MAX 55000 /* as long as the idle time and all probes take */
+/* Not a temporary address. IPV6_PREFER_SRC_PUBLIC of RFC 5014, which the C library lacks. */
+#define PREFER_PUBLIC_SOURCE 2
 
 static const uint8_t mapped_prefix[12] = {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff};
 
-static bool is_mapped(const struct gossip_address *address)
+bool net_is_ipv4(const struct gossip_address *address)
 {
     return memcmp(address->ip, mapped_prefix, sizeof(mapped_prefix)) == 0;
 }
@@ -32,7 +36,7 @@ static bool is_mapped(const struct gossip_address *address)
 unsigned net_to_sockaddr(const struct gossip_address *address, struct sockaddr_storage *out)
 {
     memset(out, 0, sizeof(*out));
-    if (is_mapped(address)) {
+    if (net_is_ipv4(address)) {
         struct sockaddr_in *in = (struct sockaddr_in *)out;
         in->sin_family = AF_INET;
         in->sin_port = htons(address->port);
@@ -78,8 +82,8 @@ int net_parse_address(const char *text, uint16_t port, struct gossip_address *ou
 bool net_is_loopback(const struct gossip_address *address)
 {
     static const uint8_t ipv6_loopback[16] = {[15] = 1};
-    return is_mapped(address) ? address->ip[sizeof(mapped_prefix)] == 127
-                              : memcmp(address->ip, ipv6_loopback, sizeof(ipv6_loopback)) == 0;
+    return net_is_ipv4(address) ? address->ip[sizeof(mapped_prefix)] == 127
+                                : memcmp(address->ip, ipv6_loopback, sizeof(ipv6_loopback)) == 0;
 }
 
 static int bound_socket(const char *address, uint16_t port, int type, bool shared, int *out)
@@ -227,7 +231,7 @@ int net_connect(const struct gossip_address *to, int *out)
 /* "1.2.3.4" or "::1". */
 void net_format_host(const struct gossip_address *address, char *out, size_t size)
 {
-    bool mapped = is_mapped(address);
+    bool mapped = net_is_ipv4(address);
     const void *ip = mapped ? address->ip + sizeof(mapped_prefix) : address->ip;
     if (inet_ntop(mapped ? AF_INET : AF_INET6, ip, out, (socklen_t)size) == NULL) {
         snprintf(out, size, "?");
@@ -238,7 +242,7 @@ void net_format(const struct gossip_address *address, char *out, size_t size)
 {
     char host[INET6_ADDRSTRLEN];
     net_format_host(address, host, sizeof(host));
-    snprintf(out, size, is_mapped(address) ? "%s:%u" : "[%s]:%u", host, address->port);
+    snprintf(out, size, net_is_ipv4(address) ? "%s:%u" : "[%s]:%u", host, address->port);
 }
 
 static void format_name(int result, const struct sockaddr_storage *name, char *out, size_t size)
@@ -305,37 +309,108 @@ void net_local_name(int fd, char *out, size_t size)
     format_name(getsockname(fd, (struct sockaddr *)&name, &name_size), &name, out, size);
 }
 
-bool net_own_address(char *out, size_t size)
+/* fe80::/10 */
+static bool is_link_local(const struct gossip_address *address)
+{
+    return address->ip[0] == 0xfe && (address->ip[1] & 0xc0) == 0x80;
+}
+
+/* True if the kernel will soon give up this IPv6 address. getifaddrs does not tell that. */
+static bool is_passing(const struct gossip_address *address)
+{
+    char digits[2 * sizeof(address->ip) + 1];
+    for (size_t i = 0; i < sizeof(address->ip); i++) {
+        snprintf(digits + 2 * i, 3, "%02x", address->ip[i]);
+    }
+    FILE *file = fopen("/proc/self/net/if_inet6", "re");
+    if (file == NULL) {
+        return false;
+    }
+    unsigned long field = 0;
+    char line[128]; /* the address, then in hexadecimal its interface, prefix, scope and flags */
+    while (fgets(line, sizeof(line), file) != NULL) {
+        if (strncmp(line, digits, strlen(digits)) == 0) {
+            char *rest = line + strlen(digits);
+            for (int i = 0; i < 4; i++) {
+                field = strtoul(rest, &rest, 16);
+            }
+        }
+    }
+    fclose(file);
+    return (field & (IFA_F_TEMPORARY | IFA_F_DEPRECATED | IFA_F_DADFAILED)) != 0;
+}
+
+/* False if other machines cannot use the address of that interface. */
+static bool read_interface(const struct ifaddrs *interface, enum net_family family,
+                           struct gossip_address *out)
+{
+    const bool is_ipv4 = family == NET_IPV4;
+    if (interface->ifa_addr == NULL ||
+        interface->ifa_addr->sa_family != (is_ipv4 ? AF_INET : AF_INET6) ||
+        (interface->ifa_flags & (IFF_LOOPBACK | IFF_UP)) != IFF_UP) {
+        return false;
+    }
+    struct sockaddr_storage storage = {0};
+    memcpy(&storage, interface->ifa_addr,
+           is_ipv4 ? sizeof(struct sockaddr_in) : sizeof(struct sockaddr_in6));
+    return net_from_sockaddr(&storage, out) &&
+           (is_ipv4 || (!is_link_local(out) && !is_passing(out)));
+}
+
+bool net_own_address(enum net_family family, char *out, size_t size)
 {
     struct ifaddrs *all = NULL;
     if (getifaddrs(&all) != 0) {
         return false;
     }
+    struct gossip_address address;
     bool found = false;
-    for (struct ifaddrs *at = all; at != NULL && !found; at = at->ifa_next) {
-        if (at->ifa_addr != NULL && at->ifa_addr->sa_family == AF_INET &&
-            (at->ifa_flags & IFF_LOOPBACK) == 0 && (at->ifa_flags & IFF_UP) != 0) {
-            struct sockaddr_storage storage = {0};
-            struct gossip_address address;
-            memcpy(&storage, at->ifa_addr, sizeof(struct sockaddr_in));
-            found = net_from_sockaddr(&storage, &address);
-            net_format_host(&address, out, size);
-        }
+    for (const struct ifaddrs *at = all; at != NULL && !found; at = at->ifa_next) {
+        found = read_interface(at, family, &address);
     }
     freeifaddrs(all);
+    if (found) {
+        net_format_host(&address, out, size);
+    }
+    return found;
+}
+
+int net_check_own(const struct gossip_address *address)
+{
+    char host[INET6_ADDRSTRLEN];
+    int fd = -1;
+    net_format_host(address, host, sizeof(host));
+    if (bound_socket(host, 0, SOCK_STREAM, false, &fd) != TORC_OK) {
+        const bool is_absent = errno == EADDRNOTAVAIL || errno == EAFNOSUPPORT || errno == EINVAL;
+        return is_absent ? TORC_ENOTFOUND : TORC_EIO;
+    }
+    close(fd);
+    return TORC_OK;
+}
+
+bool net_route_source(const struct gossip_address *to, struct gossip_address *out)
+{
+    struct sockaddr_storage storage;
+    const socklen_t size = net_to_sockaddr(to, &storage);
+    const int fd = socket(storage.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    if (fd < 0) {
+        return false;
+    }
+    const int lasting = PREFER_PUBLIC_SOURCE;
+    setsockopt(fd, IPPROTO_IPV6, IPV6_ADDR_PREFERENCES, &lasting, sizeof(lasting));
+    const bool found =
+        connect(fd, (struct sockaddr *)&storage, size) == 0 &&
+        getsockname(fd, (struct sockaddr *)&storage, &(socklen_t){sizeof(storage)}) == 0 &&
+        net_from_sockaddr(&storage, out);
+    close(fd);
     return found;
 }
 
 /* Other errors, such as a lack of descriptors, show when the port is opened. */
 static bool is_own(const struct gossip_address *address, char *out, size_t size)
 {
-    int fd = -1;
     net_format_host(address, out, size);
-    if (bound_socket(out, 0, SOCK_STREAM, false, &fd) != TORC_OK) {
-        return errno != EADDRNOTAVAIL && errno != EAFNOSUPPORT && errno != EINVAL;
-    }
-    close(fd);
-    return true;
+    return net_check_own(address) != TORC_ENOTFOUND;
 }
 
 int net_find_own(const char *host, char *out, size_t size)

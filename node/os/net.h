@@ -51,6 +51,7 @@ void net_keep_alive(int fd, unsigned seconds);
 /* Reads a literal IPv4 or IPv6 address. TORC_ERESOLVE: the text is not one; for a host name see
  * resolver.h. */
 int net_parse_address(const char *text, uint16_t port, struct gossip_address *out) TORC_MUST_USE;
+bool net_is_ipv4(const struct gossip_address *address);
 /* True for a loopback address, which only processes on this machine can reach. */
 bool net_is_loopback(const struct gossip_address *address);
 /* "1.2.3.4" or "::1". */
@@ -75,8 +76,15 @@ bool net_has_undelivered(int fd);
 bool net_peer_address(int fd, struct gossip_address *out) TORC_MUST_USE;
 void net_peer_name(int fd, char *out, size_t size);
 void net_local_name(int fd, char *out, size_t size);
-/* The first address of this machine that is not loopback; false if there is none. */
-bool net_own_address(char *out, size_t size);
+enum net_family { NET_IPV4, NET_IPV6 };
+/* The first address of this machine that is not loopback; false if there is none. Of IPv6, only
+ * addresses count that last and that reach beyond their link. */
+bool net_own_address(enum net_family family, char *out, size_t size);
+/* 0 if this machine has the address, TORC_ENOTFOUND if not. TORC_EIO: that cannot be told now, as
+ * for lack of descriptors. */
+int net_check_own(const struct gossip_address *address) TORC_MUST_USE;
+/* The address from which packets to `to` leave. Sends none. False if there is no route. */
+bool net_route_source(const struct gossip_address *to, struct gossip_address *out) TORC_MUST_USE;
 /* Writes the address of `host` that this machine has, IPv4 if there is one. Blocks while a name is
  * looked up. TORC_ERESOLVE: the name is unknown. TORC_ENOTFOUND: the address is not of this
  * machine. */

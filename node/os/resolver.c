@@ -2,20 +2,24 @@
 
 #include "base/error.h"
 #include "base/limits.h"
+#include "node/os/clock.h"
 #include "node/os/net.h"
 
 #include <assert.h>
 #include <netdb.h>
 #include <pthread.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <time.h>
 
 /* Concurrent lookups. There are enough that names which time out do not delay the others. */
 #define THREADS_MAX 32
 #define NAMES_MAX (2 * (size_t)NODES_MAX)
 #define FRESH_MS 5000 /* an address is not looked up again before */
 #define RETRY_MS 1000 /* nor a name that was not found */
+#define AWAIT_PAUSE_NS 1000000
 
 enum name_state { NAME_IDLE, NAME_WANTED, NAME_LOOKED_UP };
 
@@ -120,7 +124,7 @@ static void *run(void *context)
         name->state = NAME_IDLE;
         name->result = addresses.count > 0 ? TORC_OK : TORC_ERESOLVE;
         name->addresses = addresses;
-        if (!resolver->closed) {
+        if (!resolver->closed && resolver->options.answered != NULL) {
             resolver->options.answered(resolver->options.context);
         }
         name = next_wanted(resolver);
@@ -225,5 +229,27 @@ int resolver_find(struct resolver *resolver, const char *host, uint16_t port, ui
     if (result == TORC_OK) {
         *out = addresses.items[0];
     }
+    return result;
+}
+
+int resolver_await(const char *host, uint16_t port, uint64_t until_ms, struct address_list *out)
+{
+    struct resolver *resolver = resolver_create(&(struct resolver_options){0});
+    if (resolver == NULL) {
+        return TORC_EAGAIN;
+    }
+    /* The thread of the lookup inherits the mask. It may outlast this call, and must not take the
+     * signals that the node waits for later. */
+    sigset_t all;
+    sigset_t before;
+    sigfillset(&all);
+    pthread_sigmask(SIG_BLOCK, &all, &before);
+    int result = resolver_find_all(resolver, host, port, 0, out);
+    while (result == TORC_EAGAIN && clock_monotonic_ms() < until_ms) {
+        nanosleep(&(struct timespec){.tv_nsec = AWAIT_PAUSE_NS}, NULL);
+        result = resolver_find_all(resolver, host, port, 0, out);
+    }
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    resolver_destroy(resolver);
     return result;
 }

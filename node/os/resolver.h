@@ -26,7 +26,7 @@ struct resolver_options {
     bool ipv4_only; /* the node's own sockets reach no other addresses */
     /* Finds a name's addresses, without ports; may block. *out begins empty. NULL = getaddrinfo. */
     void (*lookup)(const char *host, bool ipv4_only, struct address_list *out);
-    /* Called after each lookup, by its thread. It must not call the resolver. */
+    /* Called after each lookup, by its thread. It must not call the resolver. May be NULL. */
     void (*answered)(void *context);
     void *context;
 };
@@ -47,5 +47,9 @@ int resolver_find(struct resolver *resolver, const char *host, uint16_t port, ui
 /* The same for all addresses of the host. On success there is at least one. */
 int resolver_find_all(struct resolver *resolver, const char *host, uint16_t port, uint64_t now_ms,
                       struct address_list *out) TORC_MUST_USE;
+/* For a node that is starting: blocks for one lookup, but only until that time of the monotonic
+ * clock. Results as above. */
+int resolver_await(const char *host, uint16_t port, uint64_t until_ms,
+                   struct address_list *out) TORC_MUST_USE;
 
 #endif

@@ -479,8 +479,9 @@ void cluster_forget_command(struct call *call)
                                  "handed over");
     } else {
         char who[SESSION_WHO_SIZE];
-        log_own_event(&node->log, LOG_EVENT_RING, LOG_INFO, "%s asks to forget the node at %s:%u",
-                      session_who(call->session, who), member.host, member.client_port);
+        log_own_event(&node->log, LOG_EVENT_RING, LOG_INFO, "%s asks to forget the node at %s",
+                      session_who(call->session, who),
+                      naming_host_port(member.host, member.client_port).text);
         quorum_driver_propose(&node->control->quorum_driver, false, &member.id);
         reply_ok(call->reply);
     }

@@ -3,6 +3,7 @@
 #include "node/commands/call.h"
 #include "node/control/thread/control_thread.h"
 #include "node/core/node.h"
+#include "ring/view/naming.h"
 
 #include <string.h>
 
@@ -20,9 +21,9 @@ void bootstrap_explain(const struct seed_calls *calls)
     const struct node *node = calls->thread->node;
     if (node->config.bootstrap) {
         log_info(&node->log,
-                 "--bootstrap: if all nodes of --join are new, the one that announces %s:%u founds "
+                 "--bootstrap: if all nodes of --join are new, the one that announces %s founds "
                  "the cluster; that is %s node",
-                 calls->seeds[0].host, calls->seeds[0].port,
+                 naming_host_port(calls->seeds[0].host, calls->seeds[0].port).text,
                  is_founder(calls) ? "this" : "another");
     }
 }

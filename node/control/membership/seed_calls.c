@@ -4,6 +4,7 @@
 #include "node/access/access.h"
 #include "node/access/identity.h"
 #include "node/access/seed_login.h"
+#include "node/config/config_checks.h"
 #include "node/control/thread/control_thread.h"
 #include "node/core/node.h"
 #include "node/os/clock.h"
@@ -33,20 +34,6 @@ enum { WAY_CERTIFICATE = SECRETS_MAX, WAY_PLAIN, WAY_COUNT };
 
 static const struct transport_owner seed_owner;
 
-/* Reads HOST:PORT, where an IPv6 address is in brackets. The option parser has checked the
- * syntax. */
-static void read_seed(struct seed *seed, const char *text, size_t size)
-{
-    const char *colon = memrchr(text, ':', size);
-    size_t host_size = (size_t)(colon - text);
-    if (text[0] == '[') {
-        text++;
-        host_size -= 2;
-    }
-    snprintf(seed->host, sizeof(seed->host), "%.*s", (int)host_size, text);
-    seed->port = (uint16_t)strtoul(colon + 1, NULL, 10);
-}
-
 int seed_calls_init(struct seed_calls *calls)
 {
     const char *at = calls->thread->node->config.join;
@@ -59,11 +46,12 @@ int seed_calls_init(struct seed_calls *calls)
         calls->count = 0;
         return TORC_ENOMEM;
     }
-    for (size_t i = 0; i < calls->count; i++) {
-        size_t size = strcspn(at, ",");
-        calls->seeds[i].calls = calls;
-        read_seed(&calls->seeds[i], at, size);
-        at += size + 1;
+    struct bytes rest = bytes_of(at);
+    struct config_seed entry;
+    for (struct seed *seed = calls->seeds; config_next_seed(&rest, &entry); seed++) {
+        seed->calls = calls;
+        memcpy(seed->host, entry.host, sizeof(seed->host));
+        seed->port = entry.port;
     }
     return TORC_OK;
 }

@@ -6,11 +6,12 @@ import pathlib
 import select
 import shutil
 import socket
+import subprocess
 
 import pytest
 
 from netns import Namespace, ip
-from torc_cluster import Cluster, Node, Raw, wait_until
+from torc_cluster import NODE, Cluster, Node, Raw, wait_until
 
 pytestmark = pytest.mark.failover
 
@@ -301,3 +302,11 @@ def test_a_silent_name_server_holds_up_nobody():
         cluster[1].start()
         wait_until(lambda: cluster[1].ask("SET", "key", "value") == b"OK", what="it serves")
         wait_until(lambda: cluster.info(cluster[1])["cluster_nodes_syncing"] == "0", what="it is up again")
+
+
+def test_a_silent_name_server_does_not_keep_a_check_from_ending(tmp_path):
+    """The check looks the names of --join up, to compare their routes with the announced address."""
+    with Names() as names:
+        subprocess.run(["ip", "netns", "exec", names.namespace.name, NODE, "--check-config", "--state-dir",
+                        tmp_path, "--join", "a.test:7001,b.test:7001"], timeout=20, check=True)
+        assert names.server_was_asked()
