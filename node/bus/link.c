@@ -668,6 +668,10 @@ void link_expire(struct link *link, uint64_t now_ms)
         link_break(link, TORC_ECLOSED);
         return;
     }
+    if (link->state != LINK_IDLE && peer_moved_since(link->peer, link->opened_ms)) {
+        break_off(link);
+        return;
+    }
     if (TORC_UNLIKELY(ledger_is_waiting(&link->parts_waiter) ||
                       ledger_is_waiting(&link->read_waiter))) {
         extend_all_deadlines(link); /* the delay is not the peer's */

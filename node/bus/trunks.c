@@ -27,6 +27,7 @@ struct trunk_connection {
     struct gossip_address
         address;          /* of the peer's bus; port 0: this worker opens no channels here */
     uint64_t incarnation; /* of the peer */
+    uint64_t opened_ms;   /* monotonic */
     uint64_t asked_ms;    /* since when a greeting is unanswered; monotonic; 0 = none */
     size_t counted;       /* of trunk.out, in ACCOUNT_OUTGOING */
     bool opened_here;
@@ -208,6 +209,7 @@ static struct trunk_connection *create(struct trunks *trunks, struct peer *peer)
     if (connection != NULL) {
         connection->all = trunks;
         connection->peer = peer;
+        connection->opened_ms = clock_monotonic_ms();
         peer_retain(peer);
         connection->trunk = (struct trunk){.accept = trunks->accept,
                                            .context = trunks->context,
@@ -269,7 +271,9 @@ static struct trunk_connection *open_trunk(struct trunks *trunks, struct peer *p
 
 static bool is_outdated(const struct trunk_connection *connection)
 {
-    return connection->welcomed && connection->incarnation < incarnation_by_view(connection->peer);
+    const struct peer *peer = connection->peer;
+    return (connection->welcomed && connection->incarnation < incarnation_by_view(peer)) ||
+           peer_moved_since(peer, connection->opened_ms);
 }
 
 /* True if the trunk reaches the same process that a new connection would. A restarted peer has the

@@ -42,7 +42,7 @@ void trunks_accept(struct trunks *trunks, struct peer *peer, const struct hello 
  * tunnel_is_worth_waiting. False for a channel, which costs little to open again. */
 bool trunks_is_worth_waiting(const struct trunks *trunks, const struct transport *transport,
                              uint64_t waited_ms);
-/* Closes the trunks whose peer is silent, or has been restarted. */
+/* Closes the trunks whose peer is silent or was restarted, and those from before a move. */
 void trunks_tick(struct trunks *trunks, uint64_t now_ms);
 void trunks_trim(struct trunks *trunks); /* frees their empty buffers */
 void trunks_close(struct trunks *trunks);

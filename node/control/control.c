@@ -286,7 +286,7 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
         state_directory_tick(&control->state_directory, now_ms);
     }
     if (find_members_refresh(&control->search, now_ms)) {
-        gossip_driver_follow_name(&control->gossip, now_ms);
+        own_address_follow_name(&control->gossip.own, now_ms);
     }
     find_members_tick(&control->search, now_ms);
     say_ready(control);
@@ -436,6 +436,8 @@ static void connect_modules(struct control *control)
     control->search = (struct member_search){.thread = thread, .twins = &control->twins};
     control->gossip = (struct gossip_driver){
         .thread = thread, .quorum_driver = &control->quorum_driver, .udp_fd = -1};
+    control->gossip.own =
+        (struct own_address){.thread = thread, .quorum_driver = &control->quorum_driver};
     control->leave = (struct leave){
         .thread = thread, .quorum_driver = &control->quorum_driver, .twins = &control->twins};
     control->removal = (struct removal){.thread = thread,

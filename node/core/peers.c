@@ -159,7 +159,7 @@ static void clear(struct peer *peer)
     memset(peer->receive, 0, sizeof(peer->receive));
     pthread_mutex_unlock(&peer->lock);
     peer->opened_ms = peer->incarnation = peer->zone = 0;
-    peer->asked_epoch = peer->crashed_request = 0;
+    peer->asked_epoch = peer->crashed_request = peer->moved_ms = 0;
     peer->is_in_other_zone = false;
     peer->acks_incarnation = 0;
     peer->has_acks_in_sync = false;
@@ -252,8 +252,21 @@ bool peer_address(struct peer *peer, struct gossip_address *out)
 void peer_set_address(struct peer *peer, const struct gossip_address *address)
 {
     pthread_mutex_lock(&peer->lock);
+    const bool moves =
+        peer->address.port != 0 && memcmp(&peer->address, address, sizeof(*address)) != 0;
     peer->address = *address;
     pthread_mutex_unlock(&peer->lock);
+    if (moves) {
+        atomic_store(&peer->moved_ms, clock_monotonic_ms());
+    }
+}
+
+void peers_note_own_move(struct peers *peers)
+{
+    const uint64_t now_ms = clock_monotonic_ms();
+    for (size_t i = 0; i < atomic_load(&peers->count); i++) {
+        atomic_store(&peers_at(peers, (uint16_t)i)->moved_ms, now_ms);
+    }
 }
 
 bool peer_backlog(const struct peer *peer, unsigned shards, uint64_t *bytes)

@@ -107,6 +107,8 @@ struct peer {
 
     /* The control thread writes these. NULL = no stream to the peer. */
     _Atomic(struct replica_stream *) streams[WORKERS_MAX];
+
+    _Atomic uint64_t moved_ms; /* monotonic clock: see peer_moved_since; 0 = never */
 };
 
 struct peers {
@@ -170,6 +172,16 @@ void peers_sweep(struct peers *peers, const struct peers_sweep *sweep);
 /* The address to connect to. False if it is not known yet. */
 bool peer_address(struct peer *peer, struct gossip_address *out);
 void peer_set_address(struct peer *peer, const struct gossip_address *address);
+/* Call it when this node's own address has changed. */
+void peers_note_own_move(struct peers *peers);
+
+/* True if the peer or this node has got another address since that monotonic time. A connection
+ * that is older must be closed: its packets vanish, and TCP would take many seconds to give up. */
+static inline bool peer_moved_since(const struct peer *peer, uint64_t opened_ms)
+{
+    const uint64_t moved_ms = atomic_load_explicit(&peer->moved_ms, memory_order_relaxed);
+    return moved_ms != 0 && moved_ms >= opened_ms;
+}
 
 /* Any thread. Counts what was sent to the peer and is not acknowledged. False: no streams lead
  * there. */

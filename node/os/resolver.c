@@ -173,15 +173,20 @@ static struct name *new_name_locked(struct resolver *resolver)
     return name;
 }
 
-static struct name *get_name_locked(struct resolver *resolver, const char *host)
+static struct name *find_name_locked(const struct resolver *resolver, const char *host)
 {
     for (size_t i = 0; i < resolver->count; i++) {
         if (strcmp(resolver->names[i]->host, host) == 0) {
             return resolver->names[i];
         }
     }
-    struct name *name = new_name_locked(resolver);
-    if (name != NULL) {
+    return NULL;
+}
+
+static struct name *get_name_locked(struct resolver *resolver, const char *host)
+{
+    struct name *name = find_name_locked(resolver, host);
+    if (name == NULL && (name = new_name_locked(resolver)) != NULL) {
         *name = (struct name){.result = TORC_EAGAIN};
         memcpy(name->host, host, strlen(host) + 1);
     }
@@ -230,6 +235,16 @@ int resolver_find(struct resolver *resolver, const char *host, uint16_t port, ui
         *out = addresses.items[0];
     }
     return result;
+}
+
+void resolver_reject(struct resolver *resolver, const char *host)
+{
+    pthread_mutex_lock(&resolver->lock);
+    struct name *name = find_name_locked(resolver, host);
+    if (name != NULL && name->state == NAME_IDLE) { /* else a newer answer is on its way */
+        name->result = TORC_ERESOLVE;
+    }
+    pthread_mutex_unlock(&resolver->lock);
 }
 
 int resolver_await(const char *host, uint16_t port, uint64_t until_ms, struct address_list *out)

@@ -47,6 +47,9 @@ int resolver_find(struct resolver *resolver, const char *host, uint16_t port, ui
 /* The same for all addresses of the host. On success there is at least one. */
 int resolver_find_all(struct resolver *resolver, const char *host, uint16_t port, uint64_t now_ms,
                       struct address_list *out) TORC_MUST_USE;
+/* Says that the last answer for the host was wrong. It then counts as a failed lookup, which is
+ * repeated sooner. */
+void resolver_reject(struct resolver *resolver, const char *host);
 /* For a node that is starting: blocks for one lookup, but only until that time of the monotonic
  * clock. Results as above. */
 int resolver_await(const char *host, uint16_t port, uint64_t until_ms,

@@ -8,13 +8,10 @@
 #include "node/control/views/quorum_driver.h"
 #include "node/core/node.h"
 #include "node/core/peers.h"
-#include "node/core/sessions/session.h"
 #include "node/os/clock.h"
 #include "node/os/net.h"
-#include "node/os/resolver.h"
 #include "node/security/datagrams.h"
 #include "ring/feature_level.h"
-#include "ring/membership/trouble.h"
 #include "ring/quorum/quorum.h"
 #include "ring/view/naming.h"
 
@@ -24,7 +21,6 @@
 #include <xxhash.h>
 
 #define DATAGRAMS_PER_EVENT 256
-#define NAME_SAY_MS 60000 /* between log lines about this node's own name */
 
 static uint64_t cluster_tag(const struct view *view)
 {
@@ -74,86 +70,6 @@ static int encode_meta(struct gossip_driver *driver, uint16_t cluster_level, str
     return member_meta_encode(&meta, out);
 }
 
-/* Finds the address at which other nodes reach this node, by resolving its announced name. Falls
- * back to an address of this machine, and returns an error, while the name is not resolved. Also
- * falls back if the name resolves to loopback, as a machine's own name often does in /etc/hosts. */
-static int find_own_address(struct gossip_driver *driver, struct gossip_address *out)
-{
-    const struct node *node = driver->thread->node;
-    struct gossip_address own;
-    uint16_t port = node->config.announce_bus_port;
-    if (net_parse_address(node->announce, port, out) == TORC_OK) {
-        return TORC_OK; /* a literal address is used as it is */
-    }
-    int result =
-        resolver_find(driver->thread->resolver, node->announce, port, clock_monotonic_ms(), out);
-    int literal = net_parse_address(node->own_host, port, &own);
-    assert(literal == TORC_OK);
-    if (result != TORC_OK || (net_is_loopback(out) && !net_is_loopback(&own))) {
-        *out = own;
-    }
-    return result;
-}
-
-/* The voters have heard this run of the node, and have lost it again. They do hear a node that
- * they have excluded. */
-static bool is_given_up(const struct gossip_driver *driver)
-{
-    const struct node *node = driver->thread->node;
-    const struct view *view = quorum_view(driver->thread->quorum);
-    const int self = view_find(view, &node->id);
-    return self >= 0 && view->nodes[self].status == NODE_DOWN &&
-           !trouble_is_excluded(&view->nodes[self]) &&
-           view->nodes[self].incarnation == node->incarnation && !atomic_load(&node->leaving);
-}
-
-static void warn_if_elsewhere(struct gossip_driver *driver, uint64_t now_ms)
-{
-    const struct node *node = driver->thread->node;
-    struct gossip_address own;
-    char text[SESSION_ADDRESS_SIZE];
-    if (now_ms >= driver->name_say_ms && is_given_up(driver) &&
-        net_parse_address(node->own_host, driver->address.port, &own) == TORC_OK &&
-        memcmp(&own, &driver->address, sizeof(own)) != 0) {
-        driver->name_say_ms = now_ms + NAME_SAY_MS;
-        net_format(&driver->address, text, sizeof(text));
-        log_warning(&node->log,
-                    "the other nodes look for this node at %s, but it runs at %s. Unless that "
-                    "address leads here, correct %s (--announce)",
-                    text, node->own_host, node->announce);
-    }
-}
-
-void gossip_driver_follow_name(struct gossip_driver *driver, uint64_t now_ms)
-{
-    struct node *node = driver->thread->node;
-    struct gossip_address address;
-    /* A lease proves that the others reach this node. So it keeps its address, even if its name
-     * has been passed on to the machine that will replace it. */
-    if (driver->name_known && node_has_lease(node)) {
-        return;
-    }
-    const int result = find_own_address(driver, &address);
-    if (result == TORC_OK) {
-        pthread_mutex_lock(&node->gossip_lock);
-        gossip_set_address(node->gossip, &address);
-        pthread_mutex_unlock(&node->gossip_lock);
-        if (driver->name_known && memcmp(&address, &driver->address, sizeof(address)) != 0) {
-            char text[SESSION_ADDRESS_SIZE];
-            net_format(&address, text, sizeof(text));
-            log_info(&node->log, "%s (--announce) has a new address: other nodes are sent to %s",
-                     node->announce, text);
-        }
-        driver->name_known = true;
-        driver->address = address;
-        warn_if_elsewhere(driver, now_ms);
-    } else if (result == TORC_ERESOLVE && !driver->name_known && now_ms >= driver->name_say_ms) {
-        driver->name_say_ms = now_ms + NAME_SAY_MS;
-        log_warning(&node->log, "cannot resolve %s (--announce): other nodes are sent to %s so far",
-                    node->announce, node->own_host);
-    }
-}
-
 void gossip_driver_ask_for_no_slots(struct gossip_driver *driver)
 {
     driver->wants_no_slots = true;
@@ -201,8 +117,8 @@ int gossip_driver_start(struct gossip_driver *driver, const struct view *view)
                                      .cluster_tag = cluster_tag(view),
                                      .seed = prng_next(&driver->thread->prng)};
     struct buf meta = {0};
-    driver->name_known = find_own_address(driver, &options.address) == TORC_OK;
-    driver->address = options.address;
+    own_address_start(&driver->own);
+    options.address = driver->own.address;
     driver->meta_level = view->level;
     driver->level_max = (uint16_t)atomic_load(&node->config.feature_level_max);
     (void)shown_zone(&node->config, driver->shown_zone);
@@ -321,6 +237,7 @@ void gossip_driver_tick(struct gossip_driver *driver, uint64_t now_ms)
 {
     update_meta(driver);
     assert(control_thread_is_current(driver->thread));
+    own_address_tick(&driver->own, now_ms);
     struct node *node = driver->thread->node;
     pthread_mutex_lock(&node->gossip_lock);
     if (node->gossip != NULL && gossip_next_ms(node->gossip) <= now_ms) {

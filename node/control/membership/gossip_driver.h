@@ -7,6 +7,7 @@
 
 #include "base/attributes.h"
 #include "node/config/shown_zone.h"
+#include "node/control/membership/own_address.h"
 #include "ring/gossip/gossip.h"
 #include "ring/view/view.h"
 
@@ -25,9 +26,7 @@ struct gossip_driver {
     bool wants_no_slots; /* see gossip_driver_ask_for_no_slots */
     bool meta_is_outdated;
     char shown_zone[SHOWN_ZONE_SIZE]; /* for the meta */
-    bool name_known;                  /* this node's announced name has been resolved */
-    struct gossip_address address;    /* to which gossip sends the other nodes */
-    uint64_t name_say_ms;             /* no warning about the name is logged before */
+    struct own_address own;
 };
 
 /* Creates the node's gossip for the cluster of this view. TORC_E..., logged. */
@@ -38,10 +37,6 @@ void gossip_driver_receive(struct gossip_driver *driver);
 void gossip_driver_tick(struct gossip_driver *driver, uint64_t now_ms);
 /* Exchanges full states with a random node. */
 void gossip_driver_exchange(struct gossip_driver *driver);
-/* Resolves this node's announced name, and gives gossip the address once there is one. A node
- * without a lease does so again: after a move, the name may follow late. Call it from time to time.
- */
-void gossip_driver_follow_name(struct gossip_driver *driver, uint64_t now_ms);
 /* From now on this node asks for weight 0, but leaves the ring change to a proposal. */
 void gossip_driver_ask_for_no_slots(struct gossip_driver *driver);
 void gossip_driver_leave(struct gossip_driver *driver);

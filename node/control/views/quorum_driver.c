@@ -101,11 +101,21 @@ static bool address_of(struct quorum_driver *driver, const struct node_id *id,
     return peer != NULL && peer_address(peer, address);
 }
 
+void quorum_driver_keep_quiet(struct quorum_driver *driver, uint64_t until_ms)
+{
+    driver->quiet_until_ms = until_ms;
+}
+
+static bool is_quiet(const struct quorum_driver *driver)
+{
+    return driver->quiet_until_ms != 0 && clock_monotonic_ms() < driver->quiet_until_ms;
+}
+
 static void send_message(struct quorum_driver *driver, const struct quorum_message *message)
 {
     struct gossip_address address;
     if (message->datagram) {
-        if (address_of(driver, &message->to, &address)) {
+        if (!is_quiet(driver) && address_of(driver, &message->to, &address)) {
             datagrams_send(driver->thread->node->credentials, &address, &message->to,
                            buf_bytes(&message->bytes));
         }

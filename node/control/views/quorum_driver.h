@@ -51,6 +51,7 @@ struct quorum_driver {
     uint64_t install_at_ms; /* no view is installed before */
     uint64_t consider_at_ms;
     uint64_t report_at_ms;
+    uint64_t quiet_until_ms; /* see quorum_driver_keep_quiet */
     struct old_members old_members;
     int refused_last; /* the last error for which a quorum message was refused */
     bool fetching;    /* a request for a view is in flight */
@@ -75,6 +76,9 @@ void quorum_driver_fetch_view(struct quorum_driver *driver, const struct node_id
 void quorum_driver_consider_soon(struct quorum_driver *driver);
 /* Does what is due. Call it at every tick. */
 void quorum_driver_tick(struct quorum_driver *driver);
+/* Sends no datagram before that monotonic time, so that the voters take this node for dead. 0 ends
+ * that. */
+void quorum_driver_keep_quiet(struct quorum_driver *driver, uint64_t until_ms);
 /* Tells the voters that this node has stopped serving. */
 void quorum_driver_leave(struct quorum_driver *driver);
 /* After the last tick: waits until that time for a write that is under way, and begins one more if

@@ -146,6 +146,8 @@ def test_an_ipv6_address_beside_a_bus_on_ipv4_gets_a_warning(check):
             assert (warning in output) == is_wrong, output
         with LanCluster(lan, ["--bind", "0.0.0.0", "--announce", "fd77::1"]) as cluster:
             cluster[0].wait_for_log(warning)
+        with LanCluster(lan, ["--bind", "0.0.0.0", "--announce", "six.test"]) as cluster:
+            cluster[0].wait_for_log("If the name has only IPv6 addresses, set --bind ::")
 
 
 def test_a_first_interface_that_does_not_lead_to_the_seeds_gets_a_warning(check):

@@ -1,5 +1,6 @@
 #include "base/error.h"
 #include "node/core/peers.h"
+#include "node/os/clock.h"
 
 #include <check.h>
 #include <pthread.h>
@@ -63,6 +64,27 @@ START_TEST(test_address)
     ck_assert(peer_address(peer, &found));
     ck_assert_uint_eq(found.port, 17001);
     ck_assert_int_eq(memcmp(found.ip, address.ip, sizeof(found.ip)), 0);
+    peers_destroy(peers);
+}
+END_TEST
+
+START_TEST(only_another_address_is_a_move)
+{
+    struct peers *peers = peers_create();
+    struct peer *peer = get(peers, 1);
+    struct peer *other = get(peers, 2);
+    struct gossip_address address = {.ip = {1, 2, 3}, .port = 17001};
+    const uint64_t opened_ms = clock_monotonic_ms();
+    peer_set_address(peer, &address);
+    peer_set_address(peer, &address);
+    ck_assert(!peer_moved_since(peer, opened_ms));
+    address.ip[0]++;
+    peer_set_address(peer, &address);
+    ck_assert(peer_moved_since(peer, opened_ms));
+    ck_assert(!peer_moved_since(peer, clock_monotonic_ms() + 1));
+    ck_assert(!peer_moved_since(other, opened_ms));
+    peers_note_own_move(peers);
+    ck_assert(peer_moved_since(other, opened_ms));
     peers_destroy(peers);
 }
 END_TEST
@@ -287,6 +309,7 @@ int main(void)
     tcase_add_test(tests, test_get_and_find);
     tcase_add_test(tests, test_limit);
     tcase_add_test(tests, test_address);
+    tcase_add_test(tests, only_another_address_is_a_move);
     tcase_add_test(tests, test_owned_slots);
     tcase_add_test(tests, test_streams);
     tcase_add_test(tests, test_receive);
