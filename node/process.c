@@ -563,12 +563,10 @@ static int choose_io(struct node *node)
 }
 
 /* Fits the options that nobody has set to the limits of the process's container. */
-static void fit_machine(struct node *node)
+static void fit_machine(struct node *node, const struct cgroup_limits *limits)
 {
-    struct cgroup_limits limits;
     struct buf text = {0};
-    cgroup_limits_read("", &limits);
-    config_fit_machine(&node->config, &limits, &text);
+    config_fit_machine(&node->config, limits, &text);
     log_info(&node->log, "%.*s", (int)buf_size(&text), buf_size(&text) == 0 ? "" : buf_head(&text));
     buf_deinit(&text);
 }
@@ -638,10 +636,13 @@ static int run_once(struct node *node, const struct process_setup *setup, enum s
         signals_block(); /* for the signal thread, which a check does not have */
     }
     init_node(node);
-    fit_machine(node);
+    struct cgroup_limits limits;
+    cgroup_limits_read("", &limits);
+    fit_machine(node, &limits);
     raise_file_limit(node);
     int result = create_parts(node);
     if (result == TORC_OK) {
+        memory_log_start(&node->control->memory_log, limits.memory_bytes);
         node->control->watcher.watcher = setup->watcher;
         node->control->removal.state = asked == SEQUEL_IDLE       ? REMOVAL_IDLE
                                        : asked == SEQUEL_STAY_OUT ? REMOVAL_STAYS_OUT

@@ -87,6 +87,7 @@ static const struct {
     {"slow_node_ms:", AT(slow_node_ms)},
     {"slow_node_copies_min:", AT(slow_node_copies_min)},
     {"total_system_memory:", AT(machine_bytes)},
+    {"container_memory:", AT(container_bytes)},
     {"transaction_calls:", AT(transaction_calls)},
     {"transactions_committed:", AT(crossing_calls)},
     {"crossing_per_minute:", AT(crossing_per_minute)},

@@ -42,6 +42,7 @@ struct node_info {
     uint64_t memory_for_keys, memory_unevictable; /* as in struct capacity */
     uint64_t unevictable_percent;                 /* of the memory for its primary slots */
     uint64_t machine_bytes;
+    uint64_t container_bytes; /* 0 = no container limits its memory */
     uint64_t evicted_keys;
     uint64_t keys_percent_if_compressed; /* how many keys would fit with --compress auto */
     uint64_t transaction_calls;          /* of EXEC and of scripts, since the node began */

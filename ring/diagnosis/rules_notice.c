@@ -107,6 +107,18 @@ static void has_many_clients(const struct summary *summary, size_t index, struct
     }
 }
 
+static void exceeds_container(const struct summary *summary, size_t index, struct findings *out)
+{
+    const struct node_info *info = &summary->nodes[index].info;
+    if (info_is_above(info->container_bytes, 0) &&
+        (info->memory_limit == 0 || info_is_above(info->memory_limit, info->container_bytes - 1))) {
+        findings_add_node(out, summary, index,
+                          "has no --memory below its container's limit of %llu MiB, so the kernel "
+                          "may kill it when it fills",
+                          (unsigned long long)info->container_bytes >> 20);
+    }
+}
+
 static void lags(const struct summary *summary, size_t index, struct findings *out)
 {
     if (info_is_above(summary->nodes[index].lag_bytes, LAG_BYTES_MAX)) {
@@ -307,6 +319,9 @@ const struct rule notice_rules[] = {
     {"many-clients", SEVERITY_CAUTION, .of_node = has_many_clients,
      .step = "Look for leaked connections in CLIENT LIST, or raise --clients-max",
      .of_the_rest = "are near their limit of clients"},
+    {"small-container", SEVERITY_CAUTION, .of_node = exceeds_container,
+     .step = "Set --memory to 80 % of that limit, or enlarge the container",
+     .of_the_rest = "have no --memory below their container's limit"},
     {"lag", SEVERITY_CAUTION, .of_node = lags, .step = "Check its CPU and its network",
      .of_the_rest = "lag behind"},
     {"no-zone", SEVERITY_CAUTION, .of_node = lacks_zone, .step = "Restart it with --zone",

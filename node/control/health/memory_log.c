@@ -1,13 +1,16 @@
 #include "node/control/health/memory_log.h"
 
+#include "node/config/config_machine.h"
 #include "node/control/thread/control_thread.h"
 #include "node/core/node.h"
+#include "node/os/cgroup.h"
 
 #include <assert.h>
 #include <inttypes.h>
 #include <string.h>
 
-#define QUIET_MS 60000 /* without a refusal; then the series has ended */
+#define QUIET_MS 60000      /* without a refusal; then the series has ended */
+#define LOOK_PERIOD_MS 5000 /* the operator may enlarge the container while the node runs */
 
 static uint64_t count_refusals(struct node *node)
 {
@@ -46,11 +49,49 @@ static void log_refusals(struct memory_log *log, uint64_t now_ms)
     }
 }
 
+static bool exceeds_container(const struct memory_log *log)
+{
+    const uint64_t container = atomic_load(&log->container_bytes);
+    return container != 0 && (log->limit_seen == 0 || log->limit_seen >= container);
+}
+
+static void compare_with_container(struct memory_log *log, uint64_t limit, uint64_t container)
+{
+    const bool has_warned = exceeds_container(log) && limit == log->limit_seen;
+    log->limit_seen = limit;
+    atomic_store(&log->container_bytes, container);
+    if (exceeds_container(log) && !has_warned) {
+        log_warning(&log->thread->node->log,
+                    "--memory %s the container's limit of %" PRIu64 " MiB, so the kernel may kill "
+                    "this node when it fills. Set --memory %" PRIu64 "mb, or enlarge the container",
+                    limit == 0 ? "0 ignores" : "is not below", container >> 20,
+                    container / 100 * CONFIG_MEMORY_PERCENT >> 20);
+    }
+}
+
+void memory_log_start(struct memory_log *log, uint64_t container_bytes)
+{
+    compare_with_container(log, atomic_load(&log->thread->node->config.memory_bytes_max),
+                           container_bytes);
+}
+
+static void watch_container(struct memory_log *log, uint64_t now_ms)
+{
+    const uint64_t limit = atomic_load(&log->thread->node->config.memory_bytes_max);
+    if (limit != log->limit_seen || (exceeds_container(log) && now_ms >= log->look_at_ms)) {
+        struct cgroup_limits limits;
+        cgroup_limits_read("", &limits);
+        log->look_at_ms = now_ms + LOOK_PERIOD_MS;
+        compare_with_container(log, limit, limits.memory_bytes);
+    }
+}
+
 void memory_log_tick(struct memory_log *log, uint64_t now_ms)
 {
     assert(control_thread_is_current(log->thread));
     struct node *node = log->thread->node;
     log_refusals(log, now_ms);
+    watch_container(log, now_ms);
     const uint64_t queues = NODE_STAT(node, evicted_queues);
     if (queues > log->queues_seen) {
         log_rare(

@@ -1,6 +1,7 @@
 /*
  * Logs what a lack of memory does to this node's clients. It reads the workers' counters, so that a
- * worker takes no lock for a refusal or an eviction. Control thread.
+ * worker takes no lock for a refusal or an eviction. Also warns if --memory does not fit the
+ * container. Control thread.
  */
 #ifndef TORC_NODE_CONTROL_HEALTH_MEMORY_LOG_H
 #define TORC_NODE_CONTROL_HEALTH_MEMORY_LOG_H
@@ -15,8 +16,15 @@ struct memory_log {
     /* The present series of refusals. Times are monotonic. */
     uint64_t refusals; /* 0 = there is none */
     uint64_t first_ms, last_ms;
+
+    uint64_t limit_seen; /* --memory, when the container was looked at */
+    uint64_t look_at_ms; /* monotonic */
+    /* Any thread: the container's limit of memory at that time; 0 = none. */
+    _Atomic uint64_t container_bytes;
 };
 
+/* When the node starts, or checks its options. `container_bytes` is 0 without a limit. */
+void memory_log_start(struct memory_log *log, uint64_t container_bytes);
 /* Once a second. */
 void memory_log_tick(struct memory_log *log, uint64_t now_ms);
 
