@@ -389,6 +389,8 @@ static enum symptom symptom_of(const char *error)
     return 0;
 }
 
+#define DOUBTED_REFUSAL "UNCERTAIN the write may yet be made by an earlier attempt; this one got "
+
 static bool has_cause(const char *error, const struct asking *asking)
 {
     if (asking->host == NULL) {
@@ -396,6 +398,11 @@ static bool has_cause(const char *error, const struct asking *asking)
     }
     if (begins(error, EXEC_ABORTED)) {
         return has_cause(error + strlen(EXEC_ABORTED), asking);
+    }
+    /* A node also sends a transaction again after a hand-over, and must then doubt its refusal. */
+    if (begins(error, DOUBTED_REFUSAL) && strstr(error, "OOM") != NULL && !scenario.is_calm &&
+        has_cause(error + strlen(DOUBTED_REFUSAL), asking)) {
+        return true;
     }
     if (begins(error, "EXECABORT")) {
         return true; /* client_read_exec judges the error of the queued command */
