@@ -83,9 +83,11 @@ def test_an_installation_has_all_manuals_and_names_ldconfig(tmp_path):
     assert pages == sorted(path.name for path in (ROOT / "docs" / "man").iterdir())
 
 
-@pytest.mark.parametrize("library", [LIBRARY, LIBRARY.with_suffix(".a")], ids=["shared", "static"])
-def test_an_exception_of_the_program_leaves_nothing_held(cluster, tmp_path, library):
-    run("c++", f"-I{ROOT}/client/include", ROOT / "tests" / "programs" / "client_exceptions.cc",
+@pytest.mark.parametrize("library, flags", [
+    (LIBRARY, ()), (LIBRARY.with_suffix(".a"), ()), (LIBRARY, ("-static-libgcc", "-static-libstdc++"))],
+    ids=["shared", "static", "static libgcc"])
+def test_an_exception_of_the_program_leaves_nothing_held(cluster, tmp_path, library, flags):
+    run("c++", *flags, f"-I{ROOT}/client/include", ROOT / "tests" / "programs" / "client_exceptions.cc",
         library, f"-Wl,-rpath,{LIBRARY.parent}", "-lhiredis", "-lxxhash", "-lssl", "-lcrypto",
         "-o", tmp_path / "throws")
     assert run("timeout", 60, tmp_path / "throws", seeds_of(cluster)) == "ok\n"
