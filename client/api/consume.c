@@ -302,6 +302,7 @@ static void end_delivery(struct torc_consumer **delivered)
 {
     struct torc_consumer *consumer = *delivered;
     struct torc *handle = consumer->handle;
+    DEFER_CANCELLATION();
     if (consumer->running && consumer->fork_error == TORC_OK) {
         begin_step(consumer);
     }
@@ -434,7 +435,7 @@ static int create_groups(struct torc_consumer *consumer)
         if (consumer->plan.step != CONSUMER_CREATE) {
             return TORC_OK;
         }
-        struct call *call = build_step(consumer, 0);
+        ON_EXIT(call_release_at) struct call *call = build_step(consumer, 0);
         if (call == NULL) {
             return last_error_plain(consumer->handle, TORC_ENOMEM);
         }
@@ -444,10 +445,21 @@ static int create_groups(struct torc_consumer *consumer)
         } else if (result == TORC_OK) {
             consumer_plan_succeeded(&consumer->plan, call->reply, 0);
         }
-        call_release(call);
         if (result != TORC_OK) {
             return result;
         }
+    }
+}
+
+/* For a consumer that has not started. *failed may be NULL. */
+static void discard(struct torc_consumer **failed)
+{
+    if (*failed != NULL) {
+        struct torc *handle = (*failed)->handle;
+        handle_lock(handle);
+        listener_remove(handle, &(*failed)->listener);
+        release(*failed);
+        handle_unlock(handle);
     }
 }
 
@@ -468,7 +480,7 @@ int torc_consume(struct torc *handle, const struct torc_consume_options *options
     if (result != TORC_OK) {
         return result;
     }
-    struct torc_consumer *consumer = create(handle, options);
+    ON_EXIT(discard) struct torc_consumer *consumer = create(handle, options);
     if (consumer == NULL) {
         return last_error_plain(handle, TORC_ENOMEM);
     }
@@ -484,12 +496,10 @@ int torc_consume(struct torc *handle, const struct torc_consume_options *options
         *out = consumer; /* its callback may run before this returns */
         result = try_step(consumer) == TORC_OK ? TORC_OK : last_error_plain(handle, TORC_ENOMEM);
     }
-    if (result != TORC_OK) {
+    if (result == TORC_OK) {
+        consumer = NULL;
+    } else {
         *out = NULL;
-        handle_lock(handle);
-        listener_remove(handle, &consumer->listener);
-        release(consumer);
-        handle_unlock(handle);
     }
     return result;
 }
@@ -500,6 +510,7 @@ void torc_consumer_stop(struct torc_consumer *consumer)
         return;
     }
     struct torc *handle = consumer->handle;
+    DEFER_CANCELLATION();
     handle_lock(handle);
     listener_remove(handle, &consumer->listener);
     if (is_inherited(consumer)) {

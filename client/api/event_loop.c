@@ -54,6 +54,7 @@ int torc_process(struct torc *handle)
         return TORC_EINVAL;
     }
     last_error_begin(handle);
+    pthread_testcancel();
     handle_lock(handle);
     if (handle->callbacks.loop_is_lost && !resume_loop(handle)) {
         callbacks_run(handle);
@@ -61,10 +62,7 @@ int torc_process(struct torc *handle)
         return last_error_of_callbacks(handle, TORC_EINVAL);
     }
     handle->callbacks.processing = true;
-    if (leader_become(handle)) {
-        engine_step(handle, NULL, 0);
-        leader_resign(handle);
-    }
+    leader_step_once(handle, NULL);
     callbacks_run(handle);
     handle->callbacks.processing = false;
     handle_unlock(handle);

@@ -17,6 +17,7 @@ static struct {
 
 static void before_fork(void)
 {
+    DEFER_CANCELLATION();
     resolver_prepare_fork(); /* first, so that the handles go on while it waits */
     (void)pthread_mutex_lock(&process.lock);
     for (struct torc *handle = process.handles; handle != NULL; handle = handle->next) {

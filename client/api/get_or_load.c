@@ -88,24 +88,20 @@ static int read_key(struct load_request *request, redisReply **reply, struct tor
     }
     const struct bytes get[] = {BYTES_LITERAL("GET"), request->key};
     const struct bytes ttl[] = {BYTES_LITERAL("PTTL"), request->key};
-    struct call *calls[2] = {NULL, NULL};
-    int result = call_build_bytes(handle, &calls[0], get, 2);
+    ON_EXIT(call_release_at) struct call *get_call = NULL;
+    ON_EXIT(call_release_at) struct call *ttl_call = NULL;
+    int result = call_build_bytes(handle, &get_call, get, 2);
     if (result == TORC_OK) {
-        result = call_build_bytes(handle, &calls[1], ttl, 2);
+        result = call_build_bytes(handle, &ttl_call, ttl, 2);
     }
     if (result == TORC_OK) {
-        result = load_request_run(request, calls, 2);
+        result = load_request_run(request, (struct call *[]){get_call, ttl_call}, 2);
     }
     if (result == TORC_OK) {
-        *reply = calls[0]->reply;
-        calls[0]->reply = NULL;
-        if (calls[1]->reply->type == REDIS_REPLY_INTEGER) {
-            *left_ms = calls[1]->reply->integer;
-        }
-    }
-    for (size_t i = 0; i < 2; i++) {
-        if (calls[i] != NULL) {
-            call_release(calls[i]);
+        *reply = get_call->reply;
+        get_call->reply = NULL;
+        if (ttl_call->reply->type == REDIS_REPLY_INTEGER) {
+            *left_ms = ttl_call->reply->integer;
         }
     }
     return result;
@@ -201,6 +197,7 @@ static bool store(struct attempt *attempt, const struct lookup *loaded)
     const struct bytes old = stored_bytes(&attempt->answer);
     const int result = load_is_outdated(attempt->load) ? TORC_ESTALE : loaded->result;
     bool is_confirmed = false;
+    DEFER_CANCELLATION(); /* or an outdated value could stay in the cache */
     if (attempt->lease.key != NULL) {
         is_confirmed = load_lease_finish(request, old, &attempt->lease, result, loaded->value);
     } else if (result == TORC_OK && attempt->answer.writable && request->lease_ms == 0) {

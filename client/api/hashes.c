@@ -40,7 +40,7 @@ static bool are_valid(const struct torc_bytes *items, size_t count)
 static int ask_about_fields(struct torc *handle, const char *name, struct torc_bytes key,
                             const struct torc_bytes *fields, size_t count, redisReply **reply)
 {
-    struct arguments argv = {0};
+    ON_EXIT(arguments_deinit) struct arguments argv = {0};
     int result = open_command(handle, &argv, name, key, count);
     for (size_t i = 0; i < count && result == TORC_OK; i++) {
         argv.items[2 + i] = helper_bytes(fields[i]);
@@ -48,7 +48,6 @@ static int ask_about_fields(struct torc *handle, const char *name, struct torc_b
     if (result == TORC_OK) {
         result = submit_bytes(handle, argv.items, argv.count, reply);
     }
-    arguments_deinit(&argv);
     return result;
 }
 
@@ -90,7 +89,7 @@ int torc_hset(struct torc *handle, struct torc_bytes key, struct torc_bytes fiel
 int torc_hmset(struct torc *handle, struct torc_bytes key, const struct torc_pair *pairs,
                size_t count, size_t *added)
 {
-    struct arguments argv = {0};
+    ON_EXIT(arguments_deinit) struct arguments argv = {0};
     int64_t number = 0;
     if (added != NULL) {
         *added = 0;
@@ -114,7 +113,6 @@ int torc_hmset(struct torc *handle, struct torc_bytes key, const struct torc_pai
     if (result == TORC_OK) {
         result = helper_run_integer(handle, argv.items, argv.count, &number);
     }
-    arguments_deinit(&argv);
     if (result == TORC_OK && added != NULL) {
         *added = (size_t)number;
     }

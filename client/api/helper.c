@@ -74,14 +74,13 @@ int helper_run_integer(struct torc *handle, const struct bytes *argv, size_t arg
 int helper_run_until(struct torc *handle, uint64_t until_ms, const struct bytes *argv, size_t argc,
                      redisReply **reply)
 {
-    struct call *call;
+    ON_EXIT(call_release_at) struct call *call = NULL;
     int result = call_build_bytes(handle, &call, argv, argc);
     if (result == TORC_OK) {
         call->deadline_ms = until_ms;
         result = submit_and_wait(handle, call);
         *reply = call->reply;
         call->reply = NULL;
-        call_release(call);
     }
     return result;
 }

@@ -179,6 +179,7 @@ static int sum_over_keys(struct torc *handle, const char *name, const struct tor
     if (result != TORC_OK) {
         return result;
     }
+    ON_EXIT(multi_key_deinit)
     struct multi_key command = {.handle = handle,
                                 .name = name,
                                 .first_key = keys,
@@ -193,7 +194,6 @@ static int sum_over_keys(struct torc *handle, const char *name, const struct tor
             result = helper_fail_with_reply(handle, name, reply);
         }
     }
-    multi_key_deinit(&command);
     if (out != NULL) {
         *out = sum;
     }
@@ -248,6 +248,7 @@ int torc_mset(struct torc *handle, const struct torc_pair *pairs, size_t count)
     if (result != TORC_OK) {
         return result;
     }
+    ON_EXIT(multi_key_deinit)
     struct multi_key command = {.handle = handle,
                                 .name = "MSET",
                                 .first_key = count == 0 ? NULL : &pairs->key,
@@ -261,7 +262,6 @@ int torc_mset(struct torc *handle, const struct torc_pair *pairs, size_t count)
             result = helper_fail_with_reply(handle, "MSET", reply);
         }
     }
-    multi_key_deinit(&command);
     return result;
 }
 
@@ -294,6 +294,7 @@ int torc_mget(struct torc *handle, const struct torc_bytes *keys, size_t count,
     if (result != TORC_OK) {
         return result;
     }
+    ON_EXIT(multi_key_deinit)
     struct multi_key command = {.handle = handle,
                                 .name = "MGET",
                                 .first_key = keys,
@@ -309,6 +310,5 @@ int torc_mget(struct torc *handle, const struct torc_bytes *keys, size_t count,
     for (size_t i = 0; values != NULL && i < count && result != TORC_OK; i++) {
         torc_value_free(&values[i]);
     }
-    multi_key_deinit(&command);
     return result;
 }

@@ -80,6 +80,11 @@ static redisReply *ask_for_lease(struct load_request *request, struct bytes old,
     return reply;
 }
 
+static void free_reply_at(redisReply **reply)
+{
+    torc_reply_free(*reply);
+}
+
 /* Asks until nobody else holds the lease, or the load has waited enough. Returns the last reply, or
  * NULL. */
 static redisReply *ask_until_free(struct load_request *request, struct load *load, struct bytes old,
@@ -88,6 +93,7 @@ static redisReply *ask_until_free(struct load_request *request, struct load *loa
     struct backoff backoff = backoff_begin((uint64_t)LOADS_AWAITED_MAX * request->lease_ms);
     const uint64_t cache_ms = request->cache_ms;
     bool has_new_holder = false;
+    ON_EXIT(free_reply_at)
     redisReply *reply = ask_for_lease(request, old, lease, request->awaited_count > 0);
     while (holder_of(reply).data != NULL && old.data == NULL &&
            load_may_wait(load, has_new_holder) && backoff_wait(request->handle, &backoff)) {
@@ -100,7 +106,9 @@ static redisReply *ask_until_free(struct load_request *request, struct load *loa
         torc_reply_free(reply);
         reply = next;
     }
-    return reply;
+    redisReply *last = reply;
+    reply = NULL;
+    return last;
 }
 
 static void forget(struct load_lease *lease)
@@ -122,6 +130,7 @@ enum lease_outcome load_lease_acquire(struct load_request *request, struct load 
     enum lease_outcome outcome = LEASE_DENIED;
     if (says(reply, ACQUIRE_HELD)) {
         outcome = LEASE_HELD;
+        lease->is_granted = true;
     } else if (says(reply, ACQUIRE_ABSENT)) {
         outcome = LEASE_ABSENT;
     } else if (reply != NULL && reply->type == REDIS_REPLY_STRING) {
@@ -140,7 +149,7 @@ enum lease_outcome load_lease_acquire(struct load_request *request, struct load 
 void load_lease_abandon(const struct load_request *request, struct load_lease *lease)
 {
     if (lease->key != NULL) {
-        lease_return_start(request, key_of(request, lease), token_of(lease), true);
+        lease_return_start(request, key_of(request, lease), token_of(lease), lease->is_granted);
         forget(lease);
     }
 }

@@ -12,8 +12,9 @@
 
 /* Zeroed = not held. */
 struct load_lease {
-    char *key; /* owned while the lease is held; otherwise NULL */
+    char *key; /* owned while the lease is asked for or held; otherwise NULL */
     char token[ONCE_ORIGIN_SIZE];
+    bool is_granted;     /* false while the thread asks for it, and may be cancelled */
     uint64_t asked_tick; /* of the server's last answer: see running_loads.h */
 };
 
@@ -35,7 +36,7 @@ enum lease_outcome load_lease_acquire(struct load_request *request, struct load 
  * True: the server has confirmed that the lease was still valid. */
 bool load_lease_finish(struct load_request *request, struct bytes old, struct load_lease *lease,
                        int result, struct torc_value value);
-/* Gives the lease back in the background, if it is held. */
+/* Gives the lease back in the background, if it may be held. */
 void load_lease_abandon(const struct load_request *request, struct load_lease *lease);
 
 #endif

@@ -32,7 +32,7 @@ int load_request_run(struct load_request *request, struct call **calls, size_t c
 
 redisReply *load_request_ask(struct load_request *request, const struct bytes *argv, size_t argc)
 {
-    struct call *call;
+    ON_EXIT(call_release_at) struct call *call = NULL;
     request->is_uncertain = false;
     if (request->cache_ms == 0 || call_build_bytes(request->handle, &call, argv, argc) != TORC_OK) {
         return NULL;
@@ -42,7 +42,6 @@ redisReply *load_request_ask(struct load_request *request, const struct bytes *a
     request->is_uncertain = call_is_uncertain(call);
     redisReply *reply = call->reply;
     call->reply = NULL;
-    call_release(call);
     return reply;
 }
 

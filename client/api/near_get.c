@@ -25,14 +25,13 @@ static int ask(struct torc *handle, struct call *call)
 static int get(struct torc *handle, const struct bytes argv[2], uint64_t optional_until_ms,
                redisReply **reply)
 {
-    struct call *call;
+    ON_EXIT(call_release_at) struct call *call = NULL;
     int result = call_build_bytes(handle, &call, argv, 2);
     if (result == TORC_OK) {
         call_make_optional(call, optional_until_ms);
         result = submit_and_wait(handle, call);
         *reply = call->reply;
         call->reply = NULL;
-        call_release(call);
     }
     return result;
 }
@@ -55,7 +54,7 @@ int near_get(struct torc *handle, struct bytes key, uint64_t optional_until_ms,
         return result == TORC_OK ? TORC_OK : helper_fail(handle, result, "GET");
     }
     struct near_value reading = {.read_ms = now_ms, .ticket = near_table_ticket(values, &near_key)};
-    struct call *call;
+    ON_EXIT(call_release_at) struct call *call = NULL;
     result = call_build_bytes(handle, &call, argv, 2);
     if (result != TORC_OK) {
         return result;
@@ -73,7 +72,6 @@ int near_get(struct torc *handle, struct bytes key, uint64_t optional_until_ms,
             near_table_put(values, &near_key, &reading);
         }
     }
-    call_release(call);
     return result;
 }
 

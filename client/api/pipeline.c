@@ -189,7 +189,7 @@ static int run_transaction(struct torc_pipeline *pipeline, const struct call *wa
     if (!handle->options_valid) {
         return last_error_of_options(handle);
     }
-    struct call *call = build_transaction(pipeline);
+    ON_EXIT(call_release_at) struct call *call = build_transaction(pipeline);
     if (call == NULL) {
         return last_error_plain(handle, TORC_ENOMEM);
     }
@@ -200,7 +200,6 @@ static int run_transaction(struct torc_pipeline *pipeline, const struct call *wa
     if (result == TORC_OK) {
         result = distribute_replies(pipeline, call->reply);
     }
-    call_release(call);
     return result;
 }
 

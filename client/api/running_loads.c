@@ -124,6 +124,16 @@ static void sleep_locked(struct loads *loads, uint64_t until_ms)
     (void)pthread_cond_timedwait(&loads->changed, &loads->lock, &until);
 }
 
+/* A thread that is cancelled in sleep_locked has the lock again. *awaited NULL: it has returned. */
+static void leave_if_cancelled(struct load **awaited)
+{
+    if (*awaited != NULL) {
+        struct loads *loads = (*awaited)->handle->loads;
+        release_locked(*awaited);
+        (void)pthread_mutex_unlock(&loads->lock);
+    }
+}
+
 /* Waits for another thread's load. True: its result is copied. */
 static bool join_locked(struct loads *loads, struct load *load, struct load_request *request,
                         int *result, struct torc_value *value)
@@ -132,10 +142,12 @@ static bool join_locked(struct loads *loads, struct load *load, struct load_requ
     const unsigned awaited_max = awaited_before + LOADS_AWAITED_MAX - request->awaited_count;
     load->awaited_max = awaited_max < load->awaited_max ? awaited_max : load->awaited_max;
     load->users++;
+    ON_EXIT(leave_if_cancelled) struct load *awaited = load;
     while (!may_take_locked(load, request) && !load->has_ended &&
            is_worth_waiting_locked(load, request)) {
         sleep_locked(loads, request->lease_ms == 0 ? UINT64_MAX : load->expires_ms);
     }
+    awaited = NULL;
     const bool takes = may_take_locked(load, request);
     if (takes) {
         *result = load->result;

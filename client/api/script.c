@@ -80,7 +80,7 @@ redisReply *torc_script_run(struct torc *handle, const struct torc_script *scrip
         return NULL;
     }
     char count[24];
-    struct arguments words = {0};
+    ON_EXIT(arguments_deinit) struct arguments words = {0};
     redisReply *reply = NULL;
     if (key_count > REQUEST_ARGUMENTS_LEVEL_0 || argument_count > REQUEST_ARGUMENTS_LEVEL_0) {
         (void)helper_fail(handle, TORC_ETOOBIG, "EVALSHA");
@@ -94,6 +94,5 @@ redisReply *torc_script_run(struct torc *handle, const struct torc_script *scrip
         words.items[KEYS_AT - 1] = bytes_of(count);
         reply = run(handle, script, words.items, words.count);
     }
-    arguments_deinit(&words);
     return reply;
 }

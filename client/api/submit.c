@@ -57,13 +57,14 @@ const struct key_groups *submit_key_groups(struct torc *handle)
 int submit_and_wait(struct torc *handle, struct call *call)
 {
     struct waiter waiter = {.remaining = 1, .asks_again = true};
+    pthread_testcancel(); /* a thread whose calls are answered at once meets no other such point */
     call->waiter = &waiter;
     handle_lock(handle);
     if (engine_submit(handle, call) != TORC_OK) {
         handle_unlock(handle);
     } else {
         engine_flush_gathered(handle);
-        (void)waiter_wait(handle, &waiter, UINT64_MAX);
+        waiter_wait_or_withdraw(handle, &waiter);
     }
     if (call->error != TORC_OK) {
         ask_fallback(handle, call);
@@ -109,9 +110,10 @@ int submit_all_and_wait(struct torc *handle, struct call *const *calls, size_t c
 {
     for (size_t first = 0, next; first < count; first = next) {
         struct waiter waiter = {.remaining = 0};
+        pthread_testcancel();
         next = submit_some(handle, calls, first, count, &waiter);
         handle_lock(handle);
-        (void)waiter_wait(handle, &waiter, UINT64_MAX);
+        waiter_wait_or_withdraw(handle, &waiter);
     }
     size_t failed = count;
     for (size_t i = count; i-- > 0;) {
@@ -133,12 +135,11 @@ static redisReply *take_reply(struct call *call)
 
 int submit_bytes(struct torc *handle, const struct bytes *argv, size_t argc, redisReply **reply)
 {
-    struct call *call;
+    ON_EXIT(call_release_at) struct call *call = NULL;
     int result = call_build_bytes(handle, &call, argv, argc);
     if (result == TORC_OK) {
         result = submit_and_wait(handle, call);
         *reply = result == TORC_OK ? take_reply(call) : NULL;
-        call_release(call);
     }
     return result;
 }
@@ -167,15 +168,11 @@ static struct call *call_of_array(struct torc *handle, const struct torc_call_op
     return call_build_argv(handle, &call, options, argc, argv, sizes) == TORC_OK ? call : NULL;
 }
 
-/* Runs the call and returns its reply. `call` may be NULL, and then so is the reply. */
-static redisReply *run(struct torc *handle, struct call *call)
+/* Takes the call over, runs it and returns its reply. If `built` is NULL, so is the reply. */
+static redisReply *run(struct torc *handle, struct call *built)
 {
-    if (call == NULL) {
-        return NULL;
-    }
-    redisReply *reply = submit_and_wait(handle, call) == TORC_OK ? take_reply(call) : NULL;
-    call_release(call);
-    return reply;
+    ON_EXIT(call_release_at) struct call *call = built;
+    return call != NULL && submit_and_wait(handle, call) == TORC_OK ? take_reply(call) : NULL;
 }
 
 redisReply *torc_commandv(struct torc *handle, const char *format, va_list arguments)
@@ -273,11 +270,11 @@ int torc_wait(struct torc_future *future, int timeout_ms, redisReply **reply)
             handle, TORC_ECLOSED,
             "the command was submitted before a fork: the parent process gets its reply");
     }
+    pthread_testcancel();
     handle_lock(handle);
     engine_flush_now(handle);
-    if (timeout_ms == 0 && future->waiter.remaining > 0 && leader_become(handle)) {
-        engine_step(handle, &future->waiter, 0);
-        leader_resign(handle);
+    if (timeout_ms == 0 && future->waiter.remaining > 0) {
+        leader_step_once(handle, &future->waiter);
     }
     if (!waiter_wait(handle, &future->waiter, until_ms)) {
         return last_error_set(handle, TORC_EAGAIN, "the command is not answered yet");

@@ -1,5 +1,6 @@
 /*
- * Submits calls to the engine and waits for them. Called without the lock; any thread.
+ * Submits calls to the engine and waits for them. Called without the lock; any thread. The
+ * functions that wait are cancellation points, so their callers free what they hold with ON_EXIT.
  */
 #ifndef TORC_CLIENT_API_SUBMIT_H
 #define TORC_CLIENT_API_SUBMIT_H

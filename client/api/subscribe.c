@@ -287,6 +287,14 @@ static struct torc_subscription *create(struct torc *handle,
     return subscription;
 }
 
+static void end_wait(struct torc_subscription **awaited)
+{
+    struct torc_subscription *subscription = *awaited;
+    handle_lock(subscription->handle);
+    subscription->waiter = NULL;
+    handle_unlock(subscription->handle);
+}
+
 /* Lock held; returns without it. 0 or the error. */
 static int begin_and_wait(struct torc *handle, struct torc_subscription *subscription,
                           const struct arguments *argv, uint16_t slot)
@@ -295,6 +303,7 @@ static int begin_and_wait(struct torc *handle, struct torc_subscription *subscri
     const uint64_t until_ms = clock_now_ms() + handle->options.timeout_ms;
     int result = callbacks_promise_thread(handle);
     subscription->waiter = &waiter;
+    ON_EXIT(end_wait) struct torc_subscription *awaited = subscription;
     if (result == TORC_OK) {
         result = subscription_begin(handle, &subscription->subscription, argv->items, argv->count,
                                     slot, NULL);
@@ -312,7 +321,6 @@ static int begin_and_wait(struct torc *handle, struct torc_subscription *subscri
                                                                : subscription->text);
     }
     handle_lock(handle);
-    subscription->waiter = NULL;
     const struct call *call = subscription->subscription.call;
     result = last_error_set(
         handle, call != NULL && call->error != TORC_OK ? call->error : TORC_ETIMEOUT, "%s",
@@ -321,13 +329,18 @@ static int begin_and_wait(struct torc *handle, struct torc_subscription *subscri
     return result;
 }
 
+static void unsubscribe_at(struct torc_subscription **subscription)
+{
+    torc_unsubscribe(*subscription);
+}
+
 int torc_subscribe(struct torc *handle, const struct torc_subscribe_options *options,
                    struct torc_subscription **out)
 {
     static const struct bytes verbs[] = {BYTES_LITERAL("SUBSCRIBE"), BYTES_LITERAL("PSUBSCRIBE"),
                                          BYTES_LITERAL("SSUBSCRIBE")};
     uint16_t slot = REQUEST_NO_SLOT;
-    struct arguments argv = {0};
+    ON_EXIT(arguments_deinit) struct arguments argv = {0};
     if (out != NULL) {
         *out = NULL;
     }
@@ -341,9 +354,8 @@ int torc_subscribe(struct torc *handle, const struct torc_subscribe_options *opt
     if (result != TORC_OK) {
         return result;
     }
-    struct torc_subscription *subscription = create(handle, options);
+    ON_EXIT(unsubscribe_at) struct torc_subscription *subscription = create(handle, options);
     if (subscription == NULL || arguments_resize(&argv, options->count + 1) != TORC_OK) {
-        torc_unsubscribe(subscription);
         return last_error_plain(handle, TORC_ENOMEM);
     }
     argv.items[0] = verbs[options->to];
@@ -352,15 +364,14 @@ int torc_subscribe(struct torc *handle, const struct torc_subscribe_options *opt
     }
     handle_lock(handle);
     result = begin_and_wait(handle, subscription, &argv, slot);
-    arguments_deinit(&argv);
     if (result != TORC_OK) {
-        torc_unsubscribe(subscription);
         return result;
     }
     handle_lock(handle);
     listener_add(handle, &subscription->listener);
     handle_unlock(handle);
     *out = subscription;
+    subscription = NULL;
     return TORC_OK;
 }
 

@@ -33,16 +33,14 @@ static uint64_t draw_instance_id(const struct torc *handle)
 /* Waits until the topology is known, or all seeds have failed. */
 static int wait_for_topology(struct torc *handle)
 {
-    struct call *call = call_create_encoded((struct bytes){NULL, 0}, 0);
+    ON_EXIT(call_release_at) struct call *call = call_create_encoded((struct bytes){NULL, 0}, 0);
     if (call == NULL) {
         return last_error_plain(handle, TORC_ENOMEM);
     }
     call->awaits_topology = true;
     call->optional = true; /* torc_get_or_load does not wait again for a cache that is gone */
     call_set_deadline(handle, call, 0);
-    const int result = submit_and_wait(handle, call);
-    call_release(call);
-    return result;
+    return submit_and_wait(handle, call);
 }
 
 /* Opens a connection for commands, which fails if the server refuses the database. */
@@ -61,6 +59,7 @@ static int read_options(struct torc *handle, const struct torc_options *options,
     static const struct torc_security defaults;
     struct credentials credentials;
     unsigned database;
+    DEFER_CANCELLATION(); /* it reads files */
     if (options == NULL || options->seeds == NULL) {
         return client_options_read(&handle->options, options, error); /* it names what is missing */
     }
@@ -86,6 +85,28 @@ static int read_options(struct torc *handle, const struct torc_options *options,
         (void)snprintf(error, ERROR_TEXT_SIZE, "seeds: only one is accepted with seed_only");
         return TORC_EINVAL;
     }
+    return result;
+}
+
+/* *connecting is where the program gets its handle, or NULL after the wait. */
+static void close_if_cancelled(struct torc ***connecting)
+{
+    struct torc **out = *connecting;
+    if (out != NULL) {
+        torc_close(*out);
+        *out = NULL;
+    }
+}
+
+static int find_cluster(struct torc **out)
+{
+    struct torc *handle = *out;
+    ON_EXIT(close_if_cancelled) struct torc **connecting = out;
+    int result = wait_for_topology(handle);
+    if (result == TORC_OK && handle->options.database > 0) {
+        result = check_database(handle);
+    }
+    connecting = NULL;
     return result;
 }
 
@@ -147,8 +168,7 @@ int torc_connect_secure(const struct torc_options *options, const struct torc_se
                               "there is no descriptor, or no random number, for the handle: %m");
     }
     handle->options_valid = true;
-    result = wait_for_topology(handle);
-    return result == TORC_OK && handle->options.database > 0 ? check_database(handle) : result;
+    return find_cluster(out);
 }
 
 void torc_close(struct torc *handle)
@@ -156,6 +176,7 @@ void torc_close(struct torc *handle)
     if (handle == NULL) {
         return;
     }
+    DEFER_CANCELLATION();
     callbacks_stop_thread(handle);
     handle_lock(handle);
     handle->close_has_begun = true;

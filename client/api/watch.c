@@ -32,12 +32,11 @@ bool watch_is_running(void)
 static void unwatch(struct torc *handle, const struct call *watch_call)
 {
     const struct bytes name = BYTES_LITERAL("UNWATCH");
-    struct call *call = call_create(&name, 1, 0);
+    ON_EXIT(call_release_at) struct call *call = call_create(&name, 1, 0);
     if (call != NULL) {
         call->watch = watch_call;
         call_set_deadline(handle, call, 0);
         (void)submit_and_wait(handle, call);
-        call_release(call);
     }
 }
 

@@ -244,9 +244,9 @@ static void end_thread(struct torc *handle)
     callbacks_wake(handle);
     engine_wake(handle);
     callbacks->external = true; /* nobody starts another one */
-    handle_unlock(handle);
+    handle_unlock_briefly(handle);
     (void)pthread_join(callbacks->thread, NULL);
-    handle_lock(handle);
+    handle_relock(handle);
     callbacks->started = false;
     callbacks->stopping = false;
     callbacks->idle = false;

@@ -481,12 +481,12 @@ void connection_flush(struct torc *handle, struct connection *connection)
         }
         const int fd = connection->fd;
         const struct msghdr message = {.msg_iov = batch.parts, .msg_iovlen = batch.part_count};
-        handle_unlock(handle);
+        handle_unlock_briefly(handle);
         const ssize_t size = connection->tls == NULL
                                  ? plain_socket_send(fd, &message, batch.size)
                                  : client_tls_send(connection->tls, fd, &message);
         const int number = errno;
-        handle_lock(handle);
+        handle_relock(handle);
         for (size_t i = 0; i < batch.call_count; i++) {
             call_unpin(batch.calls[i]);
         }

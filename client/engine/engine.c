@@ -407,11 +407,11 @@ static void receive(struct torc *handle, struct connection *connection, bool wai
     connection->receiving = true;
     do {
         size_t count;
-        handle_unlock(handle);
+        handle_unlock_briefly(handle);
         const int result =
             connection_receive(handle, connection, waits, replies, &count, &more, text);
         waits = false;
-        handle_lock(handle);
+        handle_relock(handle);
         if (count > 0) {
             connection->received_ms = clock_now_ms();
         }

@@ -18,7 +18,7 @@ void engine_close(struct torc *handle);
 
 /* One turn, by the leader: writes, waits for an event, reads. Does not wait if all calls of the
  * waiter, which may be NULL, are answered, and not after until_ms. If timers are due, the turn
- * reads and runs them instead of waiting. */
+ * reads and runs them instead of waiting. The thread may be cancelled while handle->polling. */
 void engine_step(struct torc *handle, const struct waiter *waiter, uint64_t until_ms);
 
 /* Takes a reference to the call and dispatches it, at its due_ms if that is set. 0, or

@@ -10,6 +10,7 @@
  *
  *      api/            torc_command, pipelines, futures, helpers
  *      waiter          threads that wait; one of them, the leader, runs the engine for all
+ *      cancellation    where pthread_cancel may end a thread
  *      callbacks       runs callbacks, on the library's thread or in the program's loop
  *      log             tells the program which nodes are avoided
  *      engine          one turn: timers, writing, epoll, reading
@@ -46,6 +47,7 @@
 #include "client/engine/absent_keys.h"
 #include "client/engine/call.h"
 #include "client/engine/callbacks.h"
+#include "client/engine/cancellation.h"
 #include "client/engine/connection.h"
 #include "client/engine/discovery.h"
 #include "client/engine/group_order.h"

@@ -572,3 +572,16 @@ void outcome_timed_out(struct torc *handle, struct call *call, uint64_t now_ms)
         break;
     }
 }
+
+void outcome_withdraw(struct torc *handle, struct call *call)
+{
+    if (call->parts_left > 0) {
+        return; /* it ends with its parts: see fan_out.h */
+    }
+    if (call->place == CALL_IN_FLIGHT && call->connection->node->use == NODE_DEDICATED) {
+        connection_fail(call->connection, TORC_OK, "its thread was cancelled");
+    }
+    call->optional = false;
+    call->deadline_ms = 0;
+    outcome_timed_out(handle, call, 0); /* at that time, no connection has been silent for long */
+}

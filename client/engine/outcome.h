@@ -20,5 +20,7 @@ void outcome_postpone(struct torc *handle, struct call *call);
 void outcome_breaker_open(struct torc *handle, struct call *call, const struct node *node);
 /* The deadline of the call, or of its current attempt, has passed. */
 void outcome_timed_out(struct torc *handle, struct call *call, uint64_t now_ms);
+/* The call's thread is cancelled. Ends the call as a timeout would, but blames no node. */
+void outcome_withdraw(struct torc *handle, struct call *call);
 
 #endif

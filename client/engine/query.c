@@ -17,6 +17,20 @@ static const char *reason_of(const struct call *call)
     return reason == NULL ? torc_strerror(call->error) : reason + 2;
 }
 
+/* The calls of query_nodes. */
+struct questions {
+    struct call **calls; /* one is NULL without memory */
+    size_t count;
+};
+
+static void release_questions(struct questions *questions)
+{
+    for (size_t i = 0; i < questions->count; i++) {
+        call_release_at(&questions->calls[i]);
+    }
+    free(questions->calls);
+}
+
 int query_nodes(struct torc *handle, const struct endpoint *endpoints, size_t count,
                 const struct bytes *argv, size_t argc, unsigned timeout_ms, redisReply **replies,
                 struct query_failure *failures)
@@ -26,6 +40,7 @@ int query_nodes(struct torc *handle, const struct endpoint *endpoints, size_t co
     if (calls == NULL) {
         return TORC_ENOMEM;
     }
+    ON_EXIT(release_questions) struct questions questions = {calls, count};
     handle_lock(handle);
     for (size_t i = 0; i < count; i++) {
         struct node *node =
@@ -42,7 +57,7 @@ int query_nodes(struct torc *handle, const struct endpoint *endpoints, size_t co
         assert(result == TORC_OK); /* calls with a target node have no limit */
     }
     engine_flush_now(handle);
-    (void)waiter_wait(handle, &waiter, UINT64_MAX);
+    waiter_wait_or_withdraw(handle, &waiter);
     for (size_t i = 0; i < count; i++) {
         failures[i] = (struct query_failure){.error = TORC_ENOMEM};
         replies[i] = NULL;
@@ -52,10 +67,8 @@ int query_nodes(struct torc *handle, const struct endpoint *endpoints, size_t co
                            reason_of(calls[i]));
             replies[i] = calls[i]->reply;
             calls[i]->reply = NULL;
-            call_release(calls[i]);
         }
     }
-    free(calls);
     return TORC_OK;
 }
 
@@ -72,6 +85,7 @@ bool query_newer_view(struct torc *handle, unsigned timeout_ms)
     const uint64_t until_ms = clock_now_ms() + timeout_ms;
     struct discovery *discovery = &handle->discovery;
     struct waiter waiter = {.remaining = 1};
+    DEFER_CANCELLATION();
     handle_lock(handle);
     assert(discovery->waiter == NULL);
     discovery->waiter = &waiter;

@@ -4,6 +4,7 @@
 #include "client/engine/clock.h"
 #include "client/engine/engine.h"
 #include "client/engine/handle.h"
+#include "client/engine/outcome.h"
 
 #include <assert.h>
 #include <limits.h>
@@ -32,13 +33,13 @@ static void futex_wait(_Atomic(uint32_t) *word, uint32_t value, const struct tim
                   bits);
 }
 
-void handle_lock(struct torc *handle)
+void handle_relock(struct torc *handle)
 {
     int result = pthread_mutex_lock(&handle->lock);
     assert(result == 0);
 }
 
-void handle_unlock(struct torc *handle)
+void handle_unlock_briefly(struct torc *handle)
 {
     uint32_t bits = 0;
     while (handle->to_wake != NULL) {
@@ -57,6 +58,18 @@ void handle_unlock(struct torc *handle)
     if (bits != 0) {
         futex_wake(&handle->wake_count, bits);
     }
+}
+
+void handle_lock(struct torc *handle)
+{
+    cancellation_defer();
+    handle_relock(handle);
+}
+
+void handle_unlock(struct torc *handle)
+{
+    handle_unlock_briefly(handle);
+    cancellation_allow();
 }
 
 static void leave_sleepers(struct torc *handle, struct waiter *waiter)
@@ -110,6 +123,15 @@ void leader_resign(struct torc *handle)
     callbacks_offer_lead(handle);
 }
 
+void leader_step_once(struct torc *handle, const struct waiter *waiter)
+{
+    if (leader_become(handle)) {
+        DEFER_CANCELLATION();
+        engine_step(handle, waiter, 0);
+        leader_resign(handle);
+    }
+}
+
 /* Called without the lock. Sleeps until the waiter's state changes, or until_ms. */
 static uint32_t sleep_until(struct torc *handle, struct waiter *waiter, uint64_t until_ms)
 {
@@ -119,9 +141,25 @@ static uint32_t sleep_until(struct torc *handle, struct waiter *waiter, uint64_t
         if (state != WAITER_SLEEPING || (until_ms != UINT64_MAX && clock_now_ms() >= until_ms)) {
             return state;
         }
-        const struct timespec until = {.tv_sec = (time_t)(until_ms / 1000),
-                                       .tv_nsec = (long)(until_ms % 1000) * 1000000};
+        const uint64_t wake_ms = until_ms + TIMER_GRAIN_MS; /* or it would spin at the end */
+        const struct timespec until = {.tv_sec = (time_t)(wake_ms / 1000),
+                                       .tv_nsec = (long)(wake_ms % 1000) * 1000000};
         futex_wait(&handle->wake_count, count, until_ms == UINT64_MAX ? NULL : &until, waiter->bit);
+    }
+}
+
+/* The same for a thread of the program, which looks now and then whether it is cancelled: the futex
+ * is no cancellation point. Asynchronous cancellation would not be safe here. Its signal may arrive
+ * late, and glibc then acts on it in a system call under the lock. */
+static uint32_t sleep_until_or_cancel(struct torc *handle, struct waiter *waiter, uint64_t until_ms)
+{
+    for (;;) {
+        const uint64_t look_ms = clock_now_ms() + CANCEL_LOOK_MS;
+        const uint32_t state = sleep_until(handle, waiter, look_ms < until_ms ? look_ms : until_ms);
+        if (state != WAITER_SLEEPING || look_ms >= until_ms) {
+            return state;
+        }
+        pthread_testcancel();
     }
 }
 
@@ -141,7 +179,7 @@ static enum waiter_state sleep_among_waiters(struct torc *handle, struct waiter 
     waiter->asleep = true;
     LIST_APPEND(handle->sleepers, waiter, next, previous);
     handle_unlock(handle);
-    if (sleep_until(handle, waiter, until_ms) == WAITER_DONE) {
+    if (sleep_until_or_cancel(handle, waiter, until_ms) == WAITER_DONE) {
         return WAITER_DONE;
     }
     handle_lock(handle);
@@ -184,25 +222,92 @@ enum waiter_state waiter_sleep_briefly(struct torc *handle, struct waiter *waite
     return (enum waiter_state)atomic_load_explicit(&waiter->state, memory_order_relaxed);
 }
 
-bool waiter_wait(struct torc *handle, struct waiter *waiter, uint64_t until_ms)
+/* One call of waiter_wait. */
+struct wait {
+    struct torc *handle;
+    struct waiter *waiter;
+    bool withdraws;
+    bool leading;
+    bool has_ended;
+};
+
+static void withdraw_calls(struct torc *handle, const struct waiter *waiter)
 {
-    bool leading = false;
+    /* To withdraw one call may complete others, so they are collected first. */
+    struct call *calls = NULL;
+    for (struct call *call = handle->live; call != NULL; call = call->live_next) {
+        if (call->waiter == waiter) {
+            call->waiter = NULL;
+            call->expired_next = calls;
+            calls = call;
+        }
+    }
+    for (struct call *call = calls; call != NULL; call = call->expired_next) {
+        if (!call->completed) {
+            outcome_withdraw(handle, call);
+        }
+    }
+    engine_flush_now(handle); /* calls of other threads may have waited behind them */
+}
+
+/* The thread was without the lock: in epoll_wait as the leader, or asleep. */
+static void end_if_cancelled(struct wait *wait)
+{
+    struct torc *handle = wait->handle;
+    struct waiter *waiter = wait->waiter;
+    if (TORC_LIKELY(wait->has_ended)) {
+        return;
+    }
+    handle_lock(handle);
+    if (wait->leading) {
+        handle->polling = false;
+    } else if (waiter->asleep) {
+        leave_sleepers(handle, waiter);
+    } else {
+        wait->leading = waiter->wake_as == WAITER_LEADING;
+    }
+    if (wait->withdraws) {
+        withdraw_calls(handle, waiter);
+    }
+    if (wait->leading) {
+        leader_resign(handle);
+    }
+    handle_unlock(handle);
+}
+
+static bool wait_until(struct torc *handle, struct waiter *waiter, uint64_t until_ms,
+                       bool withdraws)
+{
+    ON_EXIT(end_if_cancelled)
+    struct wait wait = {.handle = handle, .waiter = waiter, .withdraws = withdraws};
     while (waiter->remaining > 0 && (until_ms == UINT64_MAX || clock_now_ms() < until_ms)) {
-        leading = leading || leader_become(handle);
-        if (leading) {
+        wait.leading = wait.leading || leader_become(handle);
+        if (wait.leading) {
             engine_step(handle, waiter, until_ms);
             continue;
         }
         const enum waiter_state state = sleep_among_waiters(handle, waiter, until_ms);
         if (state == WAITER_DONE) {
+            wait.has_ended = true;
             return true;
         }
-        leading = state == WAITER_LEADING;
+        wait.leading = state == WAITER_LEADING;
     }
     const bool done = waiter->remaining == 0;
-    if (leading) {
+    if (wait.leading) {
         leader_resign(handle);
     }
+    wait.has_ended = true;
     handle_unlock(handle);
     return done;
+}
+
+bool waiter_wait(struct torc *handle, struct waiter *waiter, uint64_t until_ms)
+{
+    return wait_until(handle, waiter, until_ms, false);
+}
+
+void waiter_wait_or_withdraw(struct torc *handle, struct waiter *waiter)
+{
+    (void)wait_until(handle, waiter, UINT64_MAX, true);
 }

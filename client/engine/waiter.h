@@ -34,9 +34,13 @@ struct waiter {
     struct waiter *previous;
 };
 
+/* The thread cannot be cancelled while it holds the lock. */
 void handle_lock(struct torc *handle);
 /* Also wakes the threads in handle->to_wake. */
 void handle_unlock(struct torc *handle);
+/* The same two, around a step in which the thread must not be cancelled either, such as a write. */
+void handle_unlock_briefly(struct torc *handle);
+void handle_relock(struct torc *handle);
 
 /* Lock held. One of the waiter's calls is answered. */
 void waiter_call_done(struct torc *handle, struct waiter *waiter);
@@ -50,9 +54,15 @@ enum waiter_state waiter_sleep_briefly(struct torc *handle, struct waiter *waite
 bool leader_become(struct torc *handle);
 /* Lock held, by the leader. Hands over to a thread that waits, if there is one. */
 void leader_resign(struct torc *handle);
+/* Lock held; released meanwhile. If there is no leader, runs one turn of the engine without
+ * waiting. `waiter` is that of engine_step. */
+void leader_step_once(struct torc *handle, const struct waiter *waiter);
 
 /* Lock held; returns without it. Runs the engine, or sleeps while another thread does, until all
- * calls of the waiter are answered or until_ms has come. True: they are answered. */
+ * calls of the waiter are answered or until_ms has come. True: they are answered.
+ * A cancellation point. The calls then go on, so the caller sees to whatever points at `waiter`. */
 bool waiter_wait(struct torc *handle, struct waiter *waiter, uint64_t until_ms);
+/* The same without a time limit. If the thread is cancelled, its calls are withdrawn. */
+void waiter_wait_or_withdraw(struct torc *handle, struct waiter *waiter);
 
 #endif

@@ -85,7 +85,8 @@
 #define EVENTS_AT_ONCE 64    /* from one epoll_wait */
 /* Calls of epoll_wait before timers run; a flood must not stop them. */
 #define CATCH_UP_ROUNDS_MAX 16
-#define TIMER_GRAIN_MS 4 /* timers that are closer together than this run together */
+#define CANCEL_LOOK_MS 100 /* a sleeping thread notices pthread_cancel so late at most */
+#define TIMER_GRAIN_MS 4   /* timers that are closer together than this run together */
 #define ERROR_TEXT_SIZE 512
 #define RECEIVE_SIZE (64u * 1024) /* bytes of one recv */
 #define PIPELINE_WINDOW 8192      /* calls of a pipeline that are outstanding at one time ... */

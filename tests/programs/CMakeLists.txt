@@ -1,4 +1,6 @@
 # Programs that tests of real processes run.
+add_executable(client-cancel client_cancel.c)
+target_link_libraries(client-cancel PRIVATE torc_archive Threads::Threads)
 add_executable(client-fork client_fork.c)
 target_link_libraries(client-fork PRIVATE torc_archive Threads::Threads)
 add_executable(client-driver client_driver.c)

@@ -12,6 +12,10 @@
  * calls torc_fd again; if it only calls torc_process, it subscribes and consumes again. See
  * docs/client.md.
  *
+ * Functions that wait for a reply, a lock or a load are cancellation points (pthread_cancel). The
+ * thread's command then ends as after a timeout, and other threads go on. Functions that close,
+ * stop or free something are no cancellation points. Asynchronous cancellation is not supported.
+ *
  * Commands come in three forms: blocking (torc_command and the helpers), as futures (torc_submit,
  * torc_wait) and with callbacks (torc_async), which run on a thread of the library's own or in the
  * program's own loop (torc_fd; torc/adapters/). Commands that one thread gives on keys of one slot
