@@ -317,6 +317,7 @@ static int get_or_load(struct torc *handle, struct torc_bytes key,
     if (value == NULL || key.data == NULL || options == NULL || options->load == NULL) {
         return last_error_set(handle, TORC_EINVAL, "an argument is NULL");
     }
+    outage_poll(handle);
     ON_EXIT(end_attempt)
     struct attempt attempt = {.request = {.handle = handle,
                                           .key = {key.data, key.size},

@@ -248,6 +248,16 @@ void connection_leave_hint(struct torc *handle, const struct connection *connect
     }
 }
 
+/* A step of connecting is done. If its deadline has passed, no thread has run the engine in time.
+ * That is not the node's fault, so it gets a new deadline. */
+static void note_progress(const struct torc *handle, struct connection *connection)
+{
+    const uint64_t now_ms = clock_now_ms();
+    if (now_ms >= connection->connect_deadline_ms) {
+        connection->connect_deadline_ms = now_ms + handle->options.connect_timeout_ms;
+    }
+}
+
 static void become_open(struct connection *connection)
 {
     connection->state = CONNECTION_OPEN;
@@ -256,6 +266,10 @@ static void become_open(struct connection *connection)
 
 static void advance_handshake(struct torc *handle, struct connection *connection)
 {
+    char byte;
+    if (recv(connection->fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) > 0) {
+        note_progress(handle, connection);
+    }
     const enum handshake step = client_tls_handshake(connection->tls);
     const uint32_t events = step == HANDSHAKE_WRITES ? EPOLLOUT : EPOLLIN;
     if (step == HANDSHAKE_FAILED) {
@@ -276,6 +290,7 @@ static void advance_connecting(struct torc *handle, struct connection *connectio
         fail_if_race_is_lost(connection);
         return;
     }
+    note_progress(handle, connection);
     connection->address_count = connection->race.count;
     address_race_end(&connection->race);
     if (connection->address_count > 1) {
@@ -309,6 +324,7 @@ void connection_advance(struct torc *handle, struct connection *connection)
         struct addrinfo *addresses;
         if (resolver_take(connection->resolution, &failed, &addresses)) {
             connection->resolution = NULL;
+            note_progress(handle, connection);
             on_resolved(handle, connection, failed, addresses);
         }
     } else if (connection->state == CONNECTION_CONNECTING && connection->tls != NULL) {

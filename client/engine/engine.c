@@ -133,6 +133,9 @@ int engine_submit(struct torc *handle, struct call *call)
         return TORC_OK;
     }
     engine_schedule(handle, call->deadline_ms);
+    if (TORC_UNLIKELY(call->optional)) {
+        outage_watch(handle, call);
+    }
     if (TORC_UNLIKELY(handle->view_watch.due_ms == 0) && call->target == NULL) {
         view_watch_start(handle);
     }
@@ -354,6 +357,7 @@ static void run_timers(struct torc *handle, uint64_t now_ms)
     slot_order_run(handle, now_ms);
     advance_connections(handle);
     spare_reads_run(handle, now_ms);
+    outage_run(handle, now_ms);
     discovery_run(handle, now_ms);
     view_watch_run(handle, now_ms);
     subscriptions_run(handle, now_ms);

@@ -158,6 +158,7 @@ struct torc {
     struct waiter awaited_by_close;     /* writes of freed futures, and leases that are returned */
     bool close_has_begun;               /* torc_close waits for these ... */
     bool closing;                       /* ... and has done so: nothing is retried */
+    _Atomic(bool) has_refused_load;     /* since outage_poll, which reads it without the lock */
     struct view_watch view_watch;
     struct call_list unrouted;
     struct call_list delayed;

@@ -22,6 +22,7 @@ enum node_use {
     NODE_DEDICATED,  /* each for one call at a time that may wait at the server */
     NODE_SUBSCRIBER, /* each for one subscription */
     NODE_TOPOLOGY,   /* for questions about the cluster, which wait behind no call */
+    NODE_PROBE,      /* for reads that show whether it serves: see outage.h */
     NODE_SEED,       /* each to ask another address of a seed's name */
     NODE_TRACKED,    /* shared; reads for the near cache, whose changes the node reports */
     NODE_SPARE       /* shared; reads that have left a stuck connection */

@@ -244,10 +244,11 @@ static bool take_early_reply(struct call *call, redisReply *reply)
     return false;
 }
 
-/* A reply on a spare shows that the node lives, although calls time out on its stuck connection. */
+/* A reply on a spare, or to a probe, shows that the node lives, although calls time out on its
+ * stuck connection. */
 static void note_answer(struct torc *handle, struct node *node)
 {
-    if (TORC_UNLIKELY(node->use == NODE_SPARE)) {
+    if (TORC_UNLIKELY(node->use == NODE_SPARE || node->use == NODE_PROBE)) {
         node = nodes_find(&handle->nodes, &node->endpoint);
         if (node == NULL) {
             return;
@@ -287,6 +288,7 @@ void outcome_reply_received(struct torc *handle, struct connection *connection, 
         return;
     }
     note_answer(handle, connection->node);
+    outage_note_reply(handle, connection->node, call, reply, connection->received_ms);
     if (TORC_UNLIKELY(call->subscription != NULL)) {
         call = subscription_reply(handle, call->subscription, reply);
         if (call == NULL) {

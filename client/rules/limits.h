@@ -58,6 +58,9 @@
 #define SUBSCRIPTION_PING_MS 15000 /* finds a node that is gone without closing the connection */
 /* Bytes of messages that the program has not taken. */
 #define SUBSCRIPTION_WAITING_MAX ((size_t)32 * 1024 * 1024)
+/* An outage is forgotten if the timers are so late. A TLS handshake takes two turns of the engine,
+ * and a node allows 10 s for it. */
+#define OUTAGE_UNWATCHED_MS 4000
 #define LOAD_LEASE_MS_DEFAULT 10000 /* longer than a query that a user would wait for */
 #define LOADS_AWAITED_MAX 2   /* by one call: that of a dead loader, and the one that replaces it */
 #define LEASE_FROZEN_MS 60000 /* a node that is silent for longer has been replaced */

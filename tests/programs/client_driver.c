@@ -17,6 +17,7 @@
  *      .append COMMAND ...     in the function of .watch: adds to the transaction
  *      .return CODE [VALUE]    ends that function, or the loader, which serve requests until then
  *      .fork                   a child replies "called", and serves requests until .return
+ *      .fd                     calls torc_fd. No loop polls that descriptor
  *      .forget COMMAND ...     submits a future, and frees it
  *      .hurry COMMAND ...      a blocking command with a short timeout
  *      .get KEY, .invalidate KEY
@@ -323,6 +324,8 @@ static void run(struct torc *torc, struct request *request, struct torc_pipeline
         run_watch(torc, request);
     } else if (is(request, ".fork", 1)) {
         run_child(torc);
+    } else if (is(request, ".fd", 1)) {
+        fprintf(output, ":%d\r\n", torc_fd(torc));
     } else if (is(request, ".load", 5)) {
         answer_value(torc, run_load(torc, request, &value), &value);
     } else if (is(request, ".forget", 2)) {

@@ -671,8 +671,9 @@ TORC_API int torc_unlock(struct torc *handle, struct torc_bytes key,
  * torc_get_or_load_leased and torc_invalidate.
  *
  * A call waits for the cache for timeout_ms of the handle at most, all its commands together; the
- * time of the loader comes on top. Once a node has not answered in that time, no call waits for it
- * until it answers again, which a thread of the library finds out.
+ * time of the loader comes on top. If the call fails, and the node has served no command in the
+ * second half of that time, no call waits for that node until it serves again. A thread of the
+ * library finds that out, or else the program's loop, or the following calls.
  */
 
 /* Puts the value, made by torc_value_set, into *value: 0. TORC_ENOTFOUND: there is none. Any other
