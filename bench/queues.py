@@ -57,8 +57,8 @@ def nodes(name: str, number: int, grouped: bool) -> Iterator[list[int]]:
     with torc_cluster.Cluster(3, ["--threads", 1, "--sentinel-port", torc_cluster.SENTINEL_PORT]) as cluster:
         with torc_cluster.Raw(cluster[0].sentinel_port) as raw:
             port = int(raw.command("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")[1])
-        leader = cluster[(port - cluster.base + number) % 3]
-        group = next(f"jobs{i}" for i in itertools.count() if cluster.primary(f"jobs{i}") is leader)
+        primary = cluster[(port - cluster.base + number) % 3]
+        group = next(f"jobs{i}" for i in itertools.count() if cluster.primary(f"jobs{i}") is primary)
         if grouped:
             subprocess.run([torc_cluster.BUILD / "client" / "torc-ring", "-s", f"127.0.0.1:{port}", "group",
                             "add", group, *frameworks.PREFIXES[name], "--keep", "--yes"],

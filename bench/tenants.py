@@ -92,9 +92,9 @@ def count_at_replica(requests: int, tenants: str) -> float:
             set_tenant(raw, f"{name} PREFIX {name}-queue: LIMIT 1gb")
         torc_cluster.wait_until(lambda: is_formed(primary) and is_formed(replica), 300)
         own_id = raw.command("CLUSTER", "MYID")
-        led = [range(first, last + 1) for first, last, leader, *_ in raw.command("CLUSTER", "SLOTS")
-               if leader[2] == own_id]
-        tag = torc_cluster.key_for(lambda slot: any(slot in each for each in led))
+        own = [range(first, last + 1) for first, last, owner, *_ in raw.command("CLUSTER", "SLOTS")
+               if owner[2] == own_id]
+        tag = torc_cluster.key_for(lambda slot: any(slot in each for each in own))
         return queues.count_request(primary, "SET", f"k-queue:{{{tag}}}", requests, replica=replica)
 
 

@@ -27,7 +27,7 @@ int copy_position_compare(const struct copy_position *a, const struct copy_posit
 
 void copy_init(struct copy *copy, uint16_t index)
 {
-    *copy = (struct copy){.index = index, .leader = COPY_PEER_NONE, .source = COPY_PEER_NONE};
+    *copy = (struct copy){.index = index, .primary = COPY_PEER_NONE, .source = COPY_PEER_NONE};
 }
 
 static void forget_outcomes(struct outcomes **outcomes)
@@ -265,7 +265,7 @@ bool copy_yield(struct copy *copy)
     copy->acting = false;
     copy_detach(copy);
     copy->role = copy->stays ? COPY_FOLLOWER : COPY_NONE;
-    copy->source = copy->stays ? copy->leader : COPY_PEER_NONE;
+    copy->source = copy->stays ? copy->primary : COPY_PEER_NONE;
     copy->none_since = copy->stays ? copy->none_since : copy->epoch;
     return true;
 }
@@ -347,13 +347,13 @@ static int install_primary(struct copy *copy, const struct copy_host *host,
     copy->member_count = (uint8_t)count;
     copy->role = COPY_PRIMARY;
     copy->stage = stage;
-    copy->leader = COPY_PEER_NONE;
+    copy->primary = COPY_PEER_NONE;
     copy->movable = is_movable(installed->view, copy->index);
     return TORC_OK;
 }
 
 static void install_follower(struct copy *copy, const struct copy_host *host,
-                             const struct copy_view *installed, uint16_t leader)
+                             const struct copy_view *installed, uint16_t primary)
 {
     /* A primary that was still in COPY_ASKING has never stopped following its source, which may be
      * the primary again now. */
@@ -362,19 +362,19 @@ static void install_follower(struct copy *copy, const struct copy_host *host,
     copy_drop_locks(copy, host);
     forget_members(copy);
     copy->role = COPY_FOLLOWER;
-    if (leader != copy->leader || was_primary || installed->demoted) {
+    if (primary != copy->primary || was_primary || installed->demoted) {
         copy_stop_receiving(copy, host);
     }
     /* Keep following the old primary until the new one attaches us, so that effects in flight are
      * not refused. That is safe because the new primary serves only after the old one has stopped.
      * But do not follow a node that is no longer up: it may not know that it is deposed. */
-    bool deposed =
-        copy->source != COPY_PEER_NONE && copy->source != leader && !is_up(installed, copy->source);
+    bool deposed = copy->source != COPY_PEER_NONE && copy->source != primary &&
+                   !is_up(installed, copy->source);
     if (was_primary || installed->demoted || deposed || copy->source == COPY_PEER_NONE) {
         copy_detach(copy);
-        copy->source = leader;
+        copy->source = primary;
     }
-    copy->leader = leader;
+    copy->primary = primary;
 }
 
 /* The keys of such a copy are *spare*: the node has kept them over a restart, and they only shorten
@@ -474,9 +474,9 @@ int copy_install(struct copy *copy, const struct copy_host *host, const struct c
     bool learner = view_list_has(others, view_learners(view, copy->index, others), self);
     bool placed = view_list_has(others, view_owners_placed(view, copy->index, others), self);
     bool holds = view_list_has(others, view_holders(view, copy->index, others), self);
-    uint16_t leader = leads || owner_count == 0 ? COPY_PEER_NONE : installed->peers[owners[0]];
+    uint16_t primary = leads || owner_count == 0 ? COPY_PEER_NONE : installed->peers[owners[0]];
     bool missed = view->epoch != copy->epoch + 1;
-    bool primary_changes = leader != copy->leader || (missed && copy->source != leader);
+    bool primary_changes = primary != copy->primary || (missed && copy->source != primary);
     if (copy_install_disk(copy, host, view) != TORC_OK) {
         return TORC_ENOMEM;
     }
@@ -492,12 +492,12 @@ int copy_install(struct copy *copy, const struct copy_host *host, const struct c
     } else if (may_act(copy, host, installed, owners, owner_count)) {
         install_acting(copy, host, installed, owners, owner_count);
         copy->stays = owner || learner || placed;
-        copy->leader = leader;
+        copy->primary = primary;
     } else if (owner || learner || placed) {
-        install_follower(copy, host, installed, leader);
+        install_follower(copy, host, installed, primary);
     } else {
         install_none(copy, host, installed, owner_count > 0);
-        copy->leader = leader;
+        copy->primary = primary;
     }
     if (self >= 0 && copy->role != COPY_FOLLOWER && keys_are_spare(copy)) {
         copy_stop_receiving(copy, host);
@@ -527,7 +527,7 @@ bool copy_is_ready(const struct copy *copy)
     case COPY_PRIMARY:
         return !copy->acting &&
                (copy_leads(copy) || (copy->stage == COPY_JOINING && !copy->may_serve));
-    case COPY_FOLLOWER: return !copy->needed || (copy->confirmed && copy->source == copy->leader);
+    case COPY_FOLLOWER: return !copy->needed || (copy->confirmed && copy->source == copy->primary);
     }
     return false;
 }

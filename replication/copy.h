@@ -163,7 +163,7 @@ struct copy {
     bool owner_is_away; /* a node that is to have the slot is not up, and may have kept its copy */
     bool catching_up;   /* has accepted its source's offer, and is receiving the missed effects */
     uint8_t reads;      /* enum reads_stage */
-    uint16_t leader;    /* the primary in the view; COPY_PEER_NONE = this node, or none */
+    uint16_t primary;   /* the primary in the view; COPY_PEER_NONE = this node, or none */
     uint16_t source;    /* peer whose operations may change this copy */
     uint16_t index;     /* of the slot; constant */
     uint16_t level;     /* the view's feature level: see ring/feature_level.h */

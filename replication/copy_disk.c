@@ -113,7 +113,7 @@ void copy_stop_for_good(struct copy *copy, const struct copy_host *host)
 
 bool copy_begin_load(struct copy *copy, const struct copy_host *host)
 {
-    if (copy->attached && copy->source == copy->leader) {
+    if (copy->attached && copy->source == copy->primary) {
         return false;
     }
     copy_forget_data(copy, host);

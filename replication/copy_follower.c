@@ -270,7 +270,7 @@ static bool may_refill(const struct copy *copy, uint16_t sender, uint64_t view_e
     if (copy->role == COPY_PRIMARY) {
         return copy->stage == COPY_FETCHING && copy->source == sender && view_epoch == copy->epoch;
     }
-    return copy->role == COPY_FOLLOWER && copy->leader == sender &&
+    return copy->role == COPY_FOLLOWER && copy->primary == sender &&
            view_epoch >= copy->refills_from;
 }
 
@@ -447,7 +447,7 @@ enum copy_verdict copy_receive(struct copy *copy, const struct copy_host *host, 
     /* Our view is newer than the primary's and does not make us an owner, so the primary need not
      * wait for us. This uses the slot's epoch, because the node's epoch advances only when all
      * slots have the view. */
-    bool older_view = copy->leader == sender && !copy->owner;
+    bool older_view = copy->primary == sender && !copy->owner;
     /* The slot has moved away from us, and the sender does not know yet. That is safe, because the
      * sender also waits for the new owners. */
     bool moved = copy->role == COPY_NONE;

@@ -91,7 +91,7 @@ static inline bool copy_is_allowed_by(const struct copy *copy, const struct op *
 {
     const uint64_t said_under = op->kind == OP_EFFECT ? op->epoch : op->view_epoch;
     return (op->flags & (OP_FLAG_READABLE | OP_FLAG_MISSED)) == OP_FLAG_READABLE &&
-           said_under >= copy->epoch && copy->source == copy->leader && copy->owner &&
+           said_under >= copy->epoch && copy->source == copy->primary && copy->owner &&
            copy->confirmed;
 }
 /* Receives an OP_READS. */

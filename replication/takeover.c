@@ -704,7 +704,7 @@ int takeover_serve(const struct takeover_host *host, uint16_t requester, uint64_
             unfinished += !is_sent && copy->member_count > 0;
             write_u8(answer, is_sent ? SEND_DONE : SEND_LATER);
         } else {
-            const bool stops = kind == REQUEST_STOP && copy->leader == requester;
+            const bool stops = kind == REQUEST_STOP && copy->primary == requester;
             if (stops && !host->break_go_on) {
                 stop(host, copy);
             }

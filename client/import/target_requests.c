@@ -133,7 +133,7 @@ static int put_dump(struct target *target, struct lane *lane, const struct dumpe
 int target_put_key(void *context, const struct dumped_key *key)
 {
     struct target *target = context;
-    struct lane *lane = &target->lanes[target_leader_of(target, key->slot)];
+    struct lane *lane = &target->lanes[target_primary_of(target, key->slot)];
     char time[DECIMAL_SIZE], use[DECIMAL_SIZE];
     const struct bytes head[] = {BYTES_LITERAL("RESTORE"), key->name,
                                  link_decimal(key->expire_at_ms, time)};

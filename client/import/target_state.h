@@ -73,7 +73,7 @@ static inline size_t lane_pending(const struct lane *lane)
     return buf_size(&lane->notes) / sizeof(struct note);
 }
 
-static inline size_t target_leader_of(const struct target *target, uint16_t slot)
+static inline size_t target_primary_of(const struct target *target, uint16_t slot)
 {
     return topology_owners(target->topology, slot)->nodes[0];
 }

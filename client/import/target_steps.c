@@ -79,7 +79,7 @@ int target_begin_step(struct target *target, const struct footprint *footprint)
         if (footprint->is_everything || footprint->count == 0) {
             lane = target->first;
         } else if (footprint->count == 1) {
-            lane = target_leader_of(target, footprint->slots[0]);
+            lane = target_primary_of(target, footprint->slots[0]);
         } else {
             result = choose_side_lane(target, &lane);
         }

@@ -114,7 +114,7 @@ static void write_group_slots(struct buf *out, struct node *node)
 void figures_write(struct buf *out, struct node *node, bool keyspace)
 {
     write_info(out, node, keyspace);
-    buf_append_format(out, "\r\n# Figures\r\nkeys_primary:%zu\r\n", node_led_keys(node));
+    buf_append_format(out, "\r\n# Figures\r\nkeys_primary:%zu\r\n", node_primary_keys(node));
     cluster_info_write(out, node);
     write_times(out, node);
     write_workers(out, node);

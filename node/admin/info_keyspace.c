@@ -86,7 +86,7 @@ static void add_keyspace(struct figures *figures, struct slot *slot, struct keys
 }
 
 /* Of the slots that this node leads. NULL without memory; free it. */
-static struct figures *count_led(struct node *node, const struct call *call)
+static struct figures *count_primary_slots(struct node *node, const struct call *call)
 {
     struct figures *figures = calloc(1, sizeof(*figures));
     for (unsigned i = 0; figures != NULL && i < SLOT_COUNT; i++) {
@@ -143,7 +143,7 @@ void info_write_keyspace(struct buf *out, struct node *node, const struct call *
         call->session != NULL &&
         (call->session->access == ACCESS_ANY ||
          (call->inner && call->session->access == ACCESS_BUS)); /* a forwarded script */
-    struct figures *figures = count_led(node, call);
+    struct figures *figures = count_primary_slots(node, call);
     if (figures == NULL) {
         out->failed = true;
         return;

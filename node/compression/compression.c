@@ -63,12 +63,13 @@ static int percent(int64_t size, int64_t room)
 int compression_fill(const struct node *node)
 {
     if (LOAD(node->compression->is_forced) || LOAD(node->compression->is_loading)) {
-        return FILL_LED;
+        return FILL_PRIMARY;
     }
-    const int64_t led_room = LOAD(node->ledger.led_max);
+    const int64_t primary_room = LOAD(node->ledger.primary_max);
     const int all = percent(node_kept_memory(node), LOAD(node->ledger.all_max));
-    const int led = led_room > 0 ? percent(node_led_memory(node), led_room) : 0;
-    return all > led ? all : led;
+    const int primary_fill =
+        primary_room > 0 ? percent(node_primary_memory(node), primary_room) : 0;
+    return all > primary_fill ? all : primary_fill;
 }
 
 struct compression_figures compression_figures(const struct node *node)
@@ -95,7 +96,7 @@ static void unlock_kinds(struct compression *shared)
 static void ask_to_compress(struct compression *shared, enum walk_need need)
 {
     walk_ask(&shared->walks[WALK_COPIED], need);
-    walk_ask(&shared->walks[WALK_LED], need);
+    walk_ask(&shared->walks[WALK_PRIMARY], need);
 }
 
 /* False if no kind has enough samples, or another training is under way. */
@@ -195,7 +196,7 @@ void compression_step(struct worker *worker)
     compression_train_soon(worker);
     /* The walks keep pace with the writes, which add less than their compression has freed. */
     (void)walk_for_writes(compressor, WALK_COPIED, freed[WALK_COPIED]);
-    (void)walk_for_writes(compressor, WALK_LED, freed[WALK_LED]);
+    (void)walk_for_writes(compressor, WALK_PRIMARY, freed[WALK_PRIMARY]);
     compressor_end(compressor);
 }
 
@@ -203,7 +204,7 @@ int64_t compression_make_room(struct worker *thread, int64_t wanted)
 {
     if (thread->is_helper || (thread->compression->compressor != NULL &&
                               thread->compression->compressor->notes_are_fruitless &&
-                              !walk_is_promising(thread->node, WALK_LED, FILL_FULL))) {
+                              !walk_is_promising(thread->node, WALK_PRIMARY, FILL_FULL))) {
         return 0;
     }
     struct compressor *compressor =
@@ -214,14 +215,14 @@ int64_t compression_make_room(struct worker *thread, int64_t wanted)
     int64_t freed[2];
     compressor_take_notes(compressor, NULL, freed);
     compression_train_soon(thread);
-    freed[WALK_LED] += walk_for_writes(compressor, WALK_LED, wanted - freed[WALK_LED]);
+    freed[WALK_PRIMARY] += walk_for_writes(compressor, WALK_PRIMARY, wanted - freed[WALK_PRIMARY]);
     compressor_end(compressor);
-    return freed[WALK_LED] > 0 ? freed[WALK_LED] : 0;
+    return freed[WALK_PRIMARY] > 0 ? freed[WALK_PRIMARY] : 0;
 }
 
-bool compression_will_make_room(const struct node *node, bool in_led)
+bool compression_will_make_room(const struct node *node, bool in_primary)
 {
-    const enum walk_goal goal = in_led ? WALK_LED : WALK_COPIED;
+    const enum walk_goal goal = in_primary ? WALK_PRIMARY : WALK_COPIED;
     /* The first look spares most calls the computation of the fill. */
     const bool is_at_work = LOAD(node->compression->is_training) ||
                             (walk_need(node, goal, FILL_FULL) == NEED_URGENT &&
@@ -249,7 +250,7 @@ static void follow_options(struct node *node, int fill)
          * visit. A node that comes up then leads half of what it was refilled with. */
         const bool finds_many = (uint8_t)rules != (uint8_t)shared->rules ||
                                 walk_need(node, WALK_COPIED, FILL_FULL) == NEED_URGENT ||
-                                walk_need(node, WALK_LED, FILL_FULL) == NEED_URGENT;
+                                walk_need(node, WALK_PRIMARY, FILL_FULL) == NEED_URGENT;
         ask_to_compress(shared, finds_many ? NEED_URGENT : NEED_TIDY);
         walk_ask(&shared->walks[WALK_EXPAND], NEED_TIDY);
         shared->rules = rules;
@@ -267,7 +268,7 @@ static void follow_options(struct node *node, int fill)
     const bool has_condemned = kinds_tidy(&shared->kinds);
     const bool has_dictionaries = shared->kinds.count > 0;
     unlock_kinds(shared);
-    if (has_condemned || (has_dictionaries && fill < (is_on ? FILL_ROOMY : FILL_LED))) {
+    if (has_condemned || (has_dictionaries && fill < (is_on ? FILL_ROOMY : FILL_PRIMARY))) {
         walk_ask(&shared->walks[WALK_EXPAND], NEED_TIDY);
     } else if (!has_dictionaries) {
         atomic_store(&shared->walks[WALK_EXPAND].next, NEED_NONE);

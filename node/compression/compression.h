@@ -46,12 +46,12 @@ enum compression_pace { COMPRESSION_IDLE, COMPRESSION_BUSY, COMPRESSION_HURRIED 
 enum compression_pace compression_pace(const struct node *node);
 /* A job of worker 0: goes on with the walks that are needed. */
 void compression_walk(struct worker *worker, uint64_t now_ms, uint64_t deadline_us);
-/* Compresses for a moment, until the led slots have shrunk by `wanted` bytes. Returns by how many
- * they have. Call it before evicting. */
+/* Compresses for a moment, until the primary slots have shrunk by `wanted` bytes. Returns by how
+ * many they have. Call it before evicting. */
 int64_t compression_make_room(struct worker *thread, int64_t wanted);
-/* True while compression is about to shrink the led slots, or the copied ones. Eviction should wait
- * for that. Any thread. */
-bool compression_will_make_room(const struct node *node, bool in_led);
+/* True while compression is about to shrink the primary slots, or the copied ones. Eviction should
+ * wait for that. Any thread. */
+bool compression_will_make_room(const struct node *node, bool in_primary);
 
 /* ---- the loader's helpers ---- */
 

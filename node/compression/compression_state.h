@@ -12,14 +12,14 @@ enum fill {
     FILL_ROOMY = 50,
     FILL_SAMPLES = 60,
     FILL_COPIED = 80,
-    FILL_LED = 90,
+    FILL_PRIMARY = 90,
     FILL_HURRIED = 97,
     FILL_FULL = 100,
 };
 
 enum walk_goal {
     WALK_COPIED, /* compresses the slots that the node does not lead */
-    WALK_LED,
+    WALK_PRIMARY,
     WALK_EXPAND, /* expands the values that must not stay as they are */
     WALKS
 };
@@ -93,13 +93,13 @@ static inline int64_t compression_limit(const struct node *node)
 /* Slot lock held. */
 static inline enum walk_goal walk_of_slot(const struct slot *slot)
 {
-    return slot->copy.role == COPY_PRIMARY ? WALK_LED : WALK_COPIED;
+    return slot->copy.role == COPY_PRIMARY ? WALK_PRIMARY : WALK_COPIED;
 }
 
-/* The fill from which the slots of WALK_LED or WALK_COPIED are compressed. */
+/* The fill from which the slots of WALK_PRIMARY or WALK_COPIED are compressed. */
 static inline int fill_for(enum walk_goal goal)
 {
-    return goal == WALK_LED ? FILL_LED : FILL_COPIED;
+    return goal == WALK_PRIMARY ? FILL_PRIMARY : FILL_COPIED;
 }
 
 /* Asks for another round. Any thread. */

@@ -210,7 +210,7 @@ void compressor_review(struct compressor *compressor, struct keyspace *keys,
                        const struct object *object)
 {
     /* Where other keys can be evicted, they make room for a key that must not depend on a ratio. */
-    const int fill_max = !compressor->is_on                                 ? FILL_LED - 1
+    const int fill_max = !compressor->is_on                                 ? FILL_PRIMARY - 1
                          : may_be_evicted(compressor->thread, keys, object) ? FILL_ROOMY - 1
                                                                             : FILL_FULL;
     if (compressor->fill <= fill_max) {
@@ -250,7 +250,7 @@ static bool has_room_for_hot(struct compressor *compressor, const struct slot *s
 {
     const enum walk_goal goal = walk_of_slot(slot);
     return compressor->fill < fill_for(goal) ||
-           (goal == WALK_LED && compressor->is_on && compressor->fill <= FILL_FULL &&
+           (goal == WALK_PRIMARY && compressor->is_on && compressor->fill <= FILL_FULL &&
             LOAD(shared_of(compressor)->expand_bytes) > 0 &&
             atomic_fetch_sub(&shared_of(compressor)->expand_bytes, (int64_t)object_weight(object)) >
                 0);
@@ -322,7 +322,7 @@ static bool try_note(struct compressor *compressor, struct slot *locked,
 void compressor_take_notes(struct compressor *compressor, struct slot *locked, int64_t freed[2])
 {
     struct buf *notes = &compressor->thread->compression->notes;
-    freed[WALK_COPIED] = freed[WALK_LED] = 0;
+    freed[WALK_COPIED] = freed[WALK_PRIMARY] = 0;
     for (size_t at = 0; at < buf_size(notes); at += sizeof(struct value_note)) {
         struct value_note *note = (struct value_note *)(buf_head(notes) + at);
         if (!try_note(compressor, locked, note, freed) && !note->is_late && locked == NULL) {
@@ -331,7 +331,7 @@ void compressor_take_notes(struct compressor *compressor, struct slot *locked, i
         }
     }
     if (buf_size(notes) > 0) {
-        compressor->notes_are_fruitless = freed[WALK_COPIED] <= 0 && freed[WALK_LED] <= 0;
+        compressor->notes_are_fruitless = freed[WALK_COPIED] <= 0 && freed[WALK_PRIMARY] <= 0;
     }
     buf_reset(notes, WORKER_BUFFER_KEPT);
 }

@@ -42,7 +42,7 @@ void compressor_end(struct compressor *compressor);
 void compressor_destroy(struct compressor *compressor);
 
 /* Acts on the thread's notes. `locked`: the only slot that they name, which the caller holds; or
- * NULL. Sets by how many bytes the slots of WALK_COPIED and WALK_LED have shrunk. */
+ * NULL. Sets by how many bytes the slots of WALK_COPIED and WALK_PRIMARY have shrunk. */
 void compressor_take_notes(struct compressor *compressor, struct slot *locked, int64_t freed[2]);
 
 /* ---- single values; slot lock held ---- */

@@ -122,7 +122,7 @@ void estimate_tick(struct worker *worker, uint64_t now_ms)
     if (estimate->is_sampling) {
         sample_some(worker);
     } else if (!estimate->is_training && now_ms >= estimate->due_ms && !compression_is_on(node) &&
-               compression_fill(node) >= FILL_LED &&
+               compression_fill(node) >= FILL_PRIMARY &&
                NODE_STAT(node, evicted) != estimate->evicted) {
         *estimate = (struct estimate){
             .is_sampling = true, .due_ms = now_ms + EVERY_MS, .evicted = NODE_STAT(node, evicted)};

@@ -140,7 +140,7 @@ static void housekeeping(struct control *control)
     }
     rest_count_second(node);
     measure_rates(control);
-    struct gossip_load load = {.key_count = node_led_keys(node),
+    struct gossip_load load = {.key_count = node_primary_keys(node),
                                .memory_bytes = node_memory(node),
                                .operations_per_second = atomic_load(&node->operations_per_second)};
     if (load.memory_bytes > atomic_load(&node->memory_peak)) {

@@ -8,7 +8,7 @@
 #include <assert.h>
 
 #define UNDER_SHARE_MAX 16 /* the overhead may be below 0 by 1/16 of --memory */
-#define SINGLE_PERCENT 80  /* of the led slots' share: limit for one request or allocation */
+#define SINGLE_PERCENT 80  /* of the primary slots' share: limit for one request or allocation */
 #define VICTIM_TIMES 4     /* no value is evicted for a need of less than a quarter of its size */
 #define UNCOUNTED_TIMES 3  /* a request over several slots has copies that no account shows */
 
@@ -112,7 +112,7 @@ int64_t budget_target(const struct budget *budget)
 
 static int64_t permille(const struct budget *budget, bool may_pass)
 {
-    return max_i64(budget->slots.led_permille, may_pass ? budget->slots.even_permille : 0);
+    return max_i64(budget->slots.primary_permille, may_pass ? budget->slots.even_permille : 0);
 }
 
 static int64_t with_some_keys(int64_t value)
@@ -120,15 +120,15 @@ static int64_t with_some_keys(int64_t value)
     return value + value / 16;
 }
 
-/* The most that the led slots may take for one value. */
+/* The most that the primary slots may take for one value. */
 static int64_t value_max(const struct budget *budget, bool may_pass)
 {
     return room_below(budget, budget->limit) / 1000 * permille(budget, may_pass) + margin(budget);
 }
 
-/* The led slots' share of `room`. The newest large value may exceed it, or it would be evicted as
- * soon as it is stored. */
-static int64_t led_share(const struct budget *budget, int64_t room)
+/* The primary slots' share of `room`. The newest large value may exceed it, or it would be evicted
+ * as soon as it is stored. */
+static int64_t primary_share(const struct budget *budget, int64_t room)
 {
     const int64_t large = with_some_keys(budget->newest_large);
     return max_i64(room / 1000 * permille(budget, false),
@@ -138,7 +138,7 @@ static int64_t led_share(const struct budget *budget, int64_t room)
 /* By how much the copied slots exceed their share of `room`. Negative: they leave so much free. */
 static int64_t copied_excess(const struct budget *budget, int64_t room, bool may_pass)
 {
-    return budget->kept - budget->led - room / 1000 * (1000 - permille(budget, may_pass));
+    return budget->kept - budget->primary - room / 1000 * (1000 - permille(budget, may_pass));
 }
 
 /* By how much all slots exceed --memory. Those that are leaving may use the margin. */
@@ -167,51 +167,51 @@ static int64_t unused_by_copies(const struct budget *budget)
     return max_i64(-copied_excess(budget, budget_target(budget), false), 0);
 }
 
-/* What led keys of any kind may borrow. Such keys may never be given back, so they leave room for
- * the slots that are to come. */
+/* What the primary slots may borrow for keys of any kind. Such keys may never be given back, so
+ * they leave room for the slots that are to come. */
 static int64_t borrowed_for_good(const struct budget *budget)
 {
     return max_i64(unused_by_copies(budget) - budget->slots.awaited - budget->slots.missing, 0);
 }
 
-/* The size up to which the led slots may borrow for keys that can be evicted; 0 = they may not.
- * Only a count tells which keys those are. So until the next count the led slots grow by no more
- * than the keys that cannot be evicted have left of the share. */
+/* The size up to which the primary slots may borrow for keys that can be evicted; 0 = they may not.
+ * Only a count tells which keys those are. So until the next count the primary slots grow by no
+ * more than the keys that cannot be evicted have left of the share. */
 static int64_t borrowing_max(const struct budget *budget)
 {
     const struct slot_counts *slots = &budget->slots;
-    const int64_t share = led_share(budget, room_below(budget, budget->limit));
+    const int64_t share = primary_share(budget, room_below(budget, budget->limit));
     if (!budget->may_evict || !budget->may_borrow ||
-        budget_fills_share(slots->unevictable_led, share)) {
+        budget_fills_share(slots->unevictable_primary, share)) {
         return 0;
     }
     if (!slots->may_keep) {
         return INT64_MAX;
     }
-    return slots->led + max_i64(share - slots->unevictable_led - slots->unsorted, 0);
+    return slots->primary + max_i64(share - slots->unevictable_primary - slots->unsorted, 0);
 }
 
-/* The led slots' share of `room`, and what they may borrow. */
+/* The primary slots' share of `room`, and what they may borrow. */
 static int64_t share_with_borrowed(const struct budget *budget, int64_t room)
 {
-    const int64_t share = led_share(budget, room);
+    const int64_t share = primary_share(budget, room);
     return max_i64(share, min_i64(share + unused_by_copies(budget), borrowing_max(budget)));
 }
 
-/* What the led slots have borrowed, and would evict for the copied slots. */
+/* What the primary slots have borrowed, and would evict for the copied slots. */
 static int64_t borrowed_now(const struct budget *budget)
 {
-    const int64_t share = led_share(budget, room_below(budget, budget->limit));
-    return max_i64(min_i64(budget->led, borrowing_max(budget)) - share, 0);
+    const int64_t share = primary_share(budget, room_below(budget, budget->limit));
+    return max_i64(min_i64(budget->primary, borrowing_max(budget)) - share, 0);
 }
 
-int64_t budget_led_permille(const struct budget *budget)
+int64_t budget_primary_permille(const struct budget *budget)
 {
     const struct slot_counts *slots = &budget->slots;
-    const int64_t all = budget->kept - slots->protected_led - slots->protected_copied;
-    const int64_t led = budget->led - slots->protected_led;
+    const int64_t all = budget->kept - slots->protected_primary - slots->protected_copied;
+    const int64_t primary = budget->primary - slots->protected_primary;
     const bool borrows = borrowing_max(budget) > 0 && all > 0;
-    return max_i64(slots->led_permille, borrows ? min_i64(led * 1000 / all, 1000) : 0);
+    return max_i64(slots->primary_permille, borrows ? min_i64(primary * 1000 / all, 1000) : 0);
 }
 
 /* ---- the limits of keys ---- */
@@ -242,13 +242,13 @@ static int64_t write_limit(const struct budget *budget)
 {
     const int64_t target = budget_target(budget);
     if (budget->may_evict) {
-        return max_i64(led_share(budget, target) + borrowed_by_all(budget),
+        return max_i64(primary_share(budget, target) + borrowed_by_all(budget),
                        share_with_borrowed(budget, target));
     }
     /* Shares only divide the evictions. But a key group must leave room for its own move. */
     const int64_t borrowed =
         budget->slots.leads_group ? borrowed_by_all(budget) : borrowed_for_good(budget);
-    return led_share(budget, target) + borrowed - sum(budget->balance, LOANS - NEVER_FILL);
+    return primary_share(budget, target) + borrowed - sum(budget->balance, LOANS - NEVER_FILL);
 }
 
 /* What the accounts leave of the target. Those that size themselves by the free memory take a
@@ -266,11 +266,12 @@ struct key_limits budget_key_limits(const struct budget *budget)
         return (struct key_limits){INT64_MAX, INT64_MAX, INT64_MAX, INT64_MAX,
                                    INT64_MAX, INT64_MAX, INT64_MAX};
     }
-    assert(budget->slots.led_permille <= 1000);
+    assert(budget->slots.primary_permille <= 1000);
     const int64_t room = room_below(budget, budget->limit);
-    const int64_t share = led_share(budget, room) + borrowed_by_all(budget);
-    const int64_t idle = max_i64(led_share(budget, room), budget->led - keys_excess(budget));
-    return (struct key_limits){.led = write_limit(budget),
+    const int64_t share = primary_share(budget, room) + borrowed_by_all(budget);
+    const int64_t idle =
+        max_i64(primary_share(budget, room), budget->primary - keys_excess(budget));
+    return (struct key_limits){.primary = write_limit(budget),
                                .gap_end = max_i64(share, share_with_borrowed(budget, room)),
                                .share = share,
                                .idle = idle,
@@ -292,12 +293,12 @@ bool budget_never_holds(const struct budget *budget, int64_t size, int64_t block
             (budget->may_evict && with_some_keys(block) > value_max(budget, may_pass)));
 }
 
-/* The bytes that may be evicted from led slots, and with `copied` from so much of the others. */
+/* The bytes that may be evicted from primary slots, and from `copied` bytes of the others. */
 static int64_t evictable(const struct budget *budget, int64_t spared, int64_t copied)
 {
-    const int64_t most = budget->kept - budget->led - budget->slots.protected_copied;
+    const int64_t most = budget->kept - budget->primary - budget->slots.protected_copied;
     const int64_t elsewhere = budget->may_ask ? max_i64(min_i64(copied, most), 0) : 0;
-    const int64_t bytes = budget->led - budget->slots.protected_led + elsewhere - spared;
+    const int64_t bytes = budget->primary - budget->slots.protected_primary + elsewhere - spared;
     return budget->may_evict ? max_i64(bytes, 0) : 0;
 }
 
@@ -598,11 +599,11 @@ static enum room_verdict decide_for_pool(const struct pass *pass,
 
 /* The keys that may be evicted for one loan, in bytes. */
 struct victims {
-    int64_t led, all;
+    int64_t primary, all;
     /* A primary evicts this much of its own share before it reads a large value, so that its
      * replicas have room too. */
     int64_t for_share;
-    bool are_gone; /* eviction has looked for the led ones in vain */
+    bool are_gone; /* eviction has looked for those of the primary slots in vain */
 };
 
 static struct victims victims_for(const struct pass *pass, const struct budget_waiter *waiter)
@@ -613,15 +614,16 @@ static struct victims victims_for(const struct pass *pass, const struct budget_w
     const bool is_stuck = pass->review.is_stuck && waiter->verdict == VERDICT_MAKE_ROOM &&
                           (has_begun || !budget->has_busy_slots);
     const int64_t spared = need->kind == NEED_WORK ? budget->kept : need->spared;
-    const int64_t led = evictable(budget, spared, 0);
+    const int64_t primary = evictable(budget, spared, 0);
     /* A request that has not begun may take only this node's share. */
     const int64_t all = evictable(budget, spared, has_begun ? INT64_MAX : beyond_share(budget));
     if (is_stuck) {
-        return (struct victims){.all = all - led, .are_gone = true};
+        return (struct victims){.all = all - primary, .are_gone = true};
     }
     const int64_t coming = budget->balance[need->account] + waiter->more;
-    const int64_t lack = need->is_stored ? budget->led + coming - budget_key_limits(budget).led : 0;
-    return (struct victims){.led = led, .all = all, .for_share = min_i64(lack, led)};
+    const int64_t lack =
+        need->is_stored ? budget->primary + coming - budget_key_limits(budget).primary : 0;
+    return (struct victims){.primary = primary, .all = all, .for_share = min_i64(lack, primary)};
 }
 
 /* Plans the eviction that brings `size` within the limit. False: none is needed, or possible. */
@@ -629,11 +631,11 @@ static bool plan_eviction(struct pass *pass, int64_t size, struct victims victim
 {
     const struct budget *budget = pass->budget;
     const int64_t excess = max_i64(size - budget->limit, victims.for_share);
-    const int64_t evict = min_i64(excess, victims.led);
+    const int64_t evict = min_i64(excess, victims.primary);
     /* Other nodes evict only what the margin cannot take beside the overhead's lag. */
     const int64_t spare =
         margin(budget) - max_i64(budget_allowance(budget->limit), hidden_by_margin(budget));
-    const int64_t ask = min_i64(excess - spare, victims.all) - victims.led;
+    const int64_t ask = min_i64(excess - spare, victims.all) - victims.primary;
     pass->plan.evict = max_i64(pass->plan.evict, evict);
     pass->plan.ask = max_i64(pass->plan.ask, ask);
     return max_i64(evict, ask) > tolerance(budget);
@@ -813,12 +815,13 @@ struct room_plan budget_review(struct budget *budget, struct budget_queues *queu
     }
     plan->evict = max_i64(plan->evict, loans_excess(budget));
     plan->victim_max = max_i64(BUDGET_LARGE, VICTIM_TIMES * max_i64(plan->wanted, plan->evict));
-    /* The primaries evict the excess that the led slots do not have beyond their own share. Keys
-     * that a group moves may be all of that, and cannot be evicted. */
-    const int64_t beyond = budget->led - led_share(budget, room_below(budget, budget->limit));
+    /* The primaries evict the excess that this node's primary slots do not have beyond their own
+     * share. Keys that a group moves may be all of that, and cannot be evicted. */
+    const int64_t beyond =
+        budget->primary - primary_share(budget, room_below(budget, budget->limit));
     const int64_t own = budget->slots.keys_move ? 0 : max_i64(beyond, 0);
     plan->ask = max_i64(plan->ask, keys_excess(budget) - own);
-    const int64_t copied = budget->kept - budget->led + budget->refused +
+    const int64_t copied = budget->kept - budget->primary + budget->refused +
                            sum(budget->balance, ONLY(ACCOUNT_EFFECTS) | ONLY(ACCOUNT_REFILLS));
     if (budget->may_ask && min_i64(plan->ask, copied) > tolerance(budget)) {
         plan->copied_permille = max_i64(copied - plan->ask, 0) * 999 / copied;

@@ -3,14 +3,14 @@
  * Pure: the caller passes a copy of the ledger's figures (ledger.h). node/memory/README.md has the
  * rules in words.
  *
- *   │ overhead │ copied slots │ led slots │ gap │ margin │      │        │
- *   0                                  target  LIMIT  CEILING  STOP   PROMISE
+ *   │ overhead │ copied slots │ primary slots │ gap │ margin │      │        │
+ *   0                                      target  LIMIT  CEILING  STOP   PROMISE
  *
- * This node is the primary of its *led* slots, and a replica of its *copied* slots. Each kind has a
- * *share* of what the *overhead* leaves, by the number of its slots. The led slots *borrow* what
- * the copied slots do not use. Writes evict down to the *target*, so a full cache keeps a *gap*
- * free. All else that is large is in an *account*, and lives in the gap and the margin.
- * Keys are evicted for a *loan* that does not fit there, but never for the *pool*.
+ * This node has *primary* slots, and is a replica of its *copied* slots. Each kind has a
+ * *share* of what the *overhead* leaves, by the number of its slots. The primary slots *borrow*
+ * what the copied slots do not use. Writes evict down to the *target*, so a full cache keeps a
+ * *gap* free. All else that is large is in an *account*, and lives in the gap and the margin. Keys
+ * are evicted for a *loan* that does not fit there, but never for the *pool*.
  */
 #ifndef TORC_NODE_CORE_BUDGET_H
 #define TORC_NODE_CORE_BUDGET_H
@@ -59,28 +59,28 @@ enum account {
 
 /* What the node knows about its slots: see memory/slot_counts.h. Sizes are bytes. */
 struct slot_counts {
-    int64_t led_permille;                    /* the led slots' share */
-    int64_t even_permille;                   /* led_permille of a node that leads an even share */
-    int64_t leaving;                         /* slots that are to move away, or have moved */
-    int64_t awaited;                         /* slots that are to move here; an estimate */
-    int64_t missing;                         /* own slots that a syncing node lacks; an estimate */
-    int64_t protected_led, protected_copied; /* slots of key groups that keep their keys */
-    int64_t unevictable;                     /* all that the policy may not evict; an estimate */
-    int64_t unevictable_led;                 /* the part of that in led slots */
-    int64_t unsorted;                        /* new keys, not yet known to be evictable */
-    int64_t led;                             /* the led slots, when they were counted */
-    bool has_moved_slots; /* slots have moved away, and the next view would drop them */
-    bool gains_slots;     /* slots are to move or sync here, and may have arrived already */
-    bool leads_group;     /* one of the led slots belongs to a key group */
-    bool may_keep;        /* a key group, a tenant or the policy may keep new keys */
-    bool keys_move;       /* to or from a key group, so they may be here twice */
+    int64_t primary_permille; /* the primary slots' share */
+    int64_t even_permille;    /* primary_permille of a node that leads an even share */
+    int64_t leaving;          /* slots that are to move away, or have moved */
+    int64_t awaited;          /* slots that are to move here; an estimate */
+    int64_t missing;          /* own slots that a syncing node lacks; an estimate */
+    int64_t protected_primary, protected_copied; /* slots of key groups that keep their keys */
+    int64_t unevictable;         /* all that the policy may not evict; an estimate */
+    int64_t unevictable_primary; /* the part of that in primary slots */
+    int64_t unsorted;            /* new keys, not yet known to be evictable */
+    int64_t primary;             /* the primary slots, when they were counted */
+    bool has_moved_slots;        /* slots have moved away, and the next view would drop them */
+    bool gains_slots;            /* slots are to move or sync here, and may have arrived already */
+    bool leads_group;            /* one of the primary slots belongs to a key group */
+    bool may_keep;               /* a key group, a tenant or the policy may keep new keys */
+    bool keys_move;              /* to or from a key group, so they may be here twice */
 };
 
 /* The figures of one node at one moment, in bytes. */
 struct budget {
-    int64_t limit;     /* --memory; 0 = none */
-    int64_t kept, led; /* keys and values: of all slots, and of the led ones */
-    int64_t freeing;   /* deleted values that are not freed yet */
+    int64_t limit;         /* --memory; 0 = none */
+    int64_t kept, primary; /* keys and values: of all slots, and of the primary ones */
+    int64_t freeing;       /* deleted values that are not freed yet */
     int64_t balance[ACCOUNTS];
     int64_t unused;   /* pages that compaction can still give back */
     int64_t sample;   /* the resident size now, less all figures above */
@@ -122,20 +122,20 @@ static inline int64_t budget_refill_reserve(int64_t limit)
 
 /* Limits in bytes of keys and values, worked out ahead so that a write only compares. */
 struct key_limits {
-    int64_t led;     /* a write evicts the led slots down to here; without eviction it gets OOM */
+    int64_t primary; /* a write evicts primary slots down to here; without eviction it gets OOM */
     int64_t gap_end; /* writes that find no victim fill the gap, up to here */
-    int64_t share;   /* the most for led keys that may not be evicted */
-    int64_t idle;    /* the node evicts the led slots down to here even if nobody writes */
+    int64_t share;   /* the most for kept keys in the primary slots */
+    int64_t idle;    /* the node evicts the primary slots down to here even if nobody writes */
     int64_t all;     /* below this, all slots leave memory free */
     int64_t full;    /* with more in all slots, the node is full: see memory/replica_room.h */
     int64_t indexed; /* indexes grow until all slots take so much; they follow their keys late */
 };
 struct key_limits budget_key_limits(const struct budget *budget);
-/* True if so many bytes of led keys that may not be evicted fill key_limits.share. */
+/* True if so many bytes of kept keys in the primary slots fill key_limits.share. */
 bool budget_fills_share(int64_t unevictable, int64_t share);
-/* The part of the memory for keys that the led slots get in a full node: their share, or more if
- * they borrow. */
-int64_t budget_led_permille(const struct budget *budget);
+/* The part of the memory for keys that the primary slots get in a full node: their share, or more
+ * if they borrow. */
+int64_t budget_primary_permille(const struct budget *budget);
 /* What the overhead leaves of `size` for keys and values. They always get some room. */
 int64_t budget_room_for_keys(int64_t size, int64_t overhead);
 /* The same, less the gap. */
@@ -143,7 +143,7 @@ int64_t budget_target(const struct budget *budget);
 /* The most that one request or allocation may take. `may_pass`: it may be for another node, so
  * ignore that this node may lead fewer slots than others. */
 int64_t budget_request_max(const struct budget *budget, bool may_pass);
-/* True if a value is too large for the led slots, or its block would be evicted at once. */
+/* True if a value is too large for the primary slots, or its block would be evicted at once. */
 bool budget_never_holds(const struct budget *budget, int64_t size, int64_t block, bool may_pass);
 /* The most that a request could get, if it were alone and all but `spared` bytes of the node's own
  * share were evicted. INT64_MAX without a limit. */
@@ -186,7 +186,7 @@ struct need {
     int64_t bytes;  /* that the reservation is to have; 0 = only wait while above the ceiling */
     int64_t peak;   /* of a request that has not begun: what it will take with its copies; or 0 */
     int64_t spared; /* bytes of keys that cannot be evicted meanwhile */
-    bool is_stored; /* it will become a value in a led slot */
+    bool is_stored; /* it will become a value in a primary slot */
 };
 
 enum room_verdict { VERDICT_WAIT, VERDICT_MAKE_ROOM, VERDICT_GRANT, VERDICT_REFUSE };
@@ -220,7 +220,7 @@ struct review {
 struct room_plan {
     struct budget_waiter *decided; /* granted or refused, and out of their queues */
     int64_t wanted;                /* bytes that waiters are about to get */
-    int64_t evict;                 /* bytes to evict from led slots */
+    int64_t evict;                 /* bytes to evict from primary slots */
     int64_t victim_max;            /* larger values are not worth evicting for that */
     int64_t ask;                   /* bytes that the primaries are to evict from copied slots */
     int64_t copied_permille;       /* what they may leave of those slots; 1000 = all */

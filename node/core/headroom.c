@@ -395,14 +395,14 @@ bool headroom_allow(struct worker *helper, enum meter_need need, uint64_t bytes)
 /* ---- calls ---- */
 
 /* Eviction spares the command's own slot. A scratch keyspace belongs to no slot. */
-static bool is_in_led_slot(const struct call *call)
+static bool is_in_primary_slot(const struct call *call)
 {
     return call->keys != NULL && call->copy != NULL && call->copy->role == COPY_PRIMARY;
 }
 
 static uint64_t spared_for(const struct call *call)
 {
-    return is_in_led_slot(call) ? databases_memory(call->keys) : 0;
+    return is_in_primary_slot(call) ? databases_memory(call->keys) : 0;
 }
 
 /* True for what memory never stops: effects, and outside of scripts and steps, plain reads and
@@ -421,7 +421,7 @@ static bool is_certain(const struct call *call, enum meter_need need)
 static bool stores_for_a_while(const struct call *call)
 {
     return call->worker->headroom.can_undo && (call->command->flags & COMMAND_DENYOOM) != 0 &&
-           is_in_led_slot(call);
+           is_in_primary_slot(call);
 }
 
 /* What happens if no room can be made for a loan. */
@@ -434,7 +434,7 @@ static enum need_kind kind_of(const struct call *call)
     }
     const bool adds_data = (flags & (COMMAND_DENYOOM | COMMAND_BATCH)) == COMMAND_DENYOOM;
     /* A step was admitted with its transaction, which may only move a value, as RENAME does. */
-    return adds_data && is_in_led_slot(call) && call->clock == NULL ? NEED_LOAN : NEED_IN_TURN;
+    return adds_data && is_in_primary_slot(call) && call->clock == NULL ? NEED_LOAN : NEED_IN_TURN;
 }
 
 /* Counts a copy of a plain read or of a command in an EXEC. False: the request must be sized. */
@@ -592,7 +592,7 @@ static void call_entitled(struct call *call, command_handler *run)
 static void call_with_room(struct call *call, command_handler *run)
 {
     struct work_memory *work = &call->worker->headroom.work;
-    const bool enters_slot = work->keys == NULL && is_in_led_slot(call);
+    const bool enters_slot = work->keys == NULL && is_in_primary_slot(call);
     if (enters_slot && call->clock != NULL) { /* one of many steps that have come in one request */
         work->entitled = work->of_request = entitlement(call->argv, call->argc);
     }

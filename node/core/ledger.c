@@ -20,7 +20,7 @@ void ledger_init(struct ledger *ledger)
 {
     pthread_mutex_init(&ledger->mutex, NULL);
     pthread_cond_init(&ledger->answered, NULL);
-    ledger->slots.led_permille = 1000;
+    ledger->slots.primary_permille = 1000;
     ledger->planned_max = INT64_MAX;
 }
 
@@ -42,7 +42,7 @@ static struct budget budget_locked(const struct node *node)
     const struct ledger *ledger = &node->ledger;
     struct budget budget = {.limit = limit_of(node),
                             .kept = node_kept_memory(node) - LOAD(ledger->uncommitted),
-                            .led = node_led_memory(node) - LOAD(ledger->uncommitted),
+                            .primary = node_primary_memory(node) - LOAD(ledger->uncommitted),
                             .freeing = (int64_t)node_freeing(node),
                             .overhead = LOAD(ledger->overhead),
                             .unused = LOAD(ledger->unused),
@@ -209,13 +209,13 @@ static struct room_plan review_locked(struct node *node, struct review review,
     STORE(ledger->wanted, plan.wanted);
     STORE(ledger->share_max, limits.share + uncommitted);
     STORE(ledger->gap_end, limits.gap_end + uncommitted);
-    STORE(ledger->led_max, limits.led + uncommitted);
+    STORE(ledger->primary_max, limits.primary + uncommitted);
     STORE(ledger->idle_max, limits.idle + uncommitted);
     STORE(ledger->all_max, limits.all + uncommitted);
     STORE(ledger->full_max, limits.full + uncommitted);
     STORE(ledger->indexed_max, limits.indexed + uncommitted);
     if (review.is_exact) {
-        const int64_t most = plan.evict > 0 ? budget.led - plan.evict + uncommitted : INT64_MAX;
+        const int64_t most = plan.evict > 0 ? budget.primary - plan.evict + uncommitted : INT64_MAX;
         STORE(ledger->planned_max, most);
         STORE(ledger->victim_max, plan.victim_max);
         STORE(ledger->starves, plan.starves);

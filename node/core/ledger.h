@@ -79,16 +79,16 @@ struct ledger {
         plan_is_due; /* the process has grown beyond WATERMARK_CEILING since the last plan */
 
     /* The last decisions: see struct key_limits and struct room_plan. */
-    _Atomic int64_t led_max, gap_end, share_max, idle_max, all_max, full_max, indexed_max;
+    _Atomic int64_t primary_max, gap_end, share_max, idle_max, all_max, full_max, indexed_max;
     _Atomic int64_t wanted, victim_max;
-    _Atomic int64_t planned_max; /* the plan evicts the led slots down to here; INT64_MAX = none */
+    _Atomic int64_t planned_max; /* the plan's limit for the primary slots; INT64_MAX = none */
     _Atomic bool evicts_large;   /* a worker is evicting a large value: see memory/evict.c */
     _Atomic bool starves;
 
-    /* The size of the led slots is computed as all data - `copied` + `led_base`, so that writes
-     * need not update a counter. */
+    /* The size of the primary slots is computed as all data - `copied` + `primary_base`, so that
+     * writes need not update a counter. */
     _Atomic int64_t copied;                      /* sum of all changes that primaries have sent */
-    _Atomic int64_t led_base;                    /* set by memory_count_slots */
+    _Atomic int64_t primary_base;                /* set by memory_count_slots */
     _Atomic uint64_t newest_large, large_writes; /* the last large value's size; how many came */
 
     /* The key of that value, which eviction spares for a while: see headroom_protect_value. */

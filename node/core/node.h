@@ -306,7 +306,7 @@ static inline size_t node_key_count(const struct node *node)
 }
 /* The number of keys in the slots that the node leads. It also includes keys that were replicated
  * to this node since the last count, less than a second ago. */
-static inline size_t node_led_keys(const struct node *node)
+static inline size_t node_primary_keys(const struct node *node)
 {
     size_t all = node_key_count(node);
     size_t copied = atomic_load_explicit(&node->copied_keys, memory_order_relaxed);
@@ -362,11 +362,11 @@ static inline int64_t node_kept_memory(const struct node *node)
 }
 /* The size of the slots that this node leads: the last measurement, plus the growth of all data
  * since then, minus the growth of the copied slots. */
-static inline int64_t node_led_memory(const struct node *node)
+static inline int64_t node_primary_memory(const struct node *node)
 {
     return node_kept_memory(node) -
            atomic_load_explicit(&node->ledger.copied, memory_order_relaxed) +
-           atomic_load_explicit(&node->ledger.led_base, memory_order_relaxed);
+           atomic_load_explicit(&node->ledger.primary_base, memory_order_relaxed);
 }
 
 /* The most that one client has left unread in the last seconds. Any thread. */

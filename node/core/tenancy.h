@@ -19,7 +19,7 @@
 
 /* Of the tenant with one id. Any thread. */
 struct tenant_account {
-    _Atomic int64_t grown;        /* bytes that led slots have gained since the node started */
+    _Atomic int64_t grown;        /* bytes that primary slots have gained since the node started */
     _Atomic int64_t grown_behind; /* the part in keys that the census had passed */
     _Atomic int64_t own_base, total_base;
     _Atomic int64_t reported;    /* `grown`, as the other nodes last heard it */
@@ -68,10 +68,10 @@ struct tenancy {
     _Atomic bool wants_census;      /* keys have changed, and no tenant was charged */
     _Atomic bool was_flushed;       /* the census must begin again */
     _Atomic bool is_urgent;         /* worker 0 should tick at once */
-    _Atomic int64_t kept_led, kept_copied; /* bytes of kept keys, by the last census */
-    _Atomic uint64_t census_bytes;         /* of all the node's keys, when that census began */
-    _Atomic bool has_kept_bytes;           /* the last three are set */
-    _Atomic bool has_census;               /* one has ended since there have been tenants */
+    _Atomic int64_t kept_primary, kept_copied; /* bytes of kept keys, by the last census */
+    _Atomic uint64_t census_bytes;             /* of all the node's keys, when that census began */
+    _Atomic bool has_kept_bytes;               /* the last three are set */
+    _Atomic bool has_census;                   /* one has ended since there have been tenants */
     struct tenant_account accounts[TENANTS_MAX];
 
     /* each under its slot's lock; owned. The charges since the slot's undo journal began */
@@ -144,7 +144,7 @@ void tenancy_charge_call(const struct call *call, const struct tenant *tenant,
 void tenancy_end_journal(struct node *node, uint16_t slot, bool is_undone);
 /* Makes all of the thread's charges known to the other threads. */
 void tenancy_post_all(struct worker *thread);
-/* After a flush of the database, or of TENANT_ALL_DATABASES, in all led slots. */
+/* After a flush of the database, or of TENANT_ALL_DATABASES, in all primary slots. */
 void tenancy_note_flush(struct worker *thread, int database);
 /* For other changes of many keys at once. Any thread. */
 void tenancy_want_census(struct node *node);

@@ -171,10 +171,10 @@ bool worker_take_view(struct worker *worker)
         worker->groups.steady = worker->groups.is_changing ? NULL : groups;
         worker->groups.last_sequence = worker->last_sequence;
     }
-    if (worker->knows_leaders) {
-        worker->knows_leaders = false;
+    if (worker->knows_primaries) {
+        worker->knows_primaries = false;
         for (size_t i = 0; i < SLOT_COUNT; i++) {
-            worker->routes[i].leader = 0;
+            worker->routes[i].primary = 0;
         }
     }
     worker->view_epoch = view == NULL ? 0 : view->epoch;

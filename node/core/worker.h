@@ -117,12 +117,12 @@ struct client_numbers {
 
 /* A worker's state for forwarding to one slot, in one struct so that it costs one cache miss. */
 struct slot_route {
-    uint32_t sent;   /* requests in flight to the slot's leader */
-    uint16_t leader; /* 1 + index of the peer last forwarded to under this view; 0 = none */
+    uint32_t sent;    /* requests in flight to the slot's primary */
+    uint16_t primary; /* 1 + index of the peer last forwarded to under this view; 0 = none */
     /* A request came back unexecuted while others, which may have been executed, were still in
      * flight. Hold the slot's requests until those are answered too, then send them in order. */
     bool recalled;
-    bool has_copy; /* with a `leader`: this node is a replica, and may be able to answer reads */
+    bool has_copy; /* with a `primary`: this node is a replica, and may be able to answer reads */
 };
 
 /* Each request that waits is in one of these lists, by its reason: see requests/machine/request.h.
@@ -319,8 +319,8 @@ struct worker {
     size_t spare_bytes;
     struct buf frame_head; /* what precedes the command in the request that is being forwarded */
     struct slot_route routes[SLOT_COUNT];
-    bool knows_leaders; /* some route has a `leader` */
-    /* For a route with a `leader`: 1 + index of a peer in this zone that is a replica; 0 = none.
+    bool knows_primaries; /* some route has a `primary` */
+    /* For a route with a `primary`: 1 + index of a peer in this zone that is a replica; 0 = none.
      * See requests/machine/zone_read.h. */
     uint16_t zone_replicas[SLOT_COUNT];
     bool knows_zone_replicas; /* some entry was ever set */
@@ -343,7 +343,7 @@ struct worker {
     unsigned compact_slot;                  /* where compaction goes on */
     uint64_t compact_cursor;
     int64_t compact_ahead; /* bytes that compaction has passed before evictions paid for them */
-    int64_t led_after_eviction; /* what the last write that evicted aimed at; 0 = none has */
+    int64_t primary_after_eviction; /* what the last write that evicted aimed at; 0 = none has */
     uint64_t accept_paused_until_ms;
     uint64_t freed_at_us; /* when it last freed part of a big value; monotonic clock */
     /* Worker 0: node->room_request as last sent. */
@@ -419,13 +419,13 @@ static inline const struct view *worker_view(struct worker *worker)
 }
 /* The peer that this worker has found to lead the slot; PEER_NONE: ask the slot. Like every route
  * it may be outdated, and then the peer refuses. */
-static inline uint16_t worker_known_leader(const struct worker *worker, uint16_t slot)
+static inline uint16_t worker_known_primary(const struct worker *worker, uint16_t slot)
 {
-    return worker->knows_leaders && slot < SLOT_COUNT && worker->routes[slot].leader != 0
-               ? (uint16_t)(worker->routes[slot].leader - 1)
+    return worker->knows_primaries && slot < SLOT_COUNT && worker->routes[slot].primary != 0
+               ? (uint16_t)(worker->routes[slot].primary - 1)
                : PEER_NONE;
 }
-/* True if requests for the slot are in flight to its leader. Until they are answered, no later
+/* True if requests for the slot are in flight to its primary. Until they are answered, no later
  * request for the slot may be executed here. */
 static inline bool worker_is_behind(const struct worker *worker, uint16_t slot)
 {

@@ -56,20 +56,20 @@ struct deposed {
 static struct deposed find_deposed(const struct node *node, const struct view *before,
                                    const struct view *view)
 {
-    bool led[NODES_MAX] = {false};
+    bool was_primary[NODES_MAX] = {false};
     bool gave[NODES_MAX] = {false};
     for (uint16_t slot = 0; slot < SLOT_COUNT; slot++) {
         unsigned replicas;
         const struct view_node *old = primary_of(before, slot, &replicas);
         const struct view_node *next = primary_of(view, slot, &replicas);
         if (old != NULL) {
-            led[old - before->nodes] = true;
+            was_primary[old - before->nodes] = true;
             gave[old - before->nodes] |= next == NULL || !node_id_equal(&next->id, &old->id);
         }
     }
     struct deposed deposed = {0};
     for (size_t i = 0; i < before->node_count; i++) {
-        if (led[i] && !view_has_up(view, &before->nodes[i])) {
+        if (was_primary[i] && !view_has_up(view, &before->nodes[i])) {
             deposed.failed |= set_of(node, &before->nodes[i].id);
         } else if (gave[i]) {
             deposed.handed_over |= set_of(node, &before->nodes[i].id);

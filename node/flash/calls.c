@@ -89,7 +89,7 @@ bool flash_refuses_rename(const struct call *call, struct bytes key)
 {
     const struct node *node = call->worker->node;
     if (node->flash == NULL || call->applying || ledger_watermark(node, WATERMARK_LIMIT) == 0 ||
-        node_led_memory(node) < atomic_load(&node->ledger.share_max)) {
+        node_primary_memory(node) < atomic_load(&node->ledger.share_max)) {
         return false;
     }
     const struct object *source = keyspace_find(call->keys, key, key_hash(key));

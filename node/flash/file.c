@@ -162,7 +162,7 @@ static uint64_t backlog_max(const struct flash_file *file)
  * evicted here instead. */
 static bool has_buffers(const struct flash_file *file, enum flash_stream stream)
 {
-    return file->buffered_bytes + (stream == STREAM_LED ? BUFFER_SIZE : 0) <
+    return file->buffered_bytes + (stream == STREAM_PRIMARY ? BUFFER_SIZE : 0) <
            FLASH_STREAMS * BUFFER_SIZE + backlog_max(file);
 }
 

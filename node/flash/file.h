@@ -29,7 +29,7 @@
 struct node;
 
 /* Values of one kind tend to die together, so each kind has its own pages. */
-enum flash_stream { STREAM_LED, STREAM_COPIED, STREAM_REWRITTEN, FLASH_STREAMS };
+enum flash_stream { STREAM_PRIMARY, STREAM_COPIED, STREAM_REWRITTEN, FLASH_STREAMS };
 
 struct flash_buffer;
 

@@ -38,7 +38,7 @@ int flash_start(struct node *node, const struct view *remembered, flash_evictor 
     for (size_t i = 0; i < threads; i++) {
         struct prng *prng = &node->workers[i]->prng;
         evictor_init(&flash->threads[i].searches[SIDE_COPIED].evictor, prng_next(prng));
-        evictor_init(&flash->threads[i].searches[SIDE_LED].evictor, prng_next(prng));
+        evictor_init(&flash->threads[i].searches[SIDE_PRIMARY].evictor, prng_next(prng));
         evictor_init(&flash->threads[i].evictor, prng_next(prng));
     }
     int result = flash_file_open(&flash->file, node);
@@ -148,7 +148,7 @@ static struct outlook_facts facts_of(const struct node *node, enum flash_side si
 {
     const struct flash *flash = node->flash;
     const enum append_result last = (enum append_result)LOAD(flash->last_append[side]);
-    const bool leads = side == SIDE_LED;
+    const bool leads = side == SIDE_PRIMARY;
     return (struct outlook_facts){
         .has_values = leads ? !LOAD(flash->has_few_movable) : LOAD(flash->has_copies),
         .has_space = last != APPEND_REFUSED && flash_failure(node) == NULL &&
@@ -168,29 +168,30 @@ static enum outlook outlook(const struct node *node, enum flash_side side)
 
 bool flash_moves_first(const struct node *node)
 {
-    return outlook_of(facts_of(node, SIDE_LED)) == VALUES_MOVE_NOW;
+    return outlook_of(facts_of(node, SIDE_PRIMARY)) == VALUES_MOVE_NOW;
 }
 
-bool flash_will_make_room(const struct node *node, bool in_led)
+bool flash_will_make_room(const struct node *node, bool in_primary)
 {
     const bool drops_spare_keys =
-        !in_led && node->flash != NULL && LOAD(node->flash->has_spare_keys);
+        !in_primary && node->flash != NULL && LOAD(node->flash->has_spare_keys);
     if (drops_spare_keys) {
         return true;
     }
-    if (outlook(node, in_led ? SIDE_LED : SIDE_COPIED) != VALUES_MOVE_NOW) {
+    if (outlook(node, in_primary ? SIDE_PRIMARY : SIDE_COPIED) != VALUES_MOVE_NOW) {
         return false;
     }
     /* No more values move once the memory is free enough. If a slot is refused even then, only its
      * primary can help. */
-    return in_led || LOAD(node->ledger.refused) == 0 ||
+    return in_primary || LOAD(node->ledger.refused) == 0 ||
            node_kept_memory(node) > LOAD(node->flash->memory_max);
 }
 
 /* True if more values will move, now or later, and no key is evicted for them. */
 static bool file_will_fill(const struct node *node)
 {
-    return (outlook(node, SIDE_LED) != VALUES_STAY || outlook(node, SIDE_COPIED) != VALUES_STAY) &&
+    return (outlook(node, SIDE_PRIMARY) != VALUES_STAY ||
+            outlook(node, SIDE_COPIED) != VALUES_STAY) &&
            !LOAD(node->flash->is_full);
 }
 
@@ -218,12 +219,12 @@ static bool has_room_for_copies(const struct node *node)
 /* Decides whether keys on flash are worth evicting for the memory of their stubs. */
 static void weigh_stubs(struct node *node, const struct budget *budget, const struct space_use *use)
 {
-    const int64_t led_stubs = use->stubs * use->led_permille / 1000;
-    const int64_t led_room = LOAD(node->ledger.led_max) - budget->slots.protected_led;
-    const int64_t copied = budget->kept - budget->led - budget->slots.protected_copied;
-    atomic_store(&node->flash->stubs_take_half, led_stubs > led_room / 2);
+    const int64_t primary_stubs = use->stubs * use->primary_permille / 1000;
+    const int64_t primary_room = LOAD(node->ledger.primary_max) - budget->slots.protected_primary;
+    const int64_t copied = budget->kept - budget->primary - budget->slots.protected_copied;
+    atomic_store(&node->flash->stubs_take_half, primary_stubs > primary_room / 2);
     atomic_store(&node->flash->relieves_copies,
-                 has_room_for_copies(node) && use->stubs - led_stubs <= copied / 2);
+                 has_room_for_copies(node) && use->stubs - primary_stubs <= copied / 2);
 }
 
 static bool awaits_slots(const struct budget *budget)
@@ -290,9 +291,9 @@ static void survey(struct worker *worker, uint64_t now_ms)
     const struct stub_counts *counts = &flash->file.counts;
     const struct budget budget = ledger_budget(node);
     const struct space space = flash_file_survey(&flash->file);
-    const struct space_use use = {.led = LOAD(flash->led_bytes),
-                                  .copied = LOAD(counts->absent) - LOAD(flash->led_bytes),
-                                  .led_permille = budget.slots.led_permille,
+    const struct space_use use = {.primary = LOAD(flash->primary_bytes),
+                                  .copied = LOAD(counts->absent) - LOAD(flash->primary_bytes),
+                                  .primary_permille = budget.slots.primary_permille,
                                   .stubs = LOAD(counts->name_bytes) +
                                            LOAD(counts->values) * STUB_OVERHEAD,
                                   .memory = budget.limit == 0 ? INT64_MAX : budget_target(&budget)};
@@ -300,17 +301,18 @@ static void survey(struct worker *worker, uint64_t now_ms)
     const int64_t excess = is_forced ? 0 : space_excess(&space, &use);
     atomic_store(&flash->memory_max, find_memory_max(node, &budget));
     atomic_store(&flash->is_full, excess > 0);
-    atomic_store(&flash->excess, use.led > 0 ? excess : 0);
-    atomic_store(&flash->has_copies, use.led_permille < 1000 ||
-                                         budget.kept - budget.led > budget_tolerance(budget.limit));
+    atomic_store(&flash->excess, use.primary > 0 ? excess : 0);
+    atomic_store(&flash->has_copies,
+                 use.primary_permille < 1000 ||
+                     budget.kept - budget.primary > budget_tolerance(budget.limit));
     atomic_store(&flash->takes_copies, is_forced || space_takes_copies(&space, &use));
     atomic_store(&flash->live_bytes, space.live_bytes);
     atomic_store(&flash->capacity, (uint64_t)space_capacity(&space, &use));
     atomic_store(&flash->free_bytes, space.free_pages * space.page_size + space.collectable_bytes);
     /* A node that leads no value on flash cannot pay, as while it is refilled. Its debt would cost
      * many keys at once when it leads again. */
-    atomic_store(&flash->debt, use.led > 0 && flash->led_values ? flash_debt(node) : 0);
-    flash->led_values = use.led > 0;
+    atomic_store(&flash->debt, use.primary > 0 && flash->primary_values ? flash_debt(node) : 0);
+    flash->primary_values = use.primary > 0;
     weigh_stubs(node, &budget, &use);
     pace_refills(node, &budget, now_ms);
     if (awaits_slots(&budget) && has_leaver(worker_view(worker))) {
@@ -396,7 +398,7 @@ struct evictor *flash_debt_evictor(struct worker *worker)
 void flash_note_evicted(struct node *node, uint32_t value_size)
 {
     atomic_fetch_add(&node->flash->evicted, 1);
-    flash_note_led_growth(node->flash, -(int64_t)value_size);
+    flash_note_primary_growth(node->flash, -(int64_t)value_size);
     if (LOAD(node->flash->debt) > 0) {
         atomic_fetch_sub(&node->flash->debt, value_size);
     }
@@ -417,9 +419,9 @@ uint64_t flash_absent(const struct node *node)
     return node->flash == NULL ? 0 : (uint64_t)LOAD(node->flash->file.counts.absent);
 }
 
-void flash_count_slots(struct node *node, uint64_t led_bytes, uint64_t kept_bytes)
+void flash_count_slots(struct node *node, uint64_t primary_bytes, uint64_t kept_bytes)
 {
-    atomic_store(&node->flash->led_bytes, (int64_t)led_bytes);
+    atomic_store(&node->flash->primary_bytes, (int64_t)primary_bytes);
     atomic_store(&node->flash->kept_bytes, (int64_t)kept_bytes);
 }
 
@@ -514,8 +516,8 @@ static uint64_t import_room(const struct node *node)
         return 0;
     }
     const int64_t for_all = LOAD(node->ledger.all_max) - node_kept_memory(node);
-    const int64_t for_led = LOAD(node->ledger.led_max) - node_led_memory(node);
-    const int64_t free_bytes = for_all < for_led ? for_all : for_led;
+    const int64_t for_primary = LOAD(node->ledger.primary_max) - node_primary_memory(node);
+    const int64_t free_bytes = for_all < for_primary ? for_all : for_primary;
     const int64_t least = limit / AHEAD_SHARE / 2;
     if (free_bytes >= least) {
         return (uint64_t)free_bytes / 2;

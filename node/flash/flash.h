@@ -31,7 +31,7 @@ struct worker;
 
 /* ---- start and stop; these also without flash ---- */
 
-/* Evicts a key of a led slot. False: not now. Slot lock held. */
+/* Evicts a key of a primary slot. False: not now. Slot lock held. */
 typedef bool flash_evictor(struct worker *worker, struct slot *slot, struct keyspace *keys,
                            const struct object *object, enum eviction_cause cause);
 
@@ -93,7 +93,7 @@ void flash_tick(struct worker *worker, uint64_t now_ms);
 /* True while room is made by moving values alone. False if few values can move, or the file takes
  * none: the policy then chooses among all values in memory. Any thread. */
 bool flash_moves_first(const struct node *node);
-/* Moves values out, until the led slots have shrunk by `wanted` bytes. Returns by how many they
+/* Moves values out, until the primary slots have shrunk by `wanted` bytes. Returns by how many they
  * have. If it `is_urgent`, it searches for longer. A worker or a helper, without a slot's lock. */
 int64_t flash_make_room(struct worker *thread, int64_t wanted, bool is_urgent);
 
@@ -106,12 +106,12 @@ enum flash_move {
     FLASH_IMMOVABLE, /* such a value never moves */
 };
 
-/* Moves a value that the policy has chosen in a led slot, and adds the bytes that this frees to
+/* Moves a value that the policy has chosen in a primary slot, and adds the bytes that this frees to
  * *freed. Slot lock held. */
 enum flash_move flash_move_chosen(struct worker *thread, struct slot *slot, struct keyspace *keys,
                                   const struct object *object, uint64_t *freed);
-/* True if keys that are on flash take half of the memory for the led keys that may be evicted. Only
- * then are they worth evicting for memory. Any thread. */
+/* True if keys that are on flash take half of the memory for evictable keys of the primary slots.
+ * Only then are they worth evicting for memory. Any thread. */
 bool flash_stubs_take_half(const struct node *node);
 /* True if this node would gain next to no memory if its primaries evicted keys that are on flash.
  * Any thread; also without flash. */
@@ -119,9 +119,9 @@ bool flash_relieves_copies(const struct node *node);
 /* Suspends --flash-write-rate for a moment, for a refill that must not wait. Any thread. */
 void flash_hurry(struct node *node);
 
-/* True while flash is about to shrink the led slots, or the copied ones. Eviction should wait for
- * that. Any thread; also without flash. */
-bool flash_will_make_room(const struct node *node, bool in_led);
+/* True while flash is about to shrink the primary slots, or the copied ones. Eviction should wait
+ * for that. Any thread; also without flash. */
+bool flash_will_make_room(const struct node *node, bool in_primary);
 
 /* True while writes and streams should wait, because the memory is full and no buffer is free. A
  * disk that is only a little behind then costs no keys. One that is far behind is *stalled*, and
@@ -147,9 +147,9 @@ uint64_t flash_moved_count(const struct node *node);
  * without flash. */
 uint64_t flash_absent_in(const struct node *node, uint16_t slot);
 uint64_t flash_absent(const struct node *node);
-/* Tells flash how many of those bytes are in led slots, and how many may no longer be evicted.
+/* Tells flash how many of those bytes are in primary slots, and how many may no longer be evicted.
  * Between two counts, moves and evictions correct the former. */
-void flash_count_slots(struct node *node, uint64_t led_bytes, uint64_t kept_bytes);
+void flash_count_slots(struct node *node, uint64_t primary_bytes, uint64_t kept_bytes);
 /* The latter. Any thread; also without flash. */
 uint64_t flash_kept_bytes(const struct node *node);
 /* The bytes that the file could still take. Any thread; also without flash. */

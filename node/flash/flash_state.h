@@ -12,7 +12,7 @@
 #include "node/store/table/object.h"
 
 /* The slots whose values a search moves. */
-enum flash_side { SIDE_COPIED, SIDE_LED, FLASH_SIDES };
+enum flash_side { SIDE_COPIED, SIDE_PRIMARY, FLASH_SIDES };
 
 /* Only its thread. */
 struct flash_thread {
@@ -46,14 +46,14 @@ struct flash {
 
     /* worker 0 */
     uint64_t survey_at_ms;
-    bool led_values; /* the last survey found values of led slots on flash */
+    bool primary_values; /* the last survey found values of primary slots on flash */
     struct pace pace;
     unsigned aged_slot; /* where mover_forget goes on */
     uint64_t sample_at_ms;
 
     /* the worker that has set `is_sampling`: see sample.c */
     _Atomic bool is_sampling;
-    double movable_bytes, immovable_bytes; /* in the led slots */
+    double movable_bytes, immovable_bytes; /* in the primary slots */
     _Atomic int64_t sampled_bytes;         /* of all keys at the last sample; any thread */
 
     /* any thread; worker 0 decides these at its ticks */
@@ -67,7 +67,7 @@ struct flash {
     _Atomic uint64_t capacity; /* see space_capacity */
 
     /* any thread */
-    _Atomic int64_t led_bytes, kept_bytes;          /* see flash_count_slots */
+    _Atomic int64_t primary_bytes, kept_bytes;      /* see flash_count_slots */
     _Atomic int64_t debt;                           /* what moves to a full file have asked for */
     _Atomic int64_t excess;                         /* space_excess, kept up between surveys */
     _Atomic bool found_none[FLASH_SIDES];           /* a whole round has found no value to move */
@@ -98,11 +98,11 @@ static inline struct flash_thread *flash_thread_of(const struct worker *thread)
     return &thread->node->flash->threads[thread->index];
 }
 
-/* For a value of a led slot that has moved to the file, or was evicted from it. A flood can do that
- * to much of a small file between two surveys. */
-static inline void flash_note_led_growth(struct flash *flash, int64_t bytes)
+/* For a value of a primary slot that has moved to the file, or was evicted from it. A flood can do
+ * that to much of a small file between two surveys. */
+static inline void flash_note_primary_growth(struct flash *flash, int64_t bytes)
 {
-    atomic_fetch_add(&flash->led_bytes, bytes);
+    atomic_fetch_add(&flash->primary_bytes, bytes);
     atomic_fetch_add(&flash->excess, bytes);
 }
 

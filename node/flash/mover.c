@@ -1,6 +1,6 @@
 /*
- * Moves values out of memory: those of the replicas' slots first, and then those of the led slots.
- * The eviction policy chooses them, as if it evicted among the values that are in memory.
+ * Moves values out of memory: those of the replicas' slots first, and then those of the primary
+ * slots. The eviction policy chooses them, as if it evicted among the values that are in memory.
  */
 #include "node/flash/flash_state.h"
 
@@ -18,10 +18,10 @@
 #define MEMORY_SIZE_MIN 192    /* a value that has been compressed to less gains too little */
 /* Limits of one search, in slots that it passes without a value to move. Once few of the replicas'
  * values are left in memory, a longer search for them would cost more than it gains. */
-#define LED_STEPS_MAX 512
+#define PRIMARY_STEPS_MAX 512
 #define COPIED_STEPS_MAX 64
 #define LAST_STEPS_MAX 16 /* after a whole round has found nothing */
-#define URGENT_SEARCHES (SLOT_COUNT / LED_STEPS_MAX)
+#define URGENT_SEARCHES (SLOT_COUNT / PRIMARY_STEPS_MAX)
 #define LOOK_STEPS 8              /* a look at some keys takes as long as passing so many slots */
 #define SIZE_UNIT 256             /* of barren_size; less than any value that moves */
 #define ROUND_BYTES (256u * 1024) /* that a worker moves at least, before it looks at the clock */
@@ -108,7 +108,7 @@ static struct filter filter_of(const struct worker *thread, bool *has_found)
 
 static enum flash_side side_of(const struct slot *slot)
 {
-    return slot->copy.role == COPY_PRIMARY ? SIDE_LED : SIDE_COPIED;
+    return slot->copy.role == COPY_PRIMARY ? SIDE_PRIMARY : SIDE_COPIED;
 }
 
 /* Nothing moves out of a slot whose transaction may have to be undone or committed. */
@@ -139,7 +139,7 @@ static enum append_result move(struct node *node, const struct slot *slot, struc
         *freed += flash_unload(node, keys, object);
         return APPENDED;
     }
-    const bool leads = side_of(slot) == SIDE_LED;
+    const bool leads = side_of(slot) == SIDE_PRIMARY;
     if (flash_failure(node) != NULL || (!leads && !LOAD(flash->takes_copies))) {
         return APPEND_REFUSED;
     }
@@ -148,7 +148,7 @@ static enum append_result move(struct node *node, const struct slot *slot, struc
     const size_t savepoint = object_begin_read(object);
     const struct record record = {slot->copy.index, object_key(object), object_value(object)};
     const enum append_result result =
-        flash_file_append(&flash->file, leads ? STREAM_LED : STREAM_COPIED, &record, &stub);
+        flash_file_append(&flash->file, leads ? STREAM_PRIMARY : STREAM_COPIED, &record, &stub);
     if (result == APPENDED) {
         const struct fingerprint_secret secret = node_fingerprint_secret(node);
         stub.hash = fingerprint_hash_value(&secret, record.value);
@@ -163,7 +163,7 @@ static enum append_result move(struct node *node, const struct slot *slot, struc
         tenancy_want_census(node); /* on flash a value is neither rounded up nor compressed */
     }
     if (result == APPENDED && leads) {
-        flash_note_led_growth(flash, (int64_t)record.value.size);
+        flash_note_primary_growth(flash, (int64_t)record.value.size);
     }
     /* Also for a value that finds no page: evictions must then free one. */
     if (result != APPEND_BUSY && LOAD(flash->is_full)) {
@@ -286,7 +286,7 @@ static struct moved search(struct worker *thread, enum flash_side side, int64_t 
     filter.writes_kept = side == SIDE_COPIED && LOAD(flash->moves_kept_copies);
     const unsigned steps_max = evictor->fruitless >= SLOT_COUNT ? LAST_STEPS_MAX
                                : side == SIDE_COPIED            ? COPIED_STEPS_MAX
-                                                                : LED_STEPS_MAX;
+                                                                : PRIMARY_STEPS_MAX;
     enum append_result result = APPENDED;
     int64_t freed = 0;
     evictor_begin(evictor, node_eviction_order(thread->node));
@@ -327,7 +327,7 @@ int64_t flash_make_room(struct worker *thread, int64_t wanted, bool is_urgent)
     struct moved moved = {0};
     for (unsigned left = is_urgent ? URGENT_SEARCHES : 1;
          left > 0 && moved.bytes == 0 && !moved.has_ended; left--) {
-        moved = search(thread, SIDE_LED, wanted < ROUND_BYTES ? wanted : ROUND_BYTES);
+        moved = search(thread, SIDE_PRIMARY, wanted < ROUND_BYTES ? wanted : ROUND_BYTES);
     }
     return moved.bytes;
 }
@@ -387,11 +387,11 @@ void flash_step(struct worker *worker)
                                         ? search(worker, SIDE_COPIED, wanted)
                                         : (struct moved){.has_ended = true};
         /* The last movable values are the hot ones. */
-        struct moved led = {.has_ended = LOAD(node->flash->has_few_movable)};
-        if (!led.has_ended && copied.bytes < wanted) {
-            led = search(worker, SIDE_LED, wanted - copied.bytes);
+        struct moved primary = {.has_ended = LOAD(node->flash->has_few_movable)};
+        if (!primary.has_ended && copied.bytes < wanted) {
+            primary = search(worker, SIDE_PRIMARY, wanted - copied.bytes);
         }
-        if ((may_pause(copied) && may_pause(led)) || copied.bytes + led.bytes >= excess ||
+        if ((may_pause(copied) && may_pause(primary)) || copied.bytes + primary.bytes >= excess ||
             is_forced) {
             return;
         }

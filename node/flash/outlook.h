@@ -19,7 +19,7 @@ enum outlook {
     VALUES_MOVE_NOW,
 };
 
-/* About the values of the led slots, or those of the copied slots. */
+/* About the values of the primary slots, or those of the copied slots. */
 struct outlook_facts {
     bool has_values; /* some in memory can move */
     bool has_space;  /* the file works, and has room for them */

@@ -1,6 +1,7 @@
 /*
- * Estimates whether the values that can move have less than a quarter of the memory that the led,
- * evictable values take. Moving even those would leave the memory to cold values that cannot move.
+ * Estimates whether the values that can move have less than a quarter of the memory that the
+ * evictable values of the primary slots take. Moving even those would leave the memory to cold
+ * values that cannot move.
  *
  * The mover's own walk cannot tell that. It passes over the slots in which nothing can move, and it
  * looks at as many keys of a huge slot as of a small one. So this samples the slots by their sizes.
@@ -15,7 +16,7 @@
 #include "node/store/keys/keyspace.h"
 
 #define SAMPLE_MS 100
-#define POINTS 256 /* evenly spread over the bytes of all slots; those in led slots are sampled */
+#define POINTS 256 /* evenly spread over all slots' bytes; those in primary slots are sampled */
 #define KEYS_PER_POINT 8
 /* The most that a rare large value adds to the points of its keyspace. */
 #define OUTLIER_POINTS 16
@@ -24,7 +25,7 @@
 #define GROWTH_SHARE 8
 #define LOAD(field) atomic_load_explicit(&(field), memory_order_relaxed)
 
-/* Bytes in the led slots. */
+/* Bytes in the primary slots. */
 struct estimate {
     double movable, immovable;
 };
@@ -78,7 +79,7 @@ static void sample_keyspace(struct worker *worker, struct keyspace *keys, size_t
     found->immovable += immovable < most ? immovable : most;
 }
 
-static struct estimate sample_led_slots(struct worker *worker)
+static struct estimate sample_primary_slots(struct worker *worker)
 {
     struct node *node = worker->node;
     struct estimate found = {0};
@@ -122,7 +123,7 @@ static void take_sample(struct worker *worker)
     }
     const double weight = has_grown(worker->node) ? 1 : 0.5;
     atomic_store(&flash->sampled_bytes, node_kept_memory(worker->node));
-    const struct estimate found = sample_led_slots(worker);
+    const struct estimate found = sample_primary_slots(worker);
     flash->movable_bytes += weight * (found.movable - flash->movable_bytes);
     flash->immovable_bytes += weight * (found.immovable - flash->immovable_bytes);
     atomic_store(&flash->movable_estimate, (uint64_t)flash->movable_bytes);
@@ -138,8 +139,8 @@ void sample_values(struct worker *worker, uint64_t now_ms)
     struct flash *flash = node->flash;
     if (!needs_samples(node)) {
         /* Without a sample, all values count as movable. */
-        const int64_t led_bytes = node_led_memory(node);
-        atomic_store(&flash->movable_estimate, led_bytes > 0 ? (uint64_t)led_bytes : 0);
+        const int64_t primary_bytes = node_primary_memory(node);
+        atomic_store(&flash->movable_estimate, primary_bytes > 0 ? (uint64_t)primary_bytes : 0);
         atomic_store(&flash->has_few_movable, false);
         atomic_store(&flash->sampled_bytes, 0);
     } else if (now_ms >= flash->sample_at_ms && !node_rests(node) && !node_has_busy_slots(node)) {

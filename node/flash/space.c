@@ -52,7 +52,7 @@ static int64_t share_of(const struct space *space, int64_t permille)
 
 static int64_t beyond_share(const struct space *space, const struct space_use *use)
 {
-    return use->led - share_of(space, use->led_permille) / 100 * CAPACITY_FLASH_PERCENT;
+    return use->primary - share_of(space, use->primary_permille) / 100 * CAPACITY_FLASH_PERCENT;
 }
 
 static int64_t lack_of_pages(const struct space *space)
@@ -62,14 +62,14 @@ static int64_t lack_of_pages(const struct space *space)
     return (wanted - (int64_t)spare) * (int64_t)space->page_size;
 }
 
-/* The led values whose stubs are too many, if all values have the same size. */
+/* The values of primary slots whose stubs are too many, if all values have the same size. */
 static int64_t beyond_stubs(const struct space_use *use)
 {
     const int64_t too_much = use->stubs - use->memory / 100 * STUBS_PERCENT;
     if (too_much <= 0) {
         return 0;
     }
-    return (int64_t)((double)use->led * (double)too_much / (double)use->stubs) + 1;
+    return (int64_t)((double)use->primary * (double)too_much / (double)use->stubs) + 1;
 }
 
 int64_t space_excess(const struct space *space, const struct space_use *use)
@@ -80,12 +80,12 @@ int64_t space_excess(const struct space *space, const struct space_use *use)
 int64_t space_capacity(const struct space *space, const struct space_use *use)
 {
     const int64_t most = share_of(space, 1000) / 100 * CAPACITY_FLASH_PERCENT;
-    const double by_stubs = (double)(use->led + use->copied) / (double)(use->stubs + 1) *
+    const double by_stubs = (double)(use->primary + use->copied) / (double)(use->stubs + 1) *
                             (double)use->memory / 100 * STUBS_PERCENT;
     return use->stubs > 0 && by_stubs < (double)most ? (int64_t)by_stubs : most;
 }
 
 bool space_takes_copies(const struct space *space, const struct space_use *use)
 {
-    return use->copied < share_of(space, 1000 - use->led_permille);
+    return use->copied < share_of(space, 1000 - use->primary_permille);
 }

@@ -41,14 +41,14 @@ bool space_wants_collection(const struct space *space);
 
 /* What is on flash, and what that takes of the memory. In bytes. */
 struct space_use {
-    int64_t led, copied;  /* absent values of the led slots, and of the others */
-    int64_t led_permille; /* the led slots' share: see core/budget.h */
-    int64_t stubs;        /* the memory of the keys that have a stub */
-    int64_t memory;       /* the memory for all keys */
+    int64_t primary, copied;  /* absent values of the primary slots, and of the others */
+    int64_t primary_permille; /* the primary slots' share: see core/budget.h */
+    int64_t stubs;            /* the memory of the keys that have a stub */
+    int64_t memory;           /* the memory for all keys */
 };
 
 /* The most bytes of values on flash that the primary needs to evict; 0 = the file is not full. It
- * is full if the led slots have more than their share, if too few pages are free or worth
+ * is full if the primary slots have more than their share, if too few pages are free or worth
  * collecting, or if the stubs leave too little memory for hot values. */
 int64_t space_excess(const struct space *space, const struct space_use *use);
 /* About how many bytes of such values as it has now the file will hold when it is full. */

@@ -29,7 +29,7 @@ struct survey {
     struct group_size size;
     size_t held_slots;
     uint64_t held_bytes;    /* of the moving keys, at this node's replicas too */
-    uint64_t lasting_bytes; /* in the target slot, and in led slots of KEEP groups */
+    uint64_t lasting_bytes; /* in the target slot, and in primary slots of KEEP groups */
     uint64_t group_memory;  /* of the group's slot, with its tables */
     uint64_t kept_memory;   /* of the slots of KEEP groups, as primary or replica */
 };
@@ -115,8 +115,8 @@ static uint64_t room_for_move(const struct survey *survey, const struct capacity
     return (uint64_t)((double)survey->held_bytes * (double)free / (old_copies + new_copies));
 }
 
-/* Keys that may not be evicted borrow nothing, so for good they must fit into the led slots' share.
- * A replica of the target slot needs the same share, because it may become the primary. */
+/* Keys that may not be evicted borrow nothing, so for good they must fit into the primary slots'
+ * share. A replica of the target slot needs the same share, because it may become the primary. */
 static uint64_t room_for_good(struct node *node, const struct survey *survey,
                               const struct capacity *capacity, const struct budget *budget)
 {
@@ -126,11 +126,12 @@ static uint64_t room_for_good(struct node *node, const struct survey *survey,
     if (borrows && node_evictable(node) == EVICT_ANY && !tenancy_keeps_keys(node)) {
         return GROUP_ROOM_UNLIMITED;
     }
-    const uint64_t led = (uint64_t)budget->slots.led_permille;
+    const uint64_t primary_permille = (uint64_t)budget->slots.primary_permille;
     const uint64_t even = (uint64_t)budget->slots.even_permille;
     const uint64_t lasting = borrows ? min_u64(survey->lasting_bytes, capacity->unevictable_bytes)
                                      : survey->lasting_bytes;
-    return beyond(capacity->bytes_max / 1000 * (led > 0 ? led : even), lasting);
+    return beyond(capacity->bytes_max / 1000 * (primary_permille > 0 ? primary_permille : even),
+                  lasting);
 }
 
 static uint64_t room_of(struct node *node, const struct survey *survey)

@@ -118,10 +118,11 @@ static bool spares_all(const struct evictor_filter *base, const struct keyspace 
     return rule == EVICT_NEVER || (rule == EVICT_EXPIRING && keyspace_expiry_count(keys) == 0);
 }
 
-/* By how much the led slots exceed the scope's limit; 0 if it has none. */
+/* By how much the primary slots exceed the scope's limit; 0 if it has none. */
 static int64_t excess_of(const struct node *node, const struct evict_scope *scope)
 {
-    return scope->led_max == NULL ? 0 : node_led_memory(node) - atomic_load(scope->led_max);
+    return scope->primary_max == NULL ? 0
+                                      : node_primary_memory(node) - atomic_load(scope->primary_max);
 }
 
 static bool must_spare_last_resorts(const struct node *node, const struct evict_scope *scope)
@@ -347,7 +348,7 @@ static enum evict_progress remove_victim(struct worker *worker, const struct evi
 size_t evict_key_count(struct node *node)
 {
     const struct budget budget = ledger_budget(node);
-    return node_key_count(node) * (size_t)budget_led_permille(&budget) / 1000;
+    return node_key_count(node) * (size_t)budget_primary_permille(&budget) / 1000;
 }
 
 /* Removes the best candidate, if it still is one. */
@@ -395,7 +396,7 @@ bool evict_awaits_cleaning(const struct worker *worker)
 bool evict_holds_writes(const struct node *node)
 {
     return evict_should_wait(node) &&
-           node_led_memory(node) >
+           node_primary_memory(node) >
                atomic_load_explicit(&node->ledger.gap_end, memory_order_relaxed);
 }
 

@@ -24,11 +24,11 @@ struct evict_scope {
     uint16_t slot_plus_one;   /* only that slot; 0 = all */
     uint64_t slot_bytes_max;  /* larger slots are spared */
     uint64_t value_bytes_max; /* and so are larger values */
-    /* Keys are evicted only while the led slots exceed this limit; NULL = always. Many
+    /* Keys are evicted only while the primary slots exceed this limit; NULL = always. Many
      * workers see the same excess, and one large value may be enough for all of them. */
-    const _Atomic int64_t *led_max;
-    /* The least excess over led_max for which last resorts may go, if no other key may: see struct
-     * filter in evict.c. 0 = they need no excess; INT64_MAX = they always stay. */
+    const _Atomic int64_t *primary_max;
+    /* The least excess over primary_max for which last resorts may go, if no other key may: see
+     * struct filter in evict.c. 0 = they need no excess; INT64_MAX = they always stay. */
     int64_t last_resorts_excess;
     const struct tenant *tenant; /* only its keys; NULL = all */
     bool only_on_flash;          /* only keys whose values are */

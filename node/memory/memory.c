@@ -34,12 +34,12 @@ static uint64_t limit_of(const struct node *node)
     return LOAD(node->config.memory_bytes_max);
 }
 
-/* True while compression or flash is about to shrink the led slots, or the copied ones. */
-static bool will_shrink(const struct node *node, bool in_led)
+/* True while compression or flash is about to shrink the primary slots, or the copied ones. */
+static bool will_shrink(const struct node *node, bool in_primary)
 {
     return (TORC_UNLIKELY(LOAD(node->uses_compression)) &&
-            compression_will_make_room(node, in_led)) ||
-           (TORC_UNLIKELY(node->flash != NULL) && flash_will_make_room(node, in_led));
+            compression_will_make_room(node, in_primary)) ||
+           (TORC_UNLIKELY(node->flash != NULL) && flash_will_make_room(node, in_primary));
 }
 
 /* ---- questions ---- */
@@ -124,18 +124,21 @@ uint64_t memory_unevictable_percent(struct node *node)
 {
     const struct budget budget = ledger_budget(node);
     const int64_t most =
-        budget.may_evict ? LOAD(node->ledger.share_max) : LOAD(node->ledger.led_max);
-    const int64_t led = budget.may_evict ? budget.slots.unevictable_led : budget.led;
-    return budget.limit == 0 || most <= 0 || led <= 0 ? 0 : (uint64_t)(100 * led / most);
+        budget.may_evict ? LOAD(node->ledger.share_max) : LOAD(node->ledger.primary_max);
+    const int64_t primary_bytes =
+        budget.may_evict ? budget.slots.unevictable_primary : budget.primary;
+    return budget.limit == 0 || most <= 0 || primary_bytes <= 0
+               ? 0
+               : (uint64_t)(100 * primary_bytes / most);
 }
 
 /* ---- evicting ---- */
 
 struct room_wish {
     enum eviction_cause cause;
-    const _Atomic int64_t *led_max; /* the limit that the led slots exceed */
-    int64_t bytes;                  /* to free now */
-    int64_t urgent_bytes;           /* the part that cannot wait for compression or flash */
+    const _Atomic int64_t *primary_max; /* the limit that the primary slots exceed */
+    int64_t bytes;                      /* to free now */
+    int64_t urgent_bytes;               /* the part that cannot wait for compression or flash */
     int64_t victim_max;
     int64_t last_resorts_excess; /* see struct evict_scope */
     bool was_shrinking;          /* before the excess was computed, which may be gone by now */
@@ -164,7 +167,7 @@ static struct eviction evict(struct worker *worker, struct room_wish wish)
                                       .replica = COPY_PEER_NONE,
                                       .slot_bytes_max = UINT64_MAX,
                                       .value_bytes_max = (uint64_t)wish.victim_max,
-                                      .led_max = wish.led_max,
+                                      .primary_max = wish.primary_max,
                                       .last_resorts_excess = wish.last_resorts_excess,
                                       .waits_for_disk = freed >= wish.urgent_bytes};
     struct eviction done = {0};
@@ -180,19 +183,19 @@ static struct eviction evict(struct worker *worker, struct room_wish wish)
  * no room. */
 static bool holds_large(struct node *node, uint64_t size)
 {
-    const int64_t kept =
-        node_may_evict(node) ? ledger_budget(node).slots.protected_led : node_led_memory(node);
+    const int64_t kept = node_may_evict(node) ? ledger_budget(node).slots.protected_primary
+                                              : node_primary_memory(node);
     return !memory_never_holds(node, size, false) &&
            (kept == 0 || kept + (int64_t)size <= LOAD(node->ledger.share_max));
 }
 
-/* True if kept keys alone take the led slots' share. Their count is some seconds old, so it says
- * nothing at a node that is handing its slots over. */
+/* True if kept keys alone take the primary slots' share. Their count is some seconds old, so it
+ * says nothing at a node that is handing its slots over. */
 static bool kept_keys_fill_share(struct node *node)
 {
     const struct slot_counts slots = ledger_budget(node).slots;
-    return budget_fills_share(slots.protected_led, LOAD(node->ledger.share_max)) &&
-           2 * slots.led_permille > slots.even_permille;
+    return budget_fills_share(slots.protected_primary, LOAD(node->ledger.share_max)) &&
+           2 * slots.primary_permille > slots.even_permille;
 }
 
 /* False if nothing can be evicted. One pass over kept keys takes several writes. After a failover
@@ -209,10 +212,10 @@ static bool may_have_victims(const struct worker *worker, struct eviction last)
  * pays for what the last writes have added. It evicts its own size too, so that an older excess
  * shrinks. What exceeds the limit meanwhile is left to the ticks. So is more growth than a small
  * write can cause: that comes from slots that the node has begun to lead. */
-static int64_t due_for_write(const struct worker *worker, int64_t led, int64_t size)
+static int64_t due_for_write(const struct worker *worker, int64_t primary_bytes, int64_t size)
 {
-    const int64_t goal = worker->led_after_eviction;
-    const int64_t growth = goal != 0 && led > goal ? led - goal : 0;
+    const int64_t goal = worker->primary_after_eviction;
+    const int64_t growth = goal != 0 && primary_bytes > goal ? primary_bytes - goal : 0;
     return size + (growth < BUDGET_LARGE ? growth : BUDGET_LARGE);
 }
 
@@ -233,12 +236,12 @@ static struct eviction evict_for_write(struct worker *worker, struct room_wish w
  * the size that this one should have reached. */
 static void note_eviction_goal(struct worker *worker, int64_t goal)
 {
-    const int64_t least = node_led_memory(worker->node) - UNPAID_BYTES_MAX;
-    worker->led_after_eviction = goal > least ? goal : least;
+    const int64_t least = node_primary_memory(worker->node) - UNPAID_BYTES_MAX;
+    worker->primary_after_eviction = goal > least ? goal : least;
 }
 
-/* Evicts for a write of `size` bytes, while the led slots are at their limit. False: they have no
- * room for more kept keys. */
+/* Evicts for a write of `size` bytes, while the primary slots are at their limit. False: they have
+ * no room for more kept keys. */
 static __attribute__((noinline)) bool make_room(struct worker *worker, int64_t size)
 {
     struct node *node = worker->node;
@@ -248,9 +251,9 @@ static __attribute__((noinline)) bool make_room(struct worker *worker, int64_t s
     }
     const bool was_shrinking = will_shrink(node, true);
     /* Do not evict for memory that is waiting to be freed: that would not free it any sooner. */
-    const int64_t led = node_led_memory(node);
-    const int64_t above = led - LOAD(ledger->led_max);
-    if (LOAD(ledger->led_max) <= 0 && ledger_budget(node).slots.led_permille == 0 &&
+    const int64_t primary_bytes = node_primary_memory(node);
+    const int64_t above = primary_bytes - LOAD(ledger->primary_max);
+    if (LOAD(ledger->primary_max) <= 0 && ledger_budget(node).slots.primary_permille == 0 &&
         !ledger_is_full(node)) {
         return true; /* the node is getting its first slots to lead, and they have no part yet */
     }
@@ -258,24 +261,24 @@ static __attribute__((noinline)) bool make_room(struct worker *worker, int64_t s
         return above < 0;
     }
     /* The gap is there for what eviction cannot do at once, or not at all. */
-    const bool fits_gap = led < LOAD(ledger->gap_end);
+    const bool fits_gap = primary_bytes < LOAD(ledger->gap_end);
     const bool waits = evict_should_wait(node);
     if (waits && fits_gap) {
         return true; /* only writes that cannot be held get further: see evict_holds_writes */
     }
     /* Beside kept keys that fill the share, the other keys get what the copied slots leave free. */
     const bool is_filled = !fits_gap && kept_keys_fill_share(node);
-    const _Atomic int64_t *most = is_filled ? &ledger->idle_max : &ledger->led_max;
-    const int64_t excess = led - LOAD(*most);
-    const int64_t due = waits ? size : due_for_write(worker, led, size);
+    const _Atomic int64_t *most = is_filled ? &ledger->idle_max : &ledger->primary_max;
+    const int64_t excess = primary_bytes - LOAD(*most);
+    const int64_t due = waits ? size : due_for_write(worker, primary_bytes, size);
     const struct room_wish wish = {.cause = EVICTED_FOR_MEMORY,
-                                   .led_max = most,
+                                   .primary_max = most,
                                    .bytes = (due < excess ? due : excess) + 1,
                                    .urgent_bytes = fits_gap ? 0 : size,
                                    .victim_max = INT64_MAX,
                                    .was_shrinking = was_shrinking};
     const struct eviction done = excess >= 0 ? evict_for_write(worker, wish) : (struct eviction){0};
-    note_eviction_goal(worker, led - wish.bytes);
+    note_eviction_goal(worker, primary_bytes - wish.bytes);
     return fits_gap || (!is_filled && may_have_victims(worker, done));
 }
 
@@ -302,7 +305,8 @@ static __attribute__((noinline)) enum admission admit_within_limits(struct worke
     enum admission admission = ADMITS_ALL;
     if (TORC_UNLIKELY(reserved > 0)) {
         admission = holds_large(node, reserved) ? ADMITS_ALL : ADMITS_NONE;
-    } else if (node_led_memory(node) + (int64_t)node_freeing(node) >= LOAD(node->ledger.led_max) &&
+    } else if (node_primary_memory(node) + (int64_t)node_freeing(node) >=
+                   LOAD(node->ledger.primary_max) &&
                !make_room(worker, (int64_t)arguments_size(argv, argc))) {
         admission = admit_without_victim(node);
     }
@@ -340,11 +344,11 @@ static bool step_to_limit(void *context, uint64_t freed, struct eviction *done)
     struct node *node = worker->node;
     struct ledger *ledger = &node->ledger;
     const bool was_shrinking = will_shrink(node, true);
-    const int64_t led = node_led_memory(node);
-    const bool is_over = led > LOAD(ledger->idle_max);
+    const int64_t primary_bytes = node_primary_memory(node);
+    const bool is_over = primary_bytes > LOAD(ledger->idle_max);
     const _Atomic int64_t *most = is_over ? &ledger->idle_max : &ledger->planned_max;
     const int64_t allowed = LOAD(*most);
-    if (led <= allowed) {
+    if (primary_bytes <= allowed) {
         return false;
     }
     if (evict_should_wait(node) || evict_awaits_cleaning(worker)) {
@@ -356,8 +360,8 @@ static bool step_to_limit(void *context, uint64_t freed, struct eviction *done)
     const int64_t last_bytes = budget_tolerance((int64_t)limit_of(node));
     /* All workers see this excess, so each takes only its part. */
     const struct room_wish wish = {.cause = is_over ? EVICTED_FOR_MEMORY : EVICTED_FOR_REQUEST,
-                                   .led_max = most,
-                                   .bytes = (led - allowed) / node->worker_count + 1,
+                                   .primary_max = most,
+                                   .bytes = (primary_bytes - allowed) / node->worker_count + 1,
                                    .victim_max = is_over ? INT64_MAX : LOAD(ledger->victim_max),
                                    .last_resorts_excess = is_over ? 0 : last_bytes + 1,
                                    .was_shrinking = was_shrinking};
@@ -521,10 +525,10 @@ static bool look_at_process(struct node *node, uint64_t now_ms, bool is_stuck)
  * So it takes the memory while the second half of the node fills. */
 static void prepare_eviction(struct node *node)
 {
-    const int64_t most = LOAD(node->ledger.led_max);
-    const int64_t led = node_led_memory(node);
-    if (node_may_evict(node) && most > 0 && led > most / 2) {
-        const double part = led < most ? 2 * (double)led / (double)most - 1 : 1;
+    const int64_t most = LOAD(node->ledger.primary_max);
+    const int64_t primary_bytes = node_primary_memory(node);
+    if (node_may_evict(node) && most > 0 && primary_bytes > most / 2) {
+        const double part = primary_bytes < most ? 2 * (double)primary_bytes / (double)most - 1 : 1;
         store_prepare_eviction(node->store, (size_t)(part * (double)evict_key_count(node)));
     }
 }
@@ -543,7 +547,7 @@ void memory_watch(struct worker *worker, uint64_t now_ms)
     const bool has_new_view = atomic_exchange(&ledger->count_is_due, false);
     if (limit_of(node) != 0 && (has_new_view || (is_due && memory_count_is_wanted(node, now_ms)))) {
         memory_count_slots(node);
-        store_fit_clock(node->store, node_led_keys(node));
+        store_fit_clock(node->store, node_primary_keys(node));
         prepare_eviction(node);
     }
     if (is_due) {

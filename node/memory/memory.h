@@ -22,8 +22,8 @@ struct worker;
  * request, or 0. No slot lock may be held. */
 enum admission memory_admit(struct worker *worker, uint16_t slot, const struct bytes *argv,
                             size_t argc, uint64_t reserved) TORC_MUST_USE;
-/* True while keys and values (led, copied, and waiting to be freed) exceed what --memory leaves for
- * them. Any thread. */
+/* True while keys and values (of all slots, and waiting to be freed) exceed what --memory leaves
+ * for them. Any thread. */
 bool memory_is_short(const struct node *node);
 /* True while the process was larger than --memory when it was last measured. Any thread. */
 bool memory_is_beyond_limit(const struct node *node);
@@ -38,7 +38,7 @@ int64_t memory_plain_size(const struct node *node);
 uint64_t memory_shortage(struct node *node);
 /* This node's capacity, by which the voters plan ring changes. Any thread. */
 struct capacity memory_capacity(struct node *node);
-/* How much of the memory for the led slots holds keys that may not be evicted. At 100 the node
+/* How much of the memory for the primary slots holds keys that may not be evicted. At 100 the node
  * refuses writes. 0 without a limit. */
 uint64_t memory_unevictable_percent(struct node *node);
 /* A job of worker 0: follows the options, measures the process, and plans eviction. */

@@ -17,13 +17,13 @@
 #define UNCHANGED_MS 5000 /* between two counts otherwise */
 
 struct tally {
-    size_t led_slots;
+    size_t primary_slots;
     size_t held_slots;  /* slots that are here, or are needed to carry out the view */
     size_t final_slots; /* slots that the node has when the ring change has ended */
     size_t awaited_slots;
     size_t missing_slots, empty_slots; /* a syncing node lacks; of those, with no old keys */
-    uint64_t led_bytes, leaving_bytes, led_on_flash, kept_on_flash;
-    uint64_t protected_led, protected_copied; /* kept keys */
+    uint64_t primary_bytes, leaving_bytes, primary_on_flash, kept_on_flash;
+    uint64_t protected_primary, protected_copied; /* kept keys */
     bool has_moved_slots;
     bool gains_slots;
     bool hands_over;
@@ -36,19 +36,19 @@ static uint64_t permille(size_t part, size_t all)
     return part >= all ? 1000 : part * 1000 / all;
 }
 
-void memory_slots_assigned(struct node *node, size_t led_slots, size_t copied_slots,
+void memory_slots_assigned(struct node *node, size_t primary_slots, size_t copied_slots,
                            const struct view *view)
 {
     struct ledger *ledger = &node->ledger;
-    const int64_t share = (int64_t)permille(led_slots, led_slots + copied_slots);
+    const int64_t share = (int64_t)permille(primary_slots, primary_slots + copied_slots);
     atomic_store(&node->room_request, 0); /* it was for other slots */
     atomic_store(&ledger->count_is_due, ledger_watermark(node, WATERMARK_LIMIT) != 0);
     spin_lock(&ledger->lock);
     ledger->slots.even_permille = 1000 / view_most_copies(view);
     /* The first keys may move before the next tick counts the slots. */
     ledger->slots.keys_move = key_groups_step(view->groups) >= GROUPS_DRAIN;
-    ledger->slots.led_permille =
-        share > ledger->slots.led_permille ? share : ledger->slots.led_permille;
+    ledger->slots.primary_permille =
+        share > ledger->slots.primary_permille ? share : ledger->slots.primary_permille;
     spin_unlock(&ledger->lock);
     ledger_review(node);
 }
@@ -62,11 +62,11 @@ static void count_slot(struct tally *tally, const struct slot *slot)
     /* Older nodes send slots whether they fit or not, so all must fit at once. */
     const bool leaves = has_moved || (copy->leaves && level_has(copy->level, FEATURE_CAPACITY));
     const uint64_t bytes = leads || leaves ? databases_memory(slot_keys(slot)) : 0;
-    tally->led_slots += leads;
+    tally->primary_slots += leads;
     tally->hands_over |= copy->acting || leaves;
-    tally->led_bytes += leads ? bytes : 0;
+    tally->primary_bytes += leads ? bytes : 0;
     tally->leaving_bytes += leaves ? bytes : 0;
-    tally->has_moved_slots |= has_moved && copy->leader != COPY_PEER_NONE;
+    tally->has_moved_slots |= has_moved && copy->primary != COPY_PEER_NONE;
     if (copy->role != COPY_NONE) {
         const bool is_held = leads || copy->complete || copy->needed;
         tally->held_slots += is_held;
@@ -114,14 +114,15 @@ static bool has_kept_bytes(const struct node *node)
     return node->tenancy != NULL && atomic_load(&node->tenancy->has_kept_bytes);
 }
 
-static uint64_t unevictable_led(const struct node *node, const struct tally *tally)
+static uint64_t unevictable_primary(const struct node *node, const struct tally *tally)
 {
     if (!node_may_evict(node)) {
-        return tally->led_bytes;
+        return tally->primary_bytes;
     }
     return has_kept_bytes(node) && !has_census(node)
-               ? kept_of(tally->protected_led, &node->tenancy->kept_led, tally->led_bytes)
-               : tally->protected_led;
+               ? kept_of(tally->protected_primary, &node->tenancy->kept_primary,
+                         tally->primary_bytes)
+               : tally->protected_primary;
 }
 
 static bool rules_may_keep(const struct node *node)
@@ -143,18 +144,18 @@ static struct slot_counts counts_of(const struct node *node, const struct tally 
 {
     const size_t held = tally->held_slots;
     const size_t final = tally->final_slots;
-    const uint64_t protected_bytes = tally->protected_led + tally->protected_copied;
+    const uint64_t protected_bytes = tally->protected_primary + tally->protected_copied;
     return (struct slot_counts){
-        .led_permille = (int64_t)permille(tally->led_slots, held > final ? held : final),
+        .primary_permille = (int64_t)permille(tally->primary_slots, held > final ? held : final),
         .leaving = (int64_t)tally->leaving_bytes,
         .awaited = (int64_t)(tally->awaited_slots * (bytes / (held + 1) + 1)),
         .missing = (int64_t)(tally->missing_slots * (bytes / (held - tally->empty_slots + 1) + 1)),
-        .protected_led = (int64_t)tally->protected_led,
+        .protected_primary = (int64_t)tally->protected_primary,
         .protected_copied = (int64_t)tally->protected_copied,
         .unevictable = (int64_t)unevictable_bytes(node, bytes, protected_bytes),
-        .unevictable_led = (int64_t)unevictable_led(node, tally),
+        .unevictable_primary = (int64_t)unevictable_primary(node, tally),
         .unsorted = (int64_t)unsorted_bytes(node, bytes),
-        .led = (int64_t)tally->led_bytes,
+        .primary = (int64_t)tally->primary_bytes,
         .may_keep = rules_may_keep(node) || key_groups_keep_any(node_groups(node)),
         .leads_group = tally->leads_group,
         .gains_slots = tally->gains_slots,
@@ -166,8 +167,8 @@ static void add_indexes(const struct node *node, struct tally *tally, int64_t ke
 {
     const uint64_t indexes = store_derived_memory(node->store);
     const uint64_t keys = kept > (int64_t)indexes ? (uint64_t)kept - indexes : 0;
-    uint64_t *const parts[] = {&tally->led_bytes, &tally->leaving_bytes, &tally->protected_led,
-                               &tally->protected_copied};
+    uint64_t *const parts[] = {&tally->primary_bytes, &tally->leaving_bytes,
+                               &tally->protected_primary, &tally->protected_copied};
     for (size_t i = 0; i < sizeof(parts) / sizeof(*parts) && keys > 0; i++) {
         *parts[i] += indexes * permille(*parts[i], keys) / 1000;
     }
@@ -185,21 +186,23 @@ static bool count_all(struct node *node, struct tally *tally)
             return false;
         }
         count_slot(tally, slot);
-        tally->led_on_flash += TORC_UNLIKELY(node->flash != NULL) && slot->copy.role == COPY_PRIMARY
-                                   ? flash_absent_in(node, (uint16_t)i)
-                                   : 0;
+        tally->primary_on_flash +=
+            TORC_UNLIKELY(node->flash != NULL) && slot->copy.role == COPY_PRIMARY
+                ? flash_absent_in(node, (uint16_t)i)
+                : 0;
         tally->has_spare_keys |=
             TORC_UNLIKELY(node->flash != NULL) && flash_can_drop_spare_keys(slot);
         tally->leads_group |=
             slot->copy.role == COPY_PRIMARY && key_groups_use_slot(groups, (uint16_t)i, false);
         if (key_groups_use_slot(groups, (uint16_t)i, true)) {
-            *(slot->copy.role == COPY_PRIMARY ? &tally->protected_led : &tally->protected_copied) +=
+            *(slot->copy.role == COPY_PRIMARY ? &tally->protected_primary
+                                              : &tally->protected_copied) +=
                 databases_memory(slot_keys(slot));
             tally->kept_on_flash += flash_absent_in(node, (uint16_t)i);
         }
         slot_unlock(slot);
     }
-    assert(tally->led_slots <= tally->held_slots);
+    assert(tally->primary_slots <= tally->held_slots);
     assert(tally->empty_slots <= tally->held_slots);
     return true;
 }
@@ -224,7 +227,7 @@ static uint64_t hash_rules(const struct node *node)
                               rules_may_keep(node),
                               has_census(node),
                               has_kept_bytes(node),
-                              tenancy == NULL ? 0 : (uint64_t)atomic_load(&tenancy->kept_led),
+                              tenancy == NULL ? 0 : (uint64_t)atomic_load(&tenancy->kept_primary),
                               tenancy == NULL ? 0 : (uint64_t)atomic_load(&tenancy->kept_copied),
                               tenancy == NULL ? 0 : atomic_load(&tenancy->census_bytes)};
     return key_hash((struct bytes){(const char *)rules, sizeof(rules)});
@@ -234,7 +237,7 @@ static uint64_t hash_rules(const struct node *node)
 static bool is_half_full(const struct node *node)
 {
     return node_kept_memory(node) >= ledger_free(node) ||
-           2 * node_led_memory(node) >= atomic_load(&node->ledger.share_max) ||
+           2 * node_primary_memory(node) >= atomic_load(&node->ledger.share_max) ||
            ledger_any_is_full(&node->ledger) || ledger_has_waiters(&node->ledger);
 }
 
@@ -259,7 +262,7 @@ void memory_count_slots(struct node *node)
 {
     struct ledger *ledger = &node->ledger;
     /* Eviction's bookkeeping exists only for keys that the node leads. */
-    struct tally tally = {.led_bytes = store_eviction_memory(node->store)};
+    struct tally tally = {.primary_bytes = store_eviction_memory(node->store)};
     uint64_t large = atomic_load(&ledger->newest_large);
     const int64_t copied = atomic_load(&ledger->copied);
     const int64_t kept = node_kept_memory(node);
@@ -274,30 +277,30 @@ void memory_count_slots(struct node *node)
         !tally.hands_over && !tally.gains_slots && tally.awaited_slots + tally.missing_slots == 0;
     if (node->flash != NULL) {
         flash_note_spare_keys(node, tally.has_spare_keys);
-        flash_count_slots(node, tally.led_on_flash,
+        flash_count_slots(node, tally.primary_on_flash,
                           node_may_evict(node) ? tally.kept_on_flash : flash_absent(node));
     }
     if (has_census(node)) {
         const uint64_t others =
-            kept > (int64_t)tally.led_bytes ? (uint64_t)kept - tally.led_bytes : 0;
-        tally.protected_led =
-            kept_of(tally.protected_led, &node->tenancy->kept_led, tally.led_bytes);
+            kept > (int64_t)tally.primary_bytes ? (uint64_t)kept - tally.primary_bytes : 0;
+        tally.protected_primary =
+            kept_of(tally.protected_primary, &node->tenancy->kept_primary, tally.primary_bytes);
         tally.protected_copied =
             kept_of(tally.protected_copied, &node->tenancy->kept_copied, others);
     }
     add_indexes(node, &tally, kept);
     struct slot_counts slots = counts_of(node, &tally, kept > 0 ? (uint64_t)kept : 0);
     if (slots.unsorted > (int64_t)ledger_watermark(node, WATERMARK_LIMIT) / UNSORTED_SHARE) {
-        tenancy_want_census(node); /* before the led slots have to stop borrowing */
+        tenancy_want_census(node); /* before the primary slots have to stop borrowing */
     }
-    if (tally.led_bytes < large) {
+    if (tally.primary_bytes < large) {
         atomic_compare_exchange_strong(&ledger->newest_large, &large, 0); /* the value is gone */
     }
     spin_lock(&ledger->lock);
     slots.even_permille = ledger->slots.even_permille;
     slots.keys_move = ledger->slots.keys_move;
     ledger->slots = slots;
-    atomic_store(&ledger->led_base, (int64_t)tally.led_bytes - (kept - copied));
+    atomic_store(&ledger->primary_base, (int64_t)tally.primary_bytes - (kept - copied));
     spin_unlock(&ledger->lock);
     ledger_review(node);
 }

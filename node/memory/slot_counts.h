@@ -10,10 +10,10 @@
 struct node;
 struct view;
 
-/* Call this for a new view. If the part of --memory for led slots grows, the change applies at
+/* Call this for a new view. If the part of --memory for primary slots grows, the change applies at
  * once, so that writes to new slots are not refused. If the part shrinks, it changes at the next
  * memory_count_slots. */
-void memory_slots_assigned(struct node *node, size_t led_slots, size_t copied_slots,
+void memory_slots_assigned(struct node *node, size_t primary_slots, size_t copied_slots,
                            const struct view *view);
 /* False if the last count is still good enough: no slot moves, and either no key has changed, or
  * the node is less than half full and has changed little. Worker 0 asks ten times a second. */

@@ -63,22 +63,22 @@ static bool should_lead(const struct view *view, const struct node_id *self, uin
            node_id_equal(&view->nodes[owners[0]].id, self);
 }
 
-static uint64_t note_led_slots(struct node *node)
+static uint64_t note_primary_slots(struct node *node)
 {
     struct copy_audit *check = node->copy_audit;
     const struct view *view = node_view(node);
     uint64_t count = 0;
-    memset(check->led, 0, sizeof(check->led));
+    memset(check->primary_slots, 0, sizeof(check->primary_slots));
     for (uint32_t i = 0; i < SLOT_COUNT; i++) {
-        bool led = false;
+        bool is_primary = false;
         if (slot_try_lock(&node->slots[i])) {
-            led = node->slots[i].copy.role == COPY_PRIMARY;
+            is_primary = node->slots[i].copy.role == COPY_PRIMARY;
             slot_unlock(&node->slots[i]);
         } else {
-            led = should_lead(view, &node->id, (uint16_t)i);
+            is_primary = should_lead(view, &node->id, (uint16_t)i);
         }
-        check->led[i / 8] |= (uint8_t)(led << (i % 8));
-        count += led;
+        check->primary_slots[i / 8] |= (uint8_t)(is_primary << (i % 8));
+        count += is_primary;
     }
     view_release(view);
     return count;
@@ -91,7 +91,7 @@ int copy_audit_start(struct node *node, uint64_t *run)
     pthread_mutex_lock(&check->lock);
     if (!copy_audit_is_running(check)) {
         result = TORC_OK;
-        atomic_store(&check->slots_to_check, note_led_slots(node));
+        atomic_store(&check->slots_to_check, note_primary_slots(node));
         check->busy = (struct slot_set){0};
         atomic_store(&check->slots_checked, 0);
         atomic_store(&check->slots_gone, 0);
@@ -188,20 +188,21 @@ static bool walk_slots(struct worker *worker, uint64_t now_ms, uint64_t deadline
     struct copy_audit *check = worker->node->copy_audit;
     struct copy_audit_walk *walk = worker->audit_walk;
     while (walk->slot < SLOT_COUNT) {
-        bool led = (check->led[walk->slot / 8] >> (walk->slot % 8) & 1) != 0;
+        bool is_primary = (check->primary_slots[walk->slot / 8] >> (walk->slot % 8) & 1) != 0;
         bool is_busy = false;
-        enum copy_check_result result = led ? step_slot(worker, now_ms, &is_busy) : COPY_CHECK_DONE;
+        enum copy_check_result result =
+            is_primary ? step_slot(worker, now_ms, &is_busy) : COPY_CHECK_DONE;
         if (result == COPY_CHECK_LATER && !(is_busy && leave_out(worker, now_ms))) {
             return false;
         }
         walk->busy_until_ms = 0;
         if (result != COPY_CHECK_MORE) {
-            atomic_fetch_add(&check->slots_checked, led && result == COPY_CHECK_DONE);
+            atomic_fetch_add(&check->slots_checked, is_primary && result == COPY_CHECK_DONE);
             atomic_fetch_add(&check->slots_gone, result == COPY_CHECK_GONE);
             walk->slot += worker->node->worker_count;
             walk->copy.place = (struct op_place){0};
         }
-        if (led && clock_monotonic_us() >= deadline_us) {
+        if (is_primary && clock_monotonic_us() >= deadline_us) {
             break;
         }
     }

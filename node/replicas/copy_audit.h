@@ -44,7 +44,7 @@ struct copy_audit {
     _Atomic uint64_t ranges_sent; /* counted once for each replica */
     /* Ranges not sent, because the replica was still being filled. */
     _Atomic uint64_t ranges_unsent;
-    uint8_t led[SLOT_COUNT / 8]; /* the slots to check; constant while a run is under way */
+    uint8_t primary_slots[SLOT_COUNT / 8]; /* the slots to check; constant during a run */
 
     pthread_mutex_t lock;
     uint64_t run_count;   /* lock; runs that this node has started */

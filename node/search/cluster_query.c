@@ -407,7 +407,7 @@ static void begin_pause(struct cluster_query *query)
         return;
     }
     request_append(&child->text, 1, &BYTES_LITERAL(PART_NAME));
-    request_wait(child, WAIT_LEADER);
+    request_wait(child, WAIT_PRIMARY);
     join_wait(&query->join);
 }
 

@@ -102,7 +102,7 @@ static bool lacks_memory(const struct plan *plan)
     const struct node *node = plan->node;
     return !index_room_for_definitions(node) ||
            (ledger_watermark(node, WATERMARK_LIMIT) != 0 && !node_may_evict(node) &&
-            node_led_memory(node) >= atomic_load(&node->ledger.led_max));
+            node_primary_memory(node) >= atomic_load(&node->ledger.primary_max));
 }
 
 static bool is_created(const struct plan *plan, const struct setting *index)

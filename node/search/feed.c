@@ -558,11 +558,11 @@ static void take_turns(struct step *step, struct mark_batch *batch)
     }
 }
 
-void feed_count_led(struct search_index *index, const struct slot_set *led)
+void feed_count_primary(struct search_index *index, const struct slot_set *primary_slots)
 {
-    const struct index_keys keys = index_count_keys(index->entries, led);
-    atomic_store(&index->led_keys, keys.indexed);
-    atomic_store(&index->led_failures, keys.failed);
+    const struct index_keys keys = index_count_keys(index->entries, primary_slots);
+    atomic_store(&index->primary_keys, keys.indexed);
+    atomic_store(&index->primary_failures, keys.failed);
 }
 
 uint64_t feed_step_end_us(const struct worker *thread)
@@ -606,8 +606,8 @@ struct feed_result feed_step(struct worker *thread, struct search_index *index,
         atomic_fetch_add(&index->search->indexed_keys, step.indexed_keys);
     }
     if (atomic_load(&index->wants_count) && atomic_exchange(&index->wants_count, false)) {
-        const struct slot_set led = served_slots_of_view(thread->node);
-        feed_count_led(index, &led);
+        const struct slot_set primary_slots = served_slots_of_view(thread->node);
+        feed_count_primary(index, &primary_slots);
     }
     if (feed_has_reached(index, goal)) {
         step.result.state = FEED_DONE;

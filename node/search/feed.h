@@ -43,6 +43,6 @@ bool feed_has_reached(struct search_index *index, const struct feed_goal *goal);
 
 /* Counts the keys of the slots that this node leads, so that the nodes' sum has each key once. The
  * caller holds index->lock. */
-void feed_count_led(struct search_index *index, const struct slot_set *led);
+void feed_count_primary(struct search_index *index, const struct slot_set *primary_slots);
 
 #endif

@@ -21,8 +21,8 @@
 #define MARKS_BYTES_MAX (64u * 1024 * 1024) /* of all indexes */
 #define MARKS_BYTES_FEW (256u * 1024)       /* an index with fewer may use a second such share */
 #define BUCKETS_KEPT 1024                   /* in an empty table */
-/* So many of each queue of led slots come first in a batch, since a step may end before the batch
- * does. So a backlog at a replica slows the node's own writes, but does not stop them. */
+/* So many of each queue of primary slots come first in a batch, since a step may end before the
+ * batch does. So a backlog at a replica slows the node's own writes, but does not stop them. */
 #define PREFERRED_MAX (MARK_BATCH_MAX / 4)
 
 /* Reading a hit takes about as long as a write, so few hits seem changed although they are not. */
@@ -44,7 +44,7 @@ static size_t mark_bytes(size_t key_size)
 
 static bool has_crowded_queue(const struct marks *marks)
 {
-    return marks->is_crowded[MARKS_LED] || marks->is_crowded[MARKS_DELETED];
+    return marks->is_crowded[MARKS_PRIMARY] || marks->is_crowded[MARKS_DELETED];
 }
 
 /* True if the queue has stopped being crowded. */
@@ -123,7 +123,7 @@ bool marks_hold_write(struct node *node, const struct call *call)
     spin_lock(&search->lock);
     for (struct search_index *at;
          !holds && (at = prefix_table_next(&search->prefixes, &walk)) != NULL;) {
-        holds = at->marks.is_crowded[MARKS_LED];
+        holds = at->marks.is_crowded[MARKS_PRIMARY];
     }
     spin_unlock(&search->lock);
     return holds;
@@ -192,7 +192,7 @@ static bool add_mark_locked(struct search_index *index, uint16_t slot, struct by
                           .slot = slot,
                           .queue = !is_led   ? MARKS_COPIED
                                    : deletes ? MARKS_DELETED
-                                             : MARKS_LED};
+                                             : MARKS_PRIMARY};
     if (key.size > 0) {
         memcpy(mark->key, key.data, key.size);
     }
@@ -367,7 +367,7 @@ bool marks_have_reached(struct search_index *index, struct marks_goal goal)
     spin_lock(&index->search->lock);
     const bool is_left =
         if_wanted(marks->queues[MARKS_DELETED], goal) != NULL ||
-        if_wanted(marks->queues[MARKS_LED], goal) != NULL ||
+        if_wanted(marks->queues[MARKS_PRIMARY], goal) != NULL ||
         (if_wanted(marks->queues[MARKS_COPIED], goal) != NULL &&
          needs_copied_locked(marks, goal)) ||
         (marks->slot_count > 0 && next_common(&marks->slots, goal.slots, 0) < SLOT_COUNT);
@@ -382,7 +382,7 @@ bool marks_are_crowded(struct search_index *index)
     }
     spin_lock(&index->search->lock);
     const bool is_crowded =
-        index->marks.is_crowded[MARKS_LED] ||
+        index->marks.is_crowded[MARKS_PRIMARY] ||
         (index->marks.is_crowded[MARKS_DELETED] && evict_holds_writes(index->search->node));
     spin_unlock(&index->search->lock);
     return is_crowded;
@@ -529,7 +529,7 @@ bool marks_next_batch(struct search_index *index, struct marks_goal goal, struct
     }
     next[MARKS_COPIED] = needs_copied_locked(marks, goal) ? next[MARKS_COPIED] : NULL;
     if (next[MARKS_DELETED] != NULL && evict_holds_writes(index->search->node)) {
-        next[MARKS_LED] = next[MARKS_COPIED] = NULL; /* their entries would need more memory */
+        next[MARKS_PRIMARY] = next[MARKS_COPIED] = NULL; /* their entries would need more memory */
     }
     size_t taken[STAMP_QUEUES] = {0};
     for (unsigned queue;

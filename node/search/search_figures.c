@@ -67,10 +67,10 @@ static size_t rank(struct search_index **largest, size_t count, struct search_in
 }
 
 /* Never waits: while the feed has the index, the figures are those of the last call. */
-static void count_led(struct search_index *index, const struct slot_set *led)
+static void count_primary_slots(struct search_index *index, const struct slot_set *primary_slots)
 {
     if (spin_take(&index->lock)) {
-        feed_count_led(index, led);
+        feed_count_primary(index, primary_slots);
         spin_unlock(&index->lock);
     } else {
         atomic_store(&index->wants_count, true);
@@ -82,13 +82,13 @@ void search_write_figures(struct buf *out, struct node *node)
     struct catalog_state *catalog = &node->search->catalog;
     struct search_index *largest[INDEXES_SHOWN + 1];
     size_t count = 0, keys = 0, failures = 0;
-    const struct slot_set led = served_slots_of_view(node);
+    const struct slot_set primary_slots = served_slots_of_view(node);
     pthread_mutex_lock(&catalog->lock);
     for (size_t i = 0; i < catalog->count; i++) {
         struct search_index *index = catalog->indexes[i];
-        count_led(index, &led);
-        keys += atomic_load(&index->led_keys);
-        failures += atomic_load(&index->led_failures);
+        count_primary_slots(index, &primary_slots);
+        keys += atomic_load(&index->primary_keys);
+        failures += atomic_load(&index->primary_failures);
         count = rank(largest, count, index);
     }
     buf_append_format(out, "search_keys:%zu\r\nsearch_failed_keys:%zu\r\n", keys, failures);
@@ -98,8 +98,8 @@ void search_write_figures(struct buf *out, struct node *node)
         buf_append_format(
             out, "index%zu:db=%u,bytes=%zu,entries=%zu,keys=%zu,failed_keys=%zu,pending_slots=%zu",
             i, index->schema->database, atomic_load(&index->memory),
-            atomic_load(&index->entry_count), atomic_load(&index->led_keys),
-            atomic_load(&index->led_failures), pending.slots);
+            atomic_load(&index->entry_count), atomic_load(&index->primary_keys),
+            atomic_load(&index->primary_failures), pending.slots);
         info_text_end_with_name(out, index->schema->name);
     }
     pthread_mutex_unlock(&catalog->lock);

@@ -21,8 +21,8 @@ struct mark_trace;
 struct search;
 
 enum mark_queue {
-    MARKS_DELETED, /* keys of led slots that were deleted; eviction may be waiting for these */
-    MARKS_LED,     /* other keys of led slots */
+    MARKS_DELETED, /* keys of primary slots that were deleted; eviction may be waiting for these */
+    MARKS_PRIMARY, /* other keys of primary slots */
     MARKS_COPIED,  /* keys of replicas, for which a query need not wait */
     STAMP_QUEUES
 };
@@ -37,7 +37,7 @@ struct marks {
     struct slot_set copied_slots; /* with a mark in MARKS_COPIED, since that queue was empty */
     struct slot_set slots;        /* marked as a whole */
     unsigned slot_count;
-    size_t count_max; /* with more marks, a queue of led slots is crowded */
+    size_t count_max; /* with more marks, a queue of primary slots is crowded */
     bool is_crowded[STAMP_QUEUES];
     struct mark_trace *traces;
 };
@@ -87,10 +87,10 @@ struct search_index {
     _Atomic bool is_refused;    /* a key has found no room; the next query clears this */
     _Atomic bool is_compacting; /* worker 0 sets it, and the feed clears it */
     _Atomic unsigned readers;
-    _Atomic unsigned waiting;              /* queries that wait on helpers */
-    _Atomic size_t memory, entry_count;    /* of `entries`; any thread may read them */
-    _Atomic size_t led_keys, led_failures; /* likewise, but only as of feed_count_led */
-    _Atomic bool wants_count;              /* the feed is to call that after its step */
+    _Atomic unsigned waiting;                      /* queries that wait on helpers */
+    _Atomic size_t memory, entry_count;            /* of `entries`; any thread may read them */
+    _Atomic size_t primary_keys, primary_failures; /* likewise, but only as of feed_count_primary */
+    _Atomic bool wants_count;                      /* the feed is to call that after its step */
 
     /* search.lock */
     struct marks marks;

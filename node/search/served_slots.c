@@ -61,14 +61,14 @@ struct slot_set served_slots_of_view(struct node *node)
 {
     const struct view *view = node_view(node);
     const int self = view == NULL ? -1 : view_find(view, &node->id);
-    struct slot_set led = {0};
+    struct slot_set primary_slots = {0};
     for (uint32_t slot = 0; slot < SLOT_COUNT && self >= 0; slot++) {
         uint16_t owners[COPIES_MAX];
-        slot_set_put(&led, slot,
+        slot_set_put(&primary_slots, slot,
                      view_owners(view, (uint16_t)slot, owners) > 0 && owners[0] == self);
     }
     view_release(view);
-    return led;
+    return primary_slots;
 }
 
 /* ---- transactions ---- */

@@ -23,9 +23,9 @@ static void add(const struct step *step, const struct tenant *tenant, bool is_ke
     struct census *census = step->census;
     /* In a hand-over, the new primary counts the slot. */
     if (tenant != NULL && step->leads && !step->copy->acting) {
-        census->led[tenant->id] += (int64_t)charged;
+        census->primary[tenant->id] += (int64_t)charged;
     }
-    *(step->leads ? &census->kept_led : &census->kept_copied) += is_kept ? (int64_t)bytes : 0;
+    *(step->leads ? &census->kept_primary : &census->kept_copied) += is_kept ? (int64_t)bytes : 0;
 }
 
 static void prefetch_object(void *context, const struct object *object)

@@ -7,11 +7,11 @@
 
 /* Zeroed = nothing is counted yet. */
 struct census {
-    bool may_be_compressed;   /* set by the caller: the node has used compression */
-    uint64_t newest_epoch;    /* of the views that gave the counted slots their roles */
-    uint64_t cursor;          /* in the present slot: see databases.h; 0 = the slot is done */
-    int64_t led[TENANTS_MAX]; /* by id; in the slots that this node leads, in memory and on flash */
-    int64_t kept_led, kept_copied; /* in memory */
+    bool may_be_compressed;       /* set by the caller: the node has used compression */
+    uint64_t newest_epoch;        /* of the views that gave the counted slots their roles */
+    uint64_t cursor;              /* in the present slot: see databases.h; 0 = the slot is done */
+    int64_t primary[TENANTS_MAX]; /* by id; in the primary slots, in memory and on flash */
+    int64_t kept_primary, kept_copied; /* in memory */
 };
 
 /* Counts some more keys of the slot, and returns how many it has looked at. A database whose keys

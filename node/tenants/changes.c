@@ -314,9 +314,9 @@ void torc_tenant_size_command(struct call *call)
     if (!call_is_deferred(call)) {
         reply_array(call->reply, 4);
         reply_integer(call->reply, buf_size(&plan.change.edits) > 0);
-        reply_integer(call->reply, tenant == NULL ? 0 : after.led[tenant->id]);
-        reply_integer(call->reply, before.kept_led);
-        reply_integer(call->reply, after.kept_led);
+        reply_integer(call->reply, tenant == NULL ? 0 : after.primary[tenant->id]);
+        reply_integer(call->reply, before.kept_primary);
+        reply_integer(call->reply, after.kept_primary);
     }
     tenant_change_deinit(&plan.change);
 }

@@ -197,11 +197,11 @@ static void end_census(struct tenancy *tenancy, uint64_t now_ms)
     for (size_t id = 0; id < TENANTS_MAX; id++) {
         struct tenant_account *account = &tenancy->accounts[id];
         const int64_t behind = atomic_load(&account->grown_behind) - watch->behind_before[id];
-        watch->counted[id] = watch->census.led[id] + behind;
+        watch->counted[id] = watch->census.primary[id] + behind;
         atomic_store(&account->own_base, watch->counted[id] - atomic_load(&account->grown));
     }
     atomic_store(&tenancy->census_slot, 0);
-    atomic_store(&tenancy->kept_led, watch->census.kept_led);
+    atomic_store(&tenancy->kept_primary, watch->census.kept_primary);
     atomic_store(&tenancy->kept_copied, watch->census.kept_copied);
     atomic_store(&tenancy->census_bytes,
                  watch->bytes_before > 0 ? (uint64_t)watch->bytes_before : 0);

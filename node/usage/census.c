@@ -12,16 +12,17 @@
 
 void census_begin(struct census *census, struct node *node, size_t sample_size)
 {
-    const int64_t led = node_led_memory(node);
-    const double bytes = (double)(led > 0 ? led : 1);
+    const int64_t primary_bytes = node_primary_memory(node);
+    const double bytes = (double)(primary_bytes > 0 ? primary_bytes : 1);
     size_t slots = 0;
     for (unsigned at = 0; at < SLOT_COUNT && (at = node_next_filled(node, at)) < SLOT_COUNT; at++) {
         slots++;
     }
     const double mean = (double)node_kept_memory(node) / fmax((double)slots, SLOTS_ASSUMED_MIN);
-    *census = (struct census){.per_key = (double)sample_size / (double)(node_led_keys(node) + 1),
-                              .per_byte = (double)sample_size / bytes,
-                              .large_slot_bytes = (size_t)fmax(2 * mean, BIG_KEY_BYTES_MIN)};
+    *census =
+        (struct census){.per_key = (double)sample_size / (double)(node_primary_keys(node) + 1),
+                        .per_byte = (double)sample_size / bytes,
+                        .large_slot_bytes = (size_t)fmax(2 * mean, BIG_KEY_BYTES_MIN)};
     big_keys_copy(&node->key_stats->big, &census->listed);
 }
 

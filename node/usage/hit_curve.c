@@ -67,7 +67,7 @@ struct hit_curve {
     struct curve_totals {
         double reads, misses;        /* of all keys */
         double sampled_misses;       /* the node's misses of sampled keys, weighted as a model's */
-        double led, copied;          /* see hit_curve_note_miss */
+        double primary, copied;      /* see hit_curve_note_miss */
         double refill_misses, fills; /* misses of keys with an entry; the writes that followed */
     } totals;
     uint16_t buckets[BUCKETS];
@@ -507,7 +507,7 @@ void hit_curve_use(struct hit_curve *curve, const struct sampled_use *use)
 
 void hit_curve_note_miss(struct hit_curve *curve, bool at_replica)
 {
-    *(at_replica ? &curve->totals.copied : &curve->totals.led) += 1;
+    *(at_replica ? &curve->totals.copied : &curve->totals.primary) += 1;
 }
 
 void hit_curve_forget(struct hit_curve *curve, const uint64_t *databases)
@@ -539,9 +539,9 @@ void hit_curve_keep_slots(struct hit_curve *curve,
 static void fade(struct hit_curve *curve, double factor)
 {
     struct curve_totals *totals = &curve->totals;
-    double *const counts[] = {
-        &totals->sampled_misses, &totals->reads, &totals->misses, &totals->led,
-        &totals->refill_misses,  &totals->fills, &totals->copied};
+    double *const counts[] = {&totals->sampled_misses, &totals->reads,         &totals->misses,
+                              &totals->primary,        &totals->refill_misses, &totals->fills,
+                              &totals->copied};
     for (size_t i = 0; i < sizeof(counts) / sizeof(*counts); i++) {
         *counts[i] *= factor;
     }
@@ -612,14 +612,14 @@ void hit_curve_count(struct hit_curve *curve, struct curve_counts counts)
 /* ---- the estimate ---- */
 
 /* What a miss at this node stands for: see hit_curve_note_miss. */
-static double all_per_led(const struct hit_curve *curve)
+static double all_per_primary(const struct hit_curve *curve)
 {
-    return curve->totals.led >= 1 ? 1 + curve->totals.copied / curve->totals.led : 1;
+    return curve->totals.primary >= 1 ? 1 + curve->totals.copied / curve->totals.primary : 1;
 }
 
 static double misses_of(const struct hit_curve *curve, size_t point)
 {
-    return curve->models[point].lost + curve->models[point].shared * all_per_led(curve);
+    return curve->models[point].lost + curve->models[point].shared * all_per_primary(curve);
 }
 
 /* The misses of the sample today. A small error of today's model is one of all models, such as a
@@ -627,7 +627,7 @@ static double misses_of(const struct hit_curve *curve, size_t point)
  * fits, a few keys decide. It must not move the other points. */
 static double baseline_of(const struct hit_curve *curve)
 {
-    const double real = curve->totals.sampled_misses * all_per_led(curve);
+    const double real = curve->totals.sampled_misses * all_per_primary(curve);
     const double error_max = COMMON_ERROR_MAX * curve->totals.reads;
     return fmin(fmax(misses_of(curve, CURVE_TODAY), real - error_max), real + error_max);
 }

@@ -51,7 +51,7 @@ struct sampled_use {
 struct curve_setting {
     enum eviction_policy policy;
     uint64_t memory;              /* --memory */
-    uint64_t rooms[CURVE_POINTS]; /* what each point leaves for the led keys that are not kept */
+    uint64_t rooms[CURVE_POINTS]; /* what each point leaves for evictable keys in primary slots */
     uint64_t filled;              /* what those keys take now */
     size_t too_small_count;       /* the first points, which cannot hold what may not be evicted */
 };

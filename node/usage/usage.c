@@ -165,20 +165,22 @@ static double room_in(double memory, const struct budget *budget)
     return fmax(fmin((double)budget_target(&other), (double)most), 0);
 }
 
-/* Kept keys take the same bytes with any --memory. Of the rest, the led slots get the same
+/* Kept keys take the same bytes with any --memory. Of the rest, the primary slots get the same
  * part as today. A flash file grows and shrinks with --memory, since its keys need memory too. */
 static struct curve_setting setting_of(struct node *node)
 {
     const struct budget budget = ledger_budget(node);
     const double plain = plain_per_kept(node);
-    const double share = (double)budget_led_permille(&budget) / 1000;
+    const double share = (double)budget_primary_permille(&budget) / 1000;
     const double flash = (double)flash_capacity(node);
-    const double protected = (double)(budget.slots.protected_led + budget.slots.protected_copied);
+    const double protected =
+        (double)(budget.slots.protected_primary + budget.slots.protected_copied);
     struct curve_setting setting = {
         .policy = (enum eviction_policy)atomic_load(&node->config.eviction),
         .memory = (uint64_t)budget.limit,
-        .filled = (uint64_t)(fmax((double)(budget.led - budget.slots.protected_led) * plain, 0) +
-                             (double)flash_absent(node) * share)};
+        .filled =
+            (uint64_t)(fmax((double)(budget.primary - budget.slots.protected_primary) * plain, 0) +
+                       (double)flash_absent(node) * share)};
     for (size_t i = 0; i < CURVE_POINTS; i++) {
         const double room = room_in((double)budget.limit * curve_factors[i], &budget);
         setting.rooms[i] =

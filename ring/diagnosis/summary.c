@@ -271,7 +271,7 @@ static void judge_balance(struct summary *summary, const struct scratch *scratch
     const struct view *view = summary->view;
     const size_t count = view->node_count;
     const struct due_by slots = {scratch->shares, NULL};
-    const struct due_by led = {scratch->shares, scratch->others};
+    const struct due_by as_primary = {scratch->shares, scratch->others};
     const struct due_by held = {scratch->share_copies, scratch->other_copies};
     list_weights(view, false, weights);
     due_shares(weights, count, 1, scratch->shares);
@@ -294,7 +294,7 @@ static void judge_balance(struct summary *summary, const struct scratch *scratch
     for (size_t i = 0; i < count; i++) {
         scratch->has[i] = (double)info_or_zero(info_all_ops(&summary->nodes[i].info));
     }
-    summary->imbalance.ops = due_excess(scratch->has, &led, count);
+    summary->imbalance.ops = due_excess(scratch->has, &as_primary, count);
     for (size_t i = 0; i < count; i++) {
         scratch->has[i] = (double)info_or_zero(summary->nodes[i].info.memory_bytes);
     }

@@ -17,12 +17,12 @@ static bool has_older_files(const struct view *view, uint16_t slot, uint16_t hol
 
 /* Nobody serves the slot. If a node that is syncing leads it, that node has to be refilled first.
  * Otherwise the newest copy is at the nodes that went down last. */
-static void count_unserved(const struct view *view, uint16_t slot, int leader, struct waits *out)
+static void count_unserved(const struct view *view, uint16_t slot, int primary, struct waits *out)
 {
     uint16_t holders[COPIES_MAX];
     size_t count = view_last_holders(view, slot, holders);
-    if (leader >= 0) {
-        out[leader].slots[WAIT_TO_BE_SERVED]++;
+    if (primary >= 0) {
+        out[primary].slots[WAIT_TO_BE_SERVED]++;
         return;
     }
     for (size_t i = 0; i < count; i++) {

@@ -118,8 +118,9 @@ static void describe_copy(struct cluster *cluster, const struct sim_node *node,
                  "  node %u slot %u: role %u stage %u complete %d receiving %d attached %d "
                  "confirmed %d holds %d movable %d leader %d source %d generation %llu%s",
                  node->index, copy->index, copy->role, copy->stage, copy->complete, copy->receiving,
-                 copy->attached, copy->confirmed, copy->holds, copy->movable, (int16_t)copy->leader,
-                 (int16_t)copy->source, (unsigned long long)copy->generation, text);
+                 copy->attached, copy->confirmed, copy->holds, copy->movable,
+                 (int16_t)copy->primary, (int16_t)copy->source,
+                 (unsigned long long)copy->generation, text);
 }
 
 /* What stands in the way, for whoever reads a failure. */

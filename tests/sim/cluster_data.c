@@ -353,9 +353,9 @@ static void answer_now(struct sim_node *node, const struct packet *request, uint
                                 .status = status,
                                 .result = result,
                                 .hint = NETWORK_NODES_MAX};
-    uint16_t leader = node->copies[cluster_slot(asked->key)].leader;
-    if (leader != COPY_PEER_NONE) {
-        answer.hint = leader;
+    uint16_t primary = node->copies[cluster_slot(asked->key)].primary;
+    if (primary != COPY_PEER_NONE) {
+        answer.hint = primary;
     }
     struct packet head = {.from = node->index, .to = (uint16_t)asked->client, .kind = PACKET_REPLY};
     if (!node->dying) {

@@ -62,9 +62,9 @@ void audit_read_slots(struct audit *audit, size_t index, const redisReply *reply
             continue;
         }
         const long long slot = row->element[0]->integer;
-        audit->leader[slot] = (uint16_t)index;
-        if (audit->leader_count[slot] < UINT8_MAX) {
-            audit->leader_count[slot]++;
+        audit->primary[slot] = (uint16_t)index;
+        if (audit->primary_count[slot] < UINT8_MAX) {
+            audit->primary_count[slot]++;
         }
     }
 }

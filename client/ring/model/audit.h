@@ -50,8 +50,8 @@ struct audit {
     const struct view *view;            /* one reference */
     struct buf view_bytes;              /* its encoding */
     struct audit_node *nodes;           /* owned; one for each of the view's */
-    uint16_t leader[SLOT_COUNT];        /* the last node that has claimed to be the primary */
-    uint8_t leader_count[SLOT_COUNT];   /* how many nodes claim that; at most 255 */
+    uint16_t primary[SLOT_COUNT];       /* the last node that has claimed to be the primary */
+    uint8_t primary_count[SLOT_COUNT];  /* how many nodes claim that; at most 255 */
     bool busy[SLOT_COUNT];              /* its primary has not compared it, because it was busy */
     struct audit_difference *differing; /* owned; in the order of slots after the judgement */
     size_t differing_count;
@@ -78,7 +78,7 @@ void audit_read_slots(struct audit *audit, size_t index, const redisReply *reply
 bool audit_agrees(const struct audit *audit);
 /* True if each slot is led only by the primary that the view names. After a new view this takes a
  * moment, because the old primary serves until the new one asks it to stop. */
-bool audit_leaders_fit(const struct audit *audit);
+bool audit_primaries_fit(const struct audit *audit);
 /* Records the problems with views, primaries and numbers of copies. `since_epoch` is the epoch of
  * some seconds ago. If it differs from the audit's, views are changing: then a node may have an
  * older view, and primaries are not checked. 0 or TORC_ENOMEM. */

@@ -95,22 +95,22 @@ static void judge_nodes(struct audit *audit, uint64_t since_epoch)
     }
 }
 
-bool audit_leaders_fit(const struct audit *audit)
+bool audit_primaries_fit(const struct audit *audit)
 {
     bool fit = true;
     for (unsigned slot = 0; slot < SLOT_COUNT && fit; slot++) {
         uint16_t owners[COPIES_MAX];
         const size_t count = view_owners(audit->view, (uint16_t)slot, owners);
-        const unsigned led = audit->leader_count[slot];
+        const unsigned primary_count = audit->primary_count[slot];
         fit = count == 0 || !audit->nodes[owners[0]].answers
-                  ? led == 0
-                  : led == 1 && audit->leader[slot] == owners[0];
+                  ? primary_count == 0
+                  : primary_count == 1 && audit->primary[slot] == owners[0];
     }
     return fit;
 }
 
 /* Of the nodes that answer. */
-static int judge_leaders(struct audit *audit)
+static int judge_primaries(struct audit *audit)
 {
     bool *marked = calloc((size_t)3 * SLOT_COUNT, sizeof(*marked));
     if (marked == NULL) {
@@ -122,11 +122,11 @@ static int judge_leaders(struct audit *audit)
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
         uint16_t owners[COPIES_MAX];
         const size_t count = view_owners(audit->view, (uint16_t)slot, owners);
-        const unsigned led = audit->leader_count[slot];
-        nobody[slot] = count > 0 && led == 0 && audit->nodes[owners[0]].answers &&
+        const unsigned primary_count = audit->primary_count[slot];
+        nobody[slot] = count > 0 && primary_count == 0 && audit->nodes[owners[0]].answers &&
                        !audit->nodes[owners[0]].lacks_slots;
-        several[slot] = led > 1;
-        another[slot] = led == 1 && (count == 0 || audit->leader[slot] != owners[0]);
+        several[slot] = primary_count > 1;
+        another[slot] = primary_count == 1 && (count == 0 || audit->primary[slot] != owners[0]);
     }
     for (size_t i = 0; i < audit->view->node_count; i++) {
         if (audit->nodes[i].answers && audit->nodes[i].lacks_slots) {
@@ -170,7 +170,7 @@ int audit_judge_look(struct audit *audit, uint64_t since_epoch)
     judge_nodes(audit, since_epoch);
     int result = judge_owners(audit);
     if (result == TORC_OK && !moving) {
-        result = judge_leaders(audit);
+        result = judge_primaries(audit);
     }
     if (moving) {
         buf_append_text(&audit->notes, "primaries kept changing, and were not checked\n");

@@ -99,12 +99,12 @@ static void judge(struct work *work, bool after)
     struct imbalance *out =
         after ? &work->forecast->imbalance_after : &work->forecast->imbalance_before;
     const size_t count = work->input->now->node_count;
-    const struct due_by led = {work->due[after], NULL};
+    const struct due_by as_primary = {work->due[after], NULL};
     const struct due_by held = {work->due_copies[after], NULL};
     for (size_t i = 0; i < count; i++) {
         work->has[i] = loads[i].slots;
     }
-    out->slots = due_excess(work->has, &led, count);
+    out->slots = due_excess(work->has, &as_primary, count);
     for (size_t i = 0; i < count; i++) {
         work->has[i] = loads[i].keys;
     }
@@ -116,7 +116,7 @@ static void judge(struct work *work, bool after)
     for (size_t i = 0; i < count; i++) {
         work->has[i] = loads[i].ops;
     }
-    out->ops = due_excess(work->has, &led, count);
+    out->ops = due_excess(work->has, &as_primary, count);
 }
 
 /* All nodes send at the same time: the one that takes longest decides. */

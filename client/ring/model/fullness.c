@@ -27,7 +27,7 @@ struct bound {
 };
 
 struct node_bounds {
-    struct bound held, led;
+    struct bound held, primary;
 };
 
 struct work {
@@ -50,7 +50,7 @@ static size_t list_bounds(struct node_bounds *nodes, const struct view *view, ui
     for (size_t i = 0; i < count; i++) {
         out[i] = &nodes[owners[i]].held;
     }
-    out[count] = &nodes[owners[0]].led;
+    out[count] = &nodes[owners[0]].primary;
     return count + 1;
 }
 
@@ -85,14 +85,15 @@ static void fill_bounds(struct node_bounds *nodes, const struct view *view,
     }
     for (size_t i = 0; i < view->node_count; i++) {
         struct node_bounds *node = &nodes[i];
-        const double led_share = node->held.slots > 0 ? node->led.slots / node->held.slots : 0;
+        const double primary_share =
+            node->held.slots > 0 ? node->primary.slots / node->held.slots : 0;
         node->held.limit = grown_room(sizes, i, sizes->rooms[i], node->held.bytes);
         node->held.target = grown_room(sizes, i, sizes->targets[i], node->held.bytes);
         node->held.key_bias = key_bias(&node->held, sizes->targets[i]);
         if (!level_has(view->level, FEATURE_BORROWING)) {
-            node->led.limit = led_share * node->held.limit;
-            node->led.target = led_share * node->held.target;
-            node->led.key_bias = node->held.key_bias;
+            node->primary.limit = primary_share * node->held.limit;
+            node->primary.target = primary_share * node->held.target;
+            node->primary.key_bias = node->held.key_bias;
         }
     }
 }
@@ -121,8 +122,9 @@ static struct bound *find_tightest(struct work *work)
     double most = 0;
     for (size_t i = 0; i < work->input->next->node_count; i++) {
         struct node_bounds *node = &work->after[i];
-        struct bound *bound =
-            part_to_evict(&node->led) > part_to_evict(&node->held) ? &node->led : &node->held;
+        struct bound *bound = part_to_evict(&node->primary) > part_to_evict(&node->held)
+                                  ? &node->primary
+                                  : &node->held;
         if (part_to_evict(bound) > most) {
             most = part_to_evict(bound);
             tightest = bound;
@@ -174,9 +176,9 @@ static void predict(struct work *work, struct fullness *out)
                                                .before = work->before[i].held.bytes,
                                                .needed = work->after[i].held.bytes};
         allow_present_excess(&work->after[i].held, &work->before[i].held);
-        allow_present_excess(&work->after[i].led, &work->before[i].led);
+        allow_present_excess(&work->after[i].primary, &work->before[i].primary);
         out->has_limits = out->has_limits || out->nodes[i].room > 0;
-        out->bytes += work->before[i].led.bytes;
+        out->bytes += work->before[i].primary.bytes;
     }
     for (struct bound *bound = find_tightest(work); bound != NULL; bound = find_tightest(work)) {
         settle(work, bound, out);

@@ -24,11 +24,11 @@ struct work {
     const struct sizes *sizes;
     size_t count;
     double shares[NODES_MAX];
-    double due[NODES_MAX];      /* of the sum of all loads */
-    double has[NODES_MAX];      /* after the steps so far */
-    double bytes[NODES_MAX];    /* likewise */
-    double kept_led[NODES_MAX]; /* likewise */
-    struct pins pins;           /* likewise */
+    double due[NODES_MAX];          /* of the sum of all loads */
+    double has[NODES_MAX];          /* after the steps so far */
+    double bytes[NODES_MAX];        /* likewise */
+    double kept_primary[NODES_MAX]; /* likewise */
+    struct pins pins;               /* likewise */
     struct placement placement;
 
     /* What has ruled out a step that would have helped, in the last search for one. */
@@ -129,8 +129,10 @@ static int find_overfilled(const struct work *work, const struct step *step)
     const uint16_t primary = step->owners[0];
     const bool is_new = primary != work->placement.owners[0][step->slot];
     const double kept = is_new ? work->sizes->kept_most[step->slot] : 0;
-    const double led_room = work->sizes->led_rooms[primary];
-    return kept > 0 && led_room > 0 && work->kept_led[primary] + kept > led_room ? primary : -1;
+    const double primary_room = work->sizes->primary_rooms[primary];
+    return kept > 0 && primary_room > 0 && work->kept_primary[primary] + kept > primary_room
+               ? primary
+               : -1;
 }
 
 static bool is_possible(struct work *work, const struct step *step)
@@ -192,8 +194,8 @@ static void take_step(struct work *work, size_t fullest, const struct step *step
     }
     const uint16_t primary = work->placement.owners[0][step->slot];
     if (primary != step->owners[0]) {
-        work->kept_led[primary] -= work->sizes->kept[step->slot];
-        work->kept_led[step->owners[0]] += work->sizes->kept_most[step->slot];
+        work->kept_primary[primary] -= work->sizes->kept[step->slot];
+        work->kept_primary[step->owners[0]] += work->sizes->kept_most[step->slot];
     }
     for (size_t rank = 0; rank < step->owner_count; rank++) {
         work->placement.owners[rank][step->slot] = step->owners[rank];
@@ -275,7 +277,7 @@ int pin_rebalance_find(struct rebalance *out, struct pins *pins,
     work->placement = *view->current;
     work->pins = *pins = view->pins_current;
     count_loads(work, out->intended);
-    pin_room_count_led(view, sizes, work->kept_led);
+    pin_room_count_primary(view, sizes, work->kept_primary);
     search(work, out, pins);
     note_obstacles(work, out);
     free(work);

@@ -59,28 +59,29 @@ void pin_room_find_shortage(const struct forecast_input *input, const struct siz
     }
 }
 
-void pin_room_count_led(const struct view *view, const struct sizes *sizes, double led[NODES_MAX])
+void pin_room_count_primary(const struct view *view, const struct sizes *sizes,
+                            double primary_bytes[NODES_MAX])
 {
     for (uint16_t slot = 0; slot < SLOT_COUNT; slot++) {
         uint16_t owners[COPIES_MAX];
         if (view_owners_placed(view, slot, owners) > 0) {
-            led[owners[0]] += sizes->kept[slot];
+            primary_bytes[owners[0]] += sizes->kept[slot];
         }
     }
 }
 
-void pin_room_find_led_shortage(const struct forecast_input *input, const struct sizes *sizes,
-                                struct shortage *shortage)
+void pin_room_find_primary_shortage(const struct forecast_input *input, const struct sizes *sizes,
+                                    struct shortage *shortage)
 {
-    double led[NODES_MAX] = {0};
-    pin_room_count_led(input->now, sizes, led);
+    double primary_bytes[NODES_MAX] = {0};
+    pin_room_count_primary(input->now, sizes, primary_bytes);
     for (size_t i = 0; i < input->now->node_count; i++) {
-        const double room = sizes->led_rooms[i];
+        const double room = sizes->primary_rooms[i];
         const double growth = count_growth(input, sizes, i, 1);
         if (room > 0 && growth > 0) {
             /* The slots that it leads get only their part of any memory that is added. */
             note_lack(shortage, &input->now->nodes[i],
-                      (led[i] + growth - room) * sizes->rooms[i] / room);
+                      (primary_bytes[i] + growth - room) * sizes->rooms[i] / room);
         }
     }
 }

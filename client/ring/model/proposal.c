@@ -134,42 +134,43 @@ static int foretell(struct proposal *out, const struct proposal_input *input,
     if (result == TORC_OK && out->change.pins != NULL) {
         pin_room_find_shortage(&forecast, sizes, &out->fullness, &out->shortage);
         const uint64_t for_all_slots = out->shortage.bytes;
-        pin_room_find_led_shortage(&forecast, sizes, &out->shortage);
-        out->lacks_led_room = out->shortage.bytes > for_all_slots;
+        pin_room_find_primary_shortage(&forecast, sizes, &out->shortage);
+        out->lacks_primary_room = out->shortage.bytes > for_all_slots;
     }
     return result;
 }
 
 /* Estimates what the node may not evict in the slots that it will lead. */
-static double count_led_unevictable(const struct proposal *proposal,
-                                    const struct proposal_input *input, size_t node)
+static double count_primary_unevictable(const struct proposal *proposal,
+                                        const struct proposal_input *input, size_t node)
 {
     double held[2] = {0}; /* bytes in other slots, and in those of groups that keep their keys */
-    double led[2] = {0};
+    double primary_bytes[2] = {0};
     for (uint16_t slot = 0; slot < SLOT_COUNT; slot++) {
         uint16_t owners[COPIES_MAX];
         const double bytes = (double)input->measure->slots[slot].bytes;
         const bool is_kept = bytes > 0 && key_groups_use_slot(proposal->view->groups, slot, true);
         held[is_kept] +=
             view_list_has(owners, view_owners(proposal->view, slot, owners), (int)node) ? bytes : 0;
-        led[is_kept] +=
+        primary_bytes[is_kept] +=
             view_owners_target(proposal->next, slot, owners) > 0 && owners[0] == node ? bytes : 0;
     }
     const double others = (double)input->summary->nodes[node].info.memory_unevictable - held[true];
-    return led[true] + (others > 0 && held[false] > 0 ? led[false] * others / held[false] : 0);
+    return primary_bytes[true] +
+           (others > 0 && held[false] > 0 ? primary_bytes[false] * others / held[false] : 0);
 }
 
 /* A node has only one part in `copies` of its memory for the slots that it leads. Those may not fit
  * although all its slots do, as when one has a large key group. */
-static void find_led_shortage(const struct proposal *proposal, const struct proposal_input *input,
-                              struct shortage *shortage)
+static void find_primary_shortage(const struct proposal *proposal,
+                                  const struct proposal_input *input, struct shortage *shortage)
 {
     const unsigned copies = proposal->change.copies;
     for (size_t i = 0; copies > proposal->view->copies && i < proposal->view->node_count; i++) {
         const uint64_t room = input->summary->nodes[i].info.memory_for_keys;
         const double needed = room == 0 || room == INFO_UNKNOWN
                                   ? 0
-                                  : count_led_unevictable(proposal, input, i) * copies;
+                                  : count_primary_unevictable(proposal, input, i) * copies;
         if (needed > (double)room + (double)shortage->bytes) {
             *shortage = (struct shortage){.node = proposal->view->nodes[i].id,
                                           .bytes = (uint64_t)needed - room};
@@ -191,7 +192,7 @@ static int check_copies(const struct proposal *out, const struct proposal_input 
                         char error[RING_ERROR_SIZE])
 {
     struct shortage shortage = out->shortage;
-    find_led_shortage(out, input, &shortage);
+    find_primary_shortage(out, input, &shortage);
     if (shortage.bytes > 0) {
         char text[SHORTAGE_TEXT_SIZE];
         proposal_describe_shortage(&shortage, text);

@@ -12,7 +12,7 @@
 struct held {
     double keys, bytes;
     double kept_group_bytes;
-    double led_bytes, led_in_memory;
+    double primary_bytes, primary_in_memory;
 };
 
 static void count_held(const struct view *view, const struct measure *measure, struct held *nodes)
@@ -30,8 +30,8 @@ static void count_held(const struct view *view, const struct measure *measure, s
             held->kept_group_bytes += is_kept ? bytes : 0;
         }
         if (count > 0) {
-            nodes[owners[0]].led_bytes += bytes;
-            nodes[owners[0]].led_in_memory += (double)has->bytes;
+            nodes[owners[0]].primary_bytes += bytes;
+            nodes[owners[0]].primary_in_memory += (double)has->bytes;
         }
     }
 }
@@ -83,8 +83,8 @@ static double immovable_part(const struct summary *summary, const struct held *n
     for (size_t i = 0; i < summary->view->node_count; i++) {
         const struct node_info *info = &summary->nodes[i].info;
         if (info->answers && info->flash_movable_bytes != INFO_UNKNOWN) {
-            immovable += nodes[i].led_in_memory - (double)info->flash_movable_bytes;
-            all += nodes[i].led_bytes;
+            immovable += nodes[i].primary_in_memory - (double)info->flash_movable_bytes;
+            all += nodes[i].primary_bytes;
         }
     }
     return immovable > 0 ? immovable / all : 0;
@@ -107,22 +107,22 @@ static double most_kept_in(const struct summary *summary, const struct held *nod
 }
 
 /* By the ring's own order of the owners, since a ring change ends the preference for a node. */
-static void find_led_rooms(struct sizes *sizes, const struct summary *summary)
+static void find_primary_rooms(struct sizes *sizes, const struct summary *summary)
 {
     const struct view *view = summary->view;
-    uint32_t led[NODES_MAX] = {0};
+    uint32_t primary_slots[NODES_MAX] = {0};
     uint32_t held[NODES_MAX] = {0};
     for (uint16_t slot = 0; slot < SLOT_COUNT; slot++) {
         uint16_t owners[COPIES_MAX];
         const size_t count = view_owners_placed(view, slot, owners);
         for (size_t rank = 0; rank < count; rank++) {
-            led[owners[rank]] += rank == 0;
+            primary_slots[owners[rank]] += rank == 0;
             held[owners[rank]]++;
         }
     }
     for (size_t i = 0; i < view->node_count; i++) {
         if (held[i] > 0 && info_or_zero(summary->nodes[i].info.flash_size) == 0) {
-            sizes->led_rooms[i] = sizes->rooms[i] * led[i] / held[i];
+            sizes->primary_rooms[i] = sizes->rooms[i] * primary_slots[i] / held[i];
         }
     }
 }
@@ -154,6 +154,6 @@ struct sizes *sizes_create(const struct summary *summary, const struct measure *
         sizes->targets[i] = room_with_flash(ROOM_TARGET * room_in_memory(info), info, immovable);
         sizes->nominal[i] = room_with_flash(room_nominal(summary, i), info, immovable);
     }
-    find_led_rooms(sizes, summary);
+    find_primary_rooms(sizes, summary);
     return sizes;
 }

@@ -23,7 +23,7 @@ struct sizes {
     double files[NODES_MAX];   /* the most that its flash file adds to those */
     /* The part of `rooms` for the slots that it leads. Kept keys beyond that get OOM, although the
      * node has room for them as a replica. Also 0 with flash, where they borrow the rest. */
-    double led_rooms[NODES_MAX];
+    double primary_rooms[NODES_MAX];
 };
 
 /* The caller frees the result. NULL without memory. */

@@ -212,7 +212,7 @@ static void render_shortage(struct buf *out, const struct proposal *proposal, co
     cells_number(bytes, (double)proposal->shortage.bytes, 1024);
     buf_append_format(out, "%s node %s lacks %s bytes for keys that it may not evict.\n", warning,
                       naming_short_id(&proposal->shortage.node).text, bytes);
-    if (proposal->lacks_led_room) {
+    if (proposal->lacks_primary_room) {
         buf_append_format(out, "         The slots that it leads get only 1/%u of its memory.\n",
                           proposal->view->copies);
     }

@@ -7,8 +7,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define LOOK_LIMIT_MS 10000   /* until all nodes have known the same view for a moment */
-#define LEADERS_LIMIT_MS 3000 /* until each slot has had one leader for a moment */
+#define LOOK_LIMIT_MS 10000     /* until all nodes have known the same view for a moment */
+#define PRIMARIES_LIMIT_MS 3000 /* until each slot has had one primary for a moment */
 #define START_LIMIT_MS 30000
 #define SILENCE_MS 10000 /* of a node that compares */
 #define STALL_MS 60000   /* without any slot being done */
@@ -120,8 +120,8 @@ static int look(struct checking *checking)
         if (result != TORC_OK) {
             return result;
         }
-        const bool fit = agreed && audit_leaders_fit(&checking->audit);
-        if (clock_now_ms() - begun_ms >= (agreed ? LEADERS_LIMIT_MS : LOOK_LIMIT_MS) || fit) {
+        const bool fit = agreed && audit_primaries_fit(&checking->audit);
+        if (clock_now_ms() - begun_ms >= (agreed ? PRIMARIES_LIMIT_MS : LOOK_LIMIT_MS) || fit) {
             return audit_judge_look(&checking->audit,
                                     agreed ? checking->audit.view->epoch : checking->since_epoch);
         }

@@ -24,10 +24,10 @@ struct slot_range {
 };
 
 struct node_slots {
-    uint16_t first;      /* range; RANGE_NONE if it leads no slots */
-    uint16_t led;        /* slots that it leads */
-    uint16_t replicated; /* slots of which it is a replica */
-    uint16_t listed_max; /* scratch of write_slots: the longest list of a slot that it leads */
+    uint16_t first;         /* range; RANGE_NONE if it leads no slots */
+    uint16_t primary_slots; /* slots that it leads */
+    uint16_t replicated;    /* slots of which it is a replica */
+    uint16_t listed_max;    /* scratch of write_slots: the longest list of a slot that it leads */
     uint16_t follows; /* index of the node whose replica its replica port is, in SHARDS and NODES */
 };
 
@@ -110,7 +110,7 @@ static void find_ranges(struct cluster_text *text, const struct view *view)
         if (count == 0) {
             continue;
         }
-        text->nodes[owners[0]].led++;
+        text->nodes[owners[0]].primary_slots++;
         text->slots_below_copies += count < view_healthy_copies(view);
         if (last != NULL && last->end + 1u == slot && last->primary == owners[0]) {
             last->end = (uint16_t)slot;
@@ -135,13 +135,13 @@ static void link_ranges(struct cluster_text *text)
 /* If no node leads a slot, each replica port follows its own node. */
 static void assign_replica_ports(struct cluster_text *text, size_t node_count)
 {
-    size_t leader = node_count; /* none so far */
+    size_t primary = node_count; /* none so far */
     for (size_t i = 0; i < node_count; i++) {
-        leader = text->nodes[i].led > 0 ? i : leader;
+        primary = text->nodes[i].primary_slots > 0 ? i : primary;
     }
     for (size_t i = 0; i < node_count; i++) {
-        text->nodes[i].follows = (uint16_t)(leader < node_count ? leader : i);
-        leader = text->nodes[i].led > 0 ? i : leader;
+        text->nodes[i].follows = (uint16_t)(primary < node_count ? primary : i);
+        primary = text->nodes[i].primary_slots > 0 ? i : primary;
     }
 }
 
@@ -554,12 +554,12 @@ int cluster_text_summary(struct cluster_text *text, const struct view *view,
     for (size_t i = 0; status == TORC_OK && i < view->node_count; i++) {
         const struct node_slots *slots = &text->nodes[i];
         enum cluster_health health = health_of(members, i);
-        out->slots_assigned += slots->led;
-        out->slots_suspect += health == CLUSTER_SUSPECT ? slots->led : 0;
-        out->slots_dead += health == CLUSTER_DEAD ? slots->led : 0;
-        out->primary_count += slots->led > 0 ? 1 : 0;
+        out->slots_assigned += slots->primary_slots;
+        out->slots_suspect += health == CLUSTER_SUSPECT ? slots->primary_slots : 0;
+        out->slots_dead += health == CLUSTER_DEAD ? slots->primary_slots : 0;
+        out->primary_count += slots->primary_slots > 0 ? 1 : 0;
         if (node_id_equal(&view->nodes[i].id, self)) {
-            out->slots_primary = slots->led;
+            out->slots_primary = slots->primary_slots;
             out->slots_replica = slots->replicated;
         }
     }

@@ -35,7 +35,7 @@ struct query {
 
 struct slot_stats {
     uint16_t index;
-    bool led, is_replicated, is_busy;
+    bool is_primary, is_replicated, is_busy;
     uint64_t metrics[METRIC_COUNT];
     uint64_t rank; /* in an ordered reply, the lowest comes first */
 };
@@ -52,12 +52,12 @@ static struct slot_stats read_stats(const struct call *call, uint16_t index)
     struct slot *slot = &worker->node->slots[index];
     if (!slot_lock_for_report(slot, !call->inner)) {
         const struct view *view = worker->view;
-        return (struct slot_stats){.led = view != NULL &&
-                                          view_is_primary(view, index, &worker->node->id),
+        return (struct slot_stats){.is_primary = view != NULL &&
+                                                 view_is_primary(view, index, &worker->node->id),
                                    .is_busy = true};
     }
     const struct slot_stats stats = {
-        .led = slot->copy.role == COPY_PRIMARY,
+        .is_primary = slot->copy.role == COPY_PRIMARY,
         .is_replicated = slot->copy.role == COPY_FOLLOWER,
         .metrics = {[METRIC_KEYS] = databases_count(slot_keys(slot)),
                     [METRIC_MEMORY] = databases_memory(slot_keys(slot)),
@@ -210,7 +210,7 @@ void cluster_slot_stats_command(struct call *call)
     for (uint16_t i = query.first; i <= query.last; i++) {
         listed[count] = read_stats(call, i);
         listed[count].index = i;
-        count += query.of_replicas ? listed[count].is_replicated : listed[count].led;
+        count += query.of_replicas ? listed[count].is_replicated : listed[count].is_primary;
     }
     if (query.is_ordered) {
         sort_slots(listed, count, &query);

@@ -61,19 +61,19 @@ static bool stays_in_files(const struct view *view, uint16_t slot)
            view->nodes[owners[0]].leaving && !set_aside_is_returning(view, slot);
 }
 
-static size_t count_led(struct node *node, const struct view *view)
+static size_t count_primary_slots(struct node *node, const struct view *view)
 {
-    size_t led = 0;
+    size_t primary_slots = 0;
     for (unsigned i = 0; i < SLOT_COUNT; i++) {
         struct slot *slot = &node->slots[i];
         if (!slot_try_lock(slot)) {
-            led++; /* a command is being executed there */
+            primary_slots++; /* a command is being executed there */
             continue;
         }
-        led += slot->copy.role == COPY_PRIMARY && !stays_in_files(view, (uint16_t)i);
+        primary_slots += slot->copy.role == COPY_PRIMARY && !stays_in_files(view, (uint16_t)i);
         slot_unlock(slot);
     }
-    return led;
+    return primary_slots;
 }
 
 /* Counts the keys of the slots that this node leads. */
@@ -162,8 +162,8 @@ static void say_goodbye(struct leave *leave, uint64_t now_ms)
     quorum_driver_leave(leave->quorum_driver);
 }
 
-/* True if nothing depends on this node any more. `led`: slots that it leads. */
-static bool is_done(struct leave *leave, const struct view *view, int self, size_t led,
+/* True if nothing depends on this node any more. `primary_slots`: slots that it leads. */
+static bool is_done(struct leave *leave, const struct view *view, int self, size_t primary_slots,
                     uint64_t now_ms)
 {
     struct node *node = leave->thread->node;
@@ -175,7 +175,7 @@ static bool is_done(struct leave *leave, const struct view *view, int self, size
                               now_ms >= leave->began_ms + leave->views_ms + view->lease_ms;
     if ((up && (!view->nodes[self].leaving || state.unready + state.busy > 0 ||
                 !clients_have_moved(node))) ||
-        led > 0 || (count_waiting(node) > 0 && !has_had_time)) {
+        primary_slots > 0 || (count_waiting(node) > 0 && !has_had_time)) {
         leave->farewell.epoch = 0;
         return false;
     }
@@ -186,9 +186,9 @@ static bool is_done(struct leave *leave, const struct view *view, int self, size
 }
 
 /* Tells the operator why the node has not stopped yet. */
-static void say_what_lacks(struct leave *leave, size_t led, uint64_t now_ms)
+static void say_what_lacks(struct leave *leave, size_t primary_slots, uint64_t now_ms)
 {
-    if (led == 0 || now_ms < leave->say_at_ms) {
+    if (primary_slots == 0 || now_ms < leave->say_at_ms) {
         return;
     }
     leave->say_at_ms = now_ms + SAY_PERIOD_MS;
@@ -196,7 +196,7 @@ static void say_what_lacks(struct leave *leave, size_t led, uint64_t now_ms)
     log_info(&leave->thread->node->log,
              "leaving: %zu slots are not handed over yet; waiting for up to %llu s, then what no "
              "other node has of them is lost",
-             led, (unsigned long long)(left_ms + 999) / 1000);
+             primary_slots, (unsigned long long)(left_ms + 999) / 1000);
 }
 
 /* The wait for clients is short, because their requests may need nodes that have stopped. */
@@ -341,21 +341,23 @@ static void hand_over(struct leave *leave, const struct view *view, int self, ui
         leave_alone(leave, view, now_ms);
         return;
     }
-    size_t led = count_led(node, view);
-    if (led > 0 && now_ms < leave->until_ms && leavers_wait_for_bad_node(view, (size_t)self)) {
+    size_t primary_slots = count_primary_slots(node, view);
+    if (primary_slots > 0 && now_ms < leave->until_ms &&
+        leavers_wait_for_bad_node(view, (size_t)self)) {
         wait_for_bad_node(leave, view, now_ms);
     }
-    if (is_done(leave, view, self, led, now_ms) && clients_are_drained(leave, now_ms)) {
+    if (is_done(leave, view, self, primary_slots, now_ms) && clients_are_drained(leave, now_ms)) {
         log_info(&node->log, "leaving: nothing depends on this node any more");
         say_goodbye(leave, now_ms);
     } else if (now_ms >= leave->until_ms) {
         log_warning(&node->log,
-                    "--leave-timeout has passed: leaving with %zu slots not handed over", led);
+                    "--leave-timeout has passed: leaving with %zu slots not handed over",
+                    primary_slots);
         warn_of_last_copies(node, view, self);
         (void)drain(node);
         say_goodbye(leave, now_ms);
     } else {
-        say_what_lacks(leave, led, now_ms);
+        say_what_lacks(leave, primary_slots, now_ms);
     }
 }
 

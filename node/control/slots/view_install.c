@@ -95,8 +95,8 @@ static bool is_demoted(const struct node *node, const struct view *before, const
 }
 
 struct assigned {
-    size_t led, copied;
-    size_t unserved; /* led, but not served yet */
+    size_t primary, copied;
+    size_t unserved; /* primary slots that are not served yet */
 };
 
 static void note_movable(struct handover_stats *moves, const struct copy *copy)
@@ -118,19 +118,19 @@ static void assign_slot(struct node *node, const struct copy_adapter *adapter,
     if (!slot_leads(slot) && (served || slot->listened != 0)) {
         slot_stopped(node, slot);
     }
-    bool led = slot->copy.role == COPY_PRIMARY;
-    if (led && !was_primary) {
+    bool is_primary = slot->copy.role == COPY_PRIMARY;
+    if (is_primary && !was_primary) {
         maintenance_renew_hint(node, slot);
     }
     if (slot->copy.acting) {
-        slot->left_epoch = led ? 0 : slot->copy.epoch;
+        slot->left_epoch = is_primary ? 0 : slot->copy.epoch;
     } else if (installed->demoted) {
         slot->left_epoch = 0;
     }
-    assigned->led += led;
+    assigned->primary += is_primary;
     assigned->copied += slot->copy.role == COPY_FOLLOWER;
-    assigned->unserved += led && !slot_leads(slot);
-    if (led && !slot->copy.untouched) {
+    assigned->unserved += is_primary && !slot_leads(slot);
+    if (is_primary && !slot->copy.untouched) {
         refills_note_due(node, slot->copy.index);
     }
     note_movable(&node->handovers, &slot->copy);
@@ -195,9 +195,9 @@ static void assign_slots(struct node *node, const struct copy_adapter *adapter,
     publish_roles(node, installed);
     node->late_slots.demoted =
         node->late_slots.count > 0 && (node->late_slots.demoted || installed->demoted);
-    assert(assigned.led + assigned.copied + node->late_slots.count <= SLOT_COUNT);
+    assert(assigned.primary + assigned.copied + node->late_slots.count <= SLOT_COUNT);
     atomic_store(&node->unserved_slots, assigned.unserved);
-    memory_slots_assigned(node, assigned.led, assigned.copied, installed->view);
+    memory_slots_assigned(node, assigned.primary, assigned.copied, installed->view);
 }
 
 /* True if replies must no longer wait for the peer: the peer is down, removed or restarted, or was

@@ -7,7 +7,7 @@
 struct worker_stats;
 
 enum eviction_cause {
-    EVICTED_FOR_MEMORY,     /* the keys fill this node, or the led slots fill their share */
+    EVICTED_FOR_MEMORY,     /* the keys fill this node, or the primary slots fill their share */
     EVICTED_FOR_REQUEST,    /* a loan does not fit: see core/budget.h */
     EVICTED_FOR_REPLICA,    /* a replica of the slot is full */
     EVICTED_FOR_TENANT,     /* the key's tenant is at its limit */

@@ -1,7 +1,7 @@
 /*
  * The index of one definition at one node: it finds the keys that match a query. It has an *entry*
- * for each key of all the node's copies, leaders and replicas alike. A search names the slots whose
- * entries count.
+ * for each key of all the node's copies, primaries and replicas alike. A search names the slots
+ * whose entries count.
  *
  * Pure. The caller guards an index with a lock: one thread changes it, or any number of threads
  * call the functions that take it as const. A change takes logarithmic time for each value of the

@@ -158,7 +158,7 @@ static void prepare_batch(struct worker *worker, struct prepared *batch, size_t 
         if (at->request.count > 0) {
             dispatch_prepare(worker, at);
         }
-        if (at->slot != FRAME_NO_SLOT && worker->knows_leaders) {
+        if (at->slot != FRAME_NO_SLOT && worker->knows_primaries) {
             __builtin_prefetch(&worker->routes[at->slot].sent);
         }
     }

@@ -161,7 +161,7 @@ static struct link *crowded_link(const struct connection *connection,
         !is_for_other_node(worker, prepared->command, prepared->slot)) {
         return NULL;
     }
-    struct link *link = worker->links->by_peer[worker_known_leader(worker, prepared->slot)];
+    struct link *link = worker->links->by_peer[worker_known_primary(worker, prepared->slot)];
     return link != NULL && ((link->waiting != NULL && link != worker->link_in_turn) ||
                             window_is_full(&link->window, worker->overload.now_us))
                ? link

@@ -1,6 +1,6 @@
 /*
  * Decides what happens to a client's request: it is refused, executed here, sent to the slot's
- * leader, answered with MOVED, or split over several nodes.
+ * primary, answered with MOVED, or split over several nodes.
  */
 #ifndef TORC_NODE_REQUESTS_CLIENT_DISPATCH_H
 #define TORC_NODE_REQUESTS_CLIENT_DISPATCH_H

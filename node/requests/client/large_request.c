@@ -393,8 +393,8 @@ static void watch_stall(struct connection *connection, struct reservation *held,
     if (large->idle_ms < (held == &large->buffer ? YIELD_MS : STALL_MS)) {
         return;
     }
-    const bool refuses_writes =
-        !node_may_evict(node) && node_led_memory(node) >= atomic_load(&node->ledger.led_max);
+    const bool refuses_writes = !node_may_evict(node) &&
+                                node_primary_memory(node) >= atomic_load(&node->ledger.primary_max);
     if (!refuses_writes && may_set_aside(node, held->filled)) {
         ledger_keep(node, held, ACCOUNT_INPUT, held->filled);
     } else if (large->idle_ms >= STALL_MS ||

@@ -71,7 +71,7 @@ void key_uses_add(struct worker *worker, const struct slot *slot)
     struct primary *primary =
         worker->key_uses == NULL || worker->used_keys.failed
             ? NULL
-            : (struct primary *)broadcast_add(worker->key_uses, slot->copy.leader);
+            : (struct primary *)broadcast_add(worker->key_uses, slot->copy.primary);
     if (primary == NULL) {
         return;
     }

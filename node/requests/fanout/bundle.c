@@ -39,7 +39,7 @@ struct bundle {
 struct bundle_target bundle_target_for(const struct request *parent, const struct execution *part)
 {
     const struct worker *worker = parent->worker;
-    const uint16_t peer = worker_known_leader(worker, part->slot);
+    const uint16_t peer = worker_known_primary(worker, part->slot);
     const bool may_leave = peer != PEER_NONE && !worker->routes[part->slot].recalled &&
                            admit(worker, part->command, part->slot, false) == WAIT_NOTHING &&
                            !zone_read_holds(parent, part->slot);

@@ -251,7 +251,7 @@ static void take_size(struct gather *gather, size_t index, struct bytes reply)
 {
     if (bytes_begin_with(reply, BYTES_LITERAL(":"))) {
         const uint16_t slot = gather->split.parts[index].slot;
-        const bool is_local = worker_known_leader(gather->join.worker, slot) == PEER_NONE;
+        const bool is_local = worker_known_primary(gather->join.worker, slot) == PEER_NONE;
         sized_read_add(gather->sized, index, is_local, (size_t)element_number(reply, &reply));
         judge_size(gather);
     } else {
@@ -411,7 +411,7 @@ static uint64_t bytes_here(const struct gather *gather)
  * that leave alone take 1 KB each. */
 static void learn_route(struct worker *worker, const struct execution *part)
 {
-    if (worker_known_leader(worker, part->slot) == PEER_NONE &&
+    if (worker_known_primary(worker, part->slot) == PEER_NONE &&
         admit(worker, part->command, part->slot, false) == WAIT_NOTHING) {
         requests_learn_route(worker, part->slot);
     }

@@ -70,8 +70,8 @@ static size_t doubled_bytes(const struct sized_read *read)
 enum room sized_read_reserve(struct sized_read *read, size_t reply_size)
 {
     assert(read->held == 0); /* or it would wait for itself */
-    /* Eviction's bookkeeping counts as led keys, but remains when all other keys are gone. A plan
-     * that asked for those bytes would evict the values of this read. */
+    /* Eviction's bookkeeping counts as keys of primary slots, but remains when all other keys are
+     * gone. A plan that asked for those bytes would evict the values of this read. */
     const size_t spared = read->local_bytes + store_eviction_memory(read->worker->node->store);
     const struct need need = {.account = ACCOUNT_SIZED_READS,
                               .kind = NEED_IN_TURN,

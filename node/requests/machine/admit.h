@@ -64,7 +64,7 @@ static inline bool lacks_slots(const struct worker *worker, const struct command
 static inline bool is_for_other_node(const struct worker *worker, const struct command *command,
                                      uint16_t slot)
 {
-    return worker_known_leader(worker, slot) != PEER_NONE &&
+    return worker_known_primary(worker, slot) != PEER_NONE &&
            !(worker->routes[slot].has_copy && (command->flags & COMMAND_READONLY) != 0);
 }
 

@@ -121,7 +121,7 @@ static inline bool replied(struct request *request, enum request_state state)
     struct buf *reply = &request->answer.bytes;
     if (TORC_UNLIKELY(request->reroute != REROUTE_NEVER) && request->state < STATE_EXECUTED &&
         is_rerouted(request)) {
-        request_wait(request, request->reroute == REROUTE_DUE ? WAIT_GROUPS : WAIT_LEADER);
+        request_wait(request, request->reroute == REROUTE_DUE ? WAIT_GROUPS : WAIT_PRIMARY);
         requests_retry_slot(request->worker, request->slot); /* not only at the next tick */
         return false;
     }
@@ -332,7 +332,7 @@ static bool send_to_peer(struct request *request, struct peer *peer)
         return wait_for(request, WAIT_PEER);
     }
     if (!forward_send(request, peer)) {
-        return wait_for(request, WAIT_LEADER);
+        return wait_for(request, WAIT_PRIMARY);
     }
     request_wait(request, WAIT_PEER);
     return false;
@@ -453,16 +453,16 @@ void requests_learn_route(struct worker *worker, uint16_t slot)
         has_local_work(worker, slot)) {
         return;
     }
-    const struct peer *leader = peers_get(worker->node->peers, &view->nodes[owners[0]].id);
+    const struct peer *primary = peers_get(worker->node->peers, &view->nodes[owners[0]].id);
     struct slot_route *route = &worker->routes[slot];
-    route->leader = leader == NULL ? 0 : (uint16_t)(leader->index + 1);
+    route->primary = primary == NULL ? 0 : (uint16_t)(primary->index + 1);
     route->has_copy = view_list_has(owners, count, view_find(view, own_id));
-    worker->knows_leaders = true;
+    worker->knows_primaries = true;
     zone_read_learn_route(worker, slot);
 }
 
 /* This node does not serve the slot now: forwards the request to the primary, or holds it. */
-static bool find_leader(struct request *request)
+static bool find_primary(struct request *request)
 {
     struct worker *worker = request->worker;
     const struct view *view = worker_view(worker);
@@ -473,30 +473,30 @@ static bool find_leader(struct request *request)
          * waiting there. */
         const bool waits =
             request->uncertain || (request->blocked != NULL && request->blocked->again);
-        return waits ? wait_for(request, WAIT_LEADER) : give_up(request);
+        return waits ? wait_for(request, WAIT_PRIMARY) : give_up(request);
     }
     const struct node_id *owner = &view->nodes[owners[0]].id;
     if (node_id_equal(owner, &worker->node->id)) {
         const enum wait_reason reason = is_behind(request) ? WAIT_EARLIER
                                         : is_locked(&worker->node->slots[request->slot])
                                             ? WAIT_SLOT
-                                            : WAIT_LEADER;
+                                            : WAIT_PRIMARY;
         return wait_for(request, reason);
     }
     if (requester_is_peer(request->requester)) {
         request->requester->refuse(request);
         return false;
     }
-    struct peer *leader = peers_get(worker->node->peers, owner);
+    struct peer *primary = peers_get(worker->node->peers, owner);
     if (TORC_UNLIKELY(has_local_work(worker, request->slot))) {
         /* The route stays unknown, so that each request is checked here. */
         const bool passes = slot_is_busy(&worker->node->slots[request->slot])
                                 ? !is_behind(request)
                                 : may_pass_others(request);
-        return passes ? send_to_peer(request, leader) : wait_for(request, WAIT_EARLIER);
+        return passes ? send_to_peer(request, primary) : wait_for(request, WAIT_EARLIER);
     }
     requests_learn_route(worker, request->slot);
-    return send_to_peer(request, leader);
+    return send_to_peer(request, primary);
 }
 
 static bool try_here(struct request *request)
@@ -527,7 +527,7 @@ static bool try_here(struct request *request)
     case EXECUTE_BACKLOGGED: return wait_for(request, WAIT_BACKLOG);
     case EXECUTE_ELSEWHERE: break;
     }
-    return find_leader(request);
+    return find_primary(request);
 }
 
 /* True if this node's part of a client's command on all keys should wait for a new view, because
@@ -576,7 +576,7 @@ static bool route(struct request *request)
     if (!requester_is_peer(request->requester)) {
         if (!worker_is_current(worker) && !request->is_notice) {
             /* Without the cluster's settings it leads no slot. */
-            return wait_for(request, WAIT_LEADER);
+            return wait_for(request, WAIT_PRIMARY);
         }
         if (request->missed_user_changes != atomic_load(&worker->node->missed_user_changes)) {
             return give_up(request); /* the ACL check used outdated users */
@@ -586,7 +586,7 @@ static bool route(struct request *request)
         }
         const uint16_t peer = request->slot == FRAME_NO_SLOT
                                   ? request->target
-                                  : worker_known_leader(worker, request->slot);
+                                  : worker_known_primary(worker, request->slot);
         if (peer != PEER_NONE) {
             return send_to_peer(request, peers_at(worker->node->peers, peer));
         }
@@ -595,10 +595,10 @@ static bool route(struct request *request)
         return false;
     }
     if (request->slot == FRAME_NO_SLOT && part_must_wait(request)) {
-        return wait_for(request, WAIT_LEADER);
+        return wait_for(request, WAIT_PRIMARY);
     }
-    /* Execute nothing here while earlier requests for the slot are in flight to its old leader. */
-    return is_behind(request) ? find_leader(request) : try_here(request);
+    /* Execute nothing here while earlier requests for the slot are in flight to its old primary. */
+    return is_behind(request) ? find_primary(request) : try_here(request);
 }
 
 /* True if it has replied with MOVED to a blocking command on the direct port. */
@@ -811,7 +811,7 @@ static bool recall(struct request *request)
         route->recalled = route->sent > 0;
         request->was_recalled = true;
     }
-    return wait_for(request, WAIT_LEADER);
+    return wait_for(request, WAIT_PRIMARY);
 }
 
 /* The slot's primary reports that a blocking command has found no value, and no longer waits
@@ -869,7 +869,7 @@ static bool ask_primary(struct request *request, bool was_refused)
         request_enter(request, STATE_READY);
         return true;
     }
-    request_wait(request, WAIT_LEADER); /* the links may be closing */
+    request_wait(request, WAIT_PRIMARY); /* the links may be closing */
     requests_retry_slot(request->worker, request->slot);
     return false;
 }

@@ -52,10 +52,10 @@ void blocking_collect(struct worker *worker);
 /* ---- all of a worker's requests ---- */
 
 /* Call after a newer view came. Recalls requests sent to nodes that no longer lead the slot, and
- * sends them to the new leaders. */
+ * sends them to the new primaries. */
 void requests_follow_view(struct worker *worker);
 /* Call it when this node does not serve the slot. If another node leads the slot, and no helper
- * or coordinator here has a request for it, worker_known_leader then names that node. */
+ * or coordinator here has a request for it, worker_known_primary then names that node. */
 void requests_learn_route(struct worker *worker, uint16_t slot);
 /* A zone read in that slot has come back, with or without a reply: see zone_read.h. */
 void request_end_zone_read(const struct request *whole, uint16_t slot);

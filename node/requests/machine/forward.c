@@ -239,7 +239,7 @@ bool forward_send_bundle(struct request *request, struct request *parent,
 bool forward_waits_in_line(const struct request *request)
 {
     const struct worker *worker = request->worker;
-    const uint16_t peer = worker_known_leader(worker, request->slot);
+    const uint16_t peer = worker_known_primary(worker, request->slot);
     const struct link *link = peer == PEER_NONE ? NULL : worker->links->by_peer[peer];
     return link != NULL && worker->routes[request->slot].recalled &&
            window_moves(&link->window, worker->overload.now_us) && !link->window.was_empty;

@@ -56,7 +56,7 @@ enum request_state {
 /*
  * What a request waits for. To add a reason, list it under its state and give it a name in
  * request.c. Call request_wait where the request has to stop, and an event of advance.h when it can
- * continue. The reasons from WAIT_GROUPS to WAIT_LEADER need no event: such a request is *held*,
+ * continue. The reasons from WAIT_GROUPS to WAIT_PRIMARY need no event: such a request is *held*,
  * and the worker retries it every 10 ms.
  */
 enum wait_reason {
@@ -70,7 +70,7 @@ enum wait_reason {
     WAIT_SLOT,      /* a long command or a transaction has locked the slot */
     WAIT_BACKLOG,   /* the disk, a replica or an index is too far behind: execute/backlog.h */
     WAIT_FLASH,     /* its values are being read from flash */
-    WAIT_LEADER,    /* no node serves the slot now, or its primary cannot be reached */
+    WAIT_PRIMARY,   /* no node serves the slot now, or its primary cannot be reached */
     /* STATE_UNDER_WAY */
     WAIT_PEER,        /* the response of the node to which it was forwarded */
     WAIT_HELPER,      /* a helper thread executes it: see long_command.h */
@@ -312,14 +312,14 @@ static inline enum request_state state_of_wait(enum wait_reason reason)
 /* True if a request that waits for this reason is held: the worker retries it every 10 ms. */
 static inline bool wait_is_held(enum wait_reason reason)
 {
-    return reason >= WAIT_GROUPS && reason <= WAIT_LEADER;
+    return reason >= WAIT_GROUPS && reason <= WAIT_PRIMARY;
 }
 
 /* True if the wait grows with the load, and is neither a client's wish nor a failure. A wait for
  * flash must not make other clients wait. */
 static inline bool wait_is_load(enum wait_reason reason)
 {
-    return (reason >= WAIT_EARLIER && reason <= WAIT_TRANSACTION && reason != WAIT_LEADER &&
+    return (reason >= WAIT_EARLIER && reason <= WAIT_TRANSACTION && reason != WAIT_PRIMARY &&
             reason != WAIT_FLASH) ||
            reason == WAIT_REPLICAS;
 }

@@ -123,7 +123,7 @@ uint16_t zone_read_find_replica(const struct request *whole, const struct comman
 {
     struct worker *worker = whole->worker;
     if (!worker->knows_zone_replicas || whole->connection == NULL || command != whole->command ||
-        worker_known_leader(worker, slot) == PEER_NONE || worker->zone_replicas[slot] == 0) {
+        worker_known_primary(worker, slot) == PEER_NONE || worker->zone_replicas[slot] == 0) {
         return PEER_NONE;
     }
     const uint16_t peer = (uint16_t)(worker->zone_replicas[slot] - 1);

@@ -19,7 +19,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Call it when the slot's route has got its leader. */
+/* Call it when the slot's route has got its primary. */
 void zone_read_learn_route(struct worker *worker, uint16_t slot);
 
 /* The peer to which the command may go as a zone read. PEER_NONE: it goes to the primary. */

@@ -267,18 +267,19 @@ static void ask_here(struct slot_query *query, struct slot_list list, bool again
 }
 
 /* The slot's primary, as an index into view->nodes; PLACEMENT_NONE = none. */
-static uint16_t leader_of(const struct view *view, uint16_t slot)
+static uint16_t primary_of(const struct view *view, uint16_t slot)
 {
     uint16_t owners[COPIES_MAX];
     return view == NULL || view_owners(view, slot, owners) == 0 ? PLACEMENT_NONE : owners[0];
 }
 
-static void ask_leader(struct slot_query *query, uint16_t leader, struct slot_list list, bool again)
+static void ask_primary(struct slot_query *query, uint16_t primary, struct slot_list list,
+                        bool again)
 {
     const struct request *request = query->parent->request;
     struct node *node = request->worker->node;
-    if (list.count > 1 && leader != PLACEMENT_NONE) {
-        const struct node_id *id = &request->worker->view->nodes[leader].id;
+    if (list.count > 1 && primary != PLACEMENT_NONE) {
+        const struct node_id *id = &request->worker->view->nodes[primary].id;
         if (node_id_equal(id, &node->id)) {
             ask_here(query, list, again);
             return;
@@ -295,7 +296,7 @@ static void ask_leader(struct slot_query *query, uint16_t leader, struct slot_li
 }
 
 /* Groups the slots by primary, and queries each group. Overwrites the list. */
-static void ask_leaders(struct slot_query *query, struct slot_list list, bool again)
+static void ask_primaries(struct slot_query *query, struct slot_list list, bool again)
 {
     const struct view *view = worker_view(query->parent->join.worker);
     struct slot_list group = {malloc(2 * list.count * sizeof(*list.slots)), 0};
@@ -303,23 +304,23 @@ static void ask_leaders(struct slot_query *query, struct slot_list list, bool ag
         take(query, list.slots[0], NO_MEMORY);
         return;
     }
-    uint16_t *leaders = group.slots + list.count;
+    uint16_t *primaries = group.slots + list.count;
     for (size_t i = 0; i < list.count; i++) {
-        leaders[i] = leader_of(view, list.slots[i]);
+        primaries[i] = primary_of(view, list.slots[i]);
     }
     while (list.count > 0 && !query->parent->join.has_result) {
-        const uint16_t leader = leaders[0];
+        const uint16_t primary = primaries[0];
         const size_t count = list.count;
         group.count = list.count = 0;
         /* Branch-free, because a branch would be unpredictable. */
         for (size_t i = 0; i < count; i++) {
-            const bool belongs = leaders[i] == leader;
+            const bool belongs = primaries[i] == primary;
             group.slots[group.count] = list.slots[list.count] = list.slots[i];
-            leaders[list.count] = leaders[i];
+            primaries[list.count] = primaries[i];
             group.count += belongs;
             list.count += !belongs;
         }
-        ask_leader(query, leader, group, again);
+        ask_primary(query, primary, group, again);
     }
     free(group.slots);
 }
@@ -334,7 +335,7 @@ void slot_query_take_child(struct slot_query *query, struct request *child)
     } else if (blocked->outdated) {
         const bool waiting = join->waiting;
         join->waiting = false; /* a new child that replies at once must not end the join here */
-        ask_leaders(query, (struct slot_list){blocked->slots, blocked->slot_count}, true);
+        ask_primaries(query, (struct slot_list){blocked->slots, blocked->slot_count}, true);
         join->waiting = waiting;
     } else if (reply.size == 0 && blocked->collected) {
         take(query, blocked->served->slot, reply_in(&blocked->answer));
@@ -396,7 +397,7 @@ void slot_query_start(struct slot_query *query, const struct bytes *argv, size_t
     if (list.slots == NULL) {
         take(query, 0, NO_MEMORY);
     } else {
-        ask_leaders(query, list, requester_is_peer(query->parent->request->requester));
+        ask_primaries(query, list, requester_is_peer(query->parent->request->requester));
     }
     free(list.slots);
     join_wait(&query->parent->join);

@@ -38,7 +38,7 @@
 
 #define QUEUED_MS 50     /* between two checks of the place in the lock queue */
 #define SILENCE_MS 1000  /* restart after so long without a reply */
-#define NO_NODE_MS 10    /* before the next attempt, if a slot had no leader */
+#define NO_NODE_MS 10    /* before the next attempt, if a slot had no primary */
 #define ROUNDS_AT_ONCE 2 /* local rounds that run without yielding, however long they take */
 /* How long a transaction on all keys waits here for a key move to end, in case only our view lags.
  * After that the client's node must wait (requests/machine/moving_keys.h), or the move would

@@ -60,10 +60,10 @@ struct ballot_part *decision_include(struct coordinator *self, const struct step
     return part;
 }
 
-/* True if the slot is to be asked for its vote now. `leader`: see rpc_leader. */
-static bool is_due(const struct coordinator *self, const struct ballot_part *part, uint16_t leader)
+/* True if the slot is to be asked for its vote now. `primary`: see rpc_primary. */
+static bool is_due(const struct coordinator *self, const struct ballot_part *part, uint16_t primary)
 {
-    return self->stage == STAGE_VOTES || leader != PEER_HERE || part->may_write ||
+    return self->stage == STAGE_VOTES || primary != PEER_HERE || part->may_write ||
            part->hold == 0 || self->is_read_elsewhere;
 }
 
@@ -72,8 +72,8 @@ static bool is_due(const struct coordinator *self, const struct ballot_part *par
 static void ask_node(struct coordinator *self, const char *command, size_t first, bool others)
 {
     struct ballot *ballot = &self->ballot;
-    const uint16_t leader = rpc_leader(self->worker, ballot->parts[first].slot);
-    if (!is_due(self, &ballot->parts[first], leader)) {
+    const uint16_t primary = rpc_primary(self->worker, ballot->parts[first].slot);
+    if (!is_due(self, &ballot->parts[first], primary)) {
         return;
     }
     struct transaction_head head = self->head;
@@ -83,8 +83,8 @@ static void ask_node(struct coordinator *self, const char *command, size_t first
     head.may_free = !self->is_read_elsewhere;
     for (size_t i = first + 1; others && i < ballot->count; i++) {
         struct ballot_part *part = &ballot->parts[i];
-        if (!part->asked && is_due(self, part, leader) &&
-            rpc_leader(self->worker, part->slot) == leader) {
+        if (!part->asked && is_due(self, part, primary) &&
+            rpc_primary(self->worker, part->slot) == primary) {
             part->asked = true;
             head.slot = part->slot;
             head.hold = part->hold;

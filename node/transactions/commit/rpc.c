@@ -17,7 +17,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-uint16_t rpc_leader(const struct worker *worker, uint16_t slot)
+uint16_t rpc_primary(const struct worker *worker, uint16_t slot)
 {
     uint16_t owners[COPIES_MAX];
     const struct view *view = worker->view;
@@ -107,7 +107,7 @@ bool rpc_send(struct join *join, const struct rpc *rpc)
 {
     assert(join->at_most_once);
     struct worker *worker = join->worker;
-    const uint16_t peer = rpc_leader(worker, rpc->head->slot);
+    const uint16_t peer = rpc_primary(worker, rpc->head->slot);
     const bool here = peer == PEER_HERE;
     const bool possible = peer != PEER_NONE && !atomic_load(&worker->node->stopping);
     struct request *child = possible ? join_add(join, rpc->head->slot) : NULL;
@@ -182,11 +182,11 @@ bool rpc_send_to_all(struct join *join, const struct rpc *rpc, const struct comm
 static bool settle_some(struct join *join, struct transaction_head head, const uint16_t *slots,
                         size_t count, bool commits)
 {
-    uint16_t leaders[REQUEST_SLOTS_MAX];
+    uint16_t primaries[REQUEST_SLOTS_MAX];
     bool is_told[REQUEST_SLOTS_MAX] = {false};
     bool all = true;
     for (size_t i = 0; i < count; i++) {
-        leaders[i] = count > 1 ? rpc_leader(join->worker, slots[i]) : PEER_NONE;
+        primaries[i] = count > 1 ? rpc_primary(join->worker, slots[i]) : PEER_NONE;
     }
     for (size_t first = 0; first < count; first++) {
         uint16_t more[REQUEST_SLOTS_MAX];
@@ -195,7 +195,7 @@ static bool settle_some(struct join *join, struct transaction_head head, const u
             continue;
         }
         for (size_t i = first + 1; i < count; i++) {
-            if (leaders[i] == leaders[first]) {
+            if (primaries[i] == primaries[first]) {
                 is_told[i] = true;
                 more[more_count++] = htole16(slots[i]);
             }

@@ -59,6 +59,6 @@ void rpc_execute(struct worker *helper, const struct rpc *rpc, struct buf *reply
 #define PEER_HERE (PEER_NONE - 1)
 /* The peer that is the slot's primary in the present view, or PEER_HERE. PEER_NONE if the slot has
  * no primary. */
-uint16_t rpc_leader(const struct worker *worker, uint16_t slot);
+uint16_t rpc_primary(const struct worker *worker, uint16_t slot);
 
 #endif

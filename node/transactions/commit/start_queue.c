@@ -57,7 +57,7 @@ void start_queue_add(struct start_queue *queue, struct coordinator *self, uint64
 static bool awaits_lock(struct coordinator *self, uint16_t index)
 {
     struct slot *slot = &self->worker->node->slots[index];
-    if (self->start.lock_waits == LOCK_WAITS_MAX || rpc_leader(self->worker, index) != PEER_HERE ||
+    if (self->start.lock_waits == LOCK_WAITS_MAX || rpc_primary(self->worker, index) != PEER_HERE ||
         !slot_try_lock(slot)) {
         return false;
     }

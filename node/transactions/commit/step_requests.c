@@ -42,7 +42,7 @@ struct transaction_head step_head(const struct coordinator *self, const struct s
 }
 
 /* By the view's table: view_slot_is_served would compute the slot's placement for each step. */
-static bool has_syncing_leader(const struct view *view, uint16_t slot)
+static bool has_syncing_primary(const struct view *view, uint16_t slot)
 {
     uint16_t owners[COPIES_MAX];
     return view != NULL && view_owners(view, slot, owners) > 0 &&
@@ -69,8 +69,8 @@ static void ask_alone(struct coordinator *self, struct step *step, bool is_last)
         self->lost = true; /* the move can end only if we release our slots */
         return;
     }
-    if (step->command == NULL && has_syncing_leader(self->worker->view, step->slot)) {
-        /* That leader may need refills of our slots before it serves. */
+    if (step->command == NULL && has_syncing_primary(self->worker->view, step->slot)) {
+        /* That primary may need refills of our slots before it serves. */
         self->lost = self->lacks_node = true;
         return;
     }
@@ -155,8 +155,8 @@ static void group_steps(struct coordinator *self)
     size_t requests = 0;
     size_t steps = 0; /* in these requests */
     for (struct step *step = plan_steps(self->plan); step != NULL; step = step->next) {
-        const bool needs_leader = step->command == NULL && !self->is_long;
-        step->leader = needs_leader ? rpc_leader(self->worker, step->slot) : PEER_NONE;
+        const bool needs_primary = step->command == NULL && !self->is_long;
+        step->primary = needs_primary ? rpc_primary(self->worker, step->slot) : PEER_NONE;
         step->goes_alone = !may_share(self, step);
         step->companion = NULL;
         if (step->goes_alone) {
@@ -167,7 +167,7 @@ static void group_steps(struct coordinator *self)
             steps = 1;
         }
         size_t at = 0;
-        while (at < requests && lasts[at]->leader != step->leader) {
+        while (at < requests && lasts[at]->primary != step->primary) {
             at++;
         }
         if (at < requests) {
@@ -234,7 +234,7 @@ static void begin_last_round(struct coordinator *self)
     bool writes = false;
     bool refused = false;
     for (struct step *at = plan_steps(self->plan); at != NULL && !self->lost; at = at->next) {
-        const bool here = at->leader == PEER_HERE;
+        const bool here = at->primary == PEER_HERE;
         writes = writes || (at->batch.flags & COMMAND_WRITE) != 0;
         any_remote = any_remote || !here;
         if (here && !at->asked) {

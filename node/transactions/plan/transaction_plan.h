@@ -35,7 +35,7 @@ struct step {
     struct step *next;
     const struct command *command; /* of a step on all nodes, which has no batch; else NULL */
     uint16_t slot;                 /* FRAME_NO_SLOT for a step on all nodes */
-    uint16_t leader;               /* for the coordinator: see rpc_leader */
+    uint16_t primary;              /* for the coordinator: see rpc_primary */
     int protocol;                  /* of its replies */
     struct step_batch batch;
     const struct bytes *argv; /* the batch as one command */

@@ -11,15 +11,15 @@ from torc_cluster import Cluster, Node, parse_info, slot_of, wait_until
 
 def test_the_node_that_executes_a_command_counts_it(cluster):
     keys = [f"counted:{i}" for i in range(60)]
-    leaders = cluster.primaries()
+    primaries = cluster.primaries()
     reset(cluster)
     for key in keys:
         cluster[0].client().set(key, "value")
     assert list(cluster[0].client().scan_iter("counted:*", count=1000))
     for node in cluster.nodes:
         figures = command_figures(node)
-        led = sum(leaders[slot_of(key)] is node for key in keys)
-        assert figures["set"]["calls"] == led > 0
+        key_count = sum(primaries[slot_of(key)] is node for key in keys)
+        assert figures["set"]["calls"] == key_count > 0
         assert figures["set"]["usec"] > 0
         assert figures["scan"]["calls"] > 0
         assert figures["set"]["failed_calls"] == figures["set"]["rejected_calls"] == 0
@@ -29,29 +29,29 @@ def test_the_node_that_executes_a_command_counts_it(cluster):
 
 def test_errors_by_name_and_command(cluster):
     key = "kind"
-    leader = cluster.primary(key)
-    other = next(node for node in cluster.nodes if node is not leader)
+    primary = cluster.primary(key)
+    other = next(node for node in cluster.nodes if node is not primary)
     other.client().lpush(key, 1)
     reset(cluster)
-    with leader.raw() as raw, other.raw(direct=True) as elsewhere:
+    with primary.raw() as raw, other.raw(direct=True) as elsewhere:
         for words in (("GET", key), ("GET",), ("NOSUCH",), ("SET", key, 1, "XX", "NX")):
             assert isinstance(raw.attempt(*words), Exception)
         assert str(elsewhere.attempt("GET", key)).startswith("MOVED")
-    assert errors(leader) == {"WRONGTYPE": 1, "ERR": 3}
+    assert errors(primary) == {"WRONGTYPE": 1, "ERR": 3}
     assert errors(other) == {"MOVED": 1}
-    assert int(parse_info(leader.ask("INFO", "stats"))["total_error_replies"]) == 4
-    figures = command_figures(leader)
+    assert int(parse_info(primary.ask("INFO", "stats"))["total_error_replies"]) == 4
+    figures = command_figures(primary)
     assert [figures["get"][name] for name in ("calls", "failed_calls", "rejected_calls")] == [1, 1, 1]
     assert command_figures(other)["get"]["rejected_calls"] == 1
 
 
 def test_transient_errors_count_once_at_the_node_of_the_client(cluster):
-    leader = cluster.primary("kind")
-    other = next(node for node in cluster.nodes if node is not leader)
+    primary = cluster.primary("kind")
+    other = next(node for node in cluster.nodes if node is not primary)
     reset(cluster)
-    for node in (leader, other, other):
+    for node in (primary, other, other):
         assert "TRYAGAIN" in str(node.ask("EVAL", "return redis.error_reply('TRYAGAIN x')", 1, "kind"))
-    assert (errors(leader), errors(other)) == ({"TRYAGAIN": 1}, {"TRYAGAIN": 2})
+    assert (errors(primary), errors(other)) == ({"TRYAGAIN": 1}, {"TRYAGAIN": 2})
 
 
 def test_an_error_that_another_thread_replies_is_counted(cluster):
@@ -61,16 +61,16 @@ def test_an_error_that_another_thread_replies_is_counted(cluster):
 
 
 def test_a_blocking_command_counts_once_it_has_its_answer(cluster):
-    leader = cluster.primary("queue")
+    primary = cluster.primary("queue")
     reset(cluster)
-    with leader.raw() as waiting, leader.raw() as tired:
+    with primary.raw() as waiting, primary.raw() as tired:
         waiting.send(b"BLPOP queue 0\r\n")
-        wait_until(lambda: parse_info(leader.ask("INFO", "clients"))["blocked_clients"] == "1")
+        wait_until(lambda: parse_info(primary.ask("INFO", "clients"))["blocked_clients"] == "1")
         assert tired.command("BLPOP", "queue", 0.01) is None
-        assert command_figures(leader)["blpop"]["calls"] == 1
-        leader.client().rpush("queue", 1)
+        assert command_figures(primary)["blpop"]["calls"] == 1
+        primary.client().rpush("queue", 1)
         assert waiting.reply() == [b"queue", b"1"]
-    assert command_figures(leader)["blpop"]["calls"] == 2
+    assert command_figures(primary)["blpop"]["calls"] == 2
 
 
 def test_rates_of_the_last_second(cluster):

@@ -203,8 +203,8 @@ def test_an_owner_without_memory_for_a_large_slot_is_taken_out_first(new_cluster
 @pytest.mark.counted
 def test_a_node_that_leads_nothing_passes_large_values_on(new_cluster):
     cluster = new_cluster(2, OPTIONS)
-    leader, follower = cluster.nodes
-    assert leader.ask("CLUSTER", "FAILOVER") == b"OK"
+    primary, follower = cluster.nodes
+    assert primary.ask("CLUSTER", "FAILOVER") == b"OK"
     wait_until(lambda: figure(follower, "slots_primary") == 0)
     fill_up(cluster)
     key = key_for(lambda slot: True)

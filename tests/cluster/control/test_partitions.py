@@ -168,14 +168,14 @@ def test_a_node_cut_off_and_then_killed_has_acknowledged_nothing_alone(scene):
     made = scene()
     cluster, victim = made.cluster, made.cluster[1]
     primaries = cluster.primaries()
-    led = [key for key in map("alone:{}".format, range(150)) if primaries[slot_of(key)] is victim]
-    for key in led:
+    its_keys = [key for key in map("alone:{}".format, range(150)) if primaries[slot_of(key)] is victim]
+    for key in its_keys:
         assert cluster[0].ask("SET", key, "before") == b"OK"
-    wait_recovered(cluster, [*made.keys(), *led])
+    wait_recovered(cluster, [*made.keys(), *its_keys])
     before = max(made.epochs())
-    connections = [victim.raw(limit=5) for _ in led]
+    connections = [victim.raw(limit=5) for _ in its_keys]
     made.network.isolate(1)
-    for key, connection in zip(led, connections):
+    for key, connection in zip(its_keys, connections):
         connection.send(encode("SET", key, "alone"))
     made.during(0.7 * made.lease)
     victim.kill()
@@ -187,7 +187,7 @@ def test_a_node_cut_off_and_then_killed_has_acknowledged_nothing_alone(scene):
     victim.start().wait_answers()
     made.heal(after=before)
     made.check()
-    for key, known in zip(led, acknowledged):
+    for key, known in zip(its_keys, acknowledged):
         value = cluster[0].ask("GET", key)
         assert value == b"alone" or (value == b"before" and not known), f"{key}: {value}, {known}"
 

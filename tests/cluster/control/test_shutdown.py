@@ -87,14 +87,14 @@ def test_cluster_failover_makes_a_node_lead_what_it_copies(loaded):
     every node see a pause and no error, and nothing is lost."""
     cluster, history = loaded()
     node = cluster[1]
-    led = led_by(cluster, node)
+    primary_slots = led_by(cluster, node)
     copied = node.client().info("torc")["slots_replica"]
     assert copied > 0
     began = time.monotonic()
     assert node.ask("CLUSTER", "FAILOVER") == b"OK"
-    wait_until(lambda: len(led_by(cluster, node)) >= len(led) + copied, 15,
+    wait_until(lambda: len(led_by(cluster, node)) >= len(primary_slots) + copied, 15,
                "the node leads what it held a copy of")
-    assert led <= led_by(cluster, node)
+    assert primary_slots <= led_by(cluster, node)
     history.wait_progress()
     wait_recovered(cluster, keys(history))
     no_errors(history, began)

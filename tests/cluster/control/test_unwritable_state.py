@@ -18,7 +18,7 @@ def test_a_node_that_cannot_write_its_state_does_not_keep_others_from_failing_ov
     for key in keys:
         cluster[0].client().set(key, "value")
     cluster.wait_copied(keys)
-    led = [key for key in keys if cluster.primary(key).index == 1]
+    its_keys = [key for key in keys if cluster.primary(key).index == 1]
     shutil.rmtree(cluster[2].state_dir)
     cluster[1].kill()
-    wait_until(lambda: not lacking(cluster, led, b"value"), 20, "the killed node's slots are served")
+    wait_until(lambda: not lacking(cluster, its_keys, b"value"), 20, "the killed node's slots are served")

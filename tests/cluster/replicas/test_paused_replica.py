@@ -22,8 +22,8 @@ def test_a_replica_that_was_paused_holds_what_was_written_meanwhile(new_cluster)
         assert client.set(key, "meanwhile")
     cluster[2].resume()
     wait_until(cluster.formed, 30, "the resumed node is back")
-    led = [key for key in keys if cluster.primary(key).index == 1]
-    cluster.wait_copied(led)
+    its_keys = [key for key in keys if cluster.primary(key).index == 1]
+    cluster.wait_copied(its_keys)
     cluster[1].kill()
-    wait_until(lambda: not lacking(cluster, led, b"meanwhile"), 20,
+    wait_until(lambda: not lacking(cluster, its_keys, b"meanwhile"), 20,
                "the resumed node has every write that was made without it")

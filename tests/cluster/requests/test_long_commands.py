@@ -43,8 +43,8 @@ def test_a_long_stream_is_read_at_once(new_cluster, forwarded):
     cluster = new_cluster(2, ["--threads", "1"])
     table = cluster.primaries()
     node = cluster[0]
-    leader = cluster[1] if forwarded else node
-    key = key_for(lambda slot: table[slot] is leader)
+    primary = cluster[1] if forwarded else node
+    key = key_for(lambda slot: table[slot] is primary)
     with node.raw(limit=60) as busy:
         for first in range(1, MEMBERS, 1000):
             busy.send(b"".join(encode("XADD", key, number, "f", number)

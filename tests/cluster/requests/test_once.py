@@ -93,12 +93,12 @@ class Load:
     def __init__(self, cluster):
         self.cluster = cluster
         table = cluster.primaries()
-        led = [key_for(lambda slot: table[slot] is cluster[VICTIM], f"once:{number}")
-               for number in range(4)]
+        tags = [key_for(lambda slot: table[slot] is cluster[VICTIM], f"once:{number}")
+                for number in range(4)]
         # Tags keep what belongs together in one slot; what each writer has for itself is beside it.
-        self.keys = {"set": "{%s}set:" % led[0], "counter": led[1], "list": "{%s}list:" % led[2],
-                     "shared": led[3]}
-        self.slots = {slot_of(key) for key in led}
+        self.keys = {"set": "{%s}set:" % tags[0], "counter": tags[1], "list": "{%s}list:" % tags[2],
+                     "shared": tags[3]}
+        self.slots = {slot_of(key) for key in tags}
         self.writers = [Writer(cluster[index], f"w{index}{letter}", self.keys)
                         for index in AT for letter in "ab"]
         for writer in self.writers:

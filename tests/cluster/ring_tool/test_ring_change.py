@@ -172,8 +172,9 @@ def test_of_two_at_once_one_is_refused(slow_cluster):
     expect_keys(cluster)
     out = well(cluster, "rebalance", "--by", "slots", "--yes", "--watch")
     assert "The change is done" in out or "The change is made" in out
-    led = collections.Counter(cluster.primaries().values())
-    assert all(abs(led[node] / 4096 - 1) < 0.03 for node in cluster.nodes), (led.values(), weights(cluster))
+    counts = collections.Counter(cluster.primaries().values())
+    assert all(abs(counts[node] / 4096 - 1) < 0.03 for node in cluster.nodes), \
+        (counts.values(), weights(cluster))
 
 
 def test_bytes_are_evened_out(cluster):

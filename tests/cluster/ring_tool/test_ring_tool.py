@@ -70,10 +70,10 @@ def test_status_as_json_agrees_with_the_nodes(cluster):
     status = wait_until(counted, 10, "each key is counted once")
     assert status["copies"] == 2 and status["warnings"] == []
     assert status["slots_without_owner"] == status["slots_short"] == 0
-    leaders = [node.direct_port for node in cluster.primaries().values()]
+    primaries = [node.direct_port for node in cluster.primaries().values()]
     for node in status["nodes"]:
-        led = leaders.count(node["direct_port"])
-        assert node["primaries"] == led
+        primary_slots = primaries.count(node["direct_port"])
+        assert node["primaries"] == primary_slots
         assert node["weight"] == node["weight_asked"] == 1
         assert node["version"] and node["lease_ms_left"] > 0 and node["lag_bytes"] is not None
         assert node["id"] == node_at(cluster, node["direct_port"]).ask("CLUSTER", "MYID").decode()

@@ -14,12 +14,12 @@ pytestmark = pytest.mark.failover
 
 def restart(cluster, node, program):
     """The node loses its memory, and leads its slots again after a refill."""
-    before, led = epoch(cluster, node), cluster.primaries()
+    before, primaries = epoch(cluster, node), cluster.primaries()
     node.kill()
     node.program = program
     node.start().wait_answers()
     wait_recovered(cluster, after=before)
-    wait_until(lambda: cluster.primaries() == led, 15, "it leads its slots again")
+    wait_until(lambda: cluster.primaries() == primaries, 15, "it leads its slots again")
 
 
 @each_of(from_level(6))

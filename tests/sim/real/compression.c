@@ -43,10 +43,10 @@ REPLACE(int, compression_create, struct node *node)
     return result;
 }
 
-bool __real_compression_will_make_room(const struct node *node, bool in_led);
-REPLACE(bool, compression_will_make_room, const struct node *node, bool in_led)
+bool __real_compression_will_make_room(const struct node *node, bool in_primary);
+REPLACE(bool, compression_will_make_room, const struct node *node, bool in_primary)
 {
-    return !is_planted(EVICTS_FIRST) && __real_compression_will_make_room(node, in_led);
+    return !is_planted(EVICTS_FIRST) && __real_compression_will_make_room(node, in_primary);
 }
 
 int64_t __real_compression_make_room(struct worker *thread, int64_t wanted);

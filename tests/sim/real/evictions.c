@@ -28,14 +28,14 @@ struct gauge {
 static struct watched {
     const struct process *process; /* whose node may be looked at; NULL = none */
     struct gauge whole;            /* all keys, and what requests have or await */
-    struct gauge led;              /* the led slots, against their share */
-    struct gauge led_with_loans;
-    struct gauge kept; /* led keys that may not be evicted, and new keys, against that share */
+    struct gauge primary;          /* the primary slots, against their share */
+    struct gauge primary_with_loans;
+    struct gauge kept; /* kept and new keys of the primary slots, against that share */
     struct low_point {
         int64_t bytes;
         uint64_t since;
-    } low_points[2];  /* of all keys, in this period of COUNT_LAG and in the last */
-    int64_t kept_led; /* at the last look at every key */
+    } low_points[2];      /* of all keys, in this period of COUNT_LAG and in the last */
+    int64_t kept_primary; /* at the last look at every key */
     struct gauge file;
 } watched[NODE_HOSTS];
 
@@ -84,16 +84,16 @@ static int64_t room_at(unsigned host)
     return room * (100 - GAP_PERCENT) / 100;
 }
 
-/* The led slots' part of `bytes`. */
-static int64_t led_share(const struct node *node, int64_t bytes)
+/* The primary slots' part of `bytes`. */
+static int64_t primary_share(const struct node *node, int64_t bytes)
 {
-    int64_t led = 0;
+    int64_t primary = 0;
     int64_t held = 0;
     for (unsigned i = 0; i < SLOT_COUNT; i++) {
-        led += node->slots[i].copy.role == COPY_PRIMARY;
+        primary += node->slots[i].copy.role == COPY_PRIMARY;
         held += node->slots[i].copy.role != COPY_NONE;
     }
-    return held == 0 ? 0 : bytes * led / held;
+    return held == 0 ? 0 : bytes * primary / held;
 }
 
 /* By how much the keys have grown in the last one or two periods of COUNT_LAG. */
@@ -115,28 +115,28 @@ static void measure_memory(unsigned host)
         return;
     }
     int64_t all = (int64_t)store_eviction_memory(node->store);
-    int64_t led = all;
+    int64_t primary = all;
     for (const struct slot *slot = node->slots; slot < node->slots + SLOT_COUNT; slot++) {
         size_t bytes = databases_memory(slot->incoming);
         for (struct keyspace *keys = slot_keys(slot); keys != NULL; keys = keyspace_next(keys)) {
             bytes += keyspace_memory(keys) + keyspace_journal_memory(keys);
         }
         all += (int64_t)bytes;
-        led += slot->copy.role == COPY_PRIMARY ? (int64_t)bytes : 0;
+        primary += slot->copy.role == COPY_PRIMARY ? (int64_t)bytes : 0;
     }
     const int64_t indexes = (int64_t)store_derived_memory(node->store);
-    led += indexes * led / (all + 1);
+    primary += indexes * primary / (all + 1);
     int64_t loans = atomic_load(&node->ledger.wanted) + atomic_load(&node->ledger.refused);
     for (enum account account = 0; account < ACCOUNTS; account++) {
         loans += (int64_t)ledger_balance(&node->ledger, account);
     }
-    const int64_t share = led_share(node, room_at(host));
+    const int64_t share = primary_share(node, room_at(host));
     set_gauge(&watched[host].whole, all + indexes + loans, room_at(host));
     if (share > 0) {
-        set_gauge(&watched[host].led, led, share);
-        set_gauge(&watched[host].led_with_loans, led + loans, share);
+        set_gauge(&watched[host].primary, primary, share);
+        set_gauge(&watched[host].primary_with_loans, primary + loans, share);
         const int64_t new_bytes = note_growth(&watched[host], all) + loans;
-        set_gauge(&watched[host].kept, watched[host].kept_led + new_bytes, share);
+        set_gauge(&watched[host].kept, watched[host].kept_primary + new_bytes, share);
     }
 }
 
@@ -194,10 +194,10 @@ static void measure_kept(unsigned host)
     if (node == NULL || !scenario.memory_is_limited) {
         return;
     }
-    watched[host].kept_led = 0;
+    watched[host].kept_primary = 0;
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
         if (node->slots[slot].copy.role == COPY_PRIMARY) {
-            watched[host].kept_led += walk_slot(node, slot).kept_bytes;
+            watched[host].kept_primary += walk_slot(node, slot).kept_bytes;
         }
     }
 }
@@ -214,19 +214,19 @@ static void measure_file(unsigned host)
     for (uint32_t page = 0; page < file->page_count; page++) {
         used_pages += atomic_load(&file->counts.pages[page]) != 0;
     }
-    int64_t led = 0;
+    int64_t primary = 0;
     int64_t stubs = 0;
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
         const struct contents contents = walk_slot(node, slot);
-        led += node->slots[slot].copy.role == COPY_PRIMARY ? contents.absent_bytes : 0;
+        primary += node->slots[slot].copy.role == COPY_PRIMARY ? contents.absent_bytes : 0;
         stubs += contents.stub_bytes;
     }
     struct gauge *gauge = &watched[host].file;
     const int64_t pages = file->page_count;
-    const int64_t share = led_share(node, pages * (int64_t)flash_page_size(file));
+    const int64_t share = primary_share(node, pages * (int64_t)flash_page_size(file));
     set_gauge(gauge, stubs, room_at(host) * STUBS_PERCENT / 100);
     set_gauge(gauge, used_pages, pages - FLASH_PAGES_FOR_COLLECTOR - pages / SPARE_SHARE);
-    set_gauge(gauge, led, share * CAPACITY_FLASH_PERCENT / 100);
+    set_gauge(gauge, primary, share * CAPACITY_FLASH_PERCENT / 100);
 }
 
 /* Each slot counts with its largest copy, since its primary may be dead. */
@@ -285,10 +285,10 @@ static bool was_full_at(unsigned host, uint64_t since, uint64_t more)
 {
     const struct watched *at = &watched[host];
     measure_memory(host);
-    return since < at->whole.reached_until || since < at->led_with_loans.reached_until ||
-           (node_at(host) != NULL &&
-            (would_reach(&at->whole, more, room_at(host)) ||
-             would_reach(&at->led_with_loans, more, led_share(node_at(host), room_at(host)))));
+    return since < at->whole.reached_until || since < at->primary_with_loans.reached_until ||
+           (node_at(host) != NULL && (would_reach(&at->whole, more, room_at(host)) ||
+                                      would_reach(&at->primary_with_loans, more,
+                                                  primary_share(node_at(host), room_at(host)))));
 }
 
 bool evictions_node_was_full(uint64_t since, uint64_t more)
@@ -365,8 +365,8 @@ static bool another_was_full(const struct watched *own)
     return false;
 }
 
-/* The led slots borrow free memory, but not for kept keys. Only a count tells which keys those are,
- * so keys that have come since then, or are arriving, may be kept too. */
+/* The primary slots borrow free memory, but not for kept keys. Only a count tells which keys those
+ * are, so keys that have come since then, or are arriving, may be kept too. */
 static bool is_held_to_share(const struct watched *own)
 {
     const struct node *node = host_self()->node;
@@ -377,8 +377,8 @@ static bool cause_holds(const struct object *victim, const struct tenant *tenant
 {
     const struct watched *own = &watched[host_self()->index];
     const bool has_share = is_held_to_share(own);
-    const bool was_full = was_reached(&own->whole) || (has_share && was_reached(&own->led));
-    const bool lacked_room = was_full || (has_share && was_reached(&own->led_with_loans));
+    const bool was_full = was_reached(&own->whole) || (has_share && was_reached(&own->primary));
+    const bool lacked_room = was_full || (has_share && was_reached(&own->primary_with_loans));
     const bool removes_group = key_groups_step(node_groups(host_self()->node)) == GROUPS_MEASURE;
     switch (last_cause) {
     case EVICTED_FOR_MEMORY: return was_full || removes_group;
@@ -407,7 +407,7 @@ static void check_eviction(const struct worker *worker, const struct keyspace *k
              "%s evicts %.*s with the cause %s. In %% of their limits: the node %ld, its led slots "
              "%ld, their kept and new keys %ld, their flash %ld, the tenant %ld",
              host_self()->name, (int)key.size, key.data, eviction_cause_name(last_cause),
-             (long)own->whole.percent, (long)own->led.percent, (long)own->kept.percent,
+             (long)own->whole.percent, (long)own->primary.percent, (long)own->kept.percent,
              (long)own->file.percent, tenant == NULL ? 0 : (long)tenant_gauges[tenant->id].percent);
     }
 }

@@ -53,14 +53,14 @@ static const struct reply *call_directly(struct client *client, const char *comm
     static const struct reply given_up = {.type = REPLY_FAILURE, .text = "TRYAGAIN"};
     for (unsigned redirects = 0;; redirects++) {
         const struct reply *reply = client_call(client, "%s %s %u", command, key, number);
-        struct host *leader = redirection(reply, key);
-        if (leader == NULL) {
+        struct host *primary = redirection(reply, key);
+        if (primary == NULL) {
             return reply;
         }
         if (redirects == REDIRECTS_MAX && scenario.is_calm) {
             fail("ports", "%s is redirected again and again", client->name);
         }
-        if (redirects == REDIRECTS_MAX || !client_connect_to(client, leader)) {
+        if (redirects == REDIRECTS_MAX || !client_connect_to(client, primary)) {
             return &given_up;
         }
     }
@@ -86,24 +86,24 @@ static void add_direct_client(void)
     scenario_add_client("direct", write_directly)->port = DIRECT_PORT;
 }
 
-/* All nodes name the same leader of a slot, and only that node serves the slot. */
+/* All nodes name the same primary of a slot, and only that node serves the slot. */
 static void check_redirections(void)
 {
     struct client direct = {.name = "checker", .port = DIRECT_PORT, .is_steady = true};
-    const struct host *leaders[LEDGERS] = {0};
+    const struct host *primaries[LEDGERS] = {0};
     for (unsigned i = 0; i < scenario.node_count; i++) {
         client_connect_to(&direct, host_at(i));
         for (unsigned ledger = 0; ledger < LEDGERS; ledger++) {
             const struct reply *reply = client_call(&direct, "LLEN %s", ledger_key(ledger));
-            const struct host *leader = redirection(reply, ledger_key(ledger));
-            if (leader == NULL) {
+            const struct host *primary = redirection(reply, ledger_key(ledger));
+            if (primary == NULL) {
                 must(&direct, reply);
-                leader = host_at(i);
+                primary = host_at(i);
             }
-            if (i > 0 && leader != leaders[ledger]) {
+            if (i > 0 && primary != primaries[ledger]) {
                 fail("ports", "the nodes disagree about who leads %s", ledger_key(ledger));
             }
-            leaders[ledger] = leader;
+            primaries[ledger] = primary;
         }
     }
     client_close(&direct);
@@ -127,8 +127,8 @@ static void check_direct(struct client *client)
 
 const struct workload direct_workload = {"direct port", 0.25, start_direct, check_direct};
 
-/* A node must not send clients to a new leader that would still send them back. That moment exists
- * in a slot that a transaction has locked: other slots are served until the new leader asks. */
+/* A node must not send clients to a new primary that would still send them back. That moment exists
+ * in a slot that a transaction has locked: other slots are served until the new primary asks. */
 void ports_redirect_during_hand_overs(struct client *client)
 {
     static unsigned lists[LISTS];
@@ -165,8 +165,8 @@ void ports_redirect_beside_a_busy_copy(struct client *client)
     must(client, client_call(client, "SET key 0"));
     for (unsigned i = 0; i < scenario.node_count; i++) {
         client_connect_to(&direct, host_at(i));
-        const struct host *leader = redirection(client_call(&direct, "SET key 1"), "key");
-        if (leader == NULL) {
+        const struct host *primary = redirection(client_call(&direct, "SET key 1"), "key");
+        if (primary == NULL) {
             continue;
         }
         redirecting++;
@@ -179,7 +179,7 @@ void ports_redirect_beside_a_busy_copy(struct client *client)
         client_send(&direct);
         fiber_sleep(20 * MS);
         spin_unlock_long(&slot->lock);
-        if (redirection(client_read(&direct), "key") != leader) {
+        if (redirection(client_read(&direct), "key") != primary) {
             fail("ports", "%s does not redirect while its copy is busy", host_at(i)->name);
         }
     }

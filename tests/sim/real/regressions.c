@@ -170,7 +170,7 @@ static void check_pair(struct client *client, const struct pair *pair)
     }
 }
 
-/* The leader executes what it gets, and dies before a response has left. What had changed nothing
+/* The primary executes what it gets, and dies before a response has left. What had changed nothing
  * was once executed again, after the write behind it. */
 void lose_responses(struct client *client)
 {
@@ -203,7 +203,7 @@ void lose_responses(struct client *client)
     scenario_end_load(client);
 }
 
-/* A large reply travels in parts, and small ones pass it. If the leader dies meanwhile, the first
+/* A large reply travels in parts, and small ones pass it. If the primary dies meanwhile, the first
  * read was once repeated after the second. The key expires in between, which shows the order. */
 void lose_a_large_reply(struct client *client)
 {
@@ -232,7 +232,7 @@ void lose_a_large_reply(struct client *client)
 }
 
 /* A transaction over slots that is refused leaves no outcome. So its earlier attempt at a former
- * leader may yet be made, as it once was after the client had been told of the refusal. A script
+ * primary may yet be made, as it once was after the client had been told of the refusal. A script
  * ends with a decision even if its write is refused, so it may tell of the refusal. */
 void refuse_a_second_attempt(struct client *client)
 {

@@ -152,12 +152,12 @@ void read_behind_a_transaction(struct client *client)
     scenario_end_load(client);
 }
 
-/* A key of one letter from `first` on, whose slot `leader` leads and `replica` copies. */
-static char find_key(char first, unsigned leader, unsigned replica)
+/* A key of one letter from `first` on, whose slot `primary` leads and `replica` copies. */
+static char find_key(char first, unsigned primary, unsigned replica)
 {
     for (char key = first; key < first + 26; key++) {
         const uint16_t slot = slot_of_key((struct bytes){&key, 1});
-        if (slot_leads(&host_at(leader)->node->slots[slot]) &&
+        if (slot_leads(&host_at(primary)->node->slots[slot]) &&
             host_at(replica)->node->slots[slot].copy.attached) {
             return key;
         }
@@ -172,24 +172,24 @@ void read_behind_shared_steps(struct client *client)
     struct client readers[NODES];
     connect_everywhere(readers);
     for (unsigned round = 0; round < 2 * NODES; round++) {
-        const unsigned leader = round % NODES;
-        const unsigned far = (leader + 1 + round / NODES) % NODES;
-        const unsigned near = NODES - leader - far;
-        const char x[] = {find_key('a', leader, far), '\0'};
-        const char y[] = {find_key('A', leader, near), '\0'};
+        const unsigned primary = round % NODES;
+        const unsigned far = (primary + 1 + round / NODES) % NODES;
+        const unsigned near = NODES - primary - far;
+        const char x[] = {find_key('a', primary, far), '\0'};
+        const char y[] = {find_key('A', primary, near), '\0'};
         struct client writer = {.name = "writer", .is_steady = true};
         client_connect_to(&writer, host_at(near));
         must(client, client_call(client, "MSET %s 0 %s 0", x, y));
         warm_up(&readers[far], x);
-        struct route *slow = network_route(host_at(leader), host_at(far));
+        struct route *slow = network_route(host_at(primary), host_at(far));
         slow->delay = LEASE / 10;
         client_queue(&writer, "MULTI");
-        client_queue(&writer, "EXISTS %c", find_key('a', near, leader));
+        client_queue(&writer, "EXISTS %c", find_key('a', near, primary));
         client_queue(&writer, "INCR %s", x);
         client_queue(&writer, "GET %s", y);
         client_queue(&writer, "EXEC");
         send_and_sleep(&writer, 3 * MS);
-        must(&readers[leader], client_call(&readers[leader], "SET %s 1", y));
+        must(&readers[primary], client_call(&readers[primary], "SET %s 1", y));
         const int64_t later = read_number(&readers[far], x);
         const struct reply *seen = must(&writer, client_read_exec(&writer, 3));
         if (seen->items[2].number == 0 && later < seen->items[1].number) {

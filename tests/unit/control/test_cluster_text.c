@@ -181,10 +181,10 @@ START_TEST(test_another_cluster)
 END_TEST
 
 /* Reads " a b-c d" and checks that it is exactly what node `index` leads. */
-static void expect_led(const struct view *view, size_t index, const char *list)
+static void expect_primary_slots(const struct view *view, size_t index, const char *list)
 {
-    static bool led[SLOT_COUNT];
-    memset(led, 0, sizeof(led));
+    static bool primary_slots[SLOT_COUNT];
+    memset(primary_slots, 0, sizeof(primary_slots));
     long last_end = -2;
     while (*list == ' ') {
         char *after = NULL;
@@ -194,7 +194,7 @@ static void expect_led(const struct view *view, size_t index, const char *list)
         ck_assert_int_ge(end, start);
         ck_assert_int_lt(end, SLOT_COUNT);
         for (long slot = start; slot <= end; slot++) {
-            led[slot] = true;
+            primary_slots[slot] = true;
         }
         last_end = end;
         list = after;
@@ -203,7 +203,7 @@ static void expect_led(const struct view *view, size_t index, const char *list)
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
         uint16_t owners[COPIES_MAX];
         bool leads = view_owners(view, (uint16_t)slot, owners) > 0 && owners[0] == index;
-        ck_assert_int_eq(led[slot], leads);
+        ck_assert_int_eq(primary_slots[slot], leads);
     }
 }
 
@@ -215,7 +215,7 @@ static void expect_line(const struct view *view, size_t index, struct buf *out, 
     ck_assert_ptr_nonnull(end);
     *end = '\0';
     ck_assert_msg(strncmp(line, prefix, strlen(prefix)) == 0, "got %.200s, want %s", line, prefix);
-    expect_led(view, index, line + strlen(prefix));
+    expect_primary_slots(view, index, line + strlen(prefix));
     buf_consume(out, (size_t)(end + 1 - line));
 }
 
@@ -335,12 +335,12 @@ START_TEST(test_summary)
     struct cluster_text *text = cluster_text_create();
     struct cluster_summary summary;
     struct view *view = make_view(4, NODES, 2, NOBODY);
-    unsigned led[NODES] = {0};
+    unsigned primary_slots[NODES] = {0};
     unsigned replicated[NODES] = {0};
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
         uint16_t owners[COPIES_MAX];
         ck_assert_uint_eq(view_owners(view, (uint16_t)slot, owners), 2);
-        led[owners[0]]++;
+        primary_slots[owners[0]]++;
         replicated[owners[1]]++;
     }
     struct cluster_member members[NODES] = {
@@ -348,10 +348,10 @@ START_TEST(test_summary)
     ck_assert_int_eq(cluster_text_summary(text, view, members, &view->nodes[1].id, &summary),
                      TORC_OK);
     ck_assert_uint_eq(summary.slots_assigned, SLOT_COUNT);
-    ck_assert_uint_eq(summary.slots_suspect, led[1]);
-    ck_assert_uint_eq(summary.slots_dead, led[2]);
+    ck_assert_uint_eq(summary.slots_suspect, primary_slots[1]);
+    ck_assert_uint_eq(summary.slots_dead, primary_slots[2]);
     ck_assert_uint_eq(summary.primary_count, 3);
-    ck_assert_uint_eq(summary.slots_primary, led[1]);
+    ck_assert_uint_eq(summary.slots_primary, primary_slots[1]);
     ck_assert_uint_eq(summary.slots_replica, replicated[1]);
     view_release(view);
 

@@ -236,13 +236,13 @@ START_TEST(test_stop)
     fill(COPY_PRIMARY);
     copy->stage = COPY_SERVING;
     copy->acting = copy->stays = true;
-    copy->leader = fake_peer(fake, 2);
+    copy->primary = fake_peer(fake, 2);
     take_slot(QUERY, EPOCH, SLOT);
     ck_assert_int_eq(bulk(POSITION_SIZE)[0], COMPLETE | ACTING);
     take_slot(STOP, EPOCH, SLOT);
     ck_assert_int_eq(bulk(POSITION_SIZE)[0], COMPLETE | ACTING);
     ck_assert(slot_serves(slot));
-    copy->leader = fake_peer(fake, 1);
+    copy->primary = fake_peer(fake, 1);
     take_slot(STOP, EPOCH + 1, SLOT); /* of another view */
     ck_assert(slot_serves(slot));
     ck_assert_uint_eq(slot->left_epoch, 0);

@@ -82,20 +82,20 @@ START_TEST(test_first_view)
                                                          : COPY_NONE;
         ck_assert_uint_eq(copy->role, wanted);
         ck_assert_uint_eq(copy->epoch, 5);
-        ck_assert_uint_eq(copy->leader,
+        ck_assert_uint_eq(copy->primary,
                           wanted == COPY_PRIMARY ? PEER_NONE : fake_peer(fake, owners[0]));
         ck_assert_uint_eq(copy->member_count, wanted == COPY_PRIMARY ? 1 : 0);
         if (wanted == COPY_PRIMARY) {
             ck_assert_uint_eq(copy->members[0].peer, fake_peer(fake, owners[1]));
         }
     }
-    size_t led = count_role(fake, COPY_PRIMARY);
+    size_t primary_slots = count_role(fake, COPY_PRIMARY);
     size_t followed = count_role(fake, COPY_FOLLOWER);
-    ck_assert_uint_gt(led, SLOT_COUNT / 4);
+    ck_assert_uint_gt(primary_slots, SLOT_COUNT / 4);
     ck_assert_uint_gt(followed, SLOT_COUNT / 4);
     ck_assert_uint_eq(count_served(fake), 0);
-    ck_assert_uint_eq(atomic_load(&fake->node.unserved_slots), led);
-    expect_state(fake, led + followed, led);
+    ck_assert_uint_eq(atomic_load(&fake->node.unserved_slots), primary_slots);
+    expect_state(fake, primary_slots + followed, primary_slots);
     ck_assert_uint_eq(fake->control.thread.peers_of_view[FAKE_SELF], PEER_NONE);
     for (size_t i = 1; i < FAKE_NODES; i++) {
         ck_assert_uint_eq(fake->control.thread.peers_of_view[i], fake_peer(fake, i));
@@ -103,9 +103,10 @@ START_TEST(test_first_view)
     }
     /* The workers are told: what they hold may go on, and members are to be attached. */
     ck_assert(atomic_load(&fake->worker.view_came));
-    ck_assert_uint_eq(fake_marked(fake), led);
+    ck_assert_uint_eq(fake_marked(fake), primary_slots);
     /* And a part of --memory is granted for what they lead. */
-    ck_assert_uint_eq((size_t)fake->node.ledger.slots.led_permille, led * 1000 / (led + followed));
+    ck_assert_uint_eq((size_t)fake->node.ledger.slots.primary_permille,
+                      primary_slots * 1000 / (primary_slots + followed));
     fake_node_destroy(fake);
 }
 END_TEST
@@ -136,13 +137,13 @@ START_TEST(test_same_owners)
     ck_assert(install(fake, 5, UP, UP, UP));
     fake_node_settle(fake);
     expect_state(fake, 0, 0);
-    size_t led = count_role(fake, COPY_PRIMARY);
-    ck_assert_uint_eq(count_served(fake), led);
+    size_t primary_slots = count_role(fake, COPY_PRIMARY);
+    ck_assert_uint_eq(count_served(fake), primary_slots);
     uint64_t term_before = term(fake);
     struct replica_stream *streams[] = {fake_stream(fake, 1), fake_stream(fake, 2)};
     ck_assert(install(fake, 6, UP, UP, UP));
     expect_state(fake, 0, 0);
-    ck_assert_uint_eq(count_served(fake), led);
+    ck_assert_uint_eq(count_served(fake), primary_slots);
     ck_assert_uint_eq(atomic_load(&fake->node.unserved_slots), 0);
     ck_assert_uint_eq(term(fake), term_before);
     for (size_t i = 0; i < 2; i++) {
@@ -260,7 +261,7 @@ START_TEST(test_it_comes_back)
             ck_assert_ptr_eq(copy->members[0].stream, fake_stream(fake, owners[1]));
         } else if (owners[0] == 2 && owners[1] == FAKE_SELF) { /* given back, once it asks */
             ck_assert(copy_serves(copy) && copy->acting);
-            ck_assert_uint_eq(copy->leader, fake_peer(fake, 2));
+            ck_assert_uint_eq(copy->primary, fake_peer(fake, 2));
         }
     }
     fake_node_destroy(fake);
@@ -330,7 +331,7 @@ START_TEST(test_demotion)
 }
 END_TEST
 
-static unsigned first_led(const struct fake_node *fake)
+static unsigned first_primary_slot(const struct fake_node *fake)
 {
     unsigned slot = 0;
     while (fake->node.slots[slot].copy.role != COPY_PRIMARY) {
@@ -352,7 +353,7 @@ START_TEST(test_a_long_command)
     struct fake_node *fake = fake_node_create();
     ck_assert(install(fake, 5, UP, UP, UP));
     fake_node_settle(fake);
-    struct slot *slot = &fake->node.slots[first_led(fake)];
+    struct slot *slot = &fake->node.slots[first_primary_slot(fake)];
     ck_assert(slot_try_lock(slot));
     ck_assert(install(fake, 6, UP, DOWN, UP));
     ck_assert_uint_eq(atomic_load(&fake->node.epoch), 6);
@@ -383,7 +384,7 @@ START_TEST(test_a_long_command_and_a_demotion)
     struct fake_node *fake = fake_node_create();
     ck_assert(install(fake, 5, UP, UP, UP));
     fake_node_settle(fake);
-    struct slot *slot = &fake->node.slots[first_led(fake)];
+    struct slot *slot = &fake->node.slots[first_primary_slot(fake)];
     ck_assert(slot_try_lock(slot));
     ck_assert(install(fake, 6, SYNCING, UP, UP));
     ck_assert(install(fake, 7, SYNCING, UP, UP)); /* demotes nobody */
@@ -408,7 +409,7 @@ START_TEST(test_syncing_itself)
         placed(fake, i, owners);
         bool owner = owners[0] == FAKE_SELF || owners[1] == FAKE_SELF;
         ck_assert_uint_eq(copy->role, owner ? COPY_FOLLOWER : COPY_NONE);
-        ck_assert_uint_eq(copy->leader,
+        ck_assert_uint_eq(copy->primary,
                           fake_peer(fake, owners[0] == FAKE_SELF ? owners[1] : owners[0]));
         ours += owner;
     }
@@ -425,17 +426,17 @@ START_TEST(test_syncing_alone)
 {
     struct fake_node *fake = fake_node_create();
     ck_assert(install(fake, 5, SYNCING, DOWN, DOWN));
-    size_t led = count_role(fake, COPY_PRIMARY);
-    ck_assert_uint_gt(led, 0);
-    expect_state(fake, led, led);
+    size_t primary_slots = count_role(fake, COPY_PRIMARY);
+    ck_assert_uint_gt(primary_slots, 0);
+    expect_state(fake, primary_slots, primary_slots);
     fake_node_settle(fake);
-    expect_state(fake, 0, led);
+    expect_state(fake, 0, primary_slots);
     ck_assert_uint_eq(count_served(fake), 0);
     ck_assert(install(fake, 6, UP, DOWN, DOWN));
-    ck_assert_uint_eq(atomic_load(&fake->node.unserved_slots), led);
+    ck_assert_uint_eq(atomic_load(&fake->node.unserved_slots), primary_slots);
     fake_node_step(fake);
     expect_state(fake, 0, 0);
-    ck_assert_uint_eq(count_served(fake), led);
+    ck_assert_uint_eq(count_served(fake), primary_slots);
     fake_node_destroy(fake);
 }
 END_TEST
@@ -488,7 +489,7 @@ START_TEST(test_no_slot_names_a_node_that_was_removed)
     for (unsigned i = 0; i < SLOT_COUNT; i++) {
         const struct copy *copy = &fake->node.slots[i].copy;
         naming +=
-            copy->source == removed || copy->leader == removed || copy_has_member(copy, removed);
+            copy->source == removed || copy->primary == removed || copy_has_member(copy, removed);
     }
     ck_assert_uint_eq(naming, 0);
     view_release(view);

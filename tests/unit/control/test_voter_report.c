@@ -127,11 +127,11 @@ START_TEST(test_complete_no_more)
     fake_node_settle(fake);
     update();
     ck_assert_uint_eq(control->report.complete_epoch, 5);
-    unsigned led = 0;
-    while (fake->node.slots[led].copy.role != COPY_PRIMARY) {
-        led++;
+    unsigned primary_slot = 0;
+    while (fake->node.slots[primary_slot].copy.role != COPY_PRIMARY) {
+        primary_slot++;
     }
-    struct copy *copy = &fake->node.slots[led].copy;
+    struct copy *copy = &fake->node.slots[primary_slot].copy;
     copy->stage = COPY_JOINING;
     atomic_store(&fake->worker.refills->due, false);
     update_after(LOOK_MS - 1);
@@ -350,11 +350,11 @@ START_TEST(test_slow_while_syncing)
 {
     begin(&(struct fake_view){.epoch = 5, .copies = 3, .status = {NODE_UP, NODE_UP, NODE_SYNCING}});
     const struct copy_answers nothing = {.best_peer = PEER_NONE};
-    unsigned led = 0;
-    while (fake->node.slots[led].copy.role != COPY_PRIMARY) {
-        led++;
+    unsigned primary_slot = 0;
+    while (fake->node.slots[primary_slot].copy.role != COPY_PRIMARY) {
+        primary_slot++;
     }
-    struct copy *copy = &fake->node.slots[led].copy;
+    struct copy *copy = &fake->node.slots[primary_slot].copy;
     ck_assert(copy_resolve(copy, &fake->worker.adapter->copies, &nothing));
     for (unsigned round = 0; round < 3; round++) {
         copy_step(copy, &fake->worker.adapter->copies, 1000);

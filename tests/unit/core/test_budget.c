@@ -14,8 +14,8 @@ static struct budget_queues queues;
 static struct overhead_window window;
 static uint64_t clock_ms;
 
-/* A node of 1000 MB whose keys have filled the gap: 200 of overhead, and 400 each of led and copied
- * slots. */
+/* A node of 1000 MB whose keys have filled the gap: 200 of overhead, and 400 each of primary and
+ * copied slots. */
 static void setup(void)
 {
     queues = (struct budget_queues){0};
@@ -23,10 +23,10 @@ static void setup(void)
     clock_ms = 1;
     budget = (struct budget){.limit = 1000 * MB,
                              .kept = 800 * MB,
-                             .led = 400 * MB,
+                             .primary = 400 * MB,
                              .overhead = 200 * MB,
                              .sample = 200 * MB,
-                             .slots = {.led_permille = 500, .even_permille = 500},
+                             .slots = {.primary_permille = 500, .even_permille = 500},
                              .may_evict = true,
                              .may_ask = true};
 }
@@ -82,7 +82,7 @@ static struct room_plan plan_at(uint64_t now_ms)
 /* Evicted keys leave unused pages. */
 static void evict(int64_t bytes)
 {
-    budget.led -= bytes;
+    budget.primary -= bytes;
     budget.kept -= bytes;
     budget.unused += bytes;
 }
@@ -123,7 +123,7 @@ END_TEST
 START_TEST(others_are_asked_for_what_does_not_fit_into_the_margin_beside_the_lag)
 {
     struct budget_waiter waiter;
-    evict(budget.led);
+    evict(budget.primary);
     compact();
     budget.sample += 100 * MB;
     ask(&waiter, copy(NEED_LOAN, 375 * MB));
@@ -139,7 +139,7 @@ START_TEST(a_primary_keeps_to_its_part_although_the_copied_slots_leave_room)
 {
     struct budget_waiter waiter;
     struct need need = request(200 * MB, 1);
-    budget.kept = budget.led;
+    budget.kept = budget.primary;
     budget.has_busy_slots = true;
     need.is_stored = _i == 1;
     ask(&waiter, need);
@@ -158,7 +158,7 @@ START_TEST(a_copy_that_nearly_fits_is_made_once_all_keys_are_gone)
     compact();
     (void)plan_at(0);
     ck_assert_int_eq(waiter.verdict, _i == 0 ? VERDICT_GRANT : VERDICT_REFUSE);
-    ck_assert_int_eq(budget.led, _i == 0 ? 0 : 400 * MB);
+    ck_assert_int_eq(budget.primary, _i == 0 ? 0 : 400 * MB);
 }
 END_TEST
 
@@ -166,7 +166,7 @@ START_TEST(what_cannot_fit_is_refused_at_once_and_evicts_nothing)
 {
     struct budget_waiter waiter;
     budget.may_evict = _i != 1;
-    budget.slots.protected_led = _i == 2 ? 300 * MB : 0;
+    budget.slots.protected_primary = _i == 2 ? 300 * MB : 0;
     ask(&waiter, request(250 * MB, _i == 0 ? 2 : 1));
     (void)budget_review(&budget, &queues, (struct review){0});
     ck_assert_int_eq(waiter.verdict, VERDICT_REFUSE);
@@ -193,7 +193,7 @@ START_TEST(an_admission_point_serves_in_order_within_its_bound)
     struct budget_waiter large;
     struct budget_waiter small;
     struct budget_waiter peer;
-    budget.kept = budget.led = 0;
+    budget.kept = budget.primary = 0;
     ask(&first, request(200 * MB, 1));
     ask(&large, request(200 * MB, 1));
     ask(&small, request(20 * MB, 1));
@@ -217,7 +217,7 @@ START_TEST(requests_that_grow_do_not_all_wait_for_each_other)
 {
     struct budget_waiter waiters[2];
     const int64_t held[] = {100 * MB, 320 * MB};
-    budget.kept = budget.led = 0;
+    budget.kept = budget.primary = 0;
     budget.balance[ACCOUNT_CLIENT_REQUESTS] = held[0] + held[1];
     for (int i = 1; i >= 0; i--) {
         grow(&waiters[i], request(held[i] + MB, 1), held[i]);
@@ -289,7 +289,7 @@ START_TEST(a_backlog_costs_no_key)
     budget.kept = budget_target(&budget);
     const struct key_limits before = budget_key_limits(&budget);
     budget.balance[ACCOUNT_SNAPSHOT + _i] = 80 * MB;
-    ck_assert_int_eq(budget_key_limits(&budget).led, before.led);
+    ck_assert_int_eq(budget_key_limits(&budget).primary, before.primary);
     ck_assert_int_eq(budget_key_limits(&budget).idle, before.idle);
     ask(&waiter, request(20 * MB, 1));
     ck_assert_int_eq(plan_at(0).evict, 0);
@@ -325,7 +325,7 @@ END_TEST
 START_TEST(a_node_that_leads_nothing_makes_room_for_what_it_passes_on)
 {
     struct budget_waiter waiter;
-    budget.led = budget.slots.led_permille = 0;
+    budget.primary = budget.slots.primary_permille = 0;
     ck_assert(!budget_never_holds(&budget, 200 * MB, 200 * MB, true));
     ck_assert(budget_never_holds(&budget, 200 * MB, 200 * MB, false));
     ask(&waiter, request(200 * MB, 1));
@@ -383,7 +383,7 @@ START_TEST(slots_that_are_leaving_cost_no_key)
     const struct room_plan plan = plan_at(0);
     ck_assert_int_eq(plan.evict, 0);
     ck_assert_int_eq(plan.copied_permille, 1000);
-    ck_assert_int_ge(budget_key_limits(&budget).idle, budget.led);
+    ck_assert_int_ge(budget_key_limits(&budget).idle, budget.primary);
 }
 END_TEST
 
@@ -392,7 +392,7 @@ START_TEST(a_node_that_others_overfill_asks_them_and_keeps_its_own_keys)
     budget.kept += 100 * MB;
     const struct room_plan plan = plan_at(0);
     ck_assert_int_eq(plan.evict, 0);
-    ck_assert_int_ge(budget_key_limits(&budget).idle, budget.led - MB);
+    ck_assert_int_ge(budget_key_limits(&budget).idle, budget.primary - MB);
     ck_assert_int_eq(plan.copied_permille, 400 * 999 / 500);
 }
 END_TEST
@@ -418,18 +418,18 @@ static int64_t work_until_refused(void)
 START_TEST(working_memory_gets_the_gap_and_the_margin)
 {
     budget.kept = budget_target(&budget);
-    budget.led = budget.kept / 2;
-    ck_assert_int_eq(budget_key_limits(&budget).led / MB, 383);
+    budget.primary = budget.kept / 2;
+    ck_assert_int_eq(budget_key_limits(&budget).primary / MB, 383);
     ck_assert_int_eq(work_until_refused(), 82 * MB);
 }
 END_TEST
 
 START_TEST(working_memory_gets_what_is_free_and_evicts_nothing_then)
 {
-    budget.led = 300 * MB;
+    budget.primary = 300 * MB;
     budget.kept = 600 * MB;
     ck_assert_int_eq(work_until_refused(), 250 * MB);
-    ck_assert_int_eq(budget.led, 300 * MB);
+    ck_assert_int_eq(budget.primary, 300 * MB);
 }
 END_TEST
 
@@ -437,7 +437,7 @@ START_TEST(working_memory_in_the_margin_stops_no_write)
 {
     const struct key_limits before = budget_key_limits(&budget);
     budget.balance[ACCOUNT_WORK] = 50 * MB;
-    ck_assert_int_eq(budget_key_limits(&budget).led, before.led);
+    ck_assert_int_eq(budget_key_limits(&budget).primary, before.primary);
 }
 END_TEST
 
@@ -549,7 +549,7 @@ START_TEST(no_write_fails_for_steps)
     budget.may_evict = false;
     const struct key_limits before = budget_key_limits(&budget);
     budget.balance[ACCOUNT_STEPS] = 100 * MB;
-    ck_assert_int_eq(budget_key_limits(&budget).led, before.led);
+    ck_assert_int_eq(budget_key_limits(&budget).primary, before.primary);
     ck_assert_int_eq(budget_key_limits(&budget).full, before.full);
 }
 END_TEST
@@ -595,7 +595,7 @@ END_TEST
 START_TEST(the_copy_of_an_effect_waits_only_briefly_for_its_primary)
 {
     struct budget_waiter waiter;
-    budget.slots.protected_led = budget.led;
+    budget.slots.protected_primary = budget.primary;
     budget.balance[ACCOUNT_INPUT] = 100 * MB;
     ask(&waiter, copy(NEED_SOON, MB));
     ck_assert_int_lt(plan_at(100).copied_permille, 1000);
@@ -653,14 +653,14 @@ START_TEST(what_has_evicted_already_waits_for_the_pages_even_if_they_are_too_few
 }
 END_TEST
 
-START_TEST(without_eviction_the_led_slots_take_what_the_copied_ones_leave)
+START_TEST(without_eviction_the_primary_slots_take_what_the_copied_ones_leave)
 {
     budget.may_evict = false;
-    budget.led = 600 * MB;
+    budget.primary = 600 * MB;
     budget.kept = 700 * MB;
-    ck_assert_int_eq((budget_key_limits(&budget).led + MB / 2) / MB, 700);
+    ck_assert_int_eq((budget_key_limits(&budget).primary + MB / 2) / MB, 700);
     budget.slots.awaited = 60 * MB;
-    ck_assert_int_eq((budget_key_limits(&budget).led + MB / 2) / MB, 640);
+    ck_assert_int_eq((budget_key_limits(&budget).primary + MB / 2) / MB, 640);
 }
 END_TEST
 
@@ -699,7 +699,7 @@ START_TEST(work_within_the_margin_waits_until_the_overhead_has_caught_up)
     follow_for(2000);
     ck_assert_int_eq(plan_at(2000).evict, 0);
     ck_assert_int_eq(ordinary.verdict, VERDICT_WAIT);
-    evict(budget.led - budget_key_limits(&budget).idle);
+    evict(budget.primary - budget_key_limits(&budget).idle);
     compact();
     (void)plan_at(2100);
     ck_assert_int_eq(ordinary.verdict, VERDICT_GRANT);
@@ -723,8 +723,8 @@ START_TEST(work_never_waits_for_an_overhead_that_it_holds_back)
     const int64_t lags[] = {6 * MB, 15 * MB, 45 * MB};
     const int64_t copies = _i / 3 == 1 ? 60 * MB : 24 * MB;
     struct budget_waiter waiter;
-    budget.led = budget.kept;
-    budget.slots.led_permille = 1000;
+    budget.primary = budget.kept;
+    budget.slots.primary_permille = 1000;
     follow_for(100);
     budget.sample += lags[_i % 3];
     budget.balance[ACCOUNT_WORK] = 16 * MB;
@@ -733,7 +733,7 @@ START_TEST(work_never_waits_for_an_overhead_that_it_holds_back)
     grow(&waiter, copy(NEED_WORK, copies + 8 * MB), copies);
     while (plan_at(clock_ms).decided == NULL) {
         follow_for(100);
-        evict(budget.led - budget_key_limits(&budget).idle);
+        evict(budget.primary - budget_key_limits(&budget).idle);
         compact();
     }
     const bool has_evicted = budget.kept < 799 * MB;
@@ -769,7 +769,7 @@ START_TEST(a_request_that_has_waited_long_outlasts_a_value_that_is_arriving)
 {
     struct budget_waiter waiter;
     budget.kept = 400 * MB;
-    budget.led = 0;
+    budget.primary = 0;
     const struct budget calm = budget;
     if (_i == 0) {
         budget.balance[ACCOUNT_EFFECTS] = 300 * MB;
@@ -878,7 +878,7 @@ static void evict_to_the_target_for(uint64_t time_ms)
         const int64_t excess = budget.kept - budget_target(&budget);
         if (excess > 0) {
             budget.kept -= excess;
-            budget.led -= excess;
+            budget.primary -= excess;
             budget.holes += excess;
             budget.sample += excess;
         }
@@ -944,7 +944,7 @@ static struct need random_need(struct prng *prng)
 
 static void check_plan(const struct room_plan *plan, int64_t taken_before)
 {
-    ck_assert_int_le(plan->evict, budget.may_evict ? budget.led : 0);
+    ck_assert_int_le(plan->evict, budget.may_evict ? budget.primary : 0);
     bool was_optional = plan->decided != NULL;
     for (const struct budget_waiter *at = plan->decided; at != NULL; at = at->next) {
         was_optional &= at->need.kind < NEED_IN_TURN;
@@ -967,7 +967,7 @@ START_TEST(the_pool_never_evicts)
         const struct room_plan plan = plan_at(now_ms);
         ck_assert_int_eq(plan.evict, 0);
         ck_assert_int_eq(plan.copied_permille, 1000);
-        ck_assert_int_ge(budget_key_limits(&budget).idle / MB, budget.led / MB - 1);
+        ck_assert_int_ge(budget_key_limits(&budget).idle / MB, budget.primary / MB - 1);
     }
 }
 END_TEST
@@ -1001,8 +1001,8 @@ START_TEST(random_waiters_keep_the_limit_and_all_get_an_answer)
         if (prng_below(&prng, 2) == 0) {
             compact();
         }
-        const int64_t written = budget_key_limits(&budget).led - budget.led;
-        budget.led += written > 0 ? written / 4 : 0;
+        const int64_t written = budget_key_limits(&budget).primary - budget.primary;
+        budget.primary += written > 0 ? written / 4 : 0;
         budget.kept += written > 0 ? written / 4 : 0;
     }
     for (uint64_t turn = 1; turn <= WAITERS; turn++) {
@@ -1064,22 +1064,22 @@ START_TEST(a_syncing_node_gets_credit_to_replace_old_copies_of_any_size)
 }
 END_TEST
 
-/* The led slots have so much, and were just counted. */
-static void lead(int64_t led, int64_t copied)
+/* The primary slots have so much, and were just counted. */
+static void lead(int64_t primary, int64_t copied)
 {
     budget.may_borrow = true;
-    budget.led = budget.slots.led = led;
-    budget.kept = led + copied;
+    budget.primary = budget.slots.primary = primary;
+    budget.kept = primary + copied;
 }
 
-START_TEST(led_slots_borrow_what_the_copies_leave_and_keep_their_share)
+START_TEST(primary_slots_borrow_what_the_copies_leave_and_keep_their_share)
 {
     lead(600 * MB, 100 * MB);
-    ck_assert_int_eq((budget_key_limits(&budget).led + MB / 2) / MB, 668);
+    ck_assert_int_eq((budget_key_limits(&budget).primary + MB / 2) / MB, 668);
     ck_assert_int_eq((budget_key_limits(&budget).share + MB / 2) / MB, 400);
-    ck_assert_int_eq(budget_led_permille(&budget), 857);
+    ck_assert_int_eq(budget_primary_permille(&budget), 857);
     lead(600 * MB, 500 * MB);
-    ck_assert_int_eq((budget_key_limits(&budget).led + MB / 2) / MB, 384);
+    ck_assert_int_eq((budget_key_limits(&budget).primary + MB / 2) / MB, 384);
     ck_assert_int_eq((budget_key_limits(&budget).idle + MB / 2) / MB, 400);
 }
 END_TEST
@@ -1089,7 +1089,7 @@ START_TEST(awaited_slots_do_not_end_the_borrowing)
 {
     lead(700 * MB, 0);
     budget.slots.awaited = 350 * MB;
-    ck_assert_int_ge(budget_key_limits(&budget).led, budget.led);
+    ck_assert_int_ge(budget_key_limits(&budget).primary, budget.primary);
 }
 END_TEST
 
@@ -1097,13 +1097,13 @@ START_TEST(keys_that_may_be_kept_cannot_grow_beyond_the_share)
 {
     lead(500 * MB, 0);
     budget.slots.may_keep = true;
-    budget.slots.unevictable_led = 300 * MB;
+    budget.slots.unevictable_primary = 300 * MB;
     budget.slots.unsorted = 60 * MB;
     ck_assert_int_eq((budget_key_limits(&budget).gap_end + MB / 2) / MB, 540);
     budget.slots.unsorted = 500 * MB;
-    ck_assert_int_eq(budget_key_limits(&budget).gap_end, budget.led);
-    ck_assert_int_eq(budget_key_limits(&budget).led, budget.led);
-    budget.slots.unevictable_led = 399 * MB;
+    ck_assert_int_eq(budget_key_limits(&budget).gap_end, budget.primary);
+    ck_assert_int_eq(budget_key_limits(&budget).primary, budget.primary);
+    budget.slots.unevictable_primary = 399 * MB;
     ck_assert_int_eq((budget_key_limits(&budget).gap_end + MB / 2) / MB, 400);
 }
 END_TEST
@@ -1121,7 +1121,7 @@ END_TEST
 
 static void add_tests_of_borrowing(TCase *tests)
 {
-    tcase_add_test(tests, led_slots_borrow_what_the_copies_leave_and_keep_their_share);
+    tcase_add_test(tests, primary_slots_borrow_what_the_copies_leave_and_keep_their_share);
     tcase_add_test(tests, awaited_slots_do_not_end_the_borrowing);
     tcase_add_test(tests, keys_that_may_be_kept_cannot_grow_beyond_the_share);
     tcase_add_test(tests, a_node_that_can_give_memory_back_is_not_full_at_its_limit);
@@ -1208,7 +1208,7 @@ int main(void)
     tcase_add_loop_test(tests, a_copy_waits_only_briefly_for_client_buffers, 0, 3);
     tcase_add_test(tests, the_copy_of_an_effect_waits_only_briefly_for_its_primary);
     tcase_add_test(tests, what_has_evicted_already_waits_for_the_pages_even_if_they_are_too_few);
-    tcase_add_test(tests, without_eviction_the_led_slots_take_what_the_copied_ones_leave);
+    tcase_add_test(tests, without_eviction_the_primary_slots_take_what_the_copied_ones_leave);
     tcase_add_loop_test(tests, a_request_that_has_waited_long_outlasts_a_value_that_is_arriving, 0,
                         2);
     add_tests_of_loans(tests);

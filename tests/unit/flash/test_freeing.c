@@ -89,7 +89,7 @@ START_TEST(the_mover_pauses_while_a_transaction_holds_the_only_value)
     flash_step(&fake->worker);
     ck_assert_uint_gt(clock_reads, before);
     ck_assert_uint_lt(clock_reads, before + 100); /* a tenth of what it may take */
-    ck_assert(!flash->found_none[SIDE_LED]);      /* or keys would be evicted meanwhile */
+    ck_assert(!flash->found_none[SIDE_PRIMARY]);  /* or keys would be evicted meanwhile */
 }
 END_TEST
 

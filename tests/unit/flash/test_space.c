@@ -9,7 +9,7 @@
 #define FILE_SIZE ((int64_t)(PAGES * PAGE))
 #define COLLECTABLE (PAGE * FLASH_COLLECT_PERCENT / 100)
 
-static const struct space_use idle = {.led_permille = 500, .memory = FILE_SIZE / 10};
+static const struct space_use idle = {.primary_permille = 500, .memory = FILE_SIZE / 10};
 
 /* All other pages have `live_bytes` each. */
 static struct space file_with(unsigned free_pages, uint64_t live_bytes)
@@ -84,13 +84,13 @@ END_TEST
 START_TEST(a_primary_evicts_before_its_replicas_refuse_values)
 {
     const struct space space = file_with(PAGES, 0);
-    struct space_use led = idle;
+    struct space_use primary_use = idle;
     struct space_use copied = idle;
-    while (!is_full(space, led)) {
-        led.led = copied.copied += (int64_t)PAGE;
+    while (!is_full(space, primary_use)) {
+        primary_use.primary = copied.copied += (int64_t)PAGE;
         ck_assert(space_takes_copies(&space, &copied));
     }
-    ck_assert_int_gt(led.led, FILE_SIZE / 4);
+    ck_assert_int_gt(primary_use.primary, FILE_SIZE / 4);
     copied.copied = FILE_SIZE * 3 / 4;
     ck_assert(!space_takes_copies(&space, &copied) && !is_full(space, copied));
 }
@@ -112,10 +112,10 @@ START_TEST(the_excess_is_what_ends_fullness)
     const struct space empty = file_with(PAGES, 0);
     struct space_use use = idle;
     ck_assert_int_eq(space_excess(&empty, &use), 0);
-    use.led = FILE_SIZE / 2;
-    use.led -= space_excess(&empty, &use);
+    use.primary = FILE_SIZE / 2;
+    use.primary -= space_excess(&empty, &use);
     ck_assert(!is_full(empty, use));
-    use.led++;
+    use.primary++;
     ck_assert(is_full(empty, use));
 
     const struct space filled = file_with(0, PAGE);
@@ -123,9 +123,9 @@ START_TEST(the_excess_is_what_ends_fullness)
     ck_assert(!is_full(file_with(pages, PAGE), idle));
     ck_assert(is_full(file_with(pages - 1, PAGE), idle));
 
-    use.led = FILE_SIZE / 4;
+    use.primary = FILE_SIZE / 4;
     use.stubs = use.memory; /* a quarter of them are too many */
-    ck_assert_int_le(llabs(space_excess(&empty, &use) - use.led / 4), (int64_t)PAGE / 1000);
+    ck_assert_int_le(llabs(space_excess(&empty, &use) - use.primary / 4), (int64_t)PAGE / 1000);
 }
 END_TEST
 

@@ -58,7 +58,7 @@ static void setup(void)
     atomic_store(&node->config.memory_bytes_max, LIMIT);
     memory_follow_config(node);
     memory_count_slots(node);
-    grow_to(FILL_LED + 1);
+    grow_to(FILL_PRIMARY + 1);
     tick();
     end_rounds();
 }

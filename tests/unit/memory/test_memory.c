@@ -22,17 +22,17 @@
 #define SPARE_BYTES 2048u /* more than what rounding takes off a limit */
 
 static struct fake_node *fake;
-static uint16_t led; /* a slot that the node leads */
+static uint16_t primary_slot; /* a slot that the node leads */
 static const struct bytes big = {"big", 3};
 
-static struct keyspace *led_keys(void)
+static struct keyspace *primary_keys(void)
 {
-    return slot_keys(&fake->node.slots[led]);
+    return slot_keys(&fake->node.slots[primary_slot]);
 }
 
 static bool may_write(void)
 {
-    return memory_admit(&fake->worker, led, &big, 1, 0) == ADMITS_ALL;
+    return memory_admit(&fake->worker, primary_slot, &big, 1, 0) == ADMITS_ALL;
 }
 
 static void set_limit(uint64_t bytes)
@@ -49,20 +49,20 @@ static void setup(void)
     struct fake_view view = {.epoch = 1, .copies = 1, .status = {NODE_UP, NODE_UP, NODE_UP}};
     ck_assert(fake_node_install(fake, &view));
     fake_node_settle(fake);
-    for (led = 0; fake->node.slots[led].copy.role != COPY_PRIMARY;) {
-        led++;
+    for (primary_slot = 0; fake->node.slots[primary_slot].copy.role != COPY_PRIMARY;) {
+        primary_slot++;
     }
     fake->worker.has_lease = true;
     fake->worker.now_wall_ms = NOW_MS;
     for (unsigned i = 0; i < SMALL_KEYS; i++) {
         snprintf(key, sizeof(key), "small:%u", i);
-        fake_set(fake, led, key, "value", 0);
+        fake_set(fake, primary_slot, key, "value", 0);
     }
     for (unsigned i = 0; i < FIELDS; i++) {
         bool added;
         struct bytes field = {key, (size_t)snprintf(key, sizeof(key), "field:%u", i)};
         ck_assert_int_eq(
-            keyspace_hash_set(led_keys(), big, key_hash(big), field, field, &added, NULL), 0);
+            keyspace_hash_set(primary_keys(), big, key_hash(big), field, field, &added, NULL), 0);
     }
 }
 
@@ -76,14 +76,14 @@ static void teardown(void)
 static void limit(enum eviction_policy policy)
 {
     struct config *config = &fake->node.config;
-    size_t size = object_memory(keyspace_find(led_keys(), big, key_hash(big)));
+    size_t size = object_memory(keyspace_find(primary_keys(), big, key_hash(big)));
     atomic_store(&config->eviction, (int)policy);
     set_limit(node_memory(&fake->node) - size + SPARE_BYTES);
 }
 
 static void delete_big(void)
 {
-    ck_assert(keyspace_delete(led_keys(), big, key_hash(big)));
+    ck_assert(keyspace_delete(primary_keys(), big, key_hash(big)));
     ck_assert_uint_gt(node_freeing(&fake->node), FIELDS * 32);
 }
 
@@ -104,7 +104,7 @@ START_TEST(what_waits_is_freed_before_anything_is_evicted)
     delete_big();
     ask_until_it_is_free();
     ck_assert_uint_eq(fake->worker.stats.evicted, 0);
-    ck_assert_uint_eq(keyspace_count(led_keys()), SMALL_KEYS);
+    ck_assert_uint_eq(keyspace_count(primary_keys()), SMALL_KEYS);
     memory_count_slots(&fake->node);
     ck_assert(may_write());
     ck_assert_uint_eq(fake->worker.stats.evicted, 0);
@@ -123,7 +123,7 @@ START_TEST(a_count_meanwhile_changes_nothing)
     for (unsigned i = 0; i < SMALL_KEYS; i++) {
         char key[16];
         snprintf(key, sizeof(key), "more:%u", i);
-        fake_set(fake, led, key, "a value that takes more than there is to spare", 0);
+        fake_set(fake, primary_slot, key, "a value that takes more than there is to spare", 0);
     }
     ck_assert(may_write());
     ck_assert_uint_gt(fake->worker.stats.evicted, 0);
@@ -132,14 +132,14 @@ END_TEST
 
 START_TEST(one_big_victim_is_enough)
 {
-    ck_assert_int_eq(keyspace_set_expiry(led_keys(), big, key_hash(big), NOW_MS + 1000), 0);
+    ck_assert_int_eq(keyspace_set_expiry(primary_keys(), big, key_hash(big), NOW_MS + 1000), 0);
     limit(EVICTION_TTL); /* by which nothing else may go */
     for (unsigned calls = 0; fake->worker.stats.evicted == 0; calls++) {
         ck_assert(may_write());
         ck_assert_uint_lt(calls, CALLS_MAX);
     }
     ck_assert_uint_eq(fake->worker.stats.evicted, 1);
-    ck_assert_ptr_null(keyspace_find(led_keys(), big, key_hash(big)));
+    ck_assert_ptr_null(keyspace_find(primary_keys(), big, key_hash(big)));
     ask_until_it_is_free();
     ck_assert_uint_eq(fake->worker.stats.evicted, 1);
 }
@@ -147,7 +147,7 @@ END_TEST
 
 START_TEST(slots_that_are_not_served_yet_are_no_reason_to_refuse)
 {
-    struct copy *copy = &fake->node.slots[led].copy;
+    struct copy *copy = &fake->node.slots[primary_slot].copy;
     atomic_store(&fake->node.config.eviction, EVICTION_LRU);
     set_limit(node_memory(&fake->node) - 100);
     copy->stage = COPY_JOINING;
@@ -171,8 +171,8 @@ START_TEST(a_full_node_finds_the_keys_to_evict_in_the_slot_of_the_write)
     set_limit(node_memory(&fake->node) / 2);
     for (unsigned i = 0; i < SMALL_KEYS; i++) {
         snprintf(key, sizeof(key), "passing:%u", i);
-        fake_set(fake, led, key, "value", NOW_MS + 1000);
-        ck_assert(replica_room_admit(&fake->worker, led, 100));
+        fake_set(fake, primary_slot, key, "value", NOW_MS + 1000);
+        ck_assert(replica_room_admit(&fake->worker, primary_slot, 100));
     }
     ck_assert_uint_ge(fake->worker.stats.evicted, SMALL_KEYS / 2);
 }
@@ -186,20 +186,20 @@ START_TEST(keys_that_came_with_a_refill_are_no_reason_to_refuse)
     atomic_store(&fake->node.config.eviction, EVICTION_VOLATILE_LRU);
     for (unsigned i = 0; i < 20000; i++) {
         snprintf(key, sizeof(key), "refilled:%u", i);
-        fake_set(fake, led, key, "value", expire ? NOW_MS + 1000 : 0);
+        fake_set(fake, primary_slot, key, "value", expire ? NOW_MS + 1000 : 0);
     }
     set_limit(node_memory(&fake->node) / 2);
     ck_assert(ledger_is_full(&fake->node));
-    fake_set(fake, led, "growth", "value", 0);
-    ck_assert_int_eq(replica_room_admit(&fake->worker, led, 100), expire);
+    fake_set(fake, primary_slot, "growth", "value", 0);
+    ck_assert_int_eq(replica_room_admit(&fake->worker, primary_slot, 100), expire);
 }
 END_TEST
 
-START_TEST(a_write_may_come_before_the_first_led_slots_are_counted)
+START_TEST(a_write_may_come_before_the_first_primary_slots_are_counted)
 {
     atomic_store(&fake->node.config.eviction, _i == 0 ? EVICTION_VOLATILE_LRU : EVICTION_NONE);
     set_limit(UINT64_C(1) << 30);
-    fake->node.ledger.slots.led_permille = 0;
+    fake->node.ledger.slots.primary_permille = 0;
     ledger_review(&fake->node);
     ck_assert(may_write());
 }
@@ -231,7 +231,7 @@ START_TEST(large_requests_that_pass_are_no_reason_to_refuse_small_writes)
         ck_assert_uint_le(fake->worker.stats.evicted, 2 * calls); /* about what each write adds */
         char key[16];
         snprintf(key, sizeof(key), "small:%u", SMALL_KEYS + calls);
-        fake_set(fake, led, key, "value", 0);
+        fake_set(fake, primary_slot, key, "value", 0);
     }
     ck_assert_int_eq(fake->worker.stats.evicted > 0, _i == 0);
 }
@@ -284,7 +284,7 @@ START_TEST(ticks_free_it_all)
 {
     unsigned ticks = 0;
     delete_big();
-    keyspace_discard(led_keys());
+    keyspace_discard(primary_keys());
     while (node_freeing(&fake->node) > 0) {
         deferred_free_tick(&fake->worker, NOW_MS, PAST_DEADLINE);
         ck_assert_uint_lt(++ticks, CALLS_MAX);
@@ -301,15 +301,15 @@ START_TEST(keys_may_move_before_the_slots_are_counted)
     atomic_store(&fake->node.config.eviction, EVICTION_LRU);
     set_limit(node_memory(&fake->node) * 3 / 2);
     const struct ledger *ledger = &fake->node.ledger;
-    ck_assert_int_gt(node_led_memory(&fake->node),
-                     ledger->led_max); /* half of the memory is for copies */
+    ck_assert_int_gt(node_primary_memory(&fake->node),
+                     ledger->primary_max); /* half of the memory is for copies */
     struct view *view = fake_view_create(&described);
     view->groups = &(struct key_groups){.step = GROUPS_COPY};
     memory_slots_assigned(&fake->node, 1, 1, view);
-    ck_assert_int_lt(node_led_memory(&fake->node), ledger->led_max);
+    ck_assert_int_lt(node_primary_memory(&fake->node), ledger->primary_max);
     view->groups = NULL;
     memory_slots_assigned(&fake->node, 1, 1, view);
-    ck_assert_int_gt(node_led_memory(&fake->node), ledger->led_max);
+    ck_assert_int_gt(node_primary_memory(&fake->node), ledger->primary_max);
     view_release(view);
 }
 END_TEST
@@ -340,16 +340,16 @@ static void add_keys(unsigned from, unsigned count)
     for (unsigned i = from; i < from + count; i++) {
         char key[16];
         snprintf(key, sizeof(key), "many:%05u", i);
-        fake_set(fake, led, key, "value", 0);
-        keyspace_touch(led_keys(), keyspace_find(led_keys(), (struct bytes){key, 10},
-                                                 key_hash((struct bytes){key, 10})));
+        fake_set(fake, primary_slot, key, "value", 0);
+        keyspace_touch(primary_keys(), keyspace_find(primary_keys(), (struct bytes){key, 10},
+                                                     key_hash((struct bytes){key, 10})));
     }
 }
 
 /* Many keys, and a limit of so many percent of them. The first write has not seen how they came. */
 static void exceed_the_limit(unsigned percent)
 {
-    ck_assert(keyspace_delete(led_keys(), big, key_hash(big)));
+    ck_assert(keyspace_delete(primary_keys(), big, key_hash(big)));
     while (store_free_some(fake->node.store, SIZE_MAX) > 0) {
     }
     atomic_store(&fake->node.config.eviction, EVICTION_LRU);
@@ -373,13 +373,13 @@ END_TEST
 START_TEST(writes_that_add_more_than_their_arguments_pay_for_that)
 {
     exceed_the_limit(100);
-    const size_t before = keyspace_count(led_keys());
+    const size_t before = keyspace_count(primary_keys());
     for (unsigned i = 0; i < 100; i++) {
         add_keys(10000 + 20 * i, 20);
         ck_assert(may_write());
         ck_assert(!ledger_is_full(&fake->node)); /* or another rule would evict */
     }
-    ck_assert_uint_le(keyspace_count(led_keys()), before);
+    ck_assert_uint_le(keyspace_count(primary_keys()), before);
 }
 END_TEST
 
@@ -399,7 +399,7 @@ START_TEST(eviction_has_its_memory_before_it_begins)
             memory_evict(&fake->worker, now_ms, NO_DEADLINE);
         }
         prepared = store_eviction_memory(node->store);
-        if (node_led_memory(node) < node->ledger.led_max / 2) {
+        if (node_primary_memory(node) < node->ledger.primary_max / 2) {
             ck_assert_uint_eq(prepared, 0);
         }
         ck_assert(may_write());
@@ -414,15 +414,15 @@ START_TEST(one_lack_costs_one_large_value)
 {
     static char value[2 * BUDGET_LARGE];
     memset(value, 'x', sizeof(value) - 1);
-    fake_set(fake, led, "first", value, 0);
-    fake_set(fake, led, "second", value, 0);
-    fake_set(fake, led, "third", value, 0);
+    fake_set(fake, primary_slot, "first", value, 0);
+    fake_set(fake, primary_slot, "second", value, 0);
+    fake_set(fake, primary_slot, "third", value, 0);
     atomic_store(&fake->node.config.eviction, EVICTION_LRU);
     struct evict_scope scope = {
         .replica = COPY_PEER_NONE, .slot_bytes_max = UINT64_MAX, .value_bytes_max = UINT64_MAX};
     for (unsigned left = 2; left > 0; left--) {
-        const _Atomic int64_t led_max = node_led_memory(&fake->node) - BUDGET_LARGE;
-        scope.led_max = &led_max;
+        const _Atomic int64_t primary_max = node_primary_memory(&fake->node) - BUDGET_LARGE;
+        scope.primary_max = &primary_max;
         for (unsigned calls = 0;
              !evict_some(&fake->worker, &fake->worker.evictor, &scope, 1).is_needless; calls++) {
             ck_assert_uint_lt(calls, CALLS_MAX);
@@ -455,18 +455,18 @@ START_TEST(a_search_spares_last_resorts_again_once_the_excess_is_small)
         snprintf(key, sizeof(key), "small:%u", i);
         sized_keys_add(&node->sized_keys, key_hash(bytes_of(key)), fake->worker.now_monotonic_ms);
     }
-    _Atomic int64_t led_max = 0;
+    _Atomic int64_t primary_max = 0;
     const struct evict_scope scope = {.cause = EVICTED_FOR_REQUEST,
                                       .replica = COPY_PEER_NONE,
                                       .slot_bytes_max = UINT64_MAX,
                                       .value_bytes_max = UINT64_MAX,
-                                      .led_max = &led_max,
+                                      .primary_max = &primary_max,
                                       .last_resorts_excess = 100};
     ck_assert(evicts_a_key(&scope));
     ck_assert_int_eq(fake->worker.evictor.last_resorts, LAST_RESORTS_TAKEN);
-    led_max = node_led_memory(node) - 99;
+    primary_max = node_primary_memory(node) - 99;
     ck_assert(!evicts_a_key(&scope));
-    led_max = node_led_memory(node) - 100;
+    primary_max = node_primary_memory(node) - 100;
     ck_assert(evicts_a_key(&scope));
 }
 END_TEST
@@ -528,7 +528,7 @@ END_TEST
 
 START_TEST(eviction_does_not_spin_on_slots_that_a_transaction_holds)
 {
-    const enum copy_stage serving = fake->node.slots[led].copy.stage;
+    const enum copy_stage serving = fake->node.slots[primary_slot].copy.stage;
     struct key_goal goal = {.bytes = 5000};
     change_stages(serving, COPY_HELD);
     ck_assert_int_eq(evict_by_keys(&goal, NO_DEADLINE).end, EVICT_PAUSED);
@@ -583,7 +583,7 @@ int main(void)
     tcase_add_test(tests, one_big_victim_is_enough);
     tcase_add_test(tests, slots_that_are_not_served_yet_are_no_reason_to_refuse);
     tcase_add_test(tests, a_full_node_finds_the_keys_to_evict_in_the_slot_of_the_write);
-    tcase_add_loop_test(tests, a_write_may_come_before_the_first_led_slots_are_counted, 0, 2);
+    tcase_add_loop_test(tests, a_write_may_come_before_the_first_primary_slots_are_counted, 0, 2);
     tcase_add_test(tests, an_earlier_search_is_no_reason_to_refuse_while_compression_makes_room);
     tcase_add_loop_test(tests, keys_that_came_with_a_refill_are_no_reason_to_refuse, 0, 2);
     tcase_add_loop_test(tests, large_requests_that_pass_are_no_reason_to_refuse_small_writes, 0, 2);

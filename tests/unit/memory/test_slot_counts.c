@@ -11,7 +11,7 @@
 #define LIMIT (64u << 20)
 
 static struct fake_node *fake;
-static uint16_t led;
+static uint16_t primary_slot;
 
 static void setup(void)
 {
@@ -19,8 +19,8 @@ static void setup(void)
     struct fake_view view = {.epoch = 1, .copies = 1, .status = {NODE_UP, NODE_UP, NODE_UP}};
     ck_assert(fake_node_install(fake, &view));
     fake_node_settle(fake);
-    for (led = 0; fake->node.slots[led].copy.role != COPY_PRIMARY;) {
-        led++;
+    for (primary_slot = 0; fake->node.slots[primary_slot].copy.role != COPY_PRIMARY;) {
+        primary_slot++;
     }
     atomic_store(&fake->node.config.memory_bytes_max, LIMIT);
     memory_follow_config(&fake->node);
@@ -43,7 +43,7 @@ static void write_value(const char *key, size_t size)
     static char value[LIMIT];
     memset(value, 'x', size);
     value[size] = '\0';
-    fake_set(fake, led, key, value, 0);
+    fake_set(fake, primary_slot, key, value, 0);
     stat_add(&fake->worker.stats.changes, 1);
 }
 
@@ -72,7 +72,7 @@ END_TEST
 
 START_TEST(a_new_policy_a_busy_slot_and_a_hand_over_make_a_count_due)
 {
-    struct slot *slot = &fake->node.slots[led];
+    struct slot *slot = &fake->node.slots[primary_slot];
     atomic_store(&fake->node.config.eviction, EVICTION_TTL);
     ck_assert(is_wanted_after(100));
 

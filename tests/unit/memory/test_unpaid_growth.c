@@ -14,21 +14,21 @@
 #define WRITES 10
 
 static struct fake_node *fake;
-static uint16_t led;
+static uint16_t primary_slot;
 
 static void add_keys(unsigned from, unsigned count)
 {
     for (unsigned i = from; i < from + count; i++) {
         char key[16];
         snprintf(key, sizeof(key), "many:%06u", i);
-        fake_set(fake, led, key, "value", 0);
+        fake_set(fake, primary_slot, key, "value", 0);
     }
 }
 
 static void admit_write(void)
 {
     const struct bytes word = BYTES_LITERAL("key");
-    ck_assert_int_eq(memory_admit(&fake->worker, led, &word, 1, 0), ADMITS_ALL);
+    ck_assert_int_eq(memory_admit(&fake->worker, primary_slot, &word, 1, 0), ADMITS_ALL);
 }
 
 static void setup(void)
@@ -38,8 +38,8 @@ static void setup(void)
     struct fake_view view = {.epoch = 1, .copies = 1, .status = {NODE_UP, NODE_UP, NODE_UP}};
     ck_assert(fake_node_install(fake, &view));
     fake_node_settle(fake);
-    for (led = 0; node->slots[led].copy.role != COPY_PRIMARY;) {
-        led++;
+    for (primary_slot = 0; node->slots[primary_slot].copy.role != COPY_PRIMARY;) {
+        primary_slot++;
     }
     fake->worker.has_lease = true;
     add_keys(0, KEYS);
@@ -58,25 +58,25 @@ static void teardown(void)
 START_TEST(the_next_writes_evict_what_one_write_could_not)
 {
     admit_write();
-    const int64_t before = node_led_memory(&fake->node);
+    const int64_t before = node_primary_memory(&fake->node);
     add_keys(KEYS, LUMP);
     for (unsigned i = 0; i < WRITES; i++) {
         admit_write();
     }
     ck_assert(!ledger_is_full(&fake->node));
-    ck_assert_int_le(node_led_memory(&fake->node), before);
+    ck_assert_int_le(node_primary_memory(&fake->node), before);
 }
 END_TEST
 
 START_TEST(writes_that_each_add_a_lump_do_not_outrun_eviction)
 {
     admit_write();
-    const int64_t before = node_led_memory(&fake->node);
+    const int64_t before = node_primary_memory(&fake->node);
     for (unsigned i = 0; i < 4 * WRITES; i++) {
         add_keys(KEYS + i * LUMP, LUMP);
         admit_write();
     }
-    ck_assert_int_le(node_led_memory(&fake->node), before + 2 * UNPAID_BYTES_MAX);
+    ck_assert_int_le(node_primary_memory(&fake->node), before + 2 * UNPAID_BYTES_MAX);
 }
 END_TEST
 

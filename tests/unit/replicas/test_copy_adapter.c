@@ -54,7 +54,7 @@ static void follow(void)
 {
     install(NODE_UP, NODE_UP, NODE_UP);
     slot->copy.role = COPY_FOLLOWER;
-    slot->copy.leader = fake_peer(fake, 1);
+    slot->copy.primary = fake_peer(fake, 1);
 }
 
 static enum copy_verdict receive(uint8_t kind, uint64_t sequence, struct bytes payload)
@@ -618,7 +618,7 @@ START_TEST(test_refill_of_databases)
     }
     struct slot *replica = &fake->node.slots[SLOT + 1];
     replica->copy.role = COPY_FOLLOWER;
-    replica->copy.leader = fake_peer(fake, 1);
+    replica->copy.primary = fake_peer(fake, 1);
     struct op op;
     while (fake_next_op(stream, &op)) {
         op.slot = SLOT + 1;

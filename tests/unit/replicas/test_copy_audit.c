@@ -13,7 +13,7 @@
 
 static struct fake_node *fake;
 static struct copy_audit *check;
-static uint16_t led; /* a slot that the node leads */
+static uint16_t primary_slot; /* a slot that the node leads */
 
 static void setup(void)
 {
@@ -22,9 +22,9 @@ static void setup(void)
     struct fake_view view = {.epoch = 1, .status = {NODE_UP, NODE_UP, NODE_UP}};
     ck_assert(fake_node_install(fake, &view));
     fake_node_settle(fake);
-    led = 0;
-    while (fake->node.slots[led].copy.role != COPY_PRIMARY) {
-        led++;
+    primary_slot = 0;
+    while (fake->node.slots[primary_slot].copy.role != COPY_PRIMARY) {
+        primary_slot++;
     }
 }
 
@@ -89,7 +89,7 @@ START_TEST(a_run_goes_through_all_slots_that_are_led)
     for (unsigned i = 0; i < 6000; i++) {
         char key[32];
         snprintf(key, sizeof(key), "key:%u", i);
-        fake_set(fake, led, key, "value", 0);
+        fake_set(fake, primary_slot, key, "value", 0);
     }
     fake->node.incarnation = 3;
     ck_assert_int_eq(copy_audit_start(&fake->node, &run), TORC_OK);
@@ -105,7 +105,7 @@ START_TEST(a_run_goes_through_all_slots_that_are_led)
     ck_assert_uint_eq(atomic_load(&check->slots_gone), 0);
     ck_assert_uint_eq(atomic_load(&check->ranges_unsent), 0);
     uint64_t ranges;
-    uint64_t sent = count_checks(led, &ranges);
+    uint64_t sent = count_checks(primary_slot, &ranges);
     ck_assert_uint_ge(ranges, 4); /* no more than about 16 KiB under the lock */
     ck_assert_uint_eq(sent, slots - 1 + ranges);
     ck_assert_uint_eq(atomic_load(&check->ranges_sent), sent);
@@ -158,7 +158,7 @@ START_TEST(a_slot_that_went_elsewhere_is_counted)
     copy_audit_step(&fake->worker, NOW_MS, NO_DEADLINE); /* in the midst of it */
     set_backlogs(0);
     fake->worker.audit_walk->copy.place = (struct op_place){5, 7};
-    fake->node.slots[led].copy.role = COPY_FOLLOWER;
+    fake->node.slots[primary_slot].copy.role = COPY_FOLLOWER;
     walk();
     for (size_t i = 1; i < FAKE_NODES; i++) {
         struct op op;
@@ -170,7 +170,7 @@ START_TEST(a_slot_that_went_elsewhere_is_counted)
     }
     ck_assert_uint_eq(atomic_load(&check->slots_gone), 1);
     ck_assert_uint_eq(atomic_load(&check->slots_checked) + 1, atomic_load(&check->slots_to_check));
-    fake->node.slots[led].copy.role = COPY_PRIMARY;
+    fake->node.slots[primary_slot].copy.role = COPY_PRIMARY;
 }
 END_TEST
 
@@ -182,7 +182,7 @@ START_TEST(a_slot_waits_for_room)
         copy_audit_step(&fake->worker, NOW_MS, NO_DEADLINE);
     }
     ck_assert_uint_eq(atomic_load(&check->slots_checked), 0);
-    ck_assert_uint_eq(fake->worker.audit_walk->slot, led);
+    ck_assert_uint_eq(fake->worker.audit_walk->slot, primary_slot);
     set_backlogs(0);
     finish();
     ck_assert_uint_eq(atomic_load(&check->slots_checked), atomic_load(&check->slots_to_check));

@@ -16,11 +16,11 @@
 START_TEST(a_view_says_which_slots_to_look_at)
 {
     install(1, 2, NODE_UP, NODE_UP);
-    size_t led = count_led();
-    ck_assert_uint_gt(led, SLOT_COUNT / 4);
+    size_t primary_slots = count_primary_slots();
+    ck_assert_uint_gt(primary_slots, SLOT_COUNT / 4);
     ck_assert_uint_eq(step(), 0); /* none is taken over yet */
-    ck_assert_uint_eq(refills->pending.count, led);
-    ck_assert_uint_eq(refills->waiting.count, led);
+    ck_assert_uint_eq(refills->pending.count, primary_slots);
+    ck_assert_uint_eq(refills->waiting.count, primary_slots);
     ck_assert_uint_eq(refills->urgent.count, 0);
     ck_assert_uint_eq(fake_marked(fake), 0);
 
@@ -30,8 +30,8 @@ START_TEST(a_view_says_which_slots_to_look_at)
     look(false);
     ck_assert_uint_gt(step(), KEYS * KEY_BYTES);
     expect_told(1, slot, (struct told){.begins = 1, .keys = KEYS, .ends = 1});
-    ck_assert_uint_eq(refills->pending.count, led - 1);
-    ck_assert_uint_eq(refills->waiting.count, led - 1);
+    ck_assert_uint_eq(refills->pending.count, primary_slots - 1);
+    ck_assert_uint_eq(refills->waiting.count, primary_slots - 1);
     ck_assert(!is_in(&refills->pending, slot));
     ck_assert(copy_serves(copy_of(slot)));
     ck_assert(atomic_load(&worker->view_came)); /* somebody may have waited for it */
@@ -44,8 +44,8 @@ START_TEST(when_due_all_slots_are_looked_at)
     begin(2, NODE_UP, NODE_SYNCING);
     size_t lacking = count_below(2, MEMBER_ATTACHED);
     ck_assert_uint_gt(lacking, SLOT_COUNT / 8);
-    ck_assert_uint_lt(lacking, count_led()); /* the others have the second node */
-    ck_assert_uint_eq(fake_marked(fake), count_led());
+    ck_assert_uint_lt(lacking, count_primary_slots()); /* the others have the second node */
+    ck_assert_uint_eq(fake_marked(fake), count_primary_slots());
     ck_assert(!refills_wanted(refills));
     ck_assert_uint_eq(step(), 0);
     ck_assert_uint_eq(refills->pending.count, 0);
@@ -221,16 +221,16 @@ static void remove_workers(void)
 static void expect_share(unsigned index)
 {
     const struct refill_set *pending = &workers[index]->refills->pending;
-    size_t led = 0;
+    size_t primary_slots = 0;
     size_t found = 0;
     for (unsigned slot = index; slot < SLOT_COUNT; slot += WORKERS) {
         bool leads = copy_of(slot)->role == COPY_PRIMARY;
-        led += leads;
+        primary_slots += leads;
         found += leads && is_in(pending, slot / WORKERS);
     }
-    ck_assert_uint_gt(led, SLOT_COUNT / 4 / WORKERS);
-    ck_assert_uint_eq(found, led);
-    ck_assert_uint_eq(pending->count, led);
+    ck_assert_uint_gt(primary_slots, SLOT_COUNT / 4 / WORKERS);
+    ck_assert_uint_eq(found, primary_slots);
+    ck_assert_uint_eq(pending->count, primary_slots);
 }
 
 START_TEST(each_worker_looks_at_its_share)

@@ -117,7 +117,7 @@ START_TEST(a_view_gives_the_roles)
     ck_assert_int_eq(copy_at(0)->role, COPY_PRIMARY);
     ck_assert_int_eq(copy_at(1)->role, COPY_FOLLOWER);
     ck_assert_int_eq(copy_at(2)->role, COPY_NONE);
-    ck_assert_uint_eq(copy_at(1)->leader, 0);
+    ck_assert_uint_eq(copy_at(1)->primary, 0);
     ck_assert(copy_at(1)->owner);
     ck_assert(copy_at(0)->holds);
     ck_assert(copy_is_ready(copy_at(2)));
@@ -326,7 +326,7 @@ START_TEST(an_old_primary_acts_until_it_is_asked)
     ck_assert(copy_at(0)->acting);
     ck_assert(copy_serves(copy_at(0)));
     ck_assert(!copy_is_ready(copy_at(0)));
-    ck_assert_uint_eq(copy_at(0)->leader, 1);
+    ck_assert_uint_eq(copy_at(0)->primary, 1);
     fake_install(&cluster, 1, next, slot, false);
     ck_assert(!copy_serves(copy_at(1)));
     fake_write(&cluster, 0, slot, 'c', '3');
@@ -563,7 +563,7 @@ START_TEST(a_refill_of_an_earlier_reign_is_void)
     struct op begin = {.kind = OP_REFILL_BEGIN, .view_epoch = 5};
     struct view *other = install_preferring(1, view, 1, 6);
     struct view *again = install_preferring(1, other, 0, 7);
-    ck_assert_uint_eq(copy_at(1)->leader, 0);
+    ck_assert_uint_eq(copy_at(1)->primary, 0);
     ck_assert_int_eq(receive(1, 0, begin), COPY_SKIPPED);
     begin.view_epoch = 7;
     ck_assert_int_eq(receive(1, 0, begin), COPY_APPLIED);
@@ -587,7 +587,7 @@ START_TEST(a_reign_may_have_ended_in_a_view_that_was_missed)
         struct view *first = install_preferring(2, three, 1, 7);
         struct view *second = install_preferring(2, first, 1, 8 + missed);
         ck_assert_uint_eq(copy_at(2)->source, 0);
-        ck_assert_uint_eq(copy_at(2)->leader, 1);
+        ck_assert_uint_eq(copy_at(2)->primary, 1);
         ck_assert_int_eq(receive(2, 1, begin), missed == 0 ? COPY_APPLIED : COPY_SKIPPED);
         view_release(first);
         view_release(second);

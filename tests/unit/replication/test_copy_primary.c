@@ -393,7 +393,7 @@ START_TEST(without_its_replica_a_primary_serves_alone_and_feeds_it_again_when_it
 }
 END_TEST
 
-/* The leader may have dropped the node in any view, and acknowledged writes without it. */
+/* The primary may have dropped the node in any view, and acknowledged writes without it. */
 START_TEST(a_syncing_node_is_ready_only_by_a_confirm_of_its_present_view)
 {
     const struct copy *learner = fake_copy(&cluster, 1, slot);

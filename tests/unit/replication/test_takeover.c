@@ -387,7 +387,7 @@ START_TEST(numbers_that_the_old_primary_has_used_are_not_used_again)
     fake_seal(moved);
     uint16_t owners[COPIES_MAX];
     ck_assert_uint_eq(view_owners(moved, slot, owners), 2);
-    const uint16_t leader = owners[0];
+    const uint16_t primary = owners[0];
     const uint16_t other = owners[1];
     for (uint16_t i = 0; i < 3; i++) {
         begin(i, change, false);
@@ -398,23 +398,23 @@ START_TEST(numbers_that_the_old_primary_has_used_are_not_used_again)
     }
     ck_assert(fake_copy(&cluster, 0, slot)->acting);
     fake_write(&cluster, 0, slot, 'a', '1');
-    fake_break_stream(&cluster, 0, leader);
+    fake_break_stream(&cluster, 0, primary);
     for (unsigned i = 0; i < 2; i++) {
-        ask(leader, 0);
-        ask(leader, other);
-        ask(leader, 0); /* it is told to stop */
-        takeover_tick(takeovers[leader], now_ms);
+        ask(primary, 0);
+        ask(primary, other);
+        ask(primary, 0); /* it is told to stop */
+        takeover_tick(takeovers[primary], now_ms);
         now_ms += 2000;
     }
-    struct copy *copy = fake_copy(&cluster, leader, slot);
+    struct copy *copy = fake_copy(&cluster, primary, slot);
     ck_assert_int_eq(copy->stage, COPY_JOINING);
     fake_deliver_all(&cluster);
     ck_assert_int_eq(cluster.nodes[other]->data[slot][0], '1');
     const struct copy_position ours = copy_position(copy);
     const struct copy_position theirs = copy_position(fake_copy(&cluster, other, slot));
     ck_assert_int_gt(copy_position_compare(&ours, &theirs), 0);
-    fake_join(&cluster, leader, slot);
-    fake_expect_equal(&cluster, leader, other, slot);
+    fake_join(&cluster, primary, slot);
+    fake_expect_equal(&cluster, primary, other, slot);
     view_release(moved);
     view_release(change);
 }
@@ -530,7 +530,7 @@ START_TEST(strange_requests_are_refused)
 END_TEST
 
 /* Both owners went down at once; one of them had more under way. The other comes back and leads. */
-START_TEST(the_syncing_leader_takes_what_another_holder_has)
+START_TEST(the_syncing_primary_takes_what_another_holder_has)
 {
     run(7);
     fake_write(&cluster, 0, slot, 'a', '1');
@@ -548,9 +548,9 @@ START_TEST(the_syncing_leader_takes_what_another_holder_has)
         begin(i, next, i < 2);
     }
     run(7);
-    const struct copy *leader = fake_copy(&cluster, 0, slot);
-    ck_assert_int_eq(leader->role, COPY_PRIMARY);
-    ck_assert_int_eq(leader->stage, COPY_JOINING);
+    const struct copy *primary = fake_copy(&cluster, 0, slot);
+    ck_assert_int_eq(primary->role, COPY_PRIMARY);
+    ck_assert_int_eq(primary->stage, COPY_JOINING);
     fake_expect_equal(&cluster, 0, 1, slot);
     ck_assert_int_eq(cluster.nodes[1]->data[slot][1], '2');
     /* And the other way about: node 1 leads where it is first. */
@@ -692,7 +692,7 @@ int main(void)
     tcase_add_test(tcase, answers_that_are_late_or_wrong_are_not_taken);
     tcase_add_test(tcase, who_lacks_the_view_is_asked_less_and_less_often);
     tcase_add_test(tcase, strange_requests_are_refused);
-    tcase_add_test(tcase, the_syncing_leader_takes_what_another_holder_has);
+    tcase_add_test(tcase, the_syncing_primary_takes_what_another_holder_has);
     tcase_add_test(tcase, the_next_part_of_a_copy_is_requested_at_once);
     tcase_add_loop_test(tcase, a_confirmed_copy_counts_if_nobody_can_have_served_since, 0,
                         sizeof(lost_sources) / sizeof(lost_sources[0]));

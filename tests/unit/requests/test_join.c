@@ -86,7 +86,7 @@ END_TEST
 /* Otherwise the index of a node that is removed meanwhile may go to another node. */
 START_TEST(a_child_that_waits_retains_its_target)
 {
-    const enum wait_reason reason = _i == 0 ? WAIT_LEADER : WAIT_ARGUMENTS;
+    const enum wait_reason reason = _i == 0 ? WAIT_PRIMARY : WAIT_ARGUMENTS;
     const struct node_id id = fake_id(1);
     const struct peer *peer = peers_get(fake->node.peers, &id);
     struct request *child = join_add(&join, 0);

@@ -511,7 +511,7 @@ static bool is_this(void *context, const struct link_request *request)
     return request == context;
 }
 
-/* The leader has answered the later one first, that it cannot vouch for it. */
+/* The primary has answered the later one first, that it cannot vouch for it. */
 START_TEST(test_sent_again_in_order)
 {
     struct fake_view down = {.epoch = 6, .copies = 3, .status = {NODE_SYNCING, NODE_UP, NODE_DOWN}};
@@ -574,7 +574,7 @@ static void respond(struct link *link, struct link_request *request, const struc
     sent.done(request, TORC_OK, frame);
 }
 
-/* The first leader may have made the write. The second cannot tell, and must not say that nobody
+/* The first primary may have made the write. The second cannot tell, and must not say that nobody
  * has. */
 START_TEST(test_a_refusal_after_a_lost_reply_is_uncertain)
 {

@@ -11,7 +11,7 @@
 #define DEFERRED SIZE_MAX
 
 static struct fake_node *fake;
-static struct slot *led, *followed;
+static struct slot *primary, *followed;
 static struct call call;
 
 static struct slot *find_slot(enum copy_role role)
@@ -52,10 +52,10 @@ static void setup(void)
     fake_node_settle(fake);
     (void)worker_take_view(&fake->worker);
     call = (struct call){.worker = &fake->worker};
-    led = find_slot(COPY_PRIMARY);
+    primary = find_slot(COPY_PRIMARY);
     followed = find_slot(COPY_FOLLOWER);
-    fake_set(fake, led->copy.index, "a", "value", 0);
-    fake_set(fake, led->copy.index, "b", "value", 0);
+    fake_set(fake, primary->copy.index, "a", "value", 0);
+    fake_set(fake, primary->copy.index, "b", "value", 0);
     fake_set(fake, followed->copy.index, "c", "value", 0);
     ck_assert_uint_eq(count_range(0, SLOT_COUNT), 2);
 }
@@ -68,18 +68,18 @@ static void teardown(void)
 START_TEST(a_slot_is_locked_only_after_keys_were_added_or_removed)
 {
     ck_assert_uint_eq(count_while_locked(followed), 2);
-    fake_set(fake, led->copy.index, "a", "another value", 0);
-    ck_assert_uint_eq(count_while_locked(led), 2);
-    fake_set(fake, led->copy.index, "new", "value", 0);
-    ck_assert_uint_eq(count_while_locked(led), DEFERRED);
+    fake_set(fake, primary->copy.index, "a", "another value", 0);
+    ck_assert_uint_eq(count_while_locked(primary), 2);
+    fake_set(fake, primary->copy.index, "new", "value", 0);
+    ck_assert_uint_eq(count_while_locked(primary), DEFERRED);
     ck_assert_uint_eq(count_range(0, SLOT_COUNT), 3);
-    ck_assert_uint_eq(count_while_locked(led), 3);
+    ck_assert_uint_eq(count_while_locked(primary), 3);
 }
 END_TEST
 
 START_TEST(a_range_has_its_first_slot_but_not_its_end)
 {
-    const uint32_t index = led->copy.index;
+    const uint32_t index = primary->copy.index;
     ck_assert_uint_eq(count_range(index, index + 1), 2);
     ck_assert_uint_eq(count_range(0, index), 0);
     ck_assert_uint_eq(count_range(index + 1, SLOT_COUNT), 0);
@@ -96,41 +96,42 @@ static void cause(enum work work)
     struct node *node = &fake->node;
     switch (work) {
     case TRANSACTION:
-        atomic_store(&node->transacting[led->copy.index / 64], UINT64_C(1) << led->copy.index % 64);
+        atomic_store(&node->transacting[primary->copy.index / 64], UINT64_C(1)
+                                                                       << primary->copy.index % 64);
         break;
-    case HELPER: node_count_task(node, led, 1); break;
-    case HAND_OVER: led->copy.acting = true; break;
-    case TAKEOVER: led->copy.stage = COPY_JOINING; break;
+    case HELPER: node_count_task(node, primary, 1); break;
+    case HAND_OVER: primary->copy.acting = true; break;
+    case TAKEOVER: primary->copy.stage = COPY_JOINING; break;
     default:
         ck_assert(fake_node_install(
             fake, &(struct fake_view){.epoch = 2, .status = {NODE_UP, NODE_UP, NODE_UP}}));
     }
-    slot_roles_note(&node->slot_roles, led);
+    slot_roles_note(&node->slot_roles, primary);
 }
 
 START_TEST(a_slot_that_looks_empty_is_visited_unless_it_is_quiet)
 {
-    keyspace_clear(slot_keys(led));
+    keyspace_clear(slot_keys(primary));
     ck_assert_uint_eq(count_range(0, SLOT_COUNT), 0);
     ck_assert_uint_eq(next_slot(0), SLOT_COUNT);
     cause((enum work)_i);
-    ck_assert_uint_eq(next_slot(led->copy.index), led->copy.index);
-    ck_assert_uint_eq(count_while_locked(led), DEFERRED);
+    ck_assert_uint_eq(next_slot(primary->copy.index), primary->copy.index);
+    ck_assert_uint_eq(count_while_locked(primary), DEFERRED);
 }
 END_TEST
 
 START_TEST(no_slot_is_skipped_while_one_lacks_the_view)
 {
-    ck_assert(slot_try_lock(led));
-    slot_is_long(led);
+    ck_assert(slot_try_lock(primary));
+    slot_is_long(primary);
     ck_assert(fake_node_install(
         fake, &(struct fake_view){.epoch = 2, .status = {NODE_UP, NODE_UP, NODE_UP}}));
     ck_assert(worker_take_view(&fake->worker));
-    slot_unlock_long(led);
+    slot_unlock_long(primary);
     ck_assert_uint_eq(next_slot(0), 0);
     const uint16_t peers[] = {PEER_NONE, fake_peer(fake, 1), fake_peer(fake, 2)};
     view_install_late(&fake->node, &fake->control.thread.adapter, peers);
-    ck_assert_uint_eq(next_slot(0), led->copy.index);
+    ck_assert_uint_eq(next_slot(0), primary->copy.index);
 }
 END_TEST
 

@@ -266,16 +266,16 @@ START_TEST(who_takes_over_from_a_removed_primary_mostly_has_the_data)
     build(&placed, &cluster, 2);
     cluster.count = 9;
     build(&other, &cluster, 2);
-    uint32_t led = 0;
+    uint32_t primary_slots = 0;
     uint32_t had = 0;
     for (size_t slot = 0; slot < SLOT_COUNT; slot++) {
         if (placed.owners[0][slot] == 9) {
-            led++;
+            primary_slots++;
             had += other.owners[0][slot] == placed.owners[1][slot] ? 1 : 0;
         }
     }
-    ck_assert_uint_gt(led, 0);
-    ck_assert_msg(had >= 0.9 * led, "%u of %u", had, led);
+    ck_assert_uint_gt(primary_slots, 0);
+    ck_assert_msg(had >= 0.9 * primary_slots, "%u of %u", had, primary_slots);
 }
 END_TEST
 

@@ -81,13 +81,13 @@ START_TEST(adding_a_node_moves_its_share_to_it)
     ck_assert_uint_eq(plan->node_count, 10);
     ck_assert_double_le(plan->primaries_moved, 1.25 * SLOT_COUNT / 10);
     size_t joined = 0;
-    uint32_t led = 0;
+    uint32_t primary_slots = 0;
     for (size_t i = 0; i < 10; i++) {
         if (view_find(from, &plan->nodes[i].id) < 0) {
             joined++;
             ck_assert_uint_eq(plan->nodes[i].slots_from[0], 0);
-            led = plan->nodes[i].slots_to[0];
-            ck_assert_uint_gt(led, 0);
+            primary_slots = plan->nodes[i].slots_to[0];
+            ck_assert_uint_gt(primary_slots, 0);
         }
     }
     ck_assert_uint_eq(joined, 1);
@@ -96,8 +96,8 @@ START_TEST(adding_a_node_moves_its_share_to_it)
     /* And the way back: at least what it led. */
     plan = plan_create(to, from);
     expect_consistent(plan);
-    ck_assert_uint_ge(plan->primaries_moved, led);
-    ck_assert_double_le(plan->primaries_moved, 1.25 * led);
+    ck_assert_uint_ge(plan->primaries_moved, primary_slots);
+    ck_assert_double_le(plan->primaries_moved, 1.25 * primary_slots);
     plan_destroy(plan);
     view_release(from);
     view_release(to);

@@ -74,7 +74,7 @@ static const struct view_node *bad(const struct net *net)
     return &view_of(net, 1)->nodes[BAD];
 }
 
-static size_t count_led(const struct view *view)
+static size_t count_primary_slots(const struct view *view)
 {
     size_t count = 0;
     for (uint32_t slot = 0; slot < SLOT_COUNT; slot++) {
@@ -175,7 +175,7 @@ START_TEST(a_slow_node_leads_nothing_and_is_excluded_only_if_writes_wait)
     run(&net, 20 * LEASE);
     ck_assert_uint_eq(view_of(&net, 1)->epoch, 6);
     ck_assert_int_eq((int)bad(&net)->status, NODE_UP);
-    ck_assert_uint_eq(count_led(view_of(&net, 1)), 0);
+    ck_assert_uint_eq(count_primary_slots(view_of(&net, 1)), 0);
     const struct trouble expected = {TROUBLE_SLOW, true, 2, 100, 1, 3};
     ck_assert_mem_eq(&bad(&net)->trouble, &expected, sizeof(expected));
     all_find(&net, WAITED_FOR);
@@ -196,7 +196,7 @@ START_TEST(older_readers_find_the_same_primaries)
         struct view *read = NULL;
         view_encode_for(view_of(&net, 1), level, &bytes);
         ck_assert_int_eq(view_decode(&read, buf_bytes(&bytes), NULL), TORC_OK);
-        ck_assert_uint_eq(count_led(read), 0);
+        ck_assert_uint_eq(count_primary_slots(read), 0);
         ck_assert(read->nodes[BAD].trouble.set_aside == level_has(level, FEATURE_PROBES));
         ck_assert(read->nodes[BAD].leaving != level_has(level, FEATURE_PROBES));
         view_release(read);
@@ -268,7 +268,7 @@ START_TEST(where_keys_are_kept_a_node_that_keeps_freezing_returns_as_a_replica)
         run(&net, LEASE * 3 / 2);
         ck_assert_int_eq((int)bad(&net)->status, NODE_UP);
         ck_assert_uint_eq(bad(&net)->trouble.kind, round == 0 ? TROUBLE_NONE : TROUBLE_UNSTABLE);
-        ck_assert((count_led(view_of(&net, 1)) > 0) == (round == 0));
+        ck_assert((count_primary_slots(view_of(&net, 1)) > 0) == (round == 0));
     }
     run(&net, bad(&net)->trouble.return_after_s * UINT64_C(1000));
     ck_assert_uint_eq(bad(&net)->trouble.kind, TROUBLE_NONE);

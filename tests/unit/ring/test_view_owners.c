@@ -122,7 +122,7 @@ struct outage {
     enum node_status b_status;
     uint64_t b_last;
     bool b_lost;
-    int leader; /* 0 = a, 1 = b, -1 = nobody */
+    int primary; /* 0 = a, 1 = b, -1 = nobody */
     int holders[2];
     size_t holder_count;
     bool keeps_older;
@@ -172,9 +172,9 @@ START_TEST(without_an_owner_that_is_up_the_last_holder_leads)
     seal(view);
     uint16_t nodes[VIEW_LEARNERS_MAX];
     size_t count = view_owners(view, SLOT, nodes);
-    ck_assert_uint_eq(count, outage->leader < 0 ? 0 : 1);
-    if (outage->leader >= 0) {
-        ck_assert_uint_eq(nodes[0], at[outage->leader]);
+    ck_assert_uint_eq(count, outage->primary < 0 ? 0 : 1);
+    if (outage->primary >= 0) {
+        ck_assert_uint_eq(nodes[0], at[outage->primary]);
     }
     count = view_holders(view, SLOT, nodes);
     ck_assert_uint_eq(count, outage->holder_count);
@@ -183,8 +183,8 @@ START_TEST(without_an_owner_that_is_up_the_last_holder_leads)
     }
     /* Who is back and does not lead is sent the slot by whoever does. */
     count = view_learners(view, SLOT, nodes);
-    int other = 1 - outage->leader;
-    bool back = outage->leader >= 0 && view->nodes[at[other]].status == NODE_SYNCING;
+    int other = 1 - outage->primary;
+    bool back = outage->primary >= 0 && view->nodes[at[other]].status == NODE_SYNCING;
     ck_assert_uint_eq(count, back ? 1 : 0);
     if (back) {
         ck_assert_uint_eq(nodes[0], at[other]);

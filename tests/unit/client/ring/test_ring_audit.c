@@ -153,7 +153,7 @@ START_TEST(a_cluster_that_is_well)
 {
     say_all();
     ck_assert(audit_agrees(&audit));
-    ck_assert(audit_leaders_fit(&audit));
+    ck_assert(audit_primaries_fit(&audit));
     shown_expect(judge_look(7), "cluster made\nepoch 7, copies 2, nodes 3\n");
     shown_expect(shown(), "All is well.\n");
     ck_assert_uint_eq(audit.problem_count, 0);
@@ -201,7 +201,7 @@ START_TEST(a_node_that_does_not_answer)
 {
     say_all();
     audit_read_view(&audit, 1, NULL);
-    memset(audit.leader_count, 0, sizeof(audit.leader_count));
+    memset(audit.primary_count, 0, sizeof(audit.primary_count));
     say_slots(0, SLOT_COUNT, SLOT_COUNT);
     say_slots(2, SLOT_COUNT, SLOT_COUNT);
     ck_assert(audit_agrees(&audit));
@@ -213,7 +213,7 @@ END_TEST
 START_TEST(a_node_that_does_not_report_its_slots)
 {
     say_all();
-    memset(audit.leader_count, 0, sizeof(audit.leader_count));
+    memset(audit.primary_count, 0, sizeof(audit.primary_count));
     say_slots(0, SLOT_COUNT, SLOT_COUNT);
     audit_read_slots(&audit, 1, NULL);
     say_slots(2, SLOT_COUNT, SLOT_COUNT);
@@ -223,7 +223,7 @@ START_TEST(a_node_that_does_not_report_its_slots)
 }
 END_TEST
 
-START_TEST(slots_without_leader_and_with_two)
+START_TEST(slots_without_primary_and_with_two)
 {
     for (size_t i = 0; i < 3; i++) {
         say_view(i, view);
@@ -232,9 +232,9 @@ START_TEST(slots_without_leader_and_with_two)
     redisReply *too = made_reply("*3\r\n*2\r\n:5\r\n*0\r\n*2\r\n:16383\r\n*0\r\n*1\r\n:101\r\n");
     uint16_t owners[COPIES_MAX];
     view_owners(view, 101, owners);
-    audit.leader_count[5] = audit.leader_count[16383] = 1;
+    audit.primary_count[5] = audit.primary_count[16383] = 1;
     audit_read_slots(&audit, (owners[0] + 1u) % 3, too);
-    ck_assert(!audit_leaders_fit(&audit));
+    ck_assert(!audit_primaries_fit(&audit));
     judge_look(7);
     shown_expect(shown(), "problem: 2 slots are led by nobody: 100 102\n");
     shown_expect(shown(), "problem: 2 slots are led by several nodes: 5 16383\n");
@@ -453,7 +453,7 @@ int main(void)
     tcase_add_test(tests, while_views_change_only_the_oldest_are_wrong);
     tcase_add_test(tests, a_node_that_does_not_answer);
     tcase_add_test(tests, a_node_that_does_not_report_its_slots);
-    tcase_add_test(tests, slots_without_leader_and_with_two);
+    tcase_add_test(tests, slots_without_primary_and_with_two);
     tcase_add_test(tests, copies_that_are_missing);
     tcase_add_test(tests, runs_are_begun_and_followed);
     tcase_add_test(tests, all_that_was_sent_has_to_be_compared);

@@ -74,7 +74,7 @@ struct fake_node *fake_node_create(void)
     pthread_mutex_init(&node->gossip_lock, NULL);
     session_registry_init(&node->sessions);
     ledger_init(&node->ledger);
-    node->ledger.slots.led_permille = 0; /* so that tests see what a view grants */
+    node->ledger.slots.primary_permille = 0; /* so that tests see what a view grants */
     node->listeners = node_listeners;
     node->filters = node_filters;
     node->jobs = node_jobs;
@@ -238,7 +238,7 @@ size_t fake_marked(struct fake_node *fake)
     return count;
 }
 
-/* An empty refill by the leader. An assertion costs a message to Check, too much for each slot. */
+/* An empty refill by the primary. An assertion costs a message to Check, too much for each slot. */
 static bool follow(struct fake_node *fake, struct copy *copy)
 {
     const struct op begin = {
@@ -248,8 +248,8 @@ static bool follow(struct fake_node *fake, struct copy *copy)
                            .slot = copy->index,
                            .view_epoch = copy->epoch};
     const struct copy_host *adapter = &fake->worker.adapter->copies;
-    return copy_receive(copy, adapter, &begin, copy->leader, 1, copy->epoch) == COPY_APPLIED &&
-           copy_receive(copy, adapter, &end, copy->leader, 1, copy->epoch) == COPY_APPLIED;
+    return copy_receive(copy, adapter, &begin, copy->primary, 1, copy->epoch) == COPY_APPLIED &&
+           copy_receive(copy, adapter, &end, copy->primary, 1, copy->epoch) == COPY_APPLIED;
 }
 
 void fake_node_settle(struct fake_node *fake)
@@ -260,8 +260,8 @@ void fake_node_settle(struct fake_node *fake)
         struct copy *copy = &fake->node.slots[i].copy;
         if (copy->role == COPY_PRIMARY && copy->stage == COPY_ASKING) {
             settled = copy_resolve(copy, &fake->worker.adapter->copies, &nothing) && settled;
-        } else if (copy->role == COPY_FOLLOWER && copy->leader != PEER_NONE &&
-                   (!copy->confirmed || copy->source != copy->leader)) {
+        } else if (copy->role == COPY_FOLLOWER && copy->primary != PEER_NONE &&
+                   (!copy->confirmed || copy->source != copy->primary)) {
             settled = follow(fake, copy) && settled;
         }
     }

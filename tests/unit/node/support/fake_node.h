@@ -52,7 +52,7 @@ struct view *fake_view_create(const struct fake_view *described);
 bool fake_node_install(struct fake_node *fake, const struct fake_view *described);
 
 /* Everything is taken over and caught up: each slot that it leads holds all there is, its members
- * are attached and have acknowledged; each that it follows was refilled by its leader. */
+ * are attached and have acknowledged; each that it follows was refilled by its primary. */
 void fake_node_settle(struct fake_node *fake);
 /* Goes on attaching members, once. */
 void fake_node_step(struct fake_node *fake);

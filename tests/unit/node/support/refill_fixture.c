@@ -55,7 +55,7 @@ struct copy *copy_of(unsigned slot)
     return &fake->node.slots[slot].copy;
 }
 
-size_t count_led(void)
+size_t count_primary_slots(void)
 {
     size_t count = 0;
     for (unsigned i = 0; i < SLOT_COUNT; i++) {

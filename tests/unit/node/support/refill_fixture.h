@@ -46,7 +46,7 @@ void begin(uint8_t copies, enum node_status second, enum node_status third);
 /* ---- slots ---- */
 
 struct copy *copy_of(unsigned slot);
-size_t count_led(void);
+size_t count_primary_slots(void);
 const struct copy_member *member_of(const struct copy *copy, uint16_t peer); /* NULL: not one */
 const struct copy_member *find_member(unsigned slot, size_t index);
 /* Slots that have that node as a member which has not come so far. */
