@@ -66,7 +66,7 @@ int compression_fill(const struct node *node)
         return FILL_PRIMARY;
     }
     const int64_t primary_room = LOAD(node->ledger.primary_max);
-    const int all = percent(node_kept_memory(node), LOAD(node->ledger.all_max));
+    const int all = percent(node_stored_memory(node), LOAD(node->ledger.all_max));
     const int primary_fill =
         primary_room > 0 ? percent(node_primary_memory(node), primary_room) : 0;
     return all > primary_fill ? all : primary_fill;
@@ -281,7 +281,7 @@ static void watch_growth(struct node *node, uint64_t now_ms)
 {
     struct compression *shared = node->compression;
     const int64_t plain =
-        node_kept_memory(node) - (int64_t)compression_figures(node).values.stored_bytes;
+        node_stored_memory(node) - (int64_t)compression_figures(node).values.stored_bytes;
     const bool has_grown = plain > shared->least_plain + compression_limit(node) / GROWTH_SHARE;
     if (has_grown) {
         /* Slots that arrive get no notes, nor do the indexes that are built for them. No key must

@@ -70,7 +70,7 @@ static int64_t sum(const int64_t bytes[ACCOUNTS], unsigned accounts)
  * would make more holes, for which more keys would go, until there are enough for compaction. */
 static int64_t overhead_sample(const struct budget *budget)
 {
-    const int64_t gap = budget_room_for_keys(budget->limit, budget->overhead) - budget->kept;
+    const int64_t gap = budget_room_for_keys(budget->limit, budget->overhead) - budget->stored;
     const int64_t most = budget->may_evict ? min_i64(gap, budget_allowance(budget->limit)) : 0;
     return budget->sample - min_i64(budget->holes, max_i64(most, 0));
 }
@@ -84,7 +84,7 @@ static int64_t rise(const struct budget *budget)
 /* The resident size once freeing and compaction have ended. */
 static int64_t settled(const struct budget *budget)
 {
-    return budget->kept + sum(budget->balance, BELOW(ACCOUNTS)) + budget->sample;
+    return budget->stored + sum(budget->balance, BELOW(ACCOUNTS)) + budget->sample;
 }
 
 int64_t budget_taken(const struct budget *budget)
@@ -138,13 +138,13 @@ static int64_t primary_share(const struct budget *budget, int64_t room)
 /* By how much the copied slots exceed their share of `room`. Negative: they leave so much free. */
 static int64_t copied_excess(const struct budget *budget, int64_t room, bool may_pass)
 {
-    return budget->kept - budget->primary - room / 1000 * (1000 - permille(budget, may_pass));
+    return budget->stored - budget->primary - room / 1000 * (1000 - permille(budget, may_pass));
 }
 
 /* By how much all slots exceed --memory. Those that are leaving may use the margin. */
 static int64_t keys_excess(const struct budget *budget)
 {
-    return budget->kept + budget->balance[ACCOUNT_REFILLS] + budget->refused -
+    return budget->stored + budget->balance[ACCOUNT_REFILLS] + budget->refused -
            min_i64(budget->slots.leaving, margin(budget)) - room_below(budget, budget->limit);
 }
 
@@ -208,7 +208,7 @@ static int64_t borrowed_now(const struct budget *budget)
 int64_t budget_primary_permille(const struct budget *budget)
 {
     const struct slot_counts *slots = &budget->slots;
-    const int64_t all = budget->kept - slots->protected_primary - slots->protected_copied;
+    const int64_t all = budget->stored - slots->protected_primary - slots->protected_copied;
     const int64_t primary = budget->primary - slots->protected_primary;
     const bool borrows = borrowing_max(budget) > 0 && all > 0;
     return max_i64(slots->primary_permille, borrows ? min_i64(primary * 1000 / all, 1000) : 0);
@@ -227,7 +227,7 @@ static int64_t full_size(const struct budget *budget)
     const int64_t early = budget->may_evict ? 0 : min_i64(rise(budget), margin(budget));
     const int64_t usual = budget->limit + tolerance(budget) - early + borrowed_now(budget);
     const int64_t size = awaits_keys ? ceiling(budget) : min_i64(usual, ceiling(budget));
-    const int64_t all_else = settled(budget) - budget->kept - sum(budget->balance, NEVER_FILL);
+    const int64_t all_else = settled(budget) - budget->stored - sum(budget->balance, NEVER_FILL);
     return min_i64(room_below(budget, size),
                    budget_room_for_keys(ceiling(budget) + tolerance(budget), all_else));
 }
@@ -296,7 +296,7 @@ bool budget_never_holds(const struct budget *budget, int64_t size, int64_t block
 /* The bytes that may be evicted from primary slots, and from `copied` bytes of the others. */
 static int64_t evictable(const struct budget *budget, int64_t spared, int64_t copied)
 {
-    const int64_t most = budget->kept - budget->primary - budget->slots.protected_copied;
+    const int64_t most = budget->stored - budget->primary - budget->slots.protected_copied;
     const int64_t elsewhere = budget->may_ask ? max_i64(min_i64(copied, most), 0) : 0;
     const int64_t bytes = budget->primary - budget->slots.protected_primary + elsewhere - spared;
     return budget->may_evict ? max_i64(bytes, 0) : 0;
@@ -309,22 +309,24 @@ static int64_t beyond_share(const struct budget *budget)
 
 int64_t budget_loan_max(const struct budget *budget, int64_t spared)
 {
-    return budget->limit == 0 ? INT64_MAX
-                              : ceiling(budget) - min_i64(budget->overhead, budget->sample) -
-                                    budget->kept + evictable(budget, spared, beyond_share(budget));
+    return budget->limit == 0
+               ? INT64_MAX
+               : ceiling(budget) - min_i64(budget->overhead, budget->sample) - budget->stored +
+                     evictable(budget, spared, beyond_share(budget));
 }
 
 bool budget_work_fits(const struct budget *budget, int64_t bytes)
 {
     const int64_t held = sum(budget->balance, ONLY(ACCOUNT_WORK) | ONLY(ACCOUNT_REFILLS));
-    return budget->limit == 0 || budget->kept + held + bytes <= room_below(budget, ceiling(budget));
+    return budget->limit == 0 ||
+           budget->stored + held + bytes <= room_below(budget, ceiling(budget));
 }
 
 /* True if enough keys may be evicted to make up for the overhead's lag. */
 static bool keys_cover_lag(const struct budget *budget)
 {
     const int64_t victims =
-        min_i64(evictable(budget, 0, INT64_MAX), budget->kept - budget->slots.unevictable);
+        min_i64(evictable(budget, 0, INT64_MAX), budget->stored - budget->slots.unevictable);
     return budget->may_evict && overhead_lag(budget) <= victims;
 }
 
@@ -384,21 +386,21 @@ int64_t budget_follow_overhead(const struct budget *budget, struct overhead_wind
 /* A node that was full must get back all the slots that it had, so the tolerance is added. */
 int64_t budget_refills_lack(const struct budget *budget)
 {
-    return budget->kept + sum(budget->balance, LOANS) - room_below(budget, ceiling(budget)) -
+    return budget->stored + sum(budget->balance, LOANS) - room_below(budget, ceiling(budget)) -
            tolerance(budget);
 }
 
 bool budget_refills_await_overhead(const struct budget *budget)
 {
     return budget_refills_lack(budget) <= 0 &&
-           budget->kept + sum(budget->balance, LOANS) >
+           budget->stored + sum(budget->balance, LOANS) >
                budget_room_for_keys(stop(budget), budget->sample - transit_of(budget));
 }
 
 /* If clients write faster than the disk, keys are evicted anyway, and the wait would never end. */
 bool budget_paces_refills(const struct budget *budget)
 {
-    return budget->copies_wait_for_flash && budget->kept <= room_below(budget, budget->limit);
+    return budget->copies_wait_for_flash && budget->stored <= room_below(budget, budget->limit);
 }
 
 int64_t budget_credit(const struct budget *budget)
@@ -411,12 +413,12 @@ int64_t budget_credit(const struct budget *budget)
     if (budget_paces_refills(budget)) {
         const int64_t reserve = budget_refill_reserve(budget->limit);
         const int64_t free =
-            budget_target(budget) - reserve - budget->kept - sum(budget->balance, LOANS);
+            budget_target(budget) - reserve - budget->stored - sum(budget->balance, LOANS);
         return max_i64(min_i64(free, resident), 0);
     }
     /* A syncing node that is full must still get all its slots. Most replace its old copies. */
     const int64_t replaced = budget->slots.missing > 0 && budget->full_bytes > 0
-                                 ? budget->full_bytes + tolerance(budget) - budget->kept
+                                 ? budget->full_bytes + tolerance(budget) - budget->stored
                                  : 0;
     /* With flash, a large slot needs credit also for the bytes that it has reserved. */
     const int64_t reserved = budget->has_flash ? budget->balance[ACCOUNT_REFILLS] : 0;
@@ -535,7 +537,7 @@ static int64_t size_with(const struct pass *pass, const struct budget_waiter *wa
         overdue ? sum(budget->balance, BELOW(ACCOUNTS) - ELASTIC) : loans + stuck;
     /* The sample corrects bytes that are counted twice, and those that the margin cannot hide. */
     const int64_t uncounted = budget->sample - budget->overhead - hidden_by_margin(budget);
-    return budget->overhead + budget->kept + others + waiter->more +
+    return budget->overhead + budget->stored + others + waiter->more +
            min_i64(uncounted, UNCOUNTED_TIMES *
                                   max_i64(waiter->need.bytes - budget_allowance(budget->limit), 0));
 }
@@ -545,7 +547,7 @@ static int64_t loans_excess(const struct budget *budget)
 {
     const int64_t loans = sum(budget->balance, LOANS);
     const int64_t beyond =
-        min_i64(budget->overhead, budget->sample) + budget->kept + loans - ceiling(budget);
+        min_i64(budget->overhead, budget->sample) + budget->stored + loans - ceiling(budget);
     const int64_t bytes = min_i64(beyond + budget_allowance(budget->limit), loans);
     return beyond > 0 ? min_i64(bytes, evictable(budget, 0, 0)) : 0;
 }
@@ -613,7 +615,7 @@ static struct victims victims_for(const struct pass *pass, const struct budget_w
     const bool has_begun = need->peak == 0;
     const bool is_stuck = pass->review.is_stuck && waiter->verdict == VERDICT_MAKE_ROOM &&
                           (has_begun || !budget->has_busy_slots);
-    const int64_t spared = need->kind == NEED_WORK ? budget->kept : need->spared;
+    const int64_t spared = need->kind == NEED_WORK ? budget->stored : need->spared;
     const int64_t primary = evictable(budget, spared, 0);
     /* A request that has not begun may take only this node's share. */
     const int64_t all = evictable(budget, spared, has_begun ? INT64_MAX : beyond_share(budget));
@@ -821,7 +823,7 @@ struct room_plan budget_review(struct budget *budget, struct budget_queues *queu
         budget->primary - primary_share(budget, room_below(budget, budget->limit));
     const int64_t own = budget->slots.keys_move ? 0 : max_i64(beyond, 0);
     plan->ask = max_i64(plan->ask, keys_excess(budget) - own);
-    const int64_t copied = budget->kept - budget->primary + budget->refused +
+    const int64_t copied = budget->stored - budget->primary + budget->refused +
                            sum(budget->balance, ONLY(ACCOUNT_EFFECTS) | ONLY(ACCOUNT_REFILLS));
     if (budget->may_ask && min_i64(plan->ask, copied) > tolerance(budget)) {
         plan->copied_permille = max_i64(copied - plan->ask, 0) * 999 / copied;

@@ -78,9 +78,9 @@ struct slot_counts {
 
 /* The figures of one node at one moment, in bytes. */
 struct budget {
-    int64_t limit;         /* --memory; 0 = none */
-    int64_t kept, primary; /* keys and values: of all slots, and of the primary ones */
-    int64_t freeing;       /* deleted values that are not freed yet */
+    int64_t limit;           /* --memory; 0 = none */
+    int64_t stored, primary; /* keys and values: of all slots, and of the primary ones */
+    int64_t freeing;         /* deleted values that are not freed yet */
     int64_t balance[ACCOUNTS];
     int64_t unused;   /* pages that compaction can still give back */
     int64_t sample;   /* the resident size now, less all figures above */
@@ -89,7 +89,7 @@ struct budget {
     struct slot_counts slots;
     int64_t newest_large; /* the large value that was stored last; 0 = none */
     int64_t refused;      /* a refill that the node needs, and has refused for lack of room */
-    int64_t full_bytes;   /* the least `kept` since the node became full; 0 = it is not full */
+    int64_t full_bytes;   /* the least `stored` since the node became full; 0 = it is not full */
     bool may_evict;       /* the policy allows it */
     bool may_borrow;      /* the cluster's feature level allows it */
     bool has_flash;       /* the values of copied slots leave the memory first */

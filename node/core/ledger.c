@@ -41,7 +41,7 @@ static struct budget budget_locked(const struct node *node)
 {
     const struct ledger *ledger = &node->ledger;
     struct budget budget = {.limit = limit_of(node),
-                            .kept = node_kept_memory(node) - LOAD(ledger->uncommitted),
+                            .stored = node_stored_memory(node) - LOAD(ledger->uncommitted),
                             .primary = node_primary_memory(node) - LOAD(ledger->uncommitted),
                             .freeing = (int64_t)node_freeing(node),
                             .overhead = LOAD(ledger->overhead),
@@ -57,7 +57,7 @@ static struct budget budget_locked(const struct node *node)
                             .copies_wait_for_flash = LOAD(ledger->copies_wait_for_flash),
                             .may_ask = node_may_use(node, FEATURE_ROOM),
                             .has_busy_slots = node_has_busy_slots(node)};
-    int64_t explained = budget.kept + budget.freeing - LOAD(ledger->unfilled);
+    int64_t explained = budget.stored + budget.freeing - LOAD(ledger->unfilled);
     for (enum account account = 0; account < ACCOUNTS; account++) {
         budget.balance[account] = LOAD(ledger->balance[account]);
         explained += budget.balance[account];
@@ -84,7 +84,7 @@ struct budget ledger_budget(struct node *node)
 
 int64_t ledger_free(const struct node *node)
 {
-    return LOAD(node->ledger.all_max) - node_kept_memory(node);
+    return LOAD(node->ledger.all_max) - node_stored_memory(node);
 }
 
 uint64_t ledger_allowance(const struct node *node)
@@ -99,11 +99,11 @@ uint64_t ledger_allowance(const struct node *node)
 bool ledger_is_full(struct node *node)
 {
     struct ledger *ledger = &node->ledger;
-    const int64_t kept = limit_of(node) == 0 ? 0 : node_kept_memory(node);
-    const bool is_full = kept > LOAD(ledger->full_max);
+    const int64_t stored = limit_of(node) == 0 ? 0 : node_stored_memory(node);
+    const bool is_full = stored > LOAD(ledger->full_max);
     int64_t bytes = 0;
     if (TORC_UNLIKELY(is_full)) {
-        const int64_t committed = kept - LOAD(ledger->uncommitted);
+        const int64_t committed = stored - LOAD(ledger->uncommitted);
         bytes = committed > 0 ? committed : 1; /* 0 would say that the node is not full */
     }
     int64_t before = LOAD(ledger->full_bytes);

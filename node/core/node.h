@@ -72,7 +72,7 @@ struct worker;
 struct last_count {
     uint64_t at_ms; /* monotonic clock */
     uint64_t changes, rules;
-    int64_t kept;
+    int64_t stored;
     bool is_settled; /* no slot was moving or syncing, and none was too busy to be counted */
 };
 
@@ -356,7 +356,7 @@ static inline unsigned node_next_filled(const struct node *node, unsigned from)
     return kept == from ? from : store_next_filled_before(node->incoming_store, from, kept);
 }
 /* Memory of keys and values, without deleted ones that wait to be freed. */
-static inline int64_t node_kept_memory(const struct node *node)
+static inline int64_t node_stored_memory(const struct node *node)
 {
     return (int64_t)node_memory(node) - (int64_t)node_freeing(node);
 }
@@ -364,7 +364,7 @@ static inline int64_t node_kept_memory(const struct node *node)
  * since then, minus the growth of the copied slots. */
 static inline int64_t node_primary_memory(const struct node *node)
 {
-    return node_kept_memory(node) -
+    return node_stored_memory(node) -
            atomic_load_explicit(&node->ledger.copied, memory_order_relaxed) +
            atomic_load_explicit(&node->ledger.primary_base, memory_order_relaxed);
 }

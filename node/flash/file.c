@@ -136,8 +136,9 @@ static void review_backlog(struct flash_file *file, bool lacks_buffer)
 {
     const bool is_stalled = write_wait_ms(file, clock_monotonic_ms()) >= STALLED_MS;
     atomic_store(&file->is_stalled, is_stalled);
-    set_crowded(file, lacks_buffer && !is_stalled &&
-                          node_kept_memory(file->node) > atomic_load(&file->node->ledger.all_max));
+    set_crowded(file,
+                lacks_buffer && !is_stalled &&
+                    node_stored_memory(file->node) > atomic_load(&file->node->ledger.all_max));
 }
 
 static void free_buffer(struct flash_file *file, struct flash_buffer *buffer)

@@ -184,7 +184,7 @@ bool flash_will_make_room(const struct node *node, bool in_primary)
     /* No more values move once the memory is free enough. If a slot is refused even then, only its
      * primary can help. */
     return in_primary || LOAD(node->ledger.refused) == 0 ||
-           node_kept_memory(node) > LOAD(node->flash->memory_max);
+           node_stored_memory(node) > LOAD(node->flash->memory_max);
 }
 
 /* True if more values will move, now or later, and no key is evicted for them. */
@@ -221,7 +221,7 @@ static void weigh_stubs(struct node *node, const struct budget *budget, const st
 {
     const int64_t primary_stubs = use->stubs * use->primary_permille / 1000;
     const int64_t primary_room = LOAD(node->ledger.primary_max) - budget->slots.protected_primary;
-    const int64_t copied = budget->kept - budget->primary - budget->slots.protected_copied;
+    const int64_t copied = budget->stored - budget->primary - budget->slots.protected_copied;
     atomic_store(&node->flash->stubs_take_half, primary_stubs > primary_room / 2);
     atomic_store(&node->flash->relieves_copies,
                  has_room_for_copies(node) && use->stubs - primary_stubs <= copied / 2);
@@ -247,7 +247,7 @@ static void pace_refills(struct node *node, const struct budget *budget, uint64_
     struct flash *flash = node->flash;
     const struct pace_facts facts = {
         .has_space = has_room_for_copies(node),
-        .has_free_memory = budget->kept <= LOAD(flash->memory_max),
+        .has_free_memory = budget->stored <= LOAD(flash->memory_max),
         .copy_was_delayed = atomic_exchange(&flash->copy_was_delayed, false),
         .rate_cost_a_key = atomic_exchange(&flash->rate_cost_a_key, false),
         .write_wait_ms = flash_file_write_wait_ms(&flash->file, now_ms)};
@@ -275,7 +275,7 @@ static void limit_spare_keys(struct node *node, const struct budget *budget)
 {
     if (LOAD(node->flash->has_spare_keys) && budget->limit != 0 &&
         outlook(node, SIDE_COPIED) != VALUES_MOVE_NOW) {
-        spare_keys_drop(node, budget->kept + budget->refused - budget_target(budget));
+        spare_keys_drop(node, budget->stored + budget->refused - budget_target(budget));
     }
 }
 
@@ -304,7 +304,7 @@ static void survey(struct worker *worker, uint64_t now_ms)
     atomic_store(&flash->excess, use.primary > 0 ? excess : 0);
     atomic_store(&flash->has_copies,
                  use.primary_permille < 1000 ||
-                     budget.kept - budget.primary > budget_tolerance(budget.limit));
+                     budget.stored - budget.primary > budget_tolerance(budget.limit));
     atomic_store(&flash->takes_copies, is_forced || space_takes_copies(&space, &use));
     atomic_store(&flash->live_bytes, space.live_bytes);
     atomic_store(&flash->capacity, (uint64_t)space_capacity(&space, &use));
@@ -515,7 +515,7 @@ static uint64_t import_room(const struct node *node)
     if (flash_file_has_backlog(&node->flash->file)) {
         return 0;
     }
-    const int64_t for_all = LOAD(node->ledger.all_max) - node_kept_memory(node);
+    const int64_t for_all = LOAD(node->ledger.all_max) - node_stored_memory(node);
     const int64_t for_primary = LOAD(node->ledger.primary_max) - node_primary_memory(node);
     const int64_t free_bytes = for_all < for_primary ? for_all : for_primary;
     const int64_t least = limit / AHEAD_SHARE / 2;
@@ -529,7 +529,7 @@ static bool refill_waits(struct node *node)
 {
     const struct budget budget = ledger_budget(node);
     return awaits_slots(&budget) && budget.copies_wait_for_flash &&
-           budget.kept > LOAD(node->flash->memory_max);
+           budget.stored > LOAD(node->flash->memory_max);
 }
 
 void flash_write_info(struct buf *out, struct node *node, const struct call *call)

@@ -96,7 +96,7 @@ static bool spares_all(const struct evictor_filter *base, const struct keyspace 
 static struct filter filter_of(const struct worker *thread, bool *has_found)
 {
     const struct flash *flash = thread->node->flash;
-    const bool is_full = node_kept_memory(thread->node) > LOAD(thread->node->ledger.full_max);
+    const bool is_full = node_stored_memory(thread->node) > LOAD(thread->node->ledger.full_max);
     return (struct filter){.base = {.spares = spares, .spares_all = spares_all},
                            .thread = thread,
                            .has_found = has_found,
@@ -378,7 +378,7 @@ void flash_step(struct worker *worker)
     sample_after_growth(worker);
     for (uint64_t until_us = 0;;) {
         const int64_t excess =
-            is_forced ? ROUND_BYTES : node_kept_memory(node) - LOAD(node->flash->memory_max);
+            is_forced ? ROUND_BYTES : node_stored_memory(node) - LOAD(node->flash->memory_max);
         const int64_t wanted = excess < ROUND_BYTES ? excess : ROUND_BYTES;
         if (wanted <= 0) {
             return;

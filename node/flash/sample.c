@@ -105,13 +105,13 @@ static struct estimate sample_primary_slots(struct worker *worker)
 static bool needs_samples(const struct node *node)
 {
     const struct flash *flash = node->flash;
-    return node_kept_memory(node) >= LOAD(flash->memory_max) / 2 && !LOAD(flash->is_forced);
+    return node_stored_memory(node) >= LOAD(flash->memory_max) / 2 && !LOAD(flash->is_forced);
 }
 
 static bool has_grown(const struct node *node)
 {
     const int64_t sampled = LOAD(node->flash->sampled_bytes);
-    return node_kept_memory(node) > sampled + sampled / GROWTH_SHARE;
+    return node_stored_memory(node) > sampled + sampled / GROWTH_SHARE;
 }
 
 /* A sample counts as much as all earlier ones together, unless those are outdated. */
@@ -122,7 +122,7 @@ static void take_sample(struct worker *worker)
         return;
     }
     const double weight = has_grown(worker->node) ? 1 : 0.5;
-    atomic_store(&flash->sampled_bytes, node_kept_memory(worker->node));
+    atomic_store(&flash->sampled_bytes, node_stored_memory(worker->node));
     const struct estimate found = sample_primary_slots(worker);
     flash->movable_bytes += weight * (found.movable - flash->movable_bytes);
     flash->immovable_bytes += weight * (found.immovable - flash->immovable_bytes);

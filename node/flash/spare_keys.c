@@ -95,12 +95,12 @@ static void load_keys(struct loading *load)
     struct node *node = load->node;
     const struct key_list_visitor visitor = {node, load_page, load_key};
     const uint64_t began_ms = clock_monotonic_ms();
-    const int64_t before = node_kept_memory(node);
+    const int64_t before = node_stored_memory(node);
     int result = TORC_OK;
     while (result == TORC_OK && load->offset < load->size && has_memory(node)) {
         result = key_list_read_batch(&load->list, next_batch(load), &visitor);
     }
-    atomic_fetch_add(&node->ledger.copied, node_kept_memory(node) - before);
+    atomic_fetch_add(&node->ledger.copied, node_stored_memory(node) - before);
     atomic_store(&node->copied_keys, node_key_count(node));
     log_info(&node->log, "using the flash file of the last run: loaded %zu keys in %.1f s",
              node_key_count(node), (double)(clock_monotonic_ms() - began_ms) / 1000);

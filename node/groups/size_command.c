@@ -101,10 +101,10 @@ static bool is_removal(const struct survey *survey)
 /* How many bytes of keys may move, if this node gets `part` of them. During the move it keeps the
  * old copies, and cannot evict them. */
 static uint64_t room_for_move(const struct survey *survey, const struct capacity *capacity,
-                              uint64_t kept, double part)
+                              uint64_t stored, double part)
 {
     const uint64_t free = beyond(capacity->bytes_max, capacity->unevictable_bytes);
-    const uint64_t evictable = beyond(kept, capacity->unevictable_bytes);
+    const uint64_t evictable = beyond(stored, capacity->unevictable_bytes);
     if (!is_removal(survey) || survey->held_bytes == 0) {
         return (uint64_t)((double)beyond(free, min_u64(survey->held_bytes, evictable)) / part);
     }
@@ -145,11 +145,11 @@ static uint64_t room_of(struct node *node, const struct survey *survey)
         return GROUP_ROOM_UNLIMITED;
     }
     const struct budget budget = ledger_budget(node);
-    const uint64_t kept = budget.kept > 0 ? (uint64_t)budget.kept : 0;
+    const uint64_t stored = budget.stored > 0 ? (uint64_t)budget.stored : 0;
     if (spreads) {
-        return room_for_move(survey, &capacity, kept, (double)survey->held_slots / SLOT_COUNT);
+        return room_for_move(survey, &capacity, stored, (double)survey->held_slots / SLOT_COUNT);
     }
-    return min_u64(room_for_move(survey, &capacity, kept, 1),
+    return min_u64(room_for_move(survey, &capacity, stored, 1),
                    room_for_good(node, survey, &capacity, &budget));
 }
 

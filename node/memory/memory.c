@@ -80,7 +80,7 @@ int64_t memory_plain_size(const struct node *node)
 {
     const struct compressed_sizes values = compression_figures(node).values;
     const int64_t saved = (int64_t)values.plain_bytes - (int64_t)values.stored_bytes;
-    const int64_t memory = node_kept_memory(node) + saved + (int64_t)flash_absent(node);
+    const int64_t memory = node_stored_memory(node) + saved + (int64_t)flash_absent(node);
     return memory > 0 ? memory : 0; /* its parts are read at different times */
 }
 
@@ -97,8 +97,8 @@ uint64_t memory_shortage(struct node *node)
         return (uint64_t)(budget.slots.awaited + budget.slots.missing);
     }
     /* After a failover, slots that have arrived must be sent again, and a full node gets none. */
-    if (budget.slots.gains_slots && budget.kept > budget_key_limits(&budget).indexed) {
-        return (uint64_t)(budget.kept - budget_room_for_keys(budget.limit, budget.overhead));
+    if (budget.slots.gains_slots && budget.stored > budget_key_limits(&budget).indexed) {
+        return (uint64_t)(budget.stored - budget_room_for_keys(budget.limit, budget.overhead));
     }
     return (uint64_t)budget.refused;
 }
@@ -292,8 +292,8 @@ static __attribute__((noinline)) enum admission admit_without_victim(struct node
     }
     const struct budget budget = ledger_budget(node);
     const int64_t ceiling = budget_watermark(budget.limit, WATERMARK_CEILING);
-    return budget.kept < budget_room_for_keys(ceiling, budget.overhead) ? ADMITS_EVICTABLE
-                                                                        : ADMITS_NONE;
+    return budget.stored < budget_room_for_keys(ceiling, budget.overhead) ? ADMITS_EVICTABLE
+                                                                          : ADMITS_NONE;
 }
 
 static __attribute__((noinline)) enum admission admit_within_limits(struct worker *worker,
@@ -470,7 +470,7 @@ static int64_t needed_size(const struct ledger *ledger)
 static bool is_pressed(const struct ledger *ledger, const struct budget *budget)
 {
     const int64_t target = budget_target(budget);
-    const int64_t size = budget->overhead + (budget->kept > target ? budget->kept : target);
+    const int64_t size = budget->overhead + (budget->stored > target ? budget->stored : target);
     return budget->limit != 0 && needed_size(ledger) - budget_tolerance(budget->limit) >
                                      (size < budget->limit ? size : budget->limit);
 }

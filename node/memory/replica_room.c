@@ -299,7 +299,7 @@ bool replica_room_admit(struct worker *worker, uint16_t slot, uint64_t size)
     }
     /* For this node itself the growth from earlier writes is known exactly, so evict that. */
     const int64_t least = atomic_load(&node->ledger.full_bytes);
-    const int64_t committed = node_kept_memory(node) - atomic_load(&node->ledger.uncommitted);
+    const int64_t committed = node_stored_memory(node) - atomic_load(&node->ledger.uncommitted);
     const int64_t grown = least == 0 ? 0 : committed - least;
     return evict_for_write(worker, slot, COPY_PEER_NONE, grown > 0 ? (uint64_t)grown : 0);
 }

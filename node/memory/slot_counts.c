@@ -163,10 +163,10 @@ static struct slot_counts counts_of(const struct node *node, const struct tally 
 }
 
 /* Search indexes have entries of all slots. They are divided among the slots as the keys are. */
-static void add_indexes(const struct node *node, struct tally *tally, int64_t kept)
+static void add_indexes(const struct node *node, struct tally *tally, int64_t stored)
 {
     const uint64_t indexes = store_derived_memory(node->store);
-    const uint64_t keys = kept > (int64_t)indexes ? (uint64_t)kept - indexes : 0;
+    const uint64_t keys = stored > (int64_t)indexes ? (uint64_t)stored - indexes : 0;
     uint64_t *const parts[] = {&tally->primary_bytes, &tally->leaving_bytes,
                                &tally->protected_primary, &tally->protected_copied};
     for (size_t i = 0; i < sizeof(parts) / sizeof(*parts) && keys > 0; i++) {
@@ -236,7 +236,7 @@ static uint64_t hash_rules(const struct node *node)
 /* From here on the counts may decide what is evicted or refused. */
 static bool is_half_full(const struct node *node)
 {
-    return node_kept_memory(node) >= ledger_free(node) ||
+    return node_stored_memory(node) >= ledger_free(node) ||
            2 * node_primary_memory(node) >= atomic_load(&node->ledger.share_max) ||
            ledger_any_is_full(&node->ledger) || ledger_has_waiters(&node->ledger);
 }
@@ -244,7 +244,7 @@ static bool is_half_full(const struct node *node)
 bool memory_count_is_wanted(struct node *node, uint64_t now_ms)
 {
     const struct last_count *last = &node->last_count;
-    const int64_t growth = node_kept_memory(node) - last->kept;
+    const int64_t growth = node_stored_memory(node) - last->stored;
     /* Flash paces its moves by these counts, also far from the limit. */
     if (!last->is_settled || node->flash != NULL || last->rules != hash_rules(node) ||
         (uint64_t)llabs(growth) > ledger_watermark(node, WATERMARK_LIMIT) / GROWTH_SHARE) {
@@ -265,11 +265,11 @@ void memory_count_slots(struct node *node)
     struct tally tally = {.primary_bytes = store_eviction_memory(node->store)};
     uint64_t large = atomic_load(&ledger->newest_large);
     const int64_t copied = atomic_load(&ledger->copied);
-    const int64_t kept = node_kept_memory(node);
+    const int64_t stored = node_stored_memory(node);
     node->last_count = (struct last_count){.at_ms = clock_monotonic_ms(),
                                            .changes = count_changes(node),
                                            .rules = hash_rules(node),
-                                           .kept = kept};
+                                           .stored = stored};
     if (!count_all(node, &tally)) {
         return; /* the last figures are good until the long command ends */
     }
@@ -282,14 +282,14 @@ void memory_count_slots(struct node *node)
     }
     if (has_census(node)) {
         const uint64_t others =
-            kept > (int64_t)tally.primary_bytes ? (uint64_t)kept - tally.primary_bytes : 0;
+            stored > (int64_t)tally.primary_bytes ? (uint64_t)stored - tally.primary_bytes : 0;
         tally.protected_primary =
             kept_of(tally.protected_primary, &node->tenancy->kept_primary, tally.primary_bytes);
         tally.protected_copied =
             kept_of(tally.protected_copied, &node->tenancy->kept_copied, others);
     }
-    add_indexes(node, &tally, kept);
-    struct slot_counts slots = counts_of(node, &tally, kept > 0 ? (uint64_t)kept : 0);
+    add_indexes(node, &tally, stored);
+    struct slot_counts slots = counts_of(node, &tally, stored > 0 ? (uint64_t)stored : 0);
     if (slots.unsorted > (int64_t)ledger_watermark(node, WATERMARK_LIMIT) / UNSORTED_SHARE) {
         tenancy_want_census(node); /* before the primary slots have to stop borrowing */
     }
@@ -300,7 +300,7 @@ void memory_count_slots(struct node *node)
     slots.even_permille = ledger->slots.even_permille;
     slots.keys_move = ledger->slots.keys_move;
     ledger->slots = slots;
-    atomic_store(&ledger->primary_base, (int64_t)tally.primary_bytes - (kept - copied));
+    atomic_store(&ledger->primary_base, (int64_t)tally.primary_bytes - (stored - copied));
     spin_unlock(&ledger->lock);
     ledger_review(node);
 }

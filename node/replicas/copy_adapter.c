@@ -435,7 +435,8 @@ static bool incoming_fits(void *context, uint16_t slot)
         return true;
     }
     const struct budget budget = ledger_budget(adapter->node);
-    return budget.limit == 0 || budget.kept <= budget_room_for_keys(budget.limit, budget.overhead);
+    return budget.limit == 0 ||
+           budget.stored <= budget_room_for_keys(budget.limit, budget.overhead);
 }
 
 /* Releases the reservation for data that has arrived, which now counts as keys and values. */

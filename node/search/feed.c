@@ -456,7 +456,7 @@ static bool has_room_to_rebuild(struct step *step)
     ledger_grow(node, now > before ? now - before : 0);
     const int64_t most = (int64_t)ledger_watermark(node, WATERMARK_STOP);
     const bool has_room =
-        !ledger_is_full(node) || node_kept_memory(node) <= atomic_load(&node->ledger.indexed_max);
+        !ledger_is_full(node) || node_stored_memory(node) <= atomic_load(&node->ledger.indexed_max);
     return has_room && !(step->goal->is_background && ledger_is_under_pressure(&node->ledger) &&
                          atomic_load(&node->ledger.resident) > most);
 }

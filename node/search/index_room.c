@@ -50,7 +50,7 @@ bool index_room_may_read(struct node *node, struct read_wait *wait, struct key_t
     const int64_t beside_keys = budget.sample + budget.unused + budget.freeing;
     /* For a document that outgrows the margin, index_room_judge has keys evicted. */
     const int64_t margin = budget_watermark(limit, WATERMARK_CEILING) - limit;
-    struct overdraft overdraft = {.size = budget.kept + beside_keys +
+    struct overdraft overdraft = {.size = budget.stored + beside_keys +
                                           (working < margin ? working : margin),
                                   .lag = beside_keys - budget.overhead};
     if (!budget_brakes(limit, overdraft)) {
@@ -98,7 +98,7 @@ enum index_room index_room_judge(const struct search_index *index, struct index_
         return INDEX_ROOM_NONE;
     }
     const int64_t full = atomic_load_explicit(&node->ledger.indexed_max, memory_order_relaxed);
-    return node_kept_memory(node) + bytes <= full               ? INDEX_ROOM_FREE
+    return node_stored_memory(node) + bytes <= full             ? INDEX_ROOM_FREE
            : node_may_evict(node) && (int64_t)needed < full / 2 ? INDEX_ROOM_LATER
                                                                 : INDEX_ROOM_NONE;
 }

@@ -120,7 +120,7 @@ static bool has_more_kept_keys(const struct node *node)
 /* Keys that come after others have gone are new too. */
 static void follow_shrinking(const struct node *node)
 {
-    const int64_t bytes = node_kept_memory(node);
+    const int64_t bytes = node_stored_memory(node);
     if (bytes >= 0 && (uint64_t)bytes < atomic_load(&node->tenancy->census_bytes)) {
         atomic_store(&node->tenancy->census_bytes, (uint64_t)bytes);
     }
@@ -158,7 +158,7 @@ static void begin_census(struct worker *worker, uint64_t now_ms)
     watch->epoch = atomic_load(&worker->node->epoch);
     watch->began_ms = now_ms;
     watch->lasting_keys = count_lasting_keys(worker->node);
-    watch->bytes_before = node_kept_memory(worker->node);
+    watch->bytes_before = node_stored_memory(worker->node);
     atomic_store(&tenancy->wants_census, false);
     atomic_store(&tenancy->was_flushed, false);
     atomic_store(&tenancy->census_slot, 0);

@@ -18,7 +18,7 @@ void census_begin(struct census *census, struct node *node, size_t sample_size)
     for (unsigned at = 0; at < SLOT_COUNT && (at = node_next_filled(node, at)) < SLOT_COUNT; at++) {
         slots++;
     }
-    const double mean = (double)node_kept_memory(node) / fmax((double)slots, SLOTS_ASSUMED_MIN);
+    const double mean = (double)node_stored_memory(node) / fmax((double)slots, SLOTS_ASSUMED_MIN);
     *census =
         (struct census){.per_key = (double)sample_size / (double)(node_primary_keys(node) + 1),
                         .per_byte = (double)sample_size / bytes,

@@ -13,7 +13,7 @@
 #include <stdlib.h>
 
 #define MEMORY_MAX 0x1p50 /* more than any machine has, and far from an overflow */
-#define PLAIN_PER_KEPT_MAX 1000
+#define PLAIN_PER_STORED_MAX 1000
 #define OVERHEAD_SHARE 16 /* of further memory, about one part in so many goes to the overhead */
 
 static_assert(CONFIG_PREFIX_SIZE_MAX <= PATTERN_NAME_SIZE, "a sample has so much of a name");
@@ -142,13 +142,13 @@ void usage_forget(struct node *node, unsigned database)
 
 /* The models count values uncompressed, and know no search indexes. So their room is as much larger
  * or smaller than the node's as its keys are in those terms. */
-static double plain_per_kept(struct node *node)
+static double plain_per_stored(struct node *node)
 {
-    const double kept = (double)node_kept_memory(node);
+    const double stored = (double)node_stored_memory(node);
     const struct compressed_sizes values = compression_figures(node).values;
-    const double plain = kept + (double)values.plain_bytes - (double)values.stored_bytes -
+    const double plain = stored + (double)values.plain_bytes - (double)values.stored_bytes -
                          (double)store_derived_memory(node->store);
-    return kept > 0 && plain > 0 ? fmin(plain / kept, PLAIN_PER_KEPT_MAX) : 1;
+    return stored > 0 && plain > 0 ? fmin(plain / stored, PLAIN_PER_STORED_MAX) : 1;
 }
 
 /* What a --memory would leave for keys. A part of the overhead grows and shrinks with them. A node
@@ -156,7 +156,7 @@ static double plain_per_kept(struct node *node)
 static double room_in(double memory, const struct budget *budget)
 {
     const int64_t limit = (int64_t)fmin(memory, MEMORY_MAX);
-    const int64_t change = (limit - budget->overhead - budget->kept) / OVERHEAD_SHARE;
+    const int64_t change = (limit - budget->overhead - budget->stored) / OVERHEAD_SHARE;
     const int64_t least = budget->overhead / 2;
     const int64_t overhead = budget->overhead + change > least ? budget->overhead + change : least;
     const int64_t most = budget_watermark(limit, WATERMARK_CEILING) - overhead;
@@ -170,7 +170,7 @@ static double room_in(double memory, const struct budget *budget)
 static struct curve_setting setting_of(struct node *node)
 {
     const struct budget budget = ledger_budget(node);
-    const double plain = plain_per_kept(node);
+    const double plain = plain_per_stored(node);
     const double share = (double)budget_primary_permille(&budget) / 1000;
     const double flash = (double)flash_capacity(node);
     const double protected =

@@ -22,7 +22,7 @@ static void setup(void)
     window = (struct overhead_window){0};
     clock_ms = 1;
     budget = (struct budget){.limit = 1000 * MB,
-                             .kept = 800 * MB,
+                             .stored = 800 * MB,
                              .primary = 400 * MB,
                              .overhead = 200 * MB,
                              .sample = 200 * MB,
@@ -83,7 +83,7 @@ static struct room_plan plan_at(uint64_t now_ms)
 static void evict(int64_t bytes)
 {
     budget.primary -= bytes;
-    budget.kept -= bytes;
+    budget.stored -= bytes;
     budget.unused += bytes;
 }
 
@@ -129,7 +129,7 @@ START_TEST(others_are_asked_for_what_does_not_fit_into_the_margin_beside_the_lag
     ask(&waiter, copy(NEED_LOAN, 375 * MB));
     ck_assert_int_lt(plan_at(0).copied_permille, 1000);
     ck_assert_int_eq(waiter.verdict, VERDICT_MAKE_ROOM);
-    budget.kept -= 25 * MB;
+    budget.stored -= 25 * MB;
     (void)plan_at(1);
     ck_assert_int_eq(waiter.verdict, VERDICT_GRANT);
 }
@@ -139,7 +139,7 @@ START_TEST(a_primary_keeps_to_its_part_although_the_copied_slots_leave_room)
 {
     struct budget_waiter waiter;
     struct need need = request(200 * MB, 1);
-    budget.kept = budget.primary;
+    budget.stored = budget.primary;
     budget.has_busy_slots = true;
     need.is_stored = _i == 1;
     ask(&waiter, need);
@@ -193,7 +193,7 @@ START_TEST(an_admission_point_serves_in_order_within_its_bound)
     struct budget_waiter large;
     struct budget_waiter small;
     struct budget_waiter peer;
-    budget.kept = budget.primary = 0;
+    budget.stored = budget.primary = 0;
     ask(&first, request(200 * MB, 1));
     ask(&large, request(200 * MB, 1));
     ask(&small, request(20 * MB, 1));
@@ -217,7 +217,7 @@ START_TEST(requests_that_grow_do_not_all_wait_for_each_other)
 {
     struct budget_waiter waiters[2];
     const int64_t held[] = {100 * MB, 320 * MB};
-    budget.kept = budget.primary = 0;
+    budget.stored = budget.primary = 0;
     budget.balance[ACCOUNT_CLIENT_REQUESTS] = held[0] + held[1];
     for (int i = 1; i >= 0; i--) {
         grow(&waiters[i], request(held[i] + MB, 1), held[i]);
@@ -273,7 +273,7 @@ START_TEST(one_buffer_gets_through_whatever_fills_the_node)
 {
     struct budget_waiter waiters[2];
     budget.may_evict = _i == 0;
-    budget.kept += _i == 0 ? 500 * MB : 0; /* --memory was lowered */
+    budget.stored += _i == 0 ? 500 * MB : 0; /* --memory was lowered */
     budget.balance[ACCOUNT_REPLIES] = _i == 0 ? 0 : 80 * MB;
     ask(&waiters[0], buffer(40 * MB));
     ask(&waiters[1], buffer(40 * MB));
@@ -286,7 +286,7 @@ END_TEST
 START_TEST(a_backlog_costs_no_key)
 {
     struct budget_waiter waiter;
-    budget.kept = budget_target(&budget);
+    budget.stored = budget_target(&budget);
     const struct key_limits before = budget_key_limits(&budget);
     budget.balance[ACCOUNT_SNAPSHOT + _i] = 80 * MB;
     ck_assert_int_eq(budget_key_limits(&budget).primary, before.primary);
@@ -300,13 +300,13 @@ END_TEST
 START_TEST(a_snapshot_that_takes_all_that_is_free_leaves_the_node_not_full)
 {
     budget.may_evict = false;
-    budget.kept = 500 * MB;
+    budget.stored = 500 * MB;
     budget.sample += (_i == 0 ? 60 : 30) * MB;
     budget.balance[ACCOUNT_REPLIES] = _i == 0 ? 0 : 30 * MB;
-    const int64_t free = budget_key_limits(&budget).all - budget.kept;
+    const int64_t free = budget_key_limits(&budget).all - budget.stored;
     ck_assert_int_ge(free, 240 * MB);
     budget.balance[ACCOUNT_SNAPSHOT] = free + 30 * MB;
-    ck_assert_int_gt(budget_key_limits(&budget).full, budget.kept);
+    ck_assert_int_gt(budget_key_limits(&budget).full, budget.stored);
 }
 END_TEST
 
@@ -377,7 +377,7 @@ END_TEST
 
 START_TEST(slots_that_are_leaving_cost_no_key)
 {
-    budget.kept += 50 * MB;
+    budget.stored += 50 * MB;
     budget.slots.leaving = 100 * MB;
     budget.sample += 20 * MB;
     const struct room_plan plan = plan_at(0);
@@ -389,7 +389,7 @@ END_TEST
 
 START_TEST(a_node_that_others_overfill_asks_them_and_keeps_its_own_keys)
 {
-    budget.kept += 100 * MB;
+    budget.stored += 100 * MB;
     const struct room_plan plan = plan_at(0);
     ck_assert_int_eq(plan.evict, 0);
     ck_assert_int_ge(budget_key_limits(&budget).idle, budget.primary - MB);
@@ -417,8 +417,8 @@ static int64_t work_until_refused(void)
 
 START_TEST(working_memory_gets_the_gap_and_the_margin)
 {
-    budget.kept = budget_target(&budget);
-    budget.primary = budget.kept / 2;
+    budget.stored = budget_target(&budget);
+    budget.primary = budget.stored / 2;
     ck_assert_int_eq(budget_key_limits(&budget).primary / MB, 383);
     ck_assert_int_eq(work_until_refused(), 82 * MB);
 }
@@ -427,7 +427,7 @@ END_TEST
 START_TEST(working_memory_gets_what_is_free_and_evicts_nothing_then)
 {
     budget.primary = 300 * MB;
-    budget.kept = 600 * MB;
+    budget.stored = 600 * MB;
     ck_assert_int_eq(work_until_refused(), 250 * MB);
     ck_assert_int_eq(budget.primary, 300 * MB);
 }
@@ -447,7 +447,7 @@ START_TEST(growth_that_nothing_explains_evicts_nothing_but_makes_the_node_full)
     const struct room_plan plan = plan_at(0);
     ck_assert_int_eq(plan.evict, 0);
     ck_assert_int_eq(plan.copied_permille, 1000);
-    ck_assert_int_lt(budget_key_limits(&budget).full, budget.kept);
+    ck_assert_int_lt(budget_key_limits(&budget).full, budget.stored);
 }
 END_TEST
 
@@ -657,7 +657,7 @@ START_TEST(without_eviction_the_primary_slots_take_what_the_copied_ones_leave)
 {
     budget.may_evict = false;
     budget.primary = 600 * MB;
-    budget.kept = 700 * MB;
+    budget.stored = 700 * MB;
     ck_assert_int_eq((budget_key_limits(&budget).primary + MB / 2) / MB, 700);
     budget.slots.awaited = 60 * MB;
     ck_assert_int_eq((budget_key_limits(&budget).primary + MB / 2) / MB, 640);
@@ -682,7 +682,7 @@ START_TEST(work_does_not_make_the_node_full_while_the_overhead_lags)
     ask(&waiter, copy(NEED_WORK, (_i == 0 ? 20 : 35) * MB));
     (void)plan_at(0);
     ck_assert_int_eq(waiter.verdict, _i == 0 ? VERDICT_GRANT : VERDICT_WAIT);
-    ck_assert_int_ge(budget_key_limits(&budget).full, budget.kept);
+    ck_assert_int_ge(budget_key_limits(&budget).full, budget.stored);
 }
 END_TEST
 
@@ -723,7 +723,7 @@ START_TEST(work_never_waits_for_an_overhead_that_it_holds_back)
     const int64_t lags[] = {6 * MB, 15 * MB, 45 * MB};
     const int64_t copies = _i / 3 == 1 ? 60 * MB : 24 * MB;
     struct budget_waiter waiter;
-    budget.primary = budget.kept;
+    budget.primary = budget.stored;
     budget.slots.primary_permille = 1000;
     follow_for(100);
     budget.sample += lags[_i % 3];
@@ -736,7 +736,7 @@ START_TEST(work_never_waits_for_an_overhead_that_it_holds_back)
         evict(budget.primary - budget_key_limits(&budget).idle);
         compact();
     }
-    const bool has_evicted = budget.kept < 799 * MB;
+    const bool has_evicted = budget.stored < 799 * MB;
     ck_assert_uint_lt(clock_ms, has_evicted ? 2500 : 500);
     ck_assert_int_eq(waiter.verdict, _i / 3 == 0 ? VERDICT_GRANT : VERDICT_REFUSE);
 }
@@ -756,7 +756,7 @@ END_TEST
 START_TEST(beside_kept_keys_work_may_pass_the_ceiling_too)
 {
     struct budget_waiter waiter;
-    budget.slots.unevictable = budget.kept;
+    budget.slots.unevictable = budget.stored;
     budget.sample += 45 * MB;
     ask(&waiter, copy(NEED_WORK, 20 * MB));
     (void)plan_at(0);
@@ -768,7 +768,7 @@ END_TEST
 START_TEST(a_request_that_has_waited_long_outlasts_a_value_that_is_arriving)
 {
     struct budget_waiter waiter;
-    budget.kept = 400 * MB;
+    budget.stored = 400 * MB;
     budget.primary = 0;
     const struct budget calm = budget;
     if (_i == 0) {
@@ -824,13 +824,13 @@ START_TEST(full_nodes_do_not_wait_for_the_clients_of_each_other)
 {
     struct budget_waiter waiter;
     budget.may_evict = false;
-    budget.kept -= 20 * MB;
+    budget.stored -= 20 * MB;
     budget.balance[ACCOUNT_CLIENT_REQUESTS] = 85 * MB;
     ask(&waiter,
         (struct need){.account = ACCOUNT_PEER_REQUESTS, .bytes = 10 * MB, .peak = 10 * MB});
     (void)plan_at(0);
     ck_assert_int_eq(waiter.verdict, VERDICT_WAIT);
-    budget.kept += 20 * MB;
+    budget.stored += 20 * MB;
     (void)plan_at(3000);
     ck_assert_int_eq(waiter.verdict, VERDICT_REFUSE);
 }
@@ -875,9 +875,9 @@ END_TEST
 static void evict_to_the_target_for(uint64_t time_ms)
 {
     for (uint64_t passed_ms = 0; passed_ms < time_ms; passed_ms += 100) {
-        const int64_t excess = budget.kept - budget_target(&budget);
+        const int64_t excess = budget.stored - budget_target(&budget);
         if (excess > 0) {
-            budget.kept -= excess;
+            budget.stored -= excess;
             budget.primary -= excess;
             budget.holes += excess;
             budget.sample += excess;
@@ -888,13 +888,13 @@ static void evict_to_the_target_for(uint64_t time_ms)
 
 START_TEST(the_holes_that_eviction_leaves_cost_no_further_keys)
 {
-    budget.kept = budget_target(&budget);
-    const int64_t before = budget.kept;
+    budget.stored = budget_target(&budget);
+    const int64_t before = budget.stored;
     follow_for(1000);
     budget.sample += 2 * MB;
     evict_to_the_target_for(MINUTE_MS);
     ck_assert_int_eq(budget.overhead, 202 * MB);
-    ck_assert_int_ge(budget.kept, before - 2 * MB);
+    ck_assert_int_ge(budget.stored, before - 2 * MB);
 }
 END_TEST
 
@@ -902,7 +902,7 @@ START_TEST(holes_for_which_the_gap_has_no_room_are_overhead)
 {
     enum { MANY_HOLES, GAP_IS_FILLED, NO_EVICTION };
     budget.may_evict = _i != NO_EVICTION;
-    budget.kept = _i == GAP_IS_FILLED ? budget.kept : 700 * MB;
+    budget.stored = _i == GAP_IS_FILLED ? budget.stored : 700 * MB;
     follow_for(1000);
     budget.holes = 30 * MB;
     budget.sample += 30 * MB;
@@ -1003,7 +1003,7 @@ START_TEST(random_waiters_keep_the_limit_and_all_get_an_answer)
         }
         const int64_t written = budget_key_limits(&budget).primary - budget.primary;
         budget.primary += written > 0 ? written / 4 : 0;
-        budget.kept += written > 0 ? written / 4 : 0;
+        budget.stored += written > 0 ? written / 4 : 0;
     }
     for (uint64_t turn = 1; turn <= WAITERS; turn++) {
         (void)plan_at(now_ms + turn * MINUTE_MS);
@@ -1057,9 +1057,9 @@ END_TEST
 START_TEST(a_syncing_node_gets_credit_to_replace_old_copies_of_any_size)
 {
     budget.slots.missing = 100 * MB;
-    budget.kept = budget.full_bytes = 900 * MB;
+    budget.stored = budget.full_bytes = 900 * MB;
     ck_assert_int_eq(budget_credit(&budget), 10 * MB);
-    budget.kept += 10 * MB;
+    budget.stored += 10 * MB;
     ck_assert_int_eq(budget_credit(&budget), 0);
 }
 END_TEST
@@ -1069,7 +1069,7 @@ static void lead(int64_t primary, int64_t copied)
 {
     budget.may_borrow = true;
     budget.primary = budget.slots.primary = primary;
-    budget.kept = primary + copied;
+    budget.stored = primary + copied;
 }
 
 START_TEST(primary_slots_borrow_what_the_copies_leave_and_keep_their_share)
@@ -1111,7 +1111,7 @@ END_TEST
 START_TEST(a_node_that_can_give_memory_back_is_not_full_at_its_limit)
 {
     lead(400 * MB, 420 * MB);
-    ck_assert_int_lt(budget_key_limits(&budget).full, budget.kept);
+    ck_assert_int_lt(budget_key_limits(&budget).full, budget.stored);
     lead(600 * MB, 220 * MB);
     ck_assert_int_eq(budget_key_limits(&budget).full, 850 * MB);
     ck_assert_int_eq(budget_key_limits(&budget).idle, 580 * MB);

@@ -83,7 +83,7 @@ START_TEST(the_mover_pauses_while_a_transaction_holds_the_only_value)
     struct lock_grant grant;
     ck_assert_int_eq(copy_hold(&slot->copy, &fake->worker.adapter->copies, &request, &grant),
                      HOLD_GRANTED);
-    ck_assert_int_gt(node_kept_memory(&fake->node), flash->memory_max);
+    ck_assert_int_gt(node_stored_memory(&fake->node), flash->memory_max);
 
     const uint64_t before = clock_reads;
     flash_step(&fake->worker);

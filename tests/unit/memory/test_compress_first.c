@@ -28,7 +28,7 @@ static void grow_to(int fill)
 {
     static unsigned number;
     char key[16];
-    while (node_kept_memory(node) * 100 < atomic_load(&node->ledger.all_max) * fill) {
+    while (node_stored_memory(node) * 100 < atomic_load(&node->ledger.all_max) * fill) {
         snprintf(key, sizeof(key), "key:%u", number++);
         fake_set(fake, copied, key, "a value that has come without a note, and so is still plain",
                  0);

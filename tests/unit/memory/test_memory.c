@@ -427,7 +427,7 @@ START_TEST(one_lack_costs_one_large_value)
              !evict_some(&fake->worker, &fake->worker.evictor, &scope, 1).is_needless; calls++) {
             ck_assert_uint_lt(calls, CALLS_MAX);
         }
-        ck_assert_int_eq(node_kept_memory(&fake->node) / (int64_t)sizeof(value), left);
+        ck_assert_int_eq(node_stored_memory(&fake->node) / (int64_t)sizeof(value), left);
     }
 }
 END_TEST
