@@ -239,7 +239,7 @@ struct command_table *command_table_create(const struct command *const *families
     number_parts(table);
     make_option_forms(table);
     for (size_t i = 0; i < rows + option_forms; i++) {
-        copy[i].rank = copy[i].name == NULL ? RANK_BARRIER : (uint8_t)row_rank(&copy[i]);
+        copy[i].rank = copy[i].name == NULL ? RANK_FENCE : (uint8_t)row_rank(&copy[i]);
     }
     return table;
 }

@@ -72,12 +72,12 @@ enum command_route {
  * written first, then references to the data, then messages. See "Order on a connection" in
  * docs/guarantees.md. */
 enum command_rank {
-    RANK_READ,      /* waits for no other rank, and holds up only barriers */
-    RANK_EXPIRY,    /* EXPIRE: waits for no other rank, and holds up only messages and barriers */
+    RANK_READ,      /* waits for no other rank, and holds up only fences */
+    RANK_EXPIRY,    /* EXPIRE: waits for no other rank, and holds up only messages and fences */
     RANK_DATA,      /* writes to strings, hashes, documents and filters; DEL */
     RANK_REFERENCE, /* writes to lists, sets, sorted sets and streams: waits for data */
     RANK_MESSAGE,   /* PUBLISH: waits for all writes */
-    RANK_BARRIER,   /* waits for all earlier commands, and holds up all later commands */
+    RANK_FENCE,     /* waits for all earlier commands, and holds up all later commands */
 };
 
 enum command_trait {
@@ -178,7 +178,7 @@ struct command {
     uint16_t level;  /* the feature level that the cluster needs before a node forwards it */
     uint16_t number; /* given by the table, for counters; below COMMANDS_MAX */
     /* enum command_rank, if its keys need no transaction. 0: that of a read, or of a write to its
-     * group's type; else RANK_BARRIER. */
+     * group's type; else RANK_FENCE. */
     uint8_t rank;
     uint8_t scope;   /* enum command_scope of a command without keys. 0: no script may call it */
     uint16_t traits; /* enum command_trait. 0: no exemption, and no short cut */

@@ -37,19 +37,19 @@ static enum command_rank rank_of_write(enum command_group group)
     /* A command of no type, such as RENAME, may move data or a reference. */
     return command_group_has(group, HOLDS_DATA)         ? RANK_DATA
            : command_group_has(group, HOLDS_REFERENCES) ? RANK_REFERENCE
-                                                        : RANK_BARRIER;
+                                                        : RANK_FENCE;
 }
 
 enum command_rank row_rank(const struct command *row)
 {
     if ((row->flags & (COMMAND_BLOCKING | COMMAND_BATCH | COMMAND_ANY_SLOT)) != 0) {
-        return RANK_BARRIER;
+        return RANK_FENCE;
     }
     if (row->rank != RANK_READ || command_has(row, TRAIT_UNORDERED)) {
         return (enum command_rank)row->rank;
     }
     if (row->route != ROUTE_SLOT && row->route != ROUTE_SPLIT) {
-        return RANK_BARRIER;
+        return RANK_FENCE;
     }
     return (row->flags & COMMAND_WRITE) != 0 ? rank_of_write(row->group) : RANK_READ;
 }

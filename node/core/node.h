@@ -329,7 +329,7 @@ static inline bool node_pauses_expiry(const struct node *node, uint64_t now_ms)
     return atomic_load_explicit(&node->expiry_pause_until_ms, memory_order_relaxed) > now_ms;
 }
 
-/* True if each of the client's commands is a barrier. Only for the worker that owns the session. */
+/* True if each of the client's commands is a fence. Only for the worker that owns the session. */
 static inline bool session_order_is_strict(const struct node *node, const struct session *session)
 {
     if (session->pipeline_order != ORDER_DEFAULT) {

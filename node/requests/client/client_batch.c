@@ -109,7 +109,7 @@ static size_t parse_requests(struct client_input *input, struct prepared *batch,
 {
     struct connection *connection = input->connection;
     connection->stalled = false;
-    /* A large request is a barrier: it cannot be put back into the input, and so waits until the
+    /* A large request is a fence: it cannot be put back into the input, and so waits until the
      * queue is empty. */
     connection->order.stalled =
         TORC_UNLIKELY(connection->order.stalled || request_is_large(input->size)) &&
@@ -243,7 +243,7 @@ static bool execute_large(struct connection *connection, char *data, size_t end,
     worker->has_large_request = false;
     large_copy_finish(connection, NULL);
     worker->may_execute = worker->has_lease;
-    order_barrier(connection, FRAME_NO_SLOT); /* it is sent in parts, so others could overtake it */
+    order_fence(connection, FRAME_NO_SLOT); /* it is sent in parts, so others could overtake it */
     bool taken = connection->large_request.size == 0;
     connection->large_request = (struct bytes){NULL, 0};
     return taken;

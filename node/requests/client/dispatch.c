@@ -255,8 +255,8 @@ static void begin_request(struct connection *connection, const struct execution 
     replies_push(connection, request);
     order_note_if_read(connection, request, execution);
     if (TORC_UNLIKELY(request_is_large(buf_size(&request->text)))) {
-        order_barrier(connection,
-                      FRAME_NO_SLOT); /* it is sent in parts, so others could overtake it */
+        order_fence(connection,
+                    FRAME_NO_SLOT); /* it is sent in parts, so others could overtake it */
     }
     request_start(request);
 }
@@ -573,24 +573,23 @@ static inline __attribute__((always_inline)) void carry_out(struct connection *c
     }
 }
 
-/* Chooses the requester for a rewritten command. While keys move, a barrier needs one: it may use
+/* Chooses the requester for a rewritten command. While keys move, a fence needs one: it may use
  * keys that it does not name, so its reply must be checked before the client gets it. See
  * moving_keys.h. */
 static const struct requester *requester_for(const struct connection *connection,
                                              const struct execution *execution,
                                              const struct requester *wanted)
 {
-    return wanted == NULL && execution->rank == RANK_BARRIER &&
-                   connection->worker->groups.is_changing
+    return wanted == NULL && execution->rank == RANK_FENCE && connection->worker->groups.is_changing
                ? &client_requester
                : wanted;
 }
 
-/* Carries out a command that has turned out to be a barrier. */
-static void carry_out_as_barrier(struct connection *connection, struct execution *execution)
+/* Carries out a command that has turned out to be a fence. */
+static void carry_out_as_fence(struct connection *connection, struct execution *execution)
 {
     carry_out(connection, execution);
-    order_barrier(connection, FRAME_NO_SLOT);
+    order_fence(connection, FRAME_NO_SLOT);
 }
 
 /* Runs a command with keys in several slots as a transaction. The primary of the first key's slot
@@ -617,7 +616,7 @@ static void carry_out_together(struct connection *connection, const struct execu
     next.argc = execution->argc + 2;
     next.requester = requester_for(connection, execution, execution->requester);
     next.is_rewritten = true;
-    carry_out_as_barrier(connection, &next);
+    carry_out_as_fence(connection, &next);
     free(argv);
 }
 
@@ -644,7 +643,7 @@ static bool try_former_slot(struct connection *connection, struct execution *exe
     }
     moving_keys_ask_first_slot(request, execution->slot);
     replies_push(connection, request);
-    order_barrier(connection, FRAME_NO_SLOT);
+    order_fence(connection, FRAME_NO_SLOT);
     request_start(request);
     return true;
 }
@@ -688,7 +687,7 @@ static void carry_out_rewrite(struct connection *connection, const struct execut
     if (rewrite->any_slot) {
         carry_out_together(connection, &next);
     } else if (next.requester != NULL) {
-        carry_out_as_barrier(connection, &next);
+        carry_out_as_fence(connection, &next);
     } else {
         const struct buf *replies = &connection->worker->reply_buffer.bytes;
         const size_t before = buf_size(replies);
@@ -742,7 +741,7 @@ void dispatch_late(struct connection *connection, const struct prepared *prepare
                                   .session = &connection->session,
                                   .protocol = connection->session.protocol,
                                   .answer = &connection->worker->reply_buffer,
-                                  .rank = RANK_BARRIER};
+                                  .rank = RANK_FENCE};
     execution.answer->count++;
     carry_out_valid(connection, prepared, &execution, false);
 }
@@ -839,8 +838,8 @@ bool dispatch(struct connection *connection, const struct prepared *prepared)
     } else {
         carry_out_valid(connection, prepared, &execution, plain);
     }
-    if (TORC_UNLIKELY(place.rank == RANK_BARRIER)) {
-        order_barrier(connection, place.slot);
+    if (TORC_UNLIKELY(place.rank == RANK_FENCE)) {
+        order_fence(connection, place.slot);
     }
     if (TORC_UNLIKELY(session->reply_mode != REPLY_ON)) {
         drop_reply(connection, prepared->command, last, before);

@@ -596,7 +596,7 @@ static bool write_requests(struct gather *gather)
 static void begin_sizing(struct gather *gather)
 {
     struct request *request = gather->request;
-    order_barrier(request->connection, FRAME_NO_SLOT);
+    order_fence(request->connection, FRAME_NO_SLOT);
     if (write_requests(gather)) {
         gather_in_turns(gather);
     } else {

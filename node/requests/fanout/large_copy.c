@@ -163,7 +163,7 @@ void large_copy_finish(struct connection *connection, struct rewrite *rewrite)
     if (connection->large_request.size > 0) {
         connection_take_request(connection, &copy->request);
     }
-    order_barrier(connection, FRAME_NO_SLOT);
+    order_fence(connection, FRAME_NO_SLOT);
     copy->rewrite = rewrite;
     const struct gap *first = (const void *)buf_head(&copy->gaps);
     copy->work = (struct offload){.request = first->request, .run = run, .done = done};

@@ -113,7 +113,7 @@ bool large_route_begin(struct connection *connection, struct request *request,
         connection->large.intake = (struct reservation){0};
     }
     replies_push(connection, request);
-    order_barrier(connection, FRAME_NO_SLOT);
+    order_fence(connection, FRAME_NO_SLOT);
     offload(&self->work, WAIT_ARGUMENTS);
     return true;
 }

@@ -48,7 +48,7 @@ struct order {
     uint16_t unfinished;        /* slots of all requests since the queue was empty */
     uint16_t data;              /* slots of RANK_DATA writes, some of which may be done */
     uint16_t reply_buffer_data; /* those of `data` whose replies are in the worker's reply buffer */
-    bool has_barrier;           /* the last request is a barrier */
+    bool has_fence;             /* the last request is a fence */
     bool stalled;               /* the next request waits in the input until the queue is empty */
     bool listed;                /* in waits.deferring */
     uint32_t deferred_count;    /* deferred requests in the queue */

@@ -12,11 +12,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define ARGUMENTS_LOOKED_AT 1024 /* a command with more is a barrier over all slots */
+#define ARGUMENTS_LOOKED_AT 1024 /* a command with more is a fence over all slots */
 
 #define NOWHERE SLOT_COUNT /* the slot of a request that uses no key */
 
-static const struct place everywhere = {.rank = RANK_BARRIER, .slot = FRAME_NO_SLOT};
+static const struct place everywhere = {.rank = RANK_FENCE, .slot = FRAME_NO_SLOT};
 static const struct place nowhere = {.rank = RANK_READ, .slot = NOWHERE};
 
 static bool has_deferred(const struct order *order, uint16_t slot)
@@ -48,10 +48,10 @@ static struct place place_of_script(struct worker *worker, const struct prepared
     }
     const bool confined = worker->node->scripts->is_confined(
         worker, prepared->command, prepared->argv, prepared->request.count);
-    return (struct place){.rank = confined ? RANK_REFERENCE : RANK_BARRIER, .slot = slot};
+    return (struct place){.rank = confined ? RANK_REFERENCE : RANK_FENCE, .slot = slot};
 }
 
-/* In the result, FRAME_NO_SLOT means any slot for a barrier, and otherwise a command split by
+/* In the result, FRAME_NO_SLOT means any slot for a fence, and otherwise a command split by
  * slot. */
 static struct place place_of(struct connection *connection, const struct prepared *prepared)
 {
@@ -70,7 +70,7 @@ static struct place place_of(struct connection *connection, const struct prepare
             return place;
         }
     }
-    if (argc > ARGUMENTS_LOOKED_AT && command->rank == RANK_BARRIER) {
+    if (argc > ARGUMENTS_LOOKED_AT && command->rank == RANK_FENCE) {
         return everywhere;
     }
     if ((command->flags & COMMAND_SCRIPT) != 0) {
@@ -78,10 +78,10 @@ static struct place place_of(struct connection *connection, const struct prepare
                                                   : place_of_script(connection->worker, prepared);
     }
     if (command->first_key == 0 || command->rank == RANK_MESSAGE) {
-        return command->rank == RANK_BARRIER ? everywhere : nowhere;
+        return command->rank == RANK_FENCE ? everywhere : nowhere;
     }
     if (command->route == ROUTE_SPLIT && !prepared->has_id && session->access == ACCESS_ANY &&
-        command->rank != RANK_BARRIER && argc > (size_t)(command->first_key + command->key_step)) {
+        command->rank != RANK_FENCE && argc > (size_t)(command->first_key + command->key_step)) {
         return (struct place){.rank = command->rank, .slot = FRAME_NO_SLOT};
     }
     const bool in_one_slot = !command_leaves_slot(command->flags, connection->worker->groups.now) &&
@@ -212,7 +212,7 @@ static enum turn turn_of(struct connection *connection, const struct prepared *p
                          struct place place)
 {
     struct order *order = &connection->order;
-    if (place.rank == RANK_BARRIER) {
+    if (place.rank == RANK_FENCE) {
         /* A slot does not keep blocking commands in its order: see request_count_wait. */
         const bool joins = place.slot != FRAME_NO_SLOT &&
                            (prepared->command->flags & COMMAND_BLOCKING) == 0 &&
@@ -223,7 +223,7 @@ static enum turn turn_of(struct connection *connection, const struct prepared *p
         return TURN_NOW;
     }
     const bool is_split = place.slot == FRAME_NO_SLOT;
-    if (order->has_barrier || (is_split && passes_deferred(connection, prepared))) {
+    if (order->has_fence || (is_split && passes_deferred(connection, prepared))) {
         return TURN_STALLED;
     }
     order->awaited_read = read_before(connection, prepared, place);
@@ -251,9 +251,9 @@ enum turn order_decide(struct connection *connection, const struct prepared *pre
         *place = everywhere;
         return TURN_NOW;
     }
-    /* Such a barrier may change the session, so the next command cannot even be classified yet. */
+    /* Such a fence may change the session, so the next command cannot even be classified yet. */
     if (order->unfinished != SLOTS_NONE &&
-        ((order->has_barrier && order->unfinished == SLOTS_SEVERAL) ||
+        ((order->has_fence && order->unfinished == SLOTS_SEVERAL) ||
          session_order_is_strict(connection->worker->node, &connection->session))) {
         return TURN_STALLED;
     }
@@ -266,13 +266,13 @@ static bool reply_buffer_is_unfinished(const struct answer *reply_buffer)
     return reply_buffer->acks.count != 0 || buf_size(&reply_buffer->messages) > 0;
 }
 
-void order_barrier(struct connection *connection, uint16_t slot)
+void order_fence(struct connection *connection, uint16_t slot)
 {
     struct order *order = &connection->order;
     if (connection->first != NULL ||
         reply_buffer_is_unfinished(&connection->worker->reply_buffer)) {
         order->unfinished = slots_union(order->unfinished, slots_of(slot));
-        order->has_barrier = true;
+        order->has_fence = true;
     }
 }
 
@@ -320,7 +320,7 @@ void order_note_progress(struct connection *connection)
                !reply_buffer_is_unfinished(&connection->worker->reply_buffer)) {
         order->unfinished = order->data = SLOTS_NONE;
         connection->session.queued_slots = 0;
-        order->has_barrier = false;
+        order->has_fence = false;
         if (order->last_read != 0) {
             forget_reads(order);
         }

@@ -7,9 +7,9 @@
  * earlier commands (replies.h). This module adds two ways to wait:
  * - A write that may refer to data is *deferred* until earlier data in other slots is written, and
  *   so are later requests for its slot. It waits in the connection's queue, and others pass it.
- * - A *barrier* is a command that nothing may pass. It *stalls* the connection: it stays in the
- * input until all earlier commands are done, and later ones stay there until the barrier is done. A
- * barrier with all keys in one slot need not wait for requests that use only that slot, unless
+ * - A *fence* is a command that nothing may pass. It *stalls* the connection: it stays in the
+ * input until all earlier commands are done, and later ones stay there until the fence is done. A
+ * fence with all keys in one slot need not wait for requests that use only that slot, unless
  * it may block.
  *
  * A write also waits, in one of these two ways, for unanswered reads of its keys: a read whose
@@ -71,14 +71,14 @@ static inline enum turn order_turn(struct connection *connection, const struct p
 {
     const struct command *command = prepared->command;
     const struct order *order = &connection->order;
-    *place = (struct place){.rank = command != NULL ? command->rank : RANK_BARRIER,
+    *place = (struct place){.rank = command != NULL ? command->rank : RANK_FENCE,
                             .slot = prepared->slot};
-    if (TORC_LIKELY(order->unfinished == SLOTS_NONE && place->rank != RANK_BARRIER)) {
+    if (TORC_LIKELY(order->unfinished == SLOTS_NONE && place->rank != RANK_FENCE)) {
         return TURN_NOW;
     }
     /* The common case while other requests are in flight. */
     if (place->rank < RANK_REFERENCE && command->first_key == command->last_key &&
-        !order->has_barrier && order->deferred_count == 0 &&
+        !order->has_fence && order->deferred_count == 0 &&
         (order->last_read == 0 || place->rank == RANK_READ) &&
         !session_order_is_strict(connection->worker->node, &connection->session)) {
         return TURN_NOW;
@@ -145,8 +145,8 @@ static inline void order_note_if_read(struct connection *connection, struct requ
     }
 }
 
-/* Marks the request that has just begun as a barrier. `slot`: of all its keys; or FRAME_NO_SLOT. */
-void order_barrier(struct connection *connection, uint16_t slot);
+/* Marks the request that has just begun as a fence. `slot`: of all its keys; or FRAME_NO_SLOT. */
+void order_fence(struct connection *connection, uint16_t slot);
 /* Call it when a reply was completed, or the reply buffer was sealed. */
 void order_note_progress(struct connection *connection);
 /* True if the next request is stalled, and earlier requests are still unfinished. */

@@ -166,7 +166,7 @@ static void deliver_script(struct request *request)
             sha1_text(text, sha);
             (void)script_cache_add(node->scripts->cache, text, sha, true);
         }
-        request->connection->session.transaction->is_barrier = true;
+        request->connection->session.transaction->is_fence = true;
         size_t argc = 0;
         const struct bytes *argv = request_arguments(request, request->worker, &argc);
         const char *fault = queue(request->worker, &request->connection->session,
@@ -245,8 +245,8 @@ static const char *queue_request(struct connection *connection, const struct pre
         ledger_release(worker->node, &connection->large.intake); /* the queue is counted instead */
     }
     const size_t argc = prepared->request.count;
-    session->transaction->is_barrier =
-        session->transaction->is_barrier || command->rank == RANK_MESSAGE ||
+    session->transaction->is_fence =
+        session->transaction->is_fence || command->rank == RANK_MESSAGE ||
         ((command->flags & COMMAND_SCRIPT) != 0 &&
          (large > 0 || !worker->node->scripts->is_confined(worker, command, prepared->argv, argc)));
     const bool postpones =
@@ -322,7 +322,7 @@ static bool place_exec(const struct worker *worker, const struct session *sessio
         key_groups_hold_keys(groups) && transaction_names_moving_key(transaction, groups);
     place->slot = anywhere ? FRAME_NO_SLOT : transaction_slot(transaction, groups);
     place->rank =
-        transaction->is_barrier || place->slot == FRAME_NO_SLOT ? RANK_BARRIER : RANK_REFERENCE;
+        transaction->is_fence || place->slot == FRAME_NO_SLOT ? RANK_FENCE : RANK_REFERENCE;
     const unsigned flags = transaction->flags | transaction->local_flags;
     place->only_reads = (flags & (COMMAND_WRITE | COMMAND_DENYOOM)) == 0;
     place->spreads = (flags & COMMAND_SPREADS) != 0;

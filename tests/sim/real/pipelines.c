@@ -38,33 +38,33 @@ static const struct form {
     {REFERENCE, 3, "EXEC in a slot", "MULTI;SET @ 1;EXEC", {EVENT_CREATE}},
     {REFERENCE, 3, "confined script", "EVAL `redis.call('set', KEYS[1], 1)` 1 @", {EVENT_CREATE}},
     {MESSAGE, 8, "PUBLISH", "PUBLISH order @", {EVENT_PUBLISH}},
-    {BARRIER, 1, "EXEC over slots", "MULTI;SET @ 1;SADD @ 1;EXEC", {EVENT_CREATE, EVENT_CREATE}},
-    {BARRIER,
+    {FENCE, 1, "EXEC over slots", "MULTI;SET @ 1;SADD @ 1;EXEC", {EVENT_CREATE, EVENT_CREATE}},
+    {FENCE,
      1,
      "EXEC that publishes",
      "MULTI;SET @ 1;PUBLISH order @;EXEC",
      {EVENT_CREATE, EVENT_PUBLISH}},
-    {BARRIER, 1, "MSETNX", "MSETNX @ 1 @ 1", {EVENT_CREATE, EVENT_CREATE}},
-    {BARRIER,
+    {FENCE, 1, "MSETNX", "MSETNX @ 1 @ 1", {EVENT_CREATE, EVENT_CREATE}},
+    {FENCE,
      1,
      "script with an undeclared key",
      "EVAL `redis.call('set', KEYS[1], 1) redis.call('set', ARGV[1], 1)` 1 @ @",
      {EVENT_CREATE, EVENT_CREATE}},
-    {BARRIER, 1, "script without keys", "EVAL `redis.call('set', ARGV[1], 1)` 0 @", {EVENT_CREATE}},
-    {BARRIER,
+    {FENCE, 1, "script without keys", "EVAL `redis.call('set', ARGV[1], 1)` 0 @", {EVENT_CREATE}},
+    {FENCE,
      1,
      "script that reads",
      "EVAL `return redis.call('pttl', ARGV[1])` 1 order @",
      {EVENT_LOOK}},
-    {BARRIER,
+    {FENCE,
      1,
      "script that publishes",
      "EVAL `redis.call('set', KEYS[1], 1) redis.call('publish', 'order', ARGV[1])` 1 @ @",
      {EVENT_CREATE, EVENT_PUBLISH}},
-    {BARRIER, 1, "BLPOP", "BLPOP order @ 0.01", {EVENT_CHANGE}},
-    {BARRIER, 1, "BRPOPLPUSH", "BRPOPLPUSH @ @ 0.01", {EVENT_CHANGE, EVENT_CREATE}},
-    {BARRIER, 1, "BLPOP that waits", "BLPOP order 0.002", {EVENT_NONE}},
-    {BARRIER, 1, "DBSIZE", "DBSIZE", {EVENT_NONE}},
+    {FENCE, 1, "BLPOP", "BLPOP order @ 0.01", {EVENT_CHANGE}},
+    {FENCE, 1, "BRPOPLPUSH", "BRPOPLPUSH @ @ 0.01", {EVENT_CHANGE, EVENT_CREATE}},
+    {FENCE, 1, "BLPOP that waits", "BLPOP order 0.002", {EVENT_NONE}},
+    {FENCE, 1, "DBSIZE", "DBSIZE", {EVENT_NONE}},
 };
 
 static struct pipeline pipelines[PIPELINES_MAX];
@@ -110,13 +110,12 @@ static void observe_soon(struct pipeline *pipeline, unsigned reads)
 
 /* ---- choosing ---- */
 
-static const struct form *draw_form(bool may_block, bool likes_barriers)
+static const struct form *draw_form(bool may_block, bool likes_fences)
 {
     static unsigned large_values;
     for (;;) {
         const struct form *form = &forms[draw_index(COUNT_OF(forms))];
-        if (draw(1, likes_barriers ? 1 : 8) > form->weight ||
-            (form->text[0] == 'B' && !may_block)) {
+        if (draw(1, likes_fences ? 1 : 8) > form->weight || (form->text[0] == 'B' && !may_block)) {
             continue;
         }
         /* A large value that was evicted would look like one that was never written. */
@@ -159,13 +158,13 @@ static unsigned draw_target(const struct pipeline *pipeline)
 static unsigned choose(struct pipeline *pipeline, const struct form **chosen, bool may_block)
 {
     const unsigned count = (unsigned)draw(2, PIPELINE_COMMANDS_MAX);
-    /* Barriers whose first keys are in one slot may travel together. */
-    const bool likes_barriers = chance(0.3), has_home = chance(likes_barriers ? 0.7 : 0.1);
+    /* Fences whose first keys are in one slot may travel together. */
+    const bool likes_fences = chance(0.3), has_home = chance(likes_fences ? 0.7 : 0.1);
     const size_t home = draw_index(strlen(TAGS));
     for (bool has_key = false; !has_key;) {
         pipeline->event_count = 0;
         for (unsigned i = 0; i < count; i++) {
-            chosen[i] = draw_form(may_block, likes_barriers);
+            chosen[i] = draw_form(may_block, likes_fences);
             add_events(pipeline, i, chosen[i], has_home ? home : draw_index(strlen(TAGS)));
             has_key = has_key || changes_key(&pipeline->events[pipeline->event_count - 1]);
         }

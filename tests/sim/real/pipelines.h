@@ -13,7 +13,7 @@
 #define NO_TAG 0
 
 /* As the promise has them. The checker does not ask the node's table. */
-enum rank { READ, EXPIRY, DATA, REFERENCE, MESSAGE, BARRIER };
+enum rank { READ, EXPIRY, DATA, REFERENCE, MESSAGE, FENCE };
 
 enum event_kind {
     EVENT_NONE,

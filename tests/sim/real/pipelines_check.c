@@ -7,7 +7,7 @@ static bool must_wait(const struct pipeline *pipeline, unsigned first, unsigned 
     if (a->command == b->command) {
         return false; /* MSET and DEL go slot by slot */
     }
-    return pipeline->is_strict || a->rank == BARRIER || b->rank == BARRIER ||
+    return pipeline->is_strict || a->rank == FENCE || b->rank == FENCE ||
            (a->tag != NO_TAG && a->tag == b->tag) || (a->rank == DATA && b->rank == REFERENCE) ||
            (a->rank != READ && b->rank == MESSAGE);
 }

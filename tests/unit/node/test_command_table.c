@@ -239,30 +239,30 @@ START_TEST(ranks_of_requests)
         [RANK_REFERENCE] = {"lpush", "lpop", "ltrim", "lmove", "sadd", "zadd", "geoadd", "xadd",
                             "xgroup create", "xreadgroup group g c streams s >", "sort k store d"},
         [RANK_MESSAGE] = {"publish", "spublish"},
-        [RANK_BARRIER] = {"exec",
-                          "eval",
-                          "evalsha_ro",
-                          "fcall",
-                          "blpop",
-                          "xread block 0 streams s $",
-                          "sort_ro k by w*",
-                          "rename",
-                          "watch",
-                          "wait",
-                          "subscribe",
-                          "keys",
-                          "dbsize",
-                          "flushall",
-                          "swapdb",
-                          "auth",
-                          "hello",
-                          "reset",
-                          "client setname",
-                          "script load",
-                          "config set",
-                          "info"},
+        [RANK_FENCE] = {"exec",
+                        "eval",
+                        "evalsha_ro",
+                        "fcall",
+                        "blpop",
+                        "xread block 0 streams s $",
+                        "sort_ro k by w*",
+                        "rename",
+                        "watch",
+                        "wait",
+                        "subscribe",
+                        "keys",
+                        "dbsize",
+                        "flushall",
+                        "swapdb",
+                        "auth",
+                        "hello",
+                        "reset",
+                        "client setname",
+                        "script load",
+                        "config set",
+                        "info"},
     };
-    for (unsigned rank = RANK_READ; rank <= RANK_BARRIER; rank++) {
+    for (unsigned rank = RANK_READ; rank <= RANK_FENCE; rank++) {
         for (const char *const *request = requests[rank]; *request != NULL; request++) {
             ck_assert_msg(rank_of(*request) == rank, "%s", *request);
         }
@@ -274,7 +274,7 @@ START_TEST(every_rank_fits_its_row)
 {
     for (size_t number = 0; number < COMMANDS_MAX; number++) {
         const struct command *command = command_of_number(h.commands, number);
-        if (command == NULL || command->rank == RANK_BARRIER) {
+        if (command == NULL || command->rank == RANK_FENCE) {
             continue;
         }
         const bool writes = (command->flags & COMMAND_WRITE) != 0;

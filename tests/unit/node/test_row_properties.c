@@ -60,7 +60,7 @@ START_TEST(a_command_on_keys_that_it_does_not_name_is_dangerous)
     const struct command *command = find((const char *[]){"purge", "redefine", "survey"}[_i]);
     ck_assert_uint_ne(command->categories & ACL_DANGEROUS, 0);
     ck_assert_uint_eq(command->databases, USES_SELECTED);
-    ck_assert_uint_eq(command->rank, RANK_BARRIER);
+    ck_assert_uint_eq(command->rank, RANK_FENCE);
     ck_assert_uint_eq(command_scope(command), SCOPE_NONE);
 }
 END_TEST
