@@ -82,7 +82,7 @@ struct flash {
 
     /* The size of each slot when a search found no value to move in it. Searches pass the slot
      * until it has grown. */
-    _Atomic uint32_t barren_size[SLOT_COUNT];
+    _Atomic uint32_t size_searched_in_vain[SLOT_COUNT];
 
     struct flash_thread threads[]; /* workers, then helpers */
 };

@@ -23,7 +23,7 @@
 #define LAST_STEPS_MAX 16 /* after a whole round has found nothing */
 #define URGENT_SEARCHES (SLOT_COUNT / PRIMARY_STEPS_MAX)
 #define LOOK_STEPS 8              /* a look at some keys takes as long as passing so many slots */
-#define SIZE_UNIT 256             /* of barren_size; less than any value that moves */
+#define SIZE_UNIT 256             /* of size_searched_in_vain; less than any value that moves */
 #define ROUND_BYTES (256u * 1024) /* that a worker moves at least, before it looks at the clock */
 #define ROUND_US 1000
 #define DEBT_TIMES 2 /* a full file evicts so many bytes for each one that it takes */
@@ -206,21 +206,23 @@ static struct keyspace *keys_of(const struct slot *slot)
 static unsigned look_in_slot(struct worker *thread, struct flash_search *search, struct slot *slot)
 {
     struct evictor *evictor = &search->evictor;
-    _Atomic uint32_t *barren_size = &thread->node->flash->barren_size[slot->copy.index];
+    _Atomic uint32_t *size_searched_in_vain =
+        &thread->node->flash->size_searched_in_vain[slot->copy.index];
     const uint32_t size = (uint32_t)(databases_memory(keys_of(slot)) / SIZE_UNIT) + 1;
     if (evictor->cursor == 0) {
         search->has_found = LOAD(thread->node->flash->is_forced);
     }
-    const bool is_barren = !search->has_found && size <= LOAD(*barren_size);
-    if (is_barren) {
+    const bool is_skipped = !search->has_found && size <= LOAD(*size_searched_in_vain);
+    if (is_skipped) {
         evictor_skip(evictor);
     } else {
         evictor_look(evictor, keys_of(slot));
     }
     if (evictor->cursor == 0) {
-        atomic_store_explicit(barren_size, search->has_found ? 0 : size, memory_order_relaxed);
+        atomic_store_explicit(size_searched_in_vain, search->has_found ? 0 : size,
+                              memory_order_relaxed);
     }
-    return is_barren ? 1 : LOOK_STEPS;
+    return is_skipped ? 1 : LOOK_STEPS;
 }
 
 /* Returns the steps that it has taken. */
@@ -239,7 +241,7 @@ static unsigned look(struct worker *thread, struct flash_search *search, enum fl
         evictor_skip(evictor);
         /* Its values can move when its transaction ends. No key must be evicted meanwhile. */
         if (is_locked && side_of(slot) == side &&
-            LOAD(thread->node->flash->barren_size[slot->copy.index]) == 0) {
+            LOAD(thread->node->flash->size_searched_in_vain[slot->copy.index]) == 0) {
             search->passed_in_vain += search->passed_in_vain < SLOT_COUNT ? evictor->fruitless : 0;
             evictor->fruitless = 0;
         }
@@ -318,7 +320,7 @@ static struct moved search(struct worker *thread, enum flash_side side, int64_t 
 void mover_forget(struct flash *flash, unsigned slot_count)
 {
     for (unsigned i = 0; i < slot_count; i++) {
-        atomic_store(&flash->barren_size[flash->aged_slot++ % SLOT_COUNT], 0);
+        atomic_store(&flash->size_searched_in_vain[flash->aged_slot++ % SLOT_COUNT], 0);
     }
 }
 
