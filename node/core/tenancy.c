@@ -35,7 +35,7 @@ static void open_account(struct node *node, unsigned id)
     struct tenant_account *account = &node->tenancy->accounts[id];
     atomic_store(&account->own_base, -LOAD(account->grown));
     atomic_store(&account->total_base, -LOAD(account->grown));
-    atomic_store(&account->is_dry, false);
+    atomic_store(&account->lacks_victims, false);
     for (enum tenant_counter counter = 0; counter < TENANT_COUNTERS; counter++) {
         atomic_fetch_add(&account->counted_before[counter], tenancy_counter(node, id, counter));
     }
@@ -500,8 +500,9 @@ bool tenancy_admits(const struct worker *thread, const struct tenant *tenant, in
     /* If every key may go, the excess is only at a node that lags, or in a slot that is busy. */
     const bool evicts_any = keep_rules_of_tenant(&rules, tenant) == EVICT_ANY &&
                             !key_groups_keep_any(node_groups(thread->node));
-    return added <= tenant->limit && (evicts_any || beyond <= tenant->limit / GAP_SHARE ||
-                                      !LOAD(thread->node->tenancy->accounts[tenant->id].is_dry));
+    return added <= tenant->limit &&
+           (evicts_any || beyond <= tenant->limit / GAP_SHARE ||
+            !LOAD(thread->node->tenancy->accounts[tenant->id].lacks_victims));
 }
 
 const char *tenancy_refuse(struct worker *thread, const struct tenant *tenant)

@@ -24,7 +24,7 @@ struct tenant_account {
     _Atomic int64_t own_base, total_base;
     _Atomic int64_t reported;    /* `grown`, as the other nodes last heard it */
     _Atomic int64_t report_step; /* they must hear of so much growth at once; 0 = never */
-    _Atomic bool is_dry;         /* the last search found none of its keys to evict */
+    _Atomic bool lacks_victims;  /* the last search found none of its keys to evict */
     _Atomic uint64_t counted_before[TENANT_COUNTERS]; /* for former tenants with this id */
 };
 

@@ -19,8 +19,8 @@
 /* Limits of one call: evictions, and steps of some hundred nanoseconds each. */
 #define EVICTIONS_MAX 64
 #define STEPS_MAX 1024
-#define DRY_STEPS_MAX 32  /* the last round has found only kept keys, so the next is spread out */
-#define DOUBTFUL_ROUNDS 2 /* this round, and the time until the next one has ended */
+#define SPREAD_STEPS_MAX 32 /* the last round found only kept keys, so the next is spread out */
+#define DOUBTFUL_ROUNDS 2   /* this round, and the time until the next one has ended */
 
 #define CLEANING_MS_MAX 10000 /* a change of key groups that is stuck must not stop eviction */
 
@@ -167,7 +167,8 @@ static inline struct filter filter_of(const struct worker *worker, struct evicto
      * for a replica begins anew with each of its requests, so it would never end a thorough round.
      */
     const bool are_few = scope->tenant != NULL || scope->slot_plus_one != 0 || filter.spares_absent;
-    filter.base.is_thorough = are_few && scope->replica == COPY_PEER_NONE && !evictor->is_dry;
+    filter.base.is_thorough =
+        are_few && scope->replica == COPY_PEER_NONE && !evictor->lacks_victims;
     return filter;
 }
 
@@ -189,14 +190,14 @@ static enum evict_progress end_fruitless_round(const struct worker *worker, stru
     if (evictor->last_resorts == LAST_RESORTS_SPARED &&
         !must_spare_last_resorts(worker->node, scope)) {
         evictor->last_resorts = may_have_others ? LAST_RESORTS_UNSEEN : LAST_RESORTS_TAKEN;
-        evictor->is_dry = false;
+        evictor->lacks_victims = false;
         return EVICT_MORE;
     }
     evictor->last_resorts = LAST_RESORTS_UNSEEN;
     /* All keys of a tenant may be in the slot of one key group, which a long command has locked. */
     const bool has_groups = key_groups_exist(node_groups(worker->node));
     if (scope->tenant == NULL || !has_groups || !node_has_busy_slots(worker->node)) {
-        evictor->is_dry = has_groups || worker->tenancy != NULL;
+        evictor->lacks_victims = has_groups || worker->tenancy != NULL;
     }
     return EVICT_NONE;
 }
@@ -414,7 +415,7 @@ struct eviction evict_some(struct worker *worker, struct evictor *evictor,
     uint64_t bytes = 0;
     unsigned evicted = 0;
     bool met_lock = false;
-    for (unsigned step = 0; step < (evictor->is_dry ? DRY_STEPS_MAX : STEPS_MAX) &&
+    for (unsigned step = 0; step < (evictor->lacks_victims ? SPREAD_STEPS_MAX : STEPS_MAX) &&
                             evicted < EVICTIONS_MAX && bytes < wanted && progress < EVICT_NONE;
          step++) {
         if (progress == EVICT_DONE) {
@@ -430,7 +431,7 @@ struct eviction evict_some(struct worker *worker, struct evictor *evictor,
     }
     return (struct eviction){.bytes = bytes,
                              .found_none = progress == EVICT_NONE,
-                             .is_dry = evictor->is_dry,
+                             .lacks_victims = evictor->lacks_victims,
                              .is_needless = progress == EVICT_NEEDLESS,
                              .met_lock = met_lock};
 }

@@ -36,11 +36,11 @@ struct evict_scope {
 };
 
 struct eviction {
-    uint64_t bytes;   /* that were evicted, or moved to flash */
-    bool found_none;  /* a whole round has found no more keys that may be evicted; or no lease */
-    bool is_dry;      /* neither this search nor the last whole round has found such a key */
-    bool is_needless; /* another worker is making the room, or the disk is */
-    bool met_lock;    /* the search had to skip a slot that is locked, or that is not served now */
+    uint64_t bytes;     /* that were evicted, or moved to flash */
+    bool found_none;    /* a whole round has found no more keys that may be evicted; or no lease */
+    bool lacks_victims; /* neither this search nor the last whole round has found such a key */
+    bool is_needless;   /* another worker is making the room, or the disk is */
+    bool met_lock; /* the search had to skip a slot that is locked, or that is not served now */
 };
 
 /* True while a search index has yet to free the entries of many deleted keys. Entries are often

@@ -203,7 +203,7 @@ static bool kept_keys_fill_share(struct node *node)
  * may wait for long, so that is no excuse beyond the overshoot. */
 static bool may_have_victims(const struct worker *worker, struct eviction last)
 {
-    return last.bytes > 0 || last.is_needless || !(last.found_none || last.is_dry) ||
+    return last.bytes > 0 || last.is_needless || !(last.found_none || last.lacks_victims) ||
            node_has_busy_slots(worker->node) ||
            (worker->evictor.doubtful_rounds > 0 && !ledger_is_full(worker->node));
 }

@@ -255,7 +255,8 @@ static bool evict_for_write(struct worker *worker, uint16_t slot, uint16_t repli
     }
     /* One short walk can miss all slots in scope, as while a node returns and has few of them.
      * The write's slot is one. A key that came with a refill is spared at the first look. */
-    for (unsigned look = 0; look < 2 && bytes == 0 && wanted > 0 && !evictor.is_dry; look++) {
+    for (unsigned look = 0; look < 2 && bytes == 0 && wanted > 0 && !evictor.lacks_victims;
+         look++) {
         evictor_jump(&evictor, slot);
         evictor.fruitless = 0;
         bytes = evict_some(worker, &evictor, &scope, wanted).bytes;
@@ -263,8 +264,8 @@ static bool evict_for_write(struct worker *worker, uint16_t slot, uint16_t repli
     const bool may_keep_all = node_evictable(node) != EVICT_ANY || tenancy_keeps_keys(node);
     /* Accept the write if keys were only spared or busy: they can be evicted later. */
     return wanted == 0 || bytes > 0 || evictor_has_candidates(&evictor) ||
-           !(may_keep_all || evictor.is_dry) || atomic_load(&node->ledger.newest_large) > 0 ||
-           node_has_busy_slots(node);
+           !(may_keep_all || evictor.lacks_victims) ||
+           atomic_load(&node->ledger.newest_large) > 0 || node_has_busy_slots(node);
 }
 
 static size_t find_full_replicas(struct slot *slot, uint16_t peers[COPY_MEMBERS_MAX])

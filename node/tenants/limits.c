@@ -75,9 +75,10 @@ static bool evict(struct worker *thread, const struct tenant *tenant, int64_t ad
                                       .value_bytes_max = UINT64_MAX,
                                       .tenant = tenant};
     *done = evict_some(thread, *evictor, &scope, (uint64_t)excess);
-    _Atomic bool *is_dry = &thread->node->tenancy->accounts[tenant->id].is_dry;
-    if ((done->bytes > 0 || done->is_dry) && atomic_load(is_dry) != (done->bytes == 0)) {
-        atomic_store(is_dry, done->bytes == 0);
+    _Atomic bool *lacks_victims = &thread->node->tenancy->accounts[tenant->id].lacks_victims;
+    if ((done->bytes > 0 || done->lacks_victims) &&
+        atomic_load(lacks_victims) != (done->bytes == 0)) {
+        atomic_store(lacks_victims, done->bytes == 0);
     }
     return true;
 }
@@ -119,7 +120,7 @@ static bool step_for_tenant(void *context, uint64_t freed, struct eviction *done
         return false;
     }
     /* A tenant whose keys are all kept must not keep the worker busy. */
-    done->found_none = done->bytes == 0 && (done->found_none || done->is_dry);
+    done->found_none = done->bytes == 0 && (done->found_none || done->lacks_victims);
     return true;
 }
 

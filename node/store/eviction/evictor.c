@@ -318,7 +318,7 @@ static void look_at_object(void *context, const struct object *object)
         return;
     }
     evictor->fruitless = 0;
-    evictor->is_dry = false;
+    evictor->lacks_victims = false;
     struct evictor_candidate candidate = {
         .stamp = object_stamp(object),
         .size = size_of(object),

@@ -76,7 +76,7 @@ struct evictor {
      * over at its own pace. So its evictions make no key overdue, and it takes no key for that. */
     bool ignores_turnover;
     /* A whole round found only spared keys, and no evictable key was seen since. */
-    bool is_dry;
+    bool lacks_victims;
     /* For the caller: so many more rounds may find nothing only because it has skipped a slot. */
     unsigned doubtful_rounds;
     enum last_resorts last_resorts; /* for the caller */

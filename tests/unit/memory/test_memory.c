@@ -210,7 +210,7 @@ START_TEST(an_earlier_search_is_no_reason_to_refuse_while_compression_makes_room
     struct node *node = &fake->node;
     atomic_store(&node->config.eviction, EVICTION_LRU);
     set_limit(node_memory(node) + SPARE_BYTES); /* the keys are in the gap */
-    fake->worker.evictor.is_dry = true;
+    fake->worker.evictor.lacks_victims = true;
     atomic_store(&node->config.compress, COMPRESS_AUTO);
     atomic_store(&node->feature_level, FEATURE_LEVEL);
     atomic_store(&node->uses_compression, true);
