@@ -175,8 +175,8 @@ static void note_used(const struct call *call)
 }
 
 /* All that a hot GET or SET on a worker does not need. */
-static __attribute__((noinline)) void call_with_care(struct call *call,
-                                                     void (*run)(struct call *call))
+static __attribute__((noinline)) void call_on_slow_path(struct call *call,
+                                                        void (*run)(struct call *call))
 {
     struct worker *thread = call->worker;
     struct flash_thread *own = flash_thread_of(thread);
@@ -214,7 +214,7 @@ void flash_call(struct call *call, void (*run)(struct call *call))
             (command->flags & special) != 0 || thread->is_helper || call->inner ||
             call->keys == NULL ||
             atomic_load_explicit(&thread->node->flash->is_forced, memory_order_relaxed))) {
-        call_with_care(call, run);
+        call_on_slow_path(call, run);
     } else if (!command_needs_values(command, call->argv, call->argc) || !want_named(call) ||
                fetch(call)) {
         run(call);
