@@ -191,9 +191,13 @@ static size_t execute_requests(struct connection *connection, struct prepared *b
             break;
         }
         done++;
-        if (TORC_UNLIKELY(buf_size(&worker->reply_buffer.bytes) >= REPLIES_SENT_MIN)) {
-            worker->made += buf_size(&worker->reply_buffer.bytes);
-            ledger_grow(worker->node, buf_size(&worker->reply_buffer.bytes));
+        const size_t size = buf_size(&worker->reply_buffer.bytes);
+        if (TORC_LIKELY(worker->reply_buffer.acks.count == 0)) {
+            connection->ready = (struct ready_replies){size, worker->reply_buffer.count};
+        }
+        if (TORC_UNLIKELY(size >= REPLIES_SENT_MIN)) {
+            worker->made += size;
+            ledger_grow(worker->node, size);
             replies_seal(connection); /* so that the reply buffer does not grow with the batch */
             if (must_stop(connection)) {
                 break;

@@ -42,6 +42,12 @@ struct large_request {
     struct connection *next, *previous;
 };
 
+/* The first replies in the worker's reply buffer, which wait for no replica: see replies.h. */
+struct ready_replies {
+    size_t size;
+    unsigned count;
+};
+
 /* Summarizes a connection's unfinished requests, to decide when the next one may start.
  * `unfinished`, `data` and `reply_buffer_data` are sets of slots: see order.h. */
 struct order {
@@ -112,6 +118,7 @@ struct connection {
     struct request *blocked;      /* the last request, if it is a blocking command that waits */
     struct queued_client queued;
     struct cork cork;
+    struct ready_replies ready;
     struct order order;
     struct overtakers overtakers;
     struct connection_move move;

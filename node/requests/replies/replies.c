@@ -132,7 +132,7 @@ static void take_following(struct connection *connection, size_t size)
 
 /* Moves the replies of the reply buffer to the output. If nothing is in front of them, a large
  * buffer is sent directly, without copying. If sending fails, writing the rest will show it. */
-static void take_chunk(struct connection *connection)
+static inline __attribute__((always_inline)) void take_chunk(struct connection *connection)
 {
     struct answer *reply_buffer = &connection->worker->reply_buffer;
     struct buf *bytes = &reply_buffer->bytes;
@@ -148,7 +148,9 @@ static void take_chunk(struct connection *connection)
     answer_reset(reply_buffer, REPLY_BUFFER_KEPT);
 }
 
-static void seal_chunk(struct connection *connection)
+/* Moves the replies of the reply buffer to the output, or behind the last request. False: they need
+ * a request of their own. */
+static inline __attribute__((always_inline)) bool pass_on_chunk(struct connection *connection)
 {
     struct worker *worker = connection->worker;
     struct answer *reply_buffer = &worker->reply_buffer;
@@ -157,12 +159,12 @@ static void seal_chunk(struct connection *connection)
     if (buf_size(&reply_buffer->bytes) == 0 && is_plain && reply_buffer->acks.count == 0) {
         answer_reset(reply_buffer,
                      REPLY_BUFFER_KEPT); /* for instance if the client wants no replies */
-        return;
+        return true;
     }
     struct request *last = connection->last;
     if (last == NULL && is_plain && answer_state(reply_buffer, worker, false) == ACKS_DONE) {
         take_chunk(connection);
-        return;
+        return true;
     }
     /* Short replies between forwarded ones need no request of their own. Longer replies must count
      * as pending. */
@@ -171,24 +173,77 @@ static void seal_chunk(struct connection *connection)
         answer_state(reply_buffer, worker, false) == ACKS_DONE) {
         append_following(connection, last, &reply_buffer->bytes);
         answer_reset(reply_buffer, REPLY_BUFFER_KEPT);
-        return;
+        return true;
     }
+    return false;
+}
+
+/* Moves the replies of the reply buffer into a new request. NULL if there is no memory. */
+static struct request *take_as_request(struct connection *connection)
+{
+    struct worker *worker = connection->worker;
     struct request *request = request_create(worker, &client_requester);
     if (request == NULL) {
         connection->out.failed = true; /* replies would be missing: close the connection */
-        answer_reset(reply_buffer, 0);
+        answer_reset(&worker->reply_buffer, 0);
+        return NULL;
+    }
+    answer_move(&request->answer, &worker->reply_buffer);
+    request->errors_counted = true;
+    return request;
+}
+
+/* Takes the ready replies from the front of `waiting`, and passes them on. Returns their own
+ * request if they need one, or else NULL. */
+static struct request *split_off_ready(struct connection *connection, struct answer *waiting,
+                                       struct ready_replies ready)
+{
+    struct answer *reply_buffer = &connection->worker->reply_buffer;
+    /* Messages may belong to any of the replies, and that reply must wait for them. */
+    if (ready.size == 0 || waiting->acks.count == 0 || buf_size(&waiting->messages) > 0 ||
+        answer_is_incomplete(waiting)) {
+        return NULL;
+    }
+    assert(ready.size <= buf_size(&waiting->bytes));
+    assert(ready.count <= waiting->count);
+    buf_append(&reply_buffer->bytes, buf_head(&waiting->bytes), ready.size);
+    buf_consume(&waiting->bytes, ready.size);
+    reply_buffer->count = ready.count;
+    waiting->count -= ready.count;
+    if (waiting->guarded) {
+        answer_guard(reply_buffer, waiting->term);
+    }
+    return pass_on_chunk(connection) ? NULL : take_as_request(connection);
+}
+
+static void queue_chunk(struct connection *connection)
+{
+    const struct ready_replies ready = connection->ready;
+    connection->ready.size = 0;
+    struct request *request = take_as_request(connection);
+    if (request == NULL) {
         return;
     }
-    answer_move(&request->answer, reply_buffer);
-    request->errors_counted = true;
     request->data_slots = connection->order.reply_buffer_data;
+    struct request *earlier = split_off_ready(connection, &request->answer, ready);
+    /* Queue both before one finishes: an empty queue would mean that no write is unfinished. */
+    if (earlier != NULL) {
+        append_request(connection, earlier);
+    }
     append_request(connection, request);
+    if (earlier != NULL) {
+        request_finish(earlier);
+    }
     request_finish(request);
 }
 
 void replies_seal(struct connection *connection)
 {
-    seal_chunk(connection);
+    if (pass_on_chunk(connection)) {
+        connection->ready.size = 0;
+    } else {
+        queue_chunk(connection);
+    }
     if (connection->order.unfinished != SLOTS_NONE) {
         connection->order.reply_buffer_data = SLOTS_NONE;
         if (connection->first == NULL) {

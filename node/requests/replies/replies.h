@@ -1,7 +1,9 @@
 /*
  * Keeps the replies to one client in the order of its requests. Replies that are ready at once are
  * collected in one buffer, the worker's *reply buffer*. A reply that must wait is a request in the
- * connection's queue, and all later replies wait behind it.
+ * connection's queue, and all later replies wait behind it. The replies in the reply buffer share
+ * one set of acknowledgements. Those before the first one that needs any are *ready*, and are sent
+ * without waiting for the others.
  *
  * The messages that a client publishes keep the same order. When a reply and all earlier ones are
  * complete, its request joins worker->waits.publishers (pubsub/publish.h). The reply is sent once
