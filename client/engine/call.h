@@ -38,6 +38,13 @@ enum call_place {
     CALL_BEHIND_MOVE, /* waits for earlier calls whose keys have moved to its slot */
 };
 
+/* Whether a read has moved to a spare connection after it was sent: see spare_reads.h. */
+enum call_repeat {
+    REPEAT_NONE,
+    REPEAT_PENDING, /* it has, and may yet be answered quickly */
+    REPEAT_SLOW,    /* it has waited on the spare too, which has cost a token of the budget */
+};
+
 /* An entry in the table of unanswered reads: see read_order.h. */
 struct read_ticket {
     struct read_ticket *next, *previous;
@@ -66,6 +73,7 @@ struct call {
     struct node *ask_target;      /* the node that ASK named, for the next attempt */
     struct retry retry;
     enum call_place place;
+    enum call_repeat repeat;
     uint16_t pins;          /* threads that send its bytes, without the lock */
     bool asking;            /* it is sent after ASKING, whose reply comes before its own */
     bool skip_asking_reply; /* that reply has not arrived */

@@ -69,6 +69,7 @@ void connection_close(struct connection *connection)
     connection->socket_full = false;
     connection->watches_writable = false;
     connection->unparsed = false;
+    connection->repeat_count = 0;
     connection->was_stuck = false;
     connection->sending = NULL;
     connection->watch = NULL;

@@ -63,6 +63,7 @@ struct connection {
     /* see spare_reads.h */
     uint64_t round_trip_ms; /* the shortest so far; 0 = unknown */
     uint64_t flow_ms;       /* when flow_size last reached STUCK_FLOW_SIZE */
+    size_t repeat_count;    /* reads that were sent on it and have moved, since its last reply */
     bool was_stuck;         /* when the timers last ran */
 
     /* used by the thread that receives */

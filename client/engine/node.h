@@ -9,6 +9,7 @@
 #include "client/engine/outage.h"
 #include "client/rules/breaker.h"
 #include "client/rules/endpoint.h"
+#include "client/rules/repeat_budget.h"
 
 #include <stddef.h>
 
@@ -36,9 +37,10 @@ struct node {
     struct address_hint hint;        /* the same */
     struct connection **connections; /* owned */
     size_t connection_count;
-    size_t outstanding;        /* calls on its connections */
-    uint64_t spare_due_ms;     /* NODE_SPARE: when the next connection may be opened */
-    struct tracking *tracking; /* of its endpoint; borrowed; NULL until it is needed */
+    size_t outstanding;           /* calls on its connections */
+    uint64_t spare_due_ms;        /* NODE_SPARE: when the next connection may be opened */
+    struct repeat_budget repeats; /* NODE_SPARE */
+    struct tracking *tracking;    /* of its endpoint; borrowed; NULL until it is needed */
 };
 
 struct nodes {

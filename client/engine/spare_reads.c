@@ -12,8 +12,7 @@
 
 /* Spares for one kind of read. */
 struct lane {
-    size_t first, end;     /* among the connections of the spare node */
-    unsigned reuse_factor; /* a spare is reused when it has waited so many times the patience */
+    size_t first, end; /* among the connections of the spare node */
     struct connection *ready[SPARES_PER_NODE];
     size_t ready_count;
     bool is_wanted; /* a read has found none ready */
@@ -26,29 +25,26 @@ struct relief {
     uint64_t now_ms;
     uint8_t slots[SLOT_COUNT / 8]; /* those that have calls on it */
     struct read_moves moves;
+    struct node *spares;
+    struct repeat_counts repeats;
     struct lane ordinary, suspects;
 };
 
 /* ---- stuck connections ---- */
 
 /* How long a call may wait before it is overdue. */
-static uint64_t patience_ms(const struct torc *handle, const struct connection *connection,
-                            uint64_t least_ms)
+static uint64_t patience_ms(const struct torc *handle, uint64_t round_trip_ms, uint64_t least_ms)
 {
-    const uint64_t round_trip_ms = connection->round_trip_ms > 0
-                                       ? connection->round_trip_ms
-                                       : handle->spare_reads.round_trip_ms;
     const uint64_t distant_ms = STUCK_ROUND_TRIPS * round_trip_ms;
     const uint64_t share_ms = handle->options.timeout_ms / 4;
     least_ms = least_ms < share_ms ? least_ms : share_ms;
     return least_ms > distant_ms ? least_ms : distant_ms;
 }
 
-/* For a connection with calls in flight. */
-static uint64_t waiting_since_ms(const struct connection *connection)
+/* For a call in flight. */
+static uint64_t waiting_since_ms(const struct connection *connection, const struct call *call)
 {
-    const uint64_t sent_ms = connection->in_flight.first->sent_ms;
-    return sent_ms > connection->flow_ms ? sent_ms : connection->flow_ms;
+    return call->sent_ms > connection->flow_ms ? call->sent_ms : connection->flow_ms;
 }
 
 /* When the connection will be stuck, unless it gets on. */
@@ -56,9 +52,12 @@ static uint64_t stuck_at_ms(const struct torc *handle, const struct connection *
                             uint64_t now_ms)
 {
     const uint64_t least_ms = connection->node->use == NODE_SPARE ? STUCK_SPARE_MS : STUCK_MS;
-    const uint64_t since_ms =
-        connection->in_flight.count > 0 ? waiting_since_ms(connection) : now_ms;
-    return since_ms + patience_ms(handle, connection, least_ms);
+    const struct call *first = connection->in_flight.first;
+    const uint64_t since_ms = first != NULL ? waiting_since_ms(connection, first) : now_ms;
+    const uint64_t round_trip_ms = connection->round_trip_ms > 0
+                                       ? connection->round_trip_ms
+                                       : handle->spare_reads.round_trip_ms;
+    return since_ms + patience_ms(handle, round_trip_ms, least_ms);
 }
 
 /* Only the timers set was_stuck, since they have read all that has arrived. */
@@ -85,6 +84,13 @@ void spare_reads_watch(struct torc *handle, const struct connection *connection,
     }
 }
 
+static void keep_shortest(uint64_t *shortest_ms, uint64_t round_trip_ms)
+{
+    if (*shortest_ms == 0 || round_trip_ms < *shortest_ms) {
+        *shortest_ms = round_trip_ms;
+    }
+}
+
 void spare_reads_note_arrival(struct torc *handle, struct connection *connection,
                               size_t reply_count)
 {
@@ -97,10 +103,13 @@ void spare_reads_note_arrival(struct torc *handle, struct connection *connection
     if (reply_count == 0 || first == NULL || first->subscription != NULL || first->route.blocking) {
         return;
     }
-    const uint64_t round_trip_ms = 1 + connection->received_ms - first->sent_ms;
-    if (connection->round_trip_ms == 0 || round_trip_ms < connection->round_trip_ms) {
-        connection->round_trip_ms = round_trip_ms;
+    connection->repeat_count = 0;
+    if (TORC_UNLIKELY(first->repeat == REPEAT_PENDING)) {
+        engine_schedule(handle, connection->received_ms); /* more reads may follow it now */
     }
+    const uint64_t round_trip_ms = 1 + connection->received_ms - first->sent_ms;
+    keep_shortest(&connection->round_trip_ms, round_trip_ms);
+    keep_shortest(&handle->spare_reads.shortest_ms, round_trip_ms);
     handle->spare_reads.round_trip_ms = connection->round_trip_ms;
 }
 
@@ -111,84 +120,33 @@ static bool is_greeted(const struct connection *spare)
     return spare->state == CONNECTION_OPEN && !spare->failed && spare->greeting.replies_due == 0;
 }
 
-static void find_ready(const struct relief *relief, const struct node *spares, struct lane *lane)
+static void find_ready(const struct relief *relief, struct lane *lane)
 {
     for (size_t i = lane->first; i < lane->end; i++) {
-        struct connection *spare = spares->connections[i];
+        struct connection *spare = relief->spares->connections[i];
         if (is_greeted(spare) && !is_stuck(relief->handle, spare, relief->now_ms)) {
             lane->ready[lane->ready_count++] = spare;
         }
     }
 }
 
-static bool is_slow_key(const struct spare_reads *state, uint64_t hash, uint64_t now_ms)
-{
-    for (size_t age = 1; hash != 0 && age <= SLOW_KEYS_MAX; age++) {
-        const struct slow_key *key =
-            &state->slow_keys[(state->next_slow_key - age) % SLOW_KEYS_MAX];
-        if (now_ms >= key->until_ms) {
-            break; /* the older ones have expired too */
-        }
-        if (key->hash == hash) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Its reads are retried. */
-static void close_spare(struct torc *handle, struct connection *spare, uint64_t now_ms)
-{
-    struct spare_reads *state = &handle->spare_reads;
-    if (spare->in_flight.count > 0) {
-        state->slow_keys[state->next_slow_key++ % SLOW_KEYS_MAX] =
-            (struct slow_key){spare->in_flight.first->route.key_hash, now_ms + SLOW_KEY_MS};
-    }
-    connection_fail(spare, TORC_OK, "a read that waits at the node has lost its spare connection");
-    outcome_connection_failed(handle, spare);
-}
-
-/* A spare that is closed, or has never answered, or else the one that has been stuck for longest,
- * if that is long enough. NULL: there is none. */
-static struct connection *choose_to_open(const struct relief *relief, const struct node *spares,
-                                         const struct lane *lane)
-{
-    struct connection *oldest = NULL;
-    for (size_t i = lane->first; i < lane->end; i++) {
-        struct connection *spare = spares->connections[i];
-        if (!is_greeted(spare)) {
-            return spare;
-        }
-        if (spare->in_flight.count > 0 &&
-            (oldest == NULL || waiting_since_ms(spare) < waiting_since_ms(oldest))) {
-            oldest = spare;
-        }
-    }
-    const bool is_due =
-        oldest != NULL &&
-        relief->now_ms >= waiting_since_ms(oldest) +
-                              lane->reuse_factor * patience_ms(relief->handle, oldest, STUCK_MS);
-    return is_due ? oldest : NULL;
-}
-
 /* Opens one spare at a time. A frozen node greets none, so it gets few connections. */
-static void open_spare(const struct relief *relief, struct node *spares, const struct lane *lane)
+static void open_spare(const struct relief *relief, const struct lane *lane)
 {
     struct torc *handle = relief->handle;
+    struct node *spares = relief->spares;
     if (!lane->is_wanted || relief->now_ms < spares->spare_due_ms) {
         return;
     }
-    struct connection *spare = choose_to_open(relief, spares, lane);
-    if (spare == NULL) {
-        return;
+    size_t index = lane->first;
+    while (index < lane->end && is_greeted(spares->connections[index])) {
+        index++;
     }
-    if (spare->state != CONNECTION_CLOSED) {
-        close_spare(handle, spare, relief->now_ms);
-    }
-    if (spare->state == CONNECTION_CLOSED) { /* unless another thread is still using it */
+    if (index < lane->end && spares->connections[index]->state == CONNECTION_CLOSED) {
         spares->spare_due_ms = relief->now_ms + handle->options.connect_timeout_ms;
-        dispatch_open(handle, spare);
-        outcome_connection_failed(handle, spare);
+        spares->connections[index]->round_trip_ms = relief->stuck->round_trip_ms;
+        dispatch_open(handle, spares->connections[index]);
+        outcome_connection_failed(handle, spares->connections[index]);
     }
 }
 
@@ -196,6 +154,72 @@ void spare_reads_note_greeting(struct torc *handle, struct connection *spare)
 {
     spare->node->spare_due_ms = 0;
     engine_schedule(handle, spare->received_ms);
+}
+
+static bool has_read(const struct call *call)
+{
+    while (call != NULL && (call->completed || !call->route.readonly)) {
+        call = call->next;
+    }
+    return call != NULL;
+}
+
+/* Closes a spare for which no call waits, if it has long been idle, or owes replies for longer than
+ * a call may take. */
+static void close_if_unused(struct torc *handle, struct connection *spare, uint64_t now_ms)
+{
+    const bool owes_replies = spare->in_flight.count > 0 || spare->greeting.replies_due > 0;
+    const uint64_t silent_ms = owes_replies ? handle->options.timeout_ms : SPARE_IDLE_MS;
+    if (spare->state == CONNECTION_OPEN && now_ms >= spare->received_ms + silent_ms &&
+        spare->queue.count == 0 && !has_read(spare->in_flight.first)) {
+        connection_fail(spare, TORC_OK, "the spare connection was not used");
+        outcome_connection_failed(handle, spare);
+    }
+}
+
+/* ---- the budget of repeats ---- */
+
+/* A repeat is slow if it waits on its spare for as long as makes a shared connection stuck. The
+ * spare's own round trips are no measure, since all of its reads may have been slow. */
+static void charge_slow_repeats(struct torc *handle, struct connection *spare, uint64_t now_ms)
+{
+    const uint64_t quick_ms = patience_ms(handle, handle->spare_reads.shortest_ms, STUCK_MS);
+    for (struct call *call = spare->in_flight.first; call != NULL; call = call->next) {
+        if (call->repeat != REPEAT_PENDING) {
+            continue;
+        }
+        const uint64_t slow_at_ms = waiting_since_ms(spare, call) + quick_ms;
+        if (now_ms < slow_at_ms) {
+            engine_schedule(handle, slow_at_ms);
+            return;
+        }
+        call->repeat = REPEAT_SLOW;
+        repeat_budget_spend(&spare->node->repeats, now_ms);
+    }
+}
+
+static size_t count_in(const struct node *spares, enum call_repeat repeat)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < spares->connection_count; i++) {
+        const struct connection *spare = spares->connections[i];
+        for (const struct call *call = spare->in_flight.first; call != NULL; call = call->next) {
+            count += call->repeat == repeat;
+        }
+        for (const struct call *call = spare->queue.first; call != NULL; call = call->next) {
+            count += call->repeat == repeat;
+        }
+    }
+    return count;
+}
+
+static struct repeat_counts count_repeats(const struct relief *relief)
+{
+    const size_t pending = count_in(relief->spares, REPEAT_PENDING);
+    const size_t unanswered = pending + count_in(relief->spares, REPEAT_SLOW);
+    const size_t made = relief->stuck->repeat_count;
+    return (struct repeat_counts){.pending = pending,
+                                  .answered = made > unanswered ? made - unanswered : 0};
 }
 
 /* ---- choosing reads ---- */
@@ -217,7 +241,7 @@ static bool is_held_up(const struct relief *relief, const struct call *call)
     case CALL_QUEUED: return call->connection == stuck;
     case CALL_IN_FLIGHT:
         return call->connection == stuck && call != stuck->in_flight.first && call->pins == 0 &&
-               call->stream_end <= stuck->sent_bytes;
+               call->stream_end <= stuck->sent_bytes && call->repeat == REPEAT_NONE;
     case CALL_HELD:
         return (relief->slots[call->route.slot / 8] & 1U << call->route.slot % 8) != 0 &&
                !call->route.needs_client_port && call->ask_target == NULL;
@@ -228,8 +252,7 @@ static bool is_held_up(const struct relief *relief, const struct call *call)
 static bool could_move(const struct relief *relief, const struct call *call)
 {
     return call->route.readonly && call->target == NULL && !call->asking &&
-           is_held_up(relief, call) &&
-           !is_slow_key(&relief->handle->spare_reads, call->route.key_hash, relief->now_ms);
+           is_held_up(relief, call);
 }
 
 /* A write that has timed out is not among the live calls, but may still be executed. The first call
@@ -277,22 +300,37 @@ static int note_calls(struct relief *relief)
     }
     for (const struct call *call = handle->live; call != NULL; call = call->live_next) {
         if (could_move(relief, call)) {
-            read_moves_note_read(&relief->moves, call->origin, &call->route);
+            read_moves_note_read(&relief->moves, call->origin, &call->route,
+                                 call->place == CALL_IN_FLIGHT);
         }
     }
     return TORC_OK;
 }
 
 /* The same for all reads of a thread and slot. NULL: the read stays. */
-static struct connection *choose_spare(struct relief *relief, const struct call *call)
+static struct lane *lane_of(struct relief *relief, const struct call *call)
 {
     const enum read_move move = read_moves_decide(&relief->moves, call->origin, &call->route);
     if (move == READ_STAYS) {
         return NULL;
     }
-    struct lane *lane = move == READ_SUSPECT ? &relief->suspects : &relief->ordinary;
+    return move == READ_SUSPECT ? &relief->suspects : &relief->ordinary;
+}
+
+/* True if the read has a spare, and the budget allows it to go there. */
+static bool is_chosen(struct relief *relief, const struct call *call)
+{
+    struct lane *lane = could_move(relief, call) ? lane_of(relief, call) : NULL;
+    if (lane == NULL) {
+        return false;
+    }
+    const bool may_repeat =
+        repeat_budget_allowance(&relief->spares->repeats, relief->repeats, relief->now_ms) > 0;
+    if (!read_moves_take(&relief->moves, call->origin, &call->route, may_repeat)) {
+        return false;
+    }
     lane->is_wanted = lane->ready_count == 0;
-    return lane->is_wanted ? NULL : lane->ready[call->route.slot % lane->ready_count];
+    return !lane->is_wanted;
 }
 
 /* ---- moving reads ---- */
@@ -313,11 +351,17 @@ static void move_reads(struct relief *relief)
     struct call_list moving = {0};
     /* Take all of them first: each one that leaves its slot may release other calls. */
     for (struct call *call = handle->live; call != NULL; call = call->live_next) {
-        if (!could_move(relief, call) || choose_spare(relief, call) == NULL) {
+        const bool was_sent = call->place == CALL_IN_FLIGHT;
+        if (!is_chosen(relief, call)) {
             continue;
         }
         if (!take_away(handle, call)) {
             break;
+        }
+        if (was_sent) {
+            call->repeat = REPEAT_PENDING;
+            relief->repeats.pending++;
+            relief->stuck->repeat_count++;
         }
         read_order_note_move(handle, call);
         call_list_append(&moving, call);
@@ -328,44 +372,39 @@ static void move_reads(struct relief *relief)
         }
         call->has_moved = true;
         call->near_source = NULL; /* no change of the key would be reported */
-        dispatch_on(handle, choose_spare(relief, call), call);
+        const struct lane *lane = lane_of(relief, call);
+        dispatch_on(handle, lane->ready[call->route.slot % lane->ready_count], call);
     }
 }
 
 /* `is_timer`: it may spend time although no spare is ready, and open one. */
 static void relieve(struct torc *handle, struct connection *stuck, bool is_timer, uint64_t now_ms)
 {
-    struct relief relief = {.handle = handle,
-                            .stuck = stuck,
-                            .now_ms = now_ms,
-                            .suspects = {.first = 0, .end = 1, .reuse_factor = 4},
-                            .ordinary = {.first = 1, .end = SPARES_PER_NODE, .reuse_factor = 1}};
     struct node *spares =
         nodes_get_for(&handle->nodes, &stuck->node->endpoint, NODE_SPARE, SPARES_PER_NODE);
     engine_schedule(handle, now_ms + STUCK_SPARE_MS);
     if (spares == NULL) {
         return;
     }
-    find_ready(&relief, spares, &relief.ordinary);
-    find_ready(&relief, spares, &relief.suspects);
+    struct relief relief = {.handle = handle,
+                            .stuck = stuck,
+                            .now_ms = now_ms,
+                            .spares = spares,
+                            .suspects = {.first = 0, .end = 1},
+                            .ordinary = {.first = 1, .end = SPARES_PER_NODE}};
+    find_ready(&relief, &relief.ordinary);
+    find_ready(&relief, &relief.suspects);
     const bool may_act =
         relief.ordinary.ready_count > 0 ||
         (is_timer && (relief.suspects.ready_count > 0 || now_ms >= spares->spare_due_ms));
     if (!may_act || note_calls(&relief) != TORC_OK) {
         return;
     }
+    relief.repeats = count_repeats(&relief);
     move_reads(&relief);
     read_moves_deinit(&relief.moves);
-    open_spare(&relief, spares, &relief.ordinary);
-    open_spare(&relief, spares, &relief.suspects);
-}
-
-static bool has_read(const struct call *call)
-{
-    while (call != NULL && (call->completed || !call->route.readonly)) {
-        call = call->next;
-    }
-    return call != NULL;
+    open_spare(&relief, &relief.ordinary);
+    open_spare(&relief, &relief.suspects);
 }
 
 void spare_reads_divert(struct torc *handle, struct connection *connection)
@@ -379,11 +418,12 @@ void spare_reads_divert(struct torc *handle, struct connection *connection)
 
 static void run_connection(struct torc *handle, struct connection *connection, uint64_t now_ms)
 {
+    if (connection->node->use == NODE_SPARE) {
+        charge_slow_repeats(handle, connection, now_ms);
+        close_if_unused(handle, connection, now_ms);
+    }
     if (connection->in_flight.count == 0) {
-        if (connection->node->use == NODE_SPARE && connection->state == CONNECTION_OPEN &&
-            connection->queue.count == 0 && now_ms >= connection->received_ms + SPARE_IDLE_MS) {
-            close_spare(handle, connection, now_ms);
-        } else if (connection->queue.count > 1) {
+        if (connection->queue.count > 1) {
             engine_schedule(handle, stuck_at_ms(handle, connection, now_ms));
         }
         return;

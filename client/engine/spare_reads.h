@@ -11,11 +11,15 @@
  *      order       A thread's reads of a slot move together, and only if it has nothing else
  *                  unanswered there. They leave slot_order.h for good, and read_order.h holds the
  *                  thread's later calls of that slot back until they are answered.
+ *      repeats     A read that moves after it was sent is a *repeat*: the node executes it twice.
+ *                  No read is repeated more than once, and rules/repeat_budget.h bounds the slow
+ *                  repeats. A read that moves before it was sent costs nothing.
  *      suspects    Reads of a key that this handle is writing will probably wait too. They share
  *                  the first spare, and leave the others free.
- *      reuse       Other reads may wait for another client's write, and then their spare is stuck
- *                  too. If all are, one is closed and opened again. Reads of the key that it has
- *                  waited for stay where they are for a while.
+ *
+ * A spare may get stuck too, and the reads behind its first call then move on. It is never closed
+ * while a call waits for it, because the node would go on executing that call. When spares or
+ * budget are used up, reads wait where they are.
  *
  * Requires the handle's lock.
  */
@@ -24,16 +28,10 @@
 
 #include "client/engine/connection.h"
 
-struct slow_key {
-    uint64_t hash;
-    uint64_t until_ms;
-};
-
 /* Zeroed = nothing is known. */
 struct spare_reads {
     uint64_t round_trip_ms; /* of some connection, for those that have had no reply yet */
-    struct slow_key slow_keys[SLOW_KEYS_MAX]; /* a ring */
-    size_t next_slow_key;
+    uint64_t shortest_ms;   /* round trip of any connection */
 };
 
 /* A read is about to be queued on the connection, or waits for its slot if that is NULL. */
@@ -45,7 +43,7 @@ void spare_reads_note_arrival(struct torc *handle, struct connection *connection
 void spare_reads_note_greeting(struct torc *handle, struct connection *spare);
 /* Moves new reads away before they are sent. For a connection that has `was_stuck`. */
 void spare_reads_divert(struct torc *handle, struct connection *connection);
-/* Timers: finds stuck connections, moves their reads, and closes idle spares. */
+/* Timers: finds stuck connections, moves their reads, and closes unused spares. */
 void spare_reads_run(struct torc *handle, uint64_t now_ms);
 
 #endif

@@ -12,6 +12,8 @@ enum fact {
     SLOT_IS_BUSY,    /* ... on this slot. REQUEST_NO_SLOT: it may write to any */
     KEY_WAITS,       /* reads of this key would wait */
     SLOT_IS_SUSPECT, /* the thread reads such a key in this slot */
+    SLOT_WAS_SENT,   /* one of the thread's reads of this slot is in flight */
+    SLOT_MOVES,      /* the first of them has moved */
 };
 
 int read_moves_init(struct read_moves *moves, size_t call_count)
@@ -73,10 +75,13 @@ void read_moves_note_staying(struct read_moves *moves, const void *origin,
 }
 
 void read_moves_note_read(struct read_moves *moves, const void *origin,
-                          const struct request_route *route)
+                          const struct request_route *route, bool was_sent)
 {
     if (holds(moves, KEY_WAITS, NULL, route->key_hash)) {
         note(moves, SLOT_IS_SUSPECT, origin, route->slot);
+    }
+    if (was_sent) {
+        note(moves, SLOT_WAS_SENT, origin, route->slot);
     }
 }
 
@@ -91,4 +96,17 @@ enum read_move read_moves_decide(const struct read_moves *moves, const void *ori
         return READ_STAYS;
     }
     return holds(moves, SLOT_IS_SUSPECT, origin, route->slot) ? READ_SUSPECT : READ_MOVES;
+}
+
+bool read_moves_take(struct read_moves *moves, const void *origin,
+                     const struct request_route *route, bool may_repeat)
+{
+    if (!may_repeat) {
+        return !holds(moves, SLOT_WAS_SENT, origin, route->slot) ||
+               holds(moves, SLOT_MOVES, origin, route->slot);
+    }
+    if (origin != NULL) {
+        note(moves, SLOT_MOVES, origin, route->slot);
+    }
+    return true;
 }

@@ -8,7 +8,7 @@
 
 #include "client/rules/request.h"
 
-/* A hash set of facts about threads, slots and keys. A collision only keeps a read in place. */
+/* A set of facts about threads, slots and keys, each as a hash of 63 bits. */
 struct read_moves {
     uint64_t *facts; /* owned; 0 = free */
     size_t capacity; /* a power of two */
@@ -30,9 +30,14 @@ void read_moves_deinit(struct read_moves *moves);
 void read_moves_note_staying(struct read_moves *moves, const void *origin,
                              const struct request_route *route, bool may_wait);
 void read_moves_note_read(struct read_moves *moves, const void *origin,
-                          const struct request_route *route);
+                          const struct request_route *route, bool was_sent);
 /* The same for all reads of one thread and slot. */
 enum read_move read_moves_decide(const struct read_moves *moves, const void *origin,
                                  const struct request_route *route);
+/* For a read that does not stay. False: it stays after all, because it or a read that moves with it
+ * would be repeated. `may_repeat` decides at the first read of a thread and slot, and the others
+ * follow that one. Once it is false for one of them, it must be false for the rest. */
+bool read_moves_take(struct read_moves *moves, const void *origin,
+                     const struct request_route *route, bool may_repeat);
 
 #endif

@@ -7,6 +7,10 @@
  * thread at a time. No function aborts, prints, or raises a signal; nothing is global, but each
  * thread's last error and the list of handles.
  *
+ * If a call waits at a node, other threads' reads move to a few spare connections. A read that was
+ * sent is then executed twice, and a small budget bounds how many slow reads are. When spares or
+ * budget are used up, reads wait behind that call. See docs/client.md.
+ *
  * After fork(), the child may use the handle: it gets connections and request IDs of its own.
  * Unanswered commands, subscriptions and consumers stay with the parent. A child with an event loop
  * calls torc_fd again; if it only calls torc_process, it subscribes and consumes again. See

@@ -1,18 +1,19 @@
-"""A call that waits at a node holds up no other thread's reads, and each thread keeps its order."""
+"""While spares and budget last, a call that waits at a node holds up no other thread's reads. Each thread
+keeps its order."""
 
 import contextlib
+import itertools
 import re
 import socket
+import time
 
 import pytest
 
-from libtorc import ETIMEOUT, pause, seeds_of
+from libtorc import ETIMEOUT, REPEAT_TOKEN_S, REPEAT_TOKENS, SPARES, pause, seeds_of
 from libtorc_driver import FORMS, Driver, code_of
 from placement import keys_of
 from relay import Relay
-from torc_cluster import Raw, encode, wait_until
-
-SPARES = 4
+from torc_cluster import Raw, encode, slot_of, wait_until
 
 
 @pytest.fixture(params=["torc", pytest.param("redis", marks=pytest.mark.long)])
@@ -138,16 +139,88 @@ def test_a_read_that_has_moved_changes_the_order_of_no_other_thread(relay):
     assert re.findall(b"new|STRLEN", b"".join(data for _, data in relay.arrived)) == [b"new", b"STRLEN"]
 
 
-def test_reads_pass_more_waiting_reads_than_there_are_spares(relay):
-    with threads_behind(relay, 2 * SPARES + 1) as (reader, *waiting):
+def send_waiting_read(relay, thread, number):
+    thread.send(encode("GET", f"slow{number}"))
+    relay.wait_for(b"slow%d" % number)
+
+
+def sent_on_spares(relay):
+    return b"".join(data for spare in relay.connections[1:]
+                    for connection, data in relay.arrived if connection is spare)
+
+
+def test_reads_pass_waiting_reads_while_there_are_spares(relay):
+    """One read waits on the shared connection. One spare is kept for suspects, and the reader needs one."""
+    with threads_behind(relay, SPARES) as (reader, *waiting):
         for number, thread in enumerate(waiting):
-            thread.send(encode("GET", f"slow{number}"))
-            relay.wait_for(b"slow%d" % number)
-            assert reader.command("GET", "b") == b"old"
-        for _ in range(50):
-            assert reader.command("GET", "b") == b"old"
+            send_waiting_read(relay, thread, number)
+            for _ in range(20):
+                assert reader.command("GET", "b") == b"old"
         relay.release()
         assert [thread.reply() for thread in waiting] == [None] * len(waiting)
+
+
+def test_without_a_free_spare_reads_wait_and_no_spare_is_closed(relay):
+    with threads_behind(relay, SPARES + 1) as (reader, *waiting):
+        for number, thread in enumerate(waiting):
+            send_waiting_read(relay, thread, number)
+        assert code_of(reader.attempt(".hurry", "GET", "b")) == ETIMEOUT
+        relay.release()
+        assert [thread.reply() for thread in waiting] == [None] * len(waiting)
+        assert reader.command("GET", "b") == b"old"
+    assert len(relay.connections) <= 1 + SPARES
+
+
+def test_slow_reads_are_repeated_once_and_only_a_few_of_them(relay):
+    keys = [b"slow%d." % number for number in range(100)]
+    began = time.monotonic()
+    with threads_behind(relay, 2) as (sender, other):
+        get_stuck(sender, relay, "pipeline", "SET c slow", *[("GET", key) for key in keys])
+        wait_until(lambda: b"slow" in sent_on_spares(relay))
+        assert code_of(other.attempt(".hurry", "SET", "c", "late")) == ETIMEOUT  # meanwhile they could move
+        relay.release()
+        assert [sender.reply() for _ in range(1 + len(keys))] == [b"OK"] + [None] * len(keys)
+    repeated = re.findall(rb"slow\d+\.", sent_on_spares(relay))
+    assert len(repeated) == len(set(repeated))
+    assert len(repeated) <= REPEAT_TOKENS + (time.monotonic() - began) // REPEAT_TOKEN_S
+
+
+@pytest.mark.timing
+def test_repeats_are_slow_also_on_a_spare_that_has_only_had_slow_reads(relay):
+    rounds, began = 2 * REPEAT_TOKENS, time.monotonic()
+    with threads_behind(relay, 2) as (sender, other):
+        for _ in range(rounds):
+            assert other.command("SET", "c", "quick") == b"OK"  # the connection is not stuck any more
+            relay.hold(b"slow")
+            get_stuck(sender, relay, "pipeline", "SET c slow", "GET slow")
+            assert code_of(other.attempt(".hurry", "SET", "c", "late")) == ETIMEOUT
+            relay.release()
+            assert [sender.reply(), sender.reply()] == [b"OK", None]
+    tokens = REPEAT_TOKENS + (time.monotonic() - began) // REPEAT_TOKEN_S
+    assert REPEAT_TOKENS <= sent_on_spares(relay).count(b"slow") <= tokens
+
+
+@pytest.mark.timing
+@pytest.mark.parametrize("prefix", ["quick", "{a}quick"], ids=["many slots", "one slot"])
+def test_the_budget_lets_a_long_pipeline_of_quick_reads_pass(relay, prefix):
+    keys = [key for number in range(2000) if slot_of(key := f"{prefix}{number}") != slot_of("c")]
+    with threads_behind(relay, 1) as (sender,):
+        get_stuck(sender, relay, "pipeline", "SET c slow", *[("GET", key) for key in keys])
+        wait_until(lambda: sent_on_spares(relay).count(b"quick") == len(keys))
+        relay.release()
+        assert [sender.reply() for _ in range(1 + len(keys))] == [b"OK"] + [None] * len(keys)
+
+
+@pytest.mark.timing
+def test_a_spare_is_replaced_after_its_call_has_timed_out(relay):
+    with threads_behind(relay, 1, timeout_ms=300) as (sender,):
+        numbers = itertools.count()
+
+        def has_replaced_a_spare():
+            sender.batch("futures", "SET c slow", f"GET slow{next(numbers)}")
+            return relay.count(b"PING") > SPARES
+
+        wait_until(has_replaced_a_spare)
 
 
 @pytest.mark.timing

@@ -18,6 +18,7 @@ MADE_UP_NAMES = os.environ | {"LD_PRELOAD": str(BUILD / "tests" / "programs" / "
 EINVAL, ENOTFOUND, EEXIST, ETIMEOUT, ECLOSED = -2, -6, -7, -9, -10
 
 NEAR = (1_000_000, 2000)
+SPARES, REPEAT_TOKENS, REPEAT_TOKEN_S = 4, 8, 4  # as in client/rules/limits.h
 
 LOAD = PROGRAMS / "client-load"
 
