@@ -523,12 +523,15 @@ static void receive_ready(struct transports *all, struct transport_queues *queue
 
 size_t transport_receive_now(struct transport *transport, char *data, size_t size)
 {
-    assert(transport->codec == NULL);
+    assert(!is_channel(transport));
     assert(transport->transfer == NULL);
     struct transfer transfer = {.transport = transport,
-                                .call = {.fd = transport->fd, .size = size}};
+                                .call = {.fd = transport->fd, .size = size, .result = -EAGAIN}};
     transfer.call.data = data;
     make_calls(transport->all, IO_RECEIVE, &transfer, 1);
+    if (transport->codec != NULL) {
+        decode(transport, &transfer.call);
+    }
     return transfer.call.result > 0 ? (size_t)transfer.call.result : 0;
 }
 

@@ -165,8 +165,8 @@ bool transport_has_input(const struct transport *transport);
 void transport_want_receive(struct transport *transport);
 /* Asks the owner for output in the next batch. */
 void transport_want_send(struct transport *transport);
-/* Receives outside a batch, without callbacks, and returns how many bytes have arrived. Only for a
- * socket without a codec. Its end or failure shows in the next batch. */
+/* Receives outside a batch, without callbacks, and returns how many bytes have arrived. Not for a
+ * channel. The socket's end or failure shows in the next batch. */
 size_t transport_receive_now(struct transport *transport, char *data, size_t size);
 /* Sends outside a batch, without callbacks, and returns how many bytes were sent. The owner must
  * have no earlier output. A failure shows in the next batch. */
