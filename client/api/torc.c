@@ -2,6 +2,7 @@
 #include "torc/torc.h"
 
 #include "base/error.h"
+#include "client/api/connect.h"
 #include "client/api/fork.h"
 #include "client/api/last_error.h"
 #include "client/api/running_loads.h"
@@ -110,13 +111,8 @@ static int find_cluster(struct torc **out)
     return result;
 }
 
-int torc_connect(const struct torc_options *options, struct torc **out)
-{
-    return torc_connect_secure(options, NULL, out);
-}
-
-int torc_connect_secure(const struct torc_options *options, const struct torc_security *security,
-                        struct torc **out)
+static int create_handle(const struct torc_options *options, const struct torc_security *security,
+                         bool is_ring_tool, struct torc **out)
 {
     char text[ERROR_TEXT_SIZE];
     if (out == NULL) {
@@ -138,6 +134,7 @@ int torc_connect_secure(const struct torc_options *options, const struct torc_se
     if (result == TORC_OK) {
         result = read_options(handle, options, security, text);
     }
+    handle->options.is_ring_tool = is_ring_tool;
     handle->loads = loads_create();
     if (handle->loads == NULL) {
         result = TORC_ENOMEM;
@@ -169,6 +166,23 @@ int torc_connect_secure(const struct torc_options *options, const struct torc_se
     }
     handle->options_valid = true;
     return find_cluster(out);
+}
+
+int torc_connect(const struct torc_options *options, struct torc **out)
+{
+    return create_handle(options, NULL, false, out);
+}
+
+int torc_connect_secure(const struct torc_options *options, const struct torc_security *security,
+                        struct torc **out)
+{
+    return create_handle(options, security, false, out);
+}
+
+int connect_as_ring_tool(const struct torc_options *options, const struct torc_security *security,
+                         struct torc **out)
+{
+    return create_handle(options, security, true, out);
 }
 
 void torc_close(struct torc *handle)

@@ -1,11 +1,14 @@
 #include "client/engine/greeting.h"
 
 #include "base/error.h"
+#include "base/own_clients.h"
+#include "client/rules/reply.h"
 #include "client/rules/request.h"
 
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #define STEPS_MAX 3
 
@@ -16,6 +19,8 @@ struct step {
 
 static int encode(struct greeting *greeting, const struct step *steps, unsigned count)
 {
+    const size_t hello_size = greeting->names_itself ? strlen(HELLO_OF_RING_TOOL) : 0;
+    greeting->size = hello_size;
     for (unsigned i = 0; i < count; i++) {
         greeting->size += request_size(steps[i].argv, steps[i].argc);
     }
@@ -23,12 +28,13 @@ static int encode(struct greeting *greeting, const struct step *steps, unsigned 
     if (greeting->bytes == NULL) {
         return TORC_ENOMEM;
     }
-    char *out = greeting->bytes;
+    memcpy(greeting->bytes, HELLO_OF_RING_TOOL, hello_size);
+    char *out = greeting->bytes + hello_size;
     for (unsigned i = 0; i < count; i++) {
         request_write(out, steps[i].argv, steps[i].argc);
         out += request_size(steps[i].argv, steps[i].argc);
     }
-    greeting->replies_due = count;
+    greeting->replies_due = count + greeting->names_itself;
     return TORC_OK;
 }
 
@@ -38,7 +44,8 @@ int greeting_init(struct greeting *greeting, const struct client_options *option
     struct step steps[STEPS_MAX];
     unsigned count = 0;
     char database[16];
-    *greeting = (struct greeting){.authenticates = options->password != NULL,
+    *greeting = (struct greeting){.names_itself = options->is_ring_tool,
+                                  .authenticates = options->password != NULL,
                                   .selects = options->database > 0 && use != NODE_TOPOLOGY &&
                                              use != NODE_SEED};
     if (options->password != NULL && options->user != NULL) {
@@ -58,7 +65,7 @@ int greeting_init(struct greeting *greeting, const struct client_options *option
     } else if (use == NODE_SPARE) {
         steps[count++] = (struct step){1, {BYTES_LITERAL("PING")}};
     }
-    return count == 0 ? TORC_OK : encode(greeting, steps, count);
+    return count == 0 && !greeting->names_itself ? TORC_OK : encode(greeting, steps, count);
 }
 
 void greeting_deinit(struct greeting *greeting)
@@ -70,11 +77,25 @@ void greeting_deinit(struct greeting *greeting)
     *greeting = (struct greeting){0};
 }
 
+bool greeting_claims(struct greeting *greeting, const redisReply *reply)
+{
+    if (greeting->names_itself && reply->type == REDIS_REPLY_ERROR &&
+        error_refuses_connection(reply_bytes(reply))) {
+        greeting->names_itself = false;
+        greeting->replies_due--;
+    }
+    return greeting->replies_due > 0;
+}
+
 enum greeting_verdict greeting_reply(struct greeting *greeting, const redisReply *reply)
 {
     const bool refused = reply->type == REDIS_REPLY_ERROR;
     assert(greeting->replies_due > 0);
     greeting->replies_due--;
+    if (greeting->names_itself) {
+        greeting->names_itself = false;
+        return GREETING_GOES_ON;
+    }
     if (greeting->authenticates) {
         greeting->authenticates = false;
         return refused ? GREETING_AUTH_REFUSED : GREETING_GOES_ON;

@@ -1,8 +1,9 @@
 /*
- * The first commands on a new connection, before any call: AUTH with a password; SELECT with a
- * database; READONLY to read from a replica; CLIENT ID on a connection for subscriptions, because
- * CLIENT TRACKING needs the number; PING on a spare one, to see that the node answers. Their
- * replies come before those of all calls. Pure; a value, one for each connection.
+ * The first commands on a new connection, before any call: HELLO in torc-ring; AUTH with a
+ * password; SELECT with a database; READONLY to read from a replica; CLIENT ID on a connection for
+ * subscriptions, because CLIENT TRACKING needs the number; PING on a spare one, to see that the
+ * node answers. Their replies come before those of all calls. Pure; a value, one for each
+ * connection.
  */
 #ifndef TORC_CLIENT_ENGINE_GREETING_H
 #define TORC_CLIENT_ENGINE_GREETING_H
@@ -19,7 +20,8 @@
 struct greeting {
     char *bytes; /* owned */
     size_t size;
-    bool authenticates;   /* the first reply is that of AUTH */
+    bool names_itself;    /* the first reply is that of HELLO */
+    bool authenticates;   /* the next one is that of AUTH */
     bool selects;         /* the next one is that of SELECT */
     unsigned replies_due; /* replies that have not arrived */
     int64_t client_id;    /* 0 = unknown */
@@ -36,8 +38,10 @@ static inline bool greeting_holds_calls(const struct greeting *greeting)
     return greeting->authenticates || greeting->selects;
 }
 
+/* Call it with each reply. False if the reply belongs to a call. */
+bool greeting_claims(struct greeting *greeting, const redisReply *reply);
 enum greeting_verdict { GREETING_GOES_ON, GREETING_AUTH_REFUSED, GREETING_SELECT_REFUSED };
-/* Handles the next reply to the greeting. */
+/* Handles a reply that the greeting has claimed. */
 enum greeting_verdict greeting_reply(struct greeting *greeting, const redisReply *reply);
 
 #endif

@@ -273,7 +273,8 @@ void outcome_reply_received(struct torc *handle, struct connection *connection, 
         torc_reply_free(reply);
         return;
     }
-    if (connection->greeting.replies_due > 0) {
+    if (TORC_UNLIKELY(connection->greeting.replies_due > 0) &&
+        greeting_claims(&connection->greeting, reply)) {
         handle_greeting_reply(handle, connection, reply);
         torc_reply_free(reply);
         return;

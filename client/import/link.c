@@ -1,5 +1,6 @@
 #include "client/import/link.h"
 
+#include "base/own_clients.h"
 #include "base/text.h"
 #include "client/engine/address_race.h"
 #include "client/engine/clock.h"
@@ -112,6 +113,11 @@ int link_open(struct link *link, struct job *job, const struct endpoint *endpoin
         result = link->tls == NULL ? job_fail_memory(job) : shake_hands(link);
     }
     link->heard_ms = clock_now_ms();
+    if (result == TORC_OK && credentials->is_ring_tool) {
+        buf_append_text(&link->out, HELLO_OF_RING_TOOL);
+        link->awaits_hello = true;
+        result = link_send(link); /* a full node does not wait long for it */
+    }
     return result == TORC_OK && credentials->password != NULL ? log_in(link, credentials) : result;
 }
 
@@ -241,7 +247,15 @@ int link_receive(struct link *link, struct buf *out)
 /* *reply is NULL unless a whole reply has been received. */
 static int parse(struct link *link, redisReply **reply)
 {
-    const int result = reply_builder_next(link->replies, reply);
+    int result = reply_builder_next(link->replies, reply);
+    if (result == TORC_OK && *reply != NULL && link->awaits_hello) {
+        link->awaits_hello = false;
+        if ((*reply)->type != REDIS_REPLY_ERROR || !error_refuses_connection(reply_bytes(*reply))) {
+            torc_reply_free(*reply);
+            *reply = NULL;
+            result = reply_builder_next(link->replies, reply);
+        }
+    }
     return result == TORC_OK ? TORC_OK
                              : job_fail(link->job, TORC_EPROTOCOL, "cannot read a reply of %s: %s",
                                         link->name, link->replies->reader->errstr);

@@ -26,12 +26,13 @@ struct link {
     int fd;
     struct client_tls *tls;
     struct reply_builder *replies;
+    bool awaits_hello; /* the next reply is that to HELLO_OF_RING_TOOL */
     struct buf out;
     struct bytes borrowed; /* is sent after `out` */
     uint64_t heard_ms;     /* when a byte was last sent or received */
 };
 
-/* Connects and logs in. Call link_close in any case. */
+/* Connects, names itself if the credentials say so, and logs in. Call link_close in any case. */
 int link_open(struct link *link, struct job *job, const struct endpoint *endpoint,
               const struct credentials *credentials) TORC_MUST_USE;
 void link_close(struct link *link);

@@ -1,5 +1,6 @@
 /* torc-ring: shows the ring, and changes it. Options, the view through libtorc, then the verb. */
 #include "base/error.h"
+#include "client/api/connect.h"
 #include "client/ring/shared/help.h"
 #include "client/ring/verbs/join_wait.h"
 #include "client/ring/verbs/verb.h"
@@ -101,7 +102,7 @@ static enum exit_code connect_session(struct session *session)
                                          .connect_timeout_ms = CONNECT_TIMEOUT_MS,
                                          .timeout_ms = VIEW_TIMEOUT_MS};
     const char *seeds = url_without_login(options->seeds);
-    const int result = torc_connect_secure(&connect, &options->login.security, &session->handle);
+    const int result = connect_as_ring_tool(&connect, &options->login.security, &session->handle);
     const char *why = session->handle == NULL ? torc_strerror(result) : torc_error(session->handle);
     if (result == TORC_EINVAL || result == TORC_ETOOBIG) {
         if (strncmp(why, "seeds", strlen("seeds")) == 0) {

@@ -12,7 +12,8 @@
 struct client_options {
     struct endpoint *seeds; /* owned */
     size_t seed_count;
-    bool seed_only; /* the one seed gets all commands */
+    bool seed_only;    /* the one seed gets all commands */
+    bool is_ring_tool; /* connections begin with HELLO_OF_RING_TOOL */
     unsigned database;
     unsigned connect_timeout_ms;
     unsigned timeout_ms;

@@ -15,6 +15,7 @@ struct credentials {
     const char *password;           /* NULL = no AUTH */
     const char *password_doubt;     /* about a password from a file: see text_password_doubt */
     struct client_tls_context *tls; /* owned; NULL = no TLS */
+    bool is_ring_tool; /* a link begins with HELLO_OF_RING_TOOL; not set for a source */
     struct url_list storage;
 };
 

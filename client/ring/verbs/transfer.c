@@ -434,6 +434,7 @@ enum exit_code transfer_init(struct transfer *transfer, struct session *session)
         TORC_OK) {
         return session_refuse(EXIT_USAGE, "%s", error);
     }
+    transfer->credentials.is_ring_tool = true;
     const struct target_options target = {.job = &transfer->job,
                                           .tally = &transfer->tally,
                                           .view = session_view(session),

@@ -385,6 +385,7 @@ enum exit_code verb_delete(struct session *session)
         TORC_OK) {
         code = session_refuse(EXIT_USAGE, "%s", error);
     } else {
+        deletion->credentials.is_ring_tool = true;
         code = deletion->pattern.failed ? session_fail(TORC_ENOMEM) : ask_and_delete(deletion);
     }
     link_close(&deletion->link);

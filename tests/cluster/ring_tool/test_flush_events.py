@@ -85,9 +85,9 @@ def test_torc_ring_names_itself_but_not_the_pattern(own, news, tmp_path):
     well(own, "import", tmp_path / "all.rdb", "--flush", "--yes")
     well(own, "delete", "ke[y]", "--yes")
     assert sorted(text.removeprefix("user 'default' at 127.0.0.1 ") for text in news()) == [
-        "(torc-ring-import) asks to empty all databases: FLUSHALL",
-        "begins to delete keys of database 0 by a pattern: torc-ring delete",
-        "has deleted 1 key: torc-ring delete"]
+        "(torc-ring) begins to delete keys of database 0 by a pattern: torc-ring delete",
+        "(torc-ring) has deleted 1 key: torc-ring delete",
+        "(torc-ring-import) asks to empty all databases: FLUSHALL"]
 
 
 def test_frequent_flushes_are_all_events_but_one_line_of_the_log(new_cluster):
