@@ -1,6 +1,7 @@
 #include "node/control/membership/seed_calls.h"
 
 #include "base/error.h"
+#include "base/own_clients.h"
 #include "node/access/access.h"
 #include "node/access/identity.h"
 #include "node/access/seed_login.h"
@@ -26,6 +27,7 @@
 #define COMPLAIN_MS 10000 /* between log lines about the same seed */
 #define NOT_READY_MS 5000 /* between the first of them and the first warning */
 #define READ_SIZE 16384
+#define TLS_RECORD_HEADER_SIZE 5
 #define REPLY_SIZE_MAX ((size_t)4 * 1024 * 1024) /* twice the largest view */
 
 /* The ways to protect a connection, in the order in which they are tried. The numbers below
@@ -163,7 +165,25 @@ static void connect_from(struct seed *seed, unsigned way)
     }
     transport_open(&seed->transport, &thread->transports, fd, &seed_owner, seed);
     transport_set_codec(&seed->transport, tunnel_codec(tunnel));
+    buf_append_text(&seed->out, HELLO_OF_NODE);
+    seed->awaits_hello = true;
     seed_ask(seed, seed->calls->question);
+}
+
+static void give_up_at_full_seed(struct seed *seed)
+{
+    seed->foreign = false;
+    give_up(seed, "it refuses new clients: it has reached its --clients-max");
+}
+
+/* A plain port that is full may answer a handshake with its error. OpenSSL takes the first bytes of
+ * that for the header of a record, and leaves the rest. */
+static bool has_refused_handshake(const struct tunnel *tunnel)
+{
+    const struct bytes error = BYTES_LITERAL("-" TOO_MANY_CLIENTS "\r\n");
+    const struct bytes rest = {error.data + TLS_RECORD_HEADER_SIZE,
+                               error.size - TLS_RECORD_HEADER_SIZE};
+    return bytes_equal(buf_bytes(&tunnel->codec.wire_in), rest);
 }
 
 /* The seed has accepted the connection, but has not answered. */
@@ -176,6 +196,10 @@ static void try_next_way(struct seed *seed, const char *error)
         char why[200];
         snprintf(why, sizeof(why), "no answer that a Torc node would give (%s)", error);
         give_up(seed, why);
+        return;
+    }
+    if (has_refused_handshake(tunnel)) {
+        give_up_at_full_seed(seed);
         return;
     }
     snprintf(seed->tls_failure, sizeof(seed->tls_failure), "%s (%s)",
@@ -259,6 +283,10 @@ static void on_reply(struct seed *seed, const redisReply *reply)
         give_up(seed, seed->tls_failure);
         return;
     }
+    if (is_error(reply, TOO_MANY_CLIENTS)) {
+        give_up_at_full_seed(seed);
+        return;
+    }
     seed->asked = false;
     take_reply(seed, reply);
     if (!seed->asked) {
@@ -276,6 +304,23 @@ static bool find_room(void *context, struct io_call *call)
     return true;
 }
 
+/* As redisReaderGetReply, but drops the reply to HELLO_OF_NODE. An error other than NOAUTH counts
+ * as the answer to the question, and so ends the call. */
+static int read_reply(struct seed *seed, void **out)
+{
+    const int result = redisReaderGetReply(seed->reader, out);
+    const redisReply *reply = *out;
+    if (result != REDIS_OK || reply == NULL || !seed->awaits_hello) {
+        return result;
+    }
+    seed->awaits_hello = false;
+    if (reply->type == REDIS_REPLY_ERROR && !is_error(reply, "NOAUTH")) {
+        return REDIS_OK;
+    }
+    freeReplyObject(*out);
+    return redisReaderGetReply(seed->reader, out);
+}
+
 static void on_received(void *context, ssize_t size)
 {
     struct seed *seed = context;
@@ -286,7 +331,7 @@ static void on_received(void *context, ssize_t size)
     }
     seed->received += (size_t)size;
     if (redisReaderFeed(seed->reader, buf_tail(&seed->in), (size_t)size) != REDIS_OK ||
-        redisReaderGetReply(seed->reader, &reply) != REDIS_OK) {
+        read_reply(seed, &reply) != REDIS_OK) {
         try_next_way(seed, seed->reader->errstr);
     } else if (reply != NULL) {
         on_reply(seed, reply);

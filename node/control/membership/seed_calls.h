@@ -57,6 +57,7 @@ struct seed {
     size_t received;       /* bytes, over this connection */
     unsigned way;          /* how the connection is protected: see seed_calls.c */
     char tls_failure[160]; /* why an earlier way of this call has failed; "" = none has */
+    bool awaits_hello;     /* the next reply is that to HELLO_OF_NODE */
     bool asked;            /* a question is under way */
     uint64_t asked_ms;
     uint64_t due_ms;      /* when to ask next */
