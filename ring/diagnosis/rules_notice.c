@@ -100,9 +100,15 @@ static void accepts_plain(const struct summary *summary, size_t index, struct fi
 static void has_many_clients(const struct summary *summary, size_t index, struct findings *out)
 {
     const struct node_info *info = &summary->nodes[index].info;
-    if (info_is_above(info->clients_max, 0) &&
-        100 * (double)info_or_zero(info->clients) >
-            CLIENTS_PERCENT_MAX * (double)info->clients_max) {
+    const uint64_t clients = info_or_zero(info->clients);
+    if (!info_is_above(info->clients_max, 0)) {
+        return;
+    }
+    if (clients >= info->clients_max) {
+        findings_add_node(out, summary, index,
+                          "refuses new clients: it has reached --clients-max %llu",
+                          (unsigned long long)info->clients_max);
+    } else if (100 * (double)clients > CLIENTS_PERCENT_MAX * (double)info->clients_max) {
         findings_add_node(out, summary, index, "is near its limit of clients");
     }
 }
@@ -318,7 +324,7 @@ const struct rule notice_rules[] = {
      .of_the_rest = "have --secret-mode accept"},
     {"many-clients", SEVERITY_CAUTION, .of_node = has_many_clients,
      .step = "Look for leaked connections in CLIENT LIST, or raise --clients-max",
-     .of_the_rest = "are near their limit of clients"},
+     .of_the_rest = "are at or near their limit of clients"},
     {"small-container", SEVERITY_CAUTION, .of_node = exceeds_container,
      .step = "Set --memory to 80 % of that limit, or enlarge the container",
      .of_the_rest = "have no --memory below their container's limit"},

@@ -1,6 +1,7 @@
 /* Why a node that runs cannot be reached. Such a node looks dead, so these findings come first. */
 #include "ring/diagnosis/rules.h"
 
+#include "base/own_clients.h"
 #include "ring/membership/trouble.h"
 #include "ring/view/naming.h"
 
@@ -105,6 +106,9 @@ static void refuses(const struct summary *summary, size_t index, struct findings
                      "Its --tls-cert must be valid for %s, and each side must trust the other's "
                      "authority. It reloads changed files without a restart",
                      view_node_client_host(&summary->view->nodes[index]));
+    } else if (strstr(refusal, TOO_MANY_CLIENTS) != NULL) {
+        finding_step(finding,
+                     "It has reached its --clients-max. Stop the program that leaks connections");
     }
 }
 

@@ -147,7 +147,10 @@ START_TEST(a_caution_does_not_make_status_fail)
     begin(3, 3);
     answer(&summary, 0, "connected_clients:95\r\nmaxclients:100\r\n");
     answer(&summary, 1, "tls_cert_expires_at:90000\r\n");
+    answer(&summary, 2, "connected_clients:100\r\nmaxclients:100\r\n");
     const char *shown = render();
+    shown_expect(shown, "(n3:7003) refuses new clients: it has reached\n");
+    shown_expect(shown, " --clients-max 100\n");
     shown_expect(shown, "(n1:7001) is near its limit of clients\n");
     shown_expect(shown, "(n2:7002) has a certificate with less than 14 days left\n");
     ck_assert_int_eq(summary.findings.gravest, SEVERITY_CAUTION);
