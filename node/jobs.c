@@ -24,6 +24,7 @@
 #include "node/replicas/stream_sender.h"
 #include "node/requests/client/accepting.h"
 #include "node/requests/client/client_socket.h"
+#include "node/requests/client/full_ports.h"
 #include "node/requests/client/large_request.h"
 #include "node/requests/client/lingering_close.h"
 #include "node/requests/client/read_ahead.h"
@@ -283,7 +284,8 @@ static inline enum job_pace read_ahead_pace(const struct worker *worker)
 
 static inline enum job_pace accepting_pace(const struct worker *worker)
 {
-    return pace_if(worker->newcomers != NULL || worker->puts_clients_off || worker->has_full_link,
+    return pace_if(worker->newcomers != NULL || worker->puts_clients_off || worker->has_full_link ||
+                       worker->candidates != NULL,
                    PACE_BUSY);
 }
 
@@ -439,6 +441,7 @@ const struct job node_jobs[] = {
     {"pause",              EVERY_WORKER,     10, pause_pace,              .step = look_at_pause},
     /* It visits every connection. `timeout` counts whole seconds. */
     {"idle_clients",       EVERY_WORKER,   1000, NULL,                    .step = close_idle_clients},
+    {"reserved_places",    EVERY_WORKER,   1000, NULL,                    .step = full_ports_close_idle},
 
     /* At each tick, new buffers would cost a busy worker 2 %. */
     {"bus_buffers",        EVERY_WORKER,     90, NULL,                    .step = trim_bus_buffers},

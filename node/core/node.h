@@ -263,6 +263,7 @@ struct node {
     _Atomic uint64_t replica_room_until_ms;       /* see memory/replica_room.h; monotonic clock */
     _Atomic bool evicts_for_replica;              /* worker 0 has more to evict for a replica */
     _Atomic uint32_t waiting_commands;            /* queued in this node's slots: see blocking.h */
+    _Atomic uint32_t reserved_clients;            /* beyond --clients-max: see full_ports.h */
     _Atomic bool values_kept;                     /* some bit of kept_slots is set */
     _Atomic uint64_t kept_slots[SLOT_COUNT / 64]; /* slots with kept values: see blocking.h */
     /* Compression is on, or some values are still compressed. This flag is not in struct

@@ -51,6 +51,7 @@ struct mover;
 struct request;
 struct refills;
 struct histories;
+struct candidate;
 struct lingering_close;
 struct copy_adapter;
 struct stream_sender;
@@ -345,6 +346,8 @@ struct worker {
     int64_t compact_ahead; /* bytes that compaction has passed before evictions paid for them */
     int64_t primary_after_eviction; /* what the last write that evicted aimed at; 0 = none has */
     uint64_t accept_paused_until_ms;
+    struct candidate *candidates; /* the oldest first: see requests/client/full_ports.h */
+    size_t candidate_count;
     uint64_t freed_at_us; /* when it last freed part of a big value; monotonic clock */
     /* Worker 0: node->room_request as last sent. */
     uint64_t room_request;

@@ -35,6 +35,12 @@ bool file_limit_raise(uint32_t clients, unsigned threads, struct file_limit *out
     return limit >= wanted;
 }
 
+bool file_limit_leaves(int newest_fd, unsigned count)
+{
+    struct rlimit limit;
+    return getrlimit(RLIMIT_NOFILE, &limit) != 0 || (rlim_t)newest_fd + 1 + count < limit.rlim_cur;
+}
+
 void file_limit_explain(const struct file_limit *limit, struct buf *out)
 {
     buf_append_format(out,

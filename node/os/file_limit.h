@@ -20,6 +20,9 @@ struct file_limit {
 /* Raises the limit as far as that is needed and possible. False if not all is possible. It never
  * lowers the limit. */
 bool file_limit_raise(uint32_t clients, unsigned threads, struct file_limit *out);
+/* False if at most `count` descriptors are free. `newest_fd` was just opened: the kernel hands out
+ * the lowest free number. */
+bool file_limit_leaves(int newest_fd, unsigned count);
 /* Appends a message that explains why the limit is too low, and what to do about it. */
 void file_limit_explain(const struct file_limit *limit, struct buf *out);
 

@@ -4,6 +4,7 @@
 #include "node/bus/links.h"
 #include "node/core/peers.h"
 #include "node/requests/client/client_socket.h"
+#include "node/requests/client/full_ports.h"
 #include "node/requests/peer/arrival.h"
 #include "node/requests/peer/bus_server.h"
 #include "node/security/credentials.h"
@@ -11,20 +12,6 @@
 
 #include <stdlib.h>
 #include <unistd.h>
-
-static void reject(struct worker *worker, const struct arrival *arrival)
-{
-    static const struct transport_owner nobody = {0};
-    struct transport transport;
-    transport_open(&transport, &worker->transports, arrival->fd, &nobody, NULL);
-    transport_set_codec(&transport, tunnel_codec(arrival->tunnel));
-    (void)transport_send_now(&transport,
-                             listener_is_memcached(arrival->kind)
-                                 ? BYTES_LITERAL("ERROR Too many open connections\r\n")
-                                 : BYTES_LITERAL("-ERR max number of clients reached\r\n"));
-    transport_close(&transport);
-    stat_add(&worker->stats.connections_rejected, 1);
-}
 
 static void admit(struct worker *worker, const struct arrival *arrival)
 {
@@ -38,7 +25,7 @@ static void admit(struct worker *worker, const struct arrival *arrival)
     } else if (arrival->kind == LISTEN_BUS) {
         bus_connection_open(worker, arrival->fd, tunnel_codec(arrival->tunnel));
     } else if (room_for_clients(worker->node) == 0) {
-        reject(worker, arrival);
+        full_ports_take(worker, arrival);
     } else {
         stat_add(&worker->stats.connections_accepted, 1);
         connection_open(worker, arrival->fd, arrival->kind, arrival->tunnel);
@@ -100,5 +87,6 @@ void accepted_socket_stop(struct node *node)
     handshaker_destroy(node->bus_handshaker);
     for (unsigned i = 0; i < node->worker_count; i++) {
         accepted_socket_collect(node->workers[i]);
+        full_ports_stop(node->workers[i]);
     }
 }

@@ -3,6 +3,7 @@
 #include "node/os/clock.h"
 #include "node/os/net.h"
 #include "node/requests/client/accepted_socket.h"
+#include "node/requests/client/full_ports.h"
 
 #include <errno.h>
 #include <string.h>
@@ -121,6 +122,7 @@ void accepting_tick(struct worker *worker, uint64_t now_ms)
         worker->accept_paused_until_ms = 0;
         set_watchers(worker);
     }
+    full_ports_tick(worker, now_ms);
     const uint32_t backlog = overload_backlog(&worker->overload);
     for (struct listener *at = worker->listeners; at != NULL; at = next_listener(worker, at)) {
         if (at->fd >= 0 && is_paced(at) && at->backlog != backlog) {

@@ -88,7 +88,9 @@ static void begin_serving(struct connection *connection, struct worker *worker,
     }
 }
 
-void connection_open(struct worker *worker, int fd, enum listener_kind kind, struct tunnel *tunnel)
+/* NULL without memory; the socket is closed then. */
+static struct connection *open_client(struct worker *worker, int fd, enum listener_kind kind,
+                                      struct tunnel *tunnel)
 {
     struct connection *connection = calloc(1, sizeof(*connection));
     struct transport_codec *codec = tunnel_codec(tunnel);
@@ -96,7 +98,7 @@ void connection_open(struct worker *worker, int fd, enum listener_kind kind, str
         (listener_is_memcached(kind) && !add_memcached(worker, &connection->session, &codec))) {
         transport_discard(fd, codec);
         free(connection);
-        return;
+        return NULL;
     }
     net_tune(fd);
     net_keep_alive(
@@ -122,6 +124,30 @@ void connection_open(struct worker *worker, int fd, enum listener_kind kind, str
     filters_began(worker, session);
     request_parser_init(&connection->parser);
     begin_serving(connection, worker, codec);
+    return connection;
+}
+
+void connection_open(struct worker *worker, int fd, enum listener_kind kind, struct tunnel *tunnel)
+{
+    (void)open_client(worker, fd, kind, tunnel);
+}
+
+void connection_open_reserved(struct worker *worker, int fd, enum listener_kind kind,
+                              struct tunnel *tunnel, struct bytes received)
+{
+    struct connection *connection = open_client(worker, fd, kind, tunnel);
+    if (connection == NULL) {
+        atomic_fetch_sub(&worker->node->reserved_clients, 1);
+        return;
+    }
+    connection->has_reserved_place = true;
+    if (received.size > 0) {
+        stat_add(&worker->stats.bytes_in, received.size);
+        stat_add(&connection->session.bytes_in, received.size);
+        buf_append(&connection->in, received.data, received.size);
+        connection->stalled = true; /* so on_sent gives this input its turn */
+        connection_want_flush(connection);
+    }
 }
 
 static void take_over(struct worker *worker, struct connection *connection)
@@ -197,6 +223,9 @@ void connection_close(struct connection *connection)
     filters_ended(worker->node, &connection->session);
     client_leave_worker(connection);
     session_unregister(&worker->node->sessions, &connection->session);
+    if (connection->has_reserved_place) {
+        atomic_fetch_sub(&worker->node->reserved_clients, 1);
+    }
     pause_forgets(worker->node, &connection->session);
     unread_forget(connection);
     read_ahead_forget(connection);

@@ -13,6 +13,10 @@ struct tunnel;
 
 /* Takes over the socket and its tunnel (NULL = none), and closes them on failure. */
 void connection_open(struct worker *worker, int fd, enum listener_kind kind, struct tunnel *tunnel);
+/* The same for a client that the caller has counted in node->reserved_clients; the connection takes
+ * over that count. `received` is plain text that was read already, and is borrowed until return. */
+void connection_open_reserved(struct worker *worker, int fd, enum listener_kind kind,
+                              struct tunnel *tunnel, struct bytes received);
 /* Frees the connection. Requests that have begun finish without it, but see abandon.h. */
 void connection_close(struct connection *connection);
 /* Ends the wait of a blocking command if CLIENT UNBLOCK has asked for that. False if it has not. */

@@ -134,6 +134,7 @@ struct connection {
     bool stalled;    /* `in` may hold requests that had to wait, e.g. for unread replies */
     uint8_t hold;    /* enum client_hold: why the next command stays in `in` */
     bool has_pushes; /* in worker->pushing: see replies.h */
+    bool has_reserved_place; /* it counts in node->reserved_clients: see full_ports.h */
     struct connection *push_next, *push_previous;
     struct large_request large;         /* the request that is being read, if it is large */
     struct large_copy *large_copy;      /* of the request that is being dispatched; usually NULL */
