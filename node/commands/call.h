@@ -135,6 +135,7 @@ struct call {
     bool copies_values;     /* on a helper: the reply only copies what call_defer_copy announced */
     bool is_sizing;         /* see call_defer_copy */
     bool inner;             /* part of another command: see requests/execute/inner_command.h */
+    bool follows_write;     /* replicas may lack a write of the client: see count_for_script */
     bool may_cross;         /* the outer command is undone: CALL_NEEDS_SLOTS, CALL_REFUSED */
     bool changes_databases; /* keys of other databases may have changed too */
     uint8_t admission;      /* enum admission; for COMMAND_BATCH and TRAIT_SELDOM_GROWS */

@@ -279,6 +279,11 @@ static inline bool command_is_plain_read(const struct command *command)
                             COMMAND_INTERNAL | COMMAND_IN_MULTI;
     return (command->flags & (COMMAND_READONLY | others)) == COMMAND_READONLY;
 }
+/* True for a write that is no script: only its execution shows whether a script writes. */
+static inline bool command_surely_writes(const struct command *command)
+{
+    return (command->flags & (COMMAND_WRITE | COMMAND_SCRIPT)) == COMMAND_WRITE;
+}
 /* True if every node executes a part of the command, for the slots that it serves. */
 static inline bool command_is_node_wide(const struct command *command)
 {

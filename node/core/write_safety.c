@@ -124,14 +124,21 @@ void write_safety_find_early_nodes(struct node *node, const struct view *view,
                                    const uint16_t *peers)
 {
     uint64_t early = node->config.acks == ACKS_PRIMARY ? NODE_SET_SELF : 0;
+    bool early_one_has_failed = false;
     for (size_t i = 0; i < view->node_count; i++) {
+        if (peers[i] == PEER_NONE) {
+            continue;
+        }
         const struct view_node *member = &view->nodes[i];
-        if (peers[i] != PEER_NONE && member->status == NODE_UP &&
-            !peer_awaits_replicas(peers_at(node->peers, peers[i]), member->incarnation)) {
+        const struct peer *peer = peers_at(node->peers, peers[i]);
+        if (member->status == NODE_UP && !peer_awaits_replicas(peer, member->incarnation)) {
             early |= node_set_of_peer(peers[i]);
+        } else if (member->last_up != 0 && member->weight_current > 0 && !peer->has_acks_in_sync) {
+            early_one_has_failed = true;
         }
     }
     atomic_store(&node->write_safety.early_nodes, early);
+    atomic_store(&node->write_safety.has_early_member, early != 0 || early_one_has_failed);
 }
 
 void write_safety_follow_view(struct node *node, const struct view *view, const uint16_t *peers,

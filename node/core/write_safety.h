@@ -29,8 +29,9 @@ struct write_safety {
     _Atomic uint64_t handover_epoch; /* of the last view with a handover; 0 = none */
     _Atomic bool is_handing_over;    /* some node may not have carried out that view */
     _Atomic uint64_t early_nodes;    /* the set of nodes that are up, and answer early */
-    _Atomic unsigned replicas;       /* the fewest in-sync replicas of any slot */
-    _Atomic unsigned own_replicas;   /* the same among this node's slots; 0 if it leads none */
+    _Atomic bool has_early_member; /* such a node exists, or has failed and is still in the ring */
+    _Atomic unsigned replicas;     /* the fewest in-sync replicas of any slot */
+    _Atomic unsigned own_replicas; /* the same among this node's slots; 0 if it leads none */
     /* By bit of a set of nodes: unconfirmed writes that the node took in a view before this one may
      * be lost. */
     _Atomic uint64_t lost_before[NODE_SET_BITS];

@@ -151,6 +151,10 @@ static bool post_wait(struct call *call, struct persist_request wanted)
         return false;
     }
     wanted.writes = call->session->writes;
+    const uint64_t late_until_ms = clock_monotonic_ms() + LATE_WAIT_MS_MAX;
+    if (call_is_nested(call) && wanted.until_ms > late_until_ms) {
+        wanted.until_ms = late_until_ms;
+    }
     return post(call, wanted);
 }
 

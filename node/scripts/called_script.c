@@ -103,6 +103,7 @@ void called_script_note_write(struct called_script *called, const struct invocat
     write_limits_follow_script(called->call->worker, &called->limits, request,
                                !called->has_written);
     called->has_written = true;
+    called->call->follows_write = true;
 }
 
 void called_script_run(struct called_script *called, struct call_tally *tally,

@@ -119,6 +119,7 @@ static struct request *make_empty_request(struct connection *connection,
         if (TORC_UNLIKELY(execution->is_rewritten || connection->large_request.size > 0)) {
             large_logs_remember(request, execution->sent);
             request_edit_rare(request)->script = rewritten_script(execution);
+            request->follows_write = execution->follows_write;
             request->reroute = execution->requester != NULL ? REROUTE_AFTER_MOVE : REROUTE_NEVER;
         } else if (TORC_UNLIKELY(execution->routed_by != NULL)) {
             request->is_routed = execution->routed_by == request->groups;
@@ -660,6 +661,7 @@ static void carry_out_rewrite(struct connection *connection, const struct execut
                          ? requester_for(connection, execution, rewrite->requester)
                          : rewrite->requester;
     next.is_rewritten = true;
+    next.follows_write = connection->order.unfinished != SLOTS_NONE;
     if ((next.command->flags & COMMAND_READONLY) != 0) {
         next.request_id = NULL; /* a script with the flag `no-writes` may be executed twice */
     }

@@ -25,6 +25,10 @@ struct connection;
 struct request;
 struct session;
 
+/* WAIT and WAITAOF must not block a transaction, whatever their timeout is. But healthy nodes get
+ * so long to answer them. */
+#define LATE_WAIT_MS_MAX 500
+
 /* A PUBLISH or SPUBLISH among the commands that were executed in the transaction. */
 struct late_count {
     size_t index;          /* in the reply */

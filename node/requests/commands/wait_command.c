@@ -120,6 +120,21 @@ static uint64_t find_lagging(const struct node *node, const struct session_write
     return early != 0 && may_have_moved ? NODE_SET_ALL : early;
 }
 
+/* A script runs at the node of its keys, which lacks the client's session. So it counts only if
+ * each write has waited for its replicas, and thus needs no record. That is not so for a write of
+ * the script or of its transaction, nor for one that is unanswered in the client's pipeline: a view
+ * may yet give a replica up that lacks it. */
+static unsigned count_for_script(const struct call *call)
+{
+    const struct node *node = call->worker->node;
+    const uint64_t epoch = atomic_load(&node->epoch);
+    const unsigned count = atomic_load(&node->write_safety.replicas);
+    const bool is_true = !call->follows_write &&
+                         !atomic_load(&node->write_safety.has_early_member) &&
+                         write_safety_is_current(node, epoch);
+    return is_true ? count : 0;
+}
+
 /* What the last round has found. Zeroed = there was none. */
 struct findings {
     uint64_t confirmed_epoch; /* the view under which it began, if all nodes have replied */
@@ -350,17 +365,18 @@ void wait_command(struct call *call)
                                             : "ERR timeout is negative");
         return;
     }
-    /* No replica has a script's writes yet, and its node does not know the client's other writes.
-     */
     if (call->inner || call->sequel == NULL) {
-        reply_integer(call->reply, 0);
+        reply_integer(call->reply, count_for_script(call));
         return;
     }
     const struct verdict verdict = judge(call->worker, call->session, (struct findings){0});
     if (verdict.nodes_to_ask == 0) {
         reply_integer(call->reply, verdict.count);
-    } else if (call_is_nested(call)) { /* it does not wait in a transaction */
-        reply_integer(call->reply, 0);
+    } else if (call_is_nested(call) &&
+               find_lagging(call->worker->node, &call->session->writes) != 0) {
+        reply_integer(call->reply, 0); /* a transaction does not wait for replicas */
+    } else if (call_is_nested(call)) { /* it only has to learn which view is current */
+        begin_waiting(call, LATE_WAIT_MS_MAX);
     } else if (wanted == 0 && (timeout_ms == 0 || timeout_ms > GLANCE_MS)) {
         begin_waiting(call, GLANCE_MS);
     } else {

@@ -48,6 +48,7 @@ struct execution {
     uint8_t rank;           /* of a client's request: see order.h */
     bool deferred;          /* see order.h */
     bool no_touch;          /* CLIENT NO-TOUCH; the client may be on another node */
+    bool follows_write;     /* a script or EXEC behind an unanswered write of its client */
     uint8_t attempt;        /* enum call_attempt */
 };
 

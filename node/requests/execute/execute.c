@@ -248,6 +248,7 @@ init_call(struct call *call, struct worker *worker, struct slot *slot,
     call->log.buffer = log_buffer(worker, slot, execution);
     call->no_touch = execution->no_touch ||
                      atomic_load_explicit(&execution->session->no_touch, memory_order_relaxed);
+    call->follows_write = execution->follows_write;
     writer->meter = &call->meter;
 }
 

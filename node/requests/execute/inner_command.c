@@ -76,6 +76,7 @@ void inner_command_run(struct call *call, const struct command *command, const s
     call->log = one.log;
     call->keys = one.keys; /* SELECT may have changed it */
     call->changes_databases = one.changes_databases;
+    call->follows_write = one.follows_write;
 }
 
 void inner_command_run_tallied(struct call *call, struct call_tally *tally,

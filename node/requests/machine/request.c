@@ -256,7 +256,8 @@ struct execution request_execution(struct request *request, struct session *sess
                               .answer = &request->answer,
                               .writer = request->writer,
                               .switches_seen = request->switches_seen,
-                              .no_touch = request->no_touch};
+                              .no_touch = request->no_touch,
+                              .follows_write = request->follows_write};
 }
 
 /* ---- the waits of a client ---- */

@@ -174,6 +174,7 @@ struct request {
     bool silent;         /* the client wants no reply (CLIENT REPLY) */
     bool tracked;        /* the client caches what it reads: see tracking.h */
     bool no_touch;       /* CLIENT NO-TOUCH */
+    bool follows_write;  /* see struct execution */
     bool is_routed;      /* all keys are known to be in `slot`, and no key group is changing */
     bool is_node_part;   /* one node's part of a command on all nodes: see gather.h */
     bool is_notice;      /* the node's own message to a peer: see notify_other_nodes */

@@ -168,6 +168,22 @@ static uint32_t client_of(struct bus_connection *bus, const struct frame *frame)
     return client_of_peer(bus->number, bus->names_clients ? number : 0);
 }
 
+/* True if the command may run a script, and its client has an unanswered write here. */
+static inline bool follows_write(struct bus_connection *bus, const struct frame *frame,
+                                 const struct command *command)
+{
+    if ((command->flags & (COMMAND_BATCH | COMMAND_TOGETHER)) == 0 ||
+        (frame->flags & FRAME_FLAG_FIRST) != 0) {
+        return false;
+    }
+    const uint32_t client = client_of(bus, frame);
+    const struct request *at = bus->first;
+    while (at != NULL && (at->client != client || (at->command->flags & COMMAND_WRITE) == 0)) {
+        at = at->next;
+    }
+    return at != NULL;
+}
+
 /* NULL after replying that there is no memory. */
 static struct request *add_request(struct bus_connection *bus, const struct frame *frame,
                                    const struct execution *execution)
@@ -187,6 +203,7 @@ static struct request *add_request(struct bus_connection *bus, const struct fram
     request->tracked = execution->tracked;
     request->writer = execution->writer;
     request->no_touch = execution->no_touch;
+    request->follows_write = execution->follows_write;
     request->is_direct = frame->slot != FRAME_NO_SLOT && (frame->flags & FRAME_FLAG_DIRECT) != 0;
     if (execution->request_id != NULL) {
         request->request_id = *execution->request_id;
@@ -376,6 +393,7 @@ serve_command(struct bus_connection *bus, const struct frame *frame,
         .slot = frame->slot,
         .database = fields->keys.database,
         .no_touch = fields->keys.no_touch,
+        .follows_write = follows_write(bus, frame, command),
         .routed_by = TORC_UNLIKELY(fields->keys.groups_version != 0)
                          ? steady_groups(worker, fields->keys.groups_version)
                          : NULL,

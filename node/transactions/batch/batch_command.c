@@ -58,6 +58,7 @@ static void run_one(struct call *call, const struct bytes *argv, size_t argc)
         reply_error(call->reply, "ERR the slot's node does not know this command");
         return;
     }
+    call->follows_write = call->follows_write || command_surely_writes(command);
     inner_command_run_tallied(call, &call->worker->tally, command, argv, argc, call->reply,
                               call->may_defer);
 }

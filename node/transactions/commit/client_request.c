@@ -58,6 +58,7 @@ void client_request_parse(struct coordinator *self)
         .limits = &self->limits,
         .room = &self->room.reservation,
         .is_large = self->is_long,
+        .follows_write = request->follows_write,
         .caution = misses_have_events(self->worker->node) ? CAUTION_AWAITS_ALL : CAUTION_NONE,
         .clock = &self->clock};
     if (!request_parse_whole(buf_head(text), buf_size(text), &self->arguments)) {

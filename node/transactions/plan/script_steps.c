@@ -183,6 +183,7 @@ static void execute(struct script_steps *script)
                                  .argc = script->argc,
                                  .reply = &script->writer,
                                  .inner = true,
+                                 .follows_write = script->origin.follows_write,
                                  .admission = (uint8_t)script->origin.limits->admission,
                                  .write_refusal = (uint8_t)script->origin.limits->of_slot};
     move_to(script, thread);

@@ -50,7 +50,8 @@ struct plan {
     struct buf reply, messages;
     struct call_tally tally;
     bool begun, is_tallied;
-    bool flushes; /* the steps of this round carry out one FLUSHDB or FLUSHALL */
+    bool has_written; /* by a command other than a script */
+    bool flushes;     /* the steps of this round carry out one FLUSHDB or FLUSHALL */
 };
 
 /* A command of the round. */
@@ -123,7 +124,7 @@ void plan_restart(struct plan *plan)
     buf_reset(&plan->reply, 0);
     buf_reset(&plan->messages, 0);
     call_tally_reset(&plan->tally);
-    plan->begun = plan->is_tallied = false;
+    plan->begun = plan->is_tallied = plan->has_written = false;
     plan->database = plan->origin.database;
     if (plan->is_batch) {
         batch_reader_init(&plan->reader, plan->argv, plan->argc);
@@ -683,6 +684,7 @@ static bool begin_combining(struct plan *plan, const struct item *item)
         origin.database = plan->database;
         origin.messages = &plan->messages;
         origin.tally = &plan->tally;
+        origin.follows_write = origin.follows_write || plan->has_written || plan->written_bytes > 0;
         plan->script = script_steps_create(&origin, item->argv, item->argc);
     } else {
         note_reads(plan, item);
@@ -735,6 +737,7 @@ static enum plan_state make_round(struct plan *plan)
             !command_arity_ok(item.command, item.argc)) {
             return plan_fail(plan, "ERR the node does not know a command of this transaction");
         }
+        plan->has_written = plan->has_written || command_surely_writes(item.command);
         const bool is_script = (item.command->flags & COMMAND_SCRIPT) != 0;
         const bool keyless = !is_script && item.command->first_key == 0;
         const bool is_for_all = keyless && command_scope(item.command) == SCOPE_ALL_NODES;

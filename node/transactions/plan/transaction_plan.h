@@ -75,7 +75,8 @@ struct plan_origin {
     const struct write_limits *limits; /* borrowed; they change only at a restart */
     const struct reservation *room;    /* for the steps; borrowed: see plan_unused_room */
     enum script_caution caution;
-    bool is_large; /* the request is large, so workers run only the light rounds of scripts */
+    bool is_large;      /* the request is large, so workers run only the light rounds of scripts */
+    bool follows_write; /* see struct call */
 };
 /* The session of the commands that the plan executes itself. */
 struct session *plan_session(const struct plan_origin *origin);

@@ -82,15 +82,15 @@ class Stopped:
 
 @pytest.fixture(scope="module")
 def clusters():
-    """One cluster for each mode, for all tests here: mode -> Three."""
+    """One cluster for each mode and further options, for all tests here."""
     made = {}
 
-    def get(acks):
-        if acks not in made:
-            cluster = Cluster(3, [*fast_arguments(lease_ms=LEASE_MS), "--acks", acks,
+    def get(*options):
+        if options not in made:
+            cluster = Cluster(3, [*fast_arguments(lease_ms=LEASE_MS), "--acks", *options,
                                   "--proxy-timeout-ms", LONG_MS]).__enter__()
-            made[acks] = Three(cluster)
-        return made[acks]
+            made[options] = Three(cluster)
+        return made[options]
 
     yield get
     for three in made.values():
@@ -110,6 +110,16 @@ def lax(clusters):
 @pytest.fixture
 def strict(clusters):
     return clusters("in-sync")
+
+
+@pytest.fixture
+def level_6(clusters):
+    return clusters("in-sync", "--feature-level-max", 6)
+
+
+@pytest.fixture
+def logged(clusters):
+    return clusters("primary", "--persist", "everysec")
 
 
 # ---- WAIT ----
@@ -148,13 +158,6 @@ def test_wait_errors(three):
         assert is_error(raw.attempt("WAIT", -1, 1), "ERR numreplicas must not be negative")
         assert is_error(raw.attempt("WAIT", 1, -1), "ERR timeout is negative")
         assert raw.command("PING") == b"PONG"
-
-
-def test_a_script_counts_no_replica_since_none_has_its_write_yet(strict):
-    script = "redis.call('SET', KEYS[1], 2) return redis.call('WAIT', 1, 0)"
-    with strict.primary.raw() as raw:
-        assert raw.command("EVAL", script, 1, strict.key) == 0
-        assert raw.command("WAIT", 1, LONG_MS) == 1
 
 
 @pytest.mark.parametrize("node, direct", [("primary", False), ("primary", True), ("other", False)])
@@ -279,6 +282,7 @@ def test_the_acks_of_the_primary_count(new_cluster):
         with Stopped(three.replica):
             assert requests(raw, ("SET", three.key, 2), ("WAIT", 1, 50)) == 0
             assert raw.command("WAITAOF", 0, 1, SHORT_MS)[1] == 0
+            assert raw.command("EVAL", COUNT, 0) == 0
         assert raw.command("WAIT", 1, LONG_MS) == 1
         assert raw.command("WAITAOF", 1, 1, LONG_MS) == [1, 1]
 
@@ -372,6 +376,128 @@ def test_a_node_that_joins_loses_no_write(new_cluster):
         cluster.add()
         cluster.wait_formed()
         assert raw.command("WAIT", 1, 0) == 1
+
+
+# ---- WAIT in scripts and transactions ----
+
+COUNT = "return redis.call('WAIT', 1, 0)"
+# The log shows that the script has run, while its reply still waits.
+COUNT_AND_LOG = "local count = redis.call('WAIT', 1, 0) redis.log(redis.LOG_WARNING, ARGV[1]) return count"
+LONG_LOOP = "for i = 1, 1000000 do end "  # sends the script to a helper
+READ_ALL = "for _, key in ipairs(KEYS) do redis.call('GET', key) end "
+COUNT_AROUND_WRITE = (READ_ALL + "local before = redis.call('WAIT', 1, 0) redis.call('SET', KEYS[#KEYS], 1) "
+                      "return {before, redis.call('WAIT', 1, 0)}")
+
+
+def key_lists(three):
+    """The key count and the keys of scripts in one slot, and over two nodes."""
+    primaries = three.cluster.primaries()
+    far = key_for(lambda slot: primaries[slot] is three.replica, "far")
+    return (1, three.key), (2, three.key, far)
+
+
+def counting(three):
+    """Returns `three` once each node has heard the --acks of all others."""
+    wait_until(lambda: all(node.ask("EVAL", COUNT, 0) == 1 for node in three.cluster.nodes), 10,
+               "scripts without keys count the replica")
+    return three
+
+
+@pytest.mark.parametrize("mode", ["strict", "level_6"])
+def test_a_script_counts_the_replicas_until_it_writes(request, mode):
+    three = counting(request.getfixturevalue(mode))
+    library = f"#!lua name=wait\nredis.register_function('around', function(KEYS) {COUNT_AROUND_WRITE} end)"
+    assert three.primary.ask("FUNCTION", "LOAD", "REPLACE", library) == b"wait"
+    for node in three.cluster.nodes:
+        with node.raw() as raw:
+            for keys in key_lists(three):
+                assert raw.command("EVAL", COUNT_AROUND_WRITE, *keys) == [1, 0]
+                assert raw.command("EVAL", LONG_LOOP + COUNT_AROUND_WRITE, *keys) == [1, 0]
+                assert raw.command("FCALL", "around", *keys) == [1, 0]
+                assert raw.command("EVAL_RO", READ_ALL + COUNT, *keys) == 1
+
+
+def test_a_key_that_expires_is_no_write_of_the_script(strict):
+    brief = "{%s}expired" % strict.key
+    with counting(strict).primary.raw() as raw:
+        assert raw.command("DEBUG", "SET-ACTIVE-EXPIRE", 0) == b"OK"
+        try:
+            assert raw.command("SET", brief, 1, "PX", 20) == b"OK"
+            script = "return {redis.call('EXISTS', KEYS[1]), redis.call('WAIT', 1, 0)}"
+            while (reply := raw.command("EVAL", script, 1, brief)) == [1, 1]:
+                pass
+            assert reply == [0, 1]
+        finally:
+            raw.command("DEBUG", "SET-ACTIVE-EXPIRE", 1)
+
+
+@pytest.mark.parametrize("node", ["primary", "other"])
+def test_a_script_in_a_transaction_counts_until_the_transaction_writes(strict, node):
+    with getattr(counting(strict), node).raw() as raw:
+        for keys in key_lists(strict):
+            count = ("EVAL", READ_ALL + COUNT, *keys)
+            for write in (("SET", keys[-1], 1), ("EVAL", "redis.call('SET', KEYS[#KEYS], 1)", *keys)):
+                replies = requests(raw, ("MULTI",), ("GET", keys[-1]), count, count, write, count,
+                                   ("WAIT", 1, 0), ("EXEC",))
+                assert replies[1:3] + replies[4:] == [1, 1, 0, 1]
+
+
+@pytest.mark.parametrize("node", ["primary", "other"])
+@pytest.mark.parametrize("form", ["alone", "on a helper", "in MULTI", "over slots"])
+def test_a_script_counts_no_replica_behind_an_unanswered_write(strict, node, form):
+    beginning = {"on a helper": LONG_LOOP, "over slots": "redis.call('GET', ARGV[2]) "}.get(form, "")
+    near = neighbour(counting(strict))
+
+    def commands(mark):
+        script = ("EVAL", beginning + COUNT_AND_LOG, 1, strict.key, mark, near)
+        return [("MULTI",), script, ("EXEC",)] if form == "in MULTI" else [script]
+
+    with getattr(strict, node).raw(limit=LONG_MS / 1000) as raw:
+        # This also lets the connection have several requests in flight, which a new one may not.
+        assert requests(raw, *commands("counted before")) in (1, [1])
+        mark = f"counted {form} for {node}"
+        pipeline = [("SET", strict.key, 1), *commands(mark)]
+        with Stopped(strict.replica):
+            raw.send(b"".join(encode(*words) for words in pipeline))
+            strict.primary.wait_for_log(mark)
+        replies = [raw.reply() for _ in pipeline]
+        assert replies[-1] in (0, [0])
+
+
+@pytest.mark.parametrize("node", ["primary", "other"])
+def test_a_script_counts_beside_an_unanswered_write_of_another_client(strict, node):
+    at = getattr(counting(strict), node)
+    with at.raw(limit=LONG_MS / 1000) as writer, at.raw(limit=LONG_MS / 1000) as raw:
+        with Stopped(strict.replica):
+            writer.send(encode("SET", strict.key, 1))
+            wait_until(lambda: b"wait=replicas" in strict.primary.ask("DEBUG", "REQUESTS"))
+            mark = f"counted beside a writer at {node}"
+            raw.send(encode("EVAL", COUNT_AND_LOG, 1, strict.key, mark))
+            strict.primary.wait_for_log(mark)
+        assert (writer.reply(), raw.reply()) == (b"OK", 1)
+
+
+def test_a_transaction_counts_the_replicas_at_level_6(level_6):
+    for node in counting(level_6).cluster.nodes:
+        with node.raw() as raw:
+            for keys in key_lists(level_6):
+                writes = [("SET", key, 1) for key in keys[1:]]
+                for words in (("WAIT", 1, 0), ("WAIT", 0, 0), ("WAIT", 2, 1)):
+                    assert requests(raw, ("MULTI",), *writes, words, ("EXEC",))[-1] == 1
+
+
+def test_a_transaction_at_level_6_does_not_block_for_a_stopped_primary(level_6):
+    with level_6.other.raw(limit=LONG_MS / 2000) as raw:
+        assert raw.command("SET", level_6.key, 1) == b"OK"
+        with Stopped(level_6.primary):
+            assert requests(raw, ("MULTI",), ("WAIT", 1, 0), ("PING",), ("EXEC",)) == [0, b"PONG"]
+        assert requests(raw, ("MULTI",), ("WAIT", 1, 0), ("EXEC",)) == [1]
+
+
+def test_waitaof_does_not_block_a_transaction(logged):
+    with logged.primary.raw(limit=LONG_MS / 2000) as raw, Stopped(logged.replica):
+        replies = requests(raw, ("MULTI",), ("SET", logged.key, 1), ("WAITAOF", 1, 1, 0), ("EXEC",))
+        assert replies[1][1] == 0
 
 
 # ---- READONLY ----

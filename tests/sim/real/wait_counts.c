@@ -16,6 +16,7 @@
 #define FAULT_COUNT 3
 #define FLUSHED_DATABASE 1 /* plus the index of the writer */
 #define LEAVE_LIMIT (30 * SECOND)
+#define WAITING_SCRIPT "`return redis.call('WAIT', 1, 0)`"
 
 /* What a write has done to a key that no other write touches afterwards. */
 struct change {
@@ -26,6 +27,7 @@ struct change {
 };
 
 static struct {
+    bool has_level_6, has_acks_primary;
     unsigned last_key;
     unsigned ends;      /* of processes */
     unsigned restarts;  /* after them, once the cluster is whole again */
@@ -141,7 +143,7 @@ static bool write_by_script(struct client *client, struct change changes[2])
 
 static bool write_by_transaction(struct client *client, struct change changes[2])
 {
-    const size_t count = draw(1, 2);
+    const size_t count = run.has_level_6 ? 1 : draw(1, 2); /* see docs/upgrade.md */
     changes[1] = count == 2 ? new_key() : changes[1];
     client_queue(client, "MULTI");
     for (size_t i = 0; i < count; i++) {
@@ -188,29 +190,114 @@ static bool write_by_flush(struct client *client, struct change changes[2])
     return has_flushed;
 }
 
-static void write_and_wait(struct client *client)
+/* These return the count of WAIT, or 0 if the client has got none. */
+
+static int64_t count_of(const struct reply *reply)
+{
+    if (reply != NULL && reply->type != REPLY_NUMBER) {
+        fail("wait", "WAIT replies: %s", reply->text);
+    }
+    return reply == NULL ? 0 : reply->number;
+}
+
+static int64_t read_count_of_script(struct client *client)
+{
+    const struct reply *reply = client_read(client);
+    return outcome_of(client, reply) == OUTCOME_DONE ? count_of(reply) : 0;
+}
+
+/* WAIT, or a script with it, is the last of the `count` commands that are queued after MULTI. */
+static int64_t read_count_of_exec(struct client *client, size_t count)
+{
+    client_queue(client, "EXEC");
+    const struct reply *reply = client_read_exec(client, count);
+    if (reply != NULL && reply->count == count &&
+        strstr(reply->items[count - 1].text, "the connection is being closed") != NULL) {
+        return 0; /* a node that stops executes no late command */
+    }
+    return outcome_of(client, reply) == OUTCOME_DONE ? count_of(&reply->items[count - 1]) : 0;
+}
+
+static int64_t ask_plainly(struct client *client)
+{
+    return count_of(client_call(client, "WAIT %u %u", (unsigned)draw(0, 2),
+                                chance(0.3) ? 0 : (unsigned)draw(1, 3 * LEASE / MS)));
+}
+
+static int64_t ask_in_transaction(struct client *client)
+{
+    client_queue(client, "MULTI");
+    client_queue(client, "WAIT 1 0");
+    return read_count_of_exec(client, 1);
+}
+
+static int64_t ask_in_script(struct client *client)
+{
+    client_queue(client, "EVAL " WAITING_SCRIPT " %s",
+                 chance(0.2)   ? "0"
+                 : chance(0.5) ? "1 a"
+                               : "2 a b");
+    return read_count_of_script(client);
+}
+
+/* With --acks primary, scripts and transactions mostly get 0, which shows little. */
+static bool asks_otherwise(double share)
+{
+    return chance(run.has_acks_primary ? share / 10 : share);
+}
+
+static int64_t write_then_ask(struct client *client, struct change changes[2])
 {
     static bool (*const ways[])(struct client *, struct change[2]) = {
         write_by_set,         write_by_set, write_by_mset, write_by_script,
         write_by_transaction, write_by_pop, write_by_flush};
     static const uint64_t pauses[] = {0, 0, 0, 0, LEASE / 8, 6 * LEASE};
-    const unsigned restarts = run.restarts;
-    struct change changes[2] = {new_key()};
     if (!ways[draw_index(COUNT_OF(ways))](client, changes) || client->fd == 0) {
-        return;
+        return 0;
     }
     const uint64_t pause = pauses[draw_index(COUNT_OF(pauses))];
     if (pause > 0) {
         fiber_sleep(draw(0, pause));
     }
-    const struct reply *reply = client_call(client, "WAIT %u %u", (unsigned)draw(0, 2),
-                                            chance(0.3) ? 0 : (unsigned)draw(1, 3 * LEASE / MS));
-    if (reply != NULL && reply->type != REPLY_NUMBER) {
-        fail("wait", "WAIT replies: %s", reply->text);
+    if (!asks_otherwise(0.3)) {
+        return ask_plainly(client);
     }
-    for (size_t i = 0; reply != NULL && reply->number > 0 && i < 2; i++) {
+    return run.has_level_6 || chance(0.5) ? ask_in_transaction(client) : ask_in_script(client);
+}
+
+/* The script's WAIT is executed before the write is answered. */
+static int64_t ask_behind_write(struct client *client, const char *key)
+{
+    if (chance(0.3)) {
+        client_queue(client,
+                     "EVAL `redis.call('SET', KEYS[1], 1) return redis.call('WAIT', 1, 0)` 1 %s",
+                     key);
+        return read_count_of_script(client);
+    }
+    const bool is_transaction = chance(0.4);
+    if (is_transaction) {
+        client_queue(client, "MULTI");
+    }
+    client_queue(client, "SET %s 1", key);
+    client_queue(client, "EVAL " WAITING_SCRIPT " 1 %s", key);
+    if (is_transaction) {
+        return read_count_of_exec(client, 2);
+    }
+    const bool has_written = is_done(client);
+    const int64_t count = client->fd == 0 ? 0 : read_count_of_script(client);
+    return has_written ? count : 0;
+}
+
+static void write_and_wait(struct client *client)
+{
+    const unsigned restarts = run.restarts;
+    struct change changes[2] = {new_key()};
+    const int64_t count = !run.has_level_6 && asks_otherwise(0.1)
+                              ? ask_behind_write(client, changes[0].key)
+                              : write_then_ask(client, changes);
+    for (size_t i = 0; count > 0 && i < 2; i++) {
         if (changes[i].key[0] != '\0') {
-            check_copies(&changes[i], reply->number, run.ends - restarts);
+            check_copies(&changes[i], count, run.ends - restarts);
             world_append(&run.counted, &changes[i], sizeof(changes[i]));
         }
     }
@@ -271,6 +358,14 @@ void wait_counts_set_up_acks_primary(void)
 {
     wait_counts_set_up_acks_in_sync();
     APPEND(scenario.options, "--acks primary ");
+    run.has_acks_primary = true;
+}
+
+void wait_counts_set_up_level_6(void)
+{
+    wait_counts_set_up_acks_in_sync();
+    APPEND(scenario.options, "--feature-level-max 6 ");
+    run.has_level_6 = true;
 }
 
 void wait_counts_through_failovers(struct client *client)
@@ -286,7 +381,12 @@ void wait_counts_through_failovers(struct client *client)
     for (unsigned i = 0; i < scenario.node_count; i++) {
         client_connect_to(client, host_at(i));
         must(client, client_call(client, "MSET a 1 b 1 c 1"));
-        if (must(client, client_call(client, "WAIT 9 0"))->number != scenario.copies - 1) {
+        const int64_t replicas = scenario.copies - 1;
+        if (!run.has_acks_primary &&
+            (ask_in_script(client) != replicas || ask_in_transaction(client) != replicas)) {
+            fail("wait", "a script or a transaction lacks replicas in a cluster that is well");
+        }
+        if (must(client, client_call(client, "WAIT 9 0"))->number != replicas) {
             fail("wait", "WAIT does not count all replicas of a cluster that is well");
         }
     }

@@ -73,6 +73,28 @@ START_TEST(test_a_node_that_was_not_up_doubts_the_writes_of_all_early_nodes)
 }
 END_TEST
 
+/* The third node fails. With --acks primary, it may have taken writes with it. */
+START_TEST(test_an_early_node_is_remembered_while_it_is_down)
+{
+    const bool is_early = _i == 1;
+    struct fake_node *fake = fake_node_create();
+    install(fake, (struct fake_view){.epoch = 1, .copies = 3, .status = {UP, UP, UP}}, 0);
+    for (size_t i = 1; i < FAKE_NODES; i++) {
+        struct peer *peer = peers_at(fake->node.peers, fake_peer(fake, i));
+        peer->acks_incarnation = 1;
+        peer->has_acks_in_sync = i == 1 || !is_early;
+    }
+    struct view *view =
+        fake_view_create(&(struct fake_view){.epoch = 2, .copies = 3, .status = {UP, UP, DOWN}});
+    view->nodes[2].last_up = 1;
+    write_safety_find_early_nodes(&fake->node, view, fake->control.thread.peers_of_view);
+    ck_assert_uint_eq(atomic_load(&fake->node.write_safety.early_nodes), 0);
+    ck_assert(atomic_load(&fake->node.write_safety.has_early_member) == is_early);
+    view_release(view);
+    fake_node_destroy(fake);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("write_safety");
@@ -81,6 +103,7 @@ int main(void)
     tcase_add_loop_test(tests, test_a_failure_during_a_handover_loses_the_writes_of_the_old_primary,
                         0, 2);
     tcase_add_test(tests, test_a_node_that_was_not_up_doubts_the_writes_of_all_early_nodes);
+    tcase_add_loop_test(tests, test_an_early_node_is_remembered_while_it_is_down, 0, 2);
     tcase_set_timeout(tests, 60);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
