@@ -9,6 +9,7 @@
 #include "node/os/clock.h"
 #include "node/persistence/persistence_state.h"
 #include "node/requests/client/late_commands.h"
+#include "node/requests/machine/request.h"
 #include "node/requests/replies/async_reply.h"
 #include "ring/feature_level.h"
 #include "ring/quorum/quorum.h"
@@ -63,6 +64,14 @@ struct persist_request {
 
 /* ---- the handlers' worker ---- */
 
+/* Makes step_wait reply as at its timeout. */
+static void unblock_wait(struct request *request)
+{
+    struct async_reply *reply = request->context;
+    atomic_store(&reply->is_unblocked, true);
+    disk_wake_control(&request->worker->node->disk);
+}
+
 /* False: the caller must reply, because a transaction or a script cannot wait. */
 static bool post(struct call *call, struct persist_request wanted)
 {
@@ -79,6 +88,9 @@ static bool post(struct call *call, struct persist_request wanted)
     if (!replies && wanted.kind != REQUEST_BGSAVE && wanted.kind != REQUEST_REWRITE) {
         free(request);
         return false;
+    }
+    if (wanted.kind == REQUEST_WAIT) {
+        async_request_block(request->reply->request, unblock_wait, request->reply);
     }
     mailbox_post(&driver->posted, &request->mail);
     disk_wake_control(&node->disk);
@@ -383,6 +395,9 @@ static bool step_wait(struct persistence_driver *driver, struct persist_request 
     if (write_safety_may_have_lost(driver->node, &request->writes)) {
         reply_counts(writer, 0, 0);
         return true;
+    }
+    if (atomic_load(&request->reply->is_unblocked)) {
+        request->until_ms = now_ms;
     }
     const bool has_time = waits_until(driver, request->until_ms, now_ms);
     /* With `always` each write was synced before its reply, but its file may be gone since. */

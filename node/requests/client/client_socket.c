@@ -256,9 +256,14 @@ bool connection_end_waiting(struct connection *connection)
     if (connection->blocked == NULL || wanted <= SESSION_BLOCKED) {
         return false;
     }
-    client_review_await(connection->blocked);
-    blocking_end_early(connection->blocked,
-                       wanted == SESSION_UNBLOCK_ERROR ? UNBLOCK_ERROR : UNBLOCK_TIMEOUT);
+    struct request *request = connection->blocked;
+    client_review_await(request);
+    if (request->blocked != NULL) {
+        blocking_end_early(request,
+                           wanted == SESSION_UNBLOCK_ERROR ? UNBLOCK_ERROR : UNBLOCK_TIMEOUT);
+    } else {
+        request_rare(request)->time_out(request);
+    }
     return true;
 }
 
@@ -329,6 +334,14 @@ static struct bytes next_output(void *context)
     return buf_bytes(&connection->out);
 }
 
+/* True if the client is blocked by a command that may never end. WAIT ends by itself once its
+ * client sends no more: see may_try_again in wait_command.c. */
+static bool may_wait_for_ever(const struct connection *connection)
+{
+    const struct request *request = connection->blocked;
+    return request != NULL && (request->blocked != NULL || request->wait == WAIT_NODE);
+}
+
 /* True if the connection can be closed. A blocked client that has shut down its sending side cannot
  * be told from one that is gone. */
 static bool is_finished(const struct connection *connection)
@@ -336,7 +349,7 @@ static bool is_finished(const struct connection *connection)
     if (TORC_LIKELY(!connection->session.close_after_reply && !connection->half_closed)) {
         return false;
     }
-    return (connection->blocked != NULL && connection->half_closed &&
+    return (may_wait_for_ever(connection) && connection->half_closed &&
             !connection_completes_exec(connection)) ||
            (buf_size(&connection->out) == 0 &&
             (connection->gone || !transport_holds_output(&connection->transport)) &&

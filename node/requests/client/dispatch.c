@@ -295,9 +295,7 @@ static void begin_blocking(struct connection *connection, const struct execution
     request_start(request);
     if (connection->blocked != NULL) {
         note_awaited_keys(&connection->session, execution);
-        atomic_store(&connection->session.blocking, SESSION_BLOCKED);
-        atomic_fetch_add_explicit(&connection->worker->node->blocked_clients, 1,
-                                  memory_order_relaxed);
+        connection_show_blocked(connection);
     }
 }
 

@@ -198,7 +198,7 @@ static void finish(struct pending_wait *self, unsigned count)
     join_cancel(&self->join); /* the children end by their own deadline */
     free(self);
     reply_integer(&writer, count);
-    request_finish(request);
+    async_request_finish(request);
 }
 
 /* `peer`: PEER_NONE = this node. */
@@ -311,6 +311,11 @@ static void on_timeout(struct ev_loop *loop, ev_timer *timer, int events)
     finish(timer->data, 0);
 }
 
+static void on_unblock(struct request *request)
+{
+    finish(request->context, 0);
+}
+
 static void on_start(struct ev_loop *loop, ev_timer *timer, int events)
 {
     (void)events;
@@ -341,6 +346,7 @@ static void begin_waiting(struct call *call, uint64_t timeout_ms)
                                            .done = end_round},
                                   .timeout_ms = timeout_ms > TIMEOUT_MS_MAX ? 0 : timeout_ms};
     request->command = call->command;
+    async_request_block(request, on_unblock, self);
     request_wait(request, WAIT_CHILDREN);
     ev_timer_init(&self->timer, on_start, 0, 0);
     self->timer.data = self;

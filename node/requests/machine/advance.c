@@ -277,7 +277,7 @@ static bool end_empty(struct request *request)
     }
     command_stats_called(stats, request->command);
     if (request->blocked->reason == UNBLOCK_ERROR) {
-        reply_error(&writer, "UNBLOCKED client unblocked via CLIENT UNBLOCK");
+        reply_error(&writer, REQUEST_UNBLOCKED);
         worker_count_errors(request->worker, BYTES_LITERAL("UNBLOCKED "), 1);
         command_stats_failed(stats, request->command);
     } else {

@@ -2,18 +2,28 @@
 
 #include <assert.h>
 
-void connection_unblock(struct connection *connection)
+void connection_show_blocked(struct connection *connection)
+{
+    assert(connection->blocked != NULL);
+    atomic_store(&connection->session.blocking, SESSION_BLOCKED);
+    atomic_fetch_add_explicit(&connection->worker->node->blocked_clients, 1, memory_order_relaxed);
+}
+
+enum session_blocking connection_unblock(struct connection *connection)
 {
     struct worker *worker = connection->worker;
     connection->blocked = NULL;
     connection->session.halted = connection->session.close_after_reply;
     noted_keys_clear(&connection->session.awaited_keys);
-    if (atomic_exchange(&connection->session.blocking, SESSION_FREE) != SESSION_FREE) {
+    const enum session_blocking was =
+        (enum session_blocking)atomic_exchange(&connection->session.blocking, SESSION_FREE);
+    if (was != SESSION_FREE) {
         atomic_fetch_sub_explicit(&worker->node->blocked_clients, 1, memory_order_relaxed);
     }
     if (connection->stalled) {
         connection_want_flush(connection);
     }
+    return was;
 }
 
 void connection_count_sent(struct connection *connection, size_t size)

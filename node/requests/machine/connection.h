@@ -153,8 +153,10 @@ struct connection {
     struct session session;
 };
 
-/* The blocking command has its reply: resume the client. */
-void connection_unblock(struct connection *connection);
+/* Shows the client as blocked, and lets CLIENT UNBLOCK end the wait of connection->blocked. */
+void connection_show_blocked(struct connection *connection);
+/* The blocking command has its reply: resume the client. Returns the state that this ends. */
+enum session_blocking connection_unblock(struct connection *connection);
 /* Moves the large request out of the input, instead of copying it. */
 void connection_take_request(struct connection *connection, struct buf *out);
 /* Counts bytes that were sent to the client. */

@@ -104,6 +104,7 @@ struct request_rare {
     struct read_keys reads;       /* the keys that it has read, if `tracked` */
     struct buf sent_words;        /* see large_logs_remember */
     struct buf client_label;      /* see request_client_label */
+    void (*time_out)(struct request *request); /* see async_request_block */
 };
 
 /* A deep pipeline has more requests in flight than fit in the CPU's cache. So the fields that a
@@ -219,6 +220,7 @@ static inline struct request_rare *request_edit_rare(struct request *request)
 }
 
 #define REQUEST_STOPPING "CLUSTERDOWN the node is stopping"
+#define REQUEST_UNBLOCKED "UNBLOCKED client unblocked via CLIENT UNBLOCK"
 #define REQUEST_DROPPED                                                                            \
     "TRYAGAIN the node is overloaded, and drops reads that have waited long on a closed "          \
     "connection"

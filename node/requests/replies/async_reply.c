@@ -27,6 +27,29 @@ struct request *async_request_begin(struct call *call)
     return request;
 }
 
+void async_request_block(struct request *request, void (*time_out)(struct request *request),
+                         void *context)
+{
+    request->context = context;
+    request_edit_rare(request)->time_out = time_out;
+}
+
+void async_request_finish(struct request *request)
+{
+    struct connection *client = request->connection;
+    struct buf *reply = &request->answer.bytes;
+    if (client != NULL && connection_unblock(client) == SESSION_UNBLOCK_ERROR) {
+        buf_reset(reply, 0);
+        buf_append_text(reply, "-" REQUEST_UNBLOCKED "\r\n");
+        command_stats_failed(&request->worker->command_stats,
+                             atomic_load(&client->session.last_command));
+    }
+    if (bytes_begin_with(buf_bytes(reply), BYTES_LITERAL("-"))) {
+        worker_count_lasting_errors(request->worker, buf_bytes(reply), 1);
+    }
+    request_finish(request);
+}
+
 struct async_reply *async_reply_begin(struct call *call)
 {
     struct async_reply *pending = calloc(1, sizeof(*pending));
@@ -46,9 +69,13 @@ void async_reply_push(struct connection *connection, struct request *request)
 {
     request->silent =
         connection->session.reply_mode != REPLY_ON && !order_is_subscription(request->command);
-    if (request->wait == WAIT_NODE && !order_is_subscription(request->command)) {
+    const bool blocks = request_rare(request)->time_out != NULL;
+    if (blocks || (request->wait == WAIT_NODE && !order_is_subscription(request->command))) {
         connection->blocked = request;
         connection->session.halted = true;
+    }
+    if (blocks) {
+        connection_show_blocked(connection);
     }
     replies_push(connection, request);
     if (request->state == STATE_NEW) {
@@ -76,14 +103,7 @@ void async_reply_finish(struct async_reply *pending)
     buf_deinit(&request->answer.bytes);
     request->answer.bytes = pending->bytes;
     free(pending);
-    const struct bytes reply = buf_bytes(&request->answer.bytes);
-    if (bytes_begin_with(reply, BYTES_LITERAL("-"))) {
-        worker_count_lasting_errors(request->worker, reply, 1);
-    }
-    if (request->connection != NULL) {
-        connection_unblock(request->connection);
-    }
-    request_finish(request);
+    async_request_finish(request);
 }
 
 void async_replies_collect(struct worker *worker)

@@ -26,6 +26,7 @@ struct async_reply {
     struct request *request;    /* the worker's, apart from is_abandoned */
     struct buf bytes;           /* one reply, as RESP */
     char who[SESSION_WHO_SIZE]; /* the client, by session_who; constant */
+    _Atomic bool is_unblocked;  /* any thread; for a `time_out`: see async_request_block */
 };
 
 /* Call it in a handler, which then writes no reply. NULL: there is no memory, or the caller is not
@@ -43,6 +44,14 @@ void async_reply_finish(struct async_reply *pending);
 /* As async_reply_begin, for a reply that the handler's own worker gives later with request_finish.
  * The client's next requests are executed meanwhile. */
 struct request *async_request_begin(struct call *call);
+/* Call it in the handler of a command that blocks its client, as BLPOP does. CLIENT UNBLOCK then
+ * calls `time_out` on the client's worker, perhaps more than once, with request->context as it is
+ * set here. `time_out` must bring the reply of a timeout, now or soon. */
+void async_request_block(struct request *request, void (*time_out)(struct request *request),
+                         void *context);
+/* Takes the place of request_finish for such a request, and resumes its client. async_reply_give
+ * leads here too. */
+void async_request_finish(struct request *request);
 
 /* Adds the pending reply to the client's queue, after a handler has called async_reply_begin. */
 void async_reply_push(struct connection *connection, struct request *request);

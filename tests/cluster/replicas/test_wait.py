@@ -2,6 +2,7 @@
 
 import contextlib
 import pathlib
+import re
 import socket
 import time
 
@@ -498,6 +499,68 @@ def test_waitaof_does_not_block_a_transaction(logged):
     with logged.primary.raw(limit=LONG_MS / 2000) as raw, Stopped(logged.replica):
         replies = requests(raw, ("MULTI",), ("SET", logged.key, 1), ("WAITAOF", 1, 1, 0), ("EXEC",))
         assert replies[1][1] == 0
+
+
+# ---- WAIT and WAITAOF block their client ----
+
+
+def blocked_clients(raw):
+    return int(re.search(rb"\nblocked_clients:(\d+)", raw.command("INFO", "clients"))[1])
+
+
+@pytest.mark.parametrize("words", [("WAIT", 1, 0), ("WAITAOF", 0, 1, 0)], ids=lambda words: words[0])
+@pytest.mark.parametrize("how", [(), ("TIMEOUT",), ("ERROR",)], ids=["default", "timeout", "error"])
+@pytest.mark.parametrize("node", ["primary", "other"])
+def test_client_unblock_ends_the_wait(logged, words, how, node):
+    at = getattr(logged, node)
+    with at.raw(limit=LONG_MS / 1000) as raw, at.raw(direct=True) as operator:
+        client_id = raw.command("CLIENT", "ID")
+
+        def is_blocked():
+            shown = b" flags=b " in operator.command("CLIENT", "LIST", "ID", client_id)
+            return shown, blocked_clients(operator)
+
+        with Stopped(logged.replica):
+            assert raw.command("SET", logged.key, 1) == b"OK"
+            raw.send(encode(*words) + encode("PING"))
+            wait_until(lambda: is_blocked() == (True, 1), 10, "the client is blocked")
+            assert operator.command("CLIENT", "UNBLOCK", client_id, *how) == 1
+            assert is_blocked() == (False, 0)
+            reply = raw.reply()
+            if how == ("ERROR",):
+                assert is_error(reply, "UNBLOCKED client unblocked via CLIENT UNBLOCK")
+            else:
+                assert (reply if words[0] == "WAIT" else reply[1]) == 0
+            assert raw.reply() == b"PONG"
+            assert operator.command("CLIENT", "UNBLOCK", client_id, *how) == 0
+        assert raw.command("WAIT", 1, LONG_MS) == 1
+
+
+@pytest.mark.parametrize("words", [("WAIT", 1), ("WAITAOF", 0, 1)], ids=lambda words: words[0])
+@pytest.mark.parametrize("end", ["reply", "kill"])
+def test_a_client_is_blocked_only_while_it_waits(logged, words, end):
+    with logged.primary.raw(limit=LONG_MS / 1000) as raw, logged.primary.raw(direct=True) as operator:
+        client_id = raw.command("CLIENT", "ID")
+        with Stopped(logged.replica):
+            assert raw.command("SET", logged.key, 1) == b"OK"
+            raw.send(encode(*words, 0))
+            wait_until(lambda: blocked_clients(operator) == 1, 10, "the client is blocked")
+            if end == "kill":
+                assert operator.command("CLIENT", "KILL", "ID", client_id) == 1
+                assert blocked_clients(operator) == 0
+        if end == "reply":
+            assert raw.reply() in (1, [1, 1])
+        assert blocked_clients(operator) == 0
+
+
+def test_a_client_that_has_sent_all_gets_the_reply_of_wait_and_those_after_it(lax):
+    with lax.primary.raw(limit=LONG_MS / 1000) as raw:
+        with Stopped(lax.replica):
+            assert raw.command("SET", lax.key, "all") == b"OK"
+            raw.send(encode("WAIT", 1, 0) + encode("GET", lax.key))
+            raw.socket.shutdown(socket.SHUT_WR)
+            assert nothing_comes(raw)
+        assert [raw.reply(), raw.reply()] == [1, b"all"]
 
 
 # ---- READONLY ----
