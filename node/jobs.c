@@ -456,21 +456,28 @@ _Static_assert(JOB_COUNT <= JOBS_MAX, "raise JOBS_MAX");
 
 /* A loop would call each row's function through its pointer, which a lone GET would pay for. With a
  * constant row the compiler reads the table itself, and inlines the functions. */
-#define ASK(row) pace = ask(row, worker, pace)
+#define ASK(row) pace = ask(row, worker, is_first_worker, pace)
 #define ASK_4(row) ASK(row), ASK((row) + 1), ASK((row) + 2), ASK((row) + 3)
 #define ASK_16(row) ASK_4(row), ASK_4((row) + 4), ASK_4((row) + 8), ASK_4((row) + 12)
 _Static_assert(JOBS_MAX == 64, "jobs_pace asks so many rows");
 
-static inline __attribute__((always_inline)) uint32_t ask(size_t row, const struct worker *worker,
-                                                          uint32_t quickest)
+/* Not inlined, so that a job which asks for nothing costs only the test of its condition. */
+static __attribute__((noinline)) uint32_t quicker(uint32_t pace, uint32_t other)
 {
-    return row < JOB_COUNT
-               ? min_u32(quickest, job_pace(&node_jobs[row], worker, worker->index == 0))
-               : quickest;
+    return min_u32(pace, other);
+}
+
+static inline __attribute__((always_inline)) uint32_t ask(size_t row, const struct worker *worker,
+                                                          bool is_first_worker, uint32_t quickest)
+{
+    const enum job_pace pace =
+        row < JOB_COUNT ? job_pace(&node_jobs[row], worker, is_first_worker) : PACE_NONE;
+    return TORC_UNLIKELY(pace != PACE_NONE) ? quicker(quickest, pace) : quickest;
 }
 
 enum job_pace jobs_pace(const struct worker *worker)
 {
+    const bool is_first_worker = worker->index == 0;
     uint32_t pace = node_rests(worker->node) ? PACE_NONE : PACE_IDLE;
     ASK_16(0), ASK_16(16), ASK_16(32), ASK_16(48);
     return (enum job_pace)pace;
