@@ -47,7 +47,19 @@ static uint64_t waiting_since_ms(const struct connection *connection, const stru
     return call->sent_ms > connection->flow_ms ? call->sent_ms : connection->flow_ms;
 }
 
-/* When the connection will be stuck, unless it gets on. */
+/* How long the first call had waited at the connection's latest reply, if that call is a read. */
+static uint64_t queue_time_ms(const struct connection *connection)
+{
+    const struct call *first = connection->in_flight.first;
+    if (first == NULL || !first->route.readonly) {
+        return 0;
+    }
+    const uint64_t since_ms = waiting_since_ms(connection, first);
+    return connection->received_ms > since_ms ? connection->received_ms - since_ms : 0;
+}
+
+/* When the connection will be stuck, unless it gets on. One that works through a queue of slow
+ * reads is only busy, so the time in that queue counts as its round trip. */
 static uint64_t stuck_at_ms(const struct torc *handle, const struct connection *connection,
                             uint64_t now_ms)
 {
@@ -57,7 +69,9 @@ static uint64_t stuck_at_ms(const struct torc *handle, const struct connection *
     const uint64_t round_trip_ms = connection->round_trip_ms > 0
                                        ? connection->round_trip_ms
                                        : handle->spare_reads.round_trip_ms;
-    return since_ms + patience_ms(handle, round_trip_ms, least_ms);
+    const uint64_t queue_ms = queue_time_ms(connection);
+    return since_ms + queue_ms +
+           patience_ms(handle, queue_ms > round_trip_ms ? queue_ms : round_trip_ms, least_ms);
 }
 
 /* Only the timers set was_stuck, since they have read all that has arrived. */

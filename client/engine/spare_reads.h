@@ -8,6 +8,9 @@
  * opened only for that, and is used only once the node has answered its greeting. A read that was
  * sent leaves a placeholder behind, which takes its first reply.
  *
+ * A connection that answers one slow read after another is not stuck. A busy node serves its
+ * connections in turn, so reads on spares would starve those that have stayed.
+ *
  *      order       A thread's reads of a slot move together, and only if it has nothing else
  *                  unanswered there. They leave slot_order.h for good, and read_order.h holds the
  *                  thread's later calls of that slot back until they are answered.

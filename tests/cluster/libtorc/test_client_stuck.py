@@ -186,6 +186,23 @@ def test_slow_reads_are_repeated_once_and_only_a_few_of_them(relay):
 
 
 @pytest.mark.timing
+def test_reads_stay_on_a_connection_that_answers_slow_reads_until_it_falls_silent(relay):
+    with threads_behind(relay, 2) as (slow, other):
+        slow.command(".forget", "GET", "{a}slow1")
+        relay.wait_for(b"slow1")
+        slow.command(".forget", "GET", "{a}slow2")  # it stays behind its thread's first read
+        for _ in range(2):
+            assert code_of(other.attempt(".hurry", "SET", "c", "late")) == ETIMEOUT
+        first_hold = relay.released
+        relay.hold(b"slow2")
+        first_hold.set()
+        relay.wait_for(b"slow2")
+        assert code_of(other.attempt(".hurry", "GET", "b")) == ETIMEOUT
+        assert len(relay.connections) == 1
+        assert other.command("GET", "b") == b"old"
+
+
+@pytest.mark.timing
 def test_repeats_are_slow_also_on_a_spare_that_has_only_had_slow_reads(relay):
     rounds, began = 2 * REPEAT_TOKENS, time.monotonic()
     with threads_behind(relay, 2) as (sender, other):
