@@ -1,11 +1,14 @@
 """The order of the seeds decides which server a handle uses. test_seed_choice.c checks the times."""
 
 import contextlib
+import os
+import signal
 
 import pytest
 
 from libtorc import pause
 from libtorc_driver import Driver
+from other_servers import redis_cluster
 from placement import led_by
 from relay import Relay
 from torc_cluster import SENTINEL_PORT, Raw, listening_socket, running_server, wait_until
@@ -74,6 +77,15 @@ def test_an_answer_does_not_wait_for_a_frozen_node_of_its_own_cluster(new_cluste
                 assert driver.command("GET", key) is None
     finally:
         frozen.resume()
+
+
+def test_an_answer_does_not_wait_for_a_frozen_node_of_its_redis_cluster(tmp_path):
+    with redis_cluster(tmp_path) as (ports, clients):
+        frozen = clients[2].info("server")["process_id"]
+        os.kill(frozen, signal.SIGSTOP)
+        for host in ("127.0.0.1", "localhost"):
+            with Driver(f"{host}:{ports[2]},{seeds_at(ports[0])}", timeout_ms=NEVER_MS) as driver:
+                assert driver.command("GET", "b") is None  # its slot is in the first third
 
 
 def test_a_seed_at_a_listed_port_of_another_machine_is_awaited(cluster):
