@@ -11,13 +11,16 @@
 #include "ring/feature_level.h"
 
 #include <assert.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #define VIEW_COMMAND "TORC.VIEW"
+#define ONE_AT_A_TIME UINT_MAX /* as a round's delay: each attempt waits for the one before */
 
 static bool ask_next_seed(struct torc *handle);
 static bool ask_next_candidate(struct torc *handle);
+static void ask_candidates(struct torc *handle, unsigned delay_ms);
 
 /* The connections on which to ask an endpoint. NULL without memory. */
 static struct node *node_at(struct torc *handle, const struct endpoint *endpoint)
@@ -604,29 +607,24 @@ static void finish_refresh(struct torc *handle, bool answered)
 
 static void candidate_failed(struct torc *handle)
 {
-    if (end_attempt(handle, ask_next_candidate)) {
-        finish_refresh(handle, false);
-    }
-}
-
-/* Takes over the topology of another cluster. Only that of the earliest seed is kept. */
-static void note_foreign(struct torc *handle, const struct endpoint *from,
-                         struct topology *topology)
-{
     struct discovery *discovery = &handle->discovery;
-    const size_t seed = find_seed(handle, from);
-    if (seed >=
-        (discovery->foreign == NULL ? handle->options.seed_count : discovery->foreign_seed)) {
-        topology_destroy(topology);
+    if (!end_attempt(handle, ask_next_candidate)) {
         return;
     }
+    if (discovery->foreign == NULL || discovery->delay_ms == ONE_AT_A_TIME || handle->closing) {
+        finish_refresh(handle, false);
+        return;
+    }
+    /* A handle that follows another cluster does not come back. So each node first gets its whole
+     * time, and the seeds answer in their order. */
     topology_destroy(discovery->foreign);
-    discovery->foreign = topology;
-    discovery->foreign_seed = seed;
+    discovery->foreign = NULL;
+    ask_candidates(handle, ONE_AT_A_TIME);
 }
 
 static void got_topology(struct torc *handle, struct call *call)
 {
+    struct discovery *discovery = &handle->discovery;
     struct topology *topology = NULL;
     if (is_late(handle, call)) {
         return;
@@ -645,8 +643,9 @@ static void got_topology(struct torc *handle, struct call *call)
             finish_refresh(handle, true);
             return;
         }
-        if (verdict == ROUTING_FOREIGN) {
-            note_foreign(handle, &call->target->endpoint, topology);
+        const bool asks_seeds = discovery->index > handle->routing.topology->node_count;
+        if (verdict == ROUTING_FOREIGN && asks_seeds && discovery->foreign == NULL) {
+            discovery->foreign = topology;
         } else {
             topology_destroy(topology);
         }
@@ -723,20 +722,25 @@ static bool ask_next_candidate(struct torc *handle)
     return false;
 }
 
-static void begin_refresh(struct torc *handle)
+static void ask_candidates(struct torc *handle, unsigned delay_ms)
 {
     struct discovery *discovery = &handle->discovery;
+    begin_round(handle, DISCOVERY_REFRESHING, delay_ms);
+    discovery->asked = 0;
+    discovery->start = (size_t)prng_below(&handle->prng, handle->routing.topology->node_count);
+    const bool has_asked = ask_next_candidate(handle);
+    assert(has_asked); /* there is a seed */
+}
+
+static void begin_refresh(struct torc *handle)
+{
     const size_t nodes = handle->routing.topology->node_count;
     const size_t count =
         (nodes < REFRESH_NODES_MAX ? nodes : REFRESH_NODES_MAX) + handle->options.seed_count;
     /* All handles refresh after a failover, so they must not hurry unless every call waits. */
-    begin_round(handle, DISCOVERY_REFRESHING,
-                discovery->is_inherited ? stagger_delay_ms(handle->options.timeout_ms, count)
-                                        : STAGGER_MS_MAX);
-    discovery->asked = 0;
-    discovery->start = (size_t)prng_below(&handle->prng, nodes);
-    const bool has_asked = ask_next_candidate(handle);
-    assert(has_asked); /* there is a seed */
+    ask_candidates(handle, handle->discovery.is_inherited
+                               ? stagger_delay_ms(handle->options.timeout_ms, count)
+                               : STAGGER_MS_MAX);
 }
 
 static void got_epoch(struct torc *handle, struct call *call)

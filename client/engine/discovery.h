@@ -52,7 +52,6 @@ struct discovery {
     bool answered;              /* a node of this cluster answered the last refresh */
     struct waiter *waiter;      /* for the end of the next refresh; may be NULL */
     struct topology *foreign;   /* REFRESHING: of another cluster, to which a seed belongs now */
-    size_t foreign_seed;        /* the index of that seed */
     struct seed_choice choice;  /* JOINING */
     struct seed_answer best;    /* JOINING: the answer that waits to win */
     int error;                  /* of the last seed */

@@ -3,6 +3,7 @@
 import contextlib
 import os
 import signal
+import time
 
 import pytest
 
@@ -14,6 +15,7 @@ from relay import Relay
 from torc_cluster import SENTINEL_PORT, Raw, listening_socket, running_server, wait_until
 
 NEVER_MS = 3_600_000  # a call that waits for a share of this runs into the limit of the test
+CONNECT_TIMEOUT_S = 1  # the default, as in client/rules/limits.h
 
 
 def seeds_at(*ports):
@@ -115,6 +117,23 @@ def test_the_first_seed_also_wins_when_the_cluster_is_replaced(cluster, new_clus
             cluster[0].ask("SET", "k", "value")
             first.release()
             assert driver.reply() == b"value"
+
+
+@pytest.mark.long
+def test_a_paused_cluster_is_left_only_after_each_of_its_seeds_has_had_its_time(cluster, new_cluster):
+    paused = new_cluster(1)[0]
+    cluster[0].ask("SET", "k", "value")
+    with contextlib.ExitStack() as stack:
+        own_seeds = [stack.enter_context(Relay(paused.port)).port for _ in range(4)]
+        driver = stack.enter_context(Driver(seeds_at(*own_seeds, cluster[0].port), timeout_ms=1000))
+        wait_until(lambda: driver.attempt("GET", "k") is None)
+        began = time.monotonic()
+        pause(paused)
+        try:
+            wait_until(lambda: driver.attempt("GET", "k") == b"value", 30)
+        finally:
+            paused.resume()
+        assert time.monotonic() - began >= len(own_seeds) * CONNECT_TIMEOUT_S
 
 
 def test_a_sentinel_port_is_used_only_if_no_other_seed_answers(new_cluster):
