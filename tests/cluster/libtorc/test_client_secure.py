@@ -10,7 +10,7 @@ import threading
 import pytest
 
 from secure_cluster import Keys, TlsCluster
-from torc_cluster import BENCH, BUILD, PATIENCE, Raw, free_port_base, listening_socket, wait_until
+from torc_cluster import BENCH, BUILD, PATIENCE, Raw, encode, free_port_base, listening_socket, wait_until
 
 PASSWORD = "hunter2,@%/"
 IN_URL = "hunter2%2C%40%25%2f"
@@ -199,11 +199,13 @@ def test_a_handshake_without_an_answer_ends(files):
 
 
 def test_no_command_is_sent_before_the_login_is_accepted(files):
-    received = []
+    """Only torc-ring's name comes earlier, since a node with full client ports looks for it."""
+    hello, received = encode("HELLO", 2, "SETNAME", "torc-ring"), []
 
     def refuse(connection):
-        received.append(connection.recv(4096))
-        connection.sendall(b"-WRONGPASS no\r\n")
+        data = connection.recv(4096)
+        received.append(data.removeprefix(hello))
+        connection.sendall(b"-NOAUTH no\r\n" * data.startswith(hello) + b"-WRONGPASS no\r\n")
 
     with peer(refuse) as port:
         all_fail(files, f"redis://ann:pw@127.0.0.1:{port}", "WRONGPASS", 3)
