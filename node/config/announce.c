@@ -71,7 +71,8 @@ static bool is_for_one_machine(const struct config *config)
 }
 
 /* The route to --join does not count: a founder has none, and a cluster with two networks may join
- * over one and announce the other. */
+ * over one and announce the other. A bus on IPv4 stays at 127.0.0.1: nodes with the same --bind may
+ * share the machine, and could not reach an IPv6 address. */
 static void find_own_host(const struct config *config, const struct bind_addresses *bind,
                           char out[ADDRESS_SIZE])
 {
@@ -82,7 +83,8 @@ static void find_own_host(const struct config *config, const struct bind_address
     if (net_own_address(NET_IPV4, out, ADDRESS_SIZE)) {
         return;
     }
-    const bool uses_ipv6 = net_own_address(NET_IPV6, out, ADDRESS_SIZE) && is_served(bind, out) &&
+    const bool uses_ipv6 = strcmp(bind->main, BIND_ALL_ADDRESSES) == 0 &&
+                           net_own_address(NET_IPV6, out, ADDRESS_SIZE) &&
                            !is_for_one_machine(config);
     if (!uses_ipv6) {
         snprintf(out, ADDRESS_SIZE, "127.0.0.1");
@@ -117,11 +119,11 @@ static void move_bus(struct bind_addresses *bind, const char *announced)
 void announce_choose(const struct config *config, struct bind_addresses *bind,
                      char own_host[HOST_SIZE_MAX + 1])
 {
-    move_bus(bind, config->announce);
+    if (config->announce[0] != '\0') {
+        move_bus(bind, config->announce);
+        widen_bus(bind, config->announce);
+    }
     find_own_host(config, bind, own_host);
-    /* A machine without IPv4 needs no lookup, and its name may not be known yet. */
-    const bool own_host_decides = config->announce[0] == '\0' || strchr(own_host, ':') != NULL;
-    widen_bus(bind, own_host_decides ? own_host : config->announce);
 }
 
 /* ---- warnings ---- */

@@ -93,8 +93,8 @@ static const struct config_option options[] = {
      .expected = "an address or a DNS name",
      .initial = "",
      .help = "address or DNS name by which clients and other nodes reach this one (default: the "
-             "first address of --bind; for 0.0.0.0 or ::, the machine's first IPv4 address, or "
-             "else its first IPv6 address)"},
+             "first address of --bind; for 0.0.0.0 or ::, the machine's first IPv4 address; for "
+             ":: without one, its first IPv6 address)"},
     {.name = "announce-client-ip",
      .argument = "ADDR",
      .kind = CONFIG_TEXT,

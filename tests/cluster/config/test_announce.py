@@ -97,14 +97,14 @@ def test_an_ipv6_address_that_will_not_last_is_not_announced():
 @pytest.mark.parametrize("addresses, bind, expected", [
     (BOTH[0], "::", "10.77.0.1"),
     (BOTH[0], "* -::*", "10.77.0.1"),
-    (IPV6[0], "* -::*", "fd77::1"),
+    (IPV6[0], "* -::*", "127.0.0.1"),
     (IPV6[0], "0.0.0.0", "127.0.0.1"),
     (["fe80::1/64"], "::", "127.0.0.1")])
 def test_ipv6_is_the_default_only_without_ipv4(addresses, bind, expected):
     with Lan([addresses]) as lan, LanCluster(lan, ["--bind", bind]) as cluster:
         assert announced(cluster) == [expected]
         assert bus_is_open(cluster[0], expected)
-        assert bus_is_open(cluster[0], "::1") == (bind == "::" or ":" in expected)
+        assert bus_is_open(cluster[0], "::1") == (bind == "::")
 
 
 class BootstrappedCluster(Cluster):
@@ -125,6 +125,13 @@ def test_nodes_that_share_a_machine_with_only_ipv6_go_on_working(kind, options, 
         assert replies.splitlines().count("OK") == len(KEYS), replies
 
 
+def test_nodes_that_share_a_machine_with_only_ipv6_may_listen_as_redis_does():
+    """The node that joins has its bus on IPv4, so it could not reach a founder at an IPv6 address."""
+    with Lan(IPV6[:1]) as lan, lan.machines[0], \
+            Cluster(2, ["--bind", "* -::*", "--threads", 1, "--protected-mode", "no"]) as cluster:
+        assert announced(cluster) == ["127.0.0.1", "127.0.0.1"]
+
+
 @pytest.mark.parametrize("bind, announce", [
     ("0.0.0.0 ::", "{host}"), ("* -::*", "cache-{index}.test"), ("127.0.0.1 ::*", "{host}")])
 def test_the_bus_is_open_at_an_announced_ipv6_address(bind, announce):
@@ -134,6 +141,14 @@ def test_the_bus_is_open_at_an_announced_ipv6_address(bind, announce):
             assert cluster[1].ask("MSET", *(word for key in KEYS for word in (key, 1))) == b"OK"
             assert bus_is_open(cluster[0], "10.77.0.1") == (not bind.startswith("127."))
             assert "this node announces" not in cluster[0].log()
+
+
+def test_a_bus_on_ipv4_on_a_machine_with_only_ipv6_gets_a_warning(check):
+    with Lan(IPV6[:2]) as lan:
+        output = check(lan.machines[1], "--bind", "* -::*", "--join", "[fd77::1]:7001")
+        assert "set --announce fd77::2," in output, output
+        with LanCluster(lan, ["--bind", "* -::*", "--announce", "{host}"]) as cluster:
+            assert announced(cluster) == ["fd77::1", "fd77::2"]
 
 
 def test_an_ipv6_address_beside_a_bus_on_ipv4_gets_a_warning(check):
