@@ -8,14 +8,19 @@
 
 #include "base/bytes.h"
 
+#define NAME_OF_NODE "torc-node"
+#define NAME_OF_RING_TOOL "torc-ring"
+
 /* A node compares these byte by byte. HELLO needs no permission. */
-#define HELLO_OF_NODE "*4\r\n$5\r\nHELLO\r\n$1\r\n2\r\n$7\r\nSETNAME\r\n$9\r\ntorc-node\r\n"
-#define HELLO_OF_RING_TOOL "*4\r\n$5\r\nHELLO\r\n$1\r\n2\r\n$7\r\nSETNAME\r\n$9\r\ntorc-ring\r\n"
+#define HELLO_OF_NODE "*4\r\n$5\r\nHELLO\r\n$1\r\n2\r\n$7\r\nSETNAME\r\n$9\r\n" NAME_OF_NODE "\r\n"
+#define HELLO_OF_RING_TOOL                                                                         \
+    "*4\r\n$5\r\nHELLO\r\n$1\r\n2\r\n$7\r\nSETNAME\r\n$9\r\n" NAME_OF_RING_TOOL "\r\n"
 
 #define TOO_MANY_CLIENTS "ERR max number of clients reached"
 
 /* True if a node closes the connection after this error. torc-ring then takes the error for the
- * reply to the command after the HELLO. It drops any other reply to the HELLO, NOAUTH too. */
+ * reply to the command after the HELLO. It drops any other reply to the HELLO, also the
+ * NOAUTH of a node up to 0.7.0. */
 static inline bool error_refuses_connection(struct bytes error)
 {
     return bytes_begin_with(error, BYTES_LITERAL(TOO_MANY_CLIENTS)) ||

@@ -1,4 +1,5 @@
 /* AUTH and HELLO. A login that cannot be decided yet waits on a timer; no thread waits for it. */
+#include "base/own_clients.h"
 #include "node/access/access.h"
 #include "node/access/identity.h"
 #include "node/access/login.h"
@@ -9,6 +10,7 @@
 #include "node/requests/replies/async_reply.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #define RETRY_SECONDS 0.05
 #define THROTTLED_WAIT_MS 2000
@@ -148,6 +150,14 @@ void auth_command(struct call *call)
     }
 }
 
+/* Torc's own clients name themselves before they log in. A NOAUTH would count as an error, and look
+ * like a program that lacks the password. */
+static bool names_own_client(const struct hello *hello)
+{
+    return hello->protocol == 2 &&
+           (strcmp(hello->name, NAME_OF_NODE) == 0 || strcmp(hello->name, NAME_OF_RING_TOOL) == 0);
+}
+
 void hello_command(struct call *call)
 {
     struct login_attempt attempt = {.is_hello = true};
@@ -156,6 +166,10 @@ void hello_command(struct call *call)
     }
     if (attempt.hello.user_index > 0) {
         log_in(call, attempt, call->argv + attempt.hello.user_index);
+    } else if (call->session->anonymous && names_own_client(&attempt.hello)) {
+        if (connection_set_name(call, bytes_of(attempt.hello.name))) {
+            reply_ok(call->reply); /* the details of the server need a login */
+        }
     } else if (call->session->anonymous) {
         reply_error(call->reply,
                     "NOAUTH HELLO must be called with the client already authenticated, otherwise "

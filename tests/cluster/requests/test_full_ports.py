@@ -163,16 +163,27 @@ def test_the_name_grants_no_right(stack):
     fill(node, stack)
     for name in ("torc-ring", "torc-node"):
         with Raw(node.port) as named:
-            assert code(named.attempt("HELLO", 2, "SETNAME", name)) == "NOAUTH"
+            assert named.command("HELLO", 2, "SETNAME", name) == b"OK"
+            assert code(named.attempt("HELLO", 2, "SETNAME", "other")) == "NOAUTH"
             for words in (["GET", "key"], ["TORC.VIEW"], ["INFO", "torc"]):
                 assert code(named.attempt(*words)) == "NOAUTH"
             assert named.command("AUTH", "reader", "pw") == b"OK"
             assert code(named.attempt("CONFIG", "SET", "clients-max", 100)) == "NOPERM"
     with Raw(node.port) as operator:  # as in the runbook
-        operator.attempt(*HELLO)
+        operator.command(*HELLO)
         assert operator.command("AUTH", "default", "pw") == b"OK"
         assert operator.command("CONFIG", "SET", "clients-max", 100) == b"OK"
     assert node.ask("PING") == b"PONG"
+
+
+def test_the_name_is_no_error_before_a_login(keys, stack):
+    """An operator would take a NOAUTH in the figures for a program that lacks the password."""
+    cluster, options = set_up("all", keys)
+    stack.enter_context(cluster)
+    exit_code, out, err = ring_tool.run_at(ring_tool.address(cluster[0]), "status", *options)
+    assert exit_code in (ring_tool.WELL, ring_tool.PROBLEM), (out, err)
+    for node in cluster.nodes:
+        assert b"NOAUTH" not in node.ask("INFO", "errorstats")
 
 
 def test_the_reserved_places_are_few_and_come_back(new_cluster, stack):
