@@ -577,9 +577,11 @@ static void write_torc(struct buf *out, struct node *node, const struct call *ca
                       "commands_to_other_zones:%llu\r\n"
                       "bytes_to_other_zones:%llu\r\n"
                       "min_replicas_to_write:%u\r\n"
-                      "slow_node_ms:%u\r\n",
+                      "slow_node_ms:%u\r\n"
+                      "replace_after:%u\r\n",
                       STAT(node, commands_to_other_zones), STAT(node, bytes_to_other_zones),
-                      config_min_replicas(config), atomic_load(&config->slow_node_ms));
+                      config_min_replicas(config), atomic_load(&config->slow_node_ms),
+                      atomic_load(&config->replace_after_s));
     info_write_log_stats(out, node);
 }
 

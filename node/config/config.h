@@ -101,7 +101,6 @@ struct config {
     bool only_checks;         /* --check-config: the node does not start, and changes no file */
     unsigned log_format;      /* enum log_format */
     uint32_t lease_ms;        /* default 2000; the cluster has its founder's value */
-    uint32_t replace_after_s; /* default 600; 0 = never */
     uint32_t leave_timeout_s; /* default 30 */
     enum config_acks acks;
     bool bootstrap;         /* the first node of `join` founds the cluster if there is none */
@@ -159,6 +158,7 @@ struct config {
     _Atomic uint32_t min_replicas_lag_s; /* likewise; default 10 */
     _Atomic uint32_t slow_node_ms; /* see ring/membership/probes.h; default 50; 0 = only report */
     _Atomic int slow_node_exclude; /* enum slow_node_exclude; default auto */
+    _Atomic uint32_t replace_after_s;         /* default 600; 0 = never */
     _Atomic uint32_t snapshot_every_s;        /* default 300; 0 = never */
     _Atomic uint32_t batch_wait_us;           /* see os/pacing.h; default 200; 0 = never */
     _Atomic uint32_t busy_reply_threshold_ms; /* see script_run.h; default 5000; 0 = never */

@@ -435,9 +435,12 @@ static const struct config_option options[] = {
      .argument = "SECONDS",
      .group = CONFIG_GROUP_CLUSTER,
      .kind = CONFIG_INTEGER,
-     .storage = STORE_U32,
+     .storage = STORE_ATOMIC_U32,
      AT(replace_after_s),
      .max = 31536000,
+     .changeable = true,
+     .shared = true,
+     .level = 8,
      .initial = "600",
      .help = "a node down for so long is replaced: the others rebuild its copies; 0 is never "
              "(default 600)"},

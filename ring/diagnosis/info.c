@@ -86,6 +86,7 @@ static const struct {
     {"min_replicas_to_write:", AT(min_replicas)},
     {"slow_node_ms:", AT(slow_node_ms)},
     {"slow_node_copies_min:", AT(slow_node_copies_min)},
+    {"replace_after:", AT(replace_after_s)},
     {"total_system_memory:", AT(machine_bytes)},
     {"container_memory:", AT(container_bytes)},
     {"transaction_calls:", AT(transaction_calls)},

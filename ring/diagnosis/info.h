@@ -62,6 +62,7 @@ struct node_info {
     uint64_t min_replicas;         /* --min-replicas-to-write */
     uint64_t slow_node_ms;         /* --slow-node-ms */
     uint64_t slow_node_copies_min; /* that --slow-node-exclude leaves to each slot; 0 = all */
+    uint64_t replace_after_s;      /* --replace-after; 0 = never */
     uint64_t rate_limit;           /* bytes a second of its migrations; 0 = none */
     uint64_t removal_stalled;      /* 1: some node has long waited to be drained */
     uint64_t threads, clients, clients_max;

@@ -406,6 +406,23 @@ struct set_aside_policy summary_policy(const struct summary *summary)
     return policy;
 }
 
+uint64_t summary_replace_after_s(const struct summary *summary)
+{
+    uint64_t shortest = INFO_UNKNOWN;
+    bool is_known = false;
+    for (size_t i = 0; i < summary->view->node_count; i++) {
+        const struct node_info *info = &summary->nodes[i].info;
+        if (!info->answers || info->replace_after_s == INFO_UNKNOWN) {
+            continue;
+        }
+        is_known = true;
+        if (info->replace_after_s > 0 && info->replace_after_s < shortest) {
+            shortest = info->replace_after_s;
+        }
+    }
+    return is_known && shortest == INFO_UNKNOWN ? 0 : shortest;
+}
+
 static uint64_t counter_at(const struct node_info *info, size_t offset)
 {
     return *(const uint64_t *)((const char *)info + offset);

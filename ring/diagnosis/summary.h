@@ -112,6 +112,10 @@ size_t summary_find_tenant(const struct summary *summary, const char *name);
 /* After all nodes were asked. 0 or TORC_ENOMEM. */
 int summary_judge(struct summary *summary) TORC_MUST_USE;
 
+/* The --replace-after of the nodes that tell it. Until CONFIG SET they may differ, and any of them
+ * may be the voter that proposes, so this is the shortest. 0 = never; or INFO_UNKNOWN. */
+uint64_t summary_replace_after_s(const struct summary *summary);
+
 /* Counts the slots that the running ring change moves, and those that have moved already. Zeros if
  * no change is under way. */
 struct change_progress summary_progress(const struct view *view);

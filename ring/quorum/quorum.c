@@ -551,6 +551,11 @@ void quorum_set_policy(struct quorum *quorum, struct set_aside_policy policy)
                                                .min_replicas = set_aside_replicas_needed(policy)};
 }
 
+void quorum_set_replace_after(struct quorum *quorum, uint64_t replace_after_ms)
+{
+    quorum->replace_after_ms = replace_after_ms;
+}
+
 void quorum_abstain(struct quorum *quorum)
 {
     quorum->vote_at_ms = UINT64_MAX;

@@ -35,8 +35,7 @@ struct quorum_options {
     struct node_id self;
     uint64_t incarnation;
     uint64_t seed;
-    uint64_t replace_after_ms; /* 0 = never */
-    uint16_t level;            /* of this software: see ring/feature_level.h */
+    uint16_t level; /* of this software: see ring/feature_level.h */
     /* After a start, a voter with stored votes gives none for so long. If its state directory was
      * copied, the others have heard both processes by then, and heed only the later one. */
     uint32_t vote_wait_ms;
@@ -106,6 +105,9 @@ bool quorum_offer(struct quorum *quorum, const struct view *view, uint64_t now_m
 int quorum_set_report(struct quorum *quorum, const struct quorum_report *report) TORC_MUST_USE;
 /* What this node's options allow for slow nodes. The voters follow the most careful member. */
 void quorum_set_policy(struct quorum *quorum, struct set_aside_policy policy);
+/* This voter proposes to replace a node that has been down or excluded for so long, counted from
+ * the beginning of its absence. 0 = never, as at the start. */
+void quorum_set_replace_after(struct quorum *quorum, uint64_t replace_after_ms);
 /* Writes both sides of the accusations that this node has made or heard and that need witnesses.
  * Returns how many ids; some may repeat, or be this node's. */
 size_t quorum_suspects(const struct quorum *quorum, struct node_id *out, size_t count_max);

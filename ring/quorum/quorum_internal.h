@@ -66,6 +66,7 @@ struct quorum {
     struct node_id too_slow; /* see set_aside_excludes */
     uint64_t judged_ms;      /* when that was last looked at */
     struct set_aside_policy policy;
+    uint64_t replace_after_ms; /* 0 = never */
 
     struct node_id prefer, forget; /* proposals of this node; zero = none */
     struct ring_proposal ring;     /* the same; owned */

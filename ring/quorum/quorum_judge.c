@@ -274,7 +274,7 @@ static struct view *next_view(struct quorum *quorum, const struct member_fact *f
                                      .states = states,
                                      .facts = facts,
                                      .fact_count = fact_count,
-                                     .replace_after_ms = quorum->options.replace_after_ms,
+                                     .replace_after_ms = quorum->replace_after_ms,
                                      .policy = quorum_common_policy(quorum),
                                      .prefer = proposal(&quorum->asked_prefer),
                                      .forget = proposal(&quorum->asked_forget),

@@ -264,7 +264,6 @@ void sim_start(struct sim_node *node)
         .incarnation = node->incarnation,
         .level = node->level,
         .seed = prng_next(&cluster->network.prng),
-        .replace_after_ms = cluster->setup.replace_after_ms,
         .break_lease_wait = variant == VARIANT_LEASE_WAIT,
         .break_promise_not_kept = variant == VARIANT_PROMISE_NOT_KEPT,
         .break_renew_after_accept = variant == VARIANT_RENEW_AFTER_ACCEPT,
@@ -277,6 +276,7 @@ void sim_start(struct sim_node *node)
     if (node->quorum == NULL) {
         abort();
     }
+    quorum_set_replace_after(node->quorum, cluster->setup.replace_after_ms);
     view_release(view);
     start_gossip(node);
     start_data(node);

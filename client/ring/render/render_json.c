@@ -124,6 +124,8 @@ json_t *render_status_json(const struct summary *summary)
                            json_pack("{s:s, s:o}", "persist",
                                      persist_mode_name((enum persist_mode)view->persistence.mode),
                                      "persist_age_ms", json_parts_count(summary->persist_age_ms)));
+    more = json_parts_join(more, json_pack("{s:o}", "replace_after_seconds",
+                                           json_parts_count(summary_replace_after_s(summary))));
     more = json_parts_join(more, render_groups_json(view));
     more = json_parts_join(more, json_pack("{s:o}", "pins", pins_json(view)));
     more = json_parts_join(

@@ -110,7 +110,7 @@ static void write_absence(const struct history *history, size_t index, struct bu
         out, "down%zu:id=%s,since_ms=%" PRIu64 ",seconds=%" PRIu64 ",seen=%d,replace_after=%u\r\n",
         index, naming_id(&absence->id).text, absence->since_wall_ms,
         (clock_monotonic_ms() - absence->since_ms) / 1000, absence->was_seen,
-        absence->is_replaced ? history->thread->node->config.replace_after_s : 0);
+        absence->is_replaced ? atomic_load(&history->thread->node->config.replace_after_s) : 0);
 }
 
 void history_write(struct history *history, struct buf *out)

@@ -512,9 +512,7 @@ int quorum_driver_start(struct quorum_driver *driver, const struct view *view, s
                                      .incarnation = node->incarnation,
                                      .level = FEATURE_LEVEL,
                                      .seed = prng_next(&driver->thread->prng),
-                                     .vote_wait_ms = VOTE_WAIT_MS,
-                                     .replace_after_ms =
-                                         (uint64_t)node->config.replace_after_s * 1000};
+                                     .vote_wait_ms = VOTE_WAIT_MS};
     driver->thread->quorum = quorum_create(&options, view, durable, clock_lease_ms());
     if (driver->thread->quorum == NULL) {
         log_error(&node->log, "out of memory for the quorum");

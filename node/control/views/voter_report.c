@@ -207,6 +207,9 @@ void voter_report_update(struct voter_report *report, uint64_t now_ms)
         persistence_files_are_needed(report->thread->node->persistence);
     quorum_set_policy(report->thread->quorum,
                       troubles_policy(report->thread->node, quorum_view(report->thread->quorum)));
+    quorum_set_replace_after(
+        report->thread->quorum,
+        1000 * (uint64_t)atomic_load(&report->thread->node->config.replace_after_s));
     if (quorum_set_report(report->thread->quorum, &told) != TORC_OK) {
         log_warning(&report->thread->node->log, "out of memory for the report to the voters");
     }

@@ -20,12 +20,10 @@ static void begin_with(struct net *net, size_t count, uint8_t copies, uint64_t r
     view->copies = copies;
     ck_assert_int_eq(view_seal(view), 0);
     for (size_t i = 0; i < count; i++) {
-        const struct quorum_options options = {.self = id_of(i),
-                                               .incarnation = 10,
-                                               .level = FEATURE_LEVEL,
-                                               .seed = i + 1,
-                                               .replace_after_ms = replace_after_ms};
+        const struct quorum_options options = {
+            .self = id_of(i), .incarnation = 10, .level = FEATURE_LEVEL, .seed = i + 1};
         net->nodes[i] = quorum_create(&options, view, (struct bytes){NULL, 0}, net->now_ms);
+        quorum_set_replace_after(net->nodes[i], replace_after_ms);
         net->reports[i] = (struct quorum_report){.slow = accused[i], .findings = findings[i]};
         net->facts[net->fact_count++] =
             (struct member_fact){.node = view->nodes[i], .level = FEATURE_LEVEL};

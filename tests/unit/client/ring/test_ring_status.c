@@ -727,6 +727,33 @@ START_TEST(an_excluded_node_is_not_called_down)
 }
 END_TEST
 
+START_TEST(shows_the_shortest_replace_after_while_a_node_is_down)
+{
+    static const struct {
+        const char *first, *second, *shown;
+    } cases[] = {{"replace_after:0", "replace_after:0", "0: a node that is down is never replaced"},
+                 {"replace_after:0", "replace_after:600", "600: a node is replaced once it is"},
+                 {"replace_after:7200", "replace_after:600", "600: "},
+                 {"", "replace_after:7200", "7200: "},
+                 {"", "", NULL}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        char info[100];
+        begin(made_view(3, 3, 2, 3));
+        for (size_t node = 0; node < 2; node++) {
+            (void)snprintf(info, sizeof(info), "used_memory:1\r\n%s\r\n",
+                           node == 0 ? cases[i].first : cases[i].second);
+            summary_read_info(&summary, node, bytes_of(info));
+        }
+        const char *line = strstr(render(false), "\nreplace-after ");
+        ck_assert_int_eq(line != NULL, cases[i].shown != NULL);
+        if (line != NULL) {
+            shown_expect(line, cases[i].shown);
+        }
+        end();
+    }
+}
+END_TEST
+
 START_TEST(says_which_option_keeps_a_slow_node_in)
 {
     begin_with_slow_node(NODE_UP, false);
@@ -756,6 +783,7 @@ int main(void)
     TCase *tests = tcase_create("ring_status");
     tcase_add_test(tests, warns_of_a_node_that_is_set_aside);
     tcase_add_test(tests, an_excluded_node_is_not_called_down);
+    tcase_add_test(tests, shows_the_shortest_replace_after_while_a_node_is_down);
     tcase_add_test(tests, says_which_option_keeps_a_slow_node_in);
     tcase_add_test(tests, advises_to_drain_a_slow_node_whose_copies_are_needed);
     tcase_add_test(tests, counts_a_healthy_cluster);
