@@ -94,7 +94,22 @@ static json_t *warnings_json(const struct findings *findings)
     return texts;
 }
 
-json_t *render_status_json(const struct summary *summary)
+static json_t *pins_with_contents_json(const struct view *view, const struct pin_contents *contents)
+{
+    json_t *pins = json_array();
+    for (size_t i = 0; i < view->pins_target.count; i++) {
+        const struct pin *pin = &view->pins_target.items[i];
+        const struct bytes tag = pin_contents_tag(&contents[i]);
+        json_t *more =
+            json_pack("{s:o, s:o}", "bytes",
+                      json_parts_count(contents[i].has_size ? contents[i].bytes : INFO_UNKNOWN),
+                      "sample_tag", tag.size > 0 ? text_json(tag) : json_null());
+        pins = json_parts_append(pins, json_parts_join(pin_json(view, pin), more));
+    }
+    return pins;
+}
+
+json_t *render_status_json(const struct summary *summary, const struct pin_contents *contents)
 {
     const struct view *view = summary->view;
     json_t *nodes = json_array();
@@ -127,7 +142,8 @@ json_t *render_status_json(const struct summary *summary)
     more = json_parts_join(more, json_pack("{s:o}", "replace_after_seconds",
                                            json_parts_count(summary_replace_after_s(summary))));
     more = json_parts_join(more, render_groups_json(view));
-    more = json_parts_join(more, json_pack("{s:o}", "pins", pins_json(view)));
+    more =
+        json_parts_join(more, json_pack("{s:o}", "pins", pins_with_contents_json(view, contents)));
     more = json_parts_join(
         more, json_pack("{s:o, s:I, s:o}", "zones", zones_json(summary), "refill_slots_left",
                         (json_int_t)summary->refill_slots, "refill_seconds_left",

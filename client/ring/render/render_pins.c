@@ -3,6 +3,9 @@
 #include "ring/view/naming.h"
 #include "ring/view/view_pins.h"
 
+#define OWNERS_COLUMN 12 /* the width of the slot and the state */
+#define BYTES_WIDTH 5
+
 /* "slot 5150", or "slot 5150 (key group jobs)". */
 static void append_slot(struct buf *out, const struct view *view, uint16_t slot)
 {
@@ -24,8 +27,41 @@ static void append_owners(struct buf *out, const struct view *view, const uint16
     buf_append_text(out, "\n");
 }
 
+/* " {tag}", cut to `width` columns. The tag is a user's text, so it is escaped. */
+static void append_tag(struct buf *out, struct bytes tag, size_t width)
+{
+    struct buf text = {0};
+    cells_key(&text, tag);
+    const size_t room = width - (sizeof(" {}") - 1);
+    const bool is_cut = buf_size(&text) > room;
+    buf_append_text(out, " {");
+    buf_append(out, buf_head(&text), is_cut ? room - 1 : buf_size(&text));
+    buf_append_text(out, is_cut ? "~}" : "}");
+    out->failed = out->failed || text.failed;
+    buf_deinit(&text);
+}
+
+/* The keys of a group are in its slot whatever their tags, so its name takes the tag's place. */
+static void append_contents(struct buf *out, const struct view *view, const struct pin *pin,
+                            const struct pin_contents *contents)
+{
+    char bytes[CELL_SIZE] = "?";
+    if (contents->has_size) {
+        cells_number(bytes, (double)contents->bytes, 1024);
+    }
+    buf_append_format(out, " %*s", BYTES_WIDTH, bytes);
+    const char *group = naming_group_in(view, pin->slot);
+    if (group != NULL) {
+        buf_append_format(out, " (%s)", group);
+    } else if (contents->tag_size > 0) {
+        const size_t column =
+            OWNERS_COLUMN + (size_t)pin->owner_count * (1 + NAMING_SHORT_ID_SIZE) + 1 + BYTES_WIDTH;
+        append_tag(out, pin_contents_tag(contents), RENDER_WIDTH - column);
+    }
+}
+
 static void render_pin(struct buf *out, const struct view *view, const struct pin *pin,
-                       struct look look)
+                       const struct pin_contents *contents, struct look look)
 {
     const char *why_idle = view_pins_why_idle(view_pins_state(view, pin));
     const char *state = why_idle != NULL                 ? "idle"
@@ -37,27 +73,25 @@ static void render_pin(struct buf *out, const struct view *view, const struct pi
     for (size_t rank = 0; rank < pin->owner_count; rank++) {
         buf_append_format(out, " %s", naming_short_id(&pin->owners[rank]).text);
     }
-    const char *group = naming_group_in(view, pin->slot);
-    if (group != NULL) {
-        buf_append_format(out, " (%s)", group);
-    }
+    append_contents(out, view, pin, contents);
     buf_append_text(out, "\n");
     if (why_idle != NULL) {
         buf_append_format(out, "%13s%s\n", "", why_idle);
     }
 }
 
-void render_pins(struct buf *out, const struct view *view, struct look look)
+void render_pins(struct buf *out, const struct view *view, const struct pin_contents *contents,
+                 struct look look)
 {
     const struct pins *pins = &view->pins_target;
     if (pins->count == 0) {
         return;
     }
-    buf_append_format(out, "\n%s slot state  pins, %zu of %d: primary, replicas (key group)%s\n",
-                      cells_colour(look, COLOUR_BOLD), pins->count, PINS_MAX,
-                      cells_colour(look, COLOUR_NONE));
+    buf_append_format(
+        out, "\n%s slot state  pins, %zu of %d: primary, replicas, bytes, (key group) or {tag}%s\n",
+        cells_colour(look, COLOUR_BOLD), pins->count, PINS_MAX, cells_colour(look, COLOUR_NONE));
     for (size_t i = 0; i < pins->count; i++) {
-        render_pin(out, view, &pins->items[i], look);
+        render_pin(out, view, &pins->items[i], &contents[i], look);
     }
 }
 

@@ -6,11 +6,13 @@
 #define TORC_CLIENT_RING_RENDER_PINS_H
 
 #include "base/buf.h"
+#include "client/ring/model/pin_contents.h"
 #include "client/ring/model/proposal.h"
 #include "client/ring/shared/cells.h"
 
-/* The pins of the target ring; nothing if it has none. */
-void render_pins(struct buf *out, const struct view *view, struct look look);
+/* The pins of the target ring; nothing if it has none. `contents` has an entry for each. */
+void render_pins(struct buf *out, const struct view *view, const struct pin_contents *contents,
+                 struct look look);
 
 /* For each slot whose pin changes: its owners before and after. `next` is the view in which a
  * planned change has begun. */

@@ -331,7 +331,8 @@ static void render_head(struct buf *out, const struct summary *summary, struct l
     }
 }
 
-void render_status(struct buf *out, const struct summary *summary, struct look look)
+void render_status(struct buf *out, const struct summary *summary,
+                   const struct pin_contents *contents, struct look look)
 {
     const struct view *view = summary->view;
     const struct columns columns = measure_columns(summary);
@@ -362,7 +363,7 @@ void render_status(struct buf *out, const struct summary *summary, struct look l
     free(order);
     render_totals(out, summary, &columns, look);
     render_zones(out, summary, look);
-    render_pins(out, view, look);
+    render_pins(out, view, contents, look);
     const struct findings *findings = &summary->findings; /* notices rank last */
     if (findings->count > 0 && findings->items[findings->count - 1].severity == SEVERITY_NOTICE) {
         buf_append_text(out, "\n");

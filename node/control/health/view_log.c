@@ -7,6 +7,7 @@
 #include <inttypes.h>
 
 #define WEIGHTS_SHOWN_MAX 3
+#define PINS_SHOWN_MAX 4
 
 struct log_event view_log_event(const struct view *before, const struct view *view,
                                 enum log_event_kind kind, enum log_level level)
@@ -42,15 +43,6 @@ static void log_members(const struct log *log, const struct view *before, const 
     }
 }
 
-static size_t count_new_pins(const struct view *view)
-{
-    size_t count = 0;
-    for (size_t i = 0; i < view->pins_target.count; i++) {
-        count += view_pins_is_new(view, &view->pins_target.items[i]);
-    }
-    return count;
-}
-
 static void log_deleted_pins(const struct log *log, const struct view *before,
                              const struct view *view)
 {
@@ -68,6 +60,41 @@ static void log_deleted_pins(const struct log *log, const struct view *before,
     }
 }
 
+/* Says what the target ring does with the slot. */
+static void describe_pin(const struct view *view, uint16_t slot, struct buf *out)
+{
+    const struct pin *pin = pins_find(&view->pins_target, slot);
+    const char *group = naming_group_in(view, slot);
+    buf_append_format(out, "; slot %u", slot);
+    if (group != NULL) {
+        buf_append_format(out, " (key group %s)", group);
+    }
+    buf_append_text(out, pin == NULL ? " is unpinned" : " is pinned to");
+    for (size_t rank = 0; pin != NULL && rank < pin->owner_count; rank++) {
+        buf_append_format(out, " %s", naming_short_id(&pin->owners[rank]).text);
+    }
+}
+
+static void describe_pin_changes(const struct view *view, struct buf *out)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < view->pins_target.count; i++) {
+        const struct pin *pin = &view->pins_target.items[i];
+        if (view_pins_is_new(view, pin) && count++ < PINS_SHOWN_MAX) {
+            describe_pin(view, pin->slot, out);
+        }
+    }
+    for (size_t i = 0; i < view->pins_current.count; i++) {
+        const uint16_t slot = view->pins_current.items[i].slot;
+        if (pins_find(&view->pins_target, slot) == NULL && count++ < PINS_SHOWN_MAX) {
+            describe_pin(view, slot, out);
+        }
+    }
+    if (count > PINS_SHOWN_MAX) {
+        buf_append_format(out, "; and the pins of %zu more", count - PINS_SHOWN_MAX);
+    }
+}
+
 static void describe_change(const struct view *view, struct buf *out)
 {
     size_t count = 0;
@@ -75,10 +102,7 @@ static void describe_change(const struct view *view, struct buf *out)
     if (view_target_copies(view) != view->copies) {
         buf_append_format(out, "; copies: %u to %u", view->copies, view_target_copies(view));
     }
-    if (!pins_equal(&view->pins_current, &view->pins_target)) {
-        buf_append_format(out, "; pins: %zu to %zu (%zu new or changed)", view->pins_current.count,
-                          view->pins_target.count, count_new_pins(view));
-    }
+    describe_pin_changes(view, out);
     for (size_t i = 0; i < view->node_count; i++) {
         const struct view_node *member = &view->nodes[i];
         if (member->weight_target != member->weight_current && count++ < WEIGHTS_SHOWN_MAX) {

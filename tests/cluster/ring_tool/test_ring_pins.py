@@ -1,6 +1,7 @@
 """torc-ring move, unpin and rebalance --pin: pins place single slots."""
 
 import json
+import re
 
 import pytest
 
@@ -70,6 +71,8 @@ def test_slots_move_under_load_and_come_back(new_cluster):
         assert "nothing to do" in well(cluster, "move", "group", "jobs", address(before[jobs][1]), "--yes")
 
         pins = pinned(cluster[1])
+        assert [pin.pop("sample_tag") for _, pin in sorted(pins.items())].count("cart") == 1
+        assert all(pin.pop("bytes") > 0 for pin in pins.values())
         assert pins[jobs] == {"slot": jobs, "group": "jobs", "nodes": list(map(id_of, before[jobs][::-1])),
                               "idle": False, "why_idle": None, "moving": False}
         assert json.loads(fetch(cluster[2], "/view"))["pins"] == list(pins.values())
@@ -87,7 +90,27 @@ def test_slots_move_under_load_and_come_back(new_cluster):
         assert not history.errors_since(0)
     history.check()
     assert cluster[0].client().exists(*numbered("q:", 100)) == 100
-    cluster[0].wait_for_log("pins: 1 to 2 (1 new or changed)")
+    owners = " ".join(id_of(node)[:8] for node in before[jobs][::-1])
+    cluster[0].wait_for_log(f"slots begin to move; slot {jobs} (key group jobs) is pinned to {owners}")
+    assert f"slot {cart} is unpinned" in " ".join(well(cluster, "events").split())
+
+
+def test_status_shows_what_a_pin_holds_to_those_who_may_see_it(new_cluster):
+    cluster = new_cluster(2, ONE_WORKER)
+    slot = slot_of("cart")
+    fill(cluster[0], [*numbered("{cart}", 300), "cart"])
+    change(cluster, "move", "slot", slot, address(owners_of(cluster)[slot][1]))
+    (_, stats), = ok(cluster.primary("cart"), "CLUSTER", "SLOT-STATS", "SLOTSRANGE", slot, slot)
+    size = pairs(stats)[b"memory-bytes"]
+    assert re.search(rf"{slot} pinned \w+ \w+ +\d+k {{cart}}\n", well(cluster, "status"))
+
+    for rules, expected in (("+@all", (size, "cart")), ("+@all -cluster|getkeysinslot", (size, None)),
+                            ("+info +command +torc.view", (None, None))):
+        ok(cluster[0], "ACL", "SETUSER", "watcher", "reset", "on", ">secret", "~*", *rules.split())
+        cluster.settle()
+        shown = well(cluster, "status", "--json", "--user", "watcher", "--password", "secret")
+        pin, = json.loads(shown)["pins"]
+        assert (pin["bytes"], pin["sample_tag"]) == expected
 
 
 @pytest.mark.long

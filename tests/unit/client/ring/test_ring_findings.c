@@ -45,7 +45,7 @@ static void begin(unsigned count, unsigned answering)
 static const char *render(void)
 {
     ck_assert_int_eq(summary_judge(&summary), 0);
-    render_status(&text, &summary, (struct look){0});
+    render_status(&text, &summary, NULL, (struct look){0});
     return shown_text(&text);
 }
 

@@ -31,7 +31,7 @@ static void begin(struct view *made)
 static const char *render(bool colour)
 {
     ck_assert_int_eq(summary_judge(&summary), 0);
-    render_status(&text, &summary, (struct look){.colour = colour});
+    render_status(&text, &summary, NULL, (struct look){.colour = colour});
     return shown_text(&text);
 }
 
@@ -134,7 +134,7 @@ START_TEST(says_how_many_slots_wait_for_a_node)
     view_release(made);
     begin(down);
     shown_expect(render(false), " slots wait for node 02ab0000 (n2:7002), which is down\n");
-    json_t *json = render_status_json(&summary);
+    json_t *json = render_status_json(&summary, NULL);
     json_t *node = json_array_get(json_object_get(json, "nodes"), 1);
     json_t *waits = json_object_get(node, "slots_that_wait_for_it");
     ck_assert_int_eq(json_integer_value(json_object_get(waits, "to_be_served")),
@@ -526,7 +526,7 @@ START_TEST(many_nodes_fit_and_are_in_order)
     begin_answered(made);
     for (int unicode = 0; unicode < 2; unicode++) {
         ck_assert_int_eq(summary_judge(&summary), 0);
-        render_status(&text, &summary, (struct look){.unicode = unicode != 0});
+        render_status(&text, &summary, NULL, (struct look){.unicode = unicode != 0});
         const char *shown = shown_text(&text);
         shown_expect_fits(shown);
         const char *third = strstr(shown, "zone-3");
@@ -593,7 +593,7 @@ START_TEST(json_of_the_status)
     begin(made_view(3, 3, 2, 2));
     info_read(&summary.nodes[1].info, BYTES_LITERAL(""));
     ck_assert_int_eq(summary_judge(&summary), 0);
-    json_t *json = render_status_json(&summary);
+    json_t *json = render_status_json(&summary, NULL);
     ck_assert_ptr_nonnull(json);
     ck_assert_str_eq(json_string_value(json_object_get(json, "cluster")), "made");
     ck_assert_int_eq(json_integer_value(json_object_get(json, "epoch")), 3);
@@ -665,7 +665,7 @@ START_TEST(key_groups_are_shown_while_they_change)
     shown_expect(shown, " yes  'a b'\n  one-prefix-");
     shown_expect(shown, "\nkey groups: jobs\nthe key group jobs is changing (step: switch)\n");
     shown_expect_fits(shown);
-    json_t *json = render_status_json(&summary);
+    json_t *json = render_status_json(&summary, NULL);
     const json_t *change = json_object_get(json, "group_change");
     ck_assert_str_eq(json_string_value(json_object_get(change, "step")), "switch");
     ck_assert_uint_eq(json_array_size(json_object_get(change, "prefixes")), 2);
@@ -703,7 +703,7 @@ START_TEST(warns_of_a_node_that_is_set_aside)
                "         well for 10 s\n"
                "         Check its link and its CPU: `torc-ring links` shows the delays.\n");
     shown_expect_fits(shown);
-    json_t *json = render_status_json(&summary);
+    json_t *json = render_status_json(&summary, NULL);
     json_t *nodes = json_object_get(json, "nodes");
     json_t *trouble = json_object_get(json_array_get(nodes, 1), "trouble");
     ck_assert(json_is_null(json_object_get(json_array_get(nodes, 0), "trouble")));
