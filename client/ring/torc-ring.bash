@@ -109,7 +109,7 @@ _torc_ring() {
         [ -n "$action" ] || choices='key group slot'
     elif [ "$change" = copies ]; then
         [ -n "$node" ] || choices='1 2 3 4'
-    elif [ -n "$change" ] && [[ -z $node || ! $change =~ ^(weight|move)$ ]] && [ -n "$servers${TORC_SERVER:-}" ]; then
+    elif [ -n "$change" ] && [[ -z $node || $change != weight ]] && [ -n "$servers${TORC_SERVER:-}" ]; then
         choices=$(_torc_ring_nodes ${servers:+-s "$servers"} "${login[@]}")
     fi
     mapfile -t COMPREPLY < <(compgen -W "$choices" -- "$current")

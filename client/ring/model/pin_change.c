@@ -4,6 +4,7 @@
 #include "client/ring/shared/node_name.h"
 #include "ring/view/naming.h"
 #include "ring/view/view_pins.h"
+#include "ring/view/view_places.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -76,21 +77,59 @@ static const struct view_node *find_preferred_replica(const struct view *view,
     return NULL;
 }
 
-static int pin_to(struct pins *pins, const struct view *view, uint16_t slot, size_t node,
-                  char error[RING_ERROR_SIZE])
+void pin_change_make_primary(const struct view *view, uint16_t *owners, size_t count, size_t node)
 {
-    uint16_t owners[COPIES_MAX];
-    const size_t count = view_owners_placed(view, slot, owners);
-    assert(count > 0); /* the node has a weight */
+    assert(count > 0);
     owners[find_rank_to_take(view, owners, count, node)] = owners[0];
     owners[0] = (uint16_t)node;
-    const struct pin pin = view_pins_make(view, slot, owners, count);
-    const struct view_node *preferred = find_preferred_replica(view, owners, count);
-    if (preferred == NULL && view_pins_is_needless(view, &pin)) {
-        pins_remove(pins, slot);
+}
+
+/* A replica that stays one may be in any state, since it gets no data. */
+static int check_fitness(const struct view *view, uint16_t slot, size_t rank, size_t node,
+                         char error[RING_ERROR_SIZE])
+{
+    uint16_t present[COPIES_MAX];
+    const size_t count = places_of_ring(places_current_ring(view), slot, present);
+    const char *why = pin_change_why_unfit(&view->nodes[node]);
+    if (why == NULL || (rank > 0 && view_list_has(present, count, (int)node))) {
         return TORC_OK;
     }
-    if (!pins_put(pins, &pin)) {
+    (void)snprintf(error, RING_ERROR_SIZE, "move: node %s %s, so it cannot be %s",
+                   naming_short_id(&view->nodes[node].id).text, why,
+                   rank == 0 ? "the primary" : "a new replica");
+    return TORC_EAGAIN;
+}
+
+/* `out` gets request->node_count indexes into view->nodes. */
+static int find_named_nodes(uint16_t out[COPIES_MAX], const struct view *view, uint16_t slot,
+                            const struct change_request *request, char error[RING_ERROR_SIZE])
+{
+    assert(request->node_count >= 1);
+    assert(request->node_count <= COPIES_MAX);
+    for (size_t rank = 0; rank < request->node_count; rank++) {
+        const struct node_id answers =
+            request->answers != NULL ? request->answers[rank] : (struct node_id){{0}};
+        size_t node = 0;
+        int result = node_name_find(view, request->nodes[rank], &answers, &node, error);
+        result = result == TORC_OK ? check_fitness(view, slot, rank, node, error) : result;
+        if (result != TORC_OK) {
+            return result;
+        }
+        if (view_list_has(out, rank, (int)node)) {
+            (void)snprintf(error, RING_ERROR_SIZE, "move: node %s is named twice",
+                           naming_short_id(&view->nodes[node].id).text);
+            return TORC_EINVAL;
+        }
+        out[rank] = (uint16_t)node;
+    }
+    return TORC_OK;
+}
+
+/* `preferred` is from find_preferred_replica. */
+static int put_pin(struct pins *pins, const struct view *view, const struct pin *pin,
+                   const struct view_node *preferred, char error[RING_ERROR_SIZE])
+{
+    if (!pins_put(pins, pin)) {
         (void)snprintf(error, RING_ERROR_SIZE,
                        "move: the ring has %d pins, and can have no more; unpin a slot first",
                        PINS_MAX);
@@ -100,29 +139,55 @@ static int pin_to(struct pins *pins, const struct view *view, uint16_t slot, siz
         (void)snprintf(error, RING_ERROR_SIZE,
                        "move: slot %u is pinned to that node already, but the preferred node %s "
                        "leads it until the next ring change or CLUSTER FAILOVER",
-                       slot, naming_short_id(&preferred->id).text);
+                       pin->slot, naming_short_id(&preferred->id).text);
         return TORC_EAGAIN;
     }
     return TORC_OK;
 }
 
+static int pin_to_primary(struct pins *pins, const struct view *view, uint16_t slot, size_t node,
+                          char error[RING_ERROR_SIZE])
+{
+    uint16_t owners[COPIES_MAX];
+    const size_t count = places_of_ring(places_current_ring(view), slot, owners);
+    pin_change_make_primary(view, owners, count, node);
+    const struct pin pin = view_pins_make(view, slot, owners, count);
+    const struct view_node *preferred = find_preferred_replica(view, owners, count);
+    /* A pin that holds the slot where the ring has it stays, since the slot does not move. */
+    if (preferred == NULL && view_pins_is_new(view, &pin) && view_pins_is_needless(view, &pin)) {
+        pins_remove(pins, slot);
+        return TORC_OK;
+    }
+    return put_pin(pins, view, &pin, preferred, error);
+}
+
+static int pin_to_owners(struct pins *pins, const struct view *view, uint16_t slot,
+                         const uint16_t *owners, size_t count, char error[RING_ERROR_SIZE])
+{
+    uint16_t present[COPIES_MAX];
+    const size_t copies = places_of_ring(places_current_ring(view), slot, present);
+    if (count != copies) {
+        (void)snprintf(error, RING_ERROR_SIZE,
+                       "move: %zu nodes are named, but slot %u has %zu %s; name a node for each "
+                       "copy, or only the primary",
+                       count, slot, copies, copies == 1 ? "copy" : "copies");
+        return TORC_EINVAL;
+    }
+    const struct pin pin = view_pins_make(view, slot, owners, count);
+    return put_pin(pins, view, &pin, find_preferred_replica(view, owners, count), error);
+}
+
 static int move(struct pins *pins, const struct view *view, uint16_t slot,
                 const struct change_request *request, char error[RING_ERROR_SIZE])
 {
-    const struct node_id answers =
-        request->answers != NULL ? request->answers[0] : (struct node_id){{0}};
-    size_t node = 0;
-    const int result = node_name_find(view, request->nodes[0], &answers, &node, error);
+    uint16_t named[COPIES_MAX] = {0};
+    const int result = find_named_nodes(named, view, slot, request, error);
     if (result != TORC_OK) {
         return result;
     }
-    const char *why = pin_change_why_unfit(&view->nodes[node]);
-    if (why != NULL) {
-        (void)snprintf(error, RING_ERROR_SIZE, "move: node %s %s, so it cannot be the primary",
-                       naming_short_id(&view->nodes[node].id).text, why);
-        return TORC_EAGAIN;
-    }
-    return pin_to(pins, view, slot, node, error);
+    return request->node_count == 1
+               ? pin_to_primary(pins, view, slot, named[0], error)
+               : pin_to_owners(pins, view, slot, named, request->node_count, error);
 }
 
 int pin_change_create(struct pins *out, const struct view *view,

@@ -341,8 +341,9 @@ static void render_pin_title(struct buf *out, const struct proposal *proposal)
     }
     if (change_is_empty(&proposal->change)) {
         buf_append_format(out, ": nothing to do, %s",
-                          request->kind == CHANGE_MOVE ? "that node is its primary already"
-                                                       : "there is no pin");
+                          request->kind == CHANGE_UNPIN ? "there is no pin"
+                          : request->node_count == 1    ? "that node is its primary already"
+                                                        : "it has that pin already");
     }
     buf_append_text(out, "\n");
 }

@@ -63,6 +63,10 @@ static const struct form forms[] = {
     {"copies N", "keep N copies of each key, 1 to 4", "copies 3 --watch"},
     {"move key|group|slot VALUE NODE", "make NODE the primary of that slot, by a pin",
      "move group jobs 10.0.0.2:7001 --watch"},
+    {"move key|group|slot VALUE PRIMARY REPLICA...",
+     "pin that slot to these owners, one for each copy;\n"
+     "they may be its present owners",
+     "move group jobs 10.0.0.2:7001 10.0.0.3:7001 --watch"},
     {"unpin key|group|slot VALUE", "let the ring place that slot again", "unpin key '{cart}'"},
     {"unpin all", "remove all pins", NULL},
     {"cancel", "move back what the change under way has moved", NULL},
@@ -209,6 +213,10 @@ static void write_passages(struct buf *out, const struct passage *passages, cons
 /* Writes `left` in a column of that width, and the lines of `right` beside it. */
 static void write_columns(struct buf *out, const char *left, int width, const char *right)
 {
+    if (strlen(left) > (size_t)width) {
+        buf_append_format(out, "  %s\n", left);
+        left = "";
+    }
     for (struct bytes rest = bytes_of(right); rest.size > 0; left = "") {
         const struct bytes line = text_take_line(&rest);
         buf_append_format(out, "  %-*s  %.*s\n", width, left, (int)line.size, line.data);

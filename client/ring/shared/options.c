@@ -52,7 +52,8 @@ static const struct {
     [CHANGE_REMOVE] = {"remove", "remove NODE...", NODES_MAX, false, false},
     [CHANGE_REBALANCE] = {"rebalance", "rebalance --by bytes|ops|slots|memory", 0, false, false},
     [CHANGE_COPIES] = {"copies", "copies N", 0, false, false},
-    [CHANGE_MOVE] = {"move", "move key|group|slot VALUE NODE", 1, false, false},
+    [CHANGE_MOVE] = {"move", "move key|group|slot VALUE PRIMARY [REPLICA...]", COPIES_MAX, false,
+                     false},
     [CHANGE_UNPIN] = {"unpin", "unpin key|group|slot VALUE, unpin all", 0, false, false},
 };
 
@@ -181,17 +182,18 @@ static int parse_pin_change(struct change_request *out, const struct words *word
 {
     const char *verb = changes[out->kind].name;
     const char *usage = changes[out->kind].usage;
-    const int nodes = changes[out->kind].nodes_max;
     if (words->count > 0 && (!find_slot_naming(words->words[0], &out->named_by) ||
                              (out->named_by == SLOTS_ALL && out->kind == CHANGE_MOVE))) {
         (void)snprintf(error, RING_ERROR_SIZE, "%s: unexpected argument '%.100s'; accepted: %s",
                        verb, words->words[0], usage);
         return TORC_EINVAL;
     }
-    const int needed = out->named_by == SLOTS_ALL ? 1 : 2 + nodes;
-    if (words->count != needed) {
+    const int naming_words = out->named_by == SLOTS_ALL ? 1 : 2;
+    const int nodes = words->count - naming_words;
+    const int nodes_min = out->kind == CHANGE_MOVE ? 1 : 0;
+    if (nodes < nodes_min || nodes > changes[out->kind].nodes_max) {
         (void)snprintf(error, RING_ERROR_SIZE, "%s: too %s arguments; accepted: %s", verb,
-                       words->count < needed ? "few" : "many", usage);
+                       nodes < nodes_min ? "few" : "many", usage);
         return TORC_EINVAL;
     }
     if (out->named_by == SLOTS_ALL) {

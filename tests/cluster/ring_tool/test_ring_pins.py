@@ -15,7 +15,7 @@ from node_figures import counter
 from persisted import kill_all, ok, persisting, start_all
 from pins import id_of, owners_of, pin_elsewhere, pinned, propose, tag_without_pins
 from recovery import epoch, status, wait_recovered
-from released import each_of, from_level
+from released import each_of, from_level, of_levels
 from ring_tool import NOT_BEGUN, REFUSED, USAGE, address, begin, end, run, well
 from torc_cluster import USUAL_OVERHEAD, key_for, pairs, slot_of, wait_until
 from zones import in_zones
@@ -93,6 +93,31 @@ def test_slots_move_under_load_and_come_back(new_cluster):
     owners = " ".join(id_of(node)[:8] for node in before[jobs][::-1])
     cluster[0].wait_for_log(f"slots begin to move; slot {jobs} (key group jobs) is pinned to {owners}")
     assert f"slot {cart} is unpinned" in " ".join(well(cluster, "events").split())
+
+
+def test_a_move_names_all_owners_and_can_pin_a_slot_where_it_is(new_cluster):
+    cluster = in_zones(new_cluster, "aabb", ONE_WORKER)
+    keys, slot = numbered("{cart}", 300), slot_of("cart")
+    fill(cluster[0], keys)
+    before = owners_of(cluster)
+    here, others = before[slot], [node for node in cluster.nodes if node not in before[slot]]
+
+    def move(*nodes):
+        return "move", "key", "{cart}", *map(address, nodes)
+
+    change(cluster, *move(*here))
+    assert owners_of(cluster) == before and pinned(cluster[0])[slot]["nodes"] == list(map(id_of, here))
+    assert "it has that pin already" in well(cluster, *move(*here), "--yes")
+    assert "nothing to do" in well(cluster, *move(here[0]), "--yes")
+
+    change(cluster, *move(*others))
+    assert owners_of(cluster) == before | {slot: others}
+    assert cluster[0].client().exists(*keys) == ok(cluster[0], "DBSIZE") == len(keys)
+    well(cluster, "check")
+
+    expect_refusal(cluster, REFUSED, "would lose a zone", *move(cluster[0], cluster[1]))
+    expect_refusal(cluster, USAGE, "is named twice", *move(cluster[0], cluster[0]))
+    expect_refusal(cluster, USAGE, f"but slot {slot} has 2 copies", *move(*cluster.nodes[:3]))
 
 
 def test_status_shows_what_a_pin_holds_to_those_who_may_see_it(new_cluster):
@@ -292,6 +317,21 @@ def test_pins_wait_for_level_7(new_cluster):
     replica = owners_of(cluster)[0][1]
     expect_refusal(cluster, REFUSED, "pins need feature level 7", "move", "slot", 0, address(replica))
     assert "all nodes" in str(propose(cluster[0], [(0, cluster.nodes)]))
+
+
+@pytest.mark.upgrade
+@each_of(of_levels(7))
+def test_released_nodes_take_a_move_with_all_owners(new_cluster, old):
+    cluster = new_cluster(3, ONE_WORKER, program=old.node)
+    keys, slot = numbered("{cart}", 100), slot_of("cart")
+    fill(cluster[0], keys)
+    here = owners_of(cluster)[slot]
+    for owners in here, [stranger_to(cluster, "cart"), here[0]]:
+        change(cluster, "move", "slot", slot, *map(address, owners))
+        pin = pinned(cluster[0])[slot]
+        assert (pin["nodes"], pin["sample_tag"]) == (list(map(id_of, owners)), "cart")
+        assert cluster.primary("cart") is owners[0]
+    assert cluster[0].client().exists(*keys) == len(keys)
 
 
 def use_released_libtorc(cluster, old, keys):

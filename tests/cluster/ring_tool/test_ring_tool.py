@@ -249,4 +249,4 @@ def test_completion_of_nodes(cluster):
     assert complete(f"torc-ring -s {nodes[0]} weight {nodes[1]} ") == []
     assert complete(f"torc-ring -s {nodes[0]} move key ") == []
     assert sorted(complete(f"torc-ring -s {nodes[0]} move key k 127")) == nodes
-    assert complete(f"torc-ring -s {nodes[0]} move key k {nodes[1]} ") == []
+    assert sorted(complete(f"torc-ring -s {nodes[0]} move key k {nodes[1]} 127")) == nodes

@@ -60,7 +60,9 @@ START_TEST(moves_and_pins)
     ck_assert(options.change.with_pins);
     REFUSE("'16384' is no slot; accepted: 0 to 16383", "move", "slot", "16384", "beef");
     REFUSE("'' is no slot", "unpin", "slot", "");
-    REFUSE("move: too few arguments; accepted: move key|group|slot VALUE NODE", "move");
+    REFUSE("move: too few arguments; accepted: move key|group|slot VALUE PRIMARY [REPLICA...]",
+           "move");
+    REFUSE("move: too many arguments", "move", "slot", "1", "a:1", "a:2", "a:3", "a:4", "a:5");
     REFUSE("move: too few arguments", "move", "group", "jobs");
     REFUSE("move: unexpected argument 'all'", "move", "all", "beef");
     REFUSE("unpin: unexpected argument '7'", "unpin", "7");
