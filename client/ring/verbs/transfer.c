@@ -6,6 +6,7 @@
 #include "client/rules/reply.h"
 #include "rdb/aof.h"
 #include "ring/diagnosis/info.h"
+#include "ring/diagnosis/room.h"
 #include "ring/membership/capacity.h"
 
 #include <assert.h>
@@ -247,6 +248,10 @@ static int check_node(struct transfer *transfer, size_t index, const redisReply 
     if (memory != NULL) {
         limit_memory(memory, &info, reply,
                      share_of_node(transfer->watched, index, memory->slot_bytes));
+    }
+    if (memory != NULL && memory->rooms != NULL) {
+        memory->rooms[index] = (struct node_room){.bytes = room_in_memory(&info),
+                                                  .has_flash = info_or_zero(info.flash_size) > 0};
     }
     if (reply == NULL || info.evicted_keys == INFO_UNKNOWN) {
         return TORC_OK;

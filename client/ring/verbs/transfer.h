@@ -6,6 +6,7 @@
 #define TORC_CLIENT_RING_TRANSFER_H
 
 #include "client/import/follow.h"
+#include "client/ring/model/kept_fit.h"
 #include "client/ring/shared/session.h"
 
 /* The sums of all nodes, with the copies of replicas. */
@@ -54,6 +55,9 @@ struct cluster_memory {
      * were empty, and now. */
     double empty_bytes, free_bytes;
     double node_bytes; /* what the smallest node that gets keys can hold */
+    /* Set by the caller, or NULL. It has NODES_MAX entries, and gets one for each node of the
+     * session's view. */
+    struct node_room *rooms;
 };
 
 /* From the first call on, the job fails if a slot loses its data. Without --allow-eviction it also

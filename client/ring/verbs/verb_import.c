@@ -5,6 +5,7 @@
 #include "client/import/expiry_release.h"
 #include "client/import/load.h"
 #include "client/import/scan_copy.h"
+#include "client/ring/render/render_kept_fit.h"
 #include "client/ring/verbs/transfer.h"
 #include "client/ring/verbs/verb.h"
 
@@ -28,6 +29,7 @@ struct import {
     struct demands demands;
     struct cluster_memory memory;      /* for all these keys, when the plan was made */
     struct cluster_memory kept_memory; /* likewise for the kept ones alone */
+    struct node_room rooms[NODES_MAX]; /* of kept_memory */
     struct definitions definitions;
     struct group_hints hints;
     struct pass pass; /* the pass that copies */
@@ -238,16 +240,31 @@ static int measure(struct import *import, struct cluster_memory *memory)
     return result;
 }
 
-static void write_kept_keys(const struct import *import, struct buf *text)
+/* A primary's share only causes a warning. Sizes are estimates, so it refuses no import. The
+ * session's view must still be that of import->rooms. */
+static int write_kept_keys(struct import *import, struct buf *text, struct buf *warning)
 {
     const struct demand *kept = &import->demands.kept;
+    const struct kept_fit_input input = {.view = session_view(import->transfer.session),
+                                         .rooms = import->rooms,
+                                         .rules = &import->definitions.rules,
+                                         .demands = &import->demands};
+    struct kept_fit fit;
     char number[CELL_SIZE];
-    if (kept->keys > 0) {
-        cells_number(number, (double)kept->memory_bytes, 1024);
-        buf_append_format(
-            text, "kept keys: %" PRIu64 ", with about %s bytes a copy; they %s the empty cluster\n",
-            kept->keys, number, kept_keys_fit(import) ? "fit" : "do not fit");
+    if (kept->keys == 0) {
+        return TORC_OK;
     }
+    if (kept_fit_judge(&fit, &input) != TORC_OK) {
+        return job_fail_memory(&import->transfer.job);
+    }
+    cells_number(number, (double)kept->memory_bytes, 1024);
+    buf_append_format(
+        text, "kept keys: %" PRIu64 ", with about %s bytes a copy; they %s the empty cluster\n",
+        kept->keys, number, fit.fits && kept_keys_fit(import) ? "fit" : "do not fit");
+    if (!fit.fits) {
+        render_kept_fit(warning, &fit, &input);
+    }
+    return TORC_OK;
 }
 
 static void write_full_tenants(const struct import *import, struct buf *text)
@@ -309,11 +326,13 @@ static int show_plan(struct import *import)
     const size_t copies = most < view->node_count ? most : view->node_count;
     const double needed = (double)import->demands.all.memory_bytes * (double)copies;
     struct buf text = {0};
+    struct buf warning = {0};
     char number[CELL_SIZE];
     struct cluster_memory even = {.flash_bytes = import->demands.all.flash_bytes};
     import->memory.slot_bytes = import->demands.all.slot_bytes;
     import->memory.flash_bytes = even.flash_bytes;
     import->kept_memory.slot_bytes = import->demands.kept.slot_bytes;
+    import->kept_memory.rooms = import->rooms;
     int result = measure(import, &even);
     result = result == TORC_OK ? measure(import, &import->memory) : result;
     result = result == TORC_OK ? measure(import, &import->kept_memory) : result;
@@ -352,10 +371,11 @@ static int show_plan(struct import *import)
             "the largest value has %s bytes, and a node lacks the memory for %d times that\n",
             number, RESTORE_COPIES);
     }
-    write_kept_keys(import, &text);
+    result = result == TORC_OK ? write_kept_keys(import, &text, &warning) : result;
     write_full_tenants(import, &text);
     group_hints_write(&import->hints, &text);
     transfer_print(transfer, &text);
+    transfer_warn(transfer, &warning);
     if (!import->request->is_url) {
         backup_write_warnings(&import->inputs.items[0], &import->facts, &text);
         transfer_warn(transfer, &text);

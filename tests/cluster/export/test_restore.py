@@ -1,6 +1,7 @@
 """Imports into clusters that are full, or nearly so. Each test counts the keys before and after."""
 
 import concurrent.futures
+import shlex
 import struct
 
 import pytest
@@ -9,9 +10,9 @@ from filling import fill, numbered
 from forced_flash import fill_all, flash_metric, flash_options, force
 from memory_limit import MEGABYTE
 from persisted import ok
-from ring_tool import BAD_SOURCE, PROBLEM, REFUSED, UNFINISHED, WELL, run, well
+from ring_tool import BAD_SOURCE, PROBLEM, REFUSED, UNFINISHED, WELL, run, run_at, well
 from seeds import random_bytes
-from torc_cluster import BUILD, pairs, parse_info, wait_until
+from torc_cluster import BUILD, pairs, parse_info, slot_of, wait_until
 
 MEMORY = 64 * MEGABYTE
 RESTORE = ("--flush", "--allow-eviction", "--yes")  # as in the runbook
@@ -209,3 +210,60 @@ def test_flush_restores_a_flash_file_that_is_two_thirds_full(new_cluster, tmp_pa
     well(cluster, "export", path)
     well(cluster, "import", path, "--flush", "--yes")
     assert count(cluster, "page:") == 3400
+
+
+def moves_in(warning):
+    """The commands that a warning names, each as the arguments of run_at."""
+    return [shlex.split(line)[2:] for line in warning.splitlines() if line.startswith("  torc-ring -s ")]
+
+
+def test_kept_groups_that_overfill_a_primary_are_foretold_with_their_cure(new_cluster, tmp_path):
+    """The groups fit their old cluster because of its pins, and a backup has no pins."""
+    source, cluster = new_cluster(1), with_room(new_cluster, 3, 12)
+    primaries, path = cluster.primaries(), tmp_path / "backup.rdb"
+    groups = [name for name in numbered("queue", 100) if primaries[slot_of(name)] is cluster[1]][:3]
+    for name in groups:
+        ok(source[0], "TORC.GROUP", "ADD", name, "KEEP", "PREFIXES", f"{name}:")
+        fill(source[0], numbered(f"{name}:", 200), PAGE)
+    fill(source[0], numbered("page:", 100))
+    well(source, "export", path)
+    total = ok(source[0], "DBSIZE")
+    assert total == 700
+
+    code, out, warning = run(cluster, "import", path, "--dry-run")
+    assert code == WELL and "they do not fit the empty cluster" in out, (out, warning)
+    words = " ".join(warning.split())
+    assert f"127.0.0.1:{cluster[1].port} would have" in words and "in its primary slots" in words
+    assert [move[1:3] for move in moves_in(warning)] == [["move", "key"]] * 2
+
+    # It is only a warning, and what it foretells comes true.
+    code, out, err = run(cluster, "import", path, "--allow-eviction")
+    assert code != WELL and moves_in(err) == moves_in(warning), (out, err)
+    assert 0 < count(cluster, "queue") < 600
+
+    ok(cluster[0], "FLUSHALL", "SYNC")
+    for move in moves_in(warning):
+        code, out, err = run_at(*move, "--yes")
+        assert code == WELL, (out, err)
+    assert "they fit the empty cluster" in well(cluster, "import", path)
+    assert (count(cluster, "queue"), ok(cluster[0], "DBSIZE")) == (600, total)
+
+
+@pytest.mark.parametrize("options, has_group", [pytest.param(["--eviction", "none"], False, id="no eviction"),
+                                                pytest.param(flash_options(), True, id="flash")])
+def test_kept_keys_that_may_borrow_cause_no_warning(new_cluster, tmp_path, options, has_group):
+    cluster = with_room(new_cluster, 2, 12, *options)
+    if has_group:
+        ok(cluster[0], "TORC.GROUP", "ADD", "carts", "KEEP", "PREFIXES", "{cart}")
+    path = write_file(tmp_path / "carts.rdb", dict.fromkeys(numbered("{cart}", 500), PAGE))
+    assert "they fit the empty cluster" in well(cluster, "import", path)
+    assert ok(cluster[0], "DBSIZE") == 500
+
+
+def test_a_key_group_borrows_nothing_even_without_eviction(new_cluster, tmp_path):
+    cluster = with_room(new_cluster, 2, 12, "--eviction", "none")
+    ok(cluster[0], "TORC.GROUP", "ADD", "carts", "PREFIXES", "cart:")
+    path = write_file(tmp_path / "carts.rdb", dict.fromkeys(numbered("cart:", 500), PAGE))
+    code, _, warning = run(cluster, "import", path)
+    assert code != WELL and "Raise --memory" in " ".join(warning.split()) and not moves_in(warning)
+    assert ok(cluster[0], "DBSIZE") < 500
