@@ -333,6 +333,7 @@ enum admission memory_admit(struct worker *worker, uint16_t slot, const struct b
 struct memory_goal {
     struct worker *worker;
     bool has_searched;
+    bool met_lock; /* in the last step */
 };
 
 /* A step down to the limit, or to what the ledger's plan asks for. */
@@ -367,6 +368,7 @@ static bool step_to_limit(void *context, uint64_t freed, struct eviction *done)
                                    .was_shrinking = was_shrinking};
     goal->has_searched = true;
     *done = evict(worker, wish);
+    goal->met_lock = done->met_lock;
     return true;
 }
 
@@ -380,8 +382,10 @@ static bool evict_to_limit(struct worker *worker, uint64_t deadline_us)
     if (result.end == EVICT_MUST_WAIT) {
         return true;
     }
-    /* A search that finds nothing must not hold up refills, nor take a core until the next plan. */
-    if (goal.has_searched && result.bytes == 0) {
+    /* A search that finds nothing must not hold up refills, nor take a core until the next plan.
+     * But one that a locked slot has cut short goes on at the next step of this job. */
+    const bool was_cut_short = result.end == EVICT_PAUSED && goal.met_lock;
+    if (goal.has_searched && result.bytes == 0 && !was_cut_short) {
         atomic_store(&node->ledger.planned_max, INT64_MAX);
     }
     return result.end == EVICT_PAUSED && (result.bytes > 0 || will_shrink(node, true));

@@ -538,6 +538,46 @@ START_TEST(eviction_does_not_spin_on_slots_that_a_transaction_holds)
 }
 END_TEST
 
+/* Returns the limit that the plan sets for the primary slots. */
+static int64_t plan_to_evict(void)
+{
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+        fake_set(fake, (uint16_t)slot, "key", "value", 0);
+    }
+    atomic_store(&fake->node.config.eviction, EVICTION_LRU);
+    set_limit(UINT64_C(1) << 30);
+    const int64_t planned_max = node_primary_memory(&fake->node) - 5000;
+    atomic_store(&fake->node.ledger.planned_max, planned_max);
+    atomic_store(&fake->node.ledger.victim_max, BUDGET_LARGE);
+    return planned_max;
+}
+
+START_TEST(a_plan_outlasts_a_search_that_stops_at_a_locked_slot)
+{
+    const enum copy_stage serving = fake->node.slots[primary_slot].copy.stage;
+    const int64_t planned_max = plan_to_evict();
+    change_stages(serving, COPY_HELD);
+    memory_evict(&fake->worker, NOW_MS, NO_DEADLINE);
+    ck_assert(!fake->node.ledger.is_shrinking); /* refills need not wait for that */
+    change_stages(COPY_HELD, serving);
+    memory_evict(&fake->worker, NOW_MS, NO_DEADLINE);
+    ck_assert_int_le(node_primary_memory(&fake->node), planned_max);
+}
+END_TEST
+
+START_TEST(a_plan_ends_if_the_slots_stay_locked_for_a_whole_round)
+{
+    const enum copy_stage serving = fake->node.slots[primary_slot].copy.stage;
+    (void)plan_to_evict();
+    change_stages(serving, COPY_HELD);
+    for (unsigned calls = 0; ledger_has_plan(&fake->node.ledger); calls++) {
+        ck_assert_uint_lt(calls, SLOT_COUNT);
+        memory_evict(&fake->worker, NOW_MS, NO_DEADLINE);
+    }
+    change_stages(COPY_HELD, serving);
+}
+END_TEST
+
 START_TEST(a_replicas_request_waits_for_the_lease)
 {
     struct replica_room *room = &peers_at(fake->node.peers, fake_peer(fake, 1))->room;
@@ -601,6 +641,8 @@ int main(void)
     tcase_add_test(tests, eviction_goes_on_until_its_goal);
     tcase_add_test(tests, eviction_takes_one_step_after_its_deadline);
     tcase_add_test(tests, eviction_does_not_spin_on_slots_that_a_transaction_holds);
+    tcase_add_test(tests, a_plan_outlasts_a_search_that_stops_at_a_locked_slot);
+    tcase_add_test(tests, a_plan_ends_if_the_slots_stay_locked_for_a_whole_round);
     tcase_add_test(tests, a_replicas_request_waits_for_the_lease);
     tcase_add_test(tests, a_full_node_lacks_memory_also_for_slots_that_have_arrived);
     suite_add_tcase(suite, tests);
