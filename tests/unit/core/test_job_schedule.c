@@ -196,6 +196,7 @@ START_TEST(a_hurried_job_is_served_before_earlier_rows)
 {
     state[FIRST].pace = state[SECOND].pace = PACE_BUSY;
     state[THIRD].pace = PACE_HURRIED;
+    is_beyond_limit = _i == 1; /* then too, though it frees no memory */
     ck_assert_uint_eq(run_tick(), TICK_US);
     ck_assert_uint_eq(state[THIRD].used_us, 450);
 }
@@ -264,7 +265,7 @@ int main(void)
     tcase_add_test(tcase, other_workers_leave_the_jobs_of_the_first_alone);
     tcase_add_loop_test(tcase, a_job_alone_gets_its_slice_and_no_more, 0, 2);
     tcase_add_test(tcase, hurried_jobs_share_a_tick_and_take_turns);
-    tcase_add_test(tcase, a_hurried_job_is_served_before_earlier_rows);
+    tcase_add_loop_test(tcase, a_hurried_job_is_served_before_earlier_rows, 0, 2);
     tcase_add_test(tcase, a_job_gets_the_time_that_an_earlier_one_leaves);
     tcase_add_test(tcase, beyond_the_limit_the_jobs_that_free_memory_lead);
     tcase_add_test(tcase, an_overrun_costs_no_job_its_step_and_no_hurried_job_its_time);
