@@ -23,7 +23,7 @@ struct peer;
 
 enum bus_state { BUS_GREETING, BUS_SERVING_REQUESTS, BUS_RECEIVING_STREAM };
 
-/* Why a connection is not read until the next tick. */
+/* Why a connection is not read until the next bus_connections_tick. */
 enum bus_hold {
     BUS_NOT_HELD,
     BUS_HELD, /* for a view, a slot or a disk. If that lasts, this node may have failed */

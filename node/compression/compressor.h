@@ -30,7 +30,7 @@ struct compressor {
     int64_t missed_bytes[WALKS];
 
     bool notes_are_fruitless; /* the last ones have freed nothing */
-    struct buf late_notes;    /* struct value_note; tried again at the next tick */
+    struct buf late_notes;    /* struct value_note; compression_tick tries them again */
     struct buf found;         /* the objects of one step of a walk */
     /* By the hash of a key: more bits of the hash, and how often the key was noted lately. */
     uint16_t recent[RECENT_KEYS];

@@ -76,7 +76,7 @@ struct last_count {
     bool is_settled; /* no slot was moving or syncing, and none was too busy to be counted */
 };
 
-/* State of memory_tick. Times are of the monotonic clock. */
+/* State of the job memory_watch. Times are of the monotonic clock. */
 struct memory_watch {
     uint64_t looked_ms, count_at_ms, credit_at_ms;
     uint64_t limit;       /* --memory, as last seen */

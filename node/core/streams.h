@@ -114,7 +114,7 @@ struct replica_stream {
     _Atomic bool closing; /* about to be closed: slots must not start to use it again */
     _Atomic bool dirty;   /* it has new data, which its sender has not seen yet */
     /* It has data that is not urgent: it is sent with the next data, when a reply waits for it,
-     * or at the next tick. */
+     * or once it has waited long enough: see stream_senders_tick. */
     _Atomic bool lazy;
     uint64_t checked;                   /* worker `shard`: end of the last copy check in it */
     struct refill_window window;        /* worker `shard` */

@@ -43,7 +43,7 @@ struct stream_sender {
 static const struct transport_owner sender_owner;
 
 /* The sender of a stream that this worker sends. NULL without memory: the stream then goes back to
- * its own worker, which tries again at each tick. */
+ * its own worker, which tries again in stream_senders_tick. */
 static struct stream_sender *sender_of(struct worker *worker, struct replica_stream *stream)
 {
     if (TORC_LIKELY(stream->sender != NULL)) {

@@ -32,7 +32,7 @@
 #define CATCH_UP_MS_FIRST 250u         /* doubled whenever an index was behind */
 
 enum stage {
-    STAGE_PAUSING,  /* until the next tick or view, after a round has failed */
+    STAGE_PAUSING,  /* for up to 10 ms, after a round has failed */
     STAGE_COUNTING, /* the nodes count the words of the query */
     STAGE_ASKING,   /* the nodes write their parts */
 };
@@ -396,8 +396,8 @@ static void begin_first_stage(struct cluster_query *query)
 
 /* ---- asking again ---- */
 
-/* A held request is tried again at the next tick or view. So a held child, which does nothing, is a
- * timer that also ends with the worker. */
+/* A held request is tried again within 10 ms, or at the next view. So a held child, which does
+ * nothing, is a timer that also ends with the worker. */
 static void begin_pause(struct cluster_query *query)
 {
     query->stage = STAGE_PAUSING;

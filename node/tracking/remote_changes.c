@@ -43,8 +43,8 @@ struct remote_changes {
 
 /* ---- what is heard ---- */
 
-/* The links stay open for a tick after the last BCAST client has left. During that time their
- * reports, and their closing, must not invalidate the reads of other clients. */
+/* The links stay open after the last BCAST client has left, until remote_changes_tick. Meanwhile
+ * their reports, and their closing, must not invalidate the reads of other clients. */
 static void tell(const struct remote_changes *changes, uint16_t slot, struct bytes key,
                  uint64_t writer)
 {

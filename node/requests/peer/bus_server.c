@@ -130,7 +130,7 @@ static bool on_sent(void *context, ssize_t size)
     }
     if (bus->paused && !has_too_much_output(bus, 2)) {
         bus->paused = false;
-        bus_set_hold(bus, BUS_HELD); /* resumes at the next tick, with the input that is buffered */
+        bus_set_hold(bus, BUS_HELD); /* resumes within 10 ms, with the input that is buffered */
     }
     return has_output(bus);
 }

@@ -1,8 +1,8 @@
 /*
  * Sends the replies to a pipeline together, as a single server does. The replies to one read from a
  * client's socket come from several nodes, and each send costs as much as a dozen commands. So the
- * output is *corked* until the last of these replies is there, but only until the worker's next
- * tick. One thread: the connection's worker.
+ * output is *corked* until the last of these replies is there, but only for about 10 ms.
+ * One thread: the connection's worker.
  */
 #ifndef TORC_NODE_REQUESTS_REPLIES_CORK_H
 #define TORC_NODE_REQUESTS_REPLIES_CORK_H
