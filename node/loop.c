@@ -162,7 +162,7 @@ static void set_tick(struct worker *worker)
     const enum job_pace pace = jobs_pace(worker);
     if (worker->pace != pace) {
         worker->pace = pace;
-        worker->tick.repeat = pace / 1e6;
+        worker->tick.repeat = (double)pace / 1e6;
         /* Never delay a tick that is already due sooner: the pace may change with each batch. */
         if (ev_timer_remaining(worker->loop, &worker->tick) > worker->tick.repeat) {
             ev_timer_again(worker->loop, &worker->tick);
@@ -502,7 +502,8 @@ struct worker *worker_create(struct node *node, unsigned index)
     ev_prepare_init(&worker->before_sleep, on_before_sleep);
     ev_idle_init(&worker->more_to_do, on_idle);
     worker->pace = PACE_BUSY;
-    ev_timer_init(&worker->tick, on_tick, worker->pace / 1e6, worker->pace / 1e6);
+    const double pace_s = (double)worker->pace / 1e6;
+    ev_timer_init(&worker->tick, on_tick, pace_s, pace_s);
     worker->wake.data = worker;
     worker->before_sleep.data = worker;
     worker->tick.data = worker;

@@ -45,7 +45,7 @@ void latency_latest_command(struct call *call)
         count += all[i].count > 0;
     }
     reply_array(call->reply, count);
-    for (size_t i = 0; i < SPIKE_EVENTS; i++) {
+    for (enum spike_event i = 0; i < SPIKE_EVENTS; i++) {
         if (all[i].count > 0) {
             reply_array(call->reply, 4);
             reply_bulk_text(call->reply, spike_event_name(i));
@@ -59,7 +59,7 @@ void latency_history_command(struct call *call)
 {
     struct spikes all[SPIKE_EVENTS];
     copy_spikes(call, all);
-    const size_t event = spike_event_find(call->argv[2]);
+    const enum spike_event event = spike_event_find(call->argv[2]);
     const size_t count = event < SPIKE_EVENTS ? all[event].count : 0;
     reply_array(call->reply, count);
     for (size_t i = 0; i < count; i++) {
@@ -68,7 +68,7 @@ void latency_history_command(struct call *call)
     }
 }
 
-static void write_summary(struct buf *out, size_t event, const struct spikes *spikes)
+static void write_summary(struct buf *out, enum spike_event event, const struct spikes *spikes)
 {
     buf_append_format(out, "%s: spikes in %zu s, the latest %llu ms, the worst %llu ms.\n",
                       spike_event_name(event), spikes->count,
@@ -81,7 +81,7 @@ void latency_graph_command(struct call *call)
     struct spikes all[SPIKE_EVENTS];
     struct buf text = {0};
     const struct bytes name = call->argv[2];
-    const size_t event = spike_event_find(name);
+    const enum spike_event event = spike_event_find(name);
     copy_spikes(call, all);
     if (event == SPIKE_EVENTS || all[event].count == 0) {
         reply_error(call->reply, "ERR No samples available for event '%.*s'",
@@ -98,7 +98,7 @@ void latency_doctor_command(struct call *call)
     struct spikes all[SPIKE_EVENTS];
     struct buf text = {0};
     copy_spikes(call, all);
-    for (size_t i = 0; i < SPIKE_EVENTS; i++) {
+    for (enum spike_event i = 0; i < SPIKE_EVENTS; i++) {
         if (all[i].count > 0) {
             write_summary(&text, i, &all[i]);
             buf_append_format(&text, "  %s\n", advice[i]);

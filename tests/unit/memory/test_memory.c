@@ -503,7 +503,7 @@ static void change_stages(enum copy_stage from, enum copy_stage to)
 {
     for (struct slot *slot = fake->node.slots; slot < fake->node.slots + SLOT_COUNT; slot++) {
         if (slot->copy.role == COPY_PRIMARY && slot->copy.stage == from) {
-            slot->copy.stage = to;
+            slot->copy.stage = (uint8_t)to;
         }
     }
 }
