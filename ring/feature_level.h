@@ -151,6 +151,8 @@ enum feature {
 
     FEATURE_PINS, /* a ring has pins: version 5 of the view, and their proposal */
 
+    FEATURE_LARGE_SLOTS, /* a lease request has the sizes of the sender's largest slots */
+
     FEATURE_COUNT
 };
 
@@ -278,6 +280,8 @@ static const uint16_t feature_levels[FEATURE_COUNT] = {
     [FEATURE_BORROWING] = 7,
     [FEATURE_SETTLED_SENDERS] = 7,
     [FEATURE_PINS] = 7,
+
+    [FEATURE_LARGE_SLOTS] = 8,
 };
 
 /* True if software, or a cluster, of this level has the feature. For a constant feature this

@@ -14,6 +14,7 @@
 #include "base/attributes.h"
 #include "node/core/budget.h"
 #include "node/os/spinlock.h"
+#include "ring/membership/large_slots.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -52,6 +53,7 @@ struct ledger {
     struct spinlock lock; /* nothing else is taken under it */
     struct budget_queues queues;
     struct slot_counts slots;
+    struct large_slots large_slots; /* counted with `slots` */
     struct overhead_window window;
     int64_t peak; /* since ledger_pin: the most that was stored or granted, with the overhead */
     pthread_mutex_t mutex; /* taken alone; helpers sleep on `answered` */

@@ -1,5 +1,6 @@
 #include "node/memory/memory.h"
 
+#include "base/min_max.h"
 #include "node/compression/compression.h"
 #include "node/core/tenancy.h"
 #include "node/core/worker.h"
@@ -107,17 +108,22 @@ struct capacity memory_capacity(struct node *node)
 {
     const struct budget budget = ledger_budget(node);
     if (budget.limit == 0) {
-        return (struct capacity){.unevictable_bytes = node_memory(node)};
+        return (struct capacity){.unevictable_bytes = node_memory(node),
+                                 .has_sizes = true,
+                                 .stored_bytes = node_memory(node)};
     }
     const bool lacks_room = budget_credit(&budget) < budget.slots.awaited || budget.refused > 0;
     const int64_t most =
         budget_watermark(budget.limit, WATERMARK_CEILING) - budget_allowance(budget.limit);
     /* Kept values never move to flash. So those that are there already need memory in a new copy,
      * and free space on flash adds nothing. */
-    return (struct capacity){.unevictable_bytes =
-                                 (uint64_t)budget.slots.unevictable + flash_kept_bytes(node),
-                             .bytes_max = (uint64_t)budget_room_for_keys(most, budget.overhead),
-                             .holds_moved_slots = budget.slots.has_moved_slots && lacks_room};
+    return (struct capacity){
+        .unevictable_bytes = (uint64_t)budget.slots.unevictable + flash_kept_bytes(node),
+        .bytes_max = (uint64_t)budget_room_for_keys(most, budget.overhead),
+        .holds_moved_slots = budget.slots.has_moved_slots && lacks_room,
+        .has_sizes = true,
+        .stored_bytes = (uint64_t)max_i64(budget.stored, 0) + flash_kept_bytes(node),
+        .large = memory_large_slots(node)};
 }
 
 uint64_t memory_unevictable_percent(struct node *node)

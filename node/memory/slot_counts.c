@@ -24,6 +24,7 @@ struct tally {
     size_t missing_slots, empty_slots; /* a syncing node lacks; of those, with no old keys */
     uint64_t primary_bytes, leaving_bytes, primary_on_flash, kept_on_flash;
     uint64_t protected_primary, protected_copied; /* kept keys */
+    struct large_slots large;
     bool has_moved_slots;
     bool gains_slots;
     bool hands_over;
@@ -78,6 +79,18 @@ static void count_slot(struct tally *tally, const struct slot *slot)
         tally->empty_slots +=
             is_missing && !copy->complete && databases_count(slot_keys(slot)) == 0;
     }
+}
+
+/* Slot lock held. Kept values never move to flash, so those that are there need memory in a new
+ * copy. */
+static void offer_as_large(struct node *node, struct tally *tally, uint16_t index, bool is_kept)
+{
+    const uint64_t on_flash = is_kept ? flash_absent_in(node, index) : 0;
+    const struct large_slot slot = {.slot = index,
+                                    .is_kept = is_kept,
+                                    .bytes = databases_memory(slot_keys(&node->slots[index])) +
+                                             on_flash};
+    large_slots_offer(&tally->large, slot, ledger_watermark(node, WATERMARK_LIMIT));
 }
 
 /* With tenants, a census counts the kept keys of all kinds: see tenants/README.md. */
@@ -172,12 +185,17 @@ static void add_indexes(const struct node *node, struct tally *tally, int64_t st
     for (size_t i = 0; i < sizeof(parts) / sizeof(*parts) && keys > 0; i++) {
         *parts[i] += indexes * permille(*parts[i], keys) / 1000;
     }
+    for (size_t i = 0; i < tally->large.count && keys > 0; i++) {
+        uint64_t *bytes = &tally->large.items[i].bytes;
+        *bytes += indexes * permille(*bytes, keys) / 1000;
+    }
 }
 
 /* False: a long command holds a slot. */
 static bool count_all(struct node *node, struct tally *tally)
 {
     const struct key_groups *groups = node_groups(node);
+    const bool keeps_all = !node_may_evict(node);
     for (unsigned i = 0; i < SLOT_COUNT; i++) {
         struct slot *slot = &node->slots[i];
         __builtin_prefetch(&node->slots[(i + 2 * PREFETCH_SLOTS) % SLOT_COUNT], 1);
@@ -194,7 +212,11 @@ static bool count_all(struct node *node, struct tally *tally)
             TORC_UNLIKELY(node->flash != NULL) && flash_can_drop_spare_keys(slot);
         tally->leads_group |=
             slot->copy.role == COPY_PRIMARY && key_groups_use_slot(groups, (uint16_t)i, false);
-        if (key_groups_use_slot(groups, (uint16_t)i, true)) {
+        const bool is_kept_group = key_groups_use_slot(groups, (uint16_t)i, true);
+        if (slot->copy.role != COPY_NONE || slot->copy.complete) {
+            offer_as_large(node, tally, (uint16_t)i, is_kept_group || keeps_all);
+        }
+        if (is_kept_group) {
             *(slot->copy.role == COPY_PRIMARY ? &tally->protected_primary
                                               : &tally->protected_copied) +=
                 databases_memory(slot_keys(slot));
@@ -205,6 +227,14 @@ static bool count_all(struct node *node, struct tally *tally)
     assert(tally->primary_slots <= tally->held_slots);
     assert(tally->empty_slots <= tally->held_slots);
     return true;
+}
+
+struct large_slots memory_large_slots(struct node *node)
+{
+    spin_lock(&node->ledger.lock);
+    const struct large_slots slots = node->ledger.large_slots;
+    spin_unlock(&node->ledger.lock);
+    return slots;
 }
 
 /* ---- when to count ---- */
@@ -300,6 +330,7 @@ void memory_count_slots(struct node *node)
     slots.even_permille = ledger->slots.even_permille;
     slots.keys_move = ledger->slots.keys_move;
     ledger->slots = slots;
+    ledger->large_slots = tally.large;
     atomic_store(&ledger->primary_base, (int64_t)tally.primary_bytes - (stored - copied));
     spin_unlock(&ledger->lock);
     ledger_review(node);

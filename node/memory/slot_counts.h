@@ -3,6 +3,8 @@
 #ifndef TORC_NODE_MEMORY_SLOT_COUNTS_H
 #define TORC_NODE_MEMORY_SLOT_COUNTS_H
 
+#include "ring/membership/large_slots.h"
+
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -20,5 +22,7 @@ void memory_slots_assigned(struct node *node, size_t primary_slots, size_t copie
 bool memory_count_is_wanted(struct node *node, uint64_t now_ms);
 /* Locks and counts all slots. Worker 0, while there is a limit. */
 void memory_count_slots(struct node *node);
+/* As of the last count. Any thread. */
+struct large_slots memory_large_slots(struct node *node);
 
 #endif

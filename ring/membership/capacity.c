@@ -1,15 +1,8 @@
 #include "ring/membership/capacity.h"
 
-#include "base/error.h"
-#include "ring/membership/membership.h"
-
-#include <stdlib.h>
-
-/* What one node of the present view stores. */
-struct load {
-    uint32_t slots;        /* that the node holds now */
-    uint64_t future_bytes; /* that the node would hold after the change */
-};
+#include "base/min_max.h"
+#include "ring/feature_level.h"
+#include "ring/membership/estimate.h"
 
 /* False if no node could lack memory, which saves computing a placement. */
 static bool may_lack(const struct view *view, const struct member_state *states)
@@ -25,80 +18,65 @@ static bool may_lack(const struct view *view, const struct member_state *states)
     return all > least;
 }
 
-static void count_slots(const struct view *view, struct load *loads)
+/* A node that is too full already does not hold up a change that relieves it. */
+static uint64_t lacking_bytes(const struct node_load *node)
 {
-    for (uint32_t slot = 0; slot < SLOT_COUNT; slot++) {
-        uint16_t holders[COPIES_MAX];
-        for (size_t i = view_holders(view, (uint16_t)slot, holders); i > 0; i--) {
-            loads[holders[i - 1]].slots++;
-        }
-    }
+    const struct capacity *capacity = node->capacity;
+    const bool grows = node->kept_bytes > capacity->unevictable_bytes;
+    return capacity->bytes_max != 0 && grows ? beyond(node->kept_bytes, capacity->bytes_max) : 0;
 }
 
-/* Estimates the size of a slot. Nodes report only their total, so this is the average slot of
- * `node` if that holds the slot, or else of the primary. A slot that no node holds begins empty. */
-static uint64_t slot_bytes(const struct view *view, const struct member_state *states,
-                           const struct load *loads, uint16_t slot, int node)
+static bool gains_slot(const struct estimate *estimate, size_t node, uint16_t slot)
 {
     uint16_t holders[COPIES_MAX];
-    const size_t count = view_holders(view, slot, holders);
-    if (count == 0) {
-        return 0;
-    }
-    uint16_t source = holders[0];
-    for (size_t i = 1; i < count; i++) {
-        source = holders[i] == node ? holders[i] : source;
-    }
-    return states[source].capacity.unevictable_bytes / loads[source].slots;
+    const struct slot_owners owners = estimate_planned_owners(estimate, slot);
+    return view_list_has(owners.nodes, owners.count, (int)node) &&
+           !view_list_has(holders, view_holders(estimate->view, slot, holders),
+                          estimate->nodes[node].index_before);
 }
 
-static void add_future(const struct view *view, const struct member_state *states,
-                       const struct view *planned, struct load *loads)
+static void name_slot(const struct estimate *estimate, size_t node, struct shortage *shortage)
 {
+    uint64_t sum = 0;
+    uint64_t largest = 0;
     for (uint32_t slot = 0; slot < SLOT_COUNT; slot++) {
-        uint16_t targets[COPIES_MAX];
-        for (size_t i = view_owners_target(planned, (uint16_t)slot, targets); i > 0; i--) {
-            /* A node that joins with this change has reported nothing yet. */
-            const int node = view_find(view, &planned->nodes[targets[i - 1]].id);
-            if (node >= 0) {
-                loads[node].future_bytes += slot_bytes(view, states, loads, (uint16_t)slot, node);
-            }
+        const struct large_slot *large = estimate_find_large(estimate, (uint16_t)slot);
+        if (large == NULL || !large->is_kept || !gains_slot(estimate, node, large->slot)) {
+            continue;
+        }
+        sum += large->bytes;
+        if (large->bytes > largest) {
+            largest = large->bytes;
+            shortage->slot = large->slot;
         }
     }
+    shortage->has_slot = sum >= shortage->bytes;
 }
 
-/* A node that is too full already does not hold up a change that relieves it. */
-static struct shortage find_shortage(const struct view *view, const struct member_state *states,
-                                     const struct load *loads)
+static struct shortage find_shortage(const struct estimate *estimate)
 {
     struct shortage found = {0};
-    for (size_t i = 0; i < view->node_count; i++) {
-        const struct capacity *capacity = &states[i].capacity;
-        const uint64_t future = loads[i].future_bytes;
-        if (capacity->bytes_max != 0 && future > capacity->unevictable_bytes &&
-            future > capacity->bytes_max + found.bytes) {
-            found.node = view->nodes[i].id;
-            found.bytes = future - capacity->bytes_max;
+    size_t shortest = 0;
+    for (size_t i = 0; i < estimate->planned->node_count; i++) {
+        const uint64_t bytes = lacking_bytes(&estimate->nodes[i]);
+        if (bytes > found.bytes) {
+            found = (struct shortage){.node = estimate->planned->nodes[i].id, .bytes = bytes};
+            shortest = i;
         }
+    }
+    if (found.bytes > 0) {
+        name_slot(estimate, shortest, &found);
     }
     return found;
 }
 
-/* NULL without memory. */
-static struct view *seal_copy(const struct view *view, const struct view *next)
+bool capacity_has_large_slots(const struct view *view, const struct member_state *states)
 {
-    struct view *planned = view_clone(next);
-    if (planned == NULL) {
-        return NULL;
+    bool any = false;
+    for (size_t i = 0; i < view->node_count; i++) {
+        any = any || states[i].capacity.large.count > 0;
     }
-    planned->epoch = view->epoch + 1;
-    planned->changing = true;
-    view_expect_like(planned, view);
-    if (view_seal(planned) != TORC_OK) {
-        view_release(planned);
-        return NULL;
-    }
-    return planned;
+    return any && level_has(view->level, FEATURE_LARGE_SLOTS);
 }
 
 bool capacity_allows(const struct view *view, const struct member_state *states,
@@ -112,16 +90,12 @@ bool capacity_allows(const struct view *view, const struct member_state *states,
     if (!may_lack(view, states)) {
         return true;
     }
-    struct view *planned = seal_copy(view, next);
-    struct load *loads = calloc(view->node_count + 1, sizeof(*loads));
-    const bool is_known = planned != NULL && loads != NULL;
-    if (is_known) {
-        count_slots(view, loads);
-        add_future(view, states, planned, loads);
-        *shortage = find_shortage(view, states, loads);
-        shortage->ring_tag = shortage->bytes > 0 ? ring_tag : 0;
+    struct estimate *estimate = estimate_create(view, states, next);
+    if (estimate == NULL) {
+        return false;
     }
-    free(loads);
-    view_release(planned);
-    return is_known && shortage->bytes == 0;
+    *shortage = find_shortage(estimate);
+    shortage->ring_tag = shortage->bytes > 0 ? ring_tag : 0;
+    estimate_destroy(estimate);
+    return shortage->bytes == 0;
 }

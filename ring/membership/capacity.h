@@ -6,6 +6,7 @@
 #ifndef TORC_RING_CAPACITY_H
 #define TORC_RING_CAPACITY_H
 
+#include "ring/membership/large_slots.h"
 #include "ring/view/view.h"
 
 #include <stdbool.h>
@@ -18,6 +19,10 @@ struct capacity {
     uint64_t bytes_max;         /* for keys and values; 0 = no limit */
     bool holds_moved_slots;     /* it needs the memory of moved slots; only a new view frees it */
     bool files_are_needed;      /* its files have moved slots that no newer durable cut covers */
+
+    bool has_sizes;        /* the next two fields are reported: FEATURE_LARGE_SLOTS */
+    uint64_t stored_bytes; /* in all slots that the node stores, evictable or not */
+    struct large_slots large;
 };
 
 /* The lack of memory that keeps a ring change from beginning. */
@@ -25,6 +30,9 @@ struct shortage {
     uint64_t ring_tag;   /* view_ring_tag of the change; 0 = no change is held back */
     struct node_id node; /* the node that lacks the most memory */
     uint64_t bytes;      /* how much that node lacks */
+
+    bool has_slot; /* without its new large slots, the node would lack nothing */
+    uint16_t slot; /* the largest of those */
 };
 
 struct member_state;
@@ -35,6 +43,9 @@ struct member_state;
  * computation: the caller clears *shortage when it is old. */
 bool capacity_allows(const struct view *view, const struct member_state *states,
                      const struct view *next, struct shortage *shortage);
+
+/* True if the voters know of a large slot. `states` has an entry for each node of `view`. */
+bool capacity_has_large_slots(const struct view *view, const struct member_state *states);
 
 /* Keys get at least 1/8 of --memory, whatever the overhead. */
 #define CAPACITY_KEYS_SHARE_MIN 8

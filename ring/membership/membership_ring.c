@@ -208,18 +208,38 @@ static bool move_slots(const struct membership_input *input, struct view *next)
 
 /* ---- the beginning of a ring change ---- */
 
+/* A node that waits for its weight gets no new share, but it takes the place of a node that had its
+ * address. */
+static uint32_t inherited_weight(const struct view *view, const struct view_node *node)
+{
+    const struct view_node *before = absent_at_address(view, node);
+    return before != NULL && before->status == NODE_DOWN ? before->weight_current : 0;
+}
+
+/* True if hold_back has admitted the node without the weight that it inherits. */
+static bool has_yet_to_inherit(const struct view *view, const struct view_node *node,
+                               const struct member_fact *fact)
+{
+    return level_has(view->level, FEATURE_LARGE_SLOTS) && fact->waits && node->weight_asked == 0 &&
+           node->weight_current == 0 && inherited_weight(view, node) > 0;
+}
+
 /* What the node itself, or what has become of it, makes of its weight; true if that changes the
  * view. */
 static bool want_weight(const struct membership_input *input, struct view *next, size_t index)
 {
     struct view_node *node = &next->nodes[index];
     const struct member_fact *fact = membership_fact(input, &node->id);
+    const bool may_ask =
+        !node->leaving && node->status == NODE_UP && fact != NULL && member_fact_is_valid(fact);
     node->weight_target = node->weight_current;
     if (node->removing || node->left_out || leavers_must_move_slots(input->view, index) ||
         absent_is_replaced(input, node, index)) {
         absent_lose_share(node);
-    } else if (!node->leaving && node->status == NODE_UP && fact != NULL &&
-               member_fact_is_valid(fact) && fact->node.weight_asked != node->weight_asked) {
+    } else if (may_ask && has_yet_to_inherit(input->view, node, fact)) {
+        node->weight_asked = fact->node.weight_asked;
+        node->weight_target = inherited_weight(input->view, node);
+    } else if (may_ask && fact->node.weight_asked != node->weight_asked) {
         node->weight_asked = fact->node.weight_asked;
         if (!fact->waits) {
             node->weight_target = node->weight_asked;
@@ -239,10 +259,8 @@ static bool admit(const struct membership_input *input, struct view *next)
             view_was_removed(input->view, &fact->node.id)) {
             continue;
         }
-        struct view_node joiner = {.id = fact->node.id,
-                                   .status = NODE_UP,
-                                   .weight_asked = fact->node.weight_asked,
-                                   .weight_target = fact->waits ? 0 : fact->node.weight_asked};
+        struct view_node joiner = {
+            .id = fact->node.id, .status = NODE_UP, .weight_asked = fact->node.weight_asked};
         if (fact->gone || !level_supports(fact->level, input->view->level) ||
             !member_fact_is_valid(fact)) {
             continue; /* an invalid one would keep every other change from being made */
@@ -251,9 +269,8 @@ static bool admit(const struct membership_input *input, struct view *next)
         if (before != NULL && before->status != NODE_DOWN) {
             continue; /* that run has ended, and the voters will see it in a moment */
         }
-        if (before != NULL && fact->waits) {
-            joiner.weight_target = before->weight_current; /* no new share: it takes that place */
-        }
+        joiner.weight_target =
+            fact->waits ? inherited_weight(input->view, &fact->node) : fact->node.weight_asked;
         announced_copy(&joiner, &fact->node, input->view->level);
         admitted = view_put_node(next, &joiner) == TORC_OK || admitted;
     }
@@ -304,8 +321,15 @@ static void put_back(const struct view *view, struct view *next)
     }
 }
 
-/* Postpones a ring change for which the nodes lack memory. New members still join, with weight 0,
- * and ask for their weight again later. True if there are new members. */
+/* A node that joins has reported nothing yet, so nobody knows whether a large slot fits it. */
+static bool awaits_report(const struct membership_input *input, const struct view *next)
+{
+    return next->node_count > input->view->node_count &&
+           capacity_has_large_slots(input->view, input->states);
+}
+
+/* Postpones a ring change for which the nodes may lack memory. New members still join, with weight
+ * 0, and ask for their weight again later. True if there are new members. */
 static bool hold_back(const struct membership_input *input, struct view *next)
 {
     put_back(input->view, next);
@@ -333,7 +357,8 @@ bool membership_begin_change(const struct membership_input *input, struct view *
     if (view_rings_differ(next) && !anybody_left(next)) {
         put_back(input->view, next);
         changed = false;
-    } else if (view_rings_differ(next) && !membership_change_fits(input, next)) {
+    } else if (view_rings_differ(next) &&
+               (awaits_report(input, next) || !membership_change_fits(input, next))) {
         changed = hold_back(input, next);
     }
     next->changing = view_rings_differ(next);

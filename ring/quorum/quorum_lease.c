@@ -73,6 +73,7 @@ void quorum_ask_lease(struct quorum *quorum, bool farewell)
     wire.complete_epoch = quorum->complete_epoch;
     wire.has_capacity = level_has(quorum->view->level, FEATURE_CAPACITY);
     wire.capacity = wire.has_capacity ? quorum->capacity : (struct capacity){0};
+    wire.capacity.has_sizes &= level_has(quorum->view->level, FEATURE_LARGE_SLOTS);
     wire.silent_count = quorum_is_voter(quorum) ? list_silent(quorum, wire.silent) : 0;
     if (level_has(quorum->view->level, FEATURE_PROBES)) {
         wire.finding_count = quorum->finding_count;

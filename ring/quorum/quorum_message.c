@@ -148,13 +148,13 @@ static void read_findings(struct reader *reader, struct quorum_wire *wire)
     }
 }
 
-/* The default is left out. */
+/* The default is left out, unless the sizes follow. */
 static void write_policy(struct buf *out, const struct quorum_wire *wire)
 {
     const unsigned byte = (wire->policy.only_reports ? POLICY_ONLY_REPORTS : 0) |
                           (wire->leave_is_overdue ? POLICY_LEAVE_IS_OVERDUE : 0) |
                           wire->policy.min_replicas;
-    if (byte != 0) {
+    if (byte != 0 || wire->capacity.has_sizes) {
         write_u8(out, (uint8_t)byte);
     }
 }
@@ -166,7 +166,25 @@ static void read_policy(struct reader *reader, struct quorum_wire *wire)
         wire->policy.only_reports = (byte & POLICY_ONLY_REPORTS) != 0;
         wire->leave_is_overdue = (byte & POLICY_LEAVE_IS_OVERDUE) != 0;
         wire->policy.min_replicas = byte & POLICY_REPLICAS;
-        reader->failed = byte == 0 || wire->policy.min_replicas > COPIES_MAX;
+        reader->failed =
+            (byte == 0 && reader_left(reader) == 0) || wire->policy.min_replicas > COPIES_MAX;
+    }
+}
+
+static void write_sizes(struct buf *out, const struct capacity *capacity)
+{
+    if (capacity->has_sizes) {
+        write_u64(out, capacity->stored_bytes);
+        large_slots_write(&capacity->large, out);
+    }
+}
+
+static void read_sizes(struct reader *reader, struct quorum_wire *wire)
+{
+    if (wire->has_capacity && reader_left(reader) > 0) {
+        wire->capacity.has_sizes = true;
+        wire->capacity.stored_bytes = read_u64(reader);
+        large_slots_read(reader, &wire->capacity.large);
     }
 }
 
@@ -192,6 +210,7 @@ static void write_lease(struct buf *out, const struct quorum_wire *wire)
         write_findings(out, wire);
     }
     write_policy(out, wire);
+    write_sizes(out, &wire->capacity);
 }
 
 static int read_lease(struct reader *reader, struct quorum_wire *wire)
@@ -216,6 +235,7 @@ static int read_lease(struct reader *reader, struct quorum_wire *wire)
         read_findings(reader, wire);
     }
     read_policy(reader, wire);
+    read_sizes(reader, wire);
     const bool valid =
         wire->has_capacity || (flags & (FLAG_HOLDS_MOVED_SLOTS | FLAG_FILES_ARE_NEEDED)) == 0;
     return valid ? TORC_OK : TORC_ECORRUPT;

@@ -1,6 +1,6 @@
 /*
  * Checks that the nodes have the memory for the kept keys of the slots that a change of pins moves.
- * The voters take every slot as average (capacity.h), but a slot is pinned because it is not. Pure.
+ * The voters do not know in which slots a tenant's kept keys are, so this assumes the worst. Pure.
  */
 #ifndef TORC_CLIENT_RING_PIN_ROOM_H
 #define TORC_CLIENT_RING_PIN_ROOM_H

@@ -3,8 +3,8 @@
 #include "base/error.h"
 #include "client/ring/model/pin_rebalance.h"
 #include "client/ring/model/pin_room.h"
+#include "client/ring/model/reports.h"
 #include "client/ring/shared/cells.h"
-#include "ring/membership/membership.h"
 #include "ring/view/naming.h"
 
 #include <inttypes.h>
@@ -90,19 +90,12 @@ static int find_balance(struct proposal *out, const struct proposal_input *input
 
 /* Computes what the voters will. 0 or TORC_ENOMEM. */
 static int find_shortage(const struct proposal *proposal, const struct summary *summary,
-                         struct shortage *out)
+                         const struct sizes *sizes, struct shortage *out)
 {
     const struct view *view = proposal->view;
-    struct member_state *states = calloc(view->node_count + 1, sizeof(*states));
+    struct member_state *states = reports_create(summary, sizes);
     if (states == NULL) {
         return TORC_ENOMEM;
-    }
-    for (size_t i = 0; i < view->node_count; i++) {
-        const struct node_info *info = &summary->nodes[i].info;
-        if (info->memory_for_keys != INFO_UNKNOWN && info->memory_unevictable != INFO_UNKNOWN) {
-            states[i].capacity = (struct capacity){.bytes_max = info->memory_for_keys,
-                                                   .unevictable_bytes = info->memory_unevictable};
-        }
     }
     *out = (struct shortage){0};
     const bool is_known = capacity_allows(view, states, proposal->next, out) || out->bytes > 0;
@@ -129,7 +122,7 @@ static int foretell(struct proposal *out, const struct proposal_input *input,
         result = fullness_create(&out->fullness, &forecast, sizes);
     }
     if (result == TORC_OK) {
-        result = find_shortage(out, input->summary, &out->shortage);
+        result = find_shortage(out, input->summary, sizes, &out->shortage);
     }
     if (result == TORC_OK && out->change.pins != NULL) {
         pin_room_find_shortage(&forecast, sizes, &out->fullness, &out->shortage);

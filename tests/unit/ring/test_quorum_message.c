@@ -131,7 +131,9 @@ START_TEST(a_lease_request_may_report_memory)
     struct quorum_wire back;
     ck_assert_int_eq(decode_patched(&wire, AT_BODY + 16, 32), TORC_ECORRUPT); /* half a report */
     wire.has_capacity = true;
-    wire.capacity = (struct capacity){UINT64_C(5) << 32, UINT64_C(7) << 32, true, false};
+    wire.capacity = (struct capacity){.unevictable_bytes = UINT64_C(5) << 32,
+                                      .bytes_max = UINT64_C(7) << 32,
+                                      .holds_moved_slots = true};
     round_trip(&wire, &back);
     ck_assert_uint_eq(back.capacity.unevictable_bytes, wire.capacity.unevictable_bytes);
     ck_assert_uint_eq(back.capacity.bytes_max, wire.capacity.bytes_max);
@@ -175,6 +177,39 @@ START_TEST(a_lease_request_may_have_findings)
     buf_append(&buf, wire.sender.bytes, NODE_ID_SIZE);
     buf_append(&buf, "\1\0\0\0", 5);
     ck_assert_int_eq(decode_and_drop(&buf, buf_size(&buf)), TORC_ECORRUPT);
+    buf_deinit(&buf);
+}
+END_TEST
+
+START_TEST(the_largest_lease_request_fits_a_sealed_datagram)
+{
+    enum { PAYLOAD_SIZE_MAX = 1355, SLOT_SIZE = 11 };
+    struct quorum_wire wire = with_findings(QUORUM_FINDINGS_MAX);
+    wire.silent_count = QUORUM_SILENT_MAX;
+    wire.policy.min_replicas = (uint8_t)_i;
+    wire.has_capacity = wire.capacity.has_sizes = true;
+    wire.capacity.stored_bytes = UINT64_C(9) << 32;
+    for (uint16_t i = 0; i < LARGE_SLOTS_MAX; i++) {
+        large_slots_add(
+            &wire.capacity.large,
+            (struct large_slot){.slot = i, .is_kept = i % 2, .bytes = (uint64_t)i << 32});
+    }
+    struct buf buf = {0};
+    struct quorum_wire back;
+    quorum_wire_encode(&wire, &buf);
+    ck_assert_uint_le(buf_size(&buf), PAYLOAD_SIZE_MAX);
+    ck_assert_int_eq(decode(buf_bytes(&buf), buf_size(&buf), &back), TORC_OK);
+    ck_assert_uint_eq(back.policy.min_replicas, wire.policy.min_replicas);
+    ck_assert_uint_eq(back.capacity.stored_bytes, wire.capacity.stored_bytes);
+    for (uint16_t i = 0; i < LARGE_SLOTS_MAX; i++) {
+        const struct large_slot *large = large_slots_find(&back.capacity.large, i);
+        ck_assert(large->is_kept == i % 2 && large->bytes == (uint64_t)i << 32);
+    }
+    const size_t last = buf_size(&buf) - SLOT_SIZE;
+    ck_assert_int_eq(decode_and_drop(&buf, last), TORC_ECORRUPT);
+    ck_assert_int_eq(decode_patched(&wire, last, 1), TORC_ECORRUPT);        /* a slot twice */
+    ck_assert_int_eq(decode_patched(&wire, last + 1, 0x40), TORC_ECORRUPT); /* no slot */
+    ck_assert_int_eq(decode_patched(&wire, last + 2, 2), TORC_ECORRUPT);
     buf_deinit(&buf);
 }
 END_TEST
@@ -406,6 +441,7 @@ int main(void)
     tcase_add_test(tcase, a_lease_request_may_have_a_policy);
     tcase_add_test(tcase, a_report_may_say_which_accusations_are_certain);
     tcase_add_test(tcase, a_full_lease_request_is_one_datagram);
+    tcase_add_loop_test(tcase, the_largest_lease_request_fits_a_sealed_datagram, 0, 2);
     tcase_add_test(tcase, agreement_of_every_kind);
     tcase_add_test(tcase, invalid_agreement_is_refused);
     tcase_add_test(tcase, views);
