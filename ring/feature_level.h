@@ -152,6 +152,7 @@ enum feature {
     FEATURE_PINS, /* a ring has pins: version 5 of the view, and their proposal */
 
     FEATURE_LARGE_SLOTS, /* a lease request has the sizes of the sender's largest slots */
+    FEATURE_PIN_REPAIR,  /* a ring change rewrites the pins that it would make idle */
 
     FEATURE_COUNT
 };
@@ -282,6 +283,7 @@ static const uint16_t feature_levels[FEATURE_COUNT] = {
     [FEATURE_PINS] = 7,
 
     [FEATURE_LARGE_SLOTS] = 8,
+    [FEATURE_PIN_REPAIR] = 8,
 };
 
 /* True if software, or a cluster, of this level has the feature. For a constant feature this

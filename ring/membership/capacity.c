@@ -82,10 +82,6 @@ bool capacity_has_large_slots(const struct view *view, const struct member_state
 bool capacity_allows(const struct view *view, const struct member_state *states,
                      const struct view *next, struct shortage *shortage)
 {
-    const uint64_t ring_tag = view_ring_tag(next);
-    if (shortage->ring_tag == ring_tag) {
-        return false;
-    }
     *shortage = (struct shortage){0};
     if (!may_lack(view, states)) {
         return true;
@@ -95,7 +91,6 @@ bool capacity_allows(const struct view *view, const struct member_state *states,
         return false;
     }
     *shortage = find_shortage(estimate);
-    shortage->ring_tag = shortage->bytes > 0 ? ring_tag : 0;
     estimate_destroy(estimate);
     return shortage->bytes == 0;
 }

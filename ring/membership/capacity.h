@@ -1,7 +1,7 @@
 /*
  * Checks that the nodes have enough memory for a ring change. A change does not begin if it would
  * overfill a node with keys that cannot be evicted: too few copies are better than a node that the
- * kernel kills. Pure; used by membership.h.
+ * kernel kills. Pure; used by target_ring.h.
  */
 #ifndef TORC_RING_CAPACITY_H
 #define TORC_RING_CAPACITY_H
@@ -27,7 +27,7 @@ struct capacity {
 
 /* The lack of memory that keeps a ring change from beginning. */
 struct shortage {
-    uint64_t ring_tag;   /* view_ring_tag of the change; 0 = no change is held back */
+    uint64_t ring_tag;   /* names the change: see target_ring.h; 0 = none is held back */
     struct node_id node; /* the node that lacks the most memory */
     uint64_t bytes;      /* how much that node lacks */
 
@@ -39,8 +39,7 @@ struct member_state;
 
 /* True if the ring change in `next`, an unsealed successor of the sealed `view`, may begin.
  * `states` has an entry for each node of `view`. After false, *shortage has the reason, unless an
- * allocation failed. If *shortage already names this change, the result is false without a new
- * computation: the caller clears *shortage when it is old. */
+ * allocation failed. */
 bool capacity_allows(const struct view *view, const struct member_state *states,
                      const struct view *next, struct shortage *shortage);
 

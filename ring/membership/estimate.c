@@ -156,6 +156,20 @@ void estimate_add(struct estimate *estimate, uint16_t slot, const struct slot_ow
     }
 }
 
+void estimate_subtract(struct estimate *estimate, uint16_t slot, const struct slot_owners *owners)
+{
+    for (size_t rank = 0; rank < owners->count; rank++) {
+        struct node_load *node = &estimate->nodes[owners->nodes[rank]];
+        const struct slot_size size = estimate_slot_size(estimate, slot, owners->nodes[rank]);
+        assert(node->slots > 0);
+        node->slots--;
+        node->bytes -= size.bytes;
+        node->kept_bytes -= size.kept_bytes;
+        node->primary_slots -= rank == 0;
+        node->primary_kept_bytes -= rank == 0 ? size.kept_bytes : 0;
+    }
+}
+
 /* NULL without memory. */
 static struct view *seal_copy(const struct view *view, const struct view *next)
 {

@@ -58,5 +58,7 @@ struct slot_size estimate_slot_size(const struct estimate *estimate, uint16_t sl
 struct slot_owners estimate_planned_owners(const struct estimate *estimate, uint16_t slot);
 /* Counts the slot at these owners. */
 void estimate_add(struct estimate *estimate, uint16_t slot, const struct slot_owners *owners);
+/* Undoes that. */
+void estimate_subtract(struct estimate *estimate, uint16_t slot, const struct slot_owners *owners);
 
 #endif

@@ -86,7 +86,7 @@ static bool healthy_nodes_can_take_all(const struct membership_input *input)
         }
         any_takes = any_takes || node->weight_target > 0;
     }
-    const bool can = any_takes && membership_change_fits(input, planned);
+    const bool can = any_takes && membership_complete_ring(input, planned);
     view_release(planned);
     return can;
 }

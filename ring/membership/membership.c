@@ -8,6 +8,7 @@
  * - A slot moves if both rings place it alike; or if its primary has reported it ready under this
  *   epoch, all its new nodes are up, and one of them stays; or if it has no owner, and its nodes
  *   are all down and lost. When all have moved, the target ring becomes the current one.
+ * - A ring change rewrites the pins that it would make idle, in its target ring.
  * - Slots with a new node that is lost move last. After three leases a view leaves such nodes out
  *   (view_places.h), unless that would lose acknowledged writes.
  * - To turn a change back, a view exchanges the two rings and inverts `moved`. So

@@ -68,7 +68,7 @@ struct membership_input {
     struct persistence_proposal persistence;
     bool *looked; /* set once no slot of the view moves by itself; then only those that primaries
                      tell of are looked at. For each view anew; NULL = look always */
-    struct shortage *shortage; /* see capacity_allows; NULL = changes begin whatever they need */
+    struct shortage *shortage; /* see target_ring.h; NULL = the caller does not keep it */
     bool break_rise_early;     /* deliberate mistake: the level rises without those that are down */
 };
 

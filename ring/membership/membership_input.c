@@ -1,5 +1,7 @@
 #include "ring/membership/membership_input.h"
 
+#include "ring/membership/target_ring.h"
+
 static const struct member_fact *find_fact(const struct membership_input *input,
                                            const struct node_id *id)
 {
@@ -53,8 +55,9 @@ bool membership_is_settled(const struct membership_input *input)
     return true;
 }
 
-bool membership_change_fits(const struct membership_input *input, const struct view *next)
+bool membership_complete_ring(const struct membership_input *input, struct view *next)
 {
-    return input->shortage == NULL ||
-           capacity_allows(input->view, input->states, next, input->shortage);
+    struct shortage ignored = {0};
+    struct shortage *shortage = input->shortage != NULL ? input->shortage : &ignored;
+    return target_ring_complete(input->view, input->states, next, shortage);
 }

@@ -15,7 +15,7 @@ const struct member_fact *membership_fact_of_run(const struct membership_input *
 bool member_fact_is_valid(const struct member_fact *fact);
 /* True if all nodes that are up have carried out the present view. */
 bool membership_is_settled(const struct membership_input *input);
-/* True if the nodes have the memory for the target ring of `next`: see capacity.h. */
-bool membership_change_fits(const struct membership_input *input, const struct view *next);
+/* Completes the target ring of `next`. True if the change may begin: see target_ring.h. */
+bool membership_complete_ring(const struct membership_input *input, struct view *next);
 
 #endif

@@ -161,8 +161,9 @@ static void finish_change(const struct membership_input *input, struct view *nex
 {
     view_finish_change(next);
     absent_leave_ring(next);
-    if (next->changing && !membership_change_fits(input, next)) {
+    if (next->changing && !membership_complete_ring(input, next)) {
         next->changing = false;
+        next->pins_target = next->pins_current;
         for (size_t i = 0; i < next->node_count; i++) {
             next->nodes[i].weight_target = next->nodes[i].weight_current;
             next->nodes[i].weight_asked = input->view->nodes[i].weight_asked;
@@ -358,7 +359,7 @@ bool membership_begin_change(const struct membership_input *input, struct view *
         put_back(input->view, next);
         changed = false;
     } else if (view_rings_differ(next) &&
-               (awaits_report(input, next) || !membership_change_fits(input, next))) {
+               (awaits_report(input, next) || !membership_complete_ring(input, next))) {
         changed = hold_back(input, next);
     }
     next->changing = view_rings_differ(next);

@@ -37,8 +37,7 @@ bool pin_equal(const struct pin *a, const struct pin *b)
            memcmp(a->owners, b->owners, a->owner_count * sizeof(a->owners[0])) == 0;
 }
 
-/* As in placement_build, a member without a zone is in a zone of its own. */
-static size_t count_zones(const struct slot_members *members)
+size_t pin_count_zones(const struct slot_members *members)
 {
     size_t count = 0;
     for (size_t i = 0; i < members->count; i++) {
@@ -62,7 +61,7 @@ enum pin_state pin_judge(const struct slot_members *pinned, const struct slot_me
     if (pinned->count != placed->count) {
         return PIN_OTHER_COPIES;
     }
-    return count_zones(pinned) < count_zones(placed) ? PIN_LOSES_ZONE : PIN_APPLIES;
+    return pin_count_zones(pinned) < pin_count_zones(placed) ? PIN_LOSES_ZONE : PIN_APPLIES;
 }
 
 /* ---- the pins of a ring ---- */

@@ -5,7 +5,8 @@
  * A pin applies whole, or is *idle*: the placement's own owners then have the slot. Only weights,
  * zones and the number of copies decide that. They change by a ring change, which first sends the
  * slot to its new owners. A node's status must not decide it: when a pinned node went down, a node
- * without the data would become an owner.
+ * without the data would become an owner. Whoever proposes a ring change rewrites the pins that it
+ * would make idle: see ring/membership/pin_repair.h.
  *
  * Pure; `struct pins` is a value, and all zero is empty.
  */
@@ -50,6 +51,8 @@ struct slot_members {
 
 bool pin_is_well_formed(const struct pin *pin);
 bool pin_equal(const struct pin *a, const struct pin *b);
+/* As in placement_build, a member without a zone is in a zone of its own. */
+size_t pin_count_zones(const struct slot_members *members);
 /* Judges a pin by its nodes, and by the owners that placement_build gives its slot. */
 enum pin_state pin_judge(const struct slot_members *pinned, const struct slot_members *placed);
 

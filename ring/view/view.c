@@ -226,13 +226,19 @@ void view_turn_back(struct view *view)
     view->turned_back = !view->turned_back;
 }
 
-bool view_rings_differ(const struct view *view)
+bool view_weights_differ(const struct view *view)
 {
-    bool differ = view->copies_target != 0 || !pins_equal(&view->pins_current, &view->pins_target);
+    bool differ = false;
     for (size_t i = 0; i < view->node_count; i++) {
         differ = differ || view->nodes[i].weight_target != view->nodes[i].weight_current;
     }
     return differ;
+}
+
+bool view_rings_differ(const struct view *view)
+{
+    return view_weights_differ(view) || view->copies_target != 0 ||
+           !pins_equal(&view->pins_current, &view->pins_target);
 }
 
 bool view_has_up(const struct view *view, const struct view_node *node)

@@ -187,6 +187,8 @@ static inline bool view_has_pins(const struct view *view)
 {
     return view->pins_current.count > 0 || view->pins_target.count > 0;
 }
+/* True if some node has another weight in the target ring than in the current one. */
+bool view_weights_differ(const struct view *view);
 /* True if the weights, the numbers of copies or the pins of the two rings differ. */
 bool view_rings_differ(const struct view *view);
 

@@ -1,7 +1,7 @@
 /*
  * The placement of a view's current or target ring, with its pins. Views that follow each other
  * mostly place alike, and so share what was computed. Pure; a placement never changes, and any
- * thread may release it. Used by view.c and view_pins.c.
+ * thread may release it.
  */
 #ifndef TORC_RING_VIEW_PLACEMENT_H
 #define TORC_RING_VIEW_PLACEMENT_H

@@ -5,6 +5,7 @@
 #include "client/ring/shared/cells.h"
 #include "client/ring/shared/node_name.h"
 #include "ring/membership/absent.h"
+#include "ring/membership/target_ring.h"
 #include "ring/membership/trouble.h"
 #include "ring/view/naming.h"
 #include "ring/view/view_pins.h"
@@ -266,7 +267,8 @@ int change_to_ring_proposal(const struct change *change, const struct view *view
     return result;
 }
 
-struct view *change_apply(const struct change *change, const struct view *view)
+struct view *change_apply(const struct change *change, const struct view *view,
+                          const struct member_state *states, struct shortage *shortage)
 {
     struct view *next = view_clone(view);
     if (next == NULL) {
@@ -285,7 +287,9 @@ struct view *change_apply(const struct change *change, const struct view *view)
         }
     }
     absent_lose_shares(next);
-    if (view_seal(next) != TORC_OK) {
+    *shortage = (struct shortage){0};
+    const bool is_known = target_ring_complete(view, states, next, shortage) || shortage->bytes > 0;
+    if (!is_known || view_seal(next) != TORC_OK) {
         view_release(next);
         return NULL;
     }
@@ -307,11 +311,39 @@ static bool is_as_before(const struct view *before, const struct view *now)
            pins_equal(&now->pins_current, &before->pins_current);
 }
 
+/* A later change rewrites a pin that loses one of its nodes, so any pin counts then. */
+static bool has_pin_as_wanted(const struct view *now, const struct pin *wanted)
+{
+    bool is_rewritten = false;
+    for (size_t rank = 0; rank < wanted->owner_count; rank++) {
+        const int node = view_find(now, &wanted->owners[rank]);
+        is_rewritten = is_rewritten || node < 0 || now->nodes[node].weight_target == 0;
+    }
+    const struct pin *pin = pins_find(&now->pins_target, wanted->slot);
+    return pin != NULL && (is_rewritten || pin_equal(pin, wanted));
+}
+
+/* True if the target ring of `now` has what changes from the pins of `before` to those wanted. */
+static bool has_pins_as_wanted(const struct view *now, const struct view *before,
+                               const struct pins *wanted)
+{
+    bool has = true;
+    for (size_t i = 0; i < wanted->count && has; i++) {
+        const struct pin *pin = &wanted->items[i];
+        has = !view_pins_is_new(before, pin) || has_pin_as_wanted(now, pin);
+    }
+    for (size_t i = 0; i < before->pins_current.count && has; i++) {
+        const uint16_t slot = before->pins_current.items[i].slot;
+        has = pins_find(wanted, slot) != NULL || pins_find(&now->pins_target, slot) == NULL;
+    }
+    return has;
+}
+
 enum change_state change_look(const struct change *change, const struct view *before,
                               const struct view *now)
 {
     bool as_wanted = (change->copies == 0 || view_target_copies(now) == change->copies) &&
-                     (change->pins == NULL || pins_equal(&now->pins_target, change->pins));
+                     (change->pins == NULL || has_pins_as_wanted(now, before, change->pins));
     for (size_t i = 0; i < change->step_count; i++) {
         const struct change_step *step = &change->steps[i];
         const int found = view_find(now, &step->id);
@@ -332,8 +364,8 @@ bool change_came_to_its_end(const struct view *before, const struct view *now)
     if (before->copies_target != 0) {
         return now->copies != before->copies;
     }
-    if (!pins_equal(&before->pins_current, &before->pins_target)) {
-        return pins_equal(&now->pins_current, &before->pins_target);
+    if (!view_weights_differ(before)) {
+        return has_pins_as_wanted(now, before, &before->pins_target);
     }
     bool changed = false;
     for (size_t i = 0; i < before->node_count; i++) {

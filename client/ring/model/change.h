@@ -7,6 +7,7 @@
 #define TORC_CLIENT_RING_CHANGE_H
 
 #include "client/ring/shared/options.h"
+#include "ring/membership/membership.h"
 #include "ring/membership/ring_proposal.h"
 #include "ring/view/view.h"
 
@@ -63,11 +64,13 @@ int change_to_ring_proposal(const struct change *change, const struct view *view
                             struct ring_proposal *out) TORC_MUST_USE;
 
 /* Returns the sealed successor of `view`, in which the change has begun and no slot has moved yet.
- * The caller releases it. NULL without memory. */
-struct view *change_apply(const struct change *change, const struct view *view);
+ * The caller releases it. NULL without memory. It has the pins that the voters would choose by
+ * these `states`, one for each node. *shortage is zero unless they would hold the change back. */
+struct view *change_apply(const struct change *change, const struct view *view,
+                          const struct member_state *states, struct shortage *shortage);
 
-/* Looks in `now` only at the nodes that the change names, because the cluster may merge the
- * requests of other nodes into the same change. */
+/* Looks in `now` only at the nodes and pins that the change names. The cluster may merge the
+ * requests of other nodes into the same change, and it rewrites pins by its own figures. */
 enum change_state change_look(const struct change *change, const struct view *before,
                               const struct view *now);
 

@@ -88,25 +88,14 @@ static int find_balance(struct proposal *out, const struct proposal_input *input
     return result;
 }
 
-/* Computes what the voters will. 0 or TORC_ENOMEM. */
-static int find_shortage(const struct proposal *proposal, const struct summary *summary,
-                         const struct sizes *sizes, struct shortage *out)
-{
-    const struct view *view = proposal->view;
-    struct member_state *states = reports_create(summary, sizes);
-    if (states == NULL) {
-        return TORC_ENOMEM;
-    }
-    *out = (struct shortage){0};
-    const bool is_known = capacity_allows(view, states, proposal->next, out) || out->bytes > 0;
-    free(states);
-    return is_known ? TORC_OK : TORC_ENOMEM;
-}
-
 static int foretell(struct proposal *out, const struct proposal_input *input,
                     const struct sizes *sizes)
 {
-    out->next = change_apply(&out->change, input->view);
+    struct member_state *states = reports_create(input->summary, sizes);
+    if (states != NULL) {
+        out->next = change_apply(&out->change, input->view, states, &out->shortage);
+    }
+    free(states);
     if (out->next == NULL) {
         return TORC_ENOMEM;
     }
@@ -120,9 +109,6 @@ static int foretell(struct proposal *out, const struct proposal_input *input,
     int result = forecast_create(&out->forecast, &forecast);
     if (result == TORC_OK) {
         result = fullness_create(&out->fullness, &forecast, sizes);
-    }
-    if (result == TORC_OK) {
-        result = find_shortage(out, input->summary, sizes, &out->shortage);
     }
     if (result == TORC_OK && out->change.pins != NULL) {
         pin_room_find_shortage(&forecast, sizes, &out->fullness, &out->shortage);

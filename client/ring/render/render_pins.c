@@ -102,7 +102,7 @@ static void render_pin_change(struct buf *out, const struct view *next, uint16_t
     buf_append_format(out, "%s ", verb);
     append_slot(out, next, slot);
     buf_append_text(out, "\n  from");
-    append_owners(out, next, owners, view_owners(next, slot, owners));
+    append_owners(out, next, owners, view_owners_placed(next, slot, owners));
     buf_append_text(out, "  to  ");
     append_owners(out, next, owners, view_owners_target(next, slot, owners));
 }
@@ -172,17 +172,23 @@ void render_pin_warnings(struct buf *out, const struct proposal *proposal, const
             warning);
     }
     struct fate deleted = {0};
+    struct fate rewritten = {0};
     struct fate idle[PIN_LOSES_ZONE + 1] = {0}; /* by state */
     for (size_t i = 0; i < next->pins_target.count; i++) {
         const struct pin *pin = &next->pins_target.items[i];
         const enum pin_state state = view_pins_state(next, pin);
         if (names_removed_node(pin, &proposal->change)) {
             add_to_fate(&deleted, pin);
+        } else if (proposal->change.pins == NULL && view_pins_is_new(next, pin)) {
+            add_to_fate(&rewritten, pin);
         } else if (state != PIN_APPLIES && view_pins_state(now, pin) == PIN_APPLIES) {
             add_to_fate(&idle[state], pin);
         }
     }
     render_fate(out, deleted, warning, "is deleted", "one of its nodes leaves the cluster");
+    render_fate(out, rewritten, warning, "is rewritten",
+                "it does not go back to a node that returns. The cluster chooses the\n"
+                "         new owners when the change begins, and may choose other nodes");
     for (enum pin_state state = 0; state <= PIN_LOSES_ZONE; state++) {
         render_fate(out, idle[state], warning, "becomes idle", view_pins_why_idle(state));
     }

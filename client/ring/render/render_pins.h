@@ -17,8 +17,8 @@ void render_pins(struct buf *out, const struct view *view, const struct pin_cont
 /* For each slot whose pin changes: its owners before and after. `next` is the view in which a
  * planned change has begun. */
 void render_pin_changes(struct buf *out, const struct view *next);
-/* Warns of a first pin, and of pins that become idle or are deleted. Each warning begins with
- * `warning`. */
+/* Warns of a first pin, and of pins that are rewritten, become idle or are deleted. Each warning
+ * begins with `warning`. */
 void render_pin_warnings(struct buf *out, const struct proposal *proposal, const char *warning);
 
 #endif

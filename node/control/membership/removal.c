@@ -20,7 +20,7 @@
 #include "node/core/node.h"
 #include "node/memory/memory.h"
 #include "node/persistence/files/folder.h"
-#include "ring/membership/membership.h"
+#include "ring/membership/target_ring.h"
 #include "ring/quorum/quorum.h"
 #include "ring/view/naming.h"
 
@@ -65,18 +65,27 @@ void removal_explain(const struct removal *removal, struct buf *out)
 /* ---- a node removes itself ---- */
 
 /* Counts every key as unevictable. Gossip has the sizes of the other nodes but not their limits,
- * so they are taken to have the same --memory as this node. */
+ * so they are taken to have the same --memory as this node. Of the large slots, this node knows its
+ * own, and those are the ones that move. */
 static void read_capacities(struct node *node, const struct view *view, struct member_state *states)
 {
-    const uint64_t bytes_max = memory_capacity(node).bytes_max / 100 * ROOM_PERCENT;
+    struct capacity own = memory_capacity(node);
     pthread_mutex_lock(&node->gossip_lock);
     for (size_t i = 0; i < view->node_count; i++) {
         const struct gossip_member *member = gossip_find(node->gossip, &view->nodes[i].id);
-        states[i].capacity =
-            (struct capacity){.unevictable_bytes = member == NULL ? 0 : member->load.memory_bytes,
-                              .bytes_max = bytes_max};
+        const uint64_t bytes = member == NULL ? 0 : member->load.memory_bytes;
+        states[i].capacity = (struct capacity){.unevictable_bytes = bytes,
+                                               .bytes_max = own.bytes_max / 100 * ROOM_PERCENT,
+                                               .has_sizes = member != NULL,
+                                               .stored_bytes = bytes};
     }
     pthread_mutex_unlock(&node->gossip_lock);
+    for (size_t i = 0; i < own.large.count; i++) {
+        own.large.items[i].is_kept = true;
+    }
+    const int self = view_find(view, &node->id);
+    assert(self >= 0);
+    states[self].capacity.large = own.large;
 }
 
 /* The voters let a ring change evict keys. With persistence that is for an operator to decide, so
@@ -90,7 +99,7 @@ static bool keys_fit(struct removal *removal, const struct view *view,
     if (fit) {
         read_capacities(removal->thread->node, view, states);
         ring_proposal_apply(drain, next);
-        fit = capacity_allows(view, states, next, shortage);
+        fit = target_ring_complete(view, states, next, shortage);
     }
     view_release(next);
     free(states);

@@ -197,7 +197,7 @@ def test_the_mode_of_persistence_and_the_parts_of_memory_are_shown(new_cluster, 
 
 
 def test_pins_and_which_are_idle(new_cluster, browser):
-    cluster = new_cluster(3)
+    cluster = new_cluster(3, ["--feature-level-max", 7])  # at this level a drain makes a pin idle
     browser.show(cluster[0])
     browser.wait_for("#health", "Healthy")
     assert not browser.one("#pinned-slots").is_displayed()

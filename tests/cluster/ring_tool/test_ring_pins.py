@@ -260,22 +260,42 @@ def test_libtorc_goes_straight_to_a_pinned_primary(new_cluster):
 
 
 @pytest.mark.long
-def test_a_pin_is_idle_without_its_node_and_is_deleted_with_it(new_cluster):
+def test_a_pin_keeps_its_surviving_owners(new_cluster):
     cluster = new_cluster(4, ONE_WORKER)
     key = key_for(lambda slot, owners=owners_of(cluster): cluster[3] not in owners[slot])
     ok(cluster[0], "SET", key, 1)
     change(cluster, "move", "key", key, address(cluster[3]))
-    last = address(cluster[3])
-    for words, undo in (("drain", last), ("add", last)), (("copies", 3), ("copies", 2)):
-        assert "becomes idle" in change(cluster, *words)
-        assert pinned(cluster[0])[slot_of(key)]["idle"] and "(idle pin)" in well(cluster, "slots", key)
-        change(cluster, *undo)
-        assert cluster.primary(key) is cluster[3]
+    before = owners_of(cluster)[slot_of(key)]
+    assert "is rewritten" in change(cluster, "copies", 3)
+    assert owners_of(cluster)[slot_of(key)][:2] == before
+    change(cluster, "copies", 2)
+    assert owners_of(cluster)[slot_of(key)] == before
+
+    assert "does not go back" in change(cluster, "drain", address(cluster[3]))
+    change(cluster, "add", address(cluster[3]))
+    assert cluster.primary(key) is before[1] and cluster[3] not in owners_of(cluster)[slot_of(key)]
+
+    change(cluster, "move", "key", key, address(cluster[3]))
+    replica = owners_of(cluster)[slot_of(key)][1]
     cluster[3].expected_to_end = True
     plan = well(cluster, "remove", address(cluster[3]), "--yes", "--watch")
-    assert "is deleted" in plan and "idle" not in plan
-    cluster[0].wait_for_log(f"the pin of slot {slot_of(key)} is deleted")
-    assert not pinned(cluster[0]) and ok(cluster[0], "GET", key) == b"1"
+    assert "is rewritten" in plan and "is deleted" not in plan
+    wait_until(lambda: len(status(cluster[0])["nodes"]) == 3)
+    assert pinned(cluster[0])[slot_of(key)]["nodes"][0] == id_of(replica)
+    assert ok(cluster[0], "GET", key) == b"1"
+
+
+@pytest.mark.failover
+def test_a_pin_returns_to_a_node_after_an_orderly_stop(new_cluster):
+    cluster = new_cluster(3, [*ONE_WORKER, "--copies", 1])
+    key = key_for(lambda slot, owners=owners_of(cluster): cluster[2] not in owners[slot])
+    ok(cluster[0], "SET", key, 1)
+    change(cluster, "move", "key", key, address(cluster[2]))
+    assert cluster[2].terminate() == 0
+    assert pinned(cluster[0])[slot_of(key)]["idle"] and "(idle pin)" in well(cluster, "slots", key)
+    cluster[2].start().wait_answers()
+    wait_until(lambda: owners_of(cluster)[slot_of(key)] == [cluster[2]], 30)
+    assert ok(cluster[0], "GET", key) == b"1"
 
 
 @pytest.mark.failover
@@ -397,7 +417,11 @@ def test_released_programs_work_with_64_pins(new_cluster, old, tmp_path):
 
     old.run_ring(cluster[0], "drain", address(cluster[3]), "--yes", "--watch")
     drained = id_of(cluster[3])
-    assert {slot: pin["idle"] for slot, pin in pinned(cluster[0]).items()} == {
-        slot: drained in pin["nodes"] for slot, pin in before.items()}
+    for slot, pin in pinned(cluster[0]).items():
+        survivors = [node for node in before.pop(slot)["nodes"] if node != drained]
+        assert pin["nodes"][:len(survivors)] == survivors and not pin["idle"]
+    assert not before
     assert cluster[1].client().mget(keys) == values
+    with Shell(seeds_of(cluster), command=old.shell) as shell:
+        assert [shell.ask(f"GET {key}").encode() for key in keys] == values
     assert Checked(cluster).clean()

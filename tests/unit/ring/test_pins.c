@@ -3,66 +3,10 @@
 #include "ring/feature_level.h"
 #include "ring/view/view_pins.h"
 #include "ring/view/view_places.h"
-#include "tests/unit/ring/support/membership_rig.h"
+#include "tests/unit/ring/support/pins_rig.h"
 
 #define SLOT 4711
 #define STEPS 12 /* views of one seed */
-
-static struct rig rig;
-
-static void begin(size_t count, const char *zones)
-{
-    rig_init(&rig, count);
-    CHANGE_VIEW(&rig, {
-        view->level = FEATURE_LEVEL;
-        for (size_t i = 0; zones[i] != '\0'; i++) {
-            view->nodes[i].zone[0] = zones[i];
-        }
-    });
-}
-
-/* `nodes` has a digit for each owner: its index in the view. */
-static struct pin pin_of(uint16_t slot, const char *nodes)
-{
-    struct pin pin = {.slot = slot, .owner_count = (uint8_t)strlen(nodes)};
-    for (size_t rank = 0; rank < pin.owner_count; rank++) {
-        pin.owners[rank] = id_of((size_t)(nodes[rank] - '0') + 1);
-    }
-    return pin;
-}
-
-static void put(struct pins *pins, struct pin pin)
-{
-    ck_assert(pins_put(pins, &pin));
-}
-
-static void pin_at_once(uint16_t slot, const char *nodes)
-{
-    CHANGE_VIEW(&rig, {
-        put(&view->pins_current, pin_of(slot, nodes));
-        view->pins_target = view->pins_current;
-    });
-}
-
-static void expect_owners(const struct view *view, uint16_t slot, const char *nodes)
-{
-    uint16_t owners[COPIES_MAX];
-    char found[COPIES_MAX + 1] = "";
-    for (size_t rank = view_owners(view, slot, owners); rank > 0; rank--) {
-        found[rank - 1] = (char)('0' + owners[rank - 1]);
-    }
-    ck_assert_str_eq(found, nodes);
-}
-
-/* A slot that the ring gives to these nodes. */
-static uint16_t slot_at(uint16_t primary, uint16_t replica)
-{
-    uint16_t slot = 0;
-    while (rig.view->owners[slot][0] != primary || rig.view->owners[slot][1] != replica) {
-        slot++;
-    }
-    return slot;
-}
 
 static struct view *as_read_at(const struct view *view, uint16_t level)
 {
@@ -91,40 +35,6 @@ static void expect_refusal(struct pin pin, const char *reason)
     put(&pins, pin);
     ck_assert_int_eq(check(&pins, why), TORC_EINVAL);
     ck_assert_msg(strstr(why, reason) != NULL, "'%s' lacks '%s'", why, reason);
-}
-
-/* As the voters get it: through the encoding. */
-static void grant(const struct ring_proposal *proposal)
-{
-    struct buf bytes = {0};
-    struct reader reader;
-    struct ring_proposal read;
-    ring_proposal_write(proposal, &bytes);
-    reader_init(&reader, buf_bytes(&bytes));
-    ck_assert_int_eq(ring_proposal_read(&reader, &read), 0);
-    ck_assert_int_eq(reader_finish(&reader), 0);
-    rig.input.ring = &read;
-    next_of(&rig);
-    rig.input.ring = NULL;
-    ck_assert_uint_ne(view_ring_tag(rig.view), proposal->tag);
-    ring_proposal_deinit(&read);
-    buf_deinit(&bytes);
-}
-
-static void begin_pinning(uint16_t slot, const char *nodes)
-{
-    struct pins pins = rig.view->pins_current;
-    put(&pins, pin_of(slot, nodes));
-    grant(&(struct ring_proposal){.tag = view_ring_tag(rig.view), .pins = &pins});
-    ck_assert(rig.view->changing);
-}
-
-static void finish(void)
-{
-    while (rig.view->changing) {
-        ready_all(&rig);
-        next_of(&rig);
-    }
 }
 
 START_TEST(a_ring_has_64_pins_and_no_more)
@@ -197,9 +107,10 @@ START_TEST(a_status_makes_no_pin_idle)
 }
 END_TEST
 
-START_TEST(a_pin_is_idle_without_weight_and_leaves_with_its_node)
+START_TEST(below_level_8_a_pin_is_idle_without_weight_and_leaves_with_its_node)
 {
     begin(6, "");
+    CHANGE_VIEW(&rig, view->level = 7);
     pin_at_once(SLOT, "51");
     pin_at_once(SLOT + 1, "21");
     const struct ring_proposal_node steps[] = {{.id = id_of(6)},
@@ -376,16 +287,6 @@ static struct view *draw_first_view(struct prng *prng)
     return view;
 }
 
-static size_t count_zones(const struct view *view, const uint16_t *owners, size_t count)
-{
-    uint32_t zones = 0;
-    for (size_t rank = 0; rank < count; rank++) {
-        const char zone = view->nodes[owners[rank]].zone[0];
-        zones |= 1u << (zone == '\0' ? 8 + owners[rank] : zone - 'a');
-    }
-    return (size_t)__builtin_popcount(zones);
-}
-
 /* Compares one ring with the same ring without pins, and counts the pins by their state. */
 static void check_ring(const struct view *view, const struct view *plain, bool target,
                        unsigned states[PIN_LOSES_ZONE + 1])
@@ -489,7 +390,7 @@ int main(void)
     tcase_add_test(tests, a_pin_moves_its_slot_by_a_ring_change);
     tcase_add_test(tests, a_cancelled_change_restores_the_pins);
     tcase_add_test(tests, a_status_makes_no_pin_idle);
-    tcase_add_test(tests, a_pin_is_idle_without_weight_and_leaves_with_its_node);
+    tcase_add_test(tests, below_level_8_a_pin_is_idle_without_weight_and_leaves_with_its_node);
     tcase_add_test(tests, refusals_name_their_reason);
     tcase_add_test(tests, a_released_reader_gets_the_view_without_pins);
     tcase_add_test(tests, malformed_pins_are_refused);

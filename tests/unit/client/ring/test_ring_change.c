@@ -40,6 +40,14 @@ static void expect_none(const struct view *view, const char *name, int code, con
     ck_assert_msg(strstr(error, text) != NULL, "%s", error);
 }
 
+static struct view *apply(const struct change *change, const struct view *view)
+{
+    static const struct member_state unreported[8];
+    struct shortage shortage;
+    ck_assert_uint_le(view->node_count, 8);
+    return change_apply(change, view, unreported, &shortage);
+}
+
 START_TEST(an_address_means_the_node_that_answers_there)
 {
     struct view *view = made_view(3, 3, 2, 0);
@@ -205,7 +213,7 @@ START_TEST(how_far_it_has_come)
     ck_assert_int_eq(create(&change, before, CHANGE_WEIGHT, "02ab", 2000), TORC_OK);
     ck_assert_int_eq(change_look(&change, before, before), CHANGE_WAITING);
 
-    struct view *begun = change_apply(&change, before);
+    struct view *begun = apply(&change, before);
     ck_assert_ptr_nonnull(begun);
     ck_assert_uint_eq(begun->epoch, 4);
     ck_assert(begun->changing);
@@ -255,7 +263,7 @@ START_TEST(a_removal_is_more_than_a_weight)
     struct view *before = made_view(3, 3, 2, 0);
     struct change change;
     ck_assert_int_eq(create(&change, before, CHANGE_REMOVE, "02ab", -1), TORC_OK);
-    struct view *drained = change_apply(&change, before);
+    struct view *drained = apply(&change, before);
     ck_assert_int_eq(change_look(&change, before, drained), CHANGE_FOREIGN);
     struct view *removing = edit(drained);
     removing->nodes[1].removing = true;
@@ -280,7 +288,7 @@ START_TEST(no_change_counts_on_a_node_that_is_down)
     expect_refusal(before, CHANGE_WEIGHT, 2000, "the node is down");
     ck_assert_int_eq(change_of_weights(&change, before, weights), TORC_OK);
     ck_assert_uint_eq(change.step_count, 1);
-    struct view *next = change_apply(&change, before);
+    struct view *next = apply(&change, before);
     ck_assert_uint_eq(next->nodes[1].weight_target, 0);
     ck_assert_uint_eq(next->nodes[2].weight_target, 1100);
     view_release(next);
@@ -297,7 +305,7 @@ START_TEST(many_weights)
     ck_assert_int_eq(change_of_weights(&change, before, weights), TORC_OK);
     ck_assert_uint_eq(change.step_count, 2);
     ck_assert_uint_eq(change.steps[1].weight, 1100);
-    struct view *next = change_apply(&change, before);
+    struct view *next = apply(&change, before);
     ck_assert_uint_eq(next->nodes[0].weight_target, 1000);
     ck_assert_uint_eq(next->nodes[1].weight_target, 900);
     view_release(next);

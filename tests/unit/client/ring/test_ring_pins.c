@@ -240,7 +240,7 @@ START_TEST(the_65th_pin_is_refused_but_the_others_may_change)
     ck_assert_int_eq(move(slot, 3), TORC_OK);
 
     ck_assert_int_eq(propose((struct change_request){.kind = CHANGE_COPIES, .copies = 3}), TORC_OK);
-    shown_expect(plan(), " becomes idle, like 63 more:\n");
+    shown_expect(plan(), " is rewritten, like 63 more:\n");
 
     const uint16_t heavy = slot_at("01", 0);
     fill(heavy, MB);
@@ -254,7 +254,7 @@ START_TEST(the_65th_pin_is_refused_but_the_others_may_change)
 }
 END_TEST
 
-/* The voters would allow all of these: the slot is one of thousands. */
+/* The voters would allow all of these, since they do not know which keys of the slot are kept. */
 START_TEST(memory_is_judged_by_the_real_size_of_the_slot)
 {
     begin("---", 1);
@@ -546,6 +546,7 @@ START_TEST(idle_pins_are_foretold_and_shown)
 {
     char key[] = "foo"; /* in slot 12182 */
     begin("----", 1);
+    CHANGE_VIEW(next->level = 7);
     const size_t node = (view->owners[12182][0] + 1u) % 4;
     ck_assert_int_eq(move(12182, node), TORC_OK);
     render_pins(&text, proposal.next, &(struct pin_contents){0}, (struct look){0});
