@@ -2,6 +2,7 @@
 
 #include "ring/feature_level.h"
 #include "ring/membership/trouble.h"
+#include "ring/view/view_pins.h"
 #include "ring/view/view_places.h"
 
 #include <string.h>
@@ -31,7 +32,7 @@ static bool drop_shares(struct view *next)
 
 void absent_lose_shares(struct view *next)
 {
-    if (view_rings_differ(next)) {
+    if (view_rings_differ(next) && !view_pins_change_alone(next)) {
         drop_shares(next);
     }
 }
@@ -62,7 +63,49 @@ bool absent_holds_up_change(const struct view *view, const struct member_state *
 {
     const struct view_node *node = &view->nodes[index];
     return view->changing && node->status == NODE_DOWN && !node->lost && node->weight_target > 0 &&
-           is_overdue(view, state) && !view_has_last_copy(view, index);
+           !view_pins_change_alone(view) && is_overdue(view, state) &&
+           !view_has_last_copy(view, index);
+}
+
+static bool waits_in_vain(const struct view *view, const struct member_state *states, uint16_t slot)
+{
+    if (view_slot_moved(view, slot)) {
+        return false;
+    }
+    uint16_t absent[COPIES_MAX];
+    const size_t count =
+        view_pins_list_absent(view, slot, pins_find(&view->pins_target, slot), absent);
+    bool in_vain = false;
+    for (size_t i = 0; i < count && !in_vain; i++) {
+        in_vain =
+            view_node_is_given_up(&view->nodes[absent[i]]) || is_overdue(view, &states[absent[i]]);
+    }
+    return in_vain;
+}
+
+bool absent_turn_pins_back(const struct view *view, const struct member_state *states,
+                           struct view *next)
+{
+    if (!view_pins_change_alone(view)) {
+        return false;
+    }
+    bool turned = false;
+    /* New pins go first, which makes room for those that the change has removed. */
+    for (size_t i = 0; i < view->pins_target.count; i++) {
+        const uint16_t slot = view->pins_target.items[i].slot;
+        if (pins_find(&view->pins_current, slot) == NULL && waits_in_vain(view, states, slot)) {
+            pins_remove(&next->pins_target, slot);
+            turned = true;
+        }
+    }
+    /* If the ring is full of pins, the slot waits until its node is back or lost. */
+    for (size_t i = 0; i < view->pins_current.count; i++) {
+        const struct pin *pin = &view->pins_current.items[i];
+        if (waits_in_vain(view, states, pin->slot) && pins_put(&next->pins_target, pin)) {
+            turned = true;
+        }
+    }
+    return turned;
 }
 
 bool absent_hold_up_rest(const struct view *view, const struct member_state *states)

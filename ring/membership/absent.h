@@ -1,9 +1,12 @@
 /*
  * Decides what happens to the slots of nodes that are down. Pure; used by membership.h and plan.h.
  *
- * A ring change never counts on a node that is down: it gives that node's slots to live nodes. If a
- * node goes down during a change, its slots move last, because it may be back by then. If it is
- * still down, other nodes stand in for it until the next change.
+ * A change of weights or copies never counts on a node that is down: it gives that node's slots to
+ * live nodes. If a node goes down during a change, its slots move last, because it may be back by
+ * then. If it is still down, other nodes stand in for it until the next change.
+ *
+ * A change of pins moves only a few slots, and so it takes no share. If one of its slots needs a
+ * node that stays down, the pin of that slot turns back.
  *
  * While nothing else changes, a node that is down keeps its slots until --replace-after has passed,
  * because the other nodes would have to store them in addition to their own.
@@ -20,7 +23,7 @@
 /* Takes the node out of the target ring. If the node comes back, it asks for its weight as a new
  * node does. */
 void absent_lose_share(struct view_node *node);
-/* If a change begins, takes all nodes that are down out of the target ring. */
+/* If a change of weights or copies begins, takes all nodes that are down out of the target ring. */
 void absent_lose_shares(struct view *next);
 /* For a change that has just been finished: if nodes are down that have a share, begins another one
  * without them. */
@@ -31,6 +34,11 @@ void absent_leave_ring(struct view *next);
  * lost, and slots may then move although it is to have a copy of them. */
 bool absent_holds_up_change(const struct view *view, const struct member_state *state,
                             size_t index);
+
+/* For a change of pins: each slot that has not moved, and needs a node that has been down for some
+ * leases, gets its current pin in the target ring of `next`. True if that changes `next`. */
+bool absent_turn_pins_back(const struct view *view, const struct member_state *states,
+                           struct view *next);
 
 /* True if every slot that has not moved yet waits for a lost node, and those nodes have had enough
  * time to come back. */

@@ -59,7 +59,8 @@ static struct shortage find_shortage(const struct estimate *estimate)
     size_t shortest = 0;
     for (size_t i = 0; i < estimate->planned->node_count; i++) {
         const uint64_t bytes = lacking_bytes(&estimate->nodes[i]);
-        if (bytes > found.bytes) {
+        /* A node that is down keeps its slots in a change of pins, but gets none. */
+        if (bytes > found.bytes && estimate->planned->nodes[i].status != NODE_DOWN) {
             found = (struct shortage){.node = estimate->planned->nodes[i].id, .bytes = bytes};
             shortest = i;
         }

@@ -11,6 +11,8 @@
  * - A ring change rewrites the pins that it would make idle, in its target ring.
  * - Slots with a new node that is lost move last. After three leases a view leaves such nodes out
  *   (view_places.h), unless that would lose acknowledged writes.
+ * - A change of pins changes no weight. A slot that has not moved, and needs a node that stays
+ * down, gets its current pin back.
  * - To turn a change back, a view exchanges the two rings and inverts `moved`. So
  *   every slot stays where it is.
  */

@@ -6,6 +6,7 @@
 #include "ring/membership/leavers.h"
 #include "ring/membership/membership_input.h"
 #include "ring/view/announced.h"
+#include "ring/view/view_pins.h"
 #include "ring/view/view_places.h"
 
 #include <string.h>
@@ -155,12 +156,14 @@ static bool all_moved(const struct view *view)
     return all;
 }
 
-/* Ends a ring change. The next one begins at once to take the slots away from nodes that are down,
- * if the other nodes have the memory. */
+/* Ends a ring change. After one of weights or copies, the next one begins at once to take the slots
+ * away from nodes that are down, if the other nodes have the memory. */
 static void finish_change(const struct membership_input *input, struct view *next)
 {
     view_finish_change(next);
-    absent_leave_ring(next);
+    if (!view_pins_change_alone(input->view)) {
+        absent_leave_ring(next);
+    }
     if (next->changing && !membership_complete_ring(input, next)) {
         next->changing = false;
         next->pins_target = next->pins_current;
@@ -196,6 +199,7 @@ static bool move_slots(const struct membership_input *input, struct view *next)
     bool look = input->looked == NULL || !*input->looked;
     bool changed = move_ready(input, next);
     changed = (look && move_by_themselves(view, next)) || changed;
+    changed = changed || absent_turn_pins_back(view, input->states, next);
     if (!changed && level_has(view->level, FEATURE_LEFT_OUT_NODES)) {
         changed = absent_hold_up_rest(view, input->states) && places_leave_out_missing(next, view);
     } else if (!changed) {
@@ -343,25 +347,54 @@ static bool hold_back(const struct membership_input *input, struct view *next)
     return next->node_count > input->view->node_count;
 }
 
-bool membership_begin_change(const struct membership_input *input, struct view *next)
+/* An operator's pins get a change of their own, before any other that is due. They may be what a
+ * replacement needs in order to fit, and several slots may each need such a change. */
+static bool change_pins(const struct membership_input *input, struct view *next)
+{
+    ring_proposal_apply(input->ring, next);
+    const bool fits = membership_complete_ring(input, next);
+    if (!fits) {
+        put_back(input->view, next);
+    }
+    return fits;
+}
+
+/* Makes the target ring from what the nodes ask for, and from `proposal` unless it is NULL. True if
+ * `next` has changed. */
+static bool change_ring(const struct membership_input *input, const struct ring_proposal *proposal,
+                        struct view *next)
 {
     bool changed = false;
     for (size_t i = 0; i < next->node_count; i++) {
         changed = want_weight(input, next, i) || changed;
     }
     changed = admit(input, next) || changed;
-    if (input->ring != NULL && ring_proposal_check(input->ring, input->view) == TORC_OK) {
-        ring_proposal_apply(input->ring, next);
+    if (proposal != NULL) {
+        ring_proposal_apply(proposal, next);
         changed = true;
     }
     absent_lose_shares(next);
     if (view_rings_differ(next) && !anybody_left(next)) {
         put_back(input->view, next);
-        changed = false;
-    } else if (view_rings_differ(next) &&
-               (awaits_report(input, next) || !membership_complete_ring(input, next))) {
-        changed = hold_back(input, next);
+        return false;
     }
+    if (view_rings_differ(next) &&
+        (awaits_report(input, next) || !membership_complete_ring(input, next))) {
+        return hold_back(input, next);
+    }
+    return changed;
+}
+
+bool membership_begin_change(const struct membership_input *input, struct view *next)
+{
+    const struct ring_proposal *proposal = input->ring;
+    if (proposal != NULL && ring_proposal_check(proposal, input->view) != TORC_OK) {
+        proposal = NULL;
+    }
+    const bool has_pins_alone = proposal != NULL && proposal->pins != NULL &&
+                                level_has(input->view->level, FEATURE_PINS_ALONE);
+    const bool changed = has_pins_alone ? change_pins(input, next) || change_ring(input, NULL, next)
+                                        : change_ring(input, proposal, next);
     next->changing = view_rings_differ(next);
     for (size_t i = 0; next->changing && i < next->node_count; i++) {
         next->nodes[i].preferred = false; /* the balance is made anew */

@@ -3,9 +3,11 @@
 #include "ring/feature_level.h"
 #include "ring/view/naming.h"
 #include "ring/view/view_placement.h"
+#include "ring/view/view_places.h"
 
 #include <assert.h>
 #include <stdio.h>
+#include <string.h>
 
 struct pin view_pins_make(const struct view *view, uint16_t slot, const uint16_t *owners,
                           size_t count)
@@ -59,6 +61,85 @@ const char *view_pins_why_idle(enum pin_state state)
     return NULL;
 }
 
+bool view_pins_change_alone(const struct view *view)
+{
+    return level_has(view->level, FEATURE_PINS_ALONE) && view->copies_target == 0 &&
+           !view_weights_differ(view);
+}
+
+static size_t list_owners_with(const struct view *view, uint16_t slot, const struct pin *pin,
+                               uint16_t out[COPIES_MAX])
+{
+    if (pin == NULL || view_pins_state(view, pin) != PIN_APPLIES) {
+        return view_placement_unpinned(view, true, slot, out);
+    }
+    for (size_t rank = 0; rank < pin->owner_count; rank++) {
+        out[rank] = (uint16_t)view_find(view, &pin->owners[rank]);
+    }
+    return pin->owner_count;
+}
+
+static size_t list_absent(const struct view *view, const uint16_t *nodes, size_t count,
+                          uint16_t out[COPIES_MAX])
+{
+    size_t found = 0;
+    for (size_t i = 0; i < count; i++) {
+        const struct view_node *node = &view->nodes[nodes[i]];
+        if (node->status == NODE_DOWN || view_node_is_given_up(node)) {
+            out[found++] = nodes[i];
+        }
+    }
+    return found;
+}
+
+size_t view_pins_list_absent(const struct view *view, uint16_t slot, const struct pin *pin,
+                             uint16_t out[COPIES_MAX])
+{
+    uint16_t from[COPIES_MAX];
+    uint16_t to[COPIES_MAX];
+    const size_t from_count = places_of_ring(places_current_ring(view), slot, from);
+    const size_t to_count = list_owners_with(view, slot, pin, to);
+    if (from_count == to_count && memcmp(from, to, to_count * sizeof(to[0])) == 0) {
+        return 0;
+    }
+    uint16_t owners[COPIES_MAX];
+    const bool has_primary = view_owners(view, slot, owners) > 0;
+    const size_t found = list_absent(view, to, to_count, out);
+    return found > 0 || has_primary ? found : list_absent(view, from, from_count, out);
+}
+
+/* ---- what an operator may propose ---- */
+
+static bool allow_move(const struct view *view, uint16_t slot, const struct pins *pins,
+                       char why[PINS_WHY_SIZE])
+{
+    uint16_t absent[COPIES_MAX];
+    if (view_pins_list_absent(view, slot, pins_find(pins, slot), absent) == 0) {
+        return true;
+    }
+    (void)snprintf(why, PINS_WHY_SIZE,
+                   "slot %u cannot move without node %s, which is down; bring it back, or choose "
+                   "other owners",
+                   slot, naming_short_id(&view->nodes[absent[0]].id).text);
+    return false;
+}
+
+/* Below FEATURE_PINS_ALONE. */
+static bool takes_no_share(const struct view *view, char why[PINS_WHY_SIZE])
+{
+    for (size_t i = 0; i < view->node_count; i++) {
+        const struct view_node *node = &view->nodes[i];
+        if (node->status == NODE_DOWN && node->weight_target > 0) {
+            (void)snprintf(why, PINS_WHY_SIZE,
+                           "node %s is down, and a ring change would take its share; bring it "
+                           "back, or remove it",
+                           naming_short_id(&node->id).text);
+            return false;
+        }
+    }
+    return true;
+}
+
 static bool allow_pin(const struct view *view, const struct pin *pin, char why[PINS_WHY_SIZE])
 {
     for (size_t rank = 0; rank < pin->owner_count; rank++) {
@@ -86,20 +167,13 @@ bool view_pins_allow(const struct view *view, const struct pins *pins, char why[
             feature_levels[FEATURE_PINS], view->level);
         return false;
     }
-    for (size_t i = 0; i < view->node_count; i++) {
-        const struct view_node *node = &view->nodes[i];
-        if (node->status == NODE_DOWN && node->weight_target > 0) {
-            (void)snprintf(why, PINS_WHY_SIZE,
-                           "node %s is down, and a ring change would take its share; bring it "
-                           "back, or remove it",
-                           naming_short_id(&node->id).text);
-            return false;
-        }
+    bool allows = level_has(view->level, FEATURE_PINS_ALONE) || takes_no_share(view, why);
+    for (size_t i = 0; i < pins->count && allows; i++) {
+        allows = allow_pin(view, &pins->items[i], why) &&
+                 allow_move(view, pins->items[i].slot, pins, why);
     }
-    for (size_t i = 0; i < pins->count; i++) {
-        if (!allow_pin(view, &pins->items[i], why)) {
-            return false;
-        }
+    for (size_t i = 0; i < view->pins_current.count && allows; i++) {
+        allows = allow_move(view, view->pins_current.items[i].slot, pins, why);
     }
-    return true;
+    return allows;
 }

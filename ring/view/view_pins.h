@@ -26,8 +26,19 @@ static inline bool view_pins_is_moving(const struct view *view, const struct pin
 /* Why a pin is idle, such as "one of its nodes has no weight"; NULL for PIN_APPLIES. Static. */
 const char *view_pins_why_idle(enum pin_state state);
 
+/* True if the change of this view, which need not be sealed, leaves the weights and the number of
+ * copies alone, also the weights of nodes that are down. Never below FEATURE_PINS_ALONE. */
+bool view_pins_change_alone(const struct view *view);
+/* Lists the nodes that are down or given up, and without which the slot cannot move to the owners
+ * of `pin`: some of those, or else its present owners if no node leads it. A NULL `pin` stands for
+ * the ring's own owners. Returns how many; 0 also if the current ring gives the slot these owners.
+ */
+size_t view_pins_list_absent(const struct view *view, uint16_t slot, const struct pin *pin,
+                             uint16_t out[COPIES_MAX]);
+
 /* True if a ring change may give the view these pins. Those that the view has already may be idle,
- * but no new one. After false, `why` has one line. */
+ * but no new one. No slot that moves may need a node that is down. After false, `why` has one
+ * line. */
 bool view_pins_allow(const struct view *view, const struct pins *pins, char why[PINS_WHY_SIZE]);
 
 #endif

@@ -46,8 +46,8 @@ static int find_slot(uint16_t *out, const struct view *view, const struct change
     return TORC_OK;
 }
 
-/* The rank that the node has, or else that of the owner in its zone, or else the primary's. So the
- * slot keeps as many zones as it has. */
+/* The rank that the node has, or else that of the owner in its zone, so that the slot keeps as many
+ * zones as it has. Or else that of an owner that is down, or the primary's. */
 static size_t find_rank_to_take(const struct view *view, const uint16_t *owners, size_t count,
                                 size_t node)
 {
@@ -59,6 +59,11 @@ static size_t find_rank_to_take(const struct view *view, const uint16_t *owners,
     }
     for (size_t rank = 0; rank < count && zone[0] != '\0'; rank++) {
         if (strcmp(view->nodes[owners[rank]].zone, zone) == 0) {
+            return rank;
+        }
+    }
+    for (size_t rank = 0; rank < count; rank++) {
+        if (view->nodes[owners[rank]].status == NODE_DOWN) {
             return rank;
         }
     }

@@ -139,7 +139,9 @@ static bool is_possible(struct work *work, const struct step *step)
 {
     const struct view *view = work->input->view;
     const struct pin pin = pin_of(work, step);
-    if (view_pins_state(view, &pin) != PIN_APPLIES) {
+    uint16_t absent[COPIES_MAX];
+    if (view_pins_state(view, &pin) != PIN_APPLIES ||
+        view_pins_list_absent(view, pin.slot, &pin, absent) > 0) {
         return false;
     }
     const int overfilled = find_overfilled(work, step);

@@ -264,7 +264,7 @@ static void render_warnings(struct buf *out, const struct proposal *proposal, st
     size_t with_weight = 0;
     for (size_t i = 0; i < next->node_count; i++) {
         with_weight += next->nodes[i].weight_target > 0;
-        if (next->nodes[i].status == NODE_DOWN) {
+        if (next->nodes[i].status == NODE_DOWN && proposal->change.pins == NULL) {
             buf_append_format(out, "%s node %s is %s: what only it has cannot be sent\n", warning,
                               naming_short_id(&next->nodes[i].id).text,
                               trouble_down_name(&next->nodes[i]));

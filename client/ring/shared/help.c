@@ -115,7 +115,7 @@ static const struct passage notes[] = {
      "is down, or if fewer nodes than copies would remain.\n"},
     {"move unpin rebalance",
      "A pin names the owners of one slot. A ring has up to 64, and status lists them.\n"
-     "Pins cannot change while a node with a share is down.\n"},
+     "A change of pins takes no share from a node that is down.\n"},
     {CHANGES " cancel watch",
      "A change is made by the cluster: it goes on when torc-ring is killed.\n"},
     {"import", "SOURCE is an RDB or append-only file, maybe compressed; an append-only folder;\n"

@@ -305,13 +305,13 @@ def test_a_pinned_primary_dies_and_returns(new_cluster):
     ok(cluster[0], "SET", key, 1)
     change(cluster, "move", "key", key, address(cluster[3]))
     replica, before = owners_of(cluster)[slot_of(key)][1], epoch(cluster, cluster[0])
+    dead = id_of(cluster[3])
     cluster[3].kill()
     wait_until(lambda: owners_of(cluster).get(slot_of(key)) == [replica], 30)
     wait_until(lambda: cluster[0].ask("INCR", key) == 2)
     assert not pinned(cluster[0])[slot_of(key)]["idle"]
-    for words in (("unpin", "all"), ("move", "key", key, address(replica)),
-                  ("rebalance", "--by", "ops", "--pin")):
-        expect_refusal(cluster, REFUSED, "is down, and a ring change would take its share", *words)
+    expect_refusal(cluster, REFUSED, f"cannot move without node {dead[:8]}",
+                   "move", "key", key, address(replica))
     cluster[3].start().wait_answers()
     wait_recovered(cluster, [key], after=before)
     assert cluster.primary(key) is cluster[3] and ok(cluster[3], "GET", key) == b"2"

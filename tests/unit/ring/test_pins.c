@@ -150,6 +150,9 @@ START_TEST(refusals_name_their_reason)
     ck_assert_int_eq(check(&pins, why), TORC_OK);
 
     CHANGE_VIEW(&rig, view->nodes[3].status = NODE_DOWN);
+    ck_assert_int_eq(check(&pins, why), TORC_OK);
+    expect_refusal(pin_of(SLOT, "03"), "cannot move without node 04010000, which is down");
+    CHANGE_VIEW(&rig, view->level = 7);
     expect_refusal(pin_of(SLOT, "02"), "node 04010000 is down");
     ck_assert_int_eq(check(&(struct pins){0}, why), TORC_EINVAL);
     rig_deinit(&rig);
@@ -219,6 +222,116 @@ START_TEST(malformed_pins_are_refused)
     bytes.end--;
     expect_corrupt(&bytes, MORE_FLAGS_AT, 0);
     buf_deinit(&bytes);
+    rig_deinit(&rig);
+}
+END_TEST
+
+/* ---- a change of pins beside a node that is down ---- */
+
+static void take_down(size_t node)
+{
+    CHANGE_VIEW(&rig, (view->nodes[node].status = NODE_DOWN, view->nodes[node].last_up = 5));
+}
+
+/* Makes all views that are due, while the node has been down for a minute. */
+static void go_on_without(size_t node)
+{
+    for (int views = 0; rig.view->changing; views++) {
+        ck_assert_int_lt(views, 20);
+        ready_all(&rig);
+        rig.states[node].down_ms = 60000;
+        next_of(&rig);
+    }
+}
+
+START_TEST(a_change_of_pins_takes_no_share)
+{
+    const bool fails_before = _i == 0;
+    const bool is_level_7 = _i == 2;
+    begin(4, "");
+    CHANGE_VIEW(&rig, view->level = is_level_7 ? 7 : FEATURE_LEVEL);
+    const uint16_t slot = slot_at(0, 1);
+    if (fails_before) {
+        take_down(3);
+    }
+    begin_pinning(slot, "21");
+    take_down(3);
+    go_on_without(3);
+    expect_owners(rig.view, slot, "21");
+    ck_assert_uint_eq(rig.view->nodes[3].weight_current, is_level_7 ? 0 : WEIGHT_UNIT);
+    ck_assert_int_eq(rig.view->nodes[3].lost, is_level_7);
+    rig_deinit(&rig);
+}
+END_TEST
+
+START_TEST(only_the_pins_that_need_a_failed_node_turn_back)
+{
+    begin(4, "");
+    const uint16_t added = slot_at(0, 1);
+    const uint16_t changed = slot_at(1, 0);
+    const uint16_t removed = slot_at(3, 0);
+    const uint16_t unaffected = slot_at(0, 2);
+    pin_at_once(changed, "21");
+    pin_at_once(removed, "21");
+    struct pins pins = {0};
+    put(&pins, pin_of(added, "03"));
+    put(&pins, pin_of(changed, "31"));
+    put(&pins, pin_of(unaffected, "12"));
+    grant(&(struct ring_proposal){.tag = view_ring_tag(rig.view), .pins = &pins});
+    take_down(3);
+    next_of(&rig);        /* the slots that stay have moved */
+    expect_nothing(&rig); /* the node may be back in a moment */
+    go_on_without(3);
+    expect_owners(rig.view, added, "01");
+    expect_owners(rig.view, changed, "21");
+    expect_owners(rig.view, removed, "21");
+    expect_owners(rig.view, unaffected, "12");
+    ck_assert_uint_eq(rig.view->pins_current.count, 3);
+    ck_assert_uint_eq(rig.view->nodes[3].weight_current, WEIGHT_UNIT);
+    rig_deinit(&rig);
+}
+END_TEST
+
+START_TEST(the_pin_of_a_slot_that_has_moved_never_turns_back)
+{
+    begin(4, "");
+    const uint16_t moved = slot_at(0, 1);
+    const uint16_t waiting = slot_at(1, 0);
+    struct pins pins = {0};
+    put(&pins, pin_of(moved, "23"));
+    put(&pins, pin_of(waiting, "23"));
+    grant(&(struct ring_proposal){.tag = view_ring_tag(rig.view), .pins = &pins});
+    ready_all(&rig);
+    rig.states[1].ready = NULL;
+    expect_owners(next_of(&rig), moved, "23");
+    take_down(3);
+    go_on_without(3);
+    expect_owners(rig.view, moved, "2");
+    expect_owners(rig.view, waiting, "10");
+    rig_deinit(&rig);
+}
+END_TEST
+
+START_TEST(a_removed_pin_that_finds_the_ring_full_waits_until_its_node_is_replaced)
+{
+    begin(4, "");
+    const uint16_t removed = slot_at(3, 0);
+    pin_at_once(removed, "21");
+    struct pins pins = {0};
+    for (uint16_t slot = 0; pins.count < PINS_MAX; slot++) {
+        if (slot != removed) {
+            put(&pins, pin_of(slot, "01"));
+        }
+    }
+    grant(&(struct ring_proposal){.tag = view_ring_tag(rig.view), .pins = &pins});
+    take_down(3);
+    ready_all(&rig);
+    next_of(&rig);
+    rig.states[3].down_ms = 60000;
+    expect_nothing(&rig);
+    rig.input.replace_after_ms = 60000;
+    go_on_without(3);
+    ck_assert(pins_equal(&rig.view->pins_current, &pins));
     rig_deinit(&rig);
 }
 END_TEST
@@ -394,6 +507,10 @@ int main(void)
     tcase_add_test(tests, refusals_name_their_reason);
     tcase_add_test(tests, a_released_reader_gets_the_view_without_pins);
     tcase_add_test(tests, malformed_pins_are_refused);
+    tcase_add_loop_test(tests, a_change_of_pins_takes_no_share, 0, 3);
+    tcase_add_test(tests, only_the_pins_that_need_a_failed_node_turn_back);
+    tcase_add_test(tests, the_pin_of_a_slot_that_has_moved_never_turns_back);
+    tcase_add_test(tests, a_removed_pin_that_finds_the_ring_full_waits_until_its_node_is_replaced);
     tcase_add_test(tests, owners_follow_from_the_view_alone_and_no_pin_costs_a_copy_or_a_zone);
     Suite *suite = suite_create("ring/pins");
     suite_add_tcase(suite, tests);
