@@ -40,6 +40,7 @@
 #include "node/tenants/tenants.h"
 #include "node/tracking/tracking.h"
 #include "replication/outcome_pool.h"
+#include "ring/diagnosis/shortage.h"
 #include "ring/slot_set.h"
 #include "ring/view/naming.h"
 
@@ -419,6 +420,15 @@ static void write_current_slots(struct buf *out, struct node *node, const struct
     buf_append_text(out, "\r\n");
 }
 
+static void write_large_slots(struct buf *out, const struct large_slots *slots)
+{
+    for (size_t i = 0; i < slots->count; i++) {
+        buf_append_format(out, "%s%u=%llu%s", i == 0 ? "large_slots:" : "", slots->items[i].slot,
+                          (unsigned long long)slots->items[i].bytes,
+                          i + 1 < slots->count ? "," : "\r\n");
+    }
+}
+
 static void write_torc_view(struct buf *out, struct node *node)
 {
     struct cluster_summary summary = {0};
@@ -470,12 +480,9 @@ static void write_torc_view(struct buf *out, struct node *node)
     buf_append_format(out, "memory_led_unevictable_perc:%llu\r\nremoval_stalled:%d\r\n",
                       (unsigned long long)memory_unevictable_percent(node),
                       atomic_load(&node->control->cluster_probe.removal_is_stalled));
-    const struct wait_log *waits = &node->control->wait_log;
-    const uint64_t lacking = atomic_load(&waits->lacking_bytes);
-    buf_append_format(out, "memory_lacking_bytes:%llu\r\n", (unsigned long long)lacking);
-    if (lacking > 0) {
-        buf_append_format(out, "memory_lacking_node:%08x\r\n", atomic_load(&waits->lacking_node));
-    }
+    const struct shortage shortage = wait_log_shortage(&node->control->wait_log);
+    shortage_write_info(&shortage, out);
+    write_large_slots(out, &capacity.large);
     view_release(view);
 }
 

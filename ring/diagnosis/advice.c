@@ -157,7 +157,7 @@ uint64_t advice_compression_percent(const struct advice *advice, const struct vi
                : 0;
 }
 
-static const struct view_node *node_to_ask(const struct view *view)
+const struct view_node *advice_node_to_ask(const struct view *view)
 {
     const struct view_node *node = view->nodes;
     while (node->status != NODE_UP && node + 1 < view->nodes + view->node_count) {
@@ -168,7 +168,7 @@ static const struct view_node *node_to_ask(const struct view *view)
 
 void advice_write_compress_command(struct buf *out, const struct view *view)
 {
-    const struct view_node *node = node_to_ask(view);
+    const struct view_node *node = advice_node_to_ask(view);
     buf_append_text(out, "redis-cli -h ");
     text_append_shell_word(out, node->host);
     buf_append_format(out, " -p %u CONFIG SET compress auto", node->client_port);
@@ -196,7 +196,7 @@ static void write_prefixes(struct buf *out, const char *option, const struct buf
 void advice_write_command(struct buf *out, const struct advised_group *group,
                           const struct view *view)
 {
-    advice_begin_command(out, node_to_ask(view));
+    advice_begin_command(out, advice_node_to_ask(view));
     buf_append_text(out, " group add ");
     text_append_shell_word(out, group->name);
     buf_append_text(out, group->is_rest ? " --rest" : "");
@@ -209,7 +209,7 @@ void advice_write_tenant_command(struct buf *out, const struct advice *advice, c
     const unsigned copies = view_least_copies(view);
     const uint64_t limit_mb =
         advice->memory_for_keys / (copies > 0 ? copies : 1) / KEEP_SHARE >> 20;
-    advice_begin_command(out, node_to_ask(view));
+    advice_begin_command(out, advice_node_to_ask(view));
     buf_append_format(out, " tenant set %s", name);
     write_prefixes(out, " --prefix", &advice->keep_prefixes);
     buf_append_format(out, " --evict never --limit %llumb",

@@ -51,6 +51,8 @@ void advice_count(struct advice *advice, const struct node_info *info);
 void advice_consider_rest(struct advice *advice, const struct view *view);
 /* How many keys would fit with --compress auto, in percent of now. 0 = it is not worth advising. */
 uint64_t advice_compression_percent(const struct advice *advice, const struct view *view);
+/* The node that an advised command names: one that is up, if there is any. */
+const struct view_node *advice_node_to_ask(const struct view *view);
 /* Appends "torc-ring -s ADDRESS" for that node; with rediss:// if it has only TLS ports. */
 void advice_begin_command(struct buf *out, const struct view_node *node);
 /* Appends the command that adds the group. It names a node of the view, because the operator's own

@@ -36,6 +36,18 @@ static void read_text(char *out, size_t out_size, struct bytes value)
     out[size] = '\0';
 }
 
+/* SLOT=BYTES,SLOT=BYTES */
+static void read_large_slots(struct large_slots *out, struct bytes text)
+{
+    while (text.size > 0) {
+        const uint64_t slot = number_of(text_take_until(&text, '='));
+        const uint64_t bytes = number_of(text_take_until(&text, ','));
+        if (slot < SLOT_COUNT && bytes != INFO_UNKNOWN) {
+            large_slots_add(out, (struct large_slot){.slot = (uint16_t)slot, .bytes = bytes});
+        }
+    }
+}
+
 /* The fields that are not one number. */
 static void read_other_field(struct node_info *out, struct bytes line)
 {
@@ -47,6 +59,10 @@ static void read_other_field(struct node_info *out, struct bytes line)
         read_text(out->version, sizeof(out->version), line);
     } else if (text_take_prefix(&line, "memory_lacking_node:")) {
         read_text(out->lacking_node, sizeof(out->lacking_node), line);
+    } else if (text_take_prefix(&line, "memory_lacking_cure:")) {
+        read_text(out->lacking_cure, sizeof(out->lacking_cure), line);
+    } else if (text_take_prefix(&line, "large_slots:")) {
+        read_large_slots(&out->large_slots, line);
     } else if (text_take_prefix(&line, "disk_error:")) {
         read_text(out->disk_error, sizeof(out->disk_error), line);
     } else if (text_take_prefix(&line, "state_dir_error:")) {
@@ -95,6 +111,7 @@ static const struct {
     {"evicted_keys:", AT(evicted_keys)},
     {"compress_estimated_keys_perc:", AT(keys_percent_if_compressed)},
     {"memory_lacking_bytes:", AT(lacking_bytes)},
+    {"memory_lacking_slot:", AT(lacking_slot)},
     {"instantaneous_ops_per_sec:", AT(ops_per_second)},
     {"commands_from_peers_per_sec:", AT(peer_ops_per_second)},
     {"evicted_queues:", AT(evicted_queues)},

@@ -5,6 +5,7 @@
 #define TORC_RING_DIAGNOSIS_INFO_H
 
 #include "base/bytes.h"
+#include "ring/membership/large_slots.h"
 #include "ring/node_id.h"
 #include "ring/settings/tenants.h"
 #include "ring/slot_set.h"
@@ -15,6 +16,7 @@
 #define INFO_UNKNOWN UINT64_MAX /* the node does not say it */
 #define INFO_VERSION_SIZE 32
 #define INFO_NAME_SIZE 9
+#define INFO_NAMES_SIZE (COPIES_MAX * INFO_NAME_SIZE)
 #define INFO_ERROR_SIZE 25
 #define STATE_WRITE_SLOW_MS 300 /* for the two syncs of a write to the state directory */
 #define INFO_TWICE_SIZE 600     /* an id and two addresses */
@@ -50,12 +52,15 @@ struct node_info {
     uint64_t crossing_per_minute;        /* lately */
     uint64_t lacking_bytes;            /* memory missing for a ring change that this voter delays */
     char lacking_node[INFO_NAME_SIZE]; /* the node that lacks that memory */
-    uint64_t ops_per_second;           /* commands of its own clients */
-    uint64_t peer_ops_per_second;      /* commands that other nodes forward to it */
-    uint64_t evicted_queues;           /* lists and streams without an expiry */
-    uint64_t sent_bytes;               /* by migrations, since the node began */
-    uint64_t sent_keys;                /* likewise */
-    uint64_t slots_waiting;            /* slots that it still has to hand over */
+    uint64_t lacking_slot;             /* the large slot for which it lacks that memory */
+    char lacking_cure[INFO_NAMES_SIZE]; /* owners at which the slot fits, between commas; or "" */
+    struct large_slots large_slots;     /* without `is_kept` */
+    uint64_t ops_per_second;            /* commands of its own clients */
+    uint64_t peer_ops_per_second;       /* commands that other nodes forward to it */
+    uint64_t evicted_queues;            /* lists and streams without an expiry */
+    uint64_t sent_bytes;                /* by migrations, since the node began */
+    uint64_t sent_keys;                 /* likewise */
+    uint64_t slots_waiting;             /* slots that it still has to hand over */
     uint64_t refill_slots, refill_seconds; /* that it has yet to send; 0 s = not known */
     uint64_t pause_us_p99;                 /* of writes to a slot that changes hands */
     uint64_t pause_us_max;

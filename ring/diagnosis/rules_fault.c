@@ -2,6 +2,7 @@
 #include "ring/diagnosis/rules.h"
 
 #include "base/text.h"
+#include "ring/diagnosis/shortage.h"
 #include "ring/membership/ring_proposal.h"
 #include "ring/view/naming.h"
 
@@ -20,6 +21,8 @@
 #define WAITING_MIN 8 /* commands at a time: a few long ones are no overload */
 /* Less than that over its due is no reason to move slots, however few keys there are. */
 #define BYTES_OVER_MIN (64 * MIB)
+/* While a ring change stalls, neither a new node nor a move can help. */
+#define STALLED_FULL_STEP "Raise --memory, or delete keys"
 
 /* ---- nodes that fail ---- */
 
@@ -245,7 +248,9 @@ static void is_full(const struct summary *summary, size_t index, struct findings
         (int)buf_size(&groups), has_groups ? buf_head(&groups) : "",
         has_tenants ? ". Tenants that never evict: " : "", (int)buf_size(&tenants),
         has_tenants ? buf_head(&tenants) : "");
-    if (group_count > 1 && summary->view->node_count > 1) {
+    if (summary->is_stalled) {
+        finding_step(finding, STALLED_FULL_STEP);
+    } else if (group_count > 1 && summary->view->node_count > 1 && !summary->view->changing) {
         finding_step(
             finding,
             "Give one of those groups another primary: see `torc-ring plan move group NAME NODE`. "
@@ -311,23 +316,15 @@ static void lacks_replicas(const struct summary *summary, struct findings *out)
 static void refuses_for_memory(const struct summary *summary, size_t index, struct findings *out)
 {
     if (SUMMARY_RATE(summary, index, oom_replies) > 0) {
-        findings_add_node(out, summary, index, "answers requests with OOM");
+        struct finding *finding =
+            findings_add_node(out, summary, index, "answers requests with OOM");
+        if (summary->is_stalled) {
+            finding_step(finding, STALLED_FULL_STEP);
+        }
     }
 }
 
 /* ---- copies ---- */
-
-static void lacks_memory(const struct summary *summary, struct findings *out)
-{
-    for (size_t i = 0; i < summary->view->node_count; i++) {
-        const struct node_info *info = &summary->nodes[i].info;
-        if (info_is_above(info->lacking_bytes, 0)) {
-            findings_add(out, "node %s lacks %llu bytes of memory for new copies",
-                         info->lacking_node, (unsigned long long)info->lacking_bytes);
-            return;
-        }
-    }
-}
 
 static void lacks_copies(const struct summary *summary, struct findings *out)
 {
@@ -550,7 +547,7 @@ const struct rule fault_rules[] = {
     {"holds-up-slots", SEVERITY_WARNING, .of_node = holds_up_slots,
      .step = "The change goes on by itself when that node is back, replaced or forgotten",
      .of_the_rest = "hold up slots"},
-    {"no-memory-for-copies", SEVERITY_WARNING, .of_cluster = lacks_memory,
+    {"no-memory-for-copies", SEVERITY_WARNING, .of_cluster = shortage_explain,
      .step = "It may not evict enough keys. Add a node, raise --memory or delete keys"},
     {"bad-disk", SEVERITY_WARNING, .of_node = has_bad_disk,
      .step = "Check its disk, and what else uses that disk",

@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "ring/diagnosis/due.h"
 #include "ring/diagnosis/rules.h"
+#include "ring/diagnosis/shortage.h"
 #include "ring/view/lone.h"
 #include "ring/view/naming.h"
 
@@ -229,6 +230,7 @@ void summary_read_seed(struct summary *summary, const char *address, struct byte
 static void add_up(struct summary *summary)
 {
     summary->ops_per_second = summary->persist_age_ms = INFO_UNKNOWN;
+    summary->is_stalled = shortage_stalls_change(summary);
     for (size_t i = 0; i < summary->view->node_count; i++) {
         const struct node_info *info = &summary->nodes[i].info;
         summary->keys += info_or_zero(info->keys);
@@ -237,7 +239,7 @@ static void add_up(struct summary *summary)
         summary->flash_size += info_or_zero(info->flash_size);
         summary->flash_bytes += info_or_zero(info->flash_bytes);
         summary->refill_slots += info_or_zero(info->refill_slots);
-        if (info_or_zero(info->refill_seconds) > summary->refill_seconds) {
+        if (!summary->is_stalled && info_or_zero(info->refill_seconds) > summary->refill_seconds) {
             summary->refill_seconds = info->refill_seconds;
         }
         if (info->persist_age_ms < summary->persist_age_ms) { /* some nodes learn of a save late */

@@ -90,6 +90,7 @@ struct summary {
     uint64_t persist_age_ms; /* age of the data on disk; INFO_UNKNOWN if no node reports it */
     struct imbalance imbalance;
     bool has_majority, has_zones, any_is_set_aside;
+    bool is_stalled;       /* see shortage_stalls_change */
     uint32_t slots_served; /* their primary is up, answers, and is not known to lack a lease */
     struct findings findings;
 };

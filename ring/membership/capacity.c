@@ -2,7 +2,7 @@
 
 #include "base/min_max.h"
 #include "ring/feature_level.h"
-#include "ring/membership/estimate.h"
+#include "ring/membership/pin_repair.h"
 
 /* False if no node could lack memory, which saves computing a placement. */
 static bool may_lack(const struct view *view, const struct member_state *states)
@@ -92,6 +92,10 @@ bool capacity_allows(const struct view *view, const struct member_state *states,
         return false;
     }
     *shortage = find_shortage(estimate);
+    struct pin cure;
+    if (shortage->has_slot && pin_repair_find_cure(estimate, shortage->slot, &cure)) {
+        shortage->cure = cure;
+    }
     estimate_destroy(estimate);
     return shortage->bytes == 0;
 }

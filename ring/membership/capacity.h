@@ -31,8 +31,9 @@ struct shortage {
     struct node_id node; /* the node that lacks the most memory */
     uint64_t bytes;      /* how much that node lacks */
 
-    bool has_slot; /* without its new large slots, the node would lack nothing */
-    uint16_t slot; /* the largest of those */
+    bool has_slot;   /* without its new large slots, the node would lack nothing */
+    uint16_t slot;   /* the largest of those */
+    struct pin cure; /* with this pin, that slot would fit; owner_count 0 = there is none */
 };
 
 struct member_state;

@@ -2,6 +2,7 @@
 
 #include "ring/view/view_pins.h"
 #include "ring/view/view_placement.h"
+#include "ring/view/view_places.h"
 
 #include <assert.h>
 
@@ -256,4 +257,52 @@ void pin_repair_all(struct estimate *estimate, struct pins *pins)
     for (size_t i = 0; i < count; i++) {
         repair(estimate, broken[i]);
     }
+}
+
+/* ---- advice ---- */
+
+static bool may_propose(const struct view *view, const struct pin *pin)
+{
+    struct pins pins = view->pins_current;
+    char why[PINS_WHY_SIZE];
+    return pins_put(&pins, pin) && view_pins_allow(view, &pins, why);
+}
+
+/* A move comes before the change, so its new owners still have all their present slots. */
+static bool fits_before_change(const struct choice *choice, const struct slot_owners *before)
+{
+    bool fits = true;
+    for (size_t rank = 0; rank < choice->chosen.count && fits; rank++) {
+        const uint16_t node = choice->chosen.nodes[rank];
+        const struct capacity *capacity = choice->estimate->nodes[node].capacity;
+        const uint64_t kept = estimate_slot_size(choice->estimate, choice->slot, node).kept_bytes;
+        fits = view_list_has(before->nodes, before->count, node) || capacity->bytes_max == 0 ||
+               capacity->unevictable_bytes + kept <= capacity->bytes_max;
+    }
+    return fits;
+}
+
+bool pin_repair_find_cure(struct estimate *estimate, uint16_t slot, struct pin *out)
+{
+    const struct view *planned = estimate->planned;
+    const struct pin *present = pins_find(&planned->pins_target, slot);
+    if (estimate->view->changing ||
+        (present != NULL && view_pins_state(planned, present) == PIN_APPLIES)) {
+        return false;
+    }
+    const struct slot_owners of_ring = estimate_planned_owners(estimate, slot);
+    estimate_subtract(estimate, slot, &of_ring);
+    struct slot_owners before;
+    before.count = places_of_ring(places_current_ring(planned), slot, before.nodes);
+    struct choice choice = begin_choice(estimate, slot);
+    choose_owners(&choice, &before);
+    if (!fits_all(&choice, &choice.chosen)) {
+        return false;
+    }
+    *out = view_pins_make(planned, slot, choice.chosen.nodes, choice.chosen.count);
+    if (!may_propose(estimate->view, out) || !fits_before_change(&choice, &before)) {
+        /* A new owner has no weight yet, for example. The change itself will rewrite this pin. */
+        *out = view_pins_make(planned, slot, before.nodes, before.count);
+    }
+    return may_propose(estimate->view, out);
 }

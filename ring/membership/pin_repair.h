@@ -20,4 +20,9 @@
  * owners. */
 void pin_repair_all(struct estimate *estimate, struct pins *pins);
 
+/* For a slot without a pin that does not fit its planned owners: finds a pin that an operator may
+ * propose now, and with which the slot fits after the change. False if there is none. Afterwards
+ * `estimate` no longer counts the slot. */
+bool pin_repair_find_cure(struct estimate *estimate, uint16_t slot, struct pin *out);
+
 #endif

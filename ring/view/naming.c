@@ -51,6 +51,18 @@ const char *naming_group_in(const struct view *view, uint16_t slot)
     return NULL;
 }
 
+struct slot_label naming_slot(const struct view *view, uint16_t slot)
+{
+    struct slot_label label;
+    const char *group = naming_group_in(view, slot);
+    if (group == NULL) {
+        (void)snprintf(label.text, sizeof(label.text), "slot %u", slot);
+    } else {
+        (void)snprintf(label.text, sizeof(label.text), "slot %u (key group %s)", slot, group);
+    }
+    return label;
+}
+
 bool naming_is_id(struct bytes text)
 {
     bool is_id = text.size >= NAMING_PREFIX_MIN && text.size < NODE_ID_TEXT_SIZE;

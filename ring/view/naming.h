@@ -18,6 +18,9 @@ struct node_label {
 struct node_id_text {
     char text[NODE_ID_TEXT_SIZE];
 };
+struct slot_label {
+    char text[GROUP_NAME_SIZE_MAX + 32];
+};
 struct short_id_text {
     char text[NAMING_SHORT_ID_SIZE + 1];
 };
@@ -33,6 +36,8 @@ struct node_label naming_address(const struct view_node *node);
 struct node_label naming_label(const struct view_node *node);
 /* The name of a key group in the slot, borrowed from the view; NULL = there is none. */
 const char *naming_group_in(const struct view *view, uint16_t slot);
+/* "slot 5150", or "slot 5150 (key group jobs)". */
+struct slot_label naming_slot(const struct view *view, uint16_t slot);
 
 /* True if `text` is an id, or at least NAMING_PREFIX_MIN characters of one, in either case. */
 bool naming_is_id(struct bytes text);

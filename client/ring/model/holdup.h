@@ -6,7 +6,7 @@
 
 #include "ring/diagnosis/summary.h"
 
-#define HOLDUP_SIZE 128
+#define HOLDUP_SIZE 156
 
 /* Names the first obstacle that shows in a summary that is judged; "" if none does. */
 void holdup_describe(const struct summary *summary, char out[HOLDUP_SIZE]);

@@ -1,5 +1,7 @@
 #include "client/ring/model/progress.h"
 
+#include "ring/diagnosis/shortage.h"
+
 #include <math.h>
 
 void progress_begin(struct progress *progress, const struct measure *measure)
@@ -151,6 +153,10 @@ void progress_step(struct progress *progress, const struct progress_look *look)
     progress->samples[progress->sample_count++ % PROGRESS_SAMPLES] = (struct progress_sample){
         .now_ms = look->now_ms, .sent_bytes = sent, .slots_moved = progress->slots.slots_moved};
     find_rate(progress);
+    progress->is_stalled = shortage_stalls_change(look->summary);
+    if (progress->is_stalled) {
+        progress->seconds_left = -1;
+    }
     note_movement(progress);
     const double of_slots = progress->slots.slots_total == 0
                                 ? 1

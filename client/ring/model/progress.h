@@ -31,6 +31,7 @@ struct progress {
     double bytes_per_second;    /* 0 = not known yet */
     double fraction;            /* done, 0..1 */
     double seconds_left;        /* below 0 = not known yet */
+    bool is_stalled;            /* a node lacks the memory for its new slots */
     bool waits;                 /* for `waits_for`, without which some slots cannot move */
     struct view_node waits_for; /* a copy */
     uint64_t moved_at_ms;       /* when something was sent or moved last */

@@ -6,16 +6,6 @@
 #define OWNERS_COLUMN 12 /* the width of the slot and the state */
 #define BYTES_WIDTH 5
 
-/* "slot 5150", or "slot 5150 (key group jobs)". */
-static void append_slot(struct buf *out, const struct view *view, uint16_t slot)
-{
-    const char *group = naming_group_in(view, slot);
-    buf_append_format(out, "slot %u", slot);
-    if (group != NULL) {
-        buf_append_format(out, " (key group %s)", group);
-    }
-}
-
 static void append_owners(struct buf *out, const struct view *view, const uint16_t *owners,
                           size_t count)
 {
@@ -99,9 +89,7 @@ static void render_pin_change(struct buf *out, const struct view *next, uint16_t
                               const char *verb)
 {
     uint16_t owners[COPIES_MAX];
-    buf_append_format(out, "%s ", verb);
-    append_slot(out, next, slot);
-    buf_append_text(out, "\n  from");
+    buf_append_format(out, "%s %s\n  from", verb, naming_slot(next, slot).text);
     append_owners(out, next, owners, view_owners_placed(next, slot, owners));
     buf_append_text(out, "  to  ");
     append_owners(out, next, owners, view_owners_target(next, slot, owners));

@@ -206,12 +206,30 @@ static void render_sums(struct buf *out, const struct proposal *proposal)
                       forecast->rate_assumed ? " (assumed: there is no limit)" : " (its limit)");
 }
 
+static void render_slot_that_does_not_fit(struct buf *out, const struct proposal *proposal)
+{
+    const struct shortage *shortage = &proposal->shortage;
+    buf_append_format(out, "         It would get %s.\n",
+                      naming_slot(proposal->view, shortage->slot).text);
+    if (shortage->cure.owner_count == 0 || proposal->change.pins != NULL) {
+        return;
+    }
+    buf_append_format(out, "         That slot fits after `move slot %u", shortage->slot);
+    for (size_t rank = 0; rank < shortage->cure.owner_count; rank++) {
+        buf_append_format(out, " %s", naming_short_id(&shortage->cure.owners[rank]).text);
+    }
+    buf_append_text(out, "`.\n");
+}
+
 static void render_shortage(struct buf *out, const struct proposal *proposal, const char *warning)
 {
     char bytes[CELL_SIZE];
     cells_number(bytes, (double)proposal->shortage.bytes, 1024);
     buf_append_format(out, "%s node %s lacks %s bytes for keys that it may not evict.\n", warning,
                       naming_short_id(&proposal->shortage.node).text, bytes);
+    if (proposal->shortage.has_slot) {
+        render_slot_that_does_not_fit(out, proposal);
+    }
     if (proposal->lacks_primary_room) {
         buf_append_format(out, "         The slots that it leads get only 1/%u of its memory.\n",
                           proposal->view->copies);

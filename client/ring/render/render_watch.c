@@ -24,6 +24,8 @@ void render_progress(struct buf *out, const struct progress *progress, struct lo
                           is_excluded                               ? " (excluded)"
                           : progress->waits_for.status == NODE_DOWN ? " (down)"
                                                                     : "");
+    } else if (progress->is_stalled) {
+        buf_append_text(out, " stalls");
     } else if (progress->bytes_per_second > 0) {
         char rate[CELL_SIZE];
         cells_number(rate, progress->bytes_per_second, 1024);

@@ -64,11 +64,7 @@ static void log_deleted_pins(const struct log *log, const struct view *before,
 static void describe_pin(const struct view *view, uint16_t slot, struct buf *out)
 {
     const struct pin *pin = pins_find(&view->pins_target, slot);
-    const char *group = naming_group_in(view, slot);
-    buf_append_format(out, "; slot %u", slot);
-    if (group != NULL) {
-        buf_append_format(out, " (key group %s)", group);
-    }
+    buf_append_format(out, "; %s", naming_slot(view, slot).text);
     buf_append_text(out, pin == NULL ? " is unpinned" : " is pinned to");
     for (size_t rank = 0; pin != NULL && rank < pin->owner_count; rank++) {
         buf_append_format(out, " %s", naming_short_id(&pin->owners[rank]).text);

@@ -7,11 +7,10 @@
 #include "node/core/node.h"
 #include "node/core/peers.h"
 #include "node/memory/memory.h"
-#include "ring/diagnosis/summary.h"
+#include "ring/diagnosis/shortage.h"
 #include "ring/quorum/quorum.h"
 
 #include <assert.h>
-#include <stdio.h>
 #include <string.h>
 
 #define FIRST_MS 5000 /* a restart or a failover takes less */
@@ -33,11 +32,17 @@ static void note_shortage(struct wait_log *log, uint64_t now_ms)
         : log->for_removal.bytes > 0 ? log->for_removal
                                      : quorum_shortage(log->thread->quorum);
     log->shortage = own;
-    const uint8_t *id = shortage.node.bytes;
-    const uint32_t name =
-        (uint32_t)id[0] << 24 | (uint32_t)id[1] << 16 | (uint32_t)id[2] << 8 | id[3];
-    atomic_store(&log->lacking_node, name);
-    atomic_store(&log->lacking_bytes, shortage.bytes);
+    spin_lock(&log->lock);
+    log->shown = shortage;
+    spin_unlock(&log->lock);
+}
+
+struct shortage wait_log_shortage(struct wait_log *log)
+{
+    spin_lock(&log->lock);
+    const struct shortage shortage = log->shown;
+    spin_unlock(&log->lock);
+    return shortage;
 }
 
 /* True if no view has taken in this run of the node yet. Then nodes that the view has as down may
@@ -57,9 +62,7 @@ static void tell_waits(const struct wait_log *log, struct summary *summary)
         const uint16_t peer = log->thread->peers_of_view[i];
         struct node_info *info = &summary->nodes[i].info;
         if (node_id_equal(&summary->view->nodes[i].id, &node->id)) {
-            info->lacking_bytes = atomic_load(&log->lacking_bytes);
-            snprintf(info->lacking_node, sizeof(info->lacking_node), "%08x",
-                     atomic_load(&log->lacking_node));
+            shortage_fill_info(&log->shown, info);
         } else if (peer != PEER_NONE && takeover_driver_waits_for(log->takeover, peer)) {
             summary->nodes[i].unconfirmed_slots = unserved;
         }
@@ -123,7 +126,7 @@ static bool is_still_well(const struct wait_log *log, const struct view *view)
 {
     struct node *node = log->thread->node;
     return view->epoch == log->well_epoch && node_has_lease(node) &&
-           atomic_load(&node->unserved_slots) == 0 && atomic_load(&log->lacking_bytes) == 0 &&
+           atomic_load(&node->unserved_slots) == 0 && log->shown.bytes == 0 &&
            !atomic_load(&log->probe->removal_is_stalled);
 }
 

@@ -5,10 +5,10 @@
 #ifndef TORC_NODE_CONTROL_HEALTH_WAIT_LOG_H
 #define TORC_NODE_CONTROL_HEALTH_WAIT_LOG_H
 
+#include "node/os/spinlock.h"
 #include "ring/membership/capacity.h"
 #include "ring/node_id.h"
 
-#include <stdatomic.h>
 #include <stdint.h>
 
 #define WAIT_LOG_FINDINGS_MAX 16 /* the first ones; the rest follow from them, or repeat them */
@@ -31,13 +31,15 @@ struct wait_log {
     uint64_t shortage;           /* bytes that this node lacked at the last check */
     uint64_t shortage_since_ms;  /* from when on that shortage has not shrunk */
     struct shortage for_removal; /* keeps this node from removing itself: membership/removal.h */
-    /* Any thread; for INFO. The memory that some node lacks to take its slots: see quorum_shortage
-     * and memory_shortage. */
-    _Atomic uint64_t lacking_bytes;
-    _Atomic uint32_t lacking_node; /* the first four bytes of that node's id */
+    struct spinlock lock;
+    /* Under `lock`; only the control thread writes it. The memory that some node lacks to take its
+     * slots: see quorum_shortage and memory_shortage. */
+    struct shortage shown;
 };
 
 /* Call it about once a second. */
 void wait_log_tick(struct wait_log *log, uint64_t now_ms);
+/* The shortage that INFO shows. Any thread. */
+struct shortage wait_log_shortage(struct wait_log *log);
 
 #endif

@@ -327,6 +327,57 @@ START_TEST(a_node_with_too_little_memory_for_its_slots_is_named)
 }
 END_TEST
 
+START_TEST(a_slot_that_holds_a_change_back_is_named_with_its_cure)
+{
+    begin(4, 4);
+    answer(&summary, 0,
+           "memory_lacking_bytes:7\r\nmemory_lacking_node:04ab0000\r\nmemory_lacking_slot:51\r\n"
+           "memory_lacking_cure:01ab0000,03ab0000\r\n");
+    const char *shown = render();
+    shown_expect(shown, "node 04ab0000 lacks 7 bytes of memory for new copies: slot 51 does not");
+    shown_expect(shown, "torc-ring -s n1:7001 move slot 51 01ab0000 03ab0000\n");
+    end();
+}
+END_TEST
+
+/* Node 3 loses its share; in the second case it is down. Node 0 has no room for its new slots. */
+START_TEST(a_change_that_stalls_has_no_end_and_only_advice_that_works)
+{
+    begin(4, 0);
+    struct view *next = view_clone(view);
+    next->changing = true;
+    next->nodes[3].weight_target = 0;
+    next->nodes[3].weight_asked = WEIGHT_UNIT;
+    next->nodes[3].status = _i == 0 ? NODE_UP : NODE_DOWN;
+    ck_assert_int_eq(view_seal(next), 0);
+    end();
+    view = next;
+    ck_assert_int_eq(summary_init(&summary, view), 0);
+    uint16_t slot = SLOT_COUNT - 1;
+    while (view->owners[slot][0] != 1 || view->current->owners[1][slot] != 3 ||
+           view->target->owners[1][slot] != 0) {
+        slot--;
+    }
+    char more[100];
+    (void)snprintf(more, sizeof(more),
+                   "large_slots:%u=900\r\nrefill_slots_left:1\r\nrefill_seconds_left:1\r\n", slot);
+    answer(&summary, 0,
+           "memory_lacking_bytes:7\r\nmemory_lacking_node:01ab0000\r\n"
+           "memory_led_unevictable_perc:99\r\n");
+    answer(&summary, 1, more);
+    answer(&summary, 2, "");
+    const char *shown = render();
+    shown_expect(shown, "refills: 1 slots to send\n");
+    const struct finding *stall = findings_find(&summary.findings, "no-memory-for-copies");
+    (void)snprintf(more, sizeof(more), "so the ring change stalls at slot %u and ", slot);
+    shown_expect(stall->text, more);
+    ck_assert_int_eq(strstr(stall->step, "cancel") != NULL, _i == 0);
+    ck_assert_str_eq(findings_find(&summary.findings, "full")->step,
+                     "Raise --memory, or delete keys");
+    end();
+}
+END_TEST
+
 int main(void)
 {
     TCase *tests = tcase_create("ring_findings");
@@ -348,6 +399,8 @@ int main(void)
                         2);
     tcase_add_test(tests, a_node_that_answers_only_as_a_seed_is_not_called_dead);
     tcase_add_test(tests, a_node_with_too_little_memory_for_its_slots_is_named);
+    tcase_add_test(tests, a_slot_that_holds_a_change_back_is_named_with_its_cure);
+    tcase_add_loop_test(tests, a_change_that_stalls_has_no_end_and_only_advice_that_works, 0, 2);
     Suite *suite = suite_create("client/ring_findings");
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
