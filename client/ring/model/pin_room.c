@@ -2,15 +2,9 @@
 
 #include <math.h>
 
-static bool is_among_first(const uint16_t *owners, size_t count, size_t ranks, size_t node)
-{
-    return view_list_has(owners, count < ranks ? count : ranks, (int)node);
-}
-
-/* By how much the kept keys grow in the slots of which the node is one of the first `ranks` owners.
- * Only a slot that has a pin in either ring can move. */
+/* By how much the node's kept keys grow. Only a slot that has a pin in either ring can move. */
 static double count_growth(const struct forecast_input *input, const struct sizes *sizes,
-                           size_t node, size_t ranks)
+                           size_t node)
 {
     const struct pins *before = &input->next->pins_current;
     const struct pins *after = &input->next->pins_target;
@@ -24,9 +18,9 @@ static double count_growth(const struct forecast_input *input, const struct size
         }
         uint16_t owners[COPIES_MAX];
         const bool has =
-            is_among_first(owners, view_owners_placed(input->now, slot, owners), ranks, node);
+            view_list_has(owners, view_owners_placed(input->now, slot, owners), (int)node);
         const bool will_have =
-            is_among_first(owners, view_owners_target(input->next, slot, owners), ranks, node);
+            view_list_has(owners, view_owners_target(input->next, slot, owners), (int)node);
         if (will_have && !has) {
             growth += sizes->kept_most[slot];
         } else if (has && !will_have) {
@@ -50,7 +44,7 @@ void pin_room_find_shortage(const struct forecast_input *input, const struct siz
         const struct node_info *info = &input->summary->nodes[i].info;
         const double room = (double)info_or_zero(info->memory_for_keys);
         const double kept = (double)info_or_zero(info->memory_unevictable);
-        const double growth = count_growth(input, sizes, i, COPIES_MAX);
+        const double growth = count_growth(input, sizes, i);
         const double needed = fmin(kept + growth, fullness->nodes[i].needed);
         /* A node that is too full already does not hold up a change that relieves it. */
         if (room > 0 && growth > 0) {
@@ -66,22 +60,6 @@ void pin_room_count_primary(const struct view *view, const struct sizes *sizes,
         uint16_t owners[COPIES_MAX];
         if (view_owners_placed(view, slot, owners) > 0) {
             primary_bytes[owners[0]] += sizes->kept[slot];
-        }
-    }
-}
-
-void pin_room_find_primary_shortage(const struct forecast_input *input, const struct sizes *sizes,
-                                    struct shortage *shortage)
-{
-    double primary_bytes[NODES_MAX] = {0};
-    pin_room_count_primary(input->now, sizes, primary_bytes);
-    for (size_t i = 0; i < input->now->node_count; i++) {
-        const double room = sizes->primary_rooms[i];
-        const double growth = count_growth(input, sizes, i, 1);
-        if (room > 0 && growth > 0) {
-            /* The slots that it leads get only their part of any memory that is added. */
-            note_lack(shortage, &input->now->nodes[i],
-                      (primary_bytes[i] + growth - room) * sizes->rooms[i] / room);
         }
     }
 }

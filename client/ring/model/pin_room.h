@@ -11,9 +11,6 @@
 /* Replaces *shortage if a node lacks more memory than that for the slots that it would hold. */
 void pin_room_find_shortage(const struct forecast_input *input, const struct sizes *sizes,
                             const struct fullness *fullness, struct shortage *shortage);
-/* The same for the slots that a node would lead: see sizes->primary_rooms. */
-void pin_room_find_primary_shortage(const struct forecast_input *input, const struct sizes *sizes,
-                                    struct shortage *shortage);
 
 /* Adds the kept bytes of each slot to the entry of its primary in the current ring. */
 void pin_room_count_primary(const struct view *view, const struct sizes *sizes,

@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "client/ring/model/pin_rebalance.h"
 #include "client/ring/model/pin_room.h"
+#include "client/ring/model/primary_room.h"
 #include "client/ring/model/reports.h"
 #include "client/ring/shared/cells.h"
 #include "ring/view/naming.h"
@@ -88,6 +89,21 @@ static int find_balance(struct proposal *out, const struct proposal_input *input
     return result;
 }
 
+/* New pins or more copies are refused if they overfill a primary's share. Any other change only
+ * gets a warning, since it may be what restores the copies. */
+static void judge_primaries(struct proposal *out, const struct forecast_input *forecast,
+                            const struct sizes *sizes)
+{
+    const bool has_pins = out->change.pins != NULL;
+    out->primary_shortage =
+        primary_room_find_shortage(forecast, sizes, has_pins ? sizes->kept_most : sizes->kept);
+    if ((has_pins || out->change.copies > out->view->copies) &&
+        out->primary_shortage.bytes > out->shortage.bytes) {
+        out->shortage = out->primary_shortage;
+        out->lacks_primary_room = true;
+    }
+}
+
 static int foretell(struct proposal *out, const struct proposal_input *input,
                     const struct sizes *sizes)
 {
@@ -112,49 +128,11 @@ static int foretell(struct proposal *out, const struct proposal_input *input,
     }
     if (result == TORC_OK && out->change.pins != NULL) {
         pin_room_find_shortage(&forecast, sizes, &out->fullness, &out->shortage);
-        const uint64_t for_all_slots = out->shortage.bytes;
-        pin_room_find_primary_shortage(&forecast, sizes, &out->shortage);
-        out->lacks_primary_room = out->shortage.bytes > for_all_slots;
+    }
+    if (result == TORC_OK) {
+        judge_primaries(out, &forecast, sizes);
     }
     return result;
-}
-
-/* Estimates what the node may not evict in the slots that it will lead. */
-static double count_primary_unevictable(const struct proposal *proposal,
-                                        const struct proposal_input *input, size_t node)
-{
-    double held[2] = {0}; /* bytes in other slots, and in those of groups that keep their keys */
-    double primary_bytes[2] = {0};
-    for (uint16_t slot = 0; slot < SLOT_COUNT; slot++) {
-        uint16_t owners[COPIES_MAX];
-        const double bytes = (double)input->measure->slots[slot].bytes;
-        const bool is_kept = bytes > 0 && key_groups_use_slot(proposal->view->groups, slot, true);
-        held[is_kept] +=
-            view_list_has(owners, view_owners(proposal->view, slot, owners), (int)node) ? bytes : 0;
-        primary_bytes[is_kept] +=
-            view_owners_target(proposal->next, slot, owners) > 0 && owners[0] == node ? bytes : 0;
-    }
-    const double others = (double)input->summary->nodes[node].info.memory_unevictable - held[true];
-    return primary_bytes[true] +
-           (others > 0 && held[false] > 0 ? primary_bytes[false] * others / held[false] : 0);
-}
-
-/* A node has only one part in `copies` of its memory for the slots that it leads. Those may not fit
- * although all its slots do, as when one has a large key group. */
-static void find_primary_shortage(const struct proposal *proposal,
-                                  const struct proposal_input *input, struct shortage *shortage)
-{
-    const unsigned copies = proposal->change.copies;
-    for (size_t i = 0; copies > proposal->view->copies && i < proposal->view->node_count; i++) {
-        const uint64_t room = input->summary->nodes[i].info.memory_for_keys;
-        const double needed = room == 0 || room == INFO_UNKNOWN
-                                  ? 0
-                                  : count_primary_unevictable(proposal, input, i) * copies;
-        if (needed > (double)room + (double)shortage->bytes) {
-            *shortage = (struct shortage){.node = proposal->view->nodes[i].id,
-                                          .bytes = (uint64_t)needed - room};
-        }
-    }
 }
 
 void proposal_describe_shortage(const struct shortage *shortage, char out[SHORTAGE_TEXT_SIZE])
@@ -167,14 +145,11 @@ void proposal_describe_shortage(const struct shortage *shortage, char out[SHORTA
                    naming_short_id(&shortage->node).text, bytes);
 }
 
-static int check_copies(const struct proposal *out, const struct proposal_input *input,
-                        char error[RING_ERROR_SIZE])
+static int check_copies(const struct proposal *out, char error[RING_ERROR_SIZE])
 {
-    struct shortage shortage = out->shortage;
-    find_primary_shortage(out, input, &shortage);
-    if (shortage.bytes > 0) {
+    if (out->shortage.bytes > 0) {
         char text[SHORTAGE_TEXT_SIZE];
-        proposal_describe_shortage(&shortage, text);
+        proposal_describe_shortage(&out->shortage, text);
         (void)snprintf(error, RING_ERROR_SIZE, "copies: %s", text);
         return TORC_EINVAL;
     }
@@ -240,7 +215,7 @@ int proposal_create(struct proposal *out, const struct proposal_input *input,
     }
     free(sizes);
     if (result == TORC_OK && out->change.copies != 0) {
-        result = check_copies(out, input, error);
+        result = check_copies(out, error);
     }
     if (result == TORC_OK && out->change.pins != NULL) {
         result = check_sizes_are_known(out, input->measure, error);

@@ -27,13 +27,14 @@ struct proposal_input {
 struct proposal {
     const struct view *view; /* one reference */
     struct change_request request;
-    struct change change;       /* empty: there is nothing to do */
-    struct rebalance rebalance; /* of CHANGE_REBALANCE */
-    const struct view *next;    /* one reference; NULL if there is nothing to do */
-    struct forecast forecast;   /* empty if there is nothing to do */
-    struct fullness fullness;   /* likewise */
-    struct shortage shortage;   /* for kept keys: the change must not begin */
-    bool lacks_primary_room;    /* the shortage is in the node's memory for primary slots */
+    struct change change;             /* empty: there is nothing to do */
+    struct rebalance rebalance;       /* of CHANGE_REBALANCE */
+    const struct view *next;          /* one reference; NULL if there is nothing to do */
+    struct forecast forecast;         /* empty if there is nothing to do */
+    struct fullness fullness;         /* likewise */
+    struct shortage shortage;         /* for kept keys: the change must not begin */
+    bool lacks_primary_room;          /* the shortage is in the node's memory for primary slots */
+    struct shortage primary_shortage; /* see primary_room.h; by itself only a warning */
 };
 
 /* 0, or the errors of change_create with one line in `error`. TORC_EINVAL also if the nodes' memory

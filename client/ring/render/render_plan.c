@@ -239,6 +239,18 @@ static void render_shortage(struct buf *out, const struct proposal *proposal, co
                                                     : "The cluster will not begin this change");
 }
 
+static void render_primary_shortage(struct buf *out, const struct shortage *shortage,
+                                    const char *warning)
+{
+    char bytes[CELL_SIZE];
+    cells_number(bytes, (double)shortage->bytes, 1024);
+    buf_append_format(out,
+                      "%s node %s will be the primary of more kept keys than its share\n"
+                      "         holds, so writes to them may get OOM. Raise its --memory by %s,\n"
+                      "         or `move` a large slot to another primary\n",
+                      warning, naming_short_id(&shortage->node).text, bytes);
+}
+
 static void render_memory_warning(struct buf *out, const struct proposal *proposal,
                                   const char *warning)
 {
@@ -246,6 +258,9 @@ static void render_memory_warning(struct buf *out, const struct proposal *propos
     if (proposal->shortage.bytes > 0) {
         render_shortage(out, proposal, warning);
         return;
+    }
+    if (proposal->primary_shortage.bytes > 0) {
+        render_primary_shortage(out, &proposal->primary_shortage, warning);
     }
     if (fullness->bytes_evicted > 0) {
         buf_append_format(out, "%s keys will be evicted: about %.0f%% of all data\n", warning,

@@ -325,6 +325,62 @@ START_TEST(kept_keys_must_fit_the_memory_for_primary_slots)
 }
 END_TEST
 
+static int drain(size_t node)
+{
+    static char address[16];
+    static const char *const nodes[] = {address};
+    (void)snprintf(address, sizeof(address), "n%zu:%zu", node + 1, 7001 + node);
+    return propose((struct change_request){.kind = CHANGE_DRAIN, .nodes = nodes, .node_count = 1});
+}
+
+START_TEST(a_drain_that_overfills_a_primary_gets_only_a_warning)
+{
+    begin("---", 2);
+    const uint16_t slot = slot_at("10", 0);
+    keep_two_large_slots(slot_at("02", 0), slot);
+    fill(slot_at("21", 0), 30 * MB); /* of the three, one node gets two */
+    for (size_t node = 0; node < view->node_count; node++) {
+        set_memory(node, 100 * MB, bytes_at(node));
+    }
+    ck_assert_int_eq(drain(1), TORC_OK);
+    ck_assert_uint_eq(proposal.shortage.bytes, 0);
+    shown_expect(plan(), "will be the primary of more kept keys than its share");
+    for (size_t node = 0; node < view->node_count; node++) {
+        summary.nodes[node].info.flash_size = 1; /* its primary slots borrow then */
+    }
+    ck_assert_int_eq(drain(1), TORC_OK);
+    ck_assert_ptr_null(strstr(plan(), "warning"));
+    end();
+}
+END_TEST
+
+START_TEST(a_move_beside_a_node_that_is_down_takes_its_place_and_not_its_share)
+{
+    begin("----", 2);
+    const uint16_t slot = slot_at("01", 0);
+    const uint16_t other = slot_at("02", 0);
+    ck_assert_int_eq(move(other, 1), TORC_OK);
+    carry_out();
+    CHANGE_VIEW((next->nodes[1].status = NODE_DOWN, next->nodes[1].last_up = 1));
+    ck_assert_int_eq(move(slot, 3), TORC_OK);
+    ck_assert_uint_eq(proposal.next->nodes[1].weight_target, WEIGHT_UNIT);
+    carry_out();
+    ck_assert(has_owners(slot, "30"));
+
+    /* The replacement that follows at once rewrites the other pin. */
+    struct view *replacing = view_clone(view);
+    replacing->changing = true;
+    replacing->nodes[1].weight_target = 0;
+    const struct pin rewritten = view_pins_make(view, other, (uint16_t[]){2, 0}, 2);
+    ck_assert(pins_put(&replacing->pins_target, &rewritten));
+    ck_assert_int_eq(view_seal(replacing), TORC_OK);
+    ck_assert_int_eq(change_look(&proposal.change, proposal.view, replacing), CHANGE_BEGUN);
+    ck_assert(change_came_to_its_end(proposal.next, replacing));
+    view_release(replacing);
+    end();
+}
+END_TEST
+
 START_TEST(a_rebalance_gives_no_primary_more_kept_keys_than_fit)
 {
     begin("--", 2);
@@ -604,6 +660,8 @@ int main(void)
     tcase_add_test(tests, memory_is_judged_by_the_real_size_of_the_slot);
     tcase_add_test(tests, a_slot_of_unknown_size_is_not_moved);
     tcase_add_test(tests, kept_keys_must_fit_the_memory_for_primary_slots);
+    tcase_add_test(tests, a_drain_that_overfills_a_primary_gets_only_a_warning);
+    tcase_add_test(tests, a_move_beside_a_node_that_is_down_takes_its_place_and_not_its_share);
     tcase_add_test(tests, a_rebalance_gives_no_primary_more_kept_keys_than_fit);
     tcase_add_test(tests, twenty_equal_tags_are_evened_out_on_six_nodes);
     tcase_add_test(tests, a_second_run_moves_nothing_and_no_node_is_overfilled);

@@ -1,0 +1,20 @@
+/*
+ * A node divides its memory between its primary slots and its other slots, by their number. Kept
+ * keys beyond the share of the primary slots get OOM, although the node has room for them as a
+ * replica. This module finds the node whose share a ring change overfills. The voters never check
+ * that: a replacement must not wait for it, because copies come first. Pure.
+ */
+#ifndef TORC_CLIENT_RING_PRIMARY_ROOM_H
+#define TORC_CLIENT_RING_PRIMARY_ROOM_H
+
+#include "client/ring/model/forecast.h"
+#include "client/ring/model/sizes.h"
+#include "ring/membership/capacity.h"
+
+/* The node that needs the most further memory for that share; zero if none does. `arriving` is
+ * sizes->kept or sizes->kept_most, and gives the kept bytes of a slot that gets another primary. */
+struct shortage primary_room_find_shortage(const struct forecast_input *input,
+                                           const struct sizes *sizes,
+                                           const double arriving[SLOT_COUNT]);
+
+#endif
