@@ -98,6 +98,8 @@ add_test(NAME sim/cluster_pairs COMMAND sim_cluster --pairs --seeds ${settings_s
 # And with pins among the ring changes. So many seeds meet each fate of a pinned node.
 add_test(NAME sim/cluster_pins COMMAND sim_cluster --pins --seeds ${compare_seeds} --from ${first_seed})
 add_test(NAME sim/cluster_pins_more COMMAND sim_cluster --pins --seeds ${cluster_seeds} --from ${from})
+# With large kept slots among them, every change ends, or is held back with a cure that works.
+add_test(NAME sim/cluster_large_slots COMMAND sim_cluster --large-slots --seeds ${settings_seeds} --from ${first_seed})
 # And if the old voters hear late that they were replaced.
 foreach(voters 3 5)
   add_test(NAME sim/cluster_voters_${voters}

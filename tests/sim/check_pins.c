@@ -1,5 +1,8 @@
-/* With --pins: every node computes the same owners from a view, whichever view it had before. This
+/* With --pins: every node computes the same owners from a view, whichever view it had before. A
+ * ring change keeps the surviving owners of each pin, and a change of pins takes no share. This
  * also counts what happens to pinned nodes, so that a run can prove that it has met those cases. */
+#include "ring/feature_level.h"
+#include "ring/view/view_pins.h"
 #include "tests/sim/check_history.h"
 #include "tests/sim/cluster_node.h"
 
@@ -11,9 +14,10 @@ static void count_fates(struct pin_events *events, const struct view *before,
 {
     for (size_t i = 0; i < before->pins_current.count; i++) {
         const struct node_id *id = &before->pins_current.items[i].owners[0];
-        const enum node_status was = before->nodes[view_find(before, id)].status;
+        const struct view_node *member = &before->nodes[view_find(before, id)];
+        const enum node_status was = member->status;
         const int now = view_find(view, id);
-        if (now < 0) {
+        if (now < 0 || (view->nodes[now].removing && !member->removing)) {
             events->removals++;
         } else if (was == NODE_UP) {
             events->deaths += view->nodes[now].status == NODE_DOWN;
@@ -24,6 +28,88 @@ static void count_fates(struct pin_events *events, const struct view *before,
     if (!pins_equal(&before->pins_current, &before->pins_target)) {
         events->changes += !view->changing;
         events->cancels += view->turned_back && !before->turned_back;
+    }
+}
+
+/* Without zones, only fewer copies can displace an owner that keeps its weight. */
+static void check_rewritten_pin(struct cluster *cluster, const struct view *view,
+                                const struct pin *old)
+{
+    const struct pin *pin = pins_find(&view->pins_target, old->slot);
+    uint16_t owners[COPIES_MAX];
+    const size_t count = view_owners_target(view, old->slot, owners);
+    size_t survivors = 0;
+    size_t stay = 0;
+    bool stops = false;
+    for (size_t rank = 0; rank < old->owner_count; rank++) {
+        const int node = view_find(view, &old->owners[rank]);
+        survivors += view->nodes[node].weight_target > 0;
+        stay += view_list_has(owners, count, node);
+        stops = stops || (view->nodes[node].weight_target == 0 && view->nodes[node].leaving);
+    }
+    if (stops && pin != NULL && pin_equal(pin, old)) {
+        return;
+    }
+    if (pin == NULL || view_pins_state(view, pin) != PIN_APPLIES ||
+        (stay < survivors && stay < count)) {
+        cluster_fail(cluster, "pins: epoch %llu takes slot %u from its pinned owners",
+                     (unsigned long long)view->epoch, old->slot);
+    } else {
+        cluster->seen.pins.rewritten += !pin_equal(pin, old);
+    }
+}
+
+/* `view` begins a ring change, perhaps as it ends the one of `before`. */
+static void check_beginning(struct cluster *cluster, const struct view *before,
+                            const struct view *view)
+{
+    const bool repairs = level_has(before->level, FEATURE_PIN_REPAIR) && view_weights_differ(view);
+    for (size_t i = 0; i < view->pins_current.count && repairs; i++) {
+        const struct pin *pin = &view->pins_current.items[i];
+        if (view_pins_state(before, pin) == PIN_APPLIES) {
+            check_rewritten_pin(cluster, view, pin);
+        }
+    }
+    if (cluster->has_sizes) {
+        check_sizes(cluster, before, view);
+    }
+}
+
+static void check_change_of_pins(struct cluster *cluster, const struct view *before,
+                                 const struct view *view)
+{
+    bool takes_share = view_weights_differ(view);
+    for (size_t i = 0; i < view->node_count; i++) {
+        takes_share = takes_share || (view->nodes[i].left_out && !before->nodes[i].left_out);
+    }
+    if (takes_share) {
+        cluster_fail(cluster, "pins: their change takes a share at epoch %llu",
+                     (unsigned long long)view->epoch);
+    }
+    cluster->seen.pins.turned_back += view->changing && view->turned_back == before->turned_back &&
+                                      !pins_equal(&view->pins_target, &before->pins_target);
+}
+
+static bool begins_change(const struct view *before, const struct view *view)
+{
+    if (!view->changing || !before->changing) {
+        return view->changing;
+    }
+    bool follows = !view->turned_back;
+    for (size_t i = 0; i < view->node_count; i++) {
+        follows = follows && view->nodes[i].weight_current == before->nodes[i].weight_target;
+    }
+    return follows && view_weights_differ(view);
+}
+
+static void check_step(struct cluster *cluster, const struct view *before, const struct view *view)
+{
+    count_fates(&cluster->seen.pins, before, view);
+    if (before->changing && level_has(before->level, FEATURE_PINS_ALONE) &&
+        !view_weights_differ(before)) {
+        check_change_of_pins(cluster, before, view);
+    } else if (begins_change(before, view)) {
+        check_beginning(cluster, before, view);
     }
 }
 
@@ -42,6 +128,6 @@ void check_pins(struct cluster *cluster, const struct sim_node *node, const stru
     view_release(fresh);
     buf_deinit(&bytes);
     if (cluster->views[view->epoch] == NULL && cluster->views[view->epoch - 1] != NULL) {
-        count_fates(&cluster->seen.pins, cluster->views[view->epoch - 1], view);
+        check_step(cluster, cluster->views[view->epoch - 1], view);
     }
 }

@@ -55,6 +55,7 @@ static const char *const variant_names[VARIANT_COUNT] = {
     [VARIANT_READ_AT_LEARNER] = "read-at-learner",
     [VARIANT_READ_AT_FORMER_OWNER] = "read-at-former-owner",
     [VARIANT_READ_UNCOMMITTED] = "read-uncommitted",
+    [VARIANT_SLOTS_ARE_AVERAGE] = "slots-are-average",
 };
 
 const char *variant_name(enum variant variant)
@@ -198,13 +199,15 @@ struct cluster *cluster_create(uint64_t seed, enum variant variant,
     cluster->keeps_histories =
         focus->histories || variant == VARIANT_CATCH_UP_DIVERGED || variant == VARIANT_CATCH_UP_GAP;
     draw_setup(cluster);
-    cluster->proposes_pins = focus->pins;
-    cluster->setup.churn = cluster->setup.churn || focus->pins;
+    cluster->has_sizes = focus->large_slots || variant == VARIANT_SLOTS_ARE_AVERAGE;
+    cluster->proposes_pins = focus->pins || cluster->has_sizes;
+    cluster->setup.churn = cluster->setup.churn || cluster->proposes_pins;
     cluster->changes_voters = focus->voters != 0 || variant == VARIANT_RENEW_FOR_OLD_VOTERS;
     if (cluster->changes_voters) {
         cluster->setup.nodes = focus->voters == 5 ? 6 : 4; /* with a spare one */
     }
     cluster_upgrade_draw(cluster);
+    cluster_sizes_draw(cluster);
     cluster->last_port = 10000;
     for (unsigned i = 0; i < cluster->setup.nodes; i++) {
         sim_create(cluster);
@@ -312,6 +315,7 @@ static void wait_healed(struct cluster *cluster)
         if (cluster->network.now_us >= proposal_us) {
             proposal_us = cluster->network.now_us + PROPOSAL_US;
             cluster_forget_gone(cluster);
+            cluster_sizes_follow_advice(cluster);
         }
         cluster_run_until(cluster, cluster->network.now_us + 100000);
         check_healed(cluster, why, sizeof(why));
@@ -369,6 +373,7 @@ bool cluster_run(struct cluster *cluster)
     cluster_run_until(cluster, cluster->network.now_us + SETTLE_US);
     cluster->loading = false;
     wait_healed(cluster);
+    cluster_sizes_lift(cluster);
     for (unsigned round = 0; round < ROUNDS && cluster->failure == NULL; round++) {
         cluster_trouble(cluster, round);
         wait_healed(cluster);

@@ -7,7 +7,7 @@
  *      cluster_node      life, messages, disk              cluster_faults    what goes wrong
  *      cluster_view      views, reports, takeovers         check_*           what must hold
  *      cluster_stream    both ends of the streams          cluster_data      data and replies
- *      cluster_upgrade   which release a node runs
+ *      cluster_upgrade   which release a node runs         cluster_sizes     made-up memory
  */
 #ifndef TORC_TESTS_SIM_CLUSTER_H
 #define TORC_TESTS_SIM_CLUSTER_H
@@ -15,6 +15,7 @@
 #include "base/attributes.h"
 #include "base/limits.h"
 #include "replication/copy.h"
+#include "ring/membership/capacity.h"
 #include "ring/node_id.h"
 #include "ring/view/view.h"
 #include "tests/sim/cluster_network.h"
@@ -67,6 +68,7 @@ enum variant {
     VARIANT_READ_AT_LEARNER,       /* a learner answers reads */
     VARIANT_READ_AT_FORMER_OWNER,  /* a primary does not wait for an owner that it has dropped */
     VARIANT_READ_UNCOMMITTED,      /* a replica answers with what another member may lack */
+    VARIANT_SLOTS_ARE_AVERAGE,     /* nodes do not report their large slots */
     /* Of runs with cluster-wide settings: */
     VARIANT_SETTINGS_ANSWERED_EARLY, /* a change is answered before every node has it */
     VARIANT_SETTINGS_ASK_NOBODY,     /* a new leader does not ask for the newest set */
@@ -121,13 +123,15 @@ struct cluster_fault {
 
 /* What a simulated cluster is to show, beside what every one shows. */
 struct cluster_focus {
-    bool settings, refusals, histories, watchers, pairs, pins;
+    bool settings, refusals, histories, watchers, pairs, pins, large_slots;
     unsigned voters; /* at the beginning: 3 or 5; 0 = either */
 };
 
 /* Ring changes of the pins; and pins whose primary has died, has returned, or was removed. */
 struct pin_events {
     uint64_t changes, cancels, deaths, returns, removals;
+    uint64_t rewritten, turned_back; /* pins, by the voters */
+    uint64_t cures;                  /* that an operator has proposed */
 };
 
 struct cluster {
@@ -150,6 +154,8 @@ struct cluster {
     bool has_watchers;               /* the voters are told of most crashes */
     bool proposes_pairs;             /* a ring change names two nodes */
     bool proposes_pins;              /* an operator also changes the pins */
+    bool has_sizes;                  /* nodes report sizes: see cluster_sizes.c */
+    uint64_t memory_bytes[NETWORK_NODES_MAX];
     bool changes_voters; /* a voter leaves, and the others hear late of each change of the voters */
     bool refusing;       /* refills often find no memory */
     bool comparing;      /* primaries have their copies compared, all the time */
@@ -251,6 +257,15 @@ struct view *cluster_seed_view(const struct cluster *cluster);
  * goes on without it. False if there is none. */
 bool cluster_replace_old(struct cluster *cluster, bool healthy);
 
+/* ---- made-up sizes ---- */
+
+void cluster_sizes_draw(struct cluster *cluster);
+struct capacity cluster_sizes_report(const struct sim_node *node);
+/* An operator does what the voters advise for the changes that they hold back. */
+void cluster_sizes_follow_advice(struct cluster *cluster);
+/* From now on every node has room for all slots. */
+void cluster_sizes_lift(struct cluster *cluster);
+
 /* ---- checkers ---- */
 
 /* After every event of a node: nobody else serves what it serves. */
@@ -266,6 +281,8 @@ void check_view(struct cluster *cluster, const struct sim_node *node, const stru
 /* The same, and: a view was installed for the first time. */
 void check_level(struct cluster *cluster, const struct sim_node *node, const struct view *view);
 void check_pins(struct cluster *cluster, const struct sim_node *node, const struct view *view);
+/* `view` begins a ring change, which must overfill no node. */
+void check_sizes(struct cluster *cluster, const struct view *before, const struct view *view);
 void check_level_of_members(struct cluster *cluster, const struct view *view);
 /* In the end: says so if the level has not risen. */
 void check_level_risen(const struct cluster *cluster, char *why, size_t why_size);

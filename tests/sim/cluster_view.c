@@ -269,6 +269,9 @@ void sim_report(struct sim_node *node)
                                    .slow = slow,
                                    .slow_count = list_slow(node, slow),
                                    .leaving = node->leaving};
+    if (node->cluster->has_sizes) {
+        report.capacity = cluster_sizes_report(node);
+    }
     if (quorum_set_report(node->quorum, &report) != TORC_OK) {
         abort();
     }

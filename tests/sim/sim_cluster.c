@@ -1,7 +1,7 @@
 /*
  * Simulates clusters: sim_cluster [--seed N | --seeds N [--from M]] [--variant NAME] [--verbose]
  * [--all] [--twice] [--compare] [--settings] [--refusals] [--histories] [--watchers]
- * [--pairs] [--pins] [--voters 3|5] [--table N [FILE]].
+ * [--pairs] [--pins] [--large-slots] [--voters 3|5] [--table N [FILE]].
  *
  * With --compare the copies are compared all the time, as torc-ring check has it done, and no
  * difference may be found. That is a run of its own: what goes over the network is drawn anew.
@@ -19,7 +19,11 @@
  * With --pairs an operator weights, drains or removes two nodes in one change. The same holds.
  *
  * With --pins an operator also pins and unpins slots. The same holds. A run of many seeds fails
- * unless pinned nodes have died, returned and been removed in it.
+ * unless pinned nodes have died, returned and been removed in it, and the voters have rewritten
+ * pins and turned pins back.
+ *
+ * --large-slots adds to --pins large kept slots, and nodes with little memory. A run of many seeds
+ * fails unless a voter has advised a pin in it.
  *
  * With --voters the cluster begins with so many voters and one more node. A voter leaves, and the
  * first node that knows of a change of the voters cannot tell the others at once. The same holds.
@@ -43,7 +47,8 @@ struct totals {
     struct pin_events pins;
 };
 
-#define PIN_SEEDS_MIN 40 /* so many seeds have every kind of pin_events */
+#define PIN_SEEDS_MIN 40   /* so many seeds have every kind of pin_events, */
+#define TURN_SEEDS_MIN 400 /* but a pin seldom turns back */
 
 static void add_totals(struct totals *totals, const struct cluster *cluster)
 {
@@ -68,18 +73,26 @@ static void add_totals(struct totals *totals, const struct cluster *cluster)
     totals->pins.deaths += cluster->seen.pins.deaths;
     totals->pins.returns += cluster->seen.pins.returns;
     totals->pins.removals += cluster->seen.pins.removals;
+    totals->pins.rewritten += cluster->seen.pins.rewritten;
+    totals->pins.turned_back += cluster->seen.pins.turned_back;
+    totals->pins.cures += cluster->seen.pins.cures;
 }
 
 /* False if the seeds should have met a case, and have not. */
-static bool report_pins(const struct pin_events *pins, uint64_t seeds)
+static bool report_pins(const struct pin_events *pins, uint64_t seeds, bool has_sizes)
 {
     printf("pins: %llu changes, %llu cancelled; of pinned primaries %llu died, %llu returned, "
            "%llu were removed\n",
            (unsigned long long)pins->changes, (unsigned long long)pins->cancels,
            (unsigned long long)pins->deaths, (unsigned long long)pins->returns,
            (unsigned long long)pins->removals);
-    return seeds < PIN_SEEDS_MIN || (pins->changes > 0 && pins->cancels > 0 && pins->deaths > 0 &&
-                                     pins->returns > 0 && pins->removals > 0);
+    printf("the voters have rewritten %llu pins, turned pins back %llu times, and advised %llu\n",
+           (unsigned long long)pins->rewritten, (unsigned long long)pins->turned_back,
+           (unsigned long long)pins->cures);
+    return seeds < PIN_SEEDS_MIN ||
+           (pins->changes > 0 && pins->cancels > 0 && pins->deaths > 0 && pins->returns > 0 &&
+            pins->removals > 0 && pins->rewritten > 0 &&
+            (pins->turned_back > 0 || seeds < TURN_SEEDS_MIN) && (pins->cures > 0 || !has_sizes));
 }
 
 struct mode {
@@ -115,7 +128,10 @@ static bool run(uint64_t seed, const struct mode *mode, struct totals *totals, c
                mode->focus.refusals ? " --refusals" : "",
                mode->focus.histories ? " --histories" : "",
                mode->focus.watchers ? " --watchers" : "", mode->focus.pairs ? " --pairs" : "",
-               mode->focus.pins ? " --pins" : "", voters_options[mode->focus.voters]);
+               mode->focus.large_slots ? " --large-slots"
+               : mode->focus.pins      ? " --pins"
+                                       : "",
+               voters_options[mode->focus.voters]);
     }
     cluster_destroy(cluster);
     return well;
@@ -196,6 +212,8 @@ static bool parse(int argc, char **argv, struct arguments *out)
             out->mode.focus.pairs = true;
         } else if (strcmp(argv[i], "--pins") == 0) {
             out->mode.focus.pins = true;
+        } else if (strcmp(argv[i], "--large-slots") == 0) {
+            out->mode.focus.pins = out->mode.focus.large_slots = true;
         } else if (strcmp(argv[i], "--histories") == 0) {
             out->mode.focus.histories = true;
         } else if ((strcmp(argv[i], "--seed") == 0 || strcmp(argv[i], "--from") == 0) &&
@@ -229,7 +247,7 @@ int main(int argc, char **argv)
         fprintf(stderr, "usage: sim_cluster [--seed N | --seeds N [--from M]] [--variant NAME] "
                         "[--verbose] [--all] [--twice] [--compare] [--settings] "
                         "[--refusals] [--histories] [--watchers] [--pairs] [--pins] "
-                        "[--voters 3|5] [--table SEEDS [FILE]]\n");
+                        "[--large-slots] [--voters 3|5] [--table SEEDS [FILE]]\n");
         return 2;
     }
     if (arguments.table > 0) {
@@ -258,7 +276,8 @@ int main(int argc, char **argv)
         }
     }
     if (arguments.mode.focus.pins) {
-        failures += !report_pins(&totals.pins, arguments.last - arguments.first + 1);
+        failures += !report_pins(&totals.pins, arguments.last - arguments.first + 1,
+                                 arguments.mode.focus.large_slots);
     }
     printf("failures %llu; %.0f virtual s, %llu operations, %llu unknown, %llu refused, %llu "
            "views, %llu crashes, %llu slots lost lawfully, %llu skips, %llu inconclusive, %llu "
