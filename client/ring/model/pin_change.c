@@ -89,14 +89,17 @@ void pin_change_make_primary(const struct view *view, uint16_t *owners, size_t c
     owners[0] = (uint16_t)node;
 }
 
-/* A replica that stays one may be in any state, since it gets no data. */
+/* An owner that keeps its role may be in any state, since it gets no data. But a node that is named
+ * alone is to lead the slot. */
 static int check_fitness(const struct view *view, uint16_t slot, size_t rank, size_t node,
-                         char error[RING_ERROR_SIZE])
+                         bool is_named_alone, char error[RING_ERROR_SIZE])
 {
     uint16_t present[COPIES_MAX];
     const size_t count = places_of_ring(places_current_ring(view), slot, present);
     const char *why = pin_change_why_unfit(&view->nodes[node]);
-    if (why == NULL || (rank > 0 && view_list_has(present, count, (int)node))) {
+    const bool keeps_role = rank > 0 ? view_list_has(present, count, (int)node)
+                                     : !is_named_alone && count > 0 && present[0] == node;
+    if (why == NULL || keeps_role) {
         return TORC_OK;
     }
     (void)snprintf(error, RING_ERROR_SIZE, "move: node %s %s, so it cannot be %s",
@@ -116,7 +119,9 @@ static int find_named_nodes(uint16_t out[COPIES_MAX], const struct view *view, u
             request->answers != NULL ? request->answers[rank] : (struct node_id){{0}};
         size_t node = 0;
         int result = node_name_find(view, request->nodes[rank], &answers, &node, error);
-        result = result == TORC_OK ? check_fitness(view, slot, rank, node, error) : result;
+        if (result == TORC_OK) {
+            result = check_fitness(view, slot, rank, node, request->node_count == 1, error);
+        }
         if (result != TORC_OK) {
             return result;
         }

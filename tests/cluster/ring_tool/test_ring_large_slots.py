@@ -197,9 +197,40 @@ def test_a_replacement_waits_for_a_move_of_the_slot_that_does_not_fit(new_cluste
     if cure == "by_hand":
         well(cluster, "move", "group", name, address(cluster[2]), "--yes", "--watch")
     else:
-        assert propose(cluster[0], [(slot_of(name), [cluster[0], cluster[2]])]) == b"OK"
+        well(cluster, *advised, "--yes", "--watch")
     wait_until_replaced(cluster, dead)
     assert set(owners_of(cluster)[slot_of(name)]) == {cluster[0], cluster[2]}
+    expect_all_keys(cluster, keys)
+
+
+@pytest.mark.failover
+def test_a_slot_that_fits_only_a_new_node_is_pinned_where_it_is(new_cluster):
+    """The new node has no weight while the change is held back, so no `move` can name it."""
+    cluster = start(new_cluster, 4, "--replace-after", 2)
+    for node in cluster.nodes[:2]:
+        ok(node, "CONFIG", "SET", "maxmemory", "128mb")
+    before = owners_of(cluster)
+    new = cluster.add("--memory", "128mb")
+    cluster.wait_formed()
+    change(cluster, "drain", address(cluster[1]))
+    after = owners_of(cluster)
+    change(cluster, "add", address(cluster[1]))
+    change(cluster, "drain", address(new))
+    name = next(names_where(lambda slot: before[slot] == [cluster[1], cluster[0]] and new not in after[slot]))
+    add_group(cluster, name)
+    keys = fill_large_slot(cluster, name, f"{name}:", keys_for(cluster[3], 120))
+
+    dead = id_of(cluster[1])
+    cluster[1].kill()
+    found = wait_until(lambda: finding(cluster, "no-memory-for-copies"), 30)
+    assert found["command"] is None and "delete keys of that slot" in found["step"]
+    code, plan, _ = run(cluster, "add", address(new), "--yes")
+    advised = f"move slot {slot_of(name)} {dead[:8]} {id_of(cluster[0])[:8]}"
+    assert code == NOT_BEGUN and f"`{advised}`" in plan
+    well(cluster, *advised.split(), "--yes", "--watch")
+    well(cluster, "add", address(new), "--yes")
+    wait_until_replaced(cluster, dead)
+    assert owners_of(cluster)[slot_of(name)] == [cluster[0], new]
     expect_all_keys(cluster, keys)
 
 
