@@ -490,6 +490,7 @@ struct worker *worker_create(struct node *node, unsigned index)
     }
     prng_init(&worker->prng, clock_ms(CLOCK_REALTIME) ^ ((uint64_t)index << 56));
     evictor_init(&worker->evictor, prng_next(&worker->prng));
+    evictor_init(&worker->write_evictor, prng_next(&worker->prng));
     worker->compact_slot = index;
     argument_list_init(&worker->arguments);
     argument_list_init(&worker->replayed);

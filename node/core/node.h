@@ -261,6 +261,7 @@ struct node {
     _Atomic int64_t overrun_max;                  /* the most of any call: see call.overrun */
     _Atomic uint64_t job_longest_us[JOBS_MAX];    /* of one step, by row of `jobs` */
     _Atomic uint64_t replica_room_until_ms;       /* see memory/replica_room.h; monotonic clock */
+    _Atomic uint64_t short_searches_until_ms;     /* as in struct replica_room, for this node */
     _Atomic bool evicts_for_replica;              /* worker 0 has more to evict for a replica */
     _Atomic uint32_t waiting_commands;            /* queued in this node's slots: see blocking.h */
     _Atomic uint32_t reserved_clients;            /* beyond --clients-max: see full_ports.h */

@@ -166,6 +166,7 @@ static void clear(struct peer *peer)
     peer->disk_takes = 0;
     struct replica_room *room = &peer->room;
     room->request = room->until_ms = room->credit_until_ms = room->refused_ms = 0;
+    room->short_searches_until_ms = 0;
     room->credit = 0;
     room->is_paced = false;
     for (unsigned shard = 0; shard < WORKERS_MAX; shard++) {

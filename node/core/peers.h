@@ -50,16 +50,17 @@ struct replica_room {
     _Atomic uint64_t refused_ms;      /* when it last refused a refill that clients wait for */
     _Atomic bool is_paced; /* its credit grows as values move to flash, and holds within a slot */
     _Atomic bool lacks_flash; /* by its last request, it cannot move values out of its memory */
+    _Atomic uint64_t short_searches_until_ms; /* since a write has found no victim for it */
     /* worker 0 */
     uint64_t served; /* the `request` that was begun last */
     uint64_t begun_ms;
-    uint64_t large_writes;   /* ledger.large_writes when that request began */
-    uint64_t epoch;          /* the node's epoch when that request began */
-    uint64_t excess;         /* bytes that are still to be evicted for it */
-    uint64_t slot_bytes_max; /* see struct evict_scope */
-    unsigned failures;       /* requests in a row that found only spared keys */
-    bool has_failed;         /* the present request is one of those */
-    struct evictor evictor;  /* separate, so that all candidates are in the replica's slots */
+    uint64_t large_writes;  /* ledger.large_writes when that request began */
+    uint64_t epoch;         /* the node's epoch when that request began */
+    uint64_t excess;        /* bytes that are still to be evicted for it */
+    uint64_t spared_size;   /* see struct evict_scope */
+    unsigned failures;      /* requests in a row that found only spared keys */
+    bool has_failed;        /* the present request is one of those */
+    struct evictor evictor; /* separate, so that all candidates are in the replica's slots */
 };
 
 static inline bool replica_room_has_credit(const struct replica_room *room, uint64_t now_ms)

@@ -340,6 +340,7 @@ struct worker {
     bool sweep_behind;     /* the expiry sweep has more to do than its slice allows */
     struct job_schedule schedule;
     struct evictor evictor;
+    struct evictor write_evictor; /* for writes to the slots of a full node: see replica_room.h */
     struct compression_thread *compression; /* see value_notes.h */
     unsigned compact_slot;                  /* where compaction goes on */
     uint64_t compact_cursor;

@@ -209,16 +209,15 @@ static unsigned look_in_slot(struct worker *thread, struct flash_search *search,
     _Atomic uint32_t *size_searched_in_vain =
         &thread->node->flash->size_searched_in_vain[slot->copy.index];
     const uint32_t size = (uint32_t)(databases_memory(keys_of(slot)) / SIZE_UNIT) + 1;
-    if (evictor->cursor == 0) {
-        search->has_found = LOAD(thread->node->flash->is_forced);
-    }
+    const bool is_drawn = evictor->walk.visit == VISIT_DRAWN;
     const bool is_skipped = !search->has_found && size <= LOAD(*size_searched_in_vain);
     if (is_skipped) {
         evictor_skip(evictor);
     } else {
         evictor_look(evictor, keys_of(slot));
     }
-    if (evictor->cursor == 0) {
+    /* A draw looks at too few keys to tell that a slot has no value to move. */
+    if (evictor->walk.visit == VISIT_NONE && !is_drawn) {
         atomic_store_explicit(size_searched_in_vain, search->has_found ? 0 : size,
                               memory_order_relaxed);
     }
@@ -229,10 +228,17 @@ static unsigned look_in_slot(struct worker *thread, struct flash_search *search,
 static unsigned look(struct worker *thread, struct flash_search *search, enum flash_side side)
 {
     struct evictor *evictor = &search->evictor;
-    unsigned index = node_next_filled(thread->node, evictor_slot(evictor));
-    index = index == SLOT_COUNT ? node_next_filled(thread->node, 0) : index;
-    evictor_jump(evictor, index % SLOT_COUNT);
-    struct slot *slot = &thread->node->slots[index % SLOT_COUNT];
+    struct victim_walk *walk = &evictor->walk;
+    struct node *node = thread->node;
+    if (walk->visit == VISIT_NONE) {
+        search->has_found = LOAD(node->flash->is_forced);
+    }
+    const unsigned index = victim_walk_slot(walk, node->store, node->incoming_store);
+    if (index == SLOT_COUNT) {
+        walk->fruitless = SLOT_COUNT; /* no slot has keys */
+        return 1;
+    }
+    struct slot *slot = &node->slots[index];
     unsigned steps = 1;
     const bool is_locked = slot_try_lock(slot);
     if (is_locked && side_of(slot) == side && is_at_rest(slot)) {
@@ -242,8 +248,8 @@ static unsigned look(struct worker *thread, struct flash_search *search, enum fl
         /* Its values can move when its transaction ends. No key must be evicted meanwhile. */
         if (is_locked && side_of(slot) == side &&
             LOAD(thread->node->flash->size_searched_in_vain[slot->copy.index]) == 0) {
-            search->passed_in_vain += search->passed_in_vain < SLOT_COUNT ? evictor->fruitless : 0;
-            evictor->fruitless = 0;
+            search->passed_in_vain += search->passed_in_vain < SLOT_COUNT ? walk->fruitless : 0;
+            walk->fruitless = 0;
         }
     }
     if (is_locked) {
@@ -284,11 +290,12 @@ static struct moved search(struct worker *thread, enum flash_side side, int64_t 
     struct flash *flash = thread->node->flash;
     struct flash_search *own = &flash_thread_of(thread)->searches[side];
     struct evictor *evictor = &own->evictor;
+    struct victim_walk *walk = &evictor->walk;
     struct filter filter = filter_of(thread, &own->has_found);
     filter.writes_kept = side == SIDE_COPIED && LOAD(flash->moves_kept_copies);
-    const unsigned steps_max = evictor->fruitless >= SLOT_COUNT ? LAST_STEPS_MAX
-                               : side == SIDE_COPIED            ? COPIED_STEPS_MAX
-                                                                : PRIMARY_STEPS_MAX;
+    const unsigned steps_max = walk->fruitless >= SLOT_COUNT ? LAST_STEPS_MAX
+                               : side == SIDE_COPIED         ? COPIED_STEPS_MAX
+                                                             : PRIMARY_STEPS_MAX;
     enum append_result result = APPENDED;
     int64_t freed = 0;
     evictor_begin(evictor, node_eviction_order(thread->node));
@@ -305,8 +312,8 @@ static struct moved search(struct worker *thread, enum flash_side side, int64_t 
         }
     }
     evictor->filter = NULL;
-    evictor->fruitless = evictor->fruitless < SLOT_COUNT ? evictor->fruitless : SLOT_COUNT;
-    const bool found_none = evictor->fruitless == SLOT_COUNT;
+    walk->fruitless = walk->fruitless < SLOT_COUNT ? walk->fruitless : SLOT_COUNT;
+    const bool found_none = walk->fruitless == SLOT_COUNT;
     const bool found_one = freed > 0 || result != APPENDED;
     if (found_none != LOAD(flash->found_none[side]) && (found_none || found_one)) {
         atomic_store(&flash->found_none[side], found_none);

@@ -102,7 +102,6 @@ static bool step_in_slot(void *context, uint64_t freed, struct eviction *done)
     const struct evict_scope scope = {.cause = EVICTED_FOR_MEMORY,
                                       .replica = COPY_PEER_NONE,
                                       .slot_plus_one = (uint16_t)(group_of(self)->slot + 1),
-                                      .slot_bytes_max = UINT64_MAX,
                                       .value_bytes_max = UINT64_MAX};
     uint64_t bytes = 0;
     if (!measure_slot(self, &bytes)) {

@@ -30,9 +30,7 @@ enum evict_progress { EVICT_DONE, EVICT_MORE, EVICT_LOCKED, EVICT_NONE, EVICT_NE
 /* Slot lock held. */
 static bool is_in_scope(struct slot *slot, const struct evict_scope *scope)
 {
-    return (scope->replica == COPY_PEER_NONE || copy_has_member(&slot->copy, scope->replica)) &&
-           (scope->slot_bytes_max == UINT64_MAX ||
-            databases_memory(slot_keys(slot)) <= scope->slot_bytes_max);
+    return scope->replica == COPY_PEER_NONE || copy_has_member(&slot->copy, scope->replica);
 }
 
 static bool is_for_own_memory(const struct evict_scope *scope)
@@ -50,7 +48,7 @@ static bool counts_flash(const struct node *node, const struct evict_scope *scop
     return !is_for_own_memory(scope);
 }
 
-/* Spares kept keys, and the keys of other tenants than the scope's. It also spares the *last
+/* Spares kept keys, and the keys that are outside the scope. It also spares the *last
  * resorts* until a whole round has found nothing else: the newest large value, keys that a large
  * MGET is about to read, and keys that would free almost nothing because their values are on flash.
  */
@@ -60,6 +58,7 @@ struct filter {
     const struct tenant *tenant;
     bool only_on_flash;
     bool spares_absent;
+    uint64_t spared_size;    /* as in the scope, if this slot may have such a value; or 0 */
     uint64_t newest_hash;    /* of the newest large value's key, if it is in this slot; or 0 */
     int64_t newest_size_max; /* beyond this, it would not fit even without all other keys */
     const struct sized_keys *sized; /* or NULL */
@@ -81,6 +80,7 @@ static bool must_stay(const struct filter *filter, struct keyspace *keys,
     const unsigned database = keyspace_number(keys);
     const struct bytes key = object_key(object);
     return (filter->only_on_flash && !object_has_stub(object)) ||
+           (filter->spared_size != 0 && object_memory(object) >= filter->spared_size) ||
            (filter->tenant != NULL &&
             tenants_find(filter->rules.tenants, database, key) != filter->tenant) ||
            keep_rules_keep(&filter->rules, database, key, object_expires(object));
@@ -153,6 +153,10 @@ static inline struct filter filter_of(const struct worker *worker, struct evicto
     if (TORC_UNLIKELY(node->flash != NULL)) {
         filter.spares_absent = !counts_flash(node, scope) && !flash_stubs_take_half(node);
     }
+    if (TORC_UNLIKELY(scope->spared_size != 0) &&
+        databases_memory(slot_keys(slot)) >= scope->spared_size) {
+        filter.spared_size = scope->spared_size;
+    }
     if (TORC_UNLIKELY(slot->copy.index == atomic_load(&node->ledger.spared_slot)) &&
         worker->now_monotonic_ms < atomic_load(&node->ledger.spared_until_ms)) {
         filter.newest_hash = atomic_load(&node->ledger.spared_hash);
@@ -176,8 +180,8 @@ static inline struct filter filter_of(const struct worker *worker, struct evicto
 static bool adds_to_policy(const struct filter *filter)
 {
     return filter->rules.groups != NULL || filter->rules.tenants != NULL || filter->only_on_flash ||
-           filter->spares_absent || filter->newest_hash != 0 || filter->sized != NULL ||
-           *filter->last_resorts == LAST_RESORTS_TAKEN;
+           filter->spares_absent || filter->spared_size != 0 || filter->newest_hash != 0 ||
+           filter->sized != NULL || *filter->last_resorts == LAST_RESORTS_TAKEN;
 }
 
 static enum evict_progress end_fruitless_round(const struct worker *worker, struct evictor *evictor,
@@ -185,7 +189,7 @@ static enum evict_progress end_fruitless_round(const struct worker *worker, stru
 {
     /* The slots that the round had to skip may have better keys. */
     const bool may_have_others = evictor->doubtful_rounds > 0 || node_has_busy_slots(worker->node);
-    evictor->fruitless = 0;
+    evictor->walk.fruitless = 0;
     evictor->doubtful_rounds -= evictor->doubtful_rounds > 0;
     if (evictor->last_resorts == LAST_RESORTS_SPARED &&
         !must_spare_last_resorts(worker->node, scope)) {
@@ -207,18 +211,18 @@ static enum evict_progress look(struct worker *worker, struct evictor *evictor,
                                 const struct evict_scope *scope)
 {
     struct node *node = worker->node;
-    unsigned index = node_next_filled(node, evictor_slot(evictor));
-    if (index == SLOT_COUNT) {
-        index = node_next_filled(node, 0);
-    }
-    if (scope->slot_plus_one != 0) {
-        index = scope->slot_plus_one - 1u;
-    }
-    /* A whole round found no key that may be evicted. Half of the slots may be copies. */
-    if (index == SLOT_COUNT || evictor->fruitless >= 2 * SLOT_COUNT) {
+    struct victim_walk *walk = &evictor->walk;
+    /* A round has found no key that may be evicted, and nor has the next, thorough one. */
+    if (walk->fruitless >= 2 * SLOT_COUNT) {
         return end_fruitless_round(worker, evictor, scope);
     }
-    evictor_jump(evictor, index);
+    if (scope->slot_plus_one != 0) {
+        victim_walk_jump(walk, scope->slot_plus_one - 1u);
+    }
+    const unsigned index = victim_walk_slot(walk, node->store, node->incoming_store);
+    if (index == SLOT_COUNT) {
+        return end_fruitless_round(worker, evictor, scope);
+    }
     struct slot *slot = &node->slots[index];
     if (!slot_try_lock(slot)) {
         /* A key group's slot may have all keys of the tenant, and a worker will soon unlock it. */
@@ -363,8 +367,8 @@ static enum evict_progress take(struct worker *worker, struct evictor *evictor,
         return EVICT_LOCKED;
     }
     struct keyspace *keys = slot_keys(slot);
-    const struct object *victim =
-        maintenance_may_delete(worker, slot) ? evictor_claim(evictor, &keys) : NULL;
+    const bool may_take = maintenance_may_delete(worker, slot) && is_in_scope(slot, scope);
+    const struct object *victim = may_take ? evictor_claim(evictor, &keys) : NULL;
     reconsider_last_resorts(node, evictor, scope);
     const struct filter filter = filter_of(worker, evictor, scope, slot);
     if (victim != NULL && (object_memory(victim) > scope->value_bytes_max ||

@@ -22,8 +22,8 @@ struct evict_scope {
     enum eviction_cause cause;
     uint16_t replica;         /* only slots that this peer replicates; COPY_PEER_NONE = all */
     uint16_t slot_plus_one;   /* only that slot; 0 = all */
-    uint64_t slot_bytes_max;  /* larger slots are spared */
-    uint64_t value_bytes_max; /* and so are larger values */
+    uint64_t spared_size;     /* values of at least so many bytes count as kept; 0 = none do */
+    uint64_t value_bytes_max; /* a larger victim stays, but does not count as kept */
     /* Keys are evicted only while the primary slots exceed this limit; NULL = always. Many
      * workers see the same excess, and one large value may be enough for all of them. */
     const _Atomic int64_t *primary_max;

@@ -171,7 +171,6 @@ static struct eviction evict(struct worker *worker, struct room_wish wish)
     }
     const struct evict_scope scope = {.cause = wish.cause,
                                       .replica = COPY_PEER_NONE,
-                                      .slot_bytes_max = UINT64_MAX,
                                       .value_bytes_max = (uint64_t)wish.victim_max,
                                       .primary_max = wish.primary_max,
                                       .last_resorts_excess = wish.last_resorts_excess,
@@ -416,7 +415,6 @@ static bool step_to_flash_limit(void *context, uint64_t freed, struct eviction *
     struct worker *worker = context;
     const struct evict_scope scope = {.cause = EVICTED_FOR_FLASH_FILE,
                                       .replica = COPY_PEER_NONE,
-                                      .slot_bytes_max = UINT64_MAX,
                                       .value_bytes_max = UINT64_MAX,
                                       .only_on_flash = true};
     const int64_t debt = flash_debt(worker->node);

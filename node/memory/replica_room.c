@@ -28,6 +28,10 @@
 /* The most that one write evicts, and the largest value that it evicts. Larger writes have reserved
  * their memory. */
 #define ADMIT_BYTES_MAX (UINT64_C(2) * BUDGET_LARGE)
+/* A write searches in so many calls of evict_some at most, which is enough to pass all slots. If
+ * that is in vain, it must not hold up every write. So the writes after it search in one call. */
+#define SEARCH_CALLS_MAX 48
+#define SHORT_SEARCHES_MS 250
 #define KEY_COST 64 /* bytes that a key takes beside its name and value, at most */
 
 /* TORC.ROOM ID NUMBER PERMILLE [FLASH] */
@@ -147,6 +151,9 @@ static void begin_request(struct worker *worker, struct peer *peer, uint64_t now
                              now_ms < room->begun_ms + REPLICA_ROOM_MS;
     room->failures = fails_again ? room->failures + 1 : 0;
     room->has_failed = false;
+    if (room->served == 0) {
+        evictor_init(&room->evictor, prng_next(&worker->prng));
+    }
     room->served = atomic_load(&room->request);
     room->begun_ms = now_ms;
     room->large_writes = large_writes;
@@ -154,8 +161,8 @@ static void begin_request(struct worker *worker, struct peer *peer, uint64_t now
     room->excess = copied_bytes(node, peer) / 1000 * (1000 - room->served % 1000);
     const uint64_t ordinary = ledger_watermark(node, WATERMARK_LIMIT) / ORDINARY_SHARE;
     const uint64_t most = 2 * room->excess > ordinary ? 2 * room->excess : ordinary;
-    room->slot_bytes_max = room->failures < LARGE_SPARED ? most : UINT64_MAX;
-    evictor_init(&room->evictor, prng_next(&worker->prng));
+    room->spared_size = room->failures < LARGE_SPARED ? most + 1 : 0;
+    evictor_begin_search(&room->evictor);
 }
 
 struct replica_goal {
@@ -169,7 +176,7 @@ static bool step_for_replica(void *context, uint64_t freed, struct eviction *don
     struct replica_room *room = &goal->peer->room;
     const struct evict_scope scope = {.cause = EVICTED_FOR_REPLICA,
                                       .replica = goal->peer->index,
-                                      .slot_bytes_max = room->slot_bytes_max,
+                                      .spared_size = room->spared_size,
                                       .value_bytes_max = UINT64_MAX,
                                       .last_resorts_excess =
                                           room->failures < LAST_RESORTS_SPARED_FOR ? INT64_MAX : 0};
@@ -233,6 +240,40 @@ void replica_room_tick(struct worker *worker, uint64_t now_ms, uint64_t deadline
 
 /* ---- writes while a node is full ---- */
 
+/* Returns the bytes that it has evicted. */
+static uint64_t search_for_write(struct worker *worker, uint16_t slot,
+                                 const struct evict_scope *scope, uint64_t wanted)
+{
+    struct node *node = worker->node;
+    struct evictor *evictor = &worker->write_evictor;
+    _Atomic uint64_t *short_until_ms =
+        scope->replica == COPY_PEER_NONE
+            ? &node->short_searches_until_ms
+            : &peers_at(node->peers, scope->replica)->room.short_searches_until_ms;
+    const bool is_short = worker->now_monotonic_ms < atomic_load(short_until_ms);
+    if (is_short) {
+        /* A victim that has come since the last search is most likely in the write's slot. */
+        victim_walk_jump(&evictor->walk, slot);
+    }
+    evictor_begin_search(evictor);
+    struct eviction done = evict_some(worker, evictor, scope, wanted);
+    for (unsigned calls = 1; !is_short && calls < SEARCH_CALLS_MAX && done.bytes == 0 &&
+                             !done.found_none && !done.is_needless;
+         calls++) {
+        done = evict_some(worker, evictor, scope, wanted);
+    }
+    uint64_t bytes = done.bytes;
+    for (; done.bytes > 0 && bytes < wanted; bytes += done.bytes) {
+        done = evict_some(worker, evictor, scope, wanted - bytes);
+    }
+    if (bytes == 0 && !is_short) {
+        atomic_store(short_until_ms, clock_monotonic_ms() + SHORT_SEARCHES_MS);
+    } else if (bytes > 0 && is_short) {
+        atomic_store(short_until_ms, 0);
+    }
+    return bytes;
+}
+
 /* Evicts `size` bytes from the slots that the replica copies. False: the policy allows none. */
 static bool evict_for_write(struct worker *worker, uint16_t slot, uint16_t replica, uint64_t size)
 {
@@ -243,28 +284,15 @@ static bool evict_for_write(struct worker *worker, uint16_t slot, uint16_t repli
     const bool is_own = replica == COPY_PEER_NONE;
     const struct evict_scope scope = {.cause = is_own ? EVICTED_FOR_MEMORY : EVICTED_FOR_REPLICA,
                                       .replica = replica,
-                                      .slot_bytes_max = UINT64_MAX,
                                       .value_bytes_max = ADMIT_BYTES_MAX};
     const uint64_t wanted = size < ADMIT_BYTES_MAX ? size : ADMIT_BYTES_MAX;
-    struct evictor evictor; /* not the worker's, which has candidates in other slots */
-    evictor_init(&evictor, prng_next(&worker->prng));
-    evictor_jump(&evictor, (unsigned)(prng_next(&worker->prng) % SLOT_COUNT));
-    uint64_t bytes = 0;
-    for (uint64_t last = 1; last > 0 && bytes < wanted; bytes += last) {
-        last = evict_some(worker, &evictor, &scope, wanted - bytes).bytes;
+    if (wanted == 0 || search_for_write(worker, slot, &scope, wanted) > 0) {
+        return true;
     }
-    /* One short walk can miss all slots in scope, as while a node returns and has few of them.
-     * The write's slot is one. A key that came with a refill is spared at the first look. */
-    for (unsigned look = 0; look < 2 && bytes == 0 && wanted > 0 && !evictor.lacks_victims;
-         look++) {
-        evictor_jump(&evictor, slot);
-        evictor.fruitless = 0;
-        bytes = evict_some(worker, &evictor, &scope, wanted).bytes;
-    }
+    const struct evictor *evictor = &worker->write_evictor;
     const bool may_keep_all = node_evictable(node) != EVICT_ANY || tenancy_keeps_keys(node);
     /* Accept the write if keys were only spared or busy: they can be evicted later. */
-    return wanted == 0 || bytes > 0 || evictor_has_candidates(&evictor) ||
-           !(may_keep_all || evictor.lacks_victims) ||
+    return evictor->has_seen_victim || !(may_keep_all || evictor->lacks_victims) ||
            atomic_load(&node->ledger.newest_large) > 0 || node_has_busy_slots(node);
 }
 

@@ -8,7 +8,8 @@
  *
  * A request takes time, and may find nothing to evict. So a replica that is full (ledger_is_full)
  * also says so in its acknowledgements, which every writing client waits for. From then on a write
- * to the replica's slots evicts as much from them as it adds, or is refused.
+ * to the replica's slots evicts as much from them as it adds, or is refused. It searches all of
+ * those slots before it is refused, unless another write has just done so in vain.
  *
  * A node that is syncing, or to which slots are moving, also announces how many bytes of slots it
  * can take: its *credit*. Refills stay within the credit (replicas/refills.c). Credits come late,

@@ -71,7 +71,6 @@ static bool evict(struct worker *thread, const struct tenant *tenant, int64_t ad
     }
     const struct evict_scope scope = {.cause = EVICTED_FOR_TENANT,
                                       .replica = COPY_PEER_NONE,
-                                      .slot_bytes_max = UINT64_MAX,
                                       .value_bytes_max = UINT64_MAX,
                                       .tenant = tenant};
     *done = evict_some(thread, *evictor, &scope, (uint64_t)excess);

@@ -14,12 +14,11 @@
 #define DENSITY_SAMPLE_MIN 16u
 #define DENSITY_SAMPLE_MAX 256u
 #define DENSITY_BYTES_PER_KEY 512u
-/* Slots with keys; where few of them may go, what was found is good enough. */
+/* Visits for one choice. Where few of them may go, what was found is good enough. */
 #define PASSED_MAX 256u
 /* A list with fewer candidates takes any key. If it were always filled up, most keys that enter it
  * would only make way for the next. */
 #define BEST_MIN (EVICTOR_BEST * 3 / 4)
-#define SPARED_MAX 256u /* spared keys that a round looks at in one keyspace */
 /* So many spared keys count as one that was looked at. If nine keys in ten are spared, a choice
  * then compares four new candidates. If nearly all are, it still ends after 64 keys. */
 #define SPARED_PER_LOOK 8u
@@ -31,8 +30,7 @@
 void evictor_init(struct evictor *evictor, uint64_t seed)
 {
     *evictor = (struct evictor){.policy = EVICTION_NONE, .small_seen = 1};
-    prng_init(&evictor->prng, seed);
-    evictor->slot = (unsigned)prng_below(&evictor->prng, SLOT_COUNT);
+    victim_walk_init(&evictor->walk, seed);
 }
 
 static bool is_random(enum eviction_policy policy)
@@ -46,14 +44,17 @@ void evictor_begin(struct evictor *evictor, enum eviction_policy policy)
         evictor->policy = policy;
         evictor->best_count[0] = 0;
         evictor->best_count[1] = 0;
-        evictor->fruitless = 0;
+        victim_walk_forget_failures(&evictor->walk);
     }
-    /* A thorough round must go on from where it is, or it would never reach the last keys. */
-    if (is_random(policy) && !evictor->looks_at_all) {
-        evictor->best_count[0] = 0;
-        evictor->slot = (unsigned)prng_below(&evictor->prng, SLOT_COUNT);
-        evictor->cursor = table_cursor(prng_next(&evictor->prng));
-    }
+}
+
+void evictor_begin_search(struct evictor *evictor)
+{
+    victim_walk_forget_failures(&evictor->walk);
+    evictor->lacks_victims = false;
+    evictor->has_seen_victim = false;
+    evictor->doubtful_rounds = 0;
+    evictor->last_resorts = LAST_RESORTS_UNSEEN;
 }
 
 /* Many overdue keys may still be in use. Only one of those is taken for each eviction, so that no
@@ -95,30 +96,16 @@ bool evictor_must_look(const struct evictor *evictor)
     if (!evictor_has_candidates(evictor)) {
         return true;
     }
-    if (evictor->passed >= PASSED_MAX || is_random(evictor->policy)) {
+    if (evictor->passed >= PASSED_MAX) {
         return false;
     }
     const unsigned looked = evictor->looked + evictor->passed_over / SPARED_PER_LOOK;
     return looked < sample_size(evictor);
 }
 
-void evictor_jump(struct evictor *evictor, unsigned slot)
-{
-    assert(slot < SLOT_COUNT);
-    if (slot != evictor->slot) {
-        evictor->fruitless += (slot - evictor->slot) % SLOT_COUNT;
-        evictor->slot = slot;
-        evictor->cursor = 0;
-    }
-}
-
 void evictor_skip(struct evictor *evictor)
 {
-    evictor->slot = (evictor->slot + 1) % SLOT_COUNT;
-    evictor->cursor = 0;
-    evictor->spared = 0;
-    evictor->looks_at_all = false;
-    evictor->fruitless++;
+    victim_walk_leave_slot(&evictor->walk);
     evictor->passed++;
 }
 
@@ -153,7 +140,7 @@ static inline uint64_t urgency(enum eviction_policy policy,
         return candidate->expire_at_ms == 0 ? 0 : UINT64_MAX - candidate->expire_at_ms;
     }
     if (is_random(policy)) {
-        return 0;
+        return candidate->lot;
     }
     if (candidate->stamp == 0) {
         return UINT64_MAX;
@@ -178,6 +165,7 @@ struct look {
     unsigned wanted;
     /* Of each queue: a key that is no more urgent is no candidate. Known from BEST_MIN on. */
     uint64_t floor[2];
+    struct walk_findings findings;
 };
 
 static inline uint64_t urgency_of(const struct look *look,
@@ -259,12 +247,14 @@ static inline void weigh(const struct look *look, unsigned queue, int64_t size)
 }
 
 /* Counts the key. True if it is among the best candidates, which few are. It needs no hash yet. */
-static inline bool consider(const struct look *look, const struct evictor_candidate *candidate)
+static inline bool consider(const struct look *look, struct evictor_candidate *candidate)
 {
     struct evictor *evictor = look->evictor;
     const unsigned queue = queue_of(evictor, candidate);
     if (evictor->policy == EVICTION_S3FIFO) {
         weigh(look, queue, (int64_t)candidate->size + TABLE_BYTES);
+    } else if (is_random(evictor->policy)) {
+        candidate->lot = (uint16_t)prng_next(&evictor->walk.prng);
     }
     evictor->seen += queue == look->wanted;
     return evictor->best_count[queue] < BEST_MIN ||
@@ -277,8 +267,9 @@ void evictor_offer(struct evictor *evictor, const struct eviction *eviction,
     struct look look = begin_look(evictor, eviction, now_ms);
     evictor->looked += EVICTOR_LOOK;
     for (size_t i = 0; i < count; i++) {
-        if (consider(&look, &candidates[i])) {
-            keep(&look, &candidates[i]);
+        struct evictor_candidate candidate = candidates[i];
+        if (consider(&look, &candidate)) {
+            keep(&look, &candidate);
         }
     }
 }
@@ -309,16 +300,16 @@ static void look_at_object(void *context, const struct object *object)
     struct evictor *evictor = look->evictor;
     const struct evictor_filter *filter = evictor->filter;
     if (filter != NULL && filter->spares(filter, look->keys, object)) {
-        evictor->spared++;
+        look->findings.others++;
         evictor->passed_over++;
         return;
     }
     evictor->looked++;
     if (filter == NULL && eviction_only_volatile(evictor->policy) && !object_expires(object)) {
+        look->findings.others++;
         return;
     }
-    evictor->fruitless = 0;
-    evictor->lacks_victims = false;
+    look->findings.victims++;
     struct evictor_candidate candidate = {
         .stamp = object_stamp(object),
         .size = size_of(object),
@@ -347,54 +338,35 @@ static bool has_no_candidate(const struct evictor *evictor, const struct keyspac
                 : eviction_only_volatile(evictor->policy) && keyspace_expiry_count(keys) == 0);
 }
 
-/* Prefetches the keys of several looks at once. */
-static void prefetch(struct evictor *evictor, struct keyspace *keys, uint64_t place)
+static void look_in_keyspace(struct evictor *evictor, struct keyspace *keys)
 {
-    if (is_random(evictor->policy)) {
-        return; /* the next look is elsewhere */
-    }
-    if (place == 0 || evictor->prefetched < EVICTOR_LOOK) {
-        table_prefetch_scan(&keys->table, place);
-        evictor->prefetched = TABLE_BURST;
-    }
-    evictor->prefetched -= EVICTOR_LOOK;
-}
-
-void evictor_look(struct evictor *evictor, struct keyspace *all)
-{
-    uint64_t place;
-    struct keyspace *keys = databases_at(all, evictor->cursor, &place);
-    for (; keys != NULL && has_no_candidate(evictor, keys); place = 0) {
-        keys = keyspace_next(keys);
-    }
-    if (keys == NULL) {
-        evictor_skip(evictor);
-        return;
-    }
     const struct eviction *eviction = keyspace_store(keys)->eviction;
     struct look look = begin_look(evictor, eviction, eviction_now_ms(eviction));
     look.keys = keys;
     look.database = keyspace_number(keys);
-    if (evictor->fruitless >= SLOT_COUNT && evictor->filter != NULL &&
-        evictor->filter->is_thorough) {
-        evictor->looks_at_all = true;
+    const struct walk_visitor visitor = {
+        .visit = look_at_object,
+        .context = &look,
+        .findings = &look.findings,
+        .is_thorough = evictor->filter == NULL || evictor->filter->is_thorough,
+    };
+    victim_walk_scan(&evictor->walk, keys, &visitor);
+    if (look.findings.victims > 0) {
+        evictor->lacks_victims = false;
+        evictor->has_seen_victim = true;
     }
-    prefetch(evictor, keys, place);
-    uint64_t next = keyspace_scan(keys, place, EVICTOR_LOOK, look_at_object, &look);
-    /* A keyspace may hold millions of keys that must not be evicted. So each round looks at only a
-     * few keys of such a keyspace, starting at a random cursor. Over many rounds that finds the
-     * evictable keys among them. */
-    const bool samples = !evictor->looks_at_all;
-    if (next == 0 || (samples && evictor->spared >= SPARED_MAX)) {
-        next = 0;
-        evictor->spared = 0;
-    } else if (samples && place == 0 && evictor->spared > 0 && keyspace_count(keys) > SPARED_MAX) {
-        next = table_cursor(prng_next(&evictor->prng));
+}
+
+void evictor_look(struct evictor *evictor, struct keyspace *all)
+{
+    struct keyspace *keys = victim_walk_keyspace(&evictor->walk, all);
+    while (keys != NULL && has_no_candidate(evictor, keys)) {
+        keys = victim_walk_leave_keyspace(&evictor->walk, keys);
     }
-    evictor->cursor = databases_cursor(keys, next);
-    if (evictor->cursor == 0) {
-        evictor_skip(evictor);
+    if (keys != NULL) {
+        look_in_keyspace(evictor, keys);
     }
+    evictor->passed += evictor->walk.visit == VISIT_NONE;
 }
 
 bool evictor_pick(struct evictor *evictor, const struct eviction *eviction)

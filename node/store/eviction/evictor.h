@@ -1,11 +1,12 @@
 /*
- * Chooses what to evict. It walks round all keys in the order of their hashes, a few at each step,
- * and remembers the best candidates. Pure; one thread. The caller takes the slots' locks and knows
- * what may be deleted. A step looks at EVICTOR_LOOK keys, however many there are.
+ * Chooses what to evict. It walks over all keys (victim_walk.h), a few at each step, and remembers
+ * the best candidates. Pure; one thread. The caller takes the slots' locks and knows what may be
+ * deleted. A step looks at EVICTOR_LOOK keys, however many there are.
  *
  *      while (there must be room)
  *          if (evictor_must_look(e))
- *              lock the slot that evictor_slot says;  evictor_look(e, its keys) or evictor_skip(e)
+ *              lock the slot that victim_walk_slot says;  evictor_look(e, its keys), or
+ *              evictor_skip(e)
  *          else
  *              lock the slot that evictor_choose says;  evictor_claim(e, its keys): delete what it
  *              returns, or go on
@@ -16,12 +17,13 @@
 #ifndef TORC_NODE_STORE_EVICTION_EVICTOR_H
 #define TORC_NODE_STORE_EVICTION_EVICTOR_H
 
+#include "node/store/eviction/victim_walk.h"
 #include "node/store/store.h"
 
 #include <stdbool.h>
 #include <stdint.h>
 
-#define EVICTOR_LOOK 8u  /* keys that a step looks at */
+#define EVICTOR_LOOK WALK_STEP_KEYS
 #define EVICTOR_BEST 16u /* candidates kept for each queue, as in Redis's pool */
 
 struct evictor_candidate {
@@ -31,6 +33,7 @@ struct evictor_candidate {
     uint32_t size;         /* about its bytes in memory */
     uint16_t slot;
     uint16_t database;
+    uint16_t lot; /* the evictor draws it, for the random policies */
     bool expires;
 };
 
@@ -40,9 +43,7 @@ struct evictor_filter {
                    const struct object *object);
     /* True only if it spares every key of the keyspace, which is then passed without a look. */
     bool (*spares_all)(const struct evictor_filter *filter, const struct keyspace *keys);
-    /* A round only samples a keyspace with many spared keys. With this flag, a round that has found
-     * nothing is followed by one that looks at every key. */
-    bool is_thorough;
+    bool is_thorough; /* see struct walk_visitor. A search without a filter always is */
 };
 
 /* What a search does with the keys that are evicted only if no other key may be. */
@@ -50,12 +51,8 @@ enum last_resorts { LAST_RESORTS_UNSEEN, LAST_RESORTS_SPARED, LAST_RESORTS_TAKEN
 
 struct evictor {
     enum eviction_policy policy;
-    struct prng prng;
-    unsigned slot;         /* where the walk is */
-    uint64_t cursor;       /* where the walk is in that slot: see databases.h */
-    unsigned prefetched;   /* keys from there on; only a hint */
-    unsigned fruitless;    /* slots passed since the last key that may be evicted */
-    unsigned passed;       /* slots with keys, since the last choice */
+    struct victim_walk walk;
+    unsigned passed;       /* visits since the last choice */
     unsigned looked, seen; /* keys since the last choice: all; of the queue that must give */
     float small_seen;      /* recent share of the small queue among the bytes seen */
     float window_bytes;    /* of the keys over which that share is counted */
@@ -67,8 +64,6 @@ struct evictor {
     struct evictor_candidate chosen;
     const struct evictor_filter *filter; /* set by the caller; NULL: the policy alone decides */
     unsigned passed_over;                /* keys that it has spared since the last choice */
-    size_t spared;                       /* keys that it has spared in the current keyspace */
-    bool looks_at_all;                   /* in the current slot: see evictor_filter.is_thorough */
     /* Set by a caller that only moves the chosen value elsewhere, so the key is not remembered as
      * evicted. */
     bool keeps_keys;
@@ -77,6 +72,7 @@ struct evictor {
     bool ignores_turnover;
     /* A whole round found only spared keys, and no evictable key was seen since. */
     bool lacks_victims;
+    bool has_seen_victim; /* a key that may be evicted, since evictor_begin_search */
     /* For the caller: so many more rounds may find nothing only because it has skipped a slot. */
     unsigned doubtful_rounds;
     enum last_resorts last_resorts; /* for the caller */
@@ -92,17 +88,13 @@ static inline bool eviction_only_volatile(enum eviction_policy policy)
 void evictor_init(struct evictor *evictor, uint64_t seed);
 /* Call before the steps. Forgets candidates that were found for another policy. */
 void evictor_begin(struct evictor *evictor, enum eviction_policy policy);
+/* For a search that may take other keys than the last one. Forgets what that has failed to find.
+ * The candidates stay, or the first victim would be compared only with its neighbours. */
+void evictor_begin_search(struct evictor *evictor);
 bool evictor_has_candidates(const struct evictor *evictor);
 /* True if the next step is to look at keys; false: to choose one. */
 bool evictor_must_look(const struct evictor *evictor);
-/* The slot to look at. The caller may jump over slots without keys (store_next_filled). */
-static inline unsigned evictor_slot(const struct evictor *evictor)
-{
-    return evictor->slot;
-}
-/* Goes on at the beginning of a slot. All slots that it jumps over have no keys. */
-void evictor_jump(struct evictor *evictor, unsigned slot);
-/* Goes on at the beginning of the next slot. */
+/* Ends the visit of a slot at which the caller may not look. */
 void evictor_skip(struct evictor *evictor);
 /* Looks at some keys, and moves on. */
 void evictor_look(struct evictor *evictor, struct keyspace *all);

@@ -108,11 +108,11 @@ static size_t prefetch_burst(const struct segment *segment, size_t at, size_t mo
     return at;
 }
 
-void table_prefetch_scan(struct table *table, uint64_t cursor)
+void table_prefetch_scan(struct table *table, uint64_t cursor, size_t count)
 {
     const uint64_t hash = cursor << TABLE_CURSOR_SHIFT;
     const struct segment *segment = table_segment(table, hash);
-    (void)prefetch_burst(segment, segment_home(segment, segment_tag(segment, hash)), TABLE_BURST);
+    (void)prefetch_burst(segment, segment_home(segment, segment_tag(segment, hash)), count);
 }
 
 /* Visits the objects of a segment whose hash is not before `hash`, and all of one tag or none.

@@ -321,13 +321,12 @@ START_TEST(a_node_without_a_lease_does_not_search_for_victims)
         fake_set(fake, (uint16_t)slot, "key", "value", 0);
     }
     atomic_store(&fake->node.config.eviction, EVICTION_LRU);
-    const struct evict_scope scope = {
-        .replica = COPY_PEER_NONE, .slot_bytes_max = UINT64_MAX, .value_bytes_max = UINT64_MAX};
+    const struct evict_scope scope = {.replica = COPY_PEER_NONE, .value_bytes_max = UINT64_MAX};
     struct evictor *evictor = &fake->worker.evictor;
-    const unsigned before = evictor_slot(evictor);
+    const unsigned before = evictor->walk.round_slot;
     fake->worker.has_lease = false;
     ck_assert(evict_some(&fake->worker, evictor, &scope, 1).found_none);
-    ck_assert_uint_eq(evictor_slot(evictor), before);
+    ck_assert_uint_eq(evictor->walk.round_slot, before);
     fake->worker.has_lease = true;
     for (unsigned calls = 0; evict_some(&fake->worker, evictor, &scope, 1).bytes == 0; calls++) {
         ck_assert_uint_lt(calls, CALLS_MAX); /* the first round spares keys that nobody has used */
@@ -418,8 +417,7 @@ START_TEST(one_lack_costs_one_large_value)
     fake_set(fake, primary_slot, "second", value, 0);
     fake_set(fake, primary_slot, "third", value, 0);
     atomic_store(&fake->node.config.eviction, EVICTION_LRU);
-    struct evict_scope scope = {
-        .replica = COPY_PEER_NONE, .slot_bytes_max = UINT64_MAX, .value_bytes_max = UINT64_MAX};
+    struct evict_scope scope = {.replica = COPY_PEER_NONE, .value_bytes_max = UINT64_MAX};
     for (unsigned left = 2; left > 0; left--) {
         const _Atomic int64_t primary_max = node_primary_memory(&fake->node) - BUDGET_LARGE;
         scope.primary_max = &primary_max;
@@ -458,7 +456,6 @@ START_TEST(a_search_spares_last_resorts_again_once_the_excess_is_small)
     _Atomic int64_t primary_max = 0;
     const struct evict_scope scope = {.cause = EVICTED_FOR_REQUEST,
                                       .replica = COPY_PEER_NONE,
-                                      .slot_bytes_max = UINT64_MAX,
                                       .value_bytes_max = UINT64_MAX,
                                       .primary_max = &primary_max,
                                       .last_resorts_excess = 100};
@@ -480,8 +477,7 @@ struct key_goal {
 static bool step_by_keys(void *context, uint64_t freed, struct eviction *done)
 {
     struct key_goal *goal = context;
-    const struct evict_scope scope = {
-        .replica = COPY_PEER_NONE, .slot_bytes_max = UINT64_MAX, .value_bytes_max = 1000};
+    const struct evict_scope scope = {.replica = COPY_PEER_NONE, .value_bytes_max = 1000};
     if (freed >= goal->bytes) {
         return false;
     }

@@ -12,9 +12,7 @@ static inline const struct object *evict_step(struct evictor *evictor, struct st
                                               struct keyspace **keys)
 {
     if (evictor_must_look(evictor)) {
-        unsigned slot = store_next_filled(store, evictor_slot(evictor));
-        slot = slot == SLOT_COUNT ? store_next_filled(store, 0) : slot;
-        evictor_jump(evictor, slot);
+        const unsigned slot = victim_walk_slot(&evictor->walk, store, NULL);
         evictor_look(evictor, store_keyspace(store, (uint16_t)slot));
         return NULL;
     }

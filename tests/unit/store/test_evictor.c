@@ -137,7 +137,7 @@ START_TEST(only_keys_with_an_expiry_go)
         ck_assert_uint_eq(store_expiry_count(store), left - 1);
     }
     ck_assert_uint_eq(evict(policies[_i]), UINT64_MAX);
-    ck_assert_uint_gt(evictor.fruitless, SLOT_COUNT);
+    ck_assert_uint_gt(evictor.walk.fruitless, SLOT_COUNT);
 }
 END_TEST
 

@@ -40,6 +40,8 @@ static void make_worker(struct fake_node *fake)
     worker->peer_session.access = ACCESS_BUS;
     worker->peer_session.protocol = 2;
     prng_init(&worker->prng, 1);
+    evictor_init(&worker->evictor, 2);
+    evictor_init(&worker->write_evictor, 3);
     argument_list_init(&worker->arguments);
     argument_list_init(&worker->replayed);
     argument_list_init(&worker->looked_at);
