@@ -3,10 +3,12 @@
 #include "node/core/tenancy.h"
 #include "node/flash/flash_state.h"
 #include "node/memory/maintenance.h"
+#include "node/resp/request_text.h"
 #include "node/store/keys/databases.h"
 #include "node/store/keys/observer.h"
 #include "tests/sim/real/planted.h"
 #include "tests/sim/real/scenario.h"
+#include "tests/sim/real/victims.h"
 
 #include <string.h>
 
@@ -324,6 +326,18 @@ REPLACE(struct room_plan, ledger_plan, struct node *node, bool is_stuck)
     return plan;
 }
 
+static void check_small_refusal(const struct worker *worker, uint16_t slot, size_t size)
+{
+    const unsigned host = host_self()->index;
+    if (!was_reached(&watched[host].kept)) {
+        measure_kept(host);
+        measure_memory(host);
+    }
+    if (!was_reached(&watched[host].kept)) {
+        victims_check_refusal(worker, slot, size);
+    }
+}
+
 /* A loan that causes a refusal may begin and end between two plans. */
 enum admission __real_memory_admit(struct worker *worker, uint16_t slot, const struct bytes *argv,
                                    size_t argc, uint64_t reserved);
@@ -333,6 +347,9 @@ REPLACE(enum admission, memory_admit, struct worker *worker, uint16_t slot,
     const enum admission admission = __real_memory_admit(worker, slot, argv, argc, reserved);
     if (admission != ADMITS_ALL) {
         measure_memory(host_self()->index);
+    }
+    if (admission != ADMITS_ALL && reserved == 0 && !trusts_causes) {
+        check_small_refusal(worker, slot, arguments_size(argv, argc));
     }
     return admission;
 }
@@ -430,6 +447,7 @@ REPLACE(void, maintenance_delete, struct worker *worker, struct slot *slot, stru
 {
     if (why == EVENT_EVICTED && !trusts_causes) {
         check_eviction(worker, keys, object);
+        victims_check_choice(worker, keys, object, last_cause);
     }
     __real_maintenance_delete(worker, slot, keys, object, why);
 }

@@ -15,7 +15,7 @@
 static unsigned written_keys;
 static long written_bytes;
 static double container_share, short_expiry_share;
-static bool is_skewed;
+static unsigned tagged_tenths; /* of the keys, which share one hash tag */
 
 static void set_up(const char *policy, double flash_chance)
 {
@@ -27,7 +27,7 @@ static void set_up(const char *policy, double flash_chance)
         scenario.persist == PERSIST_OFF && chance(flash_chance) ? FLASH_USUAL : FLASH_NONE;
     container_share = chance(0.7) ? 0.1 : 0.6;
     short_expiry_share = chance(0.7) ? 0.1 : 0.6;
-    is_skewed = scenario.flash == FLASH_NONE && chance(0.4);
+    tagged_tenths = (unsigned)draw(1, 9);
 }
 
 void mixed_cache_set_up(void)
@@ -49,12 +49,11 @@ void mixed_cache_choose(void)
     }
 }
 
-/* With skewed slots, half of the keys have one hash tag. */
 static void write_name(char out[NAME_SIZE], unsigned key)
 {
     static const char *const prefixes[] = {"kept", "page", "page", "a", "b",
                                            "c",    "d",    "e",    "f", "g"};
-    const bool has_tag = is_skewed && key / COUNT_OF(prefixes) % 2 == 0;
+    const bool has_tag = key / COUNT_OF(prefixes) % 10 < tagged_tenths;
     snprintf(out, NAME_SIZE, "mixed:%s:%u%s", prefixes[key % COUNT_OF(prefixes)], key,
              has_tag ? "{hot}" : "");
 }

@@ -4,7 +4,9 @@
 #include "node/commands/handlers.h"
 #include "node/control/views/quorum_driver.h"
 #include "node/groups/mover.h"
+#include "node/memory/evict.h"
 #include "node/memory/maintenance.h"
+#include "node/memory/replica_room.h"
 #include "node/replicas/copy_adapter.h"
 #include "node/replicas/propagate.h"
 #include "node/replicas/snapshot.h"
@@ -20,6 +22,7 @@
 #include "node/scripts/script_calls.h"
 #include "node/sentinel/sentinel.h"
 #include "node/store/item/item.h"
+#include "node/store/keys/large_slots.h"
 #include "node/transactions/blocking/slot_query.h"
 #include "node/transactions/commit/rpc.h"
 #include "node/transactions/commit/settling.h"
@@ -190,6 +193,8 @@ const struct planted_fault planted_faults[] = {
     [CHECKSUM_IGNORED] = {"checksum-ignored", "flash-with-a-bad-record"},
     [LIVE_PAGE_REUSED] = {"live-page-reused", "flash-through-a-failover"},
     [NEVER_BORROWS] = {"never-borrows", "one-slot-fills-its-node"},
+    [SLOTS_ALIKE] = {"slots-alike", "keys-in-use-beside-a-large-slot"},
+    [OWN_SLOT_SEARCHED] = {"own-slot-searched", "victims-in-one-slot"},
     [FAULTS] = {NULL, NULL}};
 
 static const struct planted_fault *planted;
@@ -853,4 +858,33 @@ REPLACE(struct view *, membership_next, const struct membership_input *input)
         states[i].complete_epoch = input->view->epoch;
     }
     return __real_membership_next(input);
+}
+
+void __real_large_slots_count(const struct store *store, const struct store *beside);
+REPLACE(void, large_slots_count, const struct store *store, const struct store *beside)
+{
+    if (!is_planted(SLOTS_ALIKE)) {
+        __real_large_slots_count(store, beside);
+    }
+}
+
+static uint16_t written_slot; /* of the last write */
+
+bool __real_replica_room_admit(struct worker *worker, uint16_t slot, uint64_t size);
+REPLACE(bool, replica_room_admit, struct worker *worker, uint16_t slot, uint64_t size)
+{
+    written_slot = slot;
+    return __real_replica_room_admit(worker, slot, size);
+}
+
+struct eviction __real_evict_some(struct worker *worker, struct evictor *evictor,
+                                  const struct evict_scope *scope, uint64_t wanted);
+REPLACE(struct eviction, evict_some, struct worker *worker, struct evictor *evictor,
+        const struct evict_scope *scope, uint64_t wanted)
+{
+    struct evict_scope searched = *scope;
+    if (is_planted(OWN_SLOT_SEARCHED) && evictor == &worker->write_evictor) {
+        searched.slot_plus_one = (uint16_t)(written_slot + 1);
+    }
+    return __real_evict_some(worker, evictor, &searched, wanted);
 }

@@ -163,6 +163,8 @@ enum {
     LIST_LOADED_TWICE,  /* a start removes the list and the mark of a kept flash file */
     REFILL_UNPACED,     /* a refill waits for --flash-write-rate */
     NEVER_BORROWS,      /* primary slots borrow the memory that copies do not use */
+    SLOTS_ALIKE,        /* eviction looks at a slot in proportion to its keys */
+    OWN_SLOT_SEARCHED,  /* a write to a full node looks for its victim in all slots in question */
     FAULTS
 };
 

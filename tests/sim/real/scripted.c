@@ -49,6 +49,7 @@
 #include "tests/sim/real/time_limits.h"
 #include "tests/sim/real/trials.h"
 #include "tests/sim/real/turns.h"
+#include "tests/sim/real/victims.h"
 #include "tests/sim/real/wait_counts.h"
 #include "tests/sim/real/waits.h"
 #include "tests/sim/real/watchers.h"
@@ -373,6 +374,8 @@ const struct script scripts[] = {
     {"tenant-size-beside-commits", tenant_sizes_set_up, tenant_sizes_beside_commits},
     {"tenant-size-at-a-halved-limit", tenant_sizes_set_up, tenant_sizes_at_a_halved_limit},
     {"one-slot-fills-its-node", memory_set_up_cache, memory_with_one_large_slot},
+    {"keys-in-use-beside-a-large-slot", victims_set_up_lru, victims_beside_keys_in_use},
+    {"victims-in-one-slot", victims_set_up_volatile, victims_in_one_slot},
     {"mixed-cache", mixed_cache_set_up, NULL},
     {"tenants-at-a-lower-limit", lower_limits_set_up_tenants, lower_limits_with_eviction},
     {"lower-limits-with-eviction", lower_limits_set_up, lower_limits_with_eviction},
