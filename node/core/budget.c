@@ -2,6 +2,7 @@
 
 #include "base/linked_list.h"
 #include "base/min_max.h"
+#include "node/core/budget_accounts.h"
 #include "node/core/budget_brake.h"
 #include "ring/membership/capacity.h"
 
@@ -17,19 +18,14 @@
 #define OVERHEAD_MS 1000
 #define BURST_MS 20    /* less than the shortest lease: many clients may share the connection */
 #define BUFFERS_MS 250 /* a request that waits for no slot is answered much sooner */
-#define INSIDE_MS 3000 /* the waiter holds up a slot or a link */
-#define REPLY_MS 10000 /* a reply that gave up would exceed the limit, so it waits longer */
-#define TURN_MS 10000  /* below DOOR_MS: another transaction's step may wait for this request */
-#define DOOR_MS 30000  /* the waiter holds up only itself */
 #define SOON_BYTES_PER_MS 4096 /* a node makes room much faster than this */
 
 /* Sets of accounts. */
-#define ONLY(account) (1u << (account))
-#define BELOW(account) (ONLY(account) - 1)
-#define LOANS BELOW(ACCOUNT_CLIENT_BUFFERS)
-#define ELASTIC (BELOW(ACCOUNTS) - BELOW(ACCOUNT_SNAPSHOT))
-#define NEVER_FILL ONLY(ACCOUNT_STEPS) /* no write fails for these: it may be one of the steps */
-#define UNREAD (ONLY(ACCOUNT_REPLIES) | ONLY(ACCOUNT_PUSHES))
+#define LOANS accounts_of(CLASS_LOAN | CLASS_HARMLESS_LOAN)
+#define FILLING_LOANS accounts_of(CLASS_LOAN)
+#define HARMLESS_LOANS accounts_of(CLASS_HARMLESS_LOAN)
+#define POOL accounts_of(CLASS_POOL)
+#define SELF_SIZED accounts_of(CLASS_SELF_SIZED)
 
 static int64_t ceiling(const struct budget *budget)
 {
@@ -84,7 +80,7 @@ static int64_t rise(const struct budget *budget)
 /* The resident size once freeing and compaction have ended. */
 static int64_t settled(const struct budget *budget)
 {
-    return budget->stored + sum(budget->balance, BELOW(ACCOUNTS)) + budget->sample;
+    return budget->stored + sum(budget->balance, LOANS | POOL | SELF_SIZED) + budget->sample;
 }
 
 int64_t budget_taken(const struct budget *budget)
@@ -227,7 +223,8 @@ static int64_t full_size(const struct budget *budget)
     const int64_t early = budget->may_evict ? 0 : min_i64(rise(budget), margin(budget));
     const int64_t usual = budget->limit + tolerance(budget) - early + borrowed_now(budget);
     const int64_t size = awaits_keys ? ceiling(budget) : min_i64(usual, ceiling(budget));
-    const int64_t all_else = settled(budget) - budget->stored - sum(budget->balance, NEVER_FILL);
+    const int64_t all_else =
+        settled(budget) - budget->stored - sum(budget->balance, HARMLESS_LOANS);
     return min_i64(room_below(budget, size),
                    budget_room_for_keys(ceiling(budget) + tolerance(budget), all_else));
 }
@@ -248,16 +245,16 @@ static int64_t write_limit(const struct budget *budget)
     /* Shares only divide the evictions. But a key group must leave room for its own move. */
     const int64_t borrowed =
         budget->slots.leads_group ? borrowed_by_all(budget) : borrowed_for_good(budget);
-    return primary_share(budget, target) + borrowed - sum(budget->balance, LOANS - NEVER_FILL);
+    return primary_share(budget, target) + borrowed - sum(budget->balance, FILLING_LOANS);
 }
 
 /* What the accounts leave of the target. Those that size themselves by the free memory take a
  * little more than is free, and must not make the node full. */
 static int64_t free_limit(const struct budget *budget)
 {
-    const int64_t pool = sum(budget->balance, BELOW(ACCOUNTS) - LOANS - ELASTIC);
+    const int64_t pool = sum(budget->balance, POOL);
     const int64_t unplanned = max_i64(pool + rise(budget) - budget_allowance(budget->limit), 0);
-    return budget_target(budget) - sum(budget->balance, LOANS - NEVER_FILL) - unplanned;
+    return budget_target(budget) - sum(budget->balance, FILLING_LOANS) - unplanned;
 }
 
 struct key_limits budget_key_limits(const struct budget *budget)
@@ -350,7 +347,7 @@ static int64_t work_beyond_margin(const struct budget *budget, int64_t copies)
 static int64_t transit_of(const struct budget *budget)
 {
     /* Requests and replies in transit have about as much again in buffers that nobody counts. */
-    int64_t transit = sum(budget->balance, BELOW(ACCOUNTS) - LOANS - ELASTIC - ONLY(ACCOUNT_WORK));
+    int64_t transit = sum(budget->balance, POOL - ONLY(ACCOUNT_WORK));
     /* Work that may be waiting for the overhead must not hold it back, nor must its copies. */
     if (owed_to_work(budget, 0) > tolerance(budget)) {
         transit += work_beyond_margin(budget, budget->balance[ACCOUNT_COPIES]);
@@ -429,21 +426,15 @@ int64_t budget_credit(const struct budget *budget)
 
 int64_t budget_bound(int64_t limit, enum account account)
 {
-    switch (account) {
-    case ACCOUNT_PEER_REQUESTS:
-    case ACCOUNT_CLIENT_REQUESTS: return limit / 100 * 30;
-    case ACCOUNT_INPUT: return limit / 100 * 25;
-    case ACCOUNT_CLIENT_BUFFERS: return limit / 100 * 15;
-    default: return INT64_MAX; /* bounded by the number of helpers, links and streams */
-    }
+    const int percent = account_rules[account].bound_percent;
+    return percent == 0 ? INT64_MAX : limit / 100 * percent;
 }
 
-/* True for a request that has a part of its room, and so should end before others begin. Input that
- * waits has no such end, and a transaction that waits has not begun. */
+/* True for a request that has a part of its room, and so should end before others begin. */
 static bool grows(const struct budget_waiter *waiter)
 {
     return waiter->held > 0 && waiter->held_in == waiter->need.account &&
-           waiter->held_in != ACCOUNT_INPUT && waiter->held_in != ACCOUNT_STEPS;
+           !account_has(waiter->held_in, NEVER_GOES_FIRST);
 }
 
 /* The request that grew last can always go on, so requests never all wait for each other. */
@@ -460,29 +451,17 @@ static int64_t patience_ms(const struct budget_waiter *waiter)
     if (need->kind == NEED_SOON) {
         return min_i64(max_i64(waiter->more / SOON_BYTES_PER_MS, BURST_MS), INSIDE_MS);
     }
-    if (need->account == ACCOUNT_STEPS) {
-        return TURN_MS;
-    }
-    return need->account != ACCOUNT_COPIES ? DOOR_MS
-           : need->kind >= NEED_IN_TURN    ? REPLY_MS
-                                           : INSIDE_MS;
+    const struct account_rules *rules = &account_rules[need->account];
+    return need->kind >= NEED_IN_TURN ? rules->overdraft_ms : rules->patience_ms;
 }
 
-/* The accounts whose holders end without the waiter: those of its own stage and of later ones.
- * Effects are left out, since they become keys. Only a transaction without a lock waits for steps:
- * their transaction may be waiting for any other request. */
+/* The accounts whose holders end without the waiter. */
 static unsigned awaited_by(const struct need *need)
 {
-    if (!is_loan(need->account)) {
-        return ONLY(need->account); /* so that a long DEL gets through, whatever fills the node */
-    }
-    if (need->account == ACCOUNT_STEPS) {
-        return ONLY(ACCOUNT_STEPS);
-    }
-    const unsigned stages = BELOW(need->account + 1) & BELOW(ACCOUNT_INPUT);
-    return (stages & ~(ONLY(ACCOUNT_EFFECTS) | ONLY(ACCOUNT_STEPS))) | UNREAD |
-           (need->kind == NEED_RESPONSE ? 0 : ONLY(ACCOUNT_OUTGOING)) |
-           (need->kind == NEED_WORK ? 0 : ONLY(ACCOUNT_WORK));
+    const unsigned ignored = need->kind == NEED_RESPONSE ? ONLY(ACCOUNT_OUTGOING)
+                             : need->kind == NEED_WORK   ? ONLY(ACCOUNT_WORK)
+                                                         : 0;
+    return account_rules[need->account].awaits & ~ignored;
 }
 
 /* A review under way. */
@@ -513,7 +492,7 @@ static int64_t still_ms(const struct pass *pass, const struct budget_waiter *wai
 static int64_t stuck_buffers(const struct budget *budget, const struct need *need,
                              int64_t waited_ms)
 {
-    const bool are_stuck = need->account == ACCOUNT_COPIES && waited_ms >= BUFFERS_MS;
+    const bool are_stuck = account_has(need->account, HOLDS_UP_BUFFERS) && waited_ms >= BUFFERS_MS;
     return are_stuck ? budget->balance[ACCOUNT_CLIENT_BUFFERS] : 0;
 }
 
@@ -533,8 +512,7 @@ static int64_t size_with(const struct pass *pass, const struct budget_waiter *wa
     const struct budget *budget = pass->budget;
     const int64_t loans =
         sum(budget->balance, LOANS) - running(pass, LOANS & awaited_by(&waiter->need));
-    const int64_t others =
-        overdue ? sum(budget->balance, BELOW(ACCOUNTS) - ELASTIC) : loans + stuck;
+    const int64_t others = overdue ? sum(budget->balance, LOANS | POOL) : loans + stuck;
     /* The sample corrects bytes that are counted twice, and those that the margin cannot hide. */
     const int64_t uncounted = budget->sample - budget->overhead - hidden_by_margin(budget);
     return budget->overhead + budget->stored + others + waiter->more +
@@ -678,8 +656,8 @@ static bool gains_by_waiting(const struct pass *pass, const struct budget_waiter
  * transactions filled the margin, the next request would have keys evicted for all of them. */
 static bool would_share_margin(const struct pass *pass, const struct need *need, int64_t size)
 {
-    return need->account == ACCOUNT_STEPS && size > pass->budget->limit &&
-           running(pass, ONLY(ACCOUNT_STEPS)) > tolerance(pass->budget);
+    return account_has(need->account, IS_SERVED_SINGLY) && size > pass->budget->limit &&
+           running(pass, ONLY(need->account)) > tolerance(pass->budget);
 }
 
 /* A loan gets one of four answers. It fits: grant it. It would not fit even alone, and eviction
@@ -699,13 +677,12 @@ static enum room_verdict decide_for_loan(struct pass *pass, const struct budget_
     }
     const int64_t awaited = returning(pass, need) + doubt(pass);
     const int64_t stuck = stuck_buffers(budget, need, waited_ms);
-    const int64_t buffers = sum(budget->balance, ELASTIC | ONLY(ACCOUNT_CLIENT_BUFFERS)) - stuck;
+    const int64_t buffers = sum(budget->balance, SELF_SIZED | ONLY(ACCOUNT_CLIENT_BUFFERS)) - stuck;
     const int64_t most = size_max_for(budget, waiter);
     const bool can_fit =
         budget_taken(budget) + waiter->more - awaited - buffers - victims.all <= most;
-    /* Large transactions mostly need the same slots, so room for a second one gains nothing. */
     const bool overdue =
-        need->account != ACCOUNT_STEPS &&
+        !account_has(need->account, IS_SERVED_SINGLY) &&
         3 * still_ms(pass, waiter, waited_ms) >= min_i64(patience_ms(waiter), INSIDE_MS);
     if (can_fit && plan_eviction(pass, size_with(pass, waiter, stuck, overdue), victims)) {
         return VERDICT_MAKE_ROOM;
@@ -725,20 +702,20 @@ static enum room_verdict decide_for_loan(struct pass *pass, const struct budget_
         return VERDICT_WAIT;
     }
     const bool waits = need->peak > 0 ? may_fit_later(budget, waited_ms) && !victims.are_gone
-                                      : need->account == ACCOUNT_INPUT;
+                                      : account_has(need->account, WAITS_WITHOUT_HOPE);
     return waits ? VERDICT_WAIT : VERDICT_REFUSE;
 }
 
 /* For a waiter whose time is up. */
 static enum room_verdict last_verdict(const struct budget *budget, const struct need *need)
 {
-    if (need->account == ACCOUNT_STEPS) {
+    const enum at_deadline rule = account_rules[need->account].at_deadline;
+    if (rule == DEADLINE_GRANTS || need->kind > NEED_IN_TURN) {
         return VERDICT_GRANT;
     }
-    const bool lost_turn =
-        need->account != ACCOUNT_COPIES || sum(budget->balance, UNREAD) > tolerance(budget);
-    return need->kind < NEED_IN_TURN || (need->kind == NEED_IN_TURN && lost_turn) ? VERDICT_REFUSE
-                                                                                  : VERDICT_GRANT;
+    const bool keeps_turn = rule == DEADLINE_GRANTS_TURN && need->kind == NEED_IN_TURN &&
+                            sum(budget->balance, UNREAD) <= tolerance(budget);
+    return keeps_turn ? VERDICT_GRANT : VERDICT_REFUSE;
 }
 
 /* ---- all waiters ---- */
@@ -747,6 +724,7 @@ void budget_enqueue(struct budget_queues *queues, struct budget_waiter *waiter)
 {
     assert(waiter->more >= 0);
     assert(waiter->more <= waiter->need.bytes);
+    assert(account_rules[waiter->need.account].patience_ms > 0);
     struct budget_waiter **first = &queues->first[waiter->need.account];
     queues->held[waiter->held_in] += waiter->held;
     waiter->verdict = VERDICT_WAIT;
@@ -764,8 +742,6 @@ void budget_dequeue(struct budget_queues *queues, struct budget_waiter *waiter)
     LIST_REMOVE(queues->first[waiter->need.account], waiter, next, previous);
 }
 
-/* Requests are admitted in order, so that small ones cannot starve a large one. Copies are not: a
- * reply that waits for a slow client must not hold up a write. */
 static void review_queue(struct pass *pass, enum account account)
 {
     struct budget *budget = pass->budget;
@@ -784,14 +760,13 @@ static void review_queue(struct pass *pass, enum account account)
                                     : !has_turn        ? VERDICT_WAIT
                                     : is_loan(account) ? decide_for_loan(pass, at, waited_ms)
                                                        : decide_for_pool(pass, at, waited_ms);
-        /* A small request or a transaction waits for as long as its queue moves. */
-        const bool follows_queue = account == ACCOUNT_CLIENT_BUFFERS || account == ACCOUNT_STEPS;
+        const bool follows_queue = account_has(account, WAITS_WHILE_QUEUE_MOVES);
         const int64_t spent_ms = follows_queue ? still_ms(pass, at, waited_ms) : waited_ms;
         if (verdict < VERDICT_GRANT && (spent_ms >= patience_ms(at) || review->is_stopping)) {
             verdict = last_verdict(budget, &at->need);
         }
         if (verdict < VERDICT_GRANT) {
-            is_blocked = account != ACCOUNT_COPIES;
+            is_blocked = !account_has(account, IS_UNORDERED);
             pass->plan.wanted += has_turn ? at->more : 0;
             at->verdict = review->is_exact ? verdict : at->verdict;
             continue;
