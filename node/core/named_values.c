@@ -2,6 +2,7 @@
 
 #include "node/commands/call.h"
 #include "node/commands/command.h"
+#include "node/commands/invocation.h"
 #include "node/commands/key_access.h"
 #include "node/store/types/hash/hash.h"
 #include "node/store/types/list/list.h"
@@ -13,54 +14,61 @@
 
 #define CAPACITY_MIN 16
 #define MEMBER_BYTES                                                                               \
-    256                 /* besides its bytes: in Lua, in a table of results, and in an undo log    \
-                         */
-#define ENTRY_MEMBERS 4 /* a stream's entry is two tables, an id and some fields */
+    256                  /* besides its bytes: in Lua, in a table of results, and in an undo log   \
+                          */
+#define NULL_BYTES_MAX 8 /* for each argument, in the reply to a read of keys that do not exist */
+#define ENTRY_MEMBERS 4  /* a stream's entry is two tables, an id and some fields */
 
 void named_values_deinit(struct named_values *values)
 {
-    free(values->hashes);
+    free(values->table);
     *values = (struct named_values){0};
 }
 
-static uint64_t *place_of(const struct named_values *values, uint64_t hash)
+static struct named_value *place_of(const struct named_values *values, uint64_t hash)
 {
     size_t at = (size_t)(hash >> 1) & (values->capacity - 1);
-    while (values->hashes[at] != 0 && values->hashes[at] != hash) {
+    while (values->table[at].hash != 0 && values->table[at].hash != hash) {
         at = (at + 1) & (values->capacity - 1);
     }
-    return &values->hashes[at];
+    return &values->table[at];
 }
 
 static bool grow(struct named_values *values)
 {
     struct named_values larger = *values;
     larger.capacity = values->capacity == 0 ? CAPACITY_MIN : 2 * values->capacity;
-    larger.hashes = calloc(larger.capacity, sizeof(*larger.hashes));
-    if (larger.hashes == NULL) {
+    larger.table = calloc(larger.capacity, sizeof(*larger.table));
+    if (larger.table == NULL) {
         return false;
     }
     for (size_t i = 0; i < values->capacity; i++) {
-        if (values->hashes[i] != 0) {
-            *place_of(&larger, values->hashes[i]) = values->hashes[i];
+        if (values->table[i].hash != 0) {
+            *place_of(&larger, values->table[i].hash) = values->table[i];
         }
     }
-    free(values->hashes);
+    free(values->table);
     *values = larger;
     return true;
+}
+
+/* NULL without memory. */
+static struct named_value *find_or_insert(struct named_values *values, uint64_t hash)
+{
+    if (2 * values->count >= values->capacity && !grow(values)) {
+        return NULL;
+    }
+    struct named_value *place = place_of(values, hash | 1);
+    values->count += place->hash == 0;
+    place->hash = hash | 1;
+    return place;
 }
 
 /* False if the hash was there already, or if there is no memory. */
 static bool insert(struct named_values *values, uint64_t hash)
 {
-    if (2 * values->count >= values->capacity && !grow(values)) {
-        return false;
-    }
-    uint64_t *place = place_of(values, hash | 1);
-    const bool is_new = *place == 0;
-    *place = hash | 1;
-    values->count += is_new;
-    return is_new;
+    const size_t count = values->count;
+    return find_or_insert(values, hash) != NULL && values->count > count;
 }
 
 static uint64_t member_count(const struct object *object)
@@ -105,4 +113,36 @@ struct named_weight named_values_add(struct named_values *values, const struct c
 void named_values_exclude(struct named_values *values, const struct call *call)
 {
     (void)visit(values, call, false);
+}
+
+static uint64_t hash_of(const struct invocation *read, size_t index)
+{
+    return (key_hash(read->argv[index]) + UINT64_C(2) * read->database) | 1;
+}
+
+void named_values_add_reply(struct named_values *values, const struct invocation *read, size_t size)
+{
+    const struct command *command = read->command;
+    if (command->first_key <= 0 || size < NULL_BYTES_MAX * read->argc) {
+        return; /* the keys may not exist, and a script can name such keys without end */
+    }
+    const size_t count = values->count;
+    const size_t first = (size_t)command->first_key;
+    const size_t end = command_keys_end(command, read->argv, read->argc);
+    uint64_t known = 0;
+    for (size_t i = first; i < end && count > 0; i = command_key_next(command, i)) {
+        const struct named_value *value = place_of(values, hash_of(read, i));
+        known = value->replied > known ? value->replied : known;
+    }
+    if (size <= known || end <= first) {
+        return;
+    }
+    for (size_t i = first; i < end; i = command_key_next(command, i)) {
+        struct named_value *value = find_or_insert(values, hash_of(read, i));
+        if (value != NULL) {
+            value->replied = size;
+        }
+    }
+    values->weight +=
+        (int64_t)(VALUE_COPIES * (size - known) + MEMBER_BYTES * (values->count - count));
 }

@@ -9,12 +9,16 @@
 #include <stdint.h>
 
 struct call;
+struct invocation;
 
 #define VALUE_COPIES 3 /* a value that a script returns is in Lua, and in two replies */
 
 /* Zeroed = none. */
 struct named_values {
-    uint64_t *hashes; /* of their keys, in an open table; 0 = an empty place */
+    struct named_value {
+        uint64_t hash;    /* of the key; 0 = an empty place */
+        uint64_t replied; /* see named_values_add_reply */
+    } * table;            /* with open addressing */
     size_t capacity, count;
     int64_t weight; /* the bytes that their copies may take together */
 };
@@ -32,5 +36,9 @@ struct named_weight named_values_add(struct named_values *values, const struct c
 /* Call it after a handler that has written. What the request has made itself gets no weight, or a
  * script could raise its entitlement without end. */
 void named_values_exclude(struct named_values *values, const struct call *call);
+/* For a script over slots, which knows values only by the replies that it gets. A reply of `size`
+ * bytes adds only what it has beyond the largest earlier reply for one of its keys. */
+void named_values_add_reply(struct named_values *values, const struct invocation *read,
+                            size_t size);
 
 #endif

@@ -3,6 +3,7 @@
 #include "base/limits.h"
 #include "node/commands/command.h"
 #include "node/commands/held_messages.h"
+#include "node/core/named_values.h"
 #include "node/core/scripts/script_state.h"
 #include "node/core/worker.h"
 #include "node/os/fiber.h"
@@ -37,6 +38,7 @@ struct cross_execution {
     struct time_slice slice;       /* since it was last resumed */
     size_t unasked;                /* bytes allocated since the last check of its memory */
     uint64_t held, largest_read;   /* bytes, from one helper to the next: see core/headroom.h */
+    struct named_values read;      /* the values that it has read before its first write */
     struct open_function function; /* for FUNCTION STATS; registered only for a function */
     enum stop stop;
     enum write_refusal refusal; /* with STOP_REFUSED */
@@ -133,11 +135,28 @@ static bool call_in_round(struct cross_execution *self, const struct script_call
     calls->no_memory = calls->no_memory || out->failed;
     check_footprint(self);
     const bool goes_on = step == CALL_AWAITS ? suspend(self, CROSS_WANTS_ROUND) : !has_to_end(self);
-    if (!self->called.has_written && buf_size(out) > self->largest_read) {
-        self->largest_read = buf_size(out);
-        headroom_entitle(thread_of(self), self->largest_read);
-    }
     return goes_on;
+}
+
+static void entitle(const struct cross_execution *self)
+{
+    const uint64_t distinct = (uint64_t)self->read.weight / VALUE_COPIES;
+    headroom_entitle(thread_of(self),
+                     distinct > self->largest_read ? distinct : self->largest_read);
+}
+
+/* Entitles the script to copies of what it has read. Each value counts once, so a script that reads
+ * one value for ever evicts nothing. Nor does one that reads what it has written. */
+static void note_reply(struct cross_execution *self, const struct invocation *request,
+                       struct bytes reply)
+{
+    if (self->called.has_written || reply.size == 0 || *reply.data == '-' ||
+        ledger_watermark(thread_of(self)->node, WATERMARK_LIMIT) == 0) {
+        return;
+    }
+    self->largest_read = reply.size > self->largest_read ? reply.size : self->largest_read;
+    named_values_add_reply(&self->read, request, reply.size);
+    entitle(self);
 }
 
 /* The end of a list that LMOVE names: 'L' or 'R'; 0 = none. */
@@ -258,6 +277,7 @@ static void call_command(void *context, const struct bytes *argv, size_t argc,
                             key_groups_slot(node_groups(self->called.call->worker->node), argv[2]);
     if (!splits || !move_value(self, &call, reply->out)) {
         (void)call_in_round(self, &call, reply->out);
+        note_reply(self, &request, buf_bytes(reply->out));
     }
     /* The script might not wait for the reply, so errors are counted by the round's plan. */
     call_tally_called(&self->script->tally, command, 0);
@@ -324,6 +344,7 @@ static void destroy(struct cross_execution *self)
         script_worker_return(thread_of(self), self->own);
     }
     called_script_deinit(&self->called);
+    named_values_deinit(&self->read);
     free(self);
 }
 
@@ -343,7 +364,7 @@ static void resume(void *context, bool abandons)
     self->slice = time_slice_begin(on_helper ? HELPER_SLICE_US : SCRIPT_SLICE_US);
     if (on_helper) {
         headroom_open(thread_of(self), self->called.call, self->held);
-        headroom_entitle(thread_of(self), self->largest_read);
+        entitle(self);
     }
     const bool has_ended = fiber_resume(self->own->fiber);
     self->held = on_helper ? headroom_close(thread_of(self)) : self->held;

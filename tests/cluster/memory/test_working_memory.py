@@ -66,6 +66,9 @@ REFUSED = {
     "a value read often in MULTI": multi([("GET", "{a}large")] * 800),
     "a value read often in a script": script(
         "local t = {} for i = 1, 800 do t[i] = redis.call('GET', KEYS[1]) .. i end", "{a}large"),
+    "a value read often in a script over slots": [("SET", "{a}medium", 3 * VALUE)] + script(
+        "local t = {} for i = 1, 4000 do t[i] = redis.call('MGET', KEYS[1], 'none' .. i)[1] .. i end",
+        "{a}medium"),
     "a path that matches often": [("JSON.RESP", "{a}doc", "$[" + ",".join("0" * 240) + "]")],
     "many matches": [("JSON.SET", "{a}list", "$", json.dumps([[0] * 1000] * 3)),
                      ("JSON.TYPE", "{a}list", "$[" + ",".join("0" * 5000) + "][*]")],
@@ -164,6 +167,18 @@ def test_a_value_that_is_read_in_pieces_is_no_working_memory(cache_of):
     assert replies == [0, [VALUE[:1000]] * 6000]
     text = json.dumps([VALUE.decode()] * 600, separators=(",", ":")).encode()
     assert cache.ask(("JSON.SET", "{a}list", "$", text), ("JSON.GET", "{a}list", "$[*]")) == text
+
+
+@pytest.mark.parametrize("tag", ["", "{a}"], ids=["over slots", "in one slot"])
+@pytest.mark.counted
+def test_a_script_may_keep_the_distinct_values_that_it_reads(cache_of, tag):
+    """It first glances at each key, which must not use up the key's entitlement."""
+    cache = cache_of(6000, "--eviction", "lru")
+    keys = [f"{tag}read:{i}" for i in range(70)]
+    cache.ask(*[("SET", key, f"{i:100000}") for i, key in enumerate(keys)])
+    text = ("local t = {} for i, key in ipairs(KEYS) do "
+            "redis.call('GETRANGE', key, 0, 99) t[i] = redis.call('GET', key) end return t")
+    assert cache.ask(*script(text, *keys)) == [b"%100000d" % i for i in range(70)]
 
 
 def test_a_transaction_that_fits_may_evict_for_all_that_it_stores(cache_of):
