@@ -20,6 +20,7 @@ struct hold {
     bool was_read;      /* another client has read the slot since `clock` was set */
     bool was_overtaken; /* see copy_was_overtaken */
     bool bars_reads;    /* block all reads, which could otherwise force repeats for ever */
+    bool is_undone;     /* see copy_note_early_undo */
     size_t key_count;
     struct buf keys;        /* the keys that the transaction may have changed; bytes32 each */
     struct key_index index; /* of `keys` */

@@ -32,7 +32,8 @@ size_t copy_transaction_memory(const struct copy *copy)
     const struct hold *hold = copy->hold;
     size_t bytes = copy_claims_memory(copy) + transactions_prepared_memory(copy->transactions);
     if (hold != NULL) {
-        bytes += sizeof(*hold) + buf_size(&hold->keys) + buf_size(&hold->effects);
+        bytes += sizeof(*hold) + buf_size(&hold->keys);
+        bytes += hold->is_undone ? 0 : buf_size(&hold->effects);
     }
     return bytes;
 }
@@ -60,7 +61,7 @@ void copy_set_hold_clock(struct copy *copy, const struct copy_host *host,
     /* Its keys stay blocked for reads: it will write them again, and must not be overtaken
      * again. */
     hold->is_repeated = true;
-    hold->was_read = hold->was_overtaken = false;
+    hold->was_read = hold->was_overtaken = hold->is_undone = false;
     if (!host->data_journal_begin(host->context, copy->index)) {
         copy_free_hold(copy);
         copy_open_again(copy);
@@ -112,6 +113,7 @@ static size_t size_of_keys(const struct effects *effects)
 void copy_note_effects(struct copy *copy, const struct effects *effects, bool borrows)
 {
     struct hold *hold = copy->hold;
+    assert(!hold->is_undone);
     copy_drop_shares(copy);
     if (effects->value.size > 0) {
         append_with_value(hold, effects, borrows);
@@ -141,6 +143,17 @@ void copy_outline_effects(const struct copy *copy, struct buf *out)
         buf_append_text(out, "$0\r\n");
         buf_append(out, text.data + hold->value_at, text.size - hold->value_at);
     }
+}
+
+void copy_note_early_undo(struct copy *copy)
+{
+    assert(copy->hold->name.home != copy->index);
+    copy->hold->is_undone = true;
+}
+
+bool copy_is_undone_early(const struct copy *copy)
+{
+    return copy->hold != NULL && copy->hold->is_undone;
 }
 
 bool copy_fix_hold(struct copy *copy, const struct transaction_name *name, uint64_t hold)

@@ -32,6 +32,11 @@ void copy_outline_effects(const struct copy *copy, struct buf *out);
  * transaction's clock was set. The transaction is then ordered after that read, and must not act on
  * an earlier time. */
 bool copy_was_overtaken(const struct copy *copy, const struct transaction_name *name);
+/* Notes that the caller has undone the hold's changes before the vote, and has left the journal
+ * open. No further command may be executed at this clock. Not in the home slot, which commits its
+ * changes in place. */
+void copy_note_early_undo(struct copy *copy);
+bool copy_is_undone_early(const struct copy *copy);
 
 /* For the home slot, before the votes are requested: from now on no older transaction may take the
  * lock. False: the lock is lost already. */
@@ -86,7 +91,8 @@ void copy_forget(struct copy *copy, const struct copy_host *host,
  * slot changes. They lack a borrowed value. False: there is no such transaction. */
 bool copy_pending_effects(const struct copy *copy, struct prepared_effects *out);
 /* The bytes that the slot's locks, their queue and the uncommitted effects take. Also at a member.
- * The undo journal is left out: the store counts it. */
+ * The undo journal is left out: the store counts it. After an early undo, it stands for the
+ * effects. */
 size_t copy_transaction_memory(const struct copy *copy);
 
 #endif

@@ -331,6 +331,9 @@ size_t keyspace_expired(struct keyspace *keys, uint64_t now_ms, size_t budget,
 int keyspace_journal_begin(struct keyspace *keys) TORC_MUST_USE;
 void keyspace_journal_undo(struct keyspace *keys);
 void keyspace_journal_end(struct keyspace *keys);
+/* Undoes the changes, but leaves the journal open. Until it ends, the journal counts the memory
+ * that the undo has freed, so that nothing else takes it. `all` is the slot's database 0. */
+void keyspace_journal_rewind(struct keyspace *all);
 /* The same for a part of one command, in this keyspace alone, whether or not a journal is open.
  * Savepoints do not nest. `begin` returns 0 or TORC_ENOMEM. */
 int keyspace_savepoint_begin(struct keyspace *keys) TORC_MUST_USE;

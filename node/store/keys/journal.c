@@ -350,6 +350,16 @@ void keyspace_journal_end(struct keyspace *keys)
     end_all(keys, false);
 }
 
+void keyspace_journal_rewind(struct keyspace *all)
+{
+    assert(all->journaled);
+    const size_t before = databases_footprint(all);
+    end_all(all, true);
+    all->journaled = true;
+    const size_t after = databases_footprint(all);
+    journal_account(all, before > after ? (int64_t)(before - after) : 0);
+}
+
 int keyspace_savepoint_begin(struct keyspace *keys)
 {
     if (keys->journaled) {

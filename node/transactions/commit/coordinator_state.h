@@ -35,6 +35,24 @@
 #ifndef LONG_STEPS_MAX
 #define LONG_STEPS_MAX 256
 #endif
+/* It sends no further step once these have so many bytes: their requests are one more copy. */
+#define LONG_STEPS_BYTES (4 * REQUEST_LARGE)
+
+/* The steps that a long transaction has chosen to send next. */
+struct wave {
+    size_t steps, bytes;
+};
+
+static inline bool wave_has_room(struct wave wave)
+{
+    return wave.steps < LONG_STEPS_MAX && wave.bytes < LONG_STEPS_BYTES;
+}
+
+static inline void wave_add(struct wave *wave, const struct step *step)
+{
+    wave->steps++;
+    wave->bytes += step->batch.size;
+}
 
 /*
  *      PARSE ──► START ──► HOME ──► STEPS ──► VOTES ──► OVER

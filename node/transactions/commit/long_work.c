@@ -122,14 +122,14 @@ static void prepare_step(struct coordinator *self, struct step *step, struct wor
 /* Prepares the steps that will be sent next. */
 static void prepare_steps(struct coordinator *self, struct worker *helper)
 {
-    size_t count = 0;
+    struct wave wave = {0};
     for (struct step *step = plan_steps(self->plan);
-         step != NULL && count < LONG_STEPS_MAX && helper->headroom.refusal == NULL;
+         step != NULL && wave_has_room(wave) && helper->headroom.refusal == NULL;
          step = step->next) {
         if (step->asked) {
             continue;
         }
-        count++;
+        wave_add(&wave, step);
         if (!step->is_executed && buf_size(&step->request) == 0 && step->command == NULL) {
             prepare_step(self, step, helper);
         }

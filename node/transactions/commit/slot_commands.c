@@ -25,6 +25,7 @@
 #include "node/store/keys/databases.h"
 #include "node/transactions/batch/batch_checks.h"
 #include "node/transactions/commit/coordinator.h"
+#include "node/transactions/commit/early_undo.h"
 #include "node/transactions/commit/slot_steps.h"
 #include "node/transactions/plan/rpc_messages.h"
 #include "ring/slot.h"
@@ -355,6 +356,24 @@ static bool run(struct call *call, const struct slot_step *step, uint64_t slot_u
     return true;
 }
 
+static bool run_and_undo_early(struct call *call, const struct slot_step *step, uint64_t slot_us)
+{
+    const struct early_undo undo = early_undo_before_step(step->slot, &step->head);
+    const bool has_run = run(call, step, slot_us);
+    if (has_run) {
+        early_undo_after_step(call->worker->node, step->slot, undo);
+    }
+    return has_run;
+}
+
+/* A step that follows the last one would miss its transaction's changes. Slot lock held. */
+static bool may_execute(const struct slot_step *step)
+{
+    const struct copy *copy = &step->slot->copy;
+    return copy_is_held(copy, &step->head.name, step->head.hold) &&
+           (step->head.mode != LOCK_EXCLUSIVE || !copy_is_undone_early(copy));
+}
+
 static enum step_refusal refusal_to_wait(const struct call *call, const struct slot *slot)
 {
     return slot_is_worth_waiting(call->worker->node, slot) ? STEP_WAITS_LONG : STEP_WAITS;
@@ -411,8 +430,8 @@ static bool run_step(struct call *call, struct slot_step *step, bool has_voted, 
             slot_us = is_read_elsewhere ? SLOT_READ_ELSEWHERE : slot_time_us(call->worker, step);
         }
         follow_clock(call->worker, slot, head);
-        state = copy_is_held(&slot->copy, &head->name, head->hold) ? STEP_LOCKED : STEP_LOST;
-        has_run = state == STEP_LOCKED && run(call, step, slot_us);
+        state = may_execute(step) ? STEP_LOCKED : STEP_LOST;
+        has_run = state == STEP_LOCKED && run_and_undo_early(call, step, slot_us);
         /* The head of the vote must have what the coordinator would learn from this reply. */
         head->may_free = !is_read_elsewhere && head->may_free;
         head->latest_us = slot->clock_us > head->latest_us ? slot->clock_us : head->latest_us;
@@ -463,6 +482,16 @@ static bool awaits_step(struct call *call)
     return awaits;
 }
 
+/* A vote and a commit copy the slot's effects, and free the previous copy. The allocator keeps
+ * freed pages until the ledger sees the process grow, which matters for a long transaction. */
+static void note_copy_of_effects(const struct worker *thread, const struct slot *slot)
+{
+    struct prepared_effects pending;
+    if (thread->is_helper && copy_pending_effects(&slot->copy, &pending)) {
+        ledger_grow(thread->node, pending.effects.size);
+    }
+}
+
 /* The vote of the head's slot. `early`: see torc.txn.prepare.early. */
 static enum transaction_vote vote(struct call *call, const struct transaction_head *head,
                                   bool early)
@@ -472,6 +501,7 @@ static enum transaction_vote vote(struct call *call, const struct transaction_he
         return VOTE_NO;
     }
     follow_clock(call->worker, slot, head);
+    note_copy_of_effects(call->worker, slot);
     const enum transaction_vote result =
         copy_prepare(&slot->copy, &call->worker->adapter->copies, &head->name, head->hold,
                      early || !head->may_free || held_events_exist(slot));
@@ -684,6 +714,7 @@ bool slot_settle(struct worker *worker, struct slot *slot, const struct transact
     struct key_log log = {.buffer = &changes};
     if (commits) {
         log_changes(worker, slot, name, &log);
+        note_copy_of_effects(worker, slot);
     }
     worker->adapter->settles = true;
     const bool settled = copy_settle(&slot->copy, &worker->adapter->copies, name, commits);

@@ -32,6 +32,8 @@ struct transaction_head step_head(const struct coordinator *self, const struct s
     }
     head.slot = step->slot;
     head.hold = hold_of(self, step);
+    head.is_last = self->is_long && node_may_use(self->worker->node, FEATURE_LAST_STEPS) &&
+                   plan_is_surely_last_round(self->plan);
     /* A transaction that has run for long must not look like one whose node's clock is behind. The
      * slot would report the present time, and the transaction would be executed again. */
     const uint64_t recent_us = clock_wall_us() - CLOCK_SKEW_US_MAX / 2;
@@ -192,25 +194,26 @@ static void ask(struct coordinator *self, struct step *step, enum step_votes vot
 
 /* True if another step may join the `sent` ones. Helpers write long replies faster than they are
  * taken, so a read has only a small amount under way, judged by the round's replies so far. */
-static bool has_room_for_step(const struct coordinator *self, size_t sent)
+static bool has_room_for_step(const struct coordinator *self, struct wave sent)
 {
     const struct round_size *round = &self->round;
-    const size_t expected = round->awaited == 0 ? SIZE_MAX : round->bytes / round->replies * sent;
-    if (!self->is_long || sent == 0) {
+    const size_t expected =
+        round->awaited == 0 ? SIZE_MAX : round->bytes / round->replies * sent.steps;
+    if (!self->is_long || sent.steps == 0) {
         return true;
     }
-    return sent < LONG_STEPS_MAX &&
+    return wave_has_room(sent) &&
            (!self->only_reads || headroom_reply_is_small(self->worker->node, expected));
 }
 
 static bool ask_all(struct coordinator *self, enum step_votes votes)
 {
     bool all = true;
-    size_t sent = 0;
+    struct wave sent = {0};
     for (struct step *step = plan_steps(self->plan); step != NULL && !self->lost;
          step = step->next) {
         if (!step->asked && has_room_for_step(self, sent)) {
-            sent++;
+            wave_add(&sent, step);
             ask(self, step, votes, votes != VOTES_LATER);
         }
         all = all && step->replied;

@@ -24,6 +24,7 @@ struct transaction_head {
     enum lock_mode mode; /* LOCK_EXCLUSIVE without FEATURE_LOCK_QUEUES */
     bool recalls;  /* the slot's replicas must stop serving reads before the lock is granted */
     bool may_free; /* for prepare: no replica serves reads in any slot of the transaction */
+    bool is_last;  /* for a step: no other follows at this clock. Needs FEATURE_LAST_STEPS */
 };
 
 /* torc.txn.find replies this instead of TRANSACTION_RUNNING if the transaction is making progress.

@@ -183,6 +183,11 @@ bool plan_is_last_round(const struct plan *plan)
            !(plan->is_batch && batch_next(&rest, &argv, &argc));
 }
 
+bool plan_is_surely_last_round(const struct plan *plan)
+{
+    return plan->script == NULL && plan_is_last_round(plan);
+}
+
 uint16_t plan_database(const struct plan *plan)
 {
     return innermost(plan)->database;

@@ -123,6 +123,8 @@ enum plan_state plan_fail(struct plan *plan, const char *error);
 struct step *plan_steps(const struct plan *plan);
 /* True if no further round is expected. A script that has guessed wrong may still need one. */
 bool plan_is_last_round(const struct plan *plan);
+/* True if no further round can follow. */
+bool plan_is_surely_last_round(const struct plan *plan);
 /* The database of all steps of the round: SELECT ends a round. */
 uint16_t plan_database(const struct plan *plan);
 /* The reply to the client. The caller may take the buffer over. */

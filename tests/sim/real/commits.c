@@ -1,9 +1,11 @@
 #include "tests/sim/real/commits.h"
 
 #include "node/core/node.h"
+#include "replication/copy_internal.h"
 #include "tests/sim/real/faults.h"
 #include "tests/sim/real/lists.h"
 #include "tests/sim/real/network.h"
+#include "tests/sim/real/planted.h"
 
 #include <stdio.h>
 
@@ -234,4 +236,81 @@ void commits_during_a_crash(struct client *client)
     }
     end_lists(client);
     check_pairs(client);
+}
+
+/* ---- early undos ---- */
+
+#define EARLY_UNDOS_LIMIT (60 * SECOND) /* many times what the wanted events take */
+
+/* How the holds have gone on whose changes were undone early. */
+static struct early_undos {
+    unsigned repeated; /* at another clock */
+    unsigned aborted;
+} early_undos;
+
+void __real_copy_set_hold_clock(struct copy *copy, const struct copy_host *host,
+                                const struct transaction_name *name, uint64_t clock);
+REPLACE(void, copy_set_hold_clock, struct copy *copy, const struct copy_host *host,
+        const struct transaction_name *name, uint64_t clock)
+{
+    const bool was_undone = copy_is_undone_early(copy);
+    __real_copy_set_hold_clock(copy, host, name, clock);
+    early_undos.repeated += was_undone && !copy_is_undone_early(copy);
+}
+
+void __real_copy_release(struct copy *copy, const struct copy_host *host,
+                         const struct transaction_name *name);
+REPLACE(void, copy_release, struct copy *copy, const struct copy_host *host,
+        const struct transaction_name *name)
+{
+    early_undos.aborted += copy_is_undone_early(copy) && copy_has_hold(copy, name) &&
+                           !transactions_has_prepared(copy->transactions);
+    __real_copy_release(copy, host, name);
+}
+
+static struct host *find_early_undo(void)
+{
+    for (unsigned i = 0; i < NODES; i++) {
+        for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+            if (copy_is_undone_early(&host_at(i)->node->slots[slot].copy)) {
+                return host_at(i);
+            }
+        }
+    }
+    return NULL;
+}
+
+void __real_keyspace_journal_rewind(struct keyspace *all);
+REPLACE(void, keyspace_journal_rewind, struct keyspace *all)
+{
+    if (is_planted(EARLY_UNDO_KEEPS)) {
+        keyspace_journal_end(all);
+        (void)!keyspace_journal_begin(all);
+    }
+    __real_keyspace_journal_rewind(all);
+}
+
+/* Long transactions restart each other, and are executed again. Then a node dies while some slot
+ * has undone its changes early: that slot's primary, its replica, or the coordinator. */
+void commits_with_early_undos(struct client *client)
+{
+    const uint64_t began = world_now();
+    early_undos = (struct early_undos){0};
+    faults_slow_all_links(2 * MS);
+    start_lists();
+    lists_make_transactions_long(0.8);
+    while (early_undos.repeated == 0 || early_undos.aborted == 0 || find_early_undo() == NULL) {
+        if (world_now() > began + EARLY_UNDOS_LIMIT) {
+            fail("transactions", "after an early undo, %u holds were repeated and %u aborted",
+                 early_undos.repeated, early_undos.aborted);
+        }
+        fiber_sleep(MS);
+    }
+    struct host *dying = chance(0.5) ? find_early_undo() : scenario_any_host();
+    host_kill(dying, true);
+    scenario.pause_max = LEASE;
+    fiber_sleep(4 * LEASE);
+    faults_slow_all_links(0);
+    scenario_start_node(dying);
+    end_lists(client);
 }

@@ -19,5 +19,7 @@ void commits_with_a_slow_step(struct client *client);
 
 void commits_set_up_for_a_crash(void);
 void commits_during_a_crash(struct client *client);
+/* See node/transactions/commit/early_undo.h. */
+void commits_with_early_undos(struct client *client);
 
 #endif

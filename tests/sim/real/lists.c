@@ -27,7 +27,7 @@
 static struct transaction transactions[TRANSACTIONS_MAX];
 static size_t transaction_count;
 static unsigned lists_in_use;
-static double publishing, watching;
+static double publishing, watching, lengthening;
 
 /* What was sent for a transaction, by its number. */
 static struct sent {
@@ -174,6 +174,9 @@ static size_t queue_extra(struct client *client, struct transaction *transaction
         client_queue(client, chance(0.5) ? "NO-SUCH-COMMAND" : "GET");
     } else if (scenario.has_large_values && chance(0.02)) {
         client_queue(client, "SET padding:%u #%u", slot, chance(0.5) ? 600000 : 4000000);
+    } else if (lengthening > 0 && chance(lengthening)) {
+        /* The expiry uses the time, so the transaction may have to be executed again. */
+        client_queue(client, "SET padding:%u #10000%s", slot, chance(0.5) ? " EX 1000" : "");
     } else if (chance(0.05)) {
         client_queue(client, "SETRANGE padding:%u 10000 x", slot);
     } else {
@@ -305,11 +308,17 @@ static void step(struct client *client)
 void lists_add_writers(unsigned writer_count, unsigned list_count)
 {
     lists_in_use = list_count;
+    lengthening = 0;
     publishing = chance(0.5) ? 0.2 : 0.8;
     watching = chance(0.5) ? 0.1 : 0.5;
     for (unsigned i = 0; i < writer_count; i++) {
         scenario_add_client("writer", step);
     }
+}
+
+void lists_make_transactions_long(double share)
+{
+    lengthening = share;
 }
 
 static void start(struct client *client)

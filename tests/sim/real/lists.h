@@ -47,6 +47,8 @@ struct transaction {
 
 /* Starts clients that use the first `list_count` lists, in place of the workload's. */
 void lists_add_writers(unsigned writer_count, unsigned list_count);
+/* After lists_add_writers: helpers execute about that share of the MULTIs. */
+void lists_make_transactions_long(double share);
 /* Of a list: the tags put some of them into one slot. */
 const char *list_key(unsigned list);
 /* A transaction that only reads: any form, any of these lists. */

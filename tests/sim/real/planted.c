@@ -104,6 +104,7 @@ const struct planted_fault planted_faults[] = {
     [EXPIRY_IN_HOLD] = {"expiry-in-hold", "commits-beside-expiry"},
     [WAIT_AFTER_VOTE] = {"wait-after-vote", "commits-in-opposite-orders"},
     [KEEP_EXECUTED] = {"keep-executed", "commits-during-hand-overs"},
+    [EARLY_UNDO_KEEPS] = {"early-undo-keeps", "commits-with-early-undos"},
     [TOLD_EARLY] = {"told-early", "commits-during-a-crash"},
     [FORGET_UNHEARD] = {"forget-unheard", "commits-during-a-crash"},
     [ANYBODY_ANSWERS] = {"anybody-answers", "commits-during-a-crash"},

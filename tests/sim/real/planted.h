@@ -71,6 +71,7 @@ enum {
     EXPIRY_IN_HOLD,     /* no key expires in a slot that a transaction has locked */
     WAIT_AFTER_VOTE,    /* a transaction that has prepared a slot waits for no other */
     KEEP_EXECUTED,      /* a deposed primary undoes what an undecided transaction has written */
+    EARLY_UNDO_KEEPS,   /* a slot that undoes its changes early has them only in its effects */
     TOLD_EARLY,         /* slots hear of a decision only after the home slot's replicas */
     FORGET_UNHEARD,     /* a decision is kept until every slot has heard of it */
     ANYBODY_ANSWERS,    /* only the node that serves the home slot says what was decided */

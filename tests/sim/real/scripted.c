@@ -247,6 +247,7 @@ const struct script scripts[] = {
     {"commit-beside-a-slow-reader", with_one_copy, commits_beside_a_slow_reader},
     {"commit-with-a-slow-step", with_one_copy, commits_with_a_slow_step},
     {"commits-during-a-crash", commits_set_up_for_a_crash, commits_during_a_crash},
+    {"commits-with-early-undos", commits_set_up_for_a_crash, commits_with_early_undos},
     {"items-during-a-crash", items_set_up, items_during_a_crash},
     {"flush-beside-a-script", items_set_up_port, items_flush_beside_a_script},
     {"searches-beside-writes", searches_set_up_calm, searches_beside_writes},
