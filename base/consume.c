@@ -22,6 +22,19 @@ void block_consume(void *block, size_t used, size_t more)
     }
 }
 
+size_t bytes_discard(const void *data, size_t size)
+{
+    const size_t page = (size_t)sysconf(_SC_PAGESIZE);
+    const size_t to_page = bytes_to_next_page(data);
+    if (size < to_page + page) {
+        return 0;
+    }
+    const size_t whole = (size - to_page) / page * page;
+    /* After a failure the pages stay until the block is freed. */
+    (void)madvise((char *)(uintptr_t)data + to_page, whole, MADV_DONTNEED);
+    return to_page + whole;
+}
+
 void bytes_consume(void *to, const void *from, size_t size)
 {
     char *source = (char *)(uintptr_t)from; /* the caller's own memory */

@@ -17,5 +17,8 @@ void bytes_consume(void *to, const void *from, size_t size);
  * done with before, and the next `more` bytes are now. Each completed mebibyte goes back at once,
  * because freeing 500 MiB in one call would stall the thread for 30 ms. */
 void block_consume(void *block, size_t used, size_t more);
+/* Gives back the whole pages among these bytes, which lie in a heap block that the caller owns.
+ * Returns how many of the bytes, from the first on, need not be passed again. */
+size_t bytes_discard(const void *data, size_t size);
 
 #endif

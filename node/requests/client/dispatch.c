@@ -150,7 +150,7 @@ static struct request *make_request(struct connection *connection,
                       !execution->is_rewritten)) {
         connection_take_request(connection, &request->text);
     } else if (TORC_UNLIKELY(execution->is_rewritten || connection->large_request.size > 0)) {
-        large_copy_write(connection, request, execution->argc, execution->argv);
+        large_copy_write(connection, request, execution->argc, execution->argv, execution->rewrite);
     } else if (fills_input(connection, execution->sent)) {
         buf_deinit(&request->text);
         request->text = connection->in;
@@ -655,6 +655,7 @@ static void carry_out_rewrite(struct connection *connection, const struct execut
     next.command = rewrite->command;
     next.argv = rewrite->argv;
     next.argc = rewrite->argc;
+    next.rewrite = rewrite;
     next.requester = (next.command->flags & COMMAND_BATCH) != 0
                          ? requester_for(connection, execution, rewrite->requester)
                          : rewrite->requester;

@@ -15,6 +15,7 @@ struct key_groups;
 struct prepared;
 struct reservation;
 struct read_keys;
+struct rewrite;
 struct session;
 struct request_id;
 
@@ -43,6 +44,7 @@ struct execution {
     uint64_t writer;                   /* id of the client that writes; 0 = that of the session */
     const struct requester *requester; /* gets the reply instead of the client; or NULL */
     struct read_keys *reads;           /* gets the keys that were read; may be NULL */
+    struct rewrite *rewrite; /* owns the last arguments, while it is dispatched; or NULL */
     uint16_t database;
     uint16_t switches_seen; /* see key_check_switches_seen */
     uint8_t rank;           /* of a client's request: see order.h */

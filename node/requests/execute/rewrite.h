@@ -5,6 +5,7 @@
 #include "base/attributes.h"
 #include "base/bytes.h"
 #include "node/commands/command.h"
+#include "node/resp/reply.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -25,8 +26,28 @@ struct rewrite {
     /* Fills in the arguments on a helper, if there are very many (large_route.h); otherwise NULL.
      * Returns false if there is no memory. */
     bool (*complete)(struct rewrite *rewrite);
+    /* Gives back the memory of the argument that `after` further arguments follow. Call it when
+     * that argument was copied, in the order of the arguments. The arguments before it must not be
+     * read afterwards, unless they are huge and were left out. NULL if the arguments are small. */
+    void (*consume)(struct rewrite *rewrite, size_t after);
     void (*release)(struct rewrite *rewrite); /* any thread; once the arguments are not needed */
 };
+
+/* `rewrite` may be NULL. */
+static inline bool rewrite_consumes(const struct rewrite *rewrite)
+{
+    return rewrite != NULL && rewrite->consume != NULL;
+}
+
+/* Writes an argument that `after` further ones follow, and consumes it if `owner` is not NULL. */
+static inline void rewrite_copy_argument(struct rewrite *owner, struct reply_writer *writer,
+                                         struct bytes argument, size_t after)
+{
+    reply_bulk(writer, argument);
+    if (rewrite_consumes(owner)) {
+        owner->consume(owner, after);
+    }
+}
 
 /* Creates a rewrite with `argc` arguments. The caller fills in *argv after the command's name. NULL
  * without memory. */

@@ -356,7 +356,7 @@ void gather_start_child(struct gather *gather, const struct execution *part, siz
             buf_append(&child->text, buf_head(&gather->text), buf_size(&gather->text));
             child->text.failed = child->text.failed || gather->text.failed;
         } else if (gather->request->connection != NULL) {
-            large_copy_write(gather->request->connection, child, part->argc, part->argv);
+            large_copy_write(gather->request->connection, child, part->argc, part->argv, NULL);
         } else {
             request_append(&child->text, part->argc, part->argv);
         }

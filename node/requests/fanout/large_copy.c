@@ -53,25 +53,47 @@ static bool reserve(struct connection *connection, struct request *request, size
            buf_reserve(&connection->large_copy->gaps, gaps * sizeof(struct gap)) == TORC_OK;
 }
 
+static void write_whole(struct reply_writer *writer, size_t argc, const struct bytes *argv,
+                        struct rewrite *owner)
+{
+    if (rewrite_consumes(owner)) {
+        /* Reserve once, because growing would copy the text. The buffer remembers a failure. */
+        (void)!buf_reserve(writer->out,
+                           arguments_size(argv, argc) + (argc + 1) * REPLY_FRAMING_MAX);
+    }
+    reply_array(writer, argc);
+    for (size_t i = 0; i < argc; i++) {
+        rewrite_copy_argument(owner, writer, argv[i], argc - 1 - i);
+    }
+}
+
+/* Enters the text of an EXEC or a transaction in the ledger, unless its request has a reservation.
+ * A node that cannot evict would refuse a transaction's steps for their own text. */
+static void count_text(const struct connection *connection, struct request *request)
+{
+    struct node *node = request->worker->node;
+    const unsigned counted = COMMAND_BATCH | (node_may_evict(node) ? COMMAND_TOGETHER : 0);
+    if (buf_size(&request->text) >= REQUEST_LARGE && (request->command->flags & counted) != 0 &&
+        connection->large.intake.bytes == 0) {
+        ledger_adopt(node, &request_edit_rare(request)->intake, ACCOUNT_CLIENT_REQUESTS,
+                     buf_size(&request->text));
+    }
+}
+
 void large_copy_write(struct connection *connection, struct request *request, size_t argc,
-                      const struct bytes *argv)
+                      const struct bytes *argv, struct rewrite *owner)
 {
     struct buf *out = &request->text;
     struct reply_writer writer = {.out = out, .protocol = 2};
     if (!reserve(connection, request, argc, argv)) {
-        request_append(out, argc, argv);
-        /* An EXEC has no reservation, and its queue is about to leave the ledger. */
-        if (buf_size(out) >= REQUEST_LARGE && (request->command->flags & COMMAND_BATCH) != 0 &&
-            connection->large.intake.bytes == 0) {
-            ledger_adopt(request->worker->node, &request_edit_rare(request)->intake,
-                         ACCOUNT_CLIENT_REQUESTS, buf_size(out));
-        }
+        write_whole(&writer, argc, argv, owner);
+        count_text(connection, request);
         return;
     }
     reply_array(&writer, argc);
     for (size_t i = 0; i < argc; i++) {
         if (argv[i].size < LARGE_COPY_SIZE_MIN) {
-            reply_bulk(&writer, argv[i]);
+            rewrite_copy_argument(owner, &writer, argv[i], argc - 1 - i);
             continue;
         }
         buf_append_format(out, "$%zu\r\n", argv[i].size);

@@ -16,9 +16,9 @@ struct rewrite;
 struct request;
 
 /* Writes request->text. Huge arguments must lie in the client's large request, or belong to the
- * current `rewrite`. */
+ * current `rewrite`. `owner` is that rewrite, whose arguments are consumed; or NULL. */
 void large_copy_write(struct connection *connection, struct request *request, size_t argc,
-                      const struct bytes *argv);
+                      const struct bytes *argv, struct rewrite *owner);
 /* Call this after a large request or a `rewrite` (else NULL) was dispatched. Releases the
  * `rewrite`, now or later. If gaps were left, takes the large request from the connection, and
  * starts the helper. */

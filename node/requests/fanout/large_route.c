@@ -36,6 +36,19 @@ bool large_route_is_due(const struct worker *worker, size_t count)
            node_may_use(worker->node, FEATURE_TRANSACTIONS);
 }
 
+/* An argument that is consumed gives its memory back as soon as it is copied. */
+static size_t bytes_held_twice(const struct rewrite *rewrite, const struct bytes *argv, size_t argc)
+{
+    if (!rewrite_consumes(rewrite)) {
+        return arguments_size(argv, argc);
+    }
+    size_t largest = 0;
+    for (size_t i = 0; i < argc; i++) {
+        largest = argv[i].size > largest ? argv[i].size : largest;
+    }
+    return largest;
+}
+
 /* Returns an error, or NULL. */
 static const char *route(struct large_route *self, struct worker *helper)
 {
@@ -60,14 +73,14 @@ static const char *route(struct large_route *self, struct worker *helper)
         !moving_keys_excuse_crossing(request->groups, command, argv, argc)) {
         return CROSSSLOT_ERROR;
     }
-    if (!headroom_await(helper, arguments_size(argv, argc), 0)) {
+    if (!headroom_await(helper, bytes_held_twice(rewrite, argv, argc), 0)) {
         return HEADROOM_ERROR;
     }
     if (crosses && command->route == ROUTE_SPLIT) {
         self->gather = gather_split(request, argv, argc);
         return self->gather != NULL ? NULL : NO_MEMORY;
     }
-    together_write_request(request, argv, argc, crosses);
+    together_write_request(request, argv, argc, crosses, self->rewrite);
     return request->text.failed ? NO_MEMORY : NULL;
 }
 

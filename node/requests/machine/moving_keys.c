@@ -146,7 +146,7 @@ void moving_keys_make_transaction(struct request *request)
     const struct bytes *argv = request_arguments(request, request->worker, &argc);
     struct buf plain = request->text;
     buf_init(&request->text);
-    together_write_request(request, argv, argc, true);
+    together_write_request(request, argv, argc, true, NULL);
     buf_deinit(&plain);
 }
 

@@ -1,5 +1,6 @@
 #include "node/requests/machine/together.h"
 
+#include "node/requests/execute/rewrite.h"
 #include "node/requests/machine/request.h"
 #include "node/resp/request_text.h"
 
@@ -13,7 +14,7 @@ struct bytes together_name(const struct command *command)
 }
 
 void together_write_request(struct request *request, const struct bytes *argv, size_t argc,
-                            bool together)
+                            bool together, struct rewrite *owner)
 {
     const struct command *command = request->command;
     struct reply_writer writer = {.out = &request->text, .protocol = 2};
@@ -28,6 +29,6 @@ void together_write_request(struct request *request, const struct bytes *argv, s
         request->command = command_find(request->worker->node->commands, together_name(command));
     }
     for (size_t i = 0; i < argc; i++) {
-        reply_bulk(&writer, argv[i]);
+        rewrite_copy_argument(owner, &writer, argv[i], argc - 1 - i);
     }
 }

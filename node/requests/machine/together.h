@@ -9,13 +9,14 @@
 
 struct command;
 struct request;
+struct rewrite;
 
 /* The name of the internal command that executes `command` on keys of several slots: see
  * transactions/commit/coordinator.h. */
 struct bytes together_name(const struct command *command);
 /* Writes the text of a request that has none. With `together`, it wraps the request's command. For
- * the thread that has the request. */
+ * the thread that has the request. `owner` is the rewrite whose arguments are consumed; or NULL. */
 void together_write_request(struct request *request, const struct bytes *argv, size_t argc,
-                            bool together);
+                            bool together, struct rewrite *owner);
 
 #endif

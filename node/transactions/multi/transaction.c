@@ -1,11 +1,13 @@
 #include "node/transactions/multi/transaction.h"
 
+#include "base/consume.h"
 #include "base/error.h"
 #include "base/limits.h"
 #include "node/bus/bus_frame.h"
 #include "node/core/node.h"
 #include "node/resp/number.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -21,6 +23,8 @@ struct span {
 
 /* The ledger counts a queue in these steps, so that small transactions never touch it. */
 #define COUNTED_STEP 4096u
+
+#define DISCARDED_MIN (128u * 1024) /* fewer bytes are not worth a system call */
 
 /* A command with so many arguments that their spans are built later, on a helper. */
 struct postponed {
@@ -111,7 +115,7 @@ bool transaction_has_room(const struct transaction *transaction, struct node *no
         waiting <= budget_allowance(limit)) {
         return true;
     }
-    /* EXEC copies the queue. */
+    /* EXEC has the values twice: in its request, and in the slots. */
     const struct budget budget = ledger_budget(node);
     return waiting + (int64_t)transaction->counted <= budget_loan_max(&budget, 0);
 }
@@ -393,4 +397,34 @@ struct bytes *transaction_arguments(struct transaction *transaction, const char 
         *argc += take(transaction, &transaction->commands, argv + *argc);
     }
     return argv;
+}
+
+bool transaction_is_worth_consuming(const struct transaction *transaction)
+{
+    return buf_size(&transaction->bytes) + transaction->kept_size >= CONSUME_SIZE_MIN;
+}
+
+/* The batch ends with the commands, and their arguments lie in that order in `bytes` or in a kept
+ * request. What else is in `bytes`, such as watched keys, comes earlier in the batch. A command
+ * begins with its count, which is in `bytes`, so no run spans two kept requests. */
+void transaction_consume(struct transaction *transaction, size_t after)
+{
+    const struct span *spans = (const struct span *)(const void *)buf_head(&transaction->commands);
+    const size_t count = buf_size(&transaction->commands) / sizeof(*spans);
+    if (after >= count) {
+        return; /* a key, which its command needs again */
+    }
+    const size_t index = count - 1 - after;
+    const struct bytes argument = bytes_of_span(transaction, &spans[index]);
+    const bool is_kept = spans[index].kept != NULL;
+    struct copied_run *run = &transaction->copied;
+    if (run->from == NULL || run->next != index || run->is_kept != is_kept) {
+        *run = (struct copied_run){.from = argument.data, .to = argument.data, .is_kept = is_kept};
+    }
+    assert(argument.data >= run->to);
+    run->to = argument.data + argument.size;
+    run->next = index + 1;
+    if ((size_t)(run->to - run->from) >= DISCARDED_MIN) {
+        run->from += bytes_discard(run->from, (size_t)(run->to - run->from));
+    }
 }

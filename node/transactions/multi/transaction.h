@@ -15,6 +15,13 @@
 
 struct node;
 
+/* Adjacent arguments that were copied, and whose memory is not given back yet. */
+struct copied_run {
+    const char *from, *to;
+    size_t next; /* the index in `commands` that would continue the run */
+    bool is_kept;
+};
+
 struct transaction {
     struct buf bytes;                   /* storage for the arguments in the lists below */
     struct buf keys, watched, commands; /* of struct span: arguments of a batch, see batch.h */
@@ -23,7 +30,8 @@ struct transaction {
     size_t largest_request; /* bytes */
     struct node *node;      /* whose ledger has `counted` bytes for the queue; NULL while none */
     size_t counted;
-    struct buf postponed; /* see transaction_postpone */
+    struct copied_run copied; /* see transaction_consume */
+    struct buf postponed;     /* see transaction_postpone */
     /* Of uint16_t: command->number of each script command as the client sent it. */
     struct buf scripts;
     struct buf local;                    /* see local_commands.h */
@@ -84,5 +92,9 @@ bool transaction_names_moving_key(const struct transaction *transaction,
  * NULL without memory. Call it only once. */
 struct bytes *transaction_arguments(struct transaction *transaction, const char *name,
                                     size_t *argc) TORC_MUST_USE;
+/* True if the queue is large enough for transaction_consume. */
+bool transaction_is_worth_consuming(const struct transaction *transaction);
+/* See rewrite.consume, for the arguments that transaction_arguments has built. */
+void transaction_consume(struct transaction *transaction, size_t after);
 
 #endif

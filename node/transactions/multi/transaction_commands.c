@@ -393,6 +393,11 @@ static bool complete(struct rewrite *rewrite)
     return rewrite->argv != NULL;
 }
 
+static void consume(struct rewrite *rewrite, size_t after)
+{
+    transaction_consume(((struct exec *)rewrite)->transaction, after);
+}
+
 /* True if the client is still there, and the commands were executed: then the reply is an array. */
 static bool was_executed(const struct request *request)
 {
@@ -525,6 +530,7 @@ void exec_command(struct call *call)
                     .any_slot = command_leaves_slot(transaction->flags, call->worker->groups.now),
                     .owns_arguments = true,
                     .complete = transaction_has_postponed(transaction) ? complete : NULL,
+                    .consume = transaction_is_worth_consuming(transaction) ? consume : NULL,
                     .release = release},
         .transaction = transaction};
     const bool is_checked = access_changed_in_multi(call->session);

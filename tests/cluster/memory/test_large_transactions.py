@@ -5,7 +5,7 @@ The simulator's scenario large-transactions-take-turns checks who waits."""
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from filling import fill, numbered
+from filling import fill, fill_until_eviction, numbered
 from memory_peak import MIB, assert_within
 from persisted import ok
 from seeds import random_bytes
@@ -66,14 +66,6 @@ def test_a_node_that_cannot_evict_commits_what_has_no_room_for_its_steps(new_clu
     fill(cluster[0], numbered("filler:", 2500), VALUE)
     cluster[0].pin_overhead(memory - figure(cluster[0], "used_memory") - 2 * MIB)
     check_at_once(cluster, [multi("key:", count)])
-
-
-def fill_until_eviction(cluster):
-    for batch in range(1000):
-        if all(figure(node, "evicted_keys") > 0 for node in cluster.nodes):
-            return
-        fill(cluster[0], numbered(f"filler:{batch}:", 2000), VALUE)
-    pytest.fail("nothing is evicted")
 
 
 @pytest.mark.long
