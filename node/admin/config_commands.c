@@ -137,11 +137,35 @@ static const struct config_option *too_new_option(const struct node *node, struc
     return option;
 }
 
+static bool is_present_value(const struct config *config, struct bytes name, struct bytes text)
+{
+    const struct config_choice *choices = NULL;
+    const struct config_option *option = config_option_of_redis(name, &choices);
+    if (option == NULL || option->hidden) {
+        return false;
+    }
+    struct buf shown = {0};
+    struct buf ignored = {0};
+    struct config_value present;
+    struct config_value asked;
+    config_option_format(option, NULL, config, &shown);
+    const bool is_same =
+        config_option_parse(option, NULL, buf_bytes(&shown), &present, &ignored) == TORC_OK &&
+        config_option_parse(option, choices, text, &asked, &ignored) == TORC_OK &&
+        (option->kind == CONFIG_TEXT ? bytes_equal(asked.text, present.text)
+                                     : asked.number == present.number);
+    buf_deinit(&shown);
+    buf_deinit(&ignored);
+    return is_same;
+}
+
 /* TORC_EINVAL if the option must wait for the end of an upgrade. */
-static int check_level(const struct node *node, struct bytes name, struct buf *reason)
+static int check_level(const struct node *node, struct bytes name, struct bytes value,
+                       struct buf *reason)
 {
     const struct config_option *option = too_new_option(node, name);
-    if (option == NULL || option->idle_in_upgrade) {
+    if (option == NULL || option->idle_in_upgrade ||
+        (option->was_constant && is_present_value(&node->config, name, value))) {
         return TORC_OK;
     }
     buf_append_text(reason, "it can be set " ONCE_UPGRADED);
@@ -165,28 +189,6 @@ static int check_policy(const struct node *node, struct bytes name, struct bytes
         return TORC_EINVAL;
     }
     return status;
-}
-
-static bool is_present_value(const struct config *config, struct bytes name, struct bytes text)
-{
-    const struct config_choice *choices = NULL;
-    const struct config_option *option = config_option_of_redis(name, &choices);
-    if (option == NULL || option->hidden) {
-        return false;
-    }
-    struct buf shown = {0};
-    struct buf ignored = {0};
-    struct config_value present;
-    struct config_value asked;
-    config_option_format(option, NULL, config, &shown);
-    const bool is_same =
-        config_option_parse(option, NULL, buf_bytes(&shown), &present, &ignored) == TORC_OK &&
-        config_option_parse(option, choices, text, &asked, &ignored) == TORC_OK &&
-        (option->kind == CONFIG_TEXT ? bytes_equal(asked.text, present.text)
-                                     : asked.number == present.number);
-    buf_deinit(&shown);
-    buf_deinit(&ignored);
-    return is_same;
 }
 
 /* As in Redis, setting such an option to its present path reloads the file. */
@@ -252,7 +254,7 @@ static bool check_pair(struct call *call, size_t index, struct bytes value,
         status = check_constant(&worker_node(call->worker)->config, name, value, &reason);
     }
     if (status == TORC_OK) {
-        status = check_level(worker_node(call->worker), name, &reason);
+        status = check_level(worker_node(call->worker), name, value, &reason);
     }
     if (status == TORC_OK) {
         status = check_policy(worker_node(call->worker), name, value, &reason);

@@ -441,6 +441,7 @@ static const struct config_option options[] = {
      .changeable = true,
      .shared = true,
      .level = 8,
+     .was_constant = true,
      .initial = "600",
      .help = "a node down for so long is replaced: the others rebuild its copies; 0 is never "
              "(default 600)"},

@@ -44,6 +44,18 @@ def test_the_value_of_the_cluster_overrules_the_options(new_cluster):
     wait_until(lambda: setting(cluster[2], "replace-after") == "2", 30)
 
 
+def test_the_present_value_is_accepted_below_level_8_and_binds_no_other_node(new_cluster):
+    cluster = new_cluster(1, ["--feature-level-max", 7, "--replace-after", 700])
+    cluster.add("--replace-after", 800)
+    cluster.wait_formed()
+    ok(cluster[0], "CONFIG", "SET", "replace-after", 700)
+    assert "once all nodes" in str(cluster[1].ask("CONFIG", "SET", "replace-after", 700))
+    for node in cluster.nodes:
+        ok(node, "CONFIG", "SET", "feature-level-max", 8)
+    wait_until(lambda: all(counter(node, "torc_feature_level") == 8 for node in cluster.nodes))
+    assert [setting(node, "replace-after") for node in cluster.nodes] == ["700", "800"]
+
+
 @pytest.mark.failover
 @pytest.mark.upgrade
 @each_of(of_levels(7))
