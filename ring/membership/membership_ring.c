@@ -348,7 +348,9 @@ static bool hold_back(const struct membership_input *input, struct view *next)
 }
 
 /* An operator's pins get a change of their own, before any other that is due. They may be what a
- * replacement needs in order to fit, and several slots may each need such a change. */
+ * replacement needs in order to fit, and several slots may each need such a change. If they do not
+ * fit, the other changes wait the few seconds until the proposal is dropped: only one shortage is
+ * remembered, and torc-ring asks for that of the pins. */
 static bool change_pins(const struct membership_input *input, struct view *next)
 {
     ring_proposal_apply(input->ring, next);
@@ -393,8 +395,8 @@ bool membership_begin_change(const struct membership_input *input, struct view *
     }
     const bool has_pins_alone = proposal != NULL && proposal->pins != NULL &&
                                 level_has(input->view->level, FEATURE_PINS_ALONE);
-    const bool changed = has_pins_alone ? change_pins(input, next) || change_ring(input, NULL, next)
-                                        : change_ring(input, proposal, next);
+    const bool changed =
+        has_pins_alone ? change_pins(input, next) : change_ring(input, proposal, next);
     next->changing = view_rings_differ(next);
     for (size_t i = 0; next->changing && i < next->node_count; i++) {
         next->nodes[i].preferred = false; /* the balance is made anew */

@@ -159,6 +159,29 @@ START_TEST(two_slots_may_each_need_a_move)
 }
 END_TEST
 
+/* Only one shortage is remembered. If two changes took turns, each look would compute both. */
+START_TEST(refused_pins_keep_their_shortage_beside_a_replacement_that_is_held_back)
+{
+    begin(5, "");
+    const uint16_t slot = find_slot("01", 1, "04", 0);
+    keep(slot, 40);
+    sizes.rooms[3] = sizes.rooms[4] = 30 * MB;
+    forget(1);
+    expect_held_back();
+    struct pins pins = {0};
+    put(&pins, pin_of(slot, "03"));
+    const struct ring_proposal proposal = {.tag = view_ring_tag(rig.view), .pins = &pins};
+    rig.input.ring = &proposal;
+    expect_nothing(&rig);
+    ck_assert(node_id_equal(&shortage.node, &rig.view->nodes[3].id));
+    rig.states[3].capacity.bytes_max = 100 * MB; /* a new estimate would see this */
+    expect_nothing(&rig);
+    rig.input.ring = NULL;
+    expect_nothing(&rig);
+    ck_assert(node_id_equal(&shortage.node, &rig.view->nodes[4].id));
+}
+END_TEST
+
 /* Below level 8, and for a slot whose keys may be evicted. */
 START_TEST(a_large_slot_may_hold_nothing_back)
 {
@@ -417,6 +440,7 @@ int main(void)
     tcase_add_test(tests, a_node_lists_its_largest_slots);
     tcase_add_test(tests, a_kept_slot_that_does_not_fit_holds_a_replacement_back_until_it_is_moved);
     tcase_add_test(tests, two_slots_may_each_need_a_move);
+    tcase_add_test(tests, refused_pins_keep_their_shortage_beside_a_replacement_that_is_held_back);
     tcase_add_loop_test(tests, a_large_slot_may_hold_nothing_back, 0, 2);
     tcase_add_loop_test(tests, a_new_node_reports_before_it_gets_a_large_slot, 0, 2);
     tcase_add_loop_test(tests, a_free_place_goes_to_the_ring_unless_keys_would_be_evicted_there, 0,
