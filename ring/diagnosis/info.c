@@ -57,6 +57,8 @@ static void read_other_field(struct node_info *out, struct bytes line)
         out->keys = out->keys == INFO_UNKNOWN ? count : out->keys + count;
     } else if (text_take_prefix(&line, "torc_version:")) {
         read_text(out->version, sizeof(out->version), line);
+    } else if (text_take_prefix(&line, "maxmemory_policy:")) {
+        out->has_eviction_none = bytes_equal(line, BYTES_LITERAL("noeviction"));
     } else if (text_take_prefix(&line, "memory_lacking_node:")) {
         read_text(out->lacking_node, sizeof(out->lacking_node), line);
     } else if (text_take_prefix(&line, "memory_lacking_cure:")) {

@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "client/ring/model/pin_change.h"
+#include "client/ring/model/primary_share.h"
 #include "ring/feature_level.h"
 #include "ring/view/view_pins.h"
 #include "ring/view/view_places.h"
@@ -14,14 +15,12 @@
 
 /* What a node would hold. */
 struct load {
-    uint32_t slots, primary_slots;
-    uint32_t primary_groups; /* primary slots that have a key group */
+    struct primary_share share;
     double bytes, primary_bytes;
 };
 
 struct judge {
     const struct kept_fit_input *input;
-    bool may_evict; /* as node_may_evict, after the import */
     struct load loads[];
 };
 
@@ -34,6 +33,7 @@ struct place {
 
 /* ---- what the nodes would hold ---- */
 
+/* As node_may_evict, after the import. */
 static bool may_evict(const struct kept_fit_input *input)
 {
     const struct tenants *tenants = input->rules->tenants;
@@ -63,14 +63,14 @@ static void count_place(struct judge *judge, const struct place *place, int sign
     const double bytes = sign * kept_in(judge, place->slot);
     for (size_t rank = 0; rank < place->count; rank++) {
         struct load *load = &judge->loads[place->owners[rank]];
-        load->slots += (uint32_t)sign;
+        load->share.slots += (uint32_t)sign;
         load->bytes += bytes;
     }
     if (place->count > 0) {
         struct load *load = &judge->loads[place->owners[0]];
         const bool has_group = key_groups_use_slot(judge->input->rules->groups, place->slot, false);
-        load->primary_slots += (uint32_t)sign;
-        load->primary_groups += has_group ? (uint32_t)sign : 0;
+        load->share.primary_slots += (uint32_t)sign;
+        load->share.primary_groups += has_group ? (uint32_t)sign : 0;
         load->primary_bytes += bytes;
     }
 }
@@ -82,14 +82,10 @@ static struct kept_lack tightest_limit(const struct judge *judge, size_t node)
     const struct load *load = &judge->loads[node];
     const struct kept_lack of_all = {
         .node = node, .bytes = load->bytes, .room = room->bytes > 0 ? room->bytes : INFINITY};
-    const bool borrows = room->has_flash || (!judge->may_evict && load->primary_groups == 0);
-    if (borrows || load->primary_slots == 0) {
-        return of_all;
-    }
     const struct kept_lack of_share = {.node = node,
                                        .is_of_share = true,
                                        .bytes = load->primary_bytes,
-                                       .room = of_all.room * load->primary_slots / load->slots};
+                                       .room = of_all.room * primary_share_part(&load->share)};
     return of_share.room - of_share.bytes < of_all.room - of_all.bytes ? of_share : of_all;
 }
 
@@ -228,7 +224,10 @@ int kept_fit_judge(struct kept_fit *out, const struct kept_fit_input *input)
         return TORC_ENOMEM;
     }
     judge->input = input;
-    judge->may_evict = may_evict(input);
+    for (size_t i = 0; i < view->node_count; i++) {
+        judge->loads[i].share = (struct primary_share){.has_flash = input->rooms[i].has_flash,
+                                                       .never_evicts = !may_evict(input)};
+    }
     for (uint16_t slot = 0; slot < SLOT_COUNT; slot++) {
         const struct place place = present_place(judge, slot);
         count_place(judge, &place, 1);

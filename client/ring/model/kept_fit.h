@@ -1,8 +1,7 @@
 /*
  * Judges whether the kept keys of an import fit the nodes of an empty cluster, and finds the moves
  * of large slots after which they do. A node needs the room for all its copies. And the slots of
- * which it is the primary get only their share of that room: see write_limit in node/core/budget.c.
- * Pure.
+ * which it is the primary get only their share of that room: see primary_share.h. Pure.
  */
 #ifndef TORC_CLIENT_RING_KEPT_FIT_H
 #define TORC_CLIENT_RING_KEPT_FIT_H

@@ -1,8 +1,7 @@
 /*
- * A node divides its memory between its primary slots and its other slots, by their number. Kept
- * keys beyond the share of the primary slots get OOM, although the node has room for them as a
- * replica. This module finds the node whose share a ring change overfills. The voters never check
- * that: a replacement must not wait for it, because copies come first. Pure.
+ * Finds the node whose share for primary slots (primary_share.h) a ring change overfills with kept
+ * keys. The voters never check that: a replacement must not wait for it, because copies come first.
+ * Pure.
  */
 #ifndef TORC_CLIENT_RING_PRIMARY_ROOM_H
 #define TORC_CLIENT_RING_PRIMARY_ROOM_H

@@ -1,5 +1,6 @@
 #include "client/ring/model/sizes.h"
 
+#include "client/ring/model/primary_share.h"
 #include "ring/diagnosis/room.h"
 
 #include <math.h>
@@ -106,24 +107,24 @@ static double most_kept_in(const struct summary *summary, const struct held *nod
     return most;
 }
 
-/* By the ring's own order of the owners, since a ring change ends the preference for a node. */
+/* By the ring's own order of the owners, since a ring change ends the preference for a node. A
+ * node may get a key group, so it is not taken to borrow just because it never evicts. */
 static void find_primary_rooms(struct sizes *sizes, const struct summary *summary)
 {
     const struct view *view = summary->view;
-    uint32_t primary_slots[NODES_MAX] = {0};
-    uint32_t held[NODES_MAX] = {0};
+    struct primary_share shares[NODES_MAX] = {0};
     for (uint16_t slot = 0; slot < SLOT_COUNT; slot++) {
         uint16_t owners[COPIES_MAX];
         const size_t count = view_owners_placed(view, slot, owners);
         for (size_t rank = 0; rank < count; rank++) {
-            primary_slots[owners[rank]] += rank == 0;
-            held[owners[rank]]++;
+            shares[owners[rank]].primary_slots += rank == 0;
+            shares[owners[rank]].slots++;
         }
     }
     for (size_t i = 0; i < view->node_count; i++) {
-        if (held[i] > 0 && info_or_zero(summary->nodes[i].info.flash_size) == 0) {
-            sizes->primary_rooms[i] = sizes->rooms[i] * primary_slots[i] / held[i];
-        }
+        shares[i].has_flash = info_or_zero(summary->nodes[i].info.flash_size) > 0;
+        const double part = primary_share_part(&shares[i]);
+        sizes->primary_rooms[i] = part < 1 ? part * sizes->rooms[i] : 0;
     }
 }
 

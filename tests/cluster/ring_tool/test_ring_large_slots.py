@@ -234,6 +234,23 @@ def test_a_slot_that_fits_only_a_new_node_is_pinned_where_it_is(new_cluster):
     expect_all_keys(cluster, keys)
 
 
+def test_without_eviction_only_a_primary_of_a_key_group_is_held_to_its_share(new_cluster):
+    """Any other primary borrows the memory of its replica slots."""
+    cluster = start(new_cluster, 2, "--eviction", "none")
+    owners = owners_of(cluster)
+    names = names_where(lambda slot: owners[slot][0] is cluster[0])
+    tag, group = next(names), next(names)
+    keys = fill_large_slot(cluster, tag, f"{{{tag}}}", keys_for(cluster[0], 65))
+    assert "OOM" not in change(cluster, "move", "key", tag, address(cluster[1]))
+    assert owners_of(cluster)[slot_of(tag)][0] is cluster[1]
+    assert cluster[1].ask("APPEND", keys[0], "x" * 1000) == 2000
+
+    add_group(cluster, group)
+    code, plan, _ = run(cluster, "move", "group", group, address(cluster[1]), "--yes")
+    assert code == NOT_BEGUN and "get only 1/2 of its memory" in plan
+    expect_all_keys(cluster, keys)
+
+
 @pytest.mark.long
 def test_a_change_that_stalls_names_its_slot(new_cluster):
     """Below level 8 the voters take the slot as average, and so they begin."""
