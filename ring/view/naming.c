@@ -51,16 +51,20 @@ const char *naming_group_in(const struct view *view, uint16_t slot)
     return NULL;
 }
 
-struct slot_label naming_slot(const struct view *view, uint16_t slot)
+struct slot_label naming_slot_with_group(uint16_t slot, const char *group)
 {
     struct slot_label label;
-    const char *group = naming_group_in(view, slot);
     if (group == NULL) {
         (void)snprintf(label.text, sizeof(label.text), "slot %u", slot);
     } else {
         (void)snprintf(label.text, sizeof(label.text), "slot %u (key group %s)", slot, group);
     }
     return label;
+}
+
+struct slot_label naming_slot(const struct view *view, uint16_t slot)
+{
+    return naming_slot_with_group(slot, naming_group_in(view, slot));
 }
 
 bool naming_is_id(struct bytes text)

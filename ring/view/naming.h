@@ -38,6 +38,8 @@ struct node_label naming_label(const struct view_node *node);
 const char *naming_group_in(const struct view *view, uint16_t slot);
 /* "slot 5150", or "slot 5150 (key group jobs)". */
 struct slot_label naming_slot(const struct view *view, uint16_t slot);
+/* The same for a group that the view may not have yet; NULL = the slot has none. */
+struct slot_label naming_slot_with_group(uint16_t slot, const char *group);
 
 /* True if `text` is an id, or at least NAMING_PREFIX_MIN characters of one, in either case. */
 bool naming_is_id(struct bytes text);

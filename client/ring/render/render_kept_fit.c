@@ -28,14 +28,11 @@ static void write_lack(struct buf *out, const struct kept_lack *lack,
     cells_number(largest, (double)input->demands->kept.slot_bytes[lack->slot], 1024);
     buf_append_format(out,
                       "the cluster may refuse kept keys. %s would have about %s bytes of them in "
-                      "its %s, which have room for %s. The largest is slot %u",
+                      "its %s, which have room for %s. The largest is %s, with %s.",
                       naming_address(&input->view->nodes[lack->node]).text, bytes,
-                      lack->is_of_share ? "primary slots" : "slots", room, lack->slot);
-    const char *group = group_in(input, lack->slot);
-    if (group != NULL) {
-        buf_append_format(out, " (key group %s)", group);
-    }
-    buf_append_format(out, ", with %s.", largest);
+                      lack->is_of_share ? "primary slots" : "slots", room,
+                      naming_slot_with_group(lack->slot, group_in(input, lack->slot)).text,
+                      largest);
 }
 
 static const struct view_node *owner_of(const struct view *view, const struct pin *pin, size_t rank)
