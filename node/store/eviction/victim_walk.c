@@ -2,7 +2,7 @@
 
 #include "node/store/keys/databases.h"
 #include "node/store/keys/keyspace.h"
-#include "node/store/keys/large_slots.h"
+#include "node/store/keys/surplus_list.h"
 
 /* 2^64 divided by the golden ratio. Its multiples are spread more evenly than random numbers: the
  * draws of a round seldom meet a key twice, and no slot has a long run of them by chance. */
@@ -74,26 +74,26 @@ void victim_walk_leave_slot(struct victim_walk *walk)
 
 static bool count_is_due(const struct victim_walk *walk, const struct store *store)
 {
-    const struct large_slots *slots = store->large_slots;
-    const uint64_t round = LOAD(slots->filled) + LOAD(slots->surplus) / VISIT_KEYS;
+    const struct surplus_list *list = store->surplus_list;
+    const uint64_t round = LOAD(list->filled) + LOAD(list->surplus) / VISIT_KEYS;
     return walk->visits >= round + COUNT_VISITS_MIN ||
-           eviction_now_ms(store->eviction) - LOAD(slots->counted_ms) >= COUNT_AGE_MAX_MS;
+           eviction_now_ms(store->eviction) - LOAD(list->counted_ms) >= COUNT_AGE_MAX_MS;
 }
 
 /* Begins a drawn visit, unless it is the round's turn. */
-static bool draw(struct victim_walk *walk, const struct large_slots *slots)
+static bool draw(struct victim_walk *walk, const struct surplus_list *list)
 {
-    const uint64_t surplus = atomic_load_explicit(&slots->surplus, memory_order_acquire);
+    const uint64_t surplus = atomic_load_explicit(&list->surplus, memory_order_acquire);
     if (surplus == 0 || walk->draws_wait > 0) {
         return false;
     }
     walk->dial += GOLDEN_STEP;
-    const uint64_t all = surplus + (uint64_t)LOAD(slots->filled) * VISIT_KEYS;
+    const uint64_t all = surplus + (uint64_t)LOAD(list->filled) * VISIT_KEYS;
     const double place = (double)(walk->dial >> 11) * 0x1p-53 * (double)all;
     if (place >= (double)surplus) {
         return false;
     }
-    const struct drawn_slot drawn = large_slots_draw(slots, place);
+    const struct drawn_slot drawn = surplus_list_draw(list, place);
     begin_visit(walk, VISIT_DRAWN, drawn.slot);
     walk->part = drawn.part;
     return true;
@@ -112,11 +112,11 @@ unsigned victim_walk_slot(struct victim_walk *walk, const struct store *store,
         return walk->slot;
     }
     if (count_is_due(walk, store)) {
-        large_slots_count(store, beside);
+        surplus_list_count(store, beside);
         walk->visits = 0;
     }
     walk->visits++;
-    if (draw(walk, store->large_slots)) {
+    if (draw(walk, store->surplus_list)) {
         return walk->slot;
     }
     unsigned slot = next_filled(store, beside, walk->round_slot);

@@ -5,7 +5,7 @@
  *
  * The walk is a series of *visits*, each to at most VISIT_KEYS neighbours in a keyspace. A round
  * visits each slot that has keys, in order. In between come *draws*, one for each VISIT_KEYS keys
- * that those visits leave out: see keys/large_slots.h.
+ * that those visits leave out: see keys/surplus_list.h.
  *
  *      round       5     6           7     8           9            slots with keys
  *      draws          90    90  4711          90  90       90       large slots

@@ -34,7 +34,7 @@ struct expiry_hints;
 struct key_observer;
 struct keyspace_journal;
 struct keyspace_snapshot;
-struct large_slots;
+struct surplus_list;
 
 /* See key_counts.h. Written under the slot's lock; any thread reads it. */
 struct key_counts {
@@ -76,9 +76,9 @@ struct store {
     struct eviction *eviction;      /* constant; `own_eviction`, or that of another store */
     struct expiry_hints *hints;     /* constant; `own_hints`, or those of another store */
     struct expiry_hints *own_hints; /* constant; owned; or NULL */
-    /* constant; `own_large_slots`, or those of another store; NULL in a small store */
-    struct large_slots *large_slots;
-    struct large_slots *own_large_slots; /* constant; owned; or NULL */
+    /* constant; `own_surplus_list`, or that of another store; NULL in a small store */
+    struct surplus_list *surplus_list;
+    struct surplus_list *own_surplus_list; /* constant; owned; or NULL */
     alignas(CACHE_LINE) struct eviction own_eviction;
     struct database first; /* database 0; last, for its keyspaces */
 };

@@ -2,9 +2,9 @@
 #include "node/store/keys/journal.h"
 #include "node/store/keys/key_counts.h"
 #include "node/store/keys/keyspace.h"
-#include "node/store/keys/large_slots.h"
 #include "node/store/keys/remains.h"
 #include "node/store/keys/store_thread.h"
+#include "node/store/keys/surplus_list.h"
 
 #include <stdlib.h>
 
@@ -58,7 +58,7 @@ static struct store *create(unsigned slot_count)
     atomic_init(&store->expiring, 0);
     atomic_init(&store->timed, 0);
     store->hints = store->own_hints = NULL;
-    store->large_slots = store->own_large_slots = NULL;
+    store->surplus_list = store->own_surplus_list = NULL;
     for (size_t i = 0; i < FILLED_WORDS; i++) {
         atomic_init(&store->had_outside[i], 0);
     }
@@ -88,8 +88,8 @@ struct store *store_create(void)
         return NULL;
     }
     store->hints = store->own_hints = expiry_hints_create();
-    store->large_slots = store->own_large_slots = large_slots_create();
-    if (store->hints == NULL || store->large_slots == NULL) {
+    store->surplus_list = store->own_surplus_list = surplus_list_create();
+    if (store->hints == NULL || store->surplus_list == NULL) {
         store_destroy(store);
         return NULL;
     }
@@ -164,7 +164,7 @@ void store_destroy(struct store *store)
     }
     eviction_deinit(&store->own_eviction);
     free(store->own_hints);
-    free(store->own_large_slots);
+    free(store->own_surplus_list);
     free(store);
 }
 
@@ -173,7 +173,7 @@ struct store *store_create_beside(struct store *first)
     struct store *store = create(SLOT_COUNT);
     if (store != NULL) {
         store->hints = first->hints;
-        store->large_slots = first->large_slots;
+        store->surplus_list = first->surplus_list;
         store->eviction = first->eviction;
         store->first.eviction = first->eviction;
     }

@@ -22,7 +22,7 @@
 #include "node/scripts/script_calls.h"
 #include "node/sentinel/sentinel.h"
 #include "node/store/item/item.h"
-#include "node/store/keys/large_slots.h"
+#include "node/store/keys/surplus_list.h"
 #include "node/transactions/blocking/slot_query.h"
 #include "node/transactions/commit/rpc.h"
 #include "node/transactions/commit/settling.h"
@@ -861,11 +861,11 @@ REPLACE(struct view *, membership_next, const struct membership_input *input)
     return __real_membership_next(input);
 }
 
-void __real_large_slots_count(const struct store *store, const struct store *beside);
-REPLACE(void, large_slots_count, const struct store *store, const struct store *beside)
+void __real_surplus_list_count(const struct store *store, const struct store *beside);
+REPLACE(void, surplus_list_count, const struct store *store, const struct store *beside)
 {
     if (!is_planted(SLOTS_ALIKE)) {
-        __real_large_slots_count(store, beside);
+        __real_surplus_list_count(store, beside);
     }
 }
 

@@ -1,4 +1,4 @@
-#include "node/store/keys/large_slots.h"
+#include "node/store/keys/surplus_list.h"
 
 #include "node/store/keys/keyspace.h"
 
@@ -7,17 +7,17 @@
 #define LOAD(field) atomic_load_explicit(&(field), memory_order_relaxed)
 #define STORE(field, value) atomic_store_explicit(&(field), value, memory_order_relaxed)
 
-struct large_slots *large_slots_create(void)
+struct surplus_list *surplus_list_create(void)
 {
-    struct large_slots *slots = malloc(sizeof(*slots));
-    if (slots != NULL) {
-        atomic_init(&slots->is_counting, false);
-        atomic_init(&slots->counted_ms, 0);
-        atomic_init(&slots->filled, 0);
-        atomic_init(&slots->count, 0);
-        atomic_init(&slots->surplus, 0);
+    struct surplus_list *list = malloc(sizeof(*list));
+    if (list != NULL) {
+        atomic_init(&list->is_counting, false);
+        atomic_init(&list->counted_ms, 0);
+        atomic_init(&list->filled, 0);
+        atomic_init(&list->count, 0);
+        atomic_init(&list->surplus, 0);
     }
-    return slots;
+    return list;
 }
 
 /* The 64 slots of one word of a bitmap. */
@@ -53,10 +53,10 @@ static void add_store(struct word_tally *tally, const struct store *store, unsig
     }
 }
 
-void large_slots_count(const struct store *store, const struct store *beside)
+void surplus_list_count(const struct store *store, const struct store *beside)
 {
-    struct large_slots *slots = store->large_slots;
-    if (atomic_exchange(&slots->is_counting, true)) {
+    struct surplus_list *list = store->surplus_list;
+    if (atomic_exchange(&list->is_counting, true)) {
         return;
     }
     uint32_t filled = 0;
@@ -71,33 +71,33 @@ void large_slots_count(const struct store *store, const struct store *beside)
         for (uint64_t left = tally.large; left != 0; left &= left - 1) {
             const unsigned at = (unsigned)__builtin_ctzll(left);
             surplus += tally.surplus[at];
-            STORE(slots->entries[count], surplus << SLOT_BITS | (64 * word + at));
+            STORE(list->entries[count], surplus << SLOT_BITS | (64 * word + at));
             count++;
         }
     }
-    atomic_store_explicit(&slots->count, count, memory_order_release);
-    atomic_store_explicit(&slots->surplus, surplus, memory_order_release);
-    STORE(slots->filled, filled);
-    STORE(slots->counted_ms, eviction_now_ms(store->eviction));
-    atomic_store(&slots->is_counting, false);
+    atomic_store_explicit(&list->count, count, memory_order_release);
+    atomic_store_explicit(&list->surplus, surplus, memory_order_release);
+    STORE(list->filled, filled);
+    STORE(list->counted_ms, eviction_now_ms(store->eviction));
+    atomic_store(&list->is_counting, false);
 }
 
-static uint64_t end_of(const struct large_slots *slots, size_t index)
+static uint64_t end_of(const struct surplus_list *list, size_t index)
 {
-    return LOAD(slots->entries[index]) >> SLOT_BITS;
+    return LOAD(list->entries[index]) >> SLOT_BITS;
 }
 
-struct drawn_slot large_slots_draw(const struct large_slots *slots, double place)
+struct drawn_slot surplus_list_draw(const struct surplus_list *list, double place)
 {
     const uint64_t key = (uint64_t)place;
     size_t index = 0;
-    for (size_t left = atomic_load_explicit(&slots->count, memory_order_acquire); left > 1;) {
+    for (size_t left = atomic_load_explicit(&list->count, memory_order_acquire); left > 1;) {
         const size_t half = left / 2;
-        index += end_of(slots, index + half - 1) <= key ? half : 0;
+        index += end_of(list, index + half - 1) <= key ? half : 0;
         left -= half;
     }
-    const uint64_t entry = LOAD(slots->entries[index]);
-    const uint64_t begin = index == 0 ? 0 : end_of(slots, index - 1);
+    const uint64_t entry = LOAD(list->entries[index]);
+    const uint64_t begin = index == 0 ? 0 : end_of(list, index - 1);
     const uint64_t end = entry >> SLOT_BITS;
     const bool is_within = begin <= key && key < end; /* false beside a count */
     return (struct drawn_slot){.slot = (unsigned)(entry % SLOT_COUNT),

@@ -7,10 +7,10 @@
  *
  *      slot        7        90                        4711
  *      surplus     |--------|-------------------------|----|
- *      place       0              ^ draws slot 90          large_slots.surplus
+ *      place       0              ^ draws slot 90          surplus_list.surplus
  */
-#ifndef TORC_NODE_STORE_KEYS_LARGE_SLOTS_H
-#define TORC_NODE_STORE_KEYS_LARGE_SLOTS_H
+#ifndef TORC_NODE_STORE_KEYS_SURPLUS_LIST_H
+#define TORC_NODE_STORE_KEYS_SURPLUS_LIST_H
 
 #include "node/store/store.h"
 
@@ -21,7 +21,7 @@
  * candidates, and a shorter one would have more cache misses for each key. */
 #define VISIT_KEYS 16u
 
-struct large_slots {
+struct surplus_list {
     _Atomic bool is_counting;
     _Atomic uint64_t counted_ms; /* by eviction_now_ms; 0 = never */
     _Atomic uint32_t filled;     /* slots with keys, large or not */
@@ -38,12 +38,12 @@ struct drawn_slot {
 };
 
 /* An empty list, to be freed with free. NULL if there is no memory. */
-struct large_slots *large_slots_create(void);
+struct surplus_list *surplus_list_create(void);
 /* Lists the slots anew, unless another thread is doing so. `beside` may be NULL. It reads a cache
  * line of each keyspace that has keys. */
-void large_slots_count(const struct store *store, const struct store *beside);
+void surplus_list_count(const struct store *store, const struct store *beside);
 /* The slot whose surplus has that place. The list must have had a surplus. */
-struct drawn_slot large_slots_draw(const struct large_slots *slots, double place);
+struct drawn_slot surplus_list_draw(const struct surplus_list *list, double place);
 
 static inline size_t surplus_of(size_t key_count)
 {
