@@ -155,6 +155,7 @@ enum feature {
     FEATURE_PIN_REPAIR,  /* a ring change rewrites the pins that it would make idle */
     FEATURE_PINS_ALONE,  /* a change of pins takes no share from a node that is down */
     FEATURE_LAST_STEPS,  /* a step can say that it is the last one in its slot */
+    FEATURE_THIRD_VOTER, /* two healthy nodes give the third vote to a node that is not up */
 
     FEATURE_COUNT
 };
@@ -288,6 +289,7 @@ static const uint16_t feature_levels[FEATURE_COUNT] = {
     [FEATURE_PIN_REPAIR] = 8,
     [FEATURE_PINS_ALONE] = 8,
     [FEATURE_LAST_STEPS] = 8,
+    [FEATURE_THIRD_VOTER] = 8,
 };
 
 /* True if software, or a cluster, of this level has the feature. For a constant feature this

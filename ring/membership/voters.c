@@ -92,6 +92,34 @@ static const struct view_node *last_resort(const struct view *view)
     return NULL;
 }
 
+static bool is_healthy(const struct view_node *node)
+{
+    return node->status == NODE_UP && node->trouble.kind == TROUBLE_NONE;
+}
+
+/* Two voters would be cut down to one, and the cluster would be lost with that node. If both are
+ * healthy, they are a majority of three, and the third may be a node that is not up. It is one that
+ * already runs again, or else the one that was up last. NULL = there is none. */
+static const struct view_node *absent_third(const struct view *view)
+{
+    bool is_wanted = view->voter_count == 2 && level_has(view->level, FEATURE_THIRD_VOTER);
+    for (size_t i = 0; i < view->voter_count && is_wanted; i++) {
+        is_wanted = is_healthy(&view->nodes[view_find(view, &view->voters[i])]);
+    }
+    const struct view_node *best = NULL;
+    for (size_t i = 0; i < view->node_count && is_wanted; i++) {
+        const struct view_node *node = &view->nodes[i];
+        if (node->status == NODE_SYNCING && !node->leaving && !node->removing) {
+            return node;
+        }
+        if (node->status == NODE_DOWN && !is_given_up(node) &&
+            (best == NULL || node->last_up > best->last_up)) {
+            best = node;
+        }
+    }
+    return best;
+}
+
 static void remove_voter(struct view *view, size_t at)
 {
     view->voter_count--;
@@ -178,9 +206,9 @@ static bool has_every_slot(const struct view *present, const struct view_node *n
 }
 
 /* If too few voters would be left to decide anything once those that leave are gone, the others
- * decide alone from now on: afterwards nobody could agree to that. With persistence, the next start
- * of all nodes would depend on the machine of a single voter. So three voters stay, unless the last
- * node can serve every slot. */
+ * decide alone from now on: afterwards nobody could agree to that. Two nodes that stay keep a third
+ * voter. With persistence, the next start of all nodes would depend on the machine of a single
+ * voter. So three voters stay then, unless the last node can serve every slot. */
 static void outlast_leavers(struct view *view, const struct view *present)
 {
     const struct view_node *last = NULL;
@@ -201,7 +229,8 @@ static void outlast_leavers(struct view *view, const struct view *present)
     if (persists && lasting == 1 && !has_every_slot(present, last)) {
         return;
     }
-    remove_weak(view, persists && lasting > 1 ? 3 : 1);
+    const bool keeps_third = persists || level_has(view->level, FEATURE_THIRD_VOTER);
+    remove_weak(view, keeps_third && lasting > 1 ? 3 : 1);
     if (view->voter_count % 2 == 0) {
         remove_voter(view, worst_voter(view));
     }
@@ -219,6 +248,9 @@ bool voters_choose(struct view *next, const struct view *present)
         const struct view_node *node = best_candidate(next);
         if (node == NULL && next->voter_count % 2 == 0) {
             node = last_resort(next);
+        }
+        if (node == NULL) {
+            node = absent_third(next);
         }
         if (node == NULL) {
             break;

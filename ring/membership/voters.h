@@ -22,6 +22,9 @@
  * If orderly stops would take the majority away, the voters shrink to those that stay. With
  * persistence they shrink below three only to a node that has every slot in `present`, the sealed
  * view before `next`. Without persistence, `present` may be NULL.
+ *
+ * Two healthy nodes do not keep a single voter, unless all other nodes are given up. The third vote
+ * goes to a node that is not up, as if that node had stopped while the two were well.
  */
 bool voters_choose(struct view *next, const struct view *present);
 

@@ -1,4 +1,5 @@
 #include "base/prng.h"
+#include "ring/feature_level.h"
 #include "ring/membership/voters.h"
 
 #include <check.h>
@@ -207,6 +208,86 @@ START_TEST(those_that_stay_decide_alone_if_too_few_will_be_left)
 }
 END_TEST
 
+/* Node 1 was left as the only voter, when the last node stopped while node 2 was down. Node 2 is up
+ * again. Any further nodes are down, and were up later the higher their number is. */
+static struct view *make_two_with_one_voter(uint8_t count)
+{
+    struct view *view = make_view(count, 0);
+    view->level = FEATURE_LEVEL;
+    view->voters[view->voter_count++] = id_of(1);
+    for (size_t i = 2; i < count; i++) {
+        view->nodes[i].status = NODE_DOWN;
+        view->nodes[i].last_up = i;
+        view->nodes[i].weight_current = view->nodes[i].weight_target = 1000;
+    }
+    view->nodes[count - 1].leaving = true;
+    return view;
+}
+
+static void expect_voters(struct view *view, uint32_t expected)
+{
+    voters_choose(view, NULL);
+    ck_assert_uint_eq(voters_of(view), expected);
+    ck_assert(!voters_choose(view, NULL));
+    view_release(view);
+}
+
+START_TEST(two_healthy_nodes_give_the_third_vote_to_an_absent_node)
+{
+    expect_voters(make_two_with_one_voter(3), BITS(1, 2, 3));
+    expect_voters(make_two_with_one_voter(5), BITS(1, 2, 5));
+
+    struct view *view = make_two_with_one_voter(5);
+    view->nodes[2].status = NODE_SYNCING;
+    expect_voters(view, BITS(1, 2, 3));
+
+    view = make_two_with_one_voter(4);
+    view->nodes[3].removing = true;
+    expect_voters(view, BITS(1, 2, 3));
+}
+END_TEST
+
+START_TEST(a_single_voter_stays_where_three_would_be_worse)
+{
+    struct view *view = make_two_with_one_voter(3);
+    view->nodes[2].lost = true; /* it was replaced */
+    view->nodes[2].weight_target = 0;
+    expect_voters(view, 1u << 1);
+
+    view = make_two_with_one_voter(3);
+    view->nodes[1].trouble.kind = TROUBLE_UNSTABLE;
+    expect_voters(view, 1u << 1);
+
+    view = make_two_with_one_voter(3);
+    view->nodes[1].status = NODE_SYNCING;
+    expect_voters(view, 1u << 1);
+
+    view = make_two_with_one_voter(3);
+    view->nodes[2].status = NODE_UP; /* it is still leaving */
+    expect_voters(view, 1u << 1);
+
+    view = make_two_with_one_voter(3);
+    view->level = feature_levels[FEATURE_THIRD_VOTER] - 1;
+    expect_voters(view, 1u << 1);
+}
+END_TEST
+
+START_TEST(two_nodes_that_stay_keep_a_third_voter)
+{
+    struct view *view = make_view(5, 0);
+    view->level = FEATURE_LEVEL;
+    voters_choose(view, NULL);
+    view->nodes[2].status = view->nodes[3].status = NODE_DOWN;
+    view->nodes[4].leaving = true;
+    ck_assert(voters_choose(view, NULL));
+    ck_assert_uint_eq(voters_of(view), BITS(1, 2, 5));
+    view->nodes[4].status = NODE_DOWN;
+    ck_assert(!voters_choose(view, NULL));
+    view->nodes[1].leaving = true;
+    expect_voters(view, 1u << 1);
+}
+END_TEST
+
 /* Whatever the nodes are: chosen again from what was chosen, nothing changes after a few steps; all
  * voters are nodes, an odd number of them, and at most as many as there are reasons for. */
 START_TEST(choices_come_to_rest)
@@ -215,6 +296,7 @@ START_TEST(choices_come_to_rest)
     prng_init(&prng, 1);
     for (unsigned round = 0; round < 3000; round++) {
         struct view *view = make_view((uint8_t)(1 + prng_below(&prng, 12)), 0);
+        view->level = round % 2 == 0 ? FEATURE_LEVEL : 0;
         for (int change = 0; change < 4; change++) {
             for (size_t i = 0; i < view->node_count; i++) {
                 struct view_node *node = &view->nodes[i];
@@ -251,6 +333,9 @@ int main(void)
     tcase_add_test(tcase, fewer_voters_only_when_nodes_are_given_up);
     tcase_add_test(tcase, two_weak_ones_are_replaced_at_once);
     tcase_add_test(tcase, those_that_stay_decide_alone_if_too_few_will_be_left);
+    tcase_add_test(tcase, two_healthy_nodes_give_the_third_vote_to_an_absent_node);
+    tcase_add_test(tcase, a_single_voter_stays_where_three_would_be_worse);
+    tcase_add_test(tcase, two_nodes_that_stay_keep_a_third_voter);
     tcase_add_test(tcase, choices_come_to_rest);
     suite_add_tcase(suite, tcase);
     SRunner *runner = srunner_create(suite);
