@@ -341,6 +341,11 @@ const struct slot_set *persistence_salvaged(const struct persistence_driver *dri
     return driver->recovery.salvaged_epoch != 0 ? &driver->recovery.salvaged : NULL;
 }
 
+bool persistence_lacks_slots(const struct persistence_driver *driver)
+{
+    return driver->recovery.lacks_slots;
+}
+
 bool persistence_files_are_needed(const struct persistence_driver *driver)
 {
     return mode_of(driver) != PERSIST_OFF &&

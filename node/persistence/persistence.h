@@ -122,6 +122,9 @@ bool persistence_excuses(const struct persistence_driver *driver, const struct n
 /* The slots that this node has loaded after TORC.RECOVER ACCEPT-LOSS, and that no node has served
  * since; NULL = none. Borrowed until the next view. */
 const struct slot_set *persistence_salvaged(const struct persistence_driver *driver);
+/* True from when a recovery finds that this node cannot load all slots that it holds, until that
+ * recovery ends. Only with FEATURE_LACKED_SLOTS. */
+bool persistence_lacks_slots(const struct persistence_driver *driver);
 /* True if no cut has become durable since slots last moved, so the node must not be removed. */
 bool persistence_files_are_needed(const struct persistence_driver *driver);
 /* 0 once the cluster's files have all that this node had seen at the first call, or if persistence

@@ -367,6 +367,36 @@ static void skip_filled_slots(struct loader *loader, uint64_t epoch)
     }
 }
 
+static bool is_marked(const struct persistence_driver *driver)
+{
+    return driver->view->nodes[driver->self].lacks_slots;
+}
+
+/* While slots wait for the operator, no node gives way. Some nodes would come up then, and no
+ * longer take TORC.RECOVER ACCEPT-LOSS. */
+static void note_lacked_slots(struct persistence_driver *driver)
+{
+    struct recovery_driver *recovery = &driver->recovery;
+    const struct recovery_plan *plan = &recovery->loader.plan;
+    const unsigned count = slot_set_count(&plan->stuck) > 0 ? 0 : slot_set_count(&plan->lacked);
+    if (count > 0 && !recovery->lacks_slots && !is_marked(driver) &&
+        level_has(driver->view->level, FEATURE_LACKED_SLOTS)) {
+        log_info(&driver->node->log,
+                 "this node cannot load %u of its slots: the nodes that have them will serve, and "
+                 "refill this one",
+                 count);
+        recovery->lacks_slots = true;
+    }
+}
+
+/* Once this node is up, its files are of no use to the others. And until the view marks a node that
+ * lacks slots, it would fetch those that it leads, whatever memory it has. */
+static bool may_take_over(const struct persistence_driver *driver)
+{
+    return !driver->recovery.loader.plan.must_not_serve &&
+           (!driver->recovery.lacks_slots || is_marked(driver));
+}
+
 static void follow_plan(struct persistence_driver *driver, uint64_t now_ms)
 {
     struct loader *loader = &driver->recovery.loader;
@@ -376,6 +406,7 @@ static void follow_plan(struct persistence_driver *driver, uint64_t now_ms)
                   (const struct holdings *const *)driver->recovery.answers, &loader->plan);
     forget_answers(&driver->recovery);
     skip_filled_slots(loader, driver->view->epoch);
+    note_lacked_slots(driver);
     for (uint32_t slot = 0; slot < SLOT_COUNT; slot++) {
         load_count += plan->loads[slot] != LOAD_NOTHING;
     }
@@ -401,8 +432,7 @@ static void follow_plan(struct persistence_driver *driver, uint64_t now_ms)
               : plan->awaited >= 0                ? RECOVERY_WAITING
                                                   : RECOVERY_STUCK,
               now_ms);
-        if (!plan->must_not_serve) { /* once this node is up, its files are of no use to the others
-                                      */
+        if (may_take_over(driver)) {
             let_takeover_go_on(driver);
         }
     }
@@ -483,6 +513,7 @@ static void end_recovery(struct persistence_driver *driver, uint64_t now_ms)
     struct recovery_driver *recovery = &driver->recovery;
     enter(driver, RECOVERY_NONE, now_ms);
     recovery->waiting_slots = 0;
+    recovery->lacks_slots = false;
     let_takeover_go_on(driver);
     if (driver->serves) {
         loader_drop_index(&recovery->loader);

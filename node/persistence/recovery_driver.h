@@ -1,7 +1,8 @@
 /*
  * Brings slots back from the files. A recovery runs under each view in which this node is syncing
  * and some slots have no owner up. The node makes a plan (replication/disk/recovery.h) and follows
- * it. Until it has done so, it takes no slot over, and answers no takeover request. Control thread.
+ * it. Until it has done so, it takes no slot over, and answers no takeover request. If it lacks
+ * slots, it also waits for the view that marks it. Control thread.
  *
  *                the node has files
  *      NONE ───► READING ───► ASKING ───► LOADING
@@ -26,6 +27,7 @@ struct recovery_driver {
     bool has_plan;             /* loader.plan is for this view, and nothing was loaded since */
     bool accepts_loss;         /* TORC.RECOVER ACCEPT-LOSS */
     bool lacks_all_files;      /* see recovery_driver_awaits_folder */
+    bool lacks_slots;          /* see persistence_lacks_slots */
     struct slot_set salvaged;  /* see persistence_salvaged */
     uint64_t salvaged_epoch;   /* of the last load of such slots; 0 = there are none */
     bool writes_thinned;       /* LOADING: the loader is done, and its checkpoint is not */

@@ -620,6 +620,33 @@ static bool has_cut_after(const struct holdings *holdings, const struct recovery
     return found;
 }
 
+/* For a slot whose load is planned. While the slot waits, nobody knows who will have it. */
+static bool is_lacked(const struct survey *survey, const struct slot_facts *facts,
+                      const struct recovery_plan *plan)
+{
+    const struct holdings *own = survey->all[survey->self];
+    const uint16_t slot = facts->slot;
+    return is_holder(facts, survey->self) && plan->loads[slot] == LOAD_NOTHING &&
+           !slot_set_has(&own->in_memory, slot) && !slot_set_has(&own->restored, slot) &&
+           !slot_set_has(&plan->waiting, slot) && !slot_set_has(&plan->stuck, slot);
+}
+
+static void plan_slot(const struct survey *survey, const struct slot_facts *facts,
+                      struct recovery_plan *plan)
+{
+    if (slot_set_has(&survey->all[survey->self]->restored, facts->slot)) {
+        /* A node that may have more has gone down since this copy was loaded. */
+        if (facts->absent >= 0 && !facts->whole && !facts->is_decided) {
+            wait_for_holder(facts, plan);
+            plan->must_not_serve = true;
+        }
+        return;
+    }
+    slot_set_put(&plan->decided, facts->slot, facts->is_decided);
+    plan->loads[facts->slot] = (uint8_t)(facts->is_decided ? plan_decided(survey, facts, plan)
+                                                           : plan_undecided(survey, facts, plan));
+}
+
 void recovery_plan(const struct view *view, int self, const struct holdings *const *all,
                    struct recovery_plan *plan)
 {
@@ -642,20 +669,10 @@ void recovery_plan(const struct view *view, int self, const struct holdings *con
     *plan = (struct recovery_plan){.awaited = -1};
     for (uint32_t slot = 0; slot < SLOT_COUNT; slot++) {
         const struct slot_facts facts = look_at(&survey, (uint16_t)slot);
-        if (facts.is_kept) {
-            continue;
+        if (!facts.is_kept) {
+            plan_slot(&survey, &facts, plan);
         }
-        if (slot_set_has(&all[self]->restored, slot)) {
-            /* A node that may have more has gone down since this copy was loaded. */
-            if (facts.absent >= 0 && !facts.whole && !facts.is_decided) {
-                wait_for_holder(&facts, plan);
-                plan->must_not_serve = true;
-            }
-            continue;
-        }
-        slot_set_put(&plan->decided, slot, facts.is_decided);
-        plan->loads[slot] = (uint8_t)(facts.is_decided ? plan_decided(&survey, &facts, plan)
-                                                       : plan_undecided(&survey, &facts, plan));
+        slot_set_put(&plan->lacked, slot, is_lacked(&survey, &facts, plan));
     }
 }
 

@@ -16,6 +16,9 @@
  * or from its memory if it was only cut off. If no rule restores a slot, the slot waits for a
  * holder to start, or for the operator to accept a loss.
  *
+ * A holder that must get slots from other nodes *lacks* them. It tells the voters, and then gives
+ * way to the other holders: see view_owners.
+ *
  * A cut leaves out the slots that have no owner up. When a node brings such slots back, they
  * *return*: the node claims them before it is up, under the last count of its view. So a recovery
  * to that cut finds what the slots had when they were next served.
@@ -87,6 +90,7 @@ struct recovery_plan {
     struct slot_set waiting;   /* slots that wait for a holder that is down */
     int awaited;               /* one such holder, in view->nodes; -1 = none */
     struct slot_set stuck;     /* slots that no files can give */
+    struct slot_set lacked;    /* slots that this node holds, and must get from another node */
     bool must_not_serve; /* nothing can be loaded yet, or what is loaded may not be the best */
 };
 

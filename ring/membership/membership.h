@@ -41,6 +41,7 @@ struct member_state {
     bool accused;          /* the node holds up writes, and the voter no longer supports it */
     bool leaving;          /* the node wants to leave */
     bool leave_is_overdue; /* and has waited for its --leave-timeout: see leavers.h */
+    bool lacks_slots;      /* the node cannot load all slots that it holds */
     uint64_t complete_epoch; /* newest view that the node has carried out: it serves the slots that
                                 it leads, and follows the others that it owns */
     uint64_t down_ms;        /* for how long it has been down */

@@ -43,6 +43,7 @@ static bool restart(const struct membership_input *input, struct view_node *node
         announced_copy(node, &fact->node, input->view->level);
         node->status = node->left_out ? NODE_DOWN : NODE_SYNCING;
         node->leaving = false;
+        node->lacks_slots = false; /* its files may be back */
     }
     return changed;
 }
@@ -88,6 +89,7 @@ static bool update_status(const struct membership_input *input, struct view_node
         node->status = NODE_UP;
         node->last_up = 0;
         node->lost = false;
+        node->lacks_slots = false;
         return true;
     }
     if (node->status == NODE_UP && state->accused && !another_may_be_dead(input, node)) {
@@ -109,6 +111,13 @@ static bool update_proposals(const struct membership_input *input, struct view *
     if (input->states[index].leaving && same_run && !node->leaving && node->status != NODE_DOWN) {
         node->leaving = true;
         node->preferred = false;
+        changed = true;
+    }
+    /* The mark stays when the node has got some of its slots, or their primaries would change
+     * again. */
+    if (input->states[index].lacks_slots && same_run && !node->lacks_slots &&
+        node->status == NODE_SYNCING && level_has(next->level, FEATURE_LACKED_SLOTS)) {
+        node->lacks_slots = true;
         changed = true;
     }
     if (input->forget != NULL && node_id_equal(input->forget, &node->id) &&

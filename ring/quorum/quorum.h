@@ -69,6 +69,7 @@ struct quorum_report {
     size_t finding_count;
     bool leaving;          /* the node wants to leave */
     bool leave_is_overdue; /* see ring/membership/leavers.h */
+    bool lacks_slots;      /* the node cannot load all slots that it holds */
     struct capacity capacity;
 };
 

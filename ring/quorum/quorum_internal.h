@@ -50,7 +50,7 @@ struct quorum {
 
     /* What this node reports: see struct quorum_report. */
     uint64_t complete_epoch;
-    bool leaving, leave_is_overdue;
+    bool leaving, leave_is_overdue, lacks_slots;
     struct capacity capacity;
     bool left; /* quorum_leave was called */
     bool has_ready;

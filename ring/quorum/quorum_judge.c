@@ -155,6 +155,7 @@ static struct member_state judge(struct quorum *quorum, const struct view_node *
     if (peer->incarnation == node->incarnation) {
         state.leaving = peer->leaving;
         state.leave_is_overdue = peer->leave_is_overdue;
+        state.lacks_slots = peer->lacks_slots;
         state.capacity = peer->capacity;
         state.complete_epoch = peer->complete_epoch;
         state.ready = peer->report_epoch == quorum->view->epoch ? peer->ready : NULL;
@@ -213,14 +214,16 @@ static bool holds_back(struct quorum *quorum, const struct member_state *states)
            !all_ready(view, states);
 }
 
-/* True if a node that went down in the same view as this one has yet to sync. */
+/* True if a node that went down in the same view as this one has yet to sync. A node that lacks
+ * slots is not waited for: it needs a refill anyway. */
 static bool has_unsynced_peer(const struct view *view, const struct member_state *states,
                               const struct view_node *node)
 {
     bool found = false;
     for (size_t i = 0; i < view->node_count && !found; i++) {
         found = view->nodes[i].status == NODE_SYNCING && view->nodes[i].last_up == node->last_up &&
-                states[i].heard && states[i].complete_epoch != view->epoch;
+                !view->nodes[i].lacks_slots && states[i].heard &&
+                states[i].complete_epoch != view->epoch;
     }
     return found;
 }

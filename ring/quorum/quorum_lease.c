@@ -69,6 +69,7 @@ void quorum_ask_lease(struct quorum *quorum, bool farewell)
     wire.leaving = quorum->leaving;
     wire.leave_is_overdue =
         quorum->leave_is_overdue && level_has(quorum->view->level, FEATURE_OVERDUE_LEAVE);
+    wire.lacks_slots = quorum->lacks_slots && level_has(quorum->view->level, FEATURE_LACKED_SLOTS);
     wire.farewell = farewell;
     wire.complete_epoch = quorum->complete_epoch;
     wire.has_capacity = level_has(quorum->view->level, FEATURE_CAPACITY);
@@ -147,6 +148,7 @@ static void note_peer(struct quorum *quorum, const struct quorum_wire *wire)
     peer->complete_epoch = wire->complete_epoch;
     peer->leaving = wire->leaving;
     peer->leave_is_overdue = wire->leave_is_overdue;
+    peer->lacks_slots = wire->lacks_slots;
     peer->capacity = wire->capacity;
     peer->silent_ms = quorum->now_ms;
     peer->silent_epoch = wire->epoch;

@@ -21,7 +21,8 @@
 
 #define POLICY_ONLY_REPORTS 128u
 #define POLICY_LEAVE_IS_OVERDUE 64u
-#define POLICY_REPLICAS 63u
+#define POLICY_LACKS_SLOTS 32u
+#define POLICY_REPLICAS 31u
 
 #define MAGIC_SIZE 4
 
@@ -152,6 +153,7 @@ static void read_findings(struct reader *reader, struct quorum_wire *wire)
 static void write_policy(struct buf *out, const struct quorum_wire *wire)
 {
     const unsigned byte = (wire->policy.only_reports ? POLICY_ONLY_REPORTS : 0) |
+                          (wire->lacks_slots ? POLICY_LACKS_SLOTS : 0) |
                           (wire->leave_is_overdue ? POLICY_LEAVE_IS_OVERDUE : 0) |
                           wire->policy.min_replicas;
     if (byte != 0 || wire->capacity.has_sizes) {
@@ -163,6 +165,7 @@ static void read_policy(struct reader *reader, struct quorum_wire *wire)
 {
     if (reader_left(reader) > 0) {
         const uint8_t byte = read_u8(reader);
+        wire->lacks_slots = (byte & POLICY_LACKS_SLOTS) != 0;
         wire->policy.only_reports = (byte & POLICY_ONLY_REPORTS) != 0;
         wire->leave_is_overdue = (byte & POLICY_LEAVE_IS_OVERDUE) != 0;
         wire->policy.min_replicas = byte & POLICY_REPLICAS;

@@ -60,6 +60,7 @@ struct quorum_wire {
     struct probe_finding findings[QUORUM_FINDINGS_MAX];
     struct set_aside_policy policy; /* likewise: see set_aside_replicas_needed */
     bool leave_is_overdue;          /* request, with FEATURE_OVERDUE_LEAVE */
+    bool lacks_slots;               /* request, with FEATURE_LACKED_SLOTS */
 
     struct agreement_message agreement; /* its view is retained by the decoder */
     const struct view *view;            /* retained by the decoder */

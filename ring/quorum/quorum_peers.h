@@ -26,6 +26,7 @@ struct quorum_peer {
     uint64_t complete_epoch; /* the newest view that it has carried out */
     bool leaving;            /* it wants to leave */
     bool leave_is_overdue;
+    bool lacks_slots;
     struct capacity capacity;
     uint64_t down_since_ms; /* when this node first saw it down; 0 = it is not down */
     struct strikes strikes;

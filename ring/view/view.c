@@ -278,8 +278,8 @@ static bool node_is_like(const struct view_node *a, const struct view_node *b)
            a->status == b->status && a->last_up == b->last_up && a->lost == b->lost &&
            a->left_out == b->left_out && a->leaving == b->leaving && a->preferred == b->preferred &&
            a->trouble.set_aside == b->trouble.set_aside && a->removing == b->removing &&
-           a->weight_current == b->weight_current && a->weight_target == b->weight_target &&
-           strcmp(a->zone, b->zone) == 0;
+           a->lacks_slots == b->lacks_slots && a->weight_current == b->weight_current &&
+           a->weight_target == b->weight_target && strcmp(a->zone, b->zone) == 0;
 }
 
 bool view_is_like(const struct view *a, const struct view *b)
@@ -358,6 +358,8 @@ static bool node_is_valid(const struct view *view, const struct view_node *node)
            (node->status != NODE_UP || (node->last_up == 0 && !node->lost)) &&
            (!node->left_out ||
             (view_node_is_missing(node) && level_has(view->level, FEATURE_LEFT_OUT_NODES))) &&
+           (!node->lacks_slots ||
+            (node->status != NODE_UP && level_has(view->level, FEATURE_LACKED_SLOTS))) &&
            (node->tls_port == 0) == (node->tls_direct_port == 0) &&
            (node->tls_port == 0 || level_has(view->level, FEATURE_TLS_PORTS)) &&
            (!view_node_has_replica_port(node) || level_has(view->level, FEATURE_REPLICA_PORTS)) &&
@@ -494,6 +496,17 @@ uint64_t view_slot_last_up(const struct view *view, uint16_t slot)
     return last_up;
 }
 
+/* The first holder that has all its slots; if there is none, the first holder. */
+static uint16_t choose_among_holders(const struct view *view, const uint16_t *holders, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (!view->nodes[holders[i]].lacks_slots) {
+            return holders[i];
+        }
+    }
+    return holders[0];
+}
+
 static void derive_owners(const struct view *view, uint16_t slot, uint16_t owners[COPIES_MAX])
 {
     uint16_t placed[COPIES_MAX];
@@ -513,8 +526,9 @@ static void derive_owners(const struct view *view, uint16_t slot, uint16_t owner
     uint16_t holders[COPIES_MAX];
     size_t holder_count = view_last_holders(view, slot, holders);
     bool lost = holder_count == 0;
-    if (places_keep_syncing(view, holders, holder_count) > 0) {
-        owners[0] = holders[0];
+    holder_count = places_keep_syncing(view, holders, holder_count);
+    if (holder_count > 0) {
+        owners[0] = choose_among_holders(view, holders, holder_count);
     }
     for (size_t i = 0; lost && i < placed_count; i++) {
         if (view->nodes[placed[i]].status == NODE_SYNCING) {

@@ -80,6 +80,8 @@ struct view_node {
     bool left_out; /* missing, see below: others stand in for it in both rings, and it does
                       not come up until it has no share in either. So a ring change goes on
                       without it */
+    /* It is not up, and this run of it could not load all slots that it holds. See view_owners. */
+    bool lacks_slots;
     struct trouble trouble;
     uint64_t last_up;        /* not up: the last epoch in which it was; 0 = never. Up: 0 */
     uint32_t weight_asked;   /* thousandths; what it last asked for itself, as the voters know */
@@ -266,11 +268,12 @@ void view_set_slot_moved(struct view *view, uint16_t slot); /* before sealing */
  *
  * If none of them is up, the nodes that went down last (those with the highest last_up) hold what
  * was acknowledged, unless they are lost. No other node may lead. The first of them that is syncing
- * does, so that it can become up again; it does not serve, because only nodes that are up do. While
- * all of them are down, no node leads. If all of them are lost, the first node that is syncing
- * leads. The slot then begins empty, unless a node has a current copy: see replication/copy.h. With
- * view.keeps_older, nodes that are lost do not count: those that went down last among the others
- * hold the slot.
+ * does, so that it can become up again; it does not serve, because only nodes that are up do. Nodes
+ * that lack slots come last among them, because the slot would wait until they have their share.
+ * While all of them are down, no node leads. If all of them are lost, the first node that is
+ * syncing leads. The slot then begins empty, unless a node has a current copy: see
+ * replication/copy.h. With view.keeps_older, nodes that are lost do not count: those that went down
+ * last among the others hold the slot.
  */
 size_t view_owners(const struct view *view, uint16_t slot, uint16_t out[COPIES_MAX]);
 /* The owners that should get reads: all but a replica that is set aside. */

@@ -19,8 +19,9 @@
 #define VIEW_FLAG_COPIES 64      /* from level 4 on; the target ring's number follows the level */
 #define VIEW_FLAG_TROUBLES 128   /* from level 5 on; they follow the target ring's copies */
 #define VIEW_FLAG_PINS 256       /* from level 7 on; they come before the target ring's copies */
-#define VIEW_FLAGS 3             /* of level 0 */
-#define VIEW_FLAGS_KNOWN 511
+#define VIEW_FLAG_LACKING 512 /* from level 8 on; the nodes that lack slots follow the troubles */
+#define VIEW_FLAGS 3          /* of level 0 */
+#define VIEW_FLAGS_KNOWN 1023
 #define NODE_FLAG_LEAVING 1
 #define NODE_FLAG_PREFERRED 2
 #define NODE_FLAG_REMOVING 4
@@ -66,6 +67,25 @@ static void write_troubles(const struct view *view, struct buf *out)
             write_u16(out, trouble->wait_ms);
             write_u16(out, trouble->usual_ms);
             write_u16(out, trouble->return_after_s);
+        }
+    }
+}
+
+static size_t count_lacking(const struct view *view)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < view->node_count; i++) {
+        count += view->nodes[i].lacks_slots;
+    }
+    return count;
+}
+
+static void write_lacking(const struct view *view, struct buf *out)
+{
+    write_u16(out, (uint16_t)count_lacking(view));
+    for (size_t i = 0; i < view->node_count; i++) {
+        if (view->nodes[i].lacks_slots) {
+            write_u16(out, (uint16_t)i);
         }
     }
 }
@@ -149,12 +169,14 @@ static unsigned choose_flags(const struct view *view, uint16_t reader_level)
         view->copies_target != 0 && level_has(reader_level, FEATURE_COPIES_CHANGE);
     const bool has_troubles = count_troubles(view) > 0 && level_has(reader_level, FEATURE_PROBES);
     const bool has_pins = view_has_pins(view) && level_has(reader_level, FEATURE_PINS);
+    const bool has_lacking =
+        count_lacking(view) > 0 && level_has(reader_level, FEATURE_LACKED_SLOTS);
     return (view->changing ? VIEW_FLAG_CHANGING : 0) |
            (view->turned_back ? VIEW_FLAG_TURNED_BACK : 0) |
            (keeps_older ? VIEW_FLAG_KEEPS_OLDER : 0) | (has_groups ? VIEW_FLAG_GROUPS : 0) |
            (has_persistence ? VIEW_FLAG_PERSISTENCE : 0) | (has_outage ? VIEW_FLAG_OUTAGE : 0) |
            (has_copies ? VIEW_FLAG_COPIES : 0) | (has_troubles ? VIEW_FLAG_TROUBLES : 0) |
-           (has_pins ? VIEW_FLAG_PINS : 0);
+           (has_pins ? VIEW_FLAG_PINS : 0) | (has_lacking ? VIEW_FLAG_LACKING : 0);
 }
 
 /* Writes the fields at the end, which the flags announce. */
@@ -171,6 +193,9 @@ static void write_extras(const struct view *view, unsigned flags, uint16_t level
     }
     if ((flags & VIEW_FLAG_TROUBLES) != 0) {
         write_troubles(view, out);
+    }
+    if ((flags & VIEW_FLAG_LACKING) != 0) {
+        write_lacking(view, out);
     }
     if ((flags & VIEW_FLAG_OUTAGE) != 0) {
         write_u64(out, view->outage_epoch);
@@ -344,6 +369,21 @@ static void read_troubles(struct reader *reader, struct view *view)
     }
 }
 
+static void read_lacking(struct reader *reader, struct view *view)
+{
+    size_t next = 0; /* the indexes rise, or there were several encodings */
+    size_t left = read_u16(reader);
+    reader->failed = reader->failed || left == 0;
+    for (; left > 0 && !reader->failed; left--) {
+        const size_t index = read_u16(reader);
+        reader->failed = reader->failed || index < next || index >= view->node_count;
+        if (!reader->failed) {
+            view->nodes[index].lacks_slots = true;
+        }
+        next = index + 1;
+    }
+}
+
 static void read_pins(struct reader *reader, struct view *view)
 {
     pins_read(reader, &view->pins_current);
@@ -379,6 +419,9 @@ static int read_extras(struct reader *reader, unsigned flags, struct view *view)
     }
     if ((flags & VIEW_FLAG_TROUBLES) != 0) {
         read_troubles(reader, view);
+    }
+    if ((flags & VIEW_FLAG_LACKING) != 0) {
+        read_lacking(reader, view);
     }
     if ((flags & VIEW_FLAG_OUTAGE) != 0) {
         view->outage_epoch = read_u64(reader);

@@ -203,6 +203,7 @@ void voter_report_update(struct voter_report *report, uint64_t now_ms)
                                  .leaving = leaving,
                                  .leave_is_overdue = report->thread->leave_is_overdue,
                                  .capacity = memory_capacity(report->thread->node)};
+    told.lacks_slots = persistence_lacks_slots(report->thread->node->persistence);
     told.capacity.files_are_needed =
         persistence_files_are_needed(report->thread->node->persistence);
     quorum_set_policy(report->thread->quorum,

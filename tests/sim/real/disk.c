@@ -61,6 +61,7 @@ struct folder_change {
 
 static struct drive {
     struct folder cached, stored; /* a node has only one */
+    struct folder backup;
     struct folder_change *changes;
     uint64_t change_count; /* of both kinds */
     uint64_t sync_time_max, sync_delay;
@@ -456,6 +457,28 @@ void disk_remove_files(const struct host *host, bool all)
     }
     disk->fault_count++;
     causes_note_disk(host, 0);
+    causes_note_damage(host);
+}
+
+void disk_make_backup(const struct host *host)
+{
+    struct drive *disk = &disks[host->index];
+    disk->backup = disk->cached;
+    for (size_t i = 0; i < disk->backup.count; i++) {
+        const struct bytes bytes = buf_bytes(&disk->cached.entries[i].content->cached);
+        struct content *copy = world_allocate(sizeof(*copy));
+        world_append(&copy->cached, bytes.data, bytes.size);
+        world_append(&copy->stored, bytes.data, bytes.size);
+        disk->backup.entries[i].content = copy;
+    }
+}
+
+void disk_restore_backup(const struct host *host)
+{
+    struct drive *disk = &disks[host->index];
+    trace("fault: %s gets older data files", host->name);
+    disk->cached = disk->stored = disk->backup;
+    disk->fault_count++;
     causes_note_damage(host);
 }
 

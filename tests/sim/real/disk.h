@@ -43,5 +43,9 @@ bool disk_damage_text(const struct host *host, const char *text);
 void disk_repair(const struct host *host);
 /* Removes one data file or all of them, for good, while the node may be running. */
 void disk_remove_files(const struct host *host, bool all);
+/* Copies the data files as they are now, while the node may be running. */
+void disk_make_backup(const struct host *host);
+/* Replaces all data files by that copy. The host must have lost power. */
+void disk_restore_backup(const struct host *host);
 
 #endif

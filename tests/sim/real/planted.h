@@ -95,6 +95,8 @@ enum {
     VOTES_WHILE_ALL_GO, /* no view takes a node down while all nodes stop together */
     EXPECTED_IS_HEARD,  /* a node that is only expected has not outlived those that restarted */
     OLDER_DROPPED,      /* after TORC.RECOVER KEEP-OLDER, the older copies count */
+    MARKED_UNCOUNTED,   /* the copies of a node that lacks other slots count in a takeover */
+    LACK_UNNOTICED,     /* a node that cannot load all its slots gives way */
     OLDER_UNSWEPT,      /* an older copy loses the keys that the key groups have moved since */
     STRAYS_UNSOUGHT,    /* a node that brings slots back has their strays deleted */
     STRAYS_UNGATHERED,  /* a salvaged slot gets the keys that lie in their former slots */

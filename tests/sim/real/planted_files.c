@@ -1,6 +1,7 @@
 /* The planted faults of persistence and of exports: see planted.h. */
 #include "base/error.h"
 #include "node/control/views/sweep_driver.h"
+#include "node/core/node.h"
 #include "node/core/worker.h"
 #include "node/persistence/files/folder.h"
 #include "node/persistence/files/load_eviction.h"
@@ -12,10 +13,13 @@
 #include "replication/disk/disk_room.h"
 #include "replication/disk/recovery.h"
 #include "replication/disk/refill_credit.h"
+#include "replication/takeover.h"
 #include "ring/quorum/lease.h"
 #include "ring/quorum/quorum.h"
 #include "tests/sim/real/host.h"
 #include "tests/sim/real/planted.h"
+
+#include <string.h>
 
 void __real_holdings_encode(const struct holdings *holdings, struct buf *out);
 REPLACE(void, holdings_encode, const struct holdings *holdings, struct buf *out)
@@ -198,6 +202,33 @@ REPLACE(bool, absent_keep_older, struct view *next, const struct persistence_pro
         next->nodes[proposal->value].last_up = next->epoch;
     }
     return changed;
+}
+
+void __real_recovery_plan(const struct view *view, int self, const struct holdings *const *all,
+                          struct recovery_plan *plan);
+REPLACE(void, recovery_plan, const struct view *view, int self, const struct holdings *const *all,
+        struct recovery_plan *plan)
+{
+    __real_recovery_plan(view, self, all, plan);
+    if (is_planted(LACK_UNNOTICED)) {
+        plan->lacked = (struct slot_set){0};
+    }
+}
+
+/* A position of zeros says that the node has no copy of the slot. */
+int __real_takeover_serve(const struct takeover_host *host, uint16_t requester, uint64_t own_epoch,
+                          struct bytes request, struct buf *answer);
+REPLACE(int, takeover_serve, const struct takeover_host *host, uint16_t requester,
+        uint64_t own_epoch, struct bytes request, struct buf *answer)
+{
+    const int result = __real_takeover_serve(host, requester, own_epoch, request, answer);
+    if (is_planted(MARKED_UNCOUNTED) && result == TORC_OK) {
+        const struct node *node = host_self()->node;
+        if (node->view->nodes[view_find(node->view, &node->id)].lacks_slots) {
+            memset(buf_head(answer), 0, buf_size(answer));
+        }
+    }
+    return result;
 }
 
 const struct key_groups *__real_key_groups_sweep(const struct key_groups *groups);

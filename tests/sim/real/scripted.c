@@ -35,6 +35,7 @@
 #include "tests/sim/real/outages.h"
 #include "tests/sim/real/pinning.h"
 #include "tests/sim/real/ports.h"
+#include "tests/sim/real/power_cuts.h"
 #include "tests/sim/real/regressions.h"
 #include "tests/sim/real/replica_reads.h"
 #include "tests/sim/real/returns.h"
@@ -365,6 +366,9 @@ const struct script scripts[] = {
     {"outage-after-a-slow-replica", outages_set_up_without_acks, outages_after_a_slow_replica},
     {"outage-after-a-cut-off", outages_set_up_two_copies, outages_after_the_saver_was_cut_off},
     {"outage-after-a-bad-refill", outages_set_up_two_logs, outages_after_a_refill_from_a_bad_disk},
+    {"power-cut-beside-a-large-slot", power_cuts_set_up, power_cuts_beside_a_large_slot},
+    {"power-cut-with-a-longer-marked-copy", power_cuts_set_up_two_zones,
+     power_cuts_with_a_longer_marked_copy},
     {"refill-to-a-bad-disk", outages_set_up_always, outages_after_a_refill_to_a_bad_disk},
     {"outage-before-a-lower-limit", outages_set_up_two_logs, lower_limits_with_plain_keys},
     {"start-without-refills", outages_set_up_two_logs, lower_limits_that_suffice},

@@ -100,6 +100,55 @@ START_TEST(the_highest_cut_that_covers_all_slots_is_chosen)
 }
 END_TEST
 
+static unsigned count_lacked(int node)
+{
+    recovery_plan(rig.view, node, all, &plan);
+    return slot_set_count(&plan.lacked);
+}
+
+START_TEST(a_holder_without_the_cut_lacks_its_slots_until_it_has_them)
+{
+    const int late = owners[1];
+    claim_at_all(5);
+    claim(owners[0], 6);
+    claim(other, 6);
+    ck_assert_uint_eq(count_lacked(late), 0); /* nothing is decided yet */
+    expect_and_grant(PROPOSE_RECOVERY, 6);
+    ck_assert_uint_eq(count_lacked(late), slot_set_count(&placed[late]));
+    ck_assert_uint_eq(count_lacked(other), 0);
+    held[other].restored = placed[other];
+    ck_assert_uint_eq(count_lacked(other), 0);
+    held[late].in_memory = placed[late];
+    ck_assert_uint_eq(count_lacked(late), 0);
+}
+END_TEST
+
+START_TEST(a_holder_lacks_the_slots_that_another_has_in_memory)
+{
+    claim_at_all(5);
+    held[owners[0]].in_memory = placed[owners[0]];
+    ck_assert_uint_eq(count_lacked(owners[0]), 0);
+    ck_assert_uint_eq(count_lacked(owners[1]), SLOT_COUNT - slot_set_count(&placed[other]));
+}
+END_TEST
+
+START_TEST(a_slot_that_waits_is_not_lacked)
+{
+    claim_at_all(5);
+    expect_and_grant(PROPOSE_RECOVERY, 5);
+    struct slot_set one = {0};
+    slot_set_put(&one, SLOT, true);
+    holdings_drop_files(&held[owners[0]], &one);
+    ck_assert_uint_eq(count_lacked(owners[0]), 1);
+    holdings_drop_files(&held[owners[1]], &one);
+    ck_assert_uint_eq(count_lacked(owners[0]), 0);
+    ck_assert(slot_set_has(&plan.stuck, SLOT));
+    take_down(owners[1]);
+    ck_assert_uint_eq(count_lacked(owners[0]), 0);
+    ck_assert(slot_set_has(&plan.waiting, SLOT));
+}
+END_TEST
+
 START_TEST(whole_copies_need_no_cut_and_no_further_node)
 {
     held[owners[1]].is_whole = held[other].is_whole = true;
@@ -471,6 +520,9 @@ int main(void)
     tcase_set_timeout(tests, 60);
     tcase_add_checked_fixture(tests, set_up, tear_down);
     tcase_add_test(tests, the_highest_cut_that_covers_all_slots_is_chosen);
+    tcase_add_test(tests, a_holder_without_the_cut_lacks_its_slots_until_it_has_them);
+    tcase_add_test(tests, a_holder_lacks_the_slots_that_another_has_in_memory);
+    tcase_add_test(tests, a_slot_that_waits_is_not_lacked);
     tcase_add_test(tests, whole_copies_need_no_cut_and_no_further_node);
     tcase_add_test(tests, a_cut_applies_to_whole_copies_too);
     tcase_add_test(tests, short_copies_wait_for_a_holder_that_is_down);

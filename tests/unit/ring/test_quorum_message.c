@@ -242,8 +242,10 @@ START_TEST(a_lease_request_may_have_a_policy)
         struct quorum_wire back;
         wire.policy = policies[i];
         wire.leave_is_overdue = i >= 2;
+        wire.lacks_slots = i % 2 == 1;
         check_last_byte(&wire, &back, COPIES_MAX + 1);
         ck_assert(back.leave_is_overdue == wire.leave_is_overdue);
+        ck_assert(back.lacks_slots == wire.lacks_slots);
         ck_assert(back.policy.only_reports == wire.policy.only_reports);
         ck_assert_uint_eq(back.policy.min_replicas, wire.policy.min_replicas);
     }
