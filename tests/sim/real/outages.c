@@ -43,6 +43,7 @@ void outages_set_up(void)
     outages.has_damage = chance(0.15);
     scenario.has_large_values = !outages.changes_mode && chance(0.05); /* they must stay */
     APPEND(scenario.options, "--leave-timeout %d ", LEAVE_TIMEOUT_S);
+    scenario_choose_level();
 }
 
 /* ---- the operator ---- */

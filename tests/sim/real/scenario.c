@@ -24,6 +24,7 @@
 #define CLIENTS_MAX 60
 #define STEPS_MAX 400 /* of a client; the histories have room for so many */
 #define STOP_LIMIT (10 * SECOND)
+#define RELEASED_LEVEL 7
 
 struct scenario scenario;
 
@@ -48,6 +49,14 @@ static unsigned threads_max; /* of this run, if the seed chooses */
 uint64_t scenario_lease(void)
 {
     return scenario.lease != 0 ? scenario.lease : LEASE;
+}
+
+void scenario_choose_level(void)
+{
+    /* Not by the last digit alone, which chooses the machines and the visitors. */
+    if ((world_seed() + world_seed() / 10) % 10 == 0) {
+        APPEND(scenario.options, "--feature-level-max %d ", RELEASED_LEVEL);
+    }
 }
 
 /* ---- clients ---- */
@@ -368,6 +377,7 @@ static void *direct(void *argument)
     if (script != NULL) {
         script->set_up();
     } else {
+        scenario_choose_level();
         machines_choose();
         visitors_choose();
         mixed_cache_choose();

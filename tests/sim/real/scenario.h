@@ -69,6 +69,9 @@ struct scenario {
 extern struct scenario scenario;
 
 uint64_t scenario_lease(void);
+/* For a random run. One seed in ten holds the cluster at the feature level of the last release, so
+ * that the rules which apply during an upgrade are still tested. */
+void scenario_choose_level(void);
 
 struct workload {
     const char *name;
