@@ -11,15 +11,25 @@ All are killed at one moment. One node then has no data files, and a link of
   travels  five nodes. That node is the primary of a slot of --slot-megabytes,
            and two other nodes start while the slot is on its way
 
+In the other rows no node loses its files, and the narrow link is that of the
+large slot's primary:
+
+  busy     the primary's disk lacks the last writes of 50 clients
+  late     the same with five nodes, of which two start late
+  evicts   the slot's replica starts with too little --memory for it
+
 What travels is counted at the node's network device, with the packets' headers.
 """
 
 import contextlib
 import functools
+import os
 import pathlib
 import shutil
 import subprocess
+import tempfile
 import time
+import unittest.mock
 from collections.abc import Callable, Iterator, Sequence
 
 import harness
@@ -36,6 +46,8 @@ READY = "this node has all its copies"
 MEMORY = "2gb"  # a node without a limit evicts nothing, not even for its replicas
 MEMORY_SHARE = 2 / 3
 LATE_AT_SHARES = (0.4, 0.8)  # of the large slot's bytes have arrived when a late node starts
+WRITERS = 50
+EVICTED_SHARE = 0.15  # of the large slot; the replica's memory is smaller by so much
 
 Node = torc_cluster.Node
 Rows = dict[tuple[str, str], float]  # by label and unit
@@ -84,10 +96,12 @@ class Cluster(netns.NetCluster):
             self.log_starts[node] = len(node.log())
             node.start()
 
-    def wait_logged(self, nodes: Sequence[Node], text: str) -> None:
+    def has_logged(self, nodes: Sequence[Node], text: str) -> bool:
         """Since their last start."""
-        wait_until(lambda: all(text in node.log()[self.log_starts[node]:] for node in nodes),
-                   f"the nodes log '{text}'")
+        return all(text in node.log()[self.log_starts[node]:] for node in nodes)
+
+    def wait_logged(self, nodes: Sequence[Node], text: str) -> None:
+        wait_until(lambda: self.has_logged(nodes, text), f"the nodes log '{text}'")
 
     def time_until_served(self, loaders: Sequence[Node]) -> float:
         """From the end of their loads. Together they must have every slot."""
@@ -194,6 +208,86 @@ def travels(options: harness.Options, program: pathlib.Path) -> Rows:
         return {("it has a large slot, and two nodes come late: times that the slot travels", ""): times()}
 
 
+def replica_of(cluster: Cluster, tag: str) -> Node:
+    slot, primary = torc_cluster.slot_of(tag), cluster.primary(tag)
+    return next(node for node in cluster.nodes
+                if node is not primary and node.ask("CLUSTER", "COUNTKEYSINSLOT", slot) > 0)
+
+
+def cut_power_under_writes(cluster: Cluster, tag: str, keys: int, hang_file: str) -> None:
+    """Each writer changes one key and adds one. That reaches only the replica's disk."""
+    slot, primary, replica = torc_cluster.slot_of(tag), cluster.primary(tag), replica_of(cluster, tag)
+    pathlib.Path(f"{hang_file}.{primary.process.pid}").touch()
+    with contextlib.ExitStack() as stack:
+        for n in range(WRITERS):
+            stack.enter_context(primary.raw()).send(torc_cluster.encode(
+                "MSET", f"{{{tag}}}{n}", VALUE.upper(), f"{{{tag}}}{keys + n}", VALUE))
+        wait_until(lambda: replica.ask("CLUSTER", "COUNTKEYSINSLOT", slot) == keys + WRITERS
+                   and replica.ask("INFO", "persistence").count(b"disk_queued_bytes:0"),
+                   "the replica's disk has the writes")
+        cluster.cut_power()
+
+
+def fetch_last_writes(options: harness.Options, program: pathlib.Path, zones: str) -> tuple[float, float]:
+    """Returns the share of the slot that travels, and the seconds until all slots are served.
+    The nodes after the third start late."""
+    shim = torc_cluster.BUILD / "tests" / "programs" / "libhanging-disk.so"
+    with (tempfile.TemporaryDirectory() as folder,
+          unittest.mock.patch.dict(os.environ, LD_PRELOAD=str(shim), TORC_TEST_HANG_FILE=f"{folder}/hang"),
+          running(program, zones) as cluster):
+        primary, first, late = cluster[2], cluster.nodes[:3], cluster.nodes[3:]
+        primaries = cluster.primaries()
+        tag = torc_cluster.key_for(lambda slot: primaries[slot] is primary)
+        keys = cluster.fill(options.slot_megabytes, f"{{{tag}}}")
+        cut_power_under_writes(cluster, tag, keys, f"{folder}/hang")
+        cluster.narrow(primary, options.megabits)
+        before = narrow_link_bytes(primary)
+
+        def share() -> float:
+            return (narrow_link_bytes(primary) - before) / (keys * len(VALUE))
+
+        cluster.start(first)
+        for node, late_share in zip(late, LATE_AT_SHARES):
+            wait_until(lambda: share() >= late_share or cluster.has_logged([primary], READY),
+                       "the slot is on its way")
+            cluster.start([node])
+        seconds = cluster.time_until_served(first)
+        cluster.wait_whole()
+        cluster.expect_keys(keys + WRITERS)
+        return share(), seconds
+
+
+def busy(options: harness.Options, program: pathlib.Path) -> Rows:
+    share, seconds = fetch_last_writes(options, program, "abc")
+    return {("a power cut under writes: share of a busy slot that travels", ""): share,
+            ("after that power cut, from the load until all slots are served", "s"): seconds}
+
+
+def late(options: harness.Options, program: pathlib.Path) -> Rows:
+    share, _ = fetch_last_writes(options, program, "abccc")
+    return {("a power cut under writes, and two nodes come late: share that travels", ""): share}
+
+
+def evicts(options: harness.Options, program: pathlib.Path) -> Rows:
+    with running(program) as cluster:
+        keys = cluster.fill(options.slot_megabytes, "{large}")
+        primary, replica = cluster.primary("large"), replica_of(cluster, "large")
+        used = int(torc_cluster.parse_info(replica.ask("INFO", "memory"))["used_memory"])
+        replica.arguments += ["--memory", used - int(EVICTED_SHARE * keys * len(VALUE))]
+        cluster.cut_power()
+        cluster.narrow(primary, options.megabits)
+        before = narrow_link_bytes(primary)
+        cluster.start(cluster.nodes)
+        seconds = cluster.time_until_served(cluster.nodes)
+        cluster.wait_whole()
+        travelled = narrow_link_bytes(primary) - before
+        if not cluster.has_logged([replica], "were evicted"):
+            raise servers.Failed("the replica has evicted no keys: give a larger --slot-megabytes")
+    return {(f"a replica evicts while it loads a slot of {options.slot_megabytes} MB: what travels", "MB"):
+            travelled / MB,
+            ("after that load, until all slots are served", "s"): seconds}
+
+
 def released_node() -> pathlib.Path:
     subprocess.run([servers.ROOT / "tools" / "build_released.sh", RELEASE_COMMIT], stdin=subprocess.DEVNULL,
                    stdout=subprocess.DEVNULL, check=True)
@@ -203,7 +297,7 @@ def released_node() -> pathlib.Path:
 def measure(options: harness.Options, report: Report, _: contextlib.ExitStack) -> None:
     programs = {RELEASE: released_node(), "Torc": torc_cluster.NODE}
     report.table("a start of all nodes", programs)
-    for play in (served, peak, travels):
+    for play in (served, peak, travels, busy, late, evicts):
         if not report.wants(play.__name__):
             continue
         seen = harness.take_turns(options.rounds, {name: functools.partial(play, options, program)

@@ -207,7 +207,7 @@ def test_the_return_of_a_node_has_all_its_figures(tables, control_program):
 
 @pytest.mark.parametrize("verb, expected", [("pipelines", [3 * [2]]), ("migration", [[2], 3 * [4]]),
                                             ("gigabytes", [[6, 6, 2, 6]]), ("joins", [[1, 1], [1], [1, 1]]),
-                                            ("pins", [[3], [3]]), ("outages", [5 * [2]])])
+                                            ("pins", [[3], [3]]), ("outages", [10 * [2]])])
 @pytest.mark.long
 def test_a_measurement_has_all_its_figures(tables, verb, expected):
     assert shape(tables(verb)) == expected
