@@ -5,7 +5,6 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#define QUESTIONS_MAX 64 /* that are open at once, so that a large slot needs few round trips */
 #define SLICE_QUESTIONS_MAX 16 /* a new slice is walked only while fewer are open */
 #define UNCLEAR_BYTES_MIN 512  /* for a smaller cell, another question saves too little */
 
@@ -15,6 +14,7 @@ struct question {
     unsigned cell_count;
     uint64_t filled, listed; /* as in struct cells */
     uint64_t divisible;      /* the cells that are worth a question of their own */
+    size_t size;             /* of all its keys, in bytes */
     uint16_t sizes[CELLS_MAX];
 };
 
@@ -56,13 +56,14 @@ bool comparison_is_done(const struct comparison *comparison)
 
 /* ---- questions ---- */
 
-bool comparison_next_range(const struct comparison *comparison, struct place_range *out)
+bool comparison_next_range(const struct comparison *comparison, size_t questions_max,
+                           struct place_range *out)
 {
     const size_t open = buf_size(&comparison->questions) / sizeof(struct question);
     const struct place_range *unclear = first_of(&comparison->unclear);
     if (unclear != NULL) {
         *out = *unclear;
-        return open < QUESTIONS_MAX;
+        return open < questions_max;
     }
     *out = (struct place_range){comparison->cursor, OP_PLACES_END};
     return out->from < out->to && open < SLICE_QUESTIONS_MAX && buf_size(&comparison->lacking) == 0;
@@ -91,6 +92,7 @@ void comparison_asked(struct comparison *comparison, const struct cells *cells,
                                 .filled = cells->filled,
                                 .listed = cells->listed};
     for (unsigned i = 0; i < cells->count; i++) {
+        question.size += cells->sizes[i];
         question.sizes[i] = (uint16_t)min_u64(cells->sizes[i], UINT16_MAX);
         /* Only a range of one place has one cell. Keys that share a place travel together. */
         if (cells->count > 1 && cells->key_counts[i] > 1 && cells->sizes[i] >= UNCLEAR_BYTES_MIN) {
@@ -103,6 +105,16 @@ void comparison_asked(struct comparison *comparison, const struct cells *cells,
 bool comparison_awaits(const struct comparison *comparison)
 {
     return buf_size(&comparison->questions) > 0;
+}
+
+size_t comparison_awaited_size(const struct comparison *comparison)
+{
+    const struct question *questions = first_of(&comparison->questions);
+    size_t size = 0;
+    for (size_t i = 0; i < buf_size(&comparison->questions) / sizeof(*questions); i++) {
+        size += questions[i].size;
+    }
+    return size;
 }
 
 /* Ends the oldest question. `answer` NULL: it has got none. The receiver may then have kept any of

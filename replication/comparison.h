@@ -27,8 +27,9 @@ struct comparison {
 void comparison_destroy(struct comparison *comparison); /* NULL is allowed */
 bool comparison_is_done(const struct comparison *comparison);
 
-/* The range to ask about next. False: there is none now. */
-bool comparison_next_range(const struct comparison *comparison, struct place_range *out);
+/* The range to ask about next. False: there is none now, or `questions_max` questions are open. */
+bool comparison_next_range(const struct comparison *comparison, size_t questions_max,
+                           struct place_range *out);
 /* That range was walked up to this place. */
 void comparison_walked(struct comparison *comparison, uint64_t place);
 
@@ -40,6 +41,8 @@ void comparison_asked(struct comparison *comparison, const struct cells *cells,
                       struct question_name name);
 /* True if a question has no answer yet. */
 bool comparison_awaits(const struct comparison *comparison);
+/* The size of the keys in the questions that have no answer yet, in bytes. */
+size_t comparison_awaited_size(const struct comparison *comparison);
 /* The receiver has the keys of these cells. An answer to no open question is ignored. */
 void comparison_answered(struct comparison *comparison, const struct op_answer *answer);
 /* The stream is acknowledged up to this position. An answer comes before its question's

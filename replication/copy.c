@@ -2,6 +2,7 @@
 #include "replication/copy.h"
 
 #include "base/error.h"
+#include "replication/copy_compare.h"
 #include "replication/copy_disk.h"
 #include "replication/copy_internal.h"
 #include "ring/feature_level.h"
@@ -510,6 +511,7 @@ int copy_install(struct copy *copy, const struct copy_host *host, const struct c
     copy->holds = holds;
     copy->needed = placed;
     copy->owner_is_away = is_owner_away(view, copy->index);
+    copy->in_recovery = owner_count > 0 && copy_is_recovery(view, &view->nodes[owners[0]]);
     copy->leaves = placed && view->changing &&
                    !view_list_has(others, view_owners_target(view, copy->index, others), self);
     copy->may_serve = self >= 0 && view->nodes[self].status == NODE_UP;

@@ -118,7 +118,8 @@ struct copy_member {
     struct pieces *pieces;         /* the large keys of its refill; owned; NULL = none */
     struct comparison *comparison; /* of a compared refill; owned; NULL = none */
     uint8_t old_copy;              /* enum old_copy */
-    char padding[39];
+    bool recovers;                 /* it is the new primary, and fetches in a recovery */
+    char padding[38];
 };
 _Static_assert(sizeof(struct copy_member) % 64 == 0, "the allocator aligns such sizes to lines");
 
@@ -199,6 +200,9 @@ struct copy {
      * in a takeover, whatever the view says of its node. */
     uint64_t restored_epoch;
     bool is_current; /* of a node that is not up: it has every acknowledged write, see above */
+    /* Persistence is on, and the slot's primary is not up yet. If it is behind, its fetch is a
+     * compared refill: see copy_compare.h. Level 8. */
+    bool in_recovery;
 };
 
 /* What a replica has said about the operations in a range of positions. */
@@ -427,10 +431,13 @@ bool copy_resolve(struct copy *copy, const struct copy_host *host,
                   const struct copy_answers *answers);
 /* Notes that the member's copy equals ours as it is now, so that it needs no refill. */
 void copy_note_equal(struct copy *copy, uint16_t peer);
-/* Sends this copy, or just the missing effects, to the slot's new primary, which has asked for
- * them. Stops when the stream is full. True: everything is sent. Otherwise the next call
- * continues. */
+/* Sends the slot's new primary what it has asked for: the missing effects, the keys that differ, or
+ * the whole copy. Stops when the stream is full, or an answer is needed. True: everything is sent.
+ * Otherwise the next call continues. */
 bool copy_send_whole(struct copy *copy, const struct copy_host *host, uint16_t peer);
+/* How many slices of keys an unfinished copy_send_whole has under way: those that it is comparing,
+ * and at least one. 0 if it has not begun, or was refused. */
+size_t copy_slices_under_way(const struct copy *copy);
 
 /* ---- primary; its effects go through copy_sink.h ---- */
 

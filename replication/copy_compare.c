@@ -12,6 +12,10 @@
 /* A slice costs a byte for each key, and a cell that differs eight more for each of its keys. */
 #define KEYS_PER_CELL 8
 #define FEW_KEYS 24 /* so few get all cells, and so most of them a cell of their own */
+/* So many questions are open at once, so that a large slot needs few round trips. Those of a fetch
+ * take longer, because it goes on only at the receiver's next request. */
+#define QUESTIONS_MAX 64
+#define FETCH_QUESTIONS_MAX 512
 /* The receiver may have far more keys in a range than the sender. The cells beyond so many bytes
  * count as different. A slice and the largest value with a fingerprint fit. */
 #define RECEIVER_WALK_BYTES (1280u * 1024)
@@ -53,10 +57,16 @@ static size_t fill_cells(struct cells *cells, struct walked *walked)
 
 /* ---- sender: the offer ---- */
 
+bool copy_is_recovery(const struct view *view, const struct view_node *primary)
+{
+    return primary->status != NODE_UP && persistence_is_on(&view->persistence) &&
+           level_has(view->level, FEATURE_COMPARED_FETCH);
+}
+
 static bool is_offer_due(const struct copy_host *host, const struct copy *copy,
                          const struct copy_member *member)
 {
-    return member->old_copy == OLD_COPY_UNKNOWN && member->syncing && !member->owner &&
+    return member->old_copy == OLD_COPY_UNKNOWN && copy_may_compare_with(member) &&
            level_has(copy->level, FEATURE_COMPARED_REFILLS) && host->can_compare != NULL &&
            host->can_compare(host->context) && host->data_count(host->context, copy->index) > 0;
 }
@@ -136,8 +146,9 @@ void copy_compare_more(const struct copy_host *host, const struct copy *copy,
     if (count > 0 && copy_send_ranges(host, copy, member, lacking, count)) {
         comparison_sent(comparison, count);
     }
+    const size_t open_max = member->recovers ? FETCH_QUESTIONS_MAX : QUESTIONS_MAX;
     struct place_range range;
-    for (size_t size = 0; size < budget && comparison_next_range(comparison, &range);) {
+    for (size_t size = 0; size < budget && comparison_next_range(comparison, open_max, &range);) {
         size += ask(host, copy, member, range, budget);
     }
     member->scanned = comparison_is_done(comparison);

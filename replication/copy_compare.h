@@ -18,17 +18,27 @@
  *
  * Nobody knows beforehand how much differs, so a compared refill reserves no memory. If the
  * differences do not fit beside the old copy, the receiver refuses, and is refilled whole.
+ *
+ * In a recovery, a new primary that is behind fetches the slot in the same way. It is then the
+ * receiver, and each of its requests (takeover.h) lets the sender go on.
  */
 #ifndef TORC_REPLICATION_COPY_COMPARE_H
 #define TORC_REPLICATION_COPY_COMPARE_H
 
 #include "replication/copy.h"
 
-/* True if a refill that begins now compares the member's keys. An owner's does not: clients would
- * wait for the round trips. */
+/* True if the fetches of that primary are those of a recovery, and so compare keys. */
+bool copy_is_recovery(const struct view *view, const struct view_node *primary);
+/* An owner's keys are compared only in a recovery, where clients wait for all slots of its node
+ * anyway. At other times they would wait for the round trips. */
+static inline bool copy_may_compare_with(const struct copy_member *member)
+{
+    return member->recovers || (member->syncing && !member->owner);
+}
+/* True if a refill that begins now compares the member's keys. */
 static inline bool copy_compares_with(const struct copy_member *member)
 {
-    return member->old_copy == OLD_COPY_HAS_KEYS && member->syncing && !member->owner;
+    return member->old_copy == OLD_COPY_HAS_KEYS && copy_may_compare_with(member);
 }
 /* True while a compared refill of any member is under way. */
 bool copy_is_comparing(const struct copy *copy);

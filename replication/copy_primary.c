@@ -13,6 +13,7 @@
 #include "replication/copy.h"
 
 #include "base/codec.h"
+#include "base/min_max.h"
 #include "replication/comparison.h"
 #include "replication/copy_compare.h"
 #include "replication/copy_internal.h"
@@ -29,7 +30,9 @@
 #define COPY_TOLD_SIZE_MIN 4096u
 #endif
 #define COPY_TOLD_MAX 1024u
+#ifndef COPY_WHOLE_STEP
 #define COPY_WHOLE_STEP (64u * 1024) /* bytes sent between two checks for room in the stream */
+#endif
 /* A larger key travels alone: its header hardly counts, and packing would copy it once more. */
 #define PACKED_KEY_SIZE_MAX 2048u
 #define PACK_SIZE_FULL (14u * 1024) /* with the last key, a pack fits into 16 KiB */
@@ -701,6 +704,20 @@ bool copy_can_move(const struct copy *copy, const struct copy_host *host)
 
 /* ---- from a follower to a new primary that is behind ---- */
 
+/* Sends until the stream is full, or a comparison needs an answer or values from flash. No answer
+ * is taken while the slot is locked, so only a few slices are walked even if all keys are equal. */
+static void send_until_blocked(const struct copy_host *host, const struct copy *copy,
+                               struct copy_member *receiver)
+{
+    bool is_blocked = false;
+    while (!is_blocked && may_send_more(host, copy, receiver, COPY_WHOLE_STEP)) {
+        const uint64_t before = receiver->position;
+        send_more(host, copy, receiver, COPY_WHOLE_STEP);
+        is_blocked = receiver->comparison != NULL && receiver->position == before &&
+                     pieces_next(receiver->pieces) == NULL;
+    }
+}
+
 bool copy_send_whole(struct copy *copy, const struct copy_host *host, uint16_t peer)
 {
     struct replica_stream *stream = host->stream_to(host->context, peer, copy->index);
@@ -715,19 +732,33 @@ bool copy_send_whole(struct copy *copy, const struct copy_host *host, uint16_t p
             return false;
         }
         copy->member_count = 1;
-        *copy->members = (struct copy_member){.peer = peer, .stream = stream, .owner = true};
+        /* As an owner, the receiver gets no credit for memory: the slot is not served without it.
+         */
+        *copy->members = (struct copy_member){
+            .peer = peer, .stream = stream, .owner = true, .recovers = copy->in_recovery};
     }
+    /* The member outlasts a refusal, or a comparison that does not fit would be tried for ever. */
     struct copy_member *receiver = copy->members;
+    receiver->refused = false;
     take_answer(host, copy, receiver);
-    if (receiver->stage == MEMBER_WANTED && !receiver->refused) {
+    if (receiver->stage == MEMBER_WANTED && !receiver->refused &&
+        !copy_ask_for_old_copy(host, copy, receiver)) {
         begin_sending(host, copy, receiver);
     }
-    while (may_send_more(host, copy, receiver, COPY_WHOLE_STEP)) {
-        send_more(host, copy, receiver, COPY_WHOLE_STEP);
-    }
+    send_until_blocked(host, copy, receiver);
     const bool is_sent = receiver->stage == MEMBER_FOLLOWING;
-    if (!is_being_sent(receiver)) {
+    if (is_sent) {
         copy_free_members(copy);
     }
     return is_sent;
+}
+
+size_t copy_slices_under_way(const struct copy *copy)
+{
+    if (!copy_sends_whole(copy) || copy->members->refused) {
+        return 0;
+    }
+    const struct comparison *comparison = copy->members->comparison;
+    const size_t size = comparison == NULL ? 0 : comparison_awaited_size(comparison);
+    return max_u64(1, size / (size_t)COPY_WHOLE_STEP);
 }

@@ -8,8 +8,9 @@
  *   holders and the current copies (copy.h). Positions are ordered by completeness, epoch and
  *   sequence. If the new primary's own copy is none of those, it is obsolete.
  * - It waits up to a second for the old primary's effects in flight. If another copy is still
- *   ahead, it fetches that copy. If no copy is complete, the slot begins empty. If any answer shows
- *   a later effect of the present epoch, the new primary's sequence jumps past that effect.
+ *   ahead, it fetches that copy; in a recovery, only the keys that differ. If no copy is complete,
+ *   the slot begins empty. If any answer shows a later effect of the present epoch, the new
+ *   primary's sequence jumps past that effect.
  * - It attaches the other owners and the learners. It serves once all owners are attached and it is
  *   up itself.
  */
@@ -17,6 +18,7 @@
 
 #include "base/codec.h"
 #include "base/error.h"
+#include "replication/copy_compare.h"
 #include "ring/feature_level.h"
 
 #include <assert.h>
@@ -33,7 +35,8 @@
 #define CATCH_UP_MS 1000
 #define BACKOFF_MS_MAX 100 /* added to ASK_AGAIN_MS, for a node that has long lacked the view */
 #define POSITION_SIZE 17
-/* One REQUEST_SEND leaves so many slots unfinished at most. Each may hold values from flash. */
+/* One REQUEST_SEND takes up no further slot once so many slices are under way. Each may hold values
+ * from flash, and the requester must log each one that it compares. */
 #define SENDING_MAX 64
 
 enum request_kind { REQUEST_QUERY = 1, REQUEST_SEND = 2, REQUEST_STOP = 3 };
@@ -71,6 +74,7 @@ struct takeover {
     size_t unresolved;
     uint64_t answered_ms; /* when all had answered and nobody was acting; 0 = not yet */
     bool awaits_files;    /* no node has a copy of some slot yet, so all are asked again */
+    bool log_is_full;     /* see takeover_note_log */
     struct ask **asks;    /* by peer */
     size_t ask_count;
 };
@@ -298,6 +302,18 @@ static bool all_answered(const struct takeover *takeover)
     return true;
 }
 
+void takeover_note_log(struct takeover *takeover, bool is_full)
+{
+    takeover->log_is_full = is_full;
+}
+
+/* A compared fetch logs the keys that it keeps, so the network does not limit its pace. */
+static bool awaits_log(const struct takeover *takeover)
+{
+    const struct view *view = takeover->view;
+    return takeover->log_is_full && copy_is_recovery(view, &view->nodes[takeover->self]);
+}
+
 enum takeover_request takeover_request(struct takeover *takeover, uint16_t peer, uint64_t now_ms,
                                        struct buf *out)
 {
@@ -312,7 +328,7 @@ enum takeover_request takeover_request(struct takeover *takeover, uint16_t peer,
     } else if (ask->acting && all_answered(takeover)) {
         ask->kind = REQUEST_STOP;
         ask->asked = write_query(takeover, REQUEST_STOP, out);
-    } else if (takeover->unresolved == 0) {
+    } else if (takeover->unresolved == 0 && !awaits_log(takeover)) {
         ask->kind = REQUEST_SEND;
         ask->asked = write_send(takeover, ask, peer, now_ms, out);
         ask->has_more = ask->has_more && ask->asked;
@@ -679,13 +695,13 @@ int takeover_serve(const struct takeover_host *host, uint16_t requester, uint64_
         return TORC_ESTALE;
     }
     bool same = true; /* false while a view is being installed in the copies */
-    size_t unfinished = 0;
+    size_t under_way = 0;
     while (reader_left(&reader) > 0) {
         uint16_t slot = read_u16(&reader);
         if (slot >= SLOT_COUNT) {
             return TORC_ECORRUPT;
         }
-        if (unfinished == SENDING_MAX) {
+        if (under_way >= SENDING_MAX) {
             write_u8(answer, SEND_LATER);
             continue;
         }
@@ -701,7 +717,7 @@ int takeover_serve(const struct takeover_host *host, uint16_t requester, uint64_
         }
         if (kind == REQUEST_SEND) {
             const bool is_sent = copy_send_whole(copy, host->copies, requester);
-            unfinished += !is_sent && copy->member_count > 0;
+            under_way += copy_slices_under_way(copy);
             write_u8(answer, is_sent ? SEND_DONE : SEND_LATER);
         } else {
             const bool stops = kind == REQUEST_STOP && copy->primary == requester;

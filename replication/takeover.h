@@ -56,6 +56,8 @@ enum takeover_request {
     TAKEOVER_STOP, /* the peer stops serving slots, which are unserved until taken over */
 };
 
+/* Says whether the log's queue can take more. While it is full, the fetches of a recovery pause. */
+void takeover_note_log(struct takeover *takeover, bool is_full);
 /* Appends the next request to that peer, if there is one. There is no next request until
  * takeover_answered has been called for the last one. */
 enum takeover_request takeover_request(struct takeover *takeover, uint16_t peer, uint64_t now_ms,

@@ -158,6 +158,8 @@ enum feature {
     FEATURE_THIRD_VOTER,  /* two healthy nodes give the third vote to a node that is not up */
     FEATURE_LACKED_SLOTS, /* a node says that it cannot load all its slots, and the view marks it */
 
+    FEATURE_COMPARED_FETCH, /* in a recovery, a primary fetches only the keys that differ */
+
     FEATURE_COUNT
 };
 
@@ -292,6 +294,7 @@ static const uint16_t feature_levels[FEATURE_COUNT] = {
     [FEATURE_LAST_STEPS] = 8,
     [FEATURE_THIRD_VOTER] = 8,
     [FEATURE_LACKED_SLOTS] = 8,
+    [FEATURE_COMPARED_FETCH] = 8,
 };
 
 /* True if software, or a cluster, of this level has the feature. For a constant feature this

@@ -6,6 +6,9 @@
  * The node never stops reading a stream for a refill's sake, because the writes of clients are in
  * the same stream. A disk that fails or hangs limits no refill. Nor does any disk while slots are
  * offline until the refills end.
+ *
+ * A primary that fetches slots in a recovery follows the same queue, and asks for more only while
+ * that has room (replication/takeover.h).
  */
 #ifndef TORC_NODE_PERSISTENCE_DISK_CREDIT_H
 #define TORC_NODE_PERSISTENCE_DISK_CREDIT_H
@@ -22,12 +25,15 @@ struct disk_credit {
     _Atomic bool disk_fails;
     _Atomic bool slots_wait; /* some slots are not served until this node has all its copies */
 
-    struct refill_credit credit; /* worker 0 */
+    struct refill_credit credit;       /* worker 0 */
+    struct refill_credit fetch_credit; /* control thread */
 };
 
 /* Any thread. True while worker 0 must tick often, to renew the credit. */
 bool disk_credit_is_wanted(const struct node *node);
 /* Worker 0. How many bytes of refills the disk can take now. INT64_MAX: no credit is wanted. */
 int64_t disk_credit_now(struct node *node, uint64_t now_ms);
+/* Control thread. True if the disk can take more of a fetch now, or waiting for it cannot help. */
+bool disk_credit_allows_fetch(struct node *node, uint64_t now_ms);
 
 #endif

@@ -8,6 +8,7 @@
 #include "node/core/peers.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
+#include "node/persistence/disk_credit.h"
 #include "node/resp/request_text.h"
 #include "replication/takeover.h"
 
@@ -141,6 +142,7 @@ void takeover_driver_tick(struct takeover_driver *driver, uint64_t now_ms)
         workers_look_again(node); /* they must attach the replicas of those slots */
     }
     driver->unresolved = unresolved;
+    takeover_note_log(driver->takeover, !disk_credit_allows_fetch(node, now_ms));
     const size_t peers = atomic_load(&node->peers->count);
     for (size_t i = 0; i < peers; i++) {
         struct buf request = {0};

@@ -15,6 +15,8 @@ target_compile_definitions(torc_sim_node PUBLIC DISK_BATCH_SIZE=1024u DISK_READ_
 # So that refills wait for disks, and would break the log otherwise. Both are 1/32 of the real sizes.
 set_source_files_properties(${top}/replication/disk/refill_credit.c ${top}/node/core/disk.c PROPERTIES
                             COMPILE_DEFINITIONS "REFILL_QUEUE_BYTES=524288u;DISK_QUEUE_BYTES_MAX=2097152u")
+set_source_files_properties(${top}/replication/copy_primary.c PROPERTIES COMPILE_DEFINITIONS
+                            COPY_WHOLE_STEP=8192u) # so that what a fetch has under way fits that queue
 # So that samples take little of a --memory of 4 MiB, and meet their limits.
 file(GLOB usage_sources CONFIGURE_DEPENDS ${top}/node/usage/*.c)
 set_source_files_properties(${usage_sources} PROPERTIES
@@ -122,6 +124,8 @@ if(NOT TORC_SANITIZE)
   add_test(NAME sim/real_returns COMMAND sim_real --script return-beside-changes --seeds 100 --from ${first_seed})
   add_test(NAME sim/real_narrow_disks COMMAND sim_real --script refill-to-a-narrow-disk --seeds 6 --from ${first_seed})
   add_test(NAME sim/real_hopeless_disks COMMAND sim_real --script refill-to-a-hopeless-disk --seeds 3 --from ${first_seed})
+  add_test(NAME sim/real_fetches COMMAND sim_real --script fetch-after-a-power-cut --seeds 24 --from ${first_seed})
+  add_test(NAME sim/real_thinned_fetches COMMAND sim_real --script fetch-of-a-thinned-slot --seeds 12 --from ${first_seed})
   add_test(NAME sim/real_mixed_cache COMMAND sim_real --script mixed-cache --seeds 60 --from ${first_seed})
   add_test(NAME sim/real_lost_sources COMMAND sim_real --script source-lost-in-a-refill --seeds 100 --from ${first_seed})
   add_test(NAME sim/real_pins COMMAND sim_real --script pins-under-faults --seeds 100 --from ${first_seed})

@@ -24,6 +24,7 @@ struct state {
 
 static struct state *sent[SLOT_COUNT]; /* the newest first */
 static bool was_miscounted[SLOT_COUNT];
+static struct fetch_counts fetches[SLOT_COUNT];
 static bool is_forced;
 static double lost_share;
 static unsigned checked;
@@ -37,6 +38,11 @@ void compared_copies_force(double lost_answers)
 unsigned compared_copies_count(void)
 {
     return checked;
+}
+
+struct fetch_counts compared_copies_fetches(uint16_t slot)
+{
+    return fetches[slot];
 }
 
 /* ---- the check ---- */
@@ -107,6 +113,11 @@ REPLACE(int, stream_append, struct stream *stream, const struct op *op, uint64_t
         *state = state_of(slot);
         state->next = sent[op->slot];
         sent[op->slot] = state;
+    }
+    if (slot->copy.role != COPY_PRIMARY) {
+        fetches[op->slot].begun += op->kind == OP_REFILL_BEGIN;
+        fetches[op->slot].ended += op->kind == OP_REFILL_END;
+        fetches[op->slot].bytes += op_size(op);
     }
     return __real_stream_append(stream, op, position);
 }

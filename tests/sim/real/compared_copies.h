@@ -6,10 +6,19 @@
 #ifndef TORC_TESTS_SIM_REAL_COMPARED_COPIES_H
 #define TORC_TESTS_SIM_REAL_COMPARED_COPIES_H
 
+#include <stdint.h>
+
 /* For this run: no copy catches up from a history, and this share of the answers gets lost. The
  * same share of the ends has a wrong number of keys. */
 void compared_copies_force(double lost_answers);
 /* How many compared refills have been checked. */
 unsigned compared_copies_count(void);
+
+/* What other nodes have sent to new primaries of a slot. */
+struct fetch_counts {
+    unsigned begun, ended;
+    uint64_t bytes;
+};
+struct fetch_counts compared_copies_fetches(uint16_t slot);
 
 #endif

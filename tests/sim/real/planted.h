@@ -57,6 +57,8 @@ enum {
     LAST_COPY_ACCUSED,  /* a node with the last copy of a slot stays up while its disk hangs */
     NO_RESERVE,         /* the log keeps a reserve for the writes under way when the disk fills */
     ROOM_UNKEPT,        /* the log leaves the room for a new generation */
+    SHORTER_KEPT,       /* a new primary fetches a longer copy, even if its own files are whole */
+    FETCH_UNPACED,      /* a fetch in a recovery waits for the disk of the new primary */
     DISK_IGNORED,       /* a refill waits for the receiver's disk */
     STOP_MARK_STAYS,    /* the mark of an orderly stop is removed before the node serves */
     DECIDE_EARLY,       /* a transaction is decided only when all its slots have voted */

@@ -3,6 +3,7 @@
 #include "node/control/views/sweep_driver.h"
 #include "node/core/node.h"
 #include "node/core/worker.h"
+#include "node/persistence/disk_credit.h"
 #include "node/persistence/files/folder.h"
 #include "node/persistence/files/load_eviction.h"
 #include "node/persistence/files/segment_room.h"
@@ -43,6 +44,25 @@ REPLACE(int64_t, refill_credit_follow, struct refill_credit *credit, const struc
 {
     return is_planted(DISK_IGNORED) ? REFILL_CREDIT_UNLIMITED
                                     : __real_refill_credit_follow(credit, queue);
+}
+
+bool __real_disk_credit_allows_fetch(struct node *node, uint64_t now_ms);
+REPLACE(bool, disk_credit_allows_fetch, struct node *node, uint64_t now_ms)
+{
+    return is_planted(FETCH_UNPACED) || __real_disk_credit_allows_fetch(node, now_ms);
+}
+
+/* With `always`, a copy has a disk that replies wait for, and its files pass for whole. */
+bool __real_copy_resolve(struct copy *copy, const struct copy_host *host,
+                         const struct copy_answers *answers);
+REPLACE(bool, copy_resolve, struct copy *copy, const struct copy_host *host,
+        const struct copy_answers *answers)
+{
+    struct copy_answers taken = *answers;
+    if (is_planted(SHORTER_KEPT) && copy->complete && copy->is_from_files && copy->disk != NULL) {
+        taken.best = (struct copy_position){0};
+    }
+    return __real_copy_resolve(copy, host, &taken);
 }
 
 uint32_t __real_disk_log_needs(const struct disk_log *log, uint64_t cut);

@@ -15,6 +15,7 @@
 #include "tests/sim/real/due_keys.h"
 #include "tests/sim/real/exports.h"
 #include "tests/sim/real/faults.h"
+#include "tests/sim/real/fetches.h"
 #include "tests/sim/real/flash_faults.h"
 #include "tests/sim/real/full_disks.h"
 #include "tests/sim/real/full_stops.h"
@@ -356,6 +357,10 @@ const struct script scripts[] = {
     {"refill-to-a-narrow-disk", narrow_disks_set_up_arrival, narrow_disks_pace_a_refill},
     {"refill-without-settings", narrow_disks_set_up, narrow_disks_pace_without_settings},
     {"refill-to-a-hopeless-disk", narrow_disks_set_up, narrow_disks_hold_up_no_refill},
+    {"fetch-after-a-power-cut", fetches_set_up_always, fetches_after_a_power_cut},
+    {"fetch-of-acknowledged-writes", fetches_set_up_without_acks, fetches_of_acknowledged_writes},
+    {"fetch-of-a-thinned-slot", fetches_set_up_logs, fetches_of_a_thinned_slot},
+    {"fetch-to-a-hanging-disk", fetches_set_up_logs, fetches_to_a_hanging_disk},
     {"outages", outages_set_up, outages_play},
     {"outages-of-one-node", outages_set_up_one_node, outages_play},
     {"outages-and-modes", outages_set_up_changing_modes, outages_play},

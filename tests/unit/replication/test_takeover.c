@@ -1,5 +1,6 @@
 #include "base/error.h"
 #include "replication/takeover.h"
+#include "ring/feature_level.h"
 #include "tests/unit/replication/support/fake_cluster.h"
 
 #include <check.h>
@@ -569,9 +570,8 @@ static uint64_t log_nothing(void *context, const struct op *op, bool is_checkpoi
     return 0;
 }
 
-/* After a restart of all nodes, requests are repeated slowly, because the peers may still load
- * their files. That must not limit the rate of a peer that sends. */
-START_TEST(the_next_part_of_a_copy_is_requested_at_once)
+/* All nodes restart, and node 0 is to fetch the slot from node 1. Returns their view. */
+static struct view *restart_with_a_shorter_copy(uint16_t level)
 {
     run(7);
     fake_write(&cluster, 0, slot, 'a', '1');
@@ -585,6 +585,7 @@ START_TEST(the_next_part_of_a_copy_is_requested_at_once)
     }
     next->persistence =
         (struct persistence){.mode = PERSIST_EVERYSEC, .mode_epoch = 1, .on_epoch = 1};
+    next->level = level;
     fake_seal(next);
     for (uint16_t i = 0; i < 3; i++) {
         begin(i, next, true);
@@ -592,6 +593,14 @@ START_TEST(the_next_part_of_a_copy_is_requested_at_once)
     ck_assert(ask(0, 1) && ask(0, 2));
     ck_assert_uint_eq(takeover_tick(takeovers[0], now_ms), 0);
     ck_assert_int_eq(fake_copy(&cluster, 0, slot)->stage, COPY_FETCHING);
+    return next;
+}
+
+/* After a restart of all nodes, requests are repeated slowly, because the peers may still load
+ * their files. That must not limit the rate of a peer that sends. */
+START_TEST(the_next_part_of_a_copy_is_requested_at_once)
+{
+    struct view *next = restart_with_a_shorter_copy(FEATURE_LEVEL);
     ck_assert(!takeover_is_fetching(takeovers[0]));
 
     busy = fake_copy(&cluster, 1, slot); /* the peer answers as it does when its stream is full */
@@ -604,6 +613,20 @@ START_TEST(the_next_part_of_a_copy_is_requested_at_once)
     busy = NULL;
     ck_assert(ask(0, 1));
     ck_assert(!takeover_is_fetching(takeovers[0]));
+    fake_deliver_all(&cluster);
+    ck_assert_int_eq(fake_copy(&cluster, 0, slot)->stage, COPY_JOINING);
+    view_release(next);
+}
+END_TEST
+
+START_TEST(a_fetch_in_a_recovery_waits_for_the_log)
+{
+    const bool compares = _i != 0;
+    struct view *next = restart_with_a_shorter_copy(compares ? FEATURE_LEVEL : 7);
+    takeover_note_log(takeovers[0], true);
+    ck_assert(ask(0, 1) == !compares);
+    takeover_note_log(takeovers[0], false);
+    ck_assert(ask(0, 1) == compares);
     fake_deliver_all(&cluster);
     ck_assert_int_eq(fake_copy(&cluster, 0, slot)->stage, COPY_JOINING);
     view_release(next);
@@ -694,6 +717,7 @@ int main(void)
     tcase_add_test(tcase, strange_requests_are_refused);
     tcase_add_test(tcase, the_syncing_primary_takes_what_another_holder_has);
     tcase_add_test(tcase, the_next_part_of_a_copy_is_requested_at_once);
+    tcase_add_loop_test(tcase, a_fetch_in_a_recovery_waits_for_the_log, 0, 2);
     tcase_add_loop_test(tcase, a_confirmed_copy_counts_if_nobody_can_have_served_since, 0,
                         sizeof(lost_sources) / sizeof(lost_sources[0]));
     suite_add_tcase(suite, tcase);
