@@ -349,6 +349,7 @@ static void look_in_keyspace(struct evictor *evictor, struct keyspace *keys)
         .context = &look,
         .findings = &look.findings,
         .is_thorough = evictor->filter == NULL || evictor->filter->is_thorough,
+        .is_alone = evictor->passed >= PASSED_MAX && !evictor_has_candidates(evictor),
     };
     victim_walk_scan(&evictor->walk, keys, &visitor);
     if (look.findings.victims > 0) {

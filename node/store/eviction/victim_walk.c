@@ -177,7 +177,8 @@ struct keyspace *victim_walk_leave_keyspace(struct victim_walk *walk, struct key
     return next;
 }
 
-static void begin_keyspace(struct victim_walk *walk, struct keyspace *keys, bool is_thorough)
+static void begin_keyspace(struct victim_walk *walk, struct keyspace *keys,
+                           const struct walk_visitor *visitor)
 {
     const size_t count = table_count(&keys->table);
     const bool is_drawn = walk->visit == VISIT_DRAWN;
@@ -191,7 +192,8 @@ static void begin_keyspace(struct victim_walk *walk, struct keyspace *keys, bool
         .first = first,
         .cursor = first,
         .has_begun = true,
-        .is_complete = is_thorough && !is_drawn && walk->fruitless >= SLOT_COUNT,
+        .is_complete = visitor->is_thorough && !is_drawn && walk->fruitless >= SLOT_COUNT,
+        .is_alone = visitor->is_alone,
     };
     if (count > WALK_STEP_KEYS) {
         table_prefetch_scan(&keys->table, first, VISIT_KEYS);
@@ -204,8 +206,9 @@ static bool has_seen_enough(const struct victim_walk *walk)
     if (in->has_wrapped && in->cursor >= in->first) {
         return true;
     }
-    const bool searches_on = walk->visit == VISIT_OF_ROUND && !in->has_found;
-    return !in->is_complete && in->key_count >= (searches_on ? VAIN_KEYS_MAX : VISIT_KEYS);
+    const bool searches_on = walk->visit == VISIT_OF_ROUND && (!in->has_found || in->is_alone);
+    return !in->is_complete &&
+           (searches_on ? in->vain_count >= VAIN_KEYS_MAX : in->key_count >= VISIT_KEYS);
 }
 
 void victim_walk_scan(struct victim_walk *walk, struct keyspace *keys,
@@ -213,12 +216,13 @@ void victim_walk_scan(struct victim_walk *walk, struct keyspace *keys,
 {
     struct keyspace_visit *in = &walk->in;
     if (!in->has_begun) {
-        begin_keyspace(walk, keys, visitor->is_thorough);
+        begin_keyspace(walk, keys, visitor);
     }
     /* A step is cut short at the end of the table. The next makes up for it. */
     const size_t budget = WALK_STEP_KEYS - in->key_count % WALK_STEP_KEYS;
     in->cursor = keyspace_scan(keys, in->cursor, budget, visitor->visit, visitor->context);
     in->key_count += visitor->findings->victims + visitor->findings->others;
+    in->vain_count += visitor->findings->others;
     if (visitor->findings->victims > 0) {
         in->has_found = true;
         walk->fruitless = 0;

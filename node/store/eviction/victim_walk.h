@@ -11,7 +11,9 @@
  *      draws          90    90  4711          90  90       90       large slots
  *
  * Only the round can tell that no key may be evicted. So its visit goes on while it has found no
- * such key, and draws become rare while they find none.
+ * such key, and draws become rare while they find none. A slot that has the only such keys would
+ * then give just VISIT_KEYS of them in a round. So the visit also goes on if it is *alone*: there
+ * is no key from another slot to compare with.
  */
 #ifndef TORC_NODE_STORE_EVICTION_VICTIM_WALK_H
 #define TORC_NODE_STORE_EVICTION_VICTIM_WALK_H
@@ -41,9 +43,11 @@ struct victim_walk {
     struct keyspace_visit {
         uint64_t first, cursor; /* it goes from `first` to the end, and then from 0 to `first` */
         size_t key_count;       /* that it has seen */
+        size_t vain_count;      /* those of them that must not be evicted */
         bool has_begun, has_wrapped;
         bool has_found;   /* a key that may be evicted */
         bool is_complete; /* it is to see every key */
+        bool is_alone;
     } in;
 };
 
@@ -77,6 +81,7 @@ struct walk_visitor {
     /* A round only samples a large keyspace. With this flag, a round that has found nothing is
      * followed by one that looks at every key. */
     bool is_thorough;
+    bool is_alone; /* it has no candidate, and many visits in a row have found none */
 };
 /* Visits the next keys, and leaves the keyspace if that is enough. */
 void victim_walk_scan(struct victim_walk *walk, struct keyspace *keys,

@@ -1,5 +1,6 @@
 /* A key's slot does not decide whether it is evicted. */
 #include "node/store/keys/databases.h"
+#include "node/store/table/object.h"
 #include "tests/unit/store/evict_step.h"
 #include "tests/unit/store/support.h"
 
@@ -171,6 +172,47 @@ START_TEST(a_large_slot_without_victims_costs_few_steps)
 }
 END_TEST
 
+static bool spares_lasting(const struct evictor_filter *filter, struct keyspace *keys,
+                           const struct object *object)
+{
+    (void)filter;
+    (void)keys;
+    return !object_expires(object);
+}
+
+static bool must_see_each_key(const struct evictor_filter *filter, const struct keyspace *keys)
+{
+    (void)filter;
+    (void)keys;
+    return false;
+}
+
+/* So it is for a small tenant in a key group, whose slot hardly any draw meets. A round takes ten
+ * steps in each of the other slots. */
+START_TEST(the_only_slot_with_victims_gives_many_in_a_round)
+{
+    const unsigned kept_slots = 4096;
+    const unsigned victims = 1000;
+    for (unsigned i = 0; i < 30 * CACHE_KEYS; i++) {
+        set_number(store_keyspace(store, (uint16_t)(1 + i % kept_slots)), i, "x", 0);
+    }
+    for (unsigned i = 1; i <= victims; i++) {
+        set_number(store_keyspace(store, 0), i, "x", i);
+    }
+    const struct evictor_filter filter = {.spares = spares_lasting,
+                                          .spares_all = must_see_each_key};
+    evictor.filter = &filter;
+    evictor_begin(&evictor, EVICTION_TTL);
+    unsigned steps = 0;
+    for (unsigned evicted = 0; evicted < victims / 2; steps++) {
+        struct keyspace *keys = NULL;
+        const struct object *victim = evict_step(&evictor, store, &keys);
+        evicted += victim != NULL && delete_number(keys, key_number(victim));
+    }
+    ck_assert_uint_lt(steps, 5 * 10 * kept_slots);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("uneven slots");
@@ -181,6 +223,7 @@ int main(void)
     tcase_add_loop_test(tests, each_key_has_the_same_chance_at_random, 0, 2 * COUNT_OF(layouts));
     tcase_add_test(tests, two_rounds_find_the_only_victim_in_a_large_slot);
     tcase_add_test(tests, a_large_slot_without_victims_costs_few_steps);
+    tcase_add_test(tests, the_only_slot_with_victims_gives_many_in_a_round);
     suite_add_tcase(suite, tests);
     return run_suite(suite);
 }
