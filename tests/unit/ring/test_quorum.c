@@ -687,10 +687,10 @@ START_TEST(what_was_withheld_for_a_proposal_is_given_again_when_it_is_dropped)
 }
 END_TEST
 
-START_TEST(nodes_with_files_wait_briefly_to_come_up_together)
+/* Nodes 2 and 3 went down together, and are syncing. Only node 2 carries out its views. */
+static void start_with_two_syncing(struct net *net)
 {
-    const bool is_late = _i == 1;
-    struct net net = {.count = 4, .now_ms = 100000, .lazy[3] = true};
+    *net = (struct net){.count = 4, .now_ms = 100000, .lazy[3] = true};
     struct view *before = make_view(4, 1);
     struct view *view = view_clone(before);
     view->level = FEATURE_LEVEL;
@@ -699,16 +699,37 @@ START_TEST(nodes_with_files_wait_briefly_to_come_up_together)
     view->nodes[2].status = view->nodes[3].status = NODE_SYNCING;
     view->nodes[2].last_up = view->nodes[3].last_up = 3;
     ck_assert_int_eq(view_seal(view), TORC_OK);
-    for (size_t i = 0; i < net.count; i++) {
-        start(&net, i, view, 10);
+    for (size_t i = 0; i < net->count; i++) {
+        start(net, i, view, 10);
     }
+    view_release(before);
+    view_release(view);
+}
+
+START_TEST(nodes_with_files_wait_briefly_to_come_up_together)
+{
+    const bool is_late = _i == 1;
+    struct net net;
+    start_with_two_syncing(&net);
     run(&net, 1500);
     ck_assert_int_eq(status_of(&net, 0, 2), NODE_SYNCING);
     net.lazy[3] = is_late;
     run_until_status(&net, 0, 2, NODE_UP, is_late ? 1000 : 200);
     ck_assert_int_eq(status_of(&net, 0, 3), is_late ? NODE_SYNCING : NODE_UP);
-    view_release(before);
-    view_release(view);
+    net_deinit(&net);
+}
+END_TEST
+
+START_TEST(no_node_waits_for_one_that_lacks_slots)
+{
+    struct net net;
+    start_with_two_syncing(&net);
+    run(&net, 500);
+    ck_assert_int_eq(status_of(&net, 0, 2), NODE_SYNCING);
+    net.reports[3].lacks_slots = true;
+    run_until_status(&net, 0, 2, NODE_UP, 200);
+    ck_assert_int_eq(status_of(&net, 0, 3), NODE_SYNCING);
+    ck_assert(view_of(&net, 0)->nodes[3].lacks_slots);
     net_deinit(&net);
 }
 END_TEST
@@ -720,6 +741,7 @@ int main(void)
     tcase_set_timeout(tcase, 120);
     tcase_add_test(tcase, everybody_gets_and_keeps_a_lease);
     tcase_add_loop_test(tcase, nodes_with_files_wait_briefly_to_come_up_together, 0, 2);
+    tcase_add_test(tcase, no_node_waits_for_one_that_lacks_slots);
     tcase_add_test(tcase, a_majority_of_voters_is_enough_for_a_lease_and_less_is_not);
     tcase_add_test(tcase, a_silent_node_goes_down_after_one_lease_and_not_before);
     tcase_add_test(tcase, the_calm_ends_long_before_a_lease_does);
