@@ -207,10 +207,17 @@ def test_the_return_of_a_node_has_all_its_figures(tables, control_program):
 
 @pytest.mark.parametrize("verb, expected", [("pipelines", [3 * [2]]), ("migration", [[2], 3 * [4]]),
                                             ("gigabytes", [[6, 6, 2, 6]]), ("joins", [[1, 1], [1], [1, 1]]),
-                                            ("pins", [[3], [3]]), ("outages", [10 * [2]])])
+                                            ("pins", [[3], [3]])])
 @pytest.mark.long
 def test_a_measurement_has_all_its_figures(tables, verb, expected):
     assert shape(tables(verb)) == expected
+
+
+@pytest.mark.parametrize("outage, rows", [("served", 3), ("peak", 1), ("travels", 1), ("busy", 2),
+                                          ("late", 1), ("evicts", 2)])
+@pytest.mark.long
+def test_an_outage_has_all_its_figures(tables, outage, rows):
+    assert shape(tables("outages", "--only", outage)) == [rows * [2]]
 
 
 @pytest.mark.long
