@@ -3,6 +3,7 @@
 #include "base/consume.h"
 #include "base/error.h"
 #include "base/limits.h"
+#include "node/core/tenancy.h"
 #include "node/memory/deferred_free.h"
 #include "node/requests/execute/rewrite.h"
 #include "node/requests/machine/advance.h"
@@ -68,11 +69,13 @@ static void write_whole(struct reply_writer *writer, size_t argc, const struct b
 }
 
 /* Enters the text of an EXEC or a transaction in the ledger, unless its request has a reservation.
- * A node that cannot evict would refuse a transaction's steps for their own text. */
+ * A node that cannot evict would refuse a transaction's steps for their own text. So would one with
+ * a volatile policy, once it has evicted its last key with an expiry. */
 static void count_text(const struct connection *connection, struct request *request)
 {
     struct node *node = request->worker->node;
-    const unsigned counted = COMMAND_BATCH | (node_may_evict(node) ? COMMAND_TOGETHER : 0);
+    const unsigned counted =
+        COMMAND_BATCH | (node_may_evict_lasting_keys(node) ? COMMAND_TOGETHER : 0);
     if (buf_size(&request->text) >= REQUEST_LARGE && (request->command->flags & counted) != 0 &&
         connection->large.intake.bytes == 0) {
         ledger_adopt(node, &request_edit_rare(request)->intake, ACCOUNT_CLIENT_REQUESTS,

@@ -104,6 +104,18 @@ def test_a_node_that_cannot_evict_commits_values_that_fit_once(new_cluster):
     assert_stored(node, values)
 
 
+def test_a_node_that_runs_out_of_expiring_keys_commits_values_that_fit_once(new_cluster):
+    memory = 128 * MIB
+    node = new_cluster(1, ["--memory", memory, "--eviction", "volatile-lru"])[0]
+    fill(node, numbered("old:", 1200), NOISE[:10_000])
+    with node.raw() as raw:
+        exchange(raw, sets(values_of(0.05 * memory, prefix="expiring:"), "EX", 1000))
+    leave_free(node, memory, 0.04 * memory)
+    values = values_of(0.06 * memory)
+    assert commit(node, sets(values)) == [b"OK"] * len(values)
+    assert_stored(node, values)
+
+
 def test_a_node_that_cannot_evict_refuses_steps_whose_commit_would_not_fit(new_cluster):
     """Only the other node is short of memory, so the queue is admitted."""
     memory = 128 * MIB
