@@ -66,20 +66,32 @@ static int64_t slot_growth(const struct work_memory *work)
     return work->keys == NULL ? 0 : (int64_t)databases_footprint(work->keys) - work->keys_before;
 }
 
+/* What the work holds of its entitlement, apart from what it has stored. */
+static int64_t held_entitled(const struct work_memory *work)
+{
+    return work->is_open ? min_i64(held_by(work), work->entitled) - max_i64(slot_growth(work), 0)
+                         : 0;
+}
+
+/* Replaces the thread's reservation by one for `held` bytes, which exist already. */
+static void reserve_held(struct worker *thread, int64_t held)
+{
+    struct reservation before = thread->headroom.reservation;
+    thread->headroom.reservation = (struct reservation){0};
+    ledger_adopt(thread->node, &thread->headroom.reservation, ACCOUNT_COPIES,
+                 (uint64_t)max_i64(held, 0));
+    ledger_grow(thread->node, before.bytes - before.filled);
+    ledger_release(thread->node, &before);
+}
+
 /* Call it when the copies that the thread has asked for are made. The reservation then has what the
  * work holds of its entitlement, so that others wait for those bytes. */
 static void settle(struct worker *thread)
 {
-    const struct work_memory *work = &thread->headroom.work;
-    struct reservation before = thread->headroom.reservation;
-    const int64_t held =
-        work->is_open ? min_i64(held_by(work), work->entitled) - max_i64(slot_growth(work), 0) : 0;
-    if (before.bytes > before.filled || (int64_t)before.bytes > max_i64(2 * held, 0)) {
-        thread->headroom.reservation = (struct reservation){0};
-        ledger_adopt(thread->node, &thread->headroom.reservation, ACCOUNT_COPIES,
-                     (uint64_t)max_i64(held, 0));
-        ledger_grow(thread->node, before.bytes - before.filled);
-        ledger_release(thread->node, &before);
+    const struct reservation *before = &thread->headroom.reservation;
+    const int64_t held = held_entitled(&thread->headroom.work);
+    if (before->bytes > before->filled || (int64_t)before->bytes > max_i64(2 * held, 0)) {
+        reserve_held(thread, held);
     }
 }
 
@@ -129,6 +141,19 @@ bool headroom_await(struct worker *thread, uint64_t size, uint64_t kept)
 {
     return thread->headroom.refusal == NULL &&
            (!thread->is_helper || await_room(thread, need_for(NEED_IN_TURN, size, kept)));
+}
+
+bool headroom_await_growth(struct worker *helper, int64_t *covered)
+{
+    const int64_t held = held_entitled(&helper->headroom.work);
+    const int64_t step = small_size(helper);
+    if (step == 0 || held < *covered + step) {
+        return true;
+    }
+    *covered = held;
+    reserve_held(helper, held);
+    ledger_measure(helper->node); /* or the held bytes would count as overhead too */
+    return headroom_await(helper, (uint64_t)step, 0);
 }
 
 bool headroom_may_borrow(struct node *node, uint64_t size, uint64_t kept)

@@ -86,6 +86,9 @@ void headroom_open(struct worker *helper, const struct call *call, uint64_t held
 /* Entitles work that names no value to copies of a text of this size. Does nothing on a
  * worker. */
 void headroom_entitle(struct worker *thread, uint64_t size);
+/* For open work that grows over many tasks, each too small to ask for room. Makes room for all that
+ * it holds of its entitlement, once that is well above *covered. False: the work must end. */
+bool headroom_await_growth(struct worker *helper, int64_t *covered) TORC_MUST_USE;
 /* The next so many bytes that the open work allocates have their room in another account. */
 void headroom_exempt(struct worker *helper, uint64_t bytes);
 /* As the check of a meter. False: helper->headroom.refusal is set. */

@@ -38,6 +38,7 @@ struct cross_execution {
     struct time_slice slice;       /* since it was last resumed */
     size_t unasked;                /* bytes allocated since the last check of its memory */
     uint64_t held, largest_read;   /* bytes, from one helper to the next: see core/headroom.h */
+    int64_t covered;               /* see headroom_await_growth */
     struct named_values read;      /* the values that it has read before its first write */
     struct open_function function; /* for FUNCTION STATS; registered only for a function */
     enum stop stop;
@@ -80,7 +81,8 @@ static bool make_room(void *context, size_t size)
         return false;
     }
     self->unasked = 0;
-    return headroom_allow(thread_of(self), METER_MEMORY, size);
+    return headroom_allow(thread_of(self), METER_MEMORY, size) &&
+           headroom_await_growth(thread_of(self), &self->covered);
 }
 
 static void look_for_kill(struct cross_execution *self)

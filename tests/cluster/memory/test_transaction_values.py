@@ -90,6 +90,19 @@ def test_a_full_cache_stays_within_its_limit(new_cluster, nodes, megabytes, part
         assert_within(node, memory)
 
 
+@pytest.mark.peak
+def test_a_full_cache_makes_room_for_the_values_that_a_script_over_slots_keeps(new_cluster):
+    memory = 128 * MIB
+    cluster = new_cluster(1, ["--memory", memory])
+    fill_until_eviction(cluster)
+    values = values_of(0.25 * memory, 20_000)
+    text = "local t = {} for i, key in ipairs(KEYS) do t[i] = redis.call('GET', key) end return #t"
+    with cluster[0].raw(limit=120) as raw:
+        exchange(raw, sets(values))
+        assert raw.command("EVAL", text, len(values), *values) == len(values)
+    assert_within(cluster[0], memory)
+
+
 def leave_free(node, memory, free):
     node.pin_overhead(int(memory - figure(node, "used_memory") - free))
 
