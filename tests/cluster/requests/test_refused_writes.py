@@ -385,6 +385,10 @@ def test_a_tenant_is_charged_what_a_census_then_finds(new_cluster, limit):
         shown = parse_info(node.ask("INFO", "tenants"))[f"tenant_{name}"]
         return int(dict(field.split("=") for field in shown.split(","))["bytes"])
 
+    def steps_of_the_job():
+        shown = parse_info(node.ask("INFO", "jobs"))["job_tenants"]
+        return int(dict(field.split("=") for field in shown.split(","))["calls"])
+
     cluster = new_cluster(1, ["--threads", 1, "--busy-reply-threshold", 1])
     node = cluster[0]
     first_key = key_for(lambda slot: slot == 0, "first")
@@ -397,9 +401,11 @@ def test_a_tenant_is_charged_what_a_census_then_finds(new_cluster, limit):
         wait_until(lambda: "BUSY" in str(node.ask("GET", first_key)))
         ok(node, "TORC.TENANT", "SET", "witness", "PREFIX", "first")
         run_both(tables)
+        # A thread posts its latest charges at the next step of its job: see docs/tenants.md.
+        steps = steps_of_the_job()
+        wait_until(lambda: steps_of_the_job() > steps)
         charged = size_of("jobs")
         assert size_of("witness") == 0 and abs(charged - before) > before / 20
         ok(node, "SCRIPT", "KILL")
         wait_until(lambda: size_of("witness") > 0)
-    # A thread posts its latest charges at its next tick.
     assert charged == pytest.approx(size_of("jobs"), rel=0.01)
