@@ -69,6 +69,11 @@ def stalled_export(node):
         yield raw
 
 
+def clock_ms(raw):
+    seconds, microseconds = ask(raw, "TIME")
+    return int(seconds) * 1000 + int(microseconds) // 1000
+
+
 def assert_all_freed(nodes):
     wait_until(lambda: not any(node.client().info("memory")["memory_reserved"] for node in nodes))
 
@@ -244,6 +249,9 @@ def test_reading_what_has_expired_of_a_large_value_ends_no_export(new_cluster, c
             ask(raw, *(("HSET", key, i, bytes(20000)) for i in range(1000)))
         ask(raw, f"SETRANGE {whole} 20000000 x", "RPUSH names a", "DEBUG SET-ACTIVE-EXPIRE 0",
             f"HPEXPIRE {fields} 1 FIELDS 2 1 2", f"HPEXPIRE {written} 1 FIELDS 1 1", f"PEXPIRE {whole} 1")
+        # An export can begin within a millisecond, and a value lives through the one of its expiry.
+        expired_ms = clock_ms(raw) + 1
+        wait_until(lambda: clock_ms(raw) > expired_ms)
         with stalled_export(node) as export:
             ask(raw, "DEBUG SET-ACTIVE-EXPIRE 1")
             assert ask(raw, f"HMGET {fields} 1 3") == [None, bytes(20000)]
