@@ -25,6 +25,7 @@ import counters  # noqa: E402, F401
 import netns  # noqa: E402
 import recovery  # noqa: E402, F401
 import slow_disks  # noqa: E402, F401
+import thinned_containers  # noqa: E402, F401
 import torc_cluster  # noqa: E402
 
 VALKEY, REDIS = "valkey 9.1", "redis 8.8"

@@ -185,6 +185,7 @@ def test_one_node_is_compared_also_with_a_peer_that_lacks_a_command(tables, cont
     ("latency", [], [10 * [4]]),
     ("values", ["--only", "32 000"], 3 * [[4]]),
     ("full", ["--only", "Zipf"], 5 * [[2]]),
+    ("capacity", ["--only", "full", "Twitter", "hashes"], [[2], 3 * [2], [2]]),
     ("pauses", [], [8 * [2], [2], [1]]),
     ("quiet", ["--only", "50 exp", "DBSIZE", "SCAN", "KEY"], [[2], 5 * [2], 5 * [2]]),
     ("persistence", [], [13 * [2]]),
