@@ -25,6 +25,7 @@
 #include "node/os/transport.h"
 #include "node/resp/request_parser.h"
 #include "node/store/eviction/evictor.h"
+#include "node/store/keys/compact.h"
 
 #include <ev.h>
 #include <pthread.h>
@@ -343,7 +344,7 @@ struct worker {
     struct evictor write_evictor; /* for writes to the slots of a full node: see replica_room.h */
     struct compression_thread *compression; /* see value_notes.h */
     unsigned compact_slot;                  /* where compaction goes on */
-    uint64_t compact_cursor;
+    struct compact_cursor compact_cursor;
     int64_t compact_ahead; /* bytes that compaction has passed before evictions paid for them */
     int64_t primary_after_eviction; /* what the last write that evicted aimed at; 0 = none has */
     uint64_t accept_paused_until_ms;

@@ -4,10 +4,9 @@
 #include "node/memory/memory.h"
 #include "node/os/allocator.h"
 #include "node/os/clock.h"
-#include "node/store/keys/databases.h"
+#include "node/store/keys/compact.h"
 #include "node/store/keys/observer.h"
 #include "node/store/table/full_pages.h"
-#include "node/store/table/table.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -34,61 +33,56 @@ static bool is_compacting(const struct worker *worker)
     return atomic_load_explicit(&worker->compacting, memory_order_acquire);
 }
 
-/* About the bytes of the keys between two cursors. An `end` of 0 is the keyspace's end. */
-static uint64_t bytes_between(const struct keyspace *keys, uint64_t begin, uint64_t end)
+/* Slot lock held. */
+static struct compact_step compact_in_slot(struct worker *worker, struct slot *slot)
 {
-    const double all = (double)TABLE_CURSOR_MAX + 1;
-    return (uint64_t)((double)keyspace_memory(keys) *
-                      ((end == 0 ? all : (double)end) - (double)begin) / all);
-}
-
-/* Returns the bytes that it has passed. Slot lock held. */
-static uint64_t compact_in_slot(struct worker *worker, struct slot *slot)
-{
-    struct node *node = worker->node;
-    uint64_t place;
     /* The loader compacts its own slots, and knows when the limit leaves room for that. */
-    struct keyspace *keys = slot->copy.is_loading
-                                ? NULL
-                                : databases_at(slot_keys(slot), worker->compact_cursor, &place);
-    if (keys == NULL) {
-        worker->compact_cursor = 0;
-        return 0;
+    if (slot->copy.is_loading) {
+        return (struct compact_step){0};
     }
-    size_t moved = 0;
-    const bool only_tables = atomic_load_explicit(&node->compact_tables, memory_order_relaxed);
-    const uint64_t next = keyspace_compact(keys, place, only_tables ? NULL : &moved,
-                                           node->compaction_watch.full_pages);
-    worker->compact_cursor = databases_cursor(keys, next);
-    stat_add(&worker->stats.compacted, moved);
-    return bytes_between(keys, place, next);
+    const struct node *node = worker->node;
+    const struct compact_options options = {
+        .only_tables = atomic_load_explicit(&node->compact_tables, memory_order_relaxed),
+        .full_pages = node->compaction_watch.full_pages};
+    return databases_compact(slot_keys(slot), &worker->compact_cursor, options);
 }
 
-/* Moves keys out of sparse pages, among about a thousand keys. Returns the bytes of those. */
-static uint64_t step(struct worker *worker)
+static void go_to_next_slot(struct worker *worker)
 {
-    struct node *node = worker->node;
-    assert(worker->compact_slot < SLOT_COUNT);
-    if (worker->compact_slot == worker->index && worker->compact_cursor == 0) {
-        allocator_flush_thread();
-    }
-    struct slot *slot = &node->slots[worker->compact_slot];
-    uint64_t bytes = 0;
-    if (slot_try_lock(slot)) {
-        bytes = compact_in_slot(worker, slot);
-        slot_unlock(slot);
-    } else {
-        worker->compact_cursor = 0; /* skip a busy slot */
-    }
-    if (worker->compact_cursor == 0) {
-        worker->compact_slot += node->worker_count;
-    }
+    worker->compact_cursor = (struct compact_cursor){0};
+    worker->compact_slot += worker->node->worker_count;
     if (worker->compact_slot >= SLOT_COUNT) {
         worker->compact_slot = worker->index;
         worker->compact_ahead = 0;
         atomic_store_explicit(&worker->compacting, false, memory_order_release);
     }
-    return bytes;
+}
+
+/* Moves keys out of sparse pages, among about a thousand keys. Sets *passed to the bytes of those.
+ * False: the slot is locked just now, so try again later. */
+static bool step(struct worker *worker, uint64_t *passed)
+{
+    assert(worker->compact_slot < SLOT_COUNT);
+    const bool has_begun = worker->compact_cursor.keys != 0 || worker->compact_cursor.is_inside;
+    if (worker->compact_slot == worker->index && !has_begun) {
+        allocator_flush_thread();
+    }
+    struct slot *slot = &worker->node->slots[worker->compact_slot];
+    struct compact_step done = {0};
+    if (slot_try_lock(slot)) {
+        done = compact_in_slot(worker, slot);
+        slot_unlock(slot);
+    } else if (has_begun && !slot_is_busy(slot)) {
+        /* A large slot takes thousands of steps. If each could skip it, none would reach its end.
+         */
+        return false;
+    }
+    stat_add(&worker->stats.compacted, done.moved);
+    if (!done.goes_on) {
+        go_to_next_slot(worker);
+    }
+    *passed = done.passed_bytes;
+    return true;
 }
 
 void compaction_follow_eviction(struct worker *worker, uint64_t bytes)
@@ -101,10 +95,11 @@ void compaction_follow_eviction(struct worker *worker, uint64_t bytes)
     worker->compact_ahead -=
         (int64_t)bytes * (memory_is_beyond_limit(node) ? PACE_BEYOND_LIMIT : PACE);
     if (worker->compact_ahead < 0) {
-        const int64_t passed = (int64_t)step(worker);
+        uint64_t passed = 0;
+        (void)step(worker, &passed);
         /* What one step cannot catch up on is left to the ticks. */
-        worker->compact_ahead =
-            worker->compact_ahead + passed > 0 ? worker->compact_ahead + passed : 0;
+        const int64_t ahead = worker->compact_ahead + (int64_t)passed;
+        worker->compact_ahead = ahead > 0 ? ahead : 0;
     }
 }
 
@@ -112,9 +107,9 @@ void compaction_tick(struct worker *worker, uint64_t now_ms, uint64_t deadline_u
 {
     (void)now_ms;
     struct node *node = worker->node;
-    for (bool has_time = true; has_time && is_compacting(worker);
-         has_time = clock_monotonic_us() < deadline_us) {
-        (void)step(worker);
+    for (bool goes_on = true; goes_on && is_compacting(worker);) {
+        uint64_t passed;
+        goes_on = step(worker, &passed) && clock_monotonic_us() < deadline_us;
     }
     /* Moved values touch new pages, while their old pages stay resident until a purge. Measuring
      * purges above the ceiling, and the next look at the process would be too late for that. */

@@ -342,14 +342,6 @@ void keyspace_savepoint_end(struct keyspace *keys);
 /* Bytes that the journal uses; part of store_memory. */
 size_t keyspace_journal_memory(const struct keyspace *keys);
 
-/* Moves keys out of nearly empty pages. Looks at about a thousand keys, from a cursor on (as
- * above), and adds to *moved how many it has moved; NULL: it moves only their table. Returns the
- * next cursor; 0 = done. Does nothing if the allocator cannot say how full its pages are.
- * `full_pages`: see table/full_pages.h; or NULL. */
-struct full_pages;
-uint64_t keyspace_compact(struct keyspace *keys, uint64_t cursor, size_t *moved,
-                          struct full_pages *full_pages);
-
 /*
  * The format for DUMP, RESTORE, slot transfer and snapshots: the value, without key and expiry,
  * with a version and a checksum. Source: docs/internals/protocol.md.

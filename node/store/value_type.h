@@ -12,6 +12,7 @@
 #include "node/store/store.h"
 
 struct compaction;
+struct container_cursor;
 struct digest_part;
 struct note;
 struct rdb_format;
@@ -26,9 +27,11 @@ struct container_type {
     void *(*clone)(const void *outside);
     /* See freeing.h. */
     bool (*free_some)(void *outside, struct freeing *freeing);
-    /* Moves its blocks out of sparse pages, and returns where it is now. NULL: its blocks
-     * stay. Most of them are large, and share their pages with few others. */
-    void *(*compact)(void *outside, struct compaction *compaction);
+    /* Moves the next few blocks out of sparse pages, at most about a thousand, and advances the
+     * cursor. False: no more are left. All calls together reach every block except `outside`
+     * itself, which the caller moves: so only the object may point to that one. */
+    bool (*compact_next)(void *outside, struct container_cursor *cursor,
+                         struct compaction *compaction);
 };
 
 /* For a type whose fields can expire one by one. A type without `scan` needs only next_ms. */

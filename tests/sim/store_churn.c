@@ -8,6 +8,7 @@
  */
 #include "base/limits.h"
 #include "base/prng.h"
+#include "node/store/keys/compact.h"
 #include "node/store/store.h"
 
 #include <stdint.h>
@@ -123,10 +124,12 @@ static void compact_all(struct churn *churn)
         for (unsigned slot = store_next_filled(churn->store, 0); slot < SLOT_COUNT;
              slot = store_next_filled(churn->store, slot + 1)) {
             struct keyspace *keys = store_keyspace(churn->store, (uint16_t)slot);
-            uint64_t cursor = 0;
+            struct compact_cursor cursor = {0};
+            struct compact_step step;
             do {
-                cursor = keyspace_compact(keys, cursor, &moved, NULL);
-            } while (cursor != 0);
+                step = databases_compact(keys, &cursor, (struct compact_options){0});
+                moved += step.moved;
+            } while (step.goes_on);
         }
     } while (moved > churn->count / 50);
 }

@@ -9,6 +9,7 @@
 #include "node/persistence/files/load_eviction.h"
 #include "node/persistence/files/load_lanes.h"
 #include "node/replicas/copy_adapter.h"
+#include "node/store/keys/compact.h"
 #include "node/store/keys/databases.h"
 #include "replication/copy_disk.h"
 
@@ -168,16 +169,15 @@ static void free_deleted(const struct load *load)
 /* A key that moves may begin a new page, so the old pages must go back as the keys move. */
 static void compact_keys(struct load *load, struct keyspace *all)
 {
-    for (struct keyspace *keys = all; keys != NULL; keys = keyspace_next(keys)) {
-        uint64_t cursor = 0;
-        for (bool goes_on = keyspace_count(keys) > 0; goes_on; goes_on = cursor != 0) {
-            size_t moved = 0;
-            cursor = keyspace_compact(keys, cursor, &moved, NULL);
-            load->grown += moved * (keyspace_memory(keys) / keyspace_count(keys));
-            if ((int64_t)load->grown >= watermark_of(load, WATERMARK_LIMIT) / MEASURE_SHARE) {
-                load->grown = 0;
-                allocator_purge_fully();
-            }
+    struct compact_cursor cursor = {0};
+    for (bool goes_on = all != NULL; goes_on;) {
+        const struct compact_step step =
+            databases_compact(all, &cursor, (struct compact_options){0});
+        goes_on = step.goes_on;
+        load->grown += step.moved_bytes;
+        if ((int64_t)load->grown >= watermark_of(load, WATERMARK_LIMIT) / MEASURE_SHARE) {
+            load->grown = 0;
+            allocator_purge_fully();
         }
     }
 }

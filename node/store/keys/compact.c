@@ -1,56 +1,123 @@
-/*
- * Moving a keyspace's objects and tables out of pages that are nearly empty, with what its hashes,
- * sets and sorted sets keep outside of their objects: one block that stays keeps its whole page.
- * The members of containers that are too large for one step stay where they are.
- */
+#include "node/store/keys/compact.h"
+
+#include "base/min_max.h"
+#include "node/store/keys/databases.h"
 #include "node/store/keys/keyspace.h"
 #include "node/store/table/compaction.h"
 #include "node/store/value_type.h"
 
-/* Limits for the containers of one step: about a millisecond. A container that is in full pages
- * costs little, so the next round gets further. */
-#define MEMBERS_SEEN_MAX 16384
-#define MEMBERS_MOVED_MAX 4096
+/* The work for the containers of one step: enough to move a thousand small blocks. */
+#define CONTAINERS_BUDGET 4096
+/* A step that uses it up has passed about so many bytes, or more. */
+#define CONTAINERS_BYTES (CONTAINERS_BUDGET * 32)
 
-/* Returns how many containers have moved, wholly or in part. */
-static size_t compact_containers(struct keyspace *keys, const struct segment *segment)
+static uint64_t place_of(const struct object *object)
+{
+    return table_cursor(key_hash(object_key(object)));
+}
+
+/* The index of the key at that place. If that key has gone: the index of the keys behind it, and
+ * *inside is zeroed for them. */
+static size_t find_again(const struct segment *segment, uint64_t place,
+                         struct container_cursor *inside)
 {
     const uint64_t *entries = segment_entries(segment);
-    size_t seen = 0, moved = 0, count = 0;
-    for (size_t at = 0;
-         at < segment->capacity && seen < MEMBERS_SEEN_MAX && moved < MEMBERS_MOVED_MAX; at++) {
+    const uint64_t tag = tag_at_depth(segment->depth, place << TABLE_CURSOR_SHIFT);
+    size_t at = 0;
+    for (; at < segment->capacity && entry_tag(entries[at]) <= tag; at++) {
+        if (entries[at] != 0 && entry_tag(entries[at]) == tag &&
+            place_of(entry_object(entries[at])) == place &&
+            object_is_outside(entry_object(entries[at]))) {
+            return at;
+        }
+    }
+    *inside = (struct container_cursor){0};
+    return at;
+}
+
+/* True while a part of the container is left. */
+static bool compact_container(struct object *object, struct container_cursor *inside,
+                              struct compaction *compaction)
+{
+    void *outside = compaction_move_if_sparse(compaction, object_outside(object));
+    object_set_outside(object, outside);
+    while (value_type_of(object)->container->compact_next(outside, inside, compaction)) {
+        if (compaction->budget == 0) {
+            return true;
+        }
+    }
+    *inside = (struct container_cursor){0};
+    return false;
+}
+
+/* Goes on with the containers from that index on. Returns the key at which the budget has ended;
+ * NULL if all are done. */
+static const struct object *compact_containers(const struct segment *segment, size_t at,
+                                               struct container_cursor *inside,
+                                               struct compaction *compaction, size_t *moved)
+{
+    const uint64_t *entries = segment_entries(segment);
+    compaction->budget = CONTAINERS_BUDGET;
+    for (; at < segment->capacity; at++) {
         segment_prefetch_ahead(segment, at);
         struct object *object = entries[at] == 0 ? NULL : entry_object(entries[at]);
         if (object == NULL || !object_is_outside(object)) {
             continue;
         }
-        const struct value_type *type = value_type_of(object);
-        if (type->container->compact == NULL || type->count(object) > SEGMENT_COUNT_MAX) {
-            continue;
+        const size_t before = compaction->moved;
+        const bool is_left =
+            compaction->budget == 0 || compact_container(object, inside, compaction);
+        *moved += compaction->moved > before;
+        if (is_left) {
+            return object;
         }
-        struct compaction inside = {0};
-        object_set_outside(object, type->container->compact(object_outside(object), &inside));
-        keyspace_account(keys, inside.delta);
-        seen += type->count(object);
-        moved += inside.moved;
-        count += inside.moved > 0;
     }
-    return count;
+    return NULL;
 }
 
-uint64_t keyspace_compact(struct keyspace *keys, uint64_t cursor, size_t *moved,
-                          struct full_pages *full_pages)
+/* About the bytes of the keys between two places. */
+static uint64_t bytes_between(const struct keyspace *keys, uint64_t begin, uint64_t end)
 {
-    uint64_t hash = cursor << TABLE_CURSOR_SHIFT;
-    struct segment *segment = table_segment(&keys->table, hash);
-    struct compaction compaction = {.full_pages = full_pages};
-    compaction_move_entries(&compaction, segment);
-    if (moved != NULL) {
-        compaction.moved = 0; /* only keys count */
-        compaction_move_objects(&compaction, segment);
-        *moved +=
-            compaction.moved + (keyspace_had_outside(keys) ? compact_containers(keys, segment) : 0);
+    const double share = end > begin ? (double)(end - begin) / (double)(TABLE_CURSOR_MAX + 1) : 0;
+    return (uint64_t)((double)keyspace_memory(keys) * share);
+}
+
+struct compact_step databases_compact(struct keyspace *all, struct compact_cursor *cursor,
+                                      struct compact_options options)
+{
+    struct compact_step step = {0};
+    uint64_t place;
+    struct keyspace *keys = databases_at(all, cursor->keys, &place);
+    if (keys == NULL) {
+        *cursor = (struct compact_cursor){0};
+        return step;
     }
-    keyspace_account(keys, compaction.delta);
-    return table_cursor(segment_end_hash(segment, hash));
+    const uint64_t hash = place << TABLE_CURSOR_SHIFT;
+    struct compaction compaction = {.full_pages = options.full_pages};
+    struct segment *segment = cursor->is_inside
+                                  ? table_segment(&keys->table, hash)
+                                  : compaction_move_segment(&compaction, &keys->table, hash);
+    if (!options.only_tables && !cursor->is_inside) {
+        compaction.moved = 0; /* tables do not count */
+        compaction_move_objects(&compaction, segment);
+        step.moved = compaction.moved;
+    }
+    const struct object *unfinished = NULL;
+    if (!options.only_tables && keyspace_had_outside(keys)) {
+        const size_t at = cursor->is_inside ? find_again(segment, place, &cursor->inside) : 0;
+        unfinished = compact_containers(segment, at, &cursor->inside, &compaction, &step.moved);
+    }
+    if (unfinished != NULL) {
+        const uint64_t end = place_of(unfinished);
+        step.passed_bytes = max_u64(bytes_between(keys, place, end), CONTAINERS_BYTES);
+        cursor->keys = (uint64_t)keyspace_number(keys) << DATABASE_SHIFT | end;
+        cursor->is_inside = true;
+    } else {
+        const uint64_t end = table_cursor(segment_end_hash(segment, hash));
+        step.passed_bytes = bytes_between(keys, place, end == 0 ? TABLE_CURSOR_MAX + 1 : end);
+        *cursor = (struct compact_cursor){.keys = databases_cursor(keys, end)};
+    }
+    step.goes_on = cursor->is_inside || cursor->keys != 0;
+    step.moved_bytes = compaction.moved_bytes;
+    return step;
 }

@@ -2,48 +2,93 @@
 
 #include "node/store/allocate.h"
 #include "node/store/table/full_pages.h"
-#include "node/store/table/segment.h"
 #include "node/store/table/sparse.h"
+#include "node/store/table/table.h"
+
+/* Moving a block is so much work, and one more for each MOVE_BYTES of its size. */
+#define MOVE_WORK 3
+#define MOVE_BYTES 512
+
+static bool is_in_full_page(const struct compaction *compaction, const void *block)
+{
+    return compaction->full_pages != NULL && full_pages_contain(compaction->full_pages, block);
+}
+
+/* As sparse_blocks, and remembers the pages that are full. */
+static uint32_t find_sparse(struct compaction *compaction, void *const *blocks, unsigned count)
+{
+    compaction_spend(compaction, count);
+    const uint32_t sparse = sparse_blocks(blocks, count);
+    for (unsigned i = 0; i < count; i++) {
+        if ((sparse >> i & 1) != 0) {
+            __builtin_prefetch(blocks[i]);
+        } else if (compaction->full_pages != NULL) {
+            full_pages_add(compaction->full_pages, blocks[i]);
+        }
+    }
+    return sparse;
+}
+
+bool compaction_is_sparse(struct compaction *compaction, void *block)
+{
+    if (block == NULL || is_in_full_page(compaction, block)) {
+        compaction_spend(compaction, 1);
+        return false;
+    }
+    return find_sparse(compaction, &block, 1) != 0;
+}
 
 void *compaction_move(struct compaction *compaction, void *block)
 {
-    const size_t before = store_allocated_size(block);
+    const size_t size = store_allocated_size(block);
+    compaction_spend(compaction, MOVE_WORK + size / MOVE_BYTES);
     void *moved = sparse_move(block);
     if (moved == NULL) {
         return block;
     }
     compaction->moved++;
-    compaction->delta += (int64_t)store_allocated_size(moved) - (int64_t)before;
+    compaction->moved_bytes += size;
     return moved;
 }
 
 void *compaction_move_if_sparse(struct compaction *compaction, void *block)
 {
-    return sparse_blocks(&block, 1) != 0 ? compaction_move(compaction, block) : block;
+    return compaction_is_sparse(compaction, block) ? compaction_move(compaction, block) : block;
 }
 
-void compaction_move_entries(struct compaction *compaction, struct segment *segment)
+/* ---- tables. A prefetch may look at `directory` and `entries` without the lock. ---- */
+
+static void move_directory(struct compaction *compaction, struct table *table)
 {
-    void *entries = segment_entries(segment);
-    if (entries != NULL) {
-        /* A prefetch may look at it without the lock. */
-        atomic_store_explicit(&segment->entries, compaction_move_if_sparse(compaction, entries),
-                              memory_order_relaxed);
+    struct directory *directory = compaction_move_if_sparse(compaction, table_directory(table));
+    directory_relocate(directory);
+    atomic_store_explicit(&table->directory, directory, memory_order_relaxed);
+}
+
+struct segment *compaction_move_segment(struct compaction *compaction, struct table *table,
+                                        uint64_t hash)
+{
+    struct segment *segment = table_segment(table, hash);
+    if (table_directory(table) != NULL) {
+        if (segment_first_hash(segment, hash) == 0) {
+            move_directory(compaction, table);
+        }
+        if (compaction_is_sparse(compaction, segment)) {
+            segment = compaction_move(compaction, segment);
+            directory_place(table_directory(table), segment, hash);
+        }
     }
+    atomic_store_explicit(&segment->entries,
+                          compaction_move_if_sparse(compaction, segment_entries(segment)),
+                          memory_order_relaxed);
+    return segment;
 }
 
 /* Moves the sparse ones of some objects, whose entries are at those places. */
 static void move_some(struct compaction *compaction, uint64_t *entries, const size_t *places,
                       void *const *objects, unsigned count)
 {
-    const uint32_t sparse = sparse_blocks(objects, count);
-    for (unsigned i = 0; i < count; i++) {
-        if ((sparse >> i & 1) != 0) {
-            __builtin_prefetch(objects[i]);
-        } else if (compaction->full_pages != NULL) {
-            full_pages_add(compaction->full_pages, objects[i]);
-        }
-    }
+    const uint32_t sparse = find_sparse(compaction, objects, count);
     for (uint32_t left = sparse; left != 0; left &= left - 1) {
         const unsigned i = (unsigned)__builtin_ctz(left);
         uint64_t *entry = &entries[places[i]];
@@ -56,13 +101,12 @@ static void move_some(struct compaction *compaction, uint64_t *entries, const si
 void compaction_move_objects(struct compaction *compaction, struct segment *segment)
 {
     uint64_t *entries = segment_entries(segment);
-    const struct full_pages *full_pages = compaction->full_pages;
     size_t places[SPARSE_BLOCKS_MAX];
     void *objects[SPARSE_BLOCKS_MAX];
     unsigned count = 0;
+    compaction_spend(compaction, segment->count / 8); /* also for those in full pages */
     for (size_t at = 0; at < segment->capacity; at++) {
-        if (entries[at] == 0 ||
-            (full_pages != NULL && full_pages_contain(full_pages, entry_object(entries[at])))) {
+        if (entries[at] == 0 || is_in_full_page(compaction, entry_object(entries[at]))) {
             continue;
         }
         places[count] = at;

@@ -32,6 +32,11 @@ static void copy_segments(struct directory *to, const struct directory *from)
     }
 }
 
+void directory_relocate(struct directory *directory)
+{
+    directory->soonest = (uint64_t *)(void *)(directory->slots + slot_count(directory));
+}
+
 struct directory *directory_create(unsigned depth, const struct directory *from)
 {
     assert(depth >= 1);
@@ -44,7 +49,7 @@ struct directory *directory_create(unsigned depth, const struct directory *from)
         return NULL;
     }
     *directory = (struct directory){.depth = (uint8_t)depth};
-    directory->soonest = (uint64_t *)(void *)(directory->slots + slots);
+    directory_relocate(directory);
     for (size_t i = 0; i < 2 * slots; i++) {
         directory->soonest[i] = EXPIRY_NONE;
     }

@@ -48,7 +48,8 @@ static inline size_t directory_first_slot(const struct directory *directory,
 /* Creates a directory of that depth with the segments of `from`, which does not change; with `from`
  * NULL it has no segments. No segment may be deeper than `depth`. NULL if there is no memory. */
 struct directory *directory_create(unsigned depth, const struct directory *from);
-void directory_destroy(struct directory *directory); /* frees the directory, not the segments */
+void directory_destroy(struct directory *directory);  /* frees the directory, not the segments */
+void directory_relocate(struct directory *directory); /* call it after the block has moved */
 /* Puts the segment into all its slots, and its hint into the tree. */
 void directory_place(struct directory *directory, struct segment *segment, uint64_t hash);
 /* Copies the segment's expiry hint to the tree. */

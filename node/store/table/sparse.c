@@ -56,6 +56,7 @@ void *sparse_move(void *block)
     if (moved == NULL) {
         return NULL;
     }
+    assert(store_allocated_size(moved) == size);
     memcpy(moved, block, size);
     dallocx(block, PAST_THE_CACHE);
     return moved;

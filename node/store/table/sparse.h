@@ -14,7 +14,8 @@
 bool sparse_is_known(void);
 /* Bit i: blocks[i] should be moved. */
 uint32_t sparse_blocks(void *const *blocks, unsigned count);
-/* Moves a block to where the allocator's pages are fullest. NULL: it stays where it is. */
+/* Moves a block to where the allocator's pages are fullest. It has the same allocated size there.
+ * NULL: it stays where it is. */
 void *sparse_move(void *block);
 
 #endif

@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "base/limits.h"
 #include "node/store/allocate.h"
+#include "node/store/container_cursor.h"
 #include "node/store/keys/dump_value.h"
 #include "node/store/table/compaction.h"
 #include "node/store/value_type.h"
@@ -282,19 +283,16 @@ static bool outside_free_some(void *outside, struct freeing *freeing)
     return members_free_some(outside, freeing);
 }
 
-static void *outside_compact(void *outside, struct compaction *compaction)
+/* One segment. The cursor's position is a hash. */
+static bool outside_compact_next(void *outside, struct container_cursor *cursor,
+                                 struct compaction *compaction)
 {
-    struct members *members = compaction_move_if_sparse(compaction, outside);
-    const int64_t before = compaction->delta;
-    uint64_t hash = 0;
-    do {
-        struct segment *segment = table_segment(&members->table, hash);
-        compaction_move_entries(compaction, segment);
-        compaction_move_objects(compaction, segment);
-        hash = segment_end_hash(segment, hash);
-    } while (hash != 0);
-    members->table.memory += (uint64_t)(compaction->delta - before);
-    return members;
+    struct members *members = outside;
+    struct segment *segment =
+        compaction_move_segment(compaction, &members->table, cursor->position);
+    compaction_move_objects(compaction, segment);
+    cursor->position = segment_end_hash(segment, cursor->position);
+    return cursor->position != 0;
 }
 
 const struct container_type members_container = {
@@ -302,5 +300,5 @@ const struct container_type members_container = {
     .largest = outside_largest,
     .clone = outside_clone,
     .free_some = outside_free_some,
-    .compact = outside_compact,
+    .compact_next = outside_compact_next,
 };

@@ -1,10 +1,7 @@
-/* Moving keys together. */
+/* Moving keys together. For containers see test_compact_containers.c. */
+#include "node/store/keys/compact.h"
 #include "node/store/table/full_pages.h"
-#include "node/store/types/hash/hash.h"
-#include "node/store/types/small.h"
-#include "node/store/types/zset/zset.h"
 #include "tests/unit/store/all_sparse.h"
-#include "tests/unit/store/shortcuts.h"
 #include "tests/unit/store/support.h"
 
 #include <stdlib.h>
@@ -28,10 +25,12 @@ static void teardown(void)
 static size_t compact_all(void)
 {
     size_t moved = 0;
-    uint64_t cursor = 0;
+    struct compact_cursor cursor = {0};
+    struct compact_step step;
     do {
-        cursor = keyspace_compact(keys, cursor, &moved, full_pages);
-    } while (cursor != 0);
+        step = databases_compact(keys, &cursor, (struct compact_options){.full_pages = full_pages});
+        moved += step.moved;
+    } while (step.goes_on);
     return moved;
 }
 
@@ -50,7 +49,7 @@ START_TEST(everything_moves_and_nothing_is_lost)
     moves_fail = false;
     ck_assert_uint_eq(compact_all(), count);
     ck_assert_uint_eq(keyspace_count(keys), count);
-    ck_assert_uint_le(keyspace_memory(keys), memory + memory / 16);
+    ck_assert_uint_eq(keyspace_memory(keys), memory);
     for (unsigned i = 0; i < count; i++) {
         const struct object *object = find_number(keys, i);
         require(object != NULL);
@@ -82,43 +81,6 @@ START_TEST(a_page_that_was_full_is_passed_over_until_the_next_round)
 }
 END_TEST
 
-#define LONG_TEXT "a text that is too long for the small form of a hash, or of a sorted set"
-
-static struct bytes member_name(char text[100], unsigned number)
-{
-    return (struct bytes){text, (size_t)snprintf(text, 100, LONG_TEXT " %u", number)};
-}
-
-/* Every document of a search index is such a hash. */
-START_TEST(the_members_of_large_containers_move)
-{
-    const unsigned counts[] = {1, 33, 1000};
-    const struct bytes hash = bytes_of("hash"), zset = bytes_of("zset");
-    char text[100];
-    for (unsigned i = 0; i < counts[_i]; i++) {
-        bool added;
-        const struct zset_entry entry = {.member = member_name(text, i), .score = i};
-        require(keyspace_hash_set(keys, hash, key_hash(hash), entry.member, entry.member, &added,
-                                  NULL) == 0);
-        require(keyspace_zset_add(keys, zset, key_hash(zset),
-                                  &(struct zset_change){.entries = &entry, .count = 1}, NULL) == 0);
-    }
-    const uint64_t digests[] = {object_digest(find_text(keys, "hash"), 0),
-                                object_digest(find_text(keys, "zset"), 0)};
-    ck_assert_uint_eq(compact_all(), 2 + 2); /* the keys, and their containers */
-    ck_assert_uint_eq(object_digest(find_text(keys, "hash"), 0), digests[0]);
-    ck_assert_uint_eq(object_digest(find_text(keys, "zset"), 0), digests[1]);
-    for (unsigned i = 0; i < counts[_i]; i++) {
-        size_t rank;
-        double score;
-        require(members_find(large_members(find_text(keys, "hash")), member_name(text, i)) != NULL);
-        require(zset_rank(find_text(keys, "zset"), member_name(text, i), &rank, &score));
-        require(rank == i);
-    }
-    ck_assert(memory_adds_up(keys));
-}
-END_TEST
-
 int main(void)
 {
     Suite *suite = suite_create("compact");
@@ -126,7 +88,6 @@ int main(void)
     tcase_add_checked_fixture(tests, setup, teardown);
     tcase_set_timeout(tests, 100);
     tcase_add_loop_test(tests, everything_moves_and_nothing_is_lost, 0, 6);
-    tcase_add_loop_test(tests, the_members_of_large_containers_move, 0, 3);
     tcase_add_test(tests, a_page_that_was_full_is_passed_over_until_the_next_round);
     suite_add_tcase(suite, tests);
     return run_suite(suite);

@@ -28,6 +28,7 @@ START_TEST(every_type_has_all_its_functions)
     if (container != NULL) {
         ck_assert(container->memory != NULL && container->largest != NULL);
         ck_assert(container->clone != NULL && container->free_some != NULL);
+        ck_assert(container->compact_next != NULL);
     }
 }
 END_TEST

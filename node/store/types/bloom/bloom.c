@@ -1,5 +1,6 @@
 #include "node/store/types/bloom/bloom.h"
 
+#include "node/store/container_cursor.h"
 #include "node/store/keys/digest.h"
 #include "node/store/keys/dump_value.h"
 #include "node/store/keys/journal.h"
@@ -317,13 +318,25 @@ static bool free_some(void *outside, struct freeing *freeing)
     return filter_free_some(outside, freeing);
 }
 
+static bool compact_next(void *outside, struct container_cursor *cursor,
+                         struct compaction *compaction)
+{
+    return filter_compact(outside, cursor->position++, compaction);
+}
+
+static const struct container_type container = {
+    .memory = memory,
+    .largest = memory,
+    .clone = clone_filter,
+    .free_some = free_some,
+    .compact_next = compact_next,
+};
+
 const struct value_type bloom_value_type = {
     .name = "MBbloom--",
     .encoding_name = encoding_name,
     .count = count_bytes,
-    .container =
-        &(const struct container_type){
-            .memory = memory, .largest = memory, .clone = clone_filter, .free_some = free_some},
+    .container = &container,
     .format = {bloom_dump, bloom_restore, bloom_piece, bloom_add_piece},
     .support = {3, "Bloom filters"},
     .piece_effects = &piece_effects,

@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "node/store/freeing.h"
+#include "node/store/table/compaction.h"
 
 #include <assert.h>
 #include <math.h>
@@ -161,6 +162,19 @@ int filter_append(struct filter *filter, struct bytes bytes)
         filter->present += size;
     }
     return TORC_OK;
+}
+
+bool filter_compact(struct filter *filter, size_t page, struct compaction *compaction)
+{
+    if (page == 0) {
+        filter->layers = compaction_move_if_sparse(compaction, filter->layers);
+        filter->pages = compaction_move_if_sparse(compaction, filter->pages);
+    }
+    if (page >= pages_for(filter->present)) {
+        return false;
+    }
+    filter->pages[page] = compaction_move_if_sparse(compaction, filter->pages[page]);
+    return page + 1 < pages_for(filter->present);
 }
 
 int filter_create(struct filter_shape shape, uint64_t items, struct filter **out)

@@ -29,6 +29,7 @@
 #define FILTER_EXPANSION_MAX 32768 /* as in Redis */
 #define FILTER_PAGE_SIZE (64u * 1024)
 
+struct compaction;
 struct freeing;
 
 struct filter_shape {
@@ -76,6 +77,9 @@ int filter_create(struct filter_shape shape, uint64_t items, struct filter **out
 struct filter *filter_clone(const struct filter *filter);              /* NULL without memory */
 bool filter_free_some(struct filter *filter, struct freeing *freeing); /* see freeing.h */
 void filter_destroy(struct filter *filter);
+/* Moves the page with that number out of the allocator's sparse pages, and the two arrays with page
+ * 0. False if no page follows. */
+bool filter_compact(struct filter *filter, size_t page, struct compaction *compaction);
 
 static inline const struct filter_layer *filter_last_layer(const struct filter *filter)
 {

@@ -103,6 +103,12 @@ void json_names_remove(struct json_names *names, const struct json_run *run, uin
     }
 }
 
+void json_names_relocate(struct json_names *names, struct json_run *run)
+{
+    assert(run->number != 0);
+    names->runs[run->number] = run;
+}
+
 struct json_names *json_names_create(struct json_runs *runs)
 {
     size_t numbers = 4 * SPARE_NUMBERS;

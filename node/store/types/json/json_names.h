@@ -27,6 +27,9 @@ bool json_names_add(struct json_names *names, struct json_run *run, uint32_t fro
 void json_names_remove(struct json_names *names, const struct json_run *run, uint32_t from,
                        uint32_t to);
 
+/* Call it after a run has moved in memory. */
+void json_names_relocate(struct json_names *names, struct json_run *run);
+
 /* True if the table may become full when so many members are added, with a few new runs. */
 bool json_names_may_fill(const struct json_names *names, size_t count);
 /* True if a new table for so many members would be much smaller. */

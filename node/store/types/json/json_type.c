@@ -3,6 +3,7 @@
 #include "node/store/keys/digest.h"
 #include "node/store/keys/journal_note.h"
 #include "node/store/types/json/json.h"
+#include "node/store/types/json/json_compact.h"
 #include "node/store/types/json/json_edits.h"
 #include "node/store/types/json/json_large.h"
 #include "node/store/types/json/json_write.h"
@@ -211,6 +212,7 @@ static const struct container_type container = {
     .largest = outside_memory,
     .clone = outside_clone,
     .free_some = outside_free_some,
+    .compact_next = json_compact_next,
 };
 
 const struct value_type json_value_type = {

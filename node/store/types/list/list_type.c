@@ -1,9 +1,11 @@
 /* The table of functions for lists: see value_type.h. */
 #include "base/error.h"
 #include "node/resp/number.h"
+#include "node/store/container_cursor.h"
 #include "node/store/keys/digest.h"
 #include "node/store/keys/dump_value.h"
 #include "node/store/keys/journal_note.h"
+#include "node/store/table/compaction.h"
 #include "node/store/types/list/list_form.h"
 #include "node/store/value_type.h"
 
@@ -287,11 +289,28 @@ static bool outside_free_some(void *outside, struct freeing *freeing)
     return chunks_free_some(outside, freeing);
 }
 
+/* One chunk. The cursor's position is its number. */
+static bool outside_compact_next(void *outside, struct container_cursor *cursor,
+                                 struct compaction *compaction)
+{
+    struct chunks *chunks = outside;
+    if (cursor->position >= chunks->length) {
+        return false;
+    }
+    if (cursor->position == 0) {
+        chunks->index = compaction_move_if_sparse(compaction, chunks->index);
+    }
+    struct packed *run = chunks_at(chunks, cursor->position++);
+    run->data = compaction_move_if_sparse(compaction, run->data);
+    return true;
+}
+
 static const struct container_type container = {
     .memory = outside_memory,
     .largest = outside_largest,
     .clone = outside_clone,
     .free_some = outside_free_some,
+    .compact_next = outside_compact_next,
 };
 
 const struct value_type list_value_type = {

@@ -8,6 +8,7 @@
 #include "node/store/types/stream/stream_blocks.h"
 #include "node/store/types/stream/stream_producers.h"
 
+struct container_cursor;
 struct note;
 
 /* Inserts an entry by its id, to undo a deletion or to add a piece. The key must hold a stream. 0,
@@ -53,6 +54,10 @@ int stream_messages_add_piece(struct keyspace *keys, struct bytes key, uint64_t 
                               struct reader *piece) TORC_MUST_USE;
 /* Adds one message to a stream that has limits, and is in no keyspace. The same errors. */
 int stream_messages_add(struct stream *stream, const struct sent_message *message) TORC_MUST_USE;
+
+/* The compact_next of struct container_type. `outside` is a struct stream. */
+bool stream_compact_next(void *outside, struct container_cursor *cursor,
+                         struct compaction *compaction);
 
 /* ---- before a change: see journal.h ---- */
 

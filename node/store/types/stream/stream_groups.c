@@ -2,10 +2,13 @@
 
 #include "base/error.h"
 #include "node/store/algorithms/treap.h"
+#include "node/store/table/compaction.h"
 #include "node/store/types/stream/stream_groups_undo.h"
 
 #include <assert.h>
 #include <string.h>
+
+#define RELINKED_MAX 4096 /* groups and consumers: see is_worth_moving */
 
 struct groups {
     size_t memory; /* of all that is allocated, with this struct */
@@ -646,4 +649,82 @@ int groups_clone(const struct groups *groups, struct groups **out)
     }
     *out = clone;
     return 0;
+}
+
+/* ---- compaction ---- */
+
+/* Every group and every consumer points into `struct groups`. If there are more of them than one
+ * step can tell, the struct stays: its one page is little beside theirs. */
+static bool is_worth_moving(const struct groups *groups)
+{
+    size_t count = groups->count;
+    for (size_t i = 0; i < groups->count && count <= RELINKED_MAX; i++) {
+        count += groups->by_name[i]->consumer_count;
+    }
+    return count <= RELINKED_MAX;
+}
+
+static void relink_groups(struct groups *groups, struct compaction *compaction)
+{
+    for (size_t i = 0; i < groups->count; i++) {
+        struct stream_group *group = groups->by_name[i];
+        group->owner = groups;
+        group->pending.memory = &groups->memory;
+        for (size_t k = 0; k < group->consumer_count; k++) {
+            group->by_name[k]->pending.memory = &groups->memory;
+        }
+        compaction_spend(compaction, 1 + group->consumer_count);
+    }
+}
+
+void groups_compact(struct groups **of, size_t index, struct compaction *compaction)
+{
+    if (index == 0 && compaction_is_sparse(compaction, *of) && is_worth_moving(*of)) {
+        *of = compaction_move(compaction, *of);
+        relink_groups(*of, compaction);
+    }
+    struct groups *groups = *of;
+    if (index == 0) {
+        groups->by_name = compaction_move_if_sparse(compaction, groups->by_name);
+    }
+    struct stream_group *group = compaction_move_if_sparse(compaction, groups->by_name[index]);
+    groups->by_name[index] = group;
+    group->by_name = compaction_move_if_sparse(compaction, group->by_name);
+    group->by_number = compaction_move_if_sparse(compaction, group->by_number);
+}
+
+void group_compact_consumer(struct stream_group *group, size_t index, struct compaction *compaction)
+{
+    struct stream_consumer *consumer = compaction_move_if_sparse(compaction, group->by_name[index]);
+    group->by_name[index] = consumer;
+    group->by_number[consumer->number] = consumer;
+}
+
+/* An item's place in a treap depends on its address, so it is taken out for the move. */
+static void compact_released(struct stream_group *group, const struct group_pending *key,
+                             struct compaction *compaction)
+{
+    struct released *released =
+        TREAP_ITEM(treap_find(group->released, key, by_release), struct released, link);
+    compaction_spend(compaction, TREAP_SEARCH_WORK);
+    if (compaction_is_sparse(compaction, released)) {
+        (void)treap_remove(&group->released, key, by_release);
+        released = compaction_move(compaction, released);
+        treap_insert(&group->released, &released->link, key, by_release);
+    }
+}
+
+const struct pending_leaf *group_compact_pending(struct stream_group *group, struct stream_id id,
+                                                 struct compaction *compaction)
+{
+    const struct pending_leaf *leaf = pending_tree_compact(&group->pending, id, compaction);
+    for (uint32_t i = 0; i < leaf->count && group->released_count > 0; i++) {
+        const struct pending_details *details =
+            pending_place_details((struct pending_place){leaf, i});
+        if (details->consumer == PENDING_RELEASED) {
+            const struct group_pending key = {.id = leaf->ids[i], .release = details->release};
+            compact_released(group, &key, compaction);
+        }
+    }
+    return leaf;
 }

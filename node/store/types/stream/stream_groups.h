@@ -187,4 +187,15 @@ struct group_cursor group_idle_from(const struct stream_group *group,
                                     uint64_t latest_ms);
 bool group_next_idle(struct group_cursor *cursor, uint64_t latest_ms, struct group_pending *out);
 
+/* ---- moving blocks out of sparse pages: see stream_compact.c ---- */
+
+/* Moves the group with that index, and its arrays. With the first group it moves *groups too. */
+void groups_compact(struct groups **groups, size_t index, struct compaction *compaction);
+/* Moves the consumer with that index, but not its pending entries. */
+void group_compact_consumer(struct stream_group *group, size_t index,
+                            struct compaction *compaction);
+/* As pending_tree_compact for the group's tree, and moves the released entries of that leaf too. */
+const struct pending_leaf *group_compact_pending(struct stream_group *group, struct stream_id id,
+                                                 struct compaction *compaction);
+
 #endif

@@ -1,6 +1,7 @@
 #include "node/store/types/stream/stream_pending.h"
 
 #include "base/error.h"
+#include "node/store/table/compaction.h"
 
 #include <assert.h>
 #include <string.h>
@@ -197,6 +198,32 @@ struct pending_details *pending_tree_find(const struct pending_tree *tree, struc
 {
     struct pending_place place = pending_tree_seek(tree, id);
     return leaf_has(place.leaf, place.index, id) ? leaf_details(place.leaf) + place.index : NULL;
+}
+
+/* ---- compaction ---- */
+
+const struct pending_leaf *pending_tree_compact(struct pending_tree *tree, struct stream_id id,
+                                                struct compaction *compaction)
+{
+    assert(tree->root != NULL);
+    void **link = &tree->root;
+    for (unsigned depth = 0; depth < tree->height; depth++) {
+        struct pending_node *node = compaction_move_if_sparse(compaction, *link);
+        *link = node;
+        link = &node->children[child_of(node, id)];
+    }
+    struct pending_leaf *leaf = *link;
+    if (compaction_is_sparse(compaction, leaf)) {
+        leaf = compaction_move(compaction, leaf);
+        *link = leaf;
+        if (leaf->previous != NULL) {
+            leaf->previous->next = leaf;
+        }
+        if (leaf->next != NULL) {
+            leaf->next->previous = leaf;
+        }
+    }
+    return leaf;
 }
 
 /* ---- finding what was delivered long ago ---- */

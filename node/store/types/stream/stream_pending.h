@@ -23,6 +23,8 @@
 
 #include <stdbool.h>
 
+struct compaction;
+
 #define PENDING_LEAF_MAX 62u /* with this a leaf is just below a size that allocators have */
 #define PENDING_NODE_MAX 31u /* the same */
 
@@ -61,6 +63,11 @@ struct pending_place {
 void pending_tree_init(struct pending_tree *tree, bool has_details, size_t *memory);
 /* Frees all that the tree holds, in steps: see freeing.h. `*memory` stays as it was. */
 bool pending_tree_free_some(struct pending_tree *tree, struct freeing *freeing);
+
+/* Moves the leaf for that id, and the nodes above it, out of sparse pages. Returns the leaf. The
+ * tree must not be empty. */
+const struct pending_leaf *pending_tree_compact(struct pending_tree *tree, struct stream_id id,
+                                                struct compaction *compaction);
 
 /* Finds an id, or adds it. *added says which. `delivered_ms` is the time of this delivery. *out is
  * where its details are, which the caller writes. Borrowed until the tree changes. `out` may be

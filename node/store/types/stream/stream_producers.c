@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "node/store/algorithms/treap.h"
+#include "node/store/table/compaction.h"
 
 #include <assert.h>
 #include <endian.h>
@@ -10,6 +11,8 @@
 #define XXH_INLINE_ALL
 #define XXH_NO_INLINE_HINTS 1 /* the streaming functions do not compile with -Og otherwise */
 #include <xxhash.h>
+
+#define MESSAGES_OF_ENTRY_MAX 128 /* that compaction moves; any others stay */
 
 struct producer {
     struct treap_link link; /* in producers.by_name */
@@ -311,6 +314,78 @@ void producers_remove(struct producers *producers, const struct sent_message *se
         producers->count--;
     }
     release(producers, message);
+}
+
+/* ---- compaction. An item's place in a treap depends on its address, so it is taken out for the
+ * move. ---- */
+
+static void set_producer(struct treap_link *by_iid, struct producer *producer)
+{
+    for (; by_iid != NULL; by_iid = by_iid->right) {
+        TREAP_ITEM(by_iid, struct message, by_iid)->producer = producer;
+        set_producer(by_iid->left, producer);
+    }
+}
+
+static void move_producer(struct producers *producers, struct producer *producer,
+                          struct compaction *compaction)
+{
+    struct sent_message key = {.producer = {producer->name, producer->name_size}};
+    (void)treap_remove(&producers->by_name, &key, by_name);
+    producer = compaction_move(compaction, producer);
+    key.producer.data = producer->name;
+    treap_insert(&producers->by_name, &producer->link, &key, by_name);
+    set_producer(producer->by_iid, producer); /* at most PRODUCER_COUNT_MAX */
+    compaction_spend(compaction, 2 * TREAP_SEARCH_WORK + producer->count);
+}
+
+static struct message *move_message(struct producers *producers, struct message *message,
+                                    struct compaction *compaction)
+{
+    struct sent_message key = view_of(message);
+    unlink_by_age(producers, message);
+    (void)treap_remove(&message->producer->by_iid, &key, by_iid);
+    message = compaction_move(compaction, message);
+    key = view_of(message);
+    treap_insert(&message->producer->by_iid, &message->by_iid, &key, by_iid);
+    link_by_age(producers, message);
+    compaction_spend(compaction, 6 * TREAP_SEARCH_WORK);
+    return message;
+}
+
+/* Returns the next message, or NULL. */
+static struct message *compact_message(struct producers *producers, struct message *message,
+                                       struct compaction *compaction)
+{
+    if (treap_first(message->producer->by_age) == &message->by_age &&
+        compaction_is_sparse(compaction, message->producer)) {
+        move_producer(producers, message->producer, compaction);
+    }
+    if (compaction_is_sparse(compaction, message)) {
+        message = move_message(producers, message, compaction);
+    }
+    compaction_spend(compaction, 2 * TREAP_SEARCH_WORK);
+    const struct sent_message key = view_of(message);
+    return TREAP_ITEM(treap_after(producers->by_age, &key, among_all), struct message, among_all);
+}
+
+bool producers_compact(struct producers *producers, struct stream_id *from,
+                       struct compaction *compaction)
+{
+    const struct sent_message start = {BYTES_LITERAL(""), BYTES_LITERAL(""), *from};
+    struct message *message =
+        TREAP_ITEM(treap_after(producers->by_age, &start, among_all), struct message, among_all);
+    if (message == NULL) {
+        return false;
+    }
+    *from = message->id;
+    /* Only XIDMPRECORD gives an entry several messages. A cursor cannot stop between them. */
+    for (size_t count = 0; count < MESSAGES_OF_ENTRY_MAX && message != NULL &&
+                           stream_id_compare(message->id, *from) == 0;
+         count++) {
+        message = compact_message(producers, message, compaction);
+    }
+    return message != NULL && stream_id_next(from);
 }
 
 /* ---- IDMPAUTO ---- */

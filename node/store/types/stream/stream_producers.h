@@ -21,6 +21,7 @@
 #include "node/store/store.h"
 #include "node/store/types/stream/stream_id.h"
 
+struct compaction;
 struct treap_link;
 
 struct producers {
@@ -84,6 +85,11 @@ bool producers_next(const struct producers *producers, struct sent_message *mess
 size_t producer_first(const struct producers *producers, struct bytes name,
                       struct sent_message *out);
 bool producer_next(const struct producers *producers, struct sent_message *message);
+
+/* Takes the first entry from *from on that has messages, and moves these out of sparse pages. A
+ * producer moves with its oldest message. Advances *from. False if no entry can follow. */
+bool producers_compact(struct producers *producers, struct stream_id *from,
+                       struct compaction *compaction);
 
 /* The iid that IDMPAUTO derives from `count` pairs of a field and its value, in any order. */
 #define CONTENT_IID_SIZE 16

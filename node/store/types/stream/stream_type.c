@@ -295,6 +295,7 @@ static const struct container_type container = {
     .largest = outside_largest,
     .clone = outside_clone,
     .free_some = outside_free_some,
+    .compact_next = stream_compact_next,
 };
 
 static uint64_t next_message_expiry_ms(const struct object *object)

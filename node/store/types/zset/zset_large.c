@@ -3,8 +3,8 @@
 #include "base/error.h"
 #include "base/limits.h"
 #include "node/store/allocate.h"
+#include "node/store/container_cursor.h"
 #include "node/store/table/compaction.h"
-#include "node/store/table/sparse.h"
 #include "node/store/types/packed.h"
 #include "node/store/types/zset/zset_form.h"
 
@@ -51,21 +51,38 @@ size_t zset_large_memory(const struct zset_large *set)
     return store_allocated_size(set) + set->table.memory + set->order.memory;
 }
 
-void zset_large_compact(struct zset_large *set, struct compaction *compaction)
+static void move_member(struct zset_large *set, size_t rank, struct object *member,
+                        struct compaction *compaction)
 {
-    const int64_t before = compaction->delta;
-    struct order_cursor cursor = order_seek(&set->order, 0);
-    void *member;
-    for (size_t rank = 0; (member = order_next(&cursor)) != NULL; rank++) {
-        if (sparse_blocks(&member, 1) != 0) {
-            const struct bytes name = object_key(member);
-            const struct place place = table_place(&set->table, name, key_hash(name));
-            struct object *moved = compaction_move(compaction, member);
-            place_relocate(place, moved);
-            order_relocate(&set->order, rank, moved);
+    const struct bytes name = object_key(member);
+    const struct place place = table_place(&set->table, name, key_hash(name));
+    struct object *moved = compaction_move(compaction, member);
+    place_relocate(place, moved);
+    order_relocate(&set->order, rank, moved);
+}
+
+/* First the table, by hashes. Then the tree with the members, by ranks. */
+bool zset_large_compact_next(struct zset_large *set, struct container_cursor *cursor,
+                             struct compaction *compaction)
+{
+    enum { PART_TABLE, PART_TREE };
+    if (cursor->part == PART_TABLE) {
+        const uint64_t hash = cursor->position;
+        cursor->position =
+            segment_end_hash(compaction_move_segment(compaction, &set->table, hash), hash);
+        cursor->part = cursor->position == 0 ? PART_TREE : PART_TABLE;
+        return true;
+    }
+    if (cursor->position >= set->order.count) {
+        return false;
+    }
+    struct order_cursor at = order_compact(&set->order, cursor->position, compaction);
+    for (; at.index < at.leaf->count; at.index++, cursor->position++) {
+        if (compaction_is_sparse(compaction, at.leaf->entries[at.index])) {
+            move_member(set, cursor->position, at.leaf->entries[at.index], compaction);
         }
     }
-    set->table.memory += (uint64_t)(compaction->delta - before);
+    return true;
 }
 
 size_t zset_large_count(const struct zset_large *set)

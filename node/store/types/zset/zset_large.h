@@ -15,6 +15,7 @@
 #include "node/store/types/zset/zset_order.h"
 
 struct compaction;
+struct container_cursor;
 
 struct zset_large {
     struct table table;
@@ -30,8 +31,9 @@ size_t zset_entry_size(struct bytes member);
 size_t zset_large_memory(const struct zset_large *set);
 struct zset_large *zset_large_clone(const struct zset_large *set); /* NULL without memory */
 bool zset_large_free_some(struct zset_large *set, struct freeing *freeing); /* see freeing.h */
-/* Moves the members out of sparse pages. */
-void zset_large_compact(struct zset_large *set, struct compaction *compaction);
+/* See struct container_type. */
+bool zset_large_compact_next(struct zset_large *set, struct container_cursor *cursor,
+                             struct compaction *compaction);
 
 /* NULL if the member is absent. */
 struct object *zset_large_find(const struct zset_large *set, struct bytes member);

@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "node/store/allocate.h"
+#include "node/store/table/compaction.h"
 
 #include <assert.h>
 
@@ -216,6 +217,31 @@ void order_relocate(struct order *order, size_t rank, struct object *object)
             return;
         }
     }
+}
+
+struct order_cursor order_compact(struct order *order, size_t rank, struct compaction *compaction)
+{
+    struct path path;
+    find_rank(order, rank, false, &path);
+    struct order_leaf *leaf = path.leaf;
+    /* From the leaf upwards, so that the path above is still valid. */
+    bool begins_here = path.inside == 0;
+    for (unsigned depth = order->height; begins_here; depth--) {
+        void **link =
+            depth == 0 ? &order->root : &path.nodes[depth - 1]->children[path.indexes[depth - 1]];
+        *link = compaction_move_if_sparse(compaction, *link);
+        if (depth == order->height) {
+            leaf = *link;
+        }
+        begins_here = depth > 0 && path.indexes[depth - 1] == 0;
+    }
+    if (leaf != path.leaf && leaf->previous != NULL) {
+        leaf->previous->next = leaf;
+    }
+    if (leaf != path.leaf && leaf->next != NULL) {
+        leaf->next->previous = leaf;
+    }
+    return (struct order_cursor){leaf, path.inside};
 }
 
 /* ---- inserting ---- */

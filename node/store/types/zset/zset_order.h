@@ -26,6 +26,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct compaction;
+
 #define ORDER_LEAF_MAX 61u
 #define ORDER_NODE_MAX 36u
 /* Two neighbours with at most so many entries together are joined. */
@@ -84,6 +86,9 @@ int order_insert(struct order *order, size_t rank, struct object *object) TORC_M
 struct object *order_remove(struct order *order, size_t rank);
 /* The entry with that rank has moved in memory, and is now `object`. */
 void order_relocate(struct order *order, size_t rank, struct object *object);
+/* Moves the nodes and the leaf that begin with the entry of that rank out of sparse pages. The
+ * entry must exist. Returns its position. */
+struct order_cursor order_compact(struct order *order, size_t rank, struct compaction *compaction);
 
 /* How many entries lie before the bound. */
 size_t order_count_before(const struct order *order, const struct zset_bound *bound);

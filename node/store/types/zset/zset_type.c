@@ -254,10 +254,10 @@ static bool outside_free_some(void *outside, struct freeing *freeing)
     return zset_large_free_some(outside, freeing);
 }
 
-static void *outside_compact(void *outside, struct compaction *compaction)
+static bool outside_compact_next(void *outside, struct container_cursor *cursor,
+                                 struct compaction *compaction)
 {
-    zset_large_compact(outside, compaction);
-    return outside;
+    return zset_large_compact_next(outside, cursor, compaction);
 }
 
 static const struct container_type container = {
@@ -265,7 +265,7 @@ static const struct container_type container = {
     .largest = outside_largest,
     .clone = outside_clone,
     .free_some = outside_free_some,
-    .compact = outside_compact,
+    .compact_next = outside_compact_next,
 };
 
 const struct value_type zset_value_type = {
