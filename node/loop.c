@@ -62,6 +62,7 @@
 #include "node/transactions/blocking/cross_waits.h"
 #include "node/transactions/blocking/pop_queue.h"
 #include "node/transactions/commit/coordinator.h"
+#include "node/transactions/merge/merging.h"
 #include "node/transactions/multi/transaction_commands.h"
 
 #include <stdlib.h>
@@ -193,11 +194,12 @@ static bool has_work(struct worker *worker)
     return transports_have_work(&worker->transports) || worker->pushing != NULL ||
            worker->turns != NULL || worker->overload.is_crowded || worker->has_peer_input ||
            worker->waits.deferring != NULL || worker->acks_arrived ||
-           worker->transactions.due_pops != NULL || worker->refills->again ||
-           checkpoint_has_work(worker) || !mailbox_is_empty(&worker->posted) ||
-           !mailbox_is_empty(&worker->async_replies) || !mailbox_is_empty(&worker->tasks_done) ||
-           !mailbox_is_empty(&worker->invalidations) || pubsub_has_work(worker) ||
-           !mailbox_is_empty(&worker->dirty_streams) || worker->senders_due != 0;
+           worker->transactions.due_pops != NULL || worker->transactions.has_due_merges ||
+           worker->refills->again || checkpoint_has_work(worker) ||
+           !mailbox_is_empty(&worker->posted) || !mailbox_is_empty(&worker->async_replies) ||
+           !mailbox_is_empty(&worker->tasks_done) || !mailbox_is_empty(&worker->invalidations) ||
+           pubsub_has_work(worker) || !mailbox_is_empty(&worker->dirty_streams) ||
+           worker->senders_due != 0;
 }
 
 static void plan_next_turn(struct worker *worker, struct ev_loop *loop)
@@ -291,6 +293,22 @@ static void resume_after_loads(struct worker *worker)
     copy_audit_resume(worker);
 }
 
+static void advance_transactions(struct worker *worker)
+{
+    if (TORC_UNLIKELY(worker->transactions.due_pops != NULL)) {
+        worker_begin(worker);
+        cross_waits_go_on(worker);
+    }
+    if (worker->transactions.has_due_merges) {
+        worker_begin(worker);
+        merging_go_on(worker);
+    }
+    if (worker->transactions.coordinators != NULL) {
+        retry_held(worker); /* the next transaction then shares packets with the end of the last */
+        coordinators_go_on(worker);
+    }
+}
+
 static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int events)
 {
     (void)events;
@@ -321,14 +339,7 @@ static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int event
             streams_follow_disk(worker);
         }
     }
-    if (TORC_UNLIKELY(worker->transactions.due_pops != NULL)) {
-        worker_begin(worker);
-        cross_waits_go_on(worker);
-    }
-    if (worker->transactions.coordinators != NULL) {
-        retry_held(worker); /* the next transaction then shares packets with the end of the last */
-        coordinators_go_on(worker);
-    }
+    advance_transactions(worker);
     if (worker->waits.deferring != NULL) {
         worker_begin(worker);
         order_release(worker);
@@ -558,6 +569,7 @@ void worker_close_all(struct worker *worker)
     group_steps_stop(worker);
     delayed_flush_stop(worker);
     coordinators_destroy(worker);
+    merging_destroy(worker);
     pop_queues_destroy(worker);
     pubsub_end_worker(worker); /* the modules above may have left messages */
     remote_reads_deinit(worker->tracking.remote_reads);

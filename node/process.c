@@ -49,6 +49,7 @@
 #include "node/transactions/batch/only_reads.h"
 #include "node/transactions/batch/watched_keys.h"
 #include "node/transactions/commit/coordinator.h"
+#include "node/transactions/merge/merging.h"
 #include "node/usage/usage.h"
 #include "replication/outcome_pool.h"
 #include "ring/view/naming.h"
@@ -577,6 +578,7 @@ static void init_node(struct node *node)
     node->filters = node_filters;
     node->jobs = node_jobs;
     node->coordinate = transaction_coordinate;
+    node->merge = merging_add;
     node->only_reads = arguments_only_read;
     pthread_mutex_init(&node->view_lock, NULL);
     pthread_mutex_init(&node->gossip_lock, NULL);

@@ -159,6 +159,7 @@ enum feature {
     FEATURE_LACKED_SLOTS, /* a node says that it cannot load all its slots, and the view marks it */
 
     FEATURE_COMPARED_FETCH, /* in a recovery, a primary fetches only the keys that differ */
+    FEATURE_MERGING,        /* torc.merged.*: several EXECs travel as one transaction */
 
     FEATURE_COUNT
 };
@@ -295,6 +296,7 @@ static const uint16_t feature_levels[FEATURE_COUNT] = {
     [FEATURE_THIRD_VOTER] = 8,
     [FEATURE_LACKED_SLOTS] = 8,
     [FEATURE_COMPARED_FETCH] = 8,
+    [FEATURE_MERGING] = 8,
 };
 
 /* True if software, or a cluster, of this level has the feature. For a constant feature this

@@ -46,7 +46,7 @@ ROOMS = {
     "node/index": ". vectors schema query entries results aggregate",
     "node/commands": ". describe+shared key+string+hash+list+set+zset+stream+json+bloom+item",
     "node/core": "stats+sessions+scripts . slots hooks",
-    "node/transactions": "batch plan blocking commit multi",
+    "node/transactions": "batch plan blocking commit merge multi",
     "node/control": "thread slots health views membership . commands",
     "node/persistence": "files .",
     "node/requests": "execute machine replies fanout peer client commands",

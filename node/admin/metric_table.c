@@ -141,6 +141,8 @@ const struct plain_metric plain_metrics[] = {
     {"protocol_errors", "torc_protocol_errors_total", COUNTER, "Malformed requests."},
     {"transactions_committed", "torc_transactions_committed_total", COUNTER,
      "Transactions over several slots that committed."},
+    {"transactions_merged", "torc_transactions_merged_total", COUNTER,
+     "Transactions of this node's clients that committed as one with others."},
     {"transactions_restarted", "torc_transactions_restarted_total", COUNTER,
      "Restarts of transactions over several slots."},
     {"hottest_key_calls_per_sec", "torc_hottest_key_calls_per_second", GAUGE,

@@ -199,6 +199,16 @@ const struct command cluster_rows[] = {
     TOGETHER_ROW("torc.all.read", READ),
     TOGETHER_ROW("torc.all.write", WRITE),
 #undef TOGETHER_ROW
+#define MERGED_ROW(name, flags)                                                                    \
+    {                                                                                              \
+        name, -5, (flags) | COMMAND_INTERNAL | COMMAND_TOGETHER, ROUTE_SLOT, ONE_KEY,              \
+            GROUP_TRANSACTIONS, torc_merged_command,                                               \
+            "Executes several transactions over slots as one.", "7.0.0",                           \
+            "Depends on the commands.", NULL, .level = 8                                           \
+    }
+    MERGED_ROW("torc.merged.read", READ),
+    MERGED_ROW("torc.merged.write", WRITE),
+#undef MERGED_ROW
 #define TRANSACTION_ROW(name, arity, flags, handler, summary)                                      \
     {                                                                                              \
         "torc.txn." name, arity, COMMAND_INTERNAL | (flags), ROUTE_LOCAL, NO_KEY,                  \

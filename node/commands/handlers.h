@@ -356,6 +356,7 @@
     X(torc_await)                                                                                  \
     X(torc_state)                                                                                  \
     X(torc_together)                                                                               \
+    X(torc_merged)                                                                                 \
     X(torc_transaction_find)                                                                       \
     X(torc_transaction_prepare)                                                                    \
     X(torc_transaction_prepare_early)                                                              \

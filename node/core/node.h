@@ -144,6 +144,8 @@ struct node {
     /* Executes a request whose keys are in several slots; request_returned follows. False:
      * there is no memory. See transactions/commit/coordinator.h. */
     bool (*coordinate)(struct request *request);
+    /* See transactions/merge/merging.h. */
+    void (*merge)(struct request *request, const struct bytes *argv, size_t argc);
     /* See transactions/batch/only_reads.h. */
     bool (*only_reads)(const struct command_table *table, const struct bytes *argv, size_t argc);
     /* With flash: calls `run` once the call's values are in memory. See flash/calls.c. */

@@ -48,6 +48,7 @@ struct replica_stream;
 struct script_thread;
 struct link;
 struct links;
+struct merging;
 struct mover;
 struct request;
 struct refills;
@@ -143,6 +144,7 @@ struct worker_transactions {
     uint64_t unsampled;                /* transactions since the last sample: crossing_sample.h */
     uint64_t sampled_ms;               /* when that sample was taken; wall clock */
     struct coordinators *coordinators; /* of transactions over several slots */
+    struct merging *merging;           /* of its clients' EXECs: see merging.h */
     struct store *scratch;             /* where values of several slots are brought together */
     struct guesses *guesses;           /* predicted replies for scripts over several slots */
     struct pop_queue *pop_queues;      /* one for each slot: see pop_queue.h */
@@ -153,6 +155,7 @@ struct worker_transactions {
      * transactions/commit/long_work.c. */
     struct bytes lent;
     struct awaited_release awaited; /* set with CALL_NEEDS_VALUES, and by a step with CALL_WAITS */
+    bool has_due_merges;            /* merging_go_on has work to do */
     bool pops_first; /* the last pop from several slots found a value at its first key */
 };
 

@@ -34,6 +34,7 @@ struct place {
     bool only_reads; /* a transaction without writes */
     bool spreads;    /* a transaction that publishes */
     bool moves;      /* a transaction that may use keys that are moving to or from a key group */
+    bool merges;     /* a transaction that may be merged with others: see merging.h */
     uint16_t slot;   /* of all its keys; FRAME_NO_SLOT = several, or any */
 };
 

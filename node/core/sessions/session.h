@@ -22,6 +22,7 @@ struct command;
 struct export;
 struct late_commands;
 struct login;
+struct merging_client;
 struct monitor;
 struct sentinel_subscriber;
 struct subscription;
@@ -111,6 +112,7 @@ struct session {
     uint8_t export_options;          /* set by REPLCONF */
     struct tracker *tracker;         /* see tracking.h; NULL = no tracking */
     struct transaction *transaction; /* see transaction.h; NULL = nothing is watched or queued */
+    struct merging_client *merging;  /* see merging.h; NULL until an EXEC may be merged */
     struct subscription *subscribed[LISTEN_KINDS];   /* see pubsub/subscriptions.h */
     unsigned searching_patterns;                     /* see pubsub/subscriptions.c */
     struct sentinel_subscriber *sentinel_subscriber; /* see sentinel/subscribers.h */

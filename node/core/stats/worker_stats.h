@@ -32,7 +32,8 @@ struct worker_stats {
     _Atomic uint64_t replica_reads;
     _Atomic uint64_t commands_to_other_zones, bytes_to_other_zones;
     _Atomic uint64_t transactions_committed, transactions_restarted; /* over several slots */
-    _Atomic uint64_t changes; /* writes in slots that the node leads */
+    _Atomic uint64_t transactions_merged; /* its clients' EXECs that have committed with others */
+    _Atomic uint64_t changes;             /* writes in slots that the node leads */
     _Atomic uint64_t effects_sent, effects_applied, effects_refused;
     _Atomic uint64_t refill_bytes, refill_keys; /* sent to fill slots that move or lack data */
     _Atomic uint64_t catch_ups;                 /* copies that got what they had missed */

@@ -259,7 +259,11 @@ static void begin_request(struct connection *connection, const struct execution 
         order_fence(connection,
                     FRAME_NO_SLOT); /* it is sent in parts, so others could overtake it */
     }
-    request_start(request);
+    if (TORC_UNLIKELY(execution->merges)) {
+        worker->node->merge(request, execution->argv, execution->argc);
+    } else {
+        request_start(request);
+    }
 }
 
 /* For INFO clients. */
@@ -615,7 +619,11 @@ static void carry_out_together(struct connection *connection, const struct execu
     next.argc = execution->argc + 2;
     next.requester = requester_for(connection, execution, execution->requester);
     next.is_rewritten = true;
-    carry_out_as_fence(connection, &next);
+    if (next.merges) {
+        begin_request(connection, &next, EXECUTE_ELSEWHERE); /* it must not pass earlier members */
+    } else {
+        carry_out_as_fence(connection, &next);
+    }
     free(argv);
 }
 
@@ -821,6 +829,7 @@ bool dispatch(struct connection *connection, const struct prepared *prepared)
             filters_before(connection->worker->node, connection, prepared, &answer, &rewrite);
         is_error = answer.errors > 0;
         execution.tracked = filtered == FILTER_NOTE_READS;
+        execution.merges = place.merges;
     }
     const size_t before = buf_size(&reply_buffer->bytes);
     const struct request *last = connection->last;

@@ -45,7 +45,6 @@
     "not have been made"
 #define OVERTAKEN                                                                                  \
     "TRYAGAIN the reply to this read was lost, and a later one in the pipeline has passed it"
-#define WITHDRAWN "ERR the client was killed"
 #define STEP_WAIT_MS 50 /* see call_attempt; less than the shortest --proxy-timeout-ms */
 #define TRY_AGAIN_SECONDS 0.01
 #define WALKS_PER_SLICE 10 /* see retry_held_for_a_slice */
@@ -688,7 +687,7 @@ static inline bool step_ready(struct request *request)
     }
     if (TORC_UNLIKELY(request_is_abandoned(request))) {
         if (is_withdrawn(request)) {
-            return fail(request, WITHDRAWN);
+            return fail(request, REQUEST_WITHDRAWN);
         }
         if (may_be_dropped(request)) {
             stat_add(&worker->stats.reads_dropped, 1);

@@ -3,11 +3,13 @@
 #include "node/bus/links.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
+#include "node/requests/machine/abandon.h"
 #include "node/requests/machine/advance.h"
 #include "node/requests/machine/connection.h"
 #include "node/requests/machine/join.h"
 #include "node/requests/machine/long_command.h"
 #include "node/requests/machine/request.h"
+#include "node/requests/machine/requester.h"
 #include "node/resp/request_text.h"
 
 #include <stdlib.h>
@@ -178,12 +180,16 @@ void client_review_withdraw(struct connection *connection)
     /* Linked by `previous`, which a client's queue does not use. */
     struct request *forwarded = NULL;
     for (struct request *at = first_to_withdraw(connection); at != NULL; at = at->next) {
-        at->is_withdrawn = true;
-        if (at->blocked != NULL) {
-            client_review_await(at);
-        } else if (at->wait == WAIT_PEER && (at->command->flags & COMMAND_WRITE) != 0) {
-            at->previous = forwarded;
-            forwarded = at;
+        struct request *sent = at->requester->withdraw != NULL ? at->requester->withdraw(at) : at;
+        const bool is_listed = sent == forwarded; /* it carries the previous request too */
+        at->is_withdrawn = sent->is_withdrawn = true;
+        request_abandon(sent);
+        if (sent->blocked != NULL) {
+            client_review_await(sent);
+        } else if (sent->wait == WAIT_PEER && (sent->command->flags & COMMAND_WRITE) != 0 &&
+                   !is_listed) {
+            sent->previous = forwarded;
+            forwarded = sent;
         }
     }
     if (forwarded != NULL && node_may_use(connection->worker->node, FEATURE_CANCELLED_WRITES)) {

@@ -191,9 +191,9 @@ const char *request_state_name(enum request_state state)
 const char *wait_reason_name(enum wait_reason reason)
 {
     static const char *const names[] = {
-        "nothing",  "arguments", "order",  "groups",   "pause",   "earlier",     "slot",
-        "backlog",  "flash",     "leader", "peer",     "helper",  "transaction", "value",
-        "children", "merge",     "node",   "replicas", "publish", "subscribers"};
+        "nothing", "arguments", "order",  "groups", "pause",    "earlier",     "slot",
+        "backlog", "flash",     "leader", "peer",   "helper",   "transaction", "merging",
+        "value",   "children",  "merge",  "node",   "replicas", "publish",     "subscribers"};
     static_assert(sizeof(names) / sizeof(*names) == WAIT_REASONS, "a name for each");
     return names[reason];
 }

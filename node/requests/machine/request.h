@@ -38,6 +38,7 @@ struct blocking_state;
 struct bus_connection;
 struct connection;
 struct join;
+struct merging_member;
 
 /*
  *      NEW ──► READY ◄──► UNDER_WAY ──► EXECUTED ──► COMMITTED
@@ -75,6 +76,7 @@ enum wait_reason {
     WAIT_PEER,        /* the response of the node to which it was forwarded */
     WAIT_HELPER,      /* a helper thread executes it: see long_command.h */
     WAIT_TRANSACTION, /* it runs as a transaction: see transactions/commit/coordinator.h */
+    WAIT_MERGING,     /* its turn, or the transaction into which it was merged: see merging.h */
     WAIT_VALUE,       /* a value, for a blocking command: see blocking.h */
     WAIT_CHILDREN,    /* the replies to its parts: see join.h */
     WAIT_MERGE,       /* a helper merges the large replies of its parts */
@@ -99,11 +101,12 @@ enum reroute {
 /* What few requests need. Reach it only through request_rare and request_edit_rare, so that the
  * others never touch this memory. */
 struct request_rare {
-    const struct command *script; /* the EVAL, EVALSHA or FCALL that the client sent; or NULL */
-    struct reservation intake;    /* memory reserved for a large `text` */
-    struct read_keys reads;       /* the keys that it has read, if `tracked` */
-    struct buf sent_words;        /* see large_logs_remember */
-    struct buf client_label;      /* see request_client_label */
+    const struct command *script;  /* the EVAL, EVALSHA or FCALL that the client sent; or NULL */
+    struct reservation intake;     /* memory reserved for a large `text` */
+    struct read_keys reads;        /* the keys that it has read, if `tracked` */
+    struct buf sent_words;         /* see large_logs_remember */
+    struct buf client_label;       /* see request_client_label */
+    struct merging_member *member; /* see merging.h; of a merged request: its first member */
     void (*time_out)(struct request *request); /* see async_request_block */
 };
 
@@ -219,8 +222,15 @@ static inline struct request_rare *request_edit_rare(struct request *request)
     return &request->rare;
 }
 
+/* For a request in a client's queue: true if it is an unanswered EXEC that may be merged. */
+static inline bool request_is_member(const struct request *request)
+{
+    return request_rare(request)->member != NULL;
+}
+
 #define REQUEST_STOPPING "CLUSTERDOWN the node is stopping"
 #define REQUEST_UNBLOCKED "UNBLOCKED client unblocked via CLIENT UNBLOCK"
+#define REQUEST_WITHDRAWN "ERR the client was killed"
 #define REQUEST_DROPPED                                                                            \
     "TRYAGAIN the node is overloaded, and drops reads that have waited long on a closed "          \
     "connection"
@@ -322,7 +332,7 @@ static inline bool wait_is_held(enum wait_reason reason)
  * flash must not make other clients wait. */
 static inline bool wait_is_load(enum wait_reason reason)
 {
-    return (reason >= WAIT_EARLIER && reason <= WAIT_TRANSACTION && reason != WAIT_PRIMARY &&
+    return (reason >= WAIT_EARLIER && reason <= WAIT_MERGING && reason != WAIT_PRIMARY &&
             reason != WAIT_FLASH) ||
            reason == WAIT_REPLICAS;
 }

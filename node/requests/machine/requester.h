@@ -17,6 +17,9 @@ struct requester {
     /* The session under which the request is executed. If it returns NULL, the request's reads are
      * not tracked. If the callback is NULL, the session of the request's connection is used. */
     struct session *(*session)(const struct request *request);
+    /* The request's client was killed. Returns the request to withdraw, which may carry other
+     * clients' commands too. If the callback is NULL, that is the request itself. */
+    struct request *(*withdraw)(struct request *request);
     /* This requester's requests have side effects but no request ID. So a request that may have
      * arrived is never sent again. */
     bool at_most_once;

@@ -240,6 +240,13 @@ static enum turn turn_of(struct connection *connection, const struct prepared *p
     return order->deferred_slots != NULL ? TURN_DEFERRED : TURN_STALLED;
 }
 
+/* True for MULTI, and for a command that is only queued. Neither uses a key. */
+static bool builds_transaction(const struct session *session, const struct command *command)
+{
+    return (command->flags & COMMAND_IN_MULTI) != 0 ? command_has(command, TRAIT_UNORDERED)
+                                                    : session_in_multi(session);
+}
+
 enum turn order_decide(struct connection *connection, const struct prepared *prepared,
                        struct place *place)
 {
@@ -250,6 +257,12 @@ enum turn order_decide(struct connection *connection, const struct prepared *pre
         order_is_subscription(prepared->command) && !connection_completes_exec(connection)) {
         *place = everywhere;
         return TURN_NOW;
+    }
+    if (order_ends_with_member(connection) && prepared_is_valid(prepared)) {
+        *place = place_of(connection, prepared);
+        return place->merges || builds_transaction(&connection->session, prepared->command)
+                   ? TURN_NOW
+                   : TURN_STALLED;
     }
     /* Such a fence may change the session, so the next command cannot even be classified yet. */
     if (order->unfinished != SLOTS_NONE &&

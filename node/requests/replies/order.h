@@ -10,7 +10,8 @@
  * - A *fence* is a command that nothing may pass. It *stalls* the connection: it stays in the
  * input until all earlier commands are done, and later ones stay there until the fence is done. A
  * fence with all keys in one slot need not wait for requests that use only that slot, unless
- * it may block.
+ * it may block. Neither need an EXEC that may be merged wait for others of that kind: merging keeps
+ * their order (transactions/merge/merging.h).
  *
  * A write also waits, in one of these two ways, for unanswered reads of its keys: a read whose
  * reply is lost is executed again, and must not see the later write. Reads that are executed at
@@ -57,6 +58,12 @@ static inline bool order_is_subscription(const struct command *command)
 static inline bool connection_completes_exec(const struct connection *connection)
 {
     return connection->first != NULL && connection->first->is_incomplete;
+}
+
+/* True if the last request in the queue may be merged. Then so may all unfinished ones. */
+static inline bool order_ends_with_member(const struct connection *connection)
+{
+    return connection->last != NULL && request_is_member(connection->last);
 }
 
 enum turn { TURN_NOW, TURN_DEFERRED, TURN_STALLED };

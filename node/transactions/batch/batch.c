@@ -72,6 +72,11 @@ void batch_reader_init(struct batch_reader *reader, const struct bytes *argv, si
     reader->watches = read_count(reader, 2);
 }
 
+size_t batch_key_count(const struct batch_reader *reader)
+{
+    return reader->failed ? 0 : reader->at - BATCH_HEAD_ARGC;
+}
+
 bool batch_next_watch(struct batch_reader *reader, struct bytes *key, struct key_state *state)
 {
     if (reader->watches == 0 || reader->failed) {

@@ -18,6 +18,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#define BATCH_KEYS_AT 2   /* the index of the first key */
+#define BATCH_HEAD_ARGC 3 /* the name, the key count and the watch count */
+
 /* The torc.batch.* command for commands whose flags together are `flags`. */
 const char *batch_name(unsigned flags, bool has_keys);
 void key_state_write(struct buf *out, const struct key_state *state);
@@ -31,6 +34,8 @@ struct batch_reader {
     bool failed;    /* the batch is malformed */
 };
 void batch_reader_init(struct batch_reader *reader, const struct bytes *argv, size_t argc);
+/* The number of keys at the front of the batch. Call it before reading anything else. */
+size_t batch_key_count(const struct batch_reader *reader);
 /* Reads the next watched key; false at the end. Read all watched keys before calling batch_next. */
 bool batch_next_watch(struct batch_reader *reader, struct bytes *key, struct key_state *state);
 /* The next command. False after the last one. */

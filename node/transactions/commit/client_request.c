@@ -65,7 +65,14 @@ void client_request_parse(struct coordinator *self)
         return;
     }
     /* Skip the torc.all.* name and the routing key. A script that is restarted here has neither. */
-    const size_t first = (request->command->flags & COMMAND_TOGETHER) != 0 ? 2 : 0;
+    size_t first = (request->command->flags & COMMAND_TOGETHER) != 0 ? 2 : 0;
+    if (request->command->handler == torc_merged_command) {
+        first = MERGED_BATCH_AT;
+        if (self->arguments.count <= first ||
+            !merged_terms_read(self->arguments.items, &self->merged)) {
+            return;
+        }
+    }
     self->argv = self->arguments.items + first;
     self->argc = self->arguments.count - first;
     self->plan = transaction_plan_create(&origin, self->argv, self->argc);
@@ -128,7 +135,10 @@ const char *client_request_refusal(struct coordinator *self)
     if (refusal == WRITE_ALLOWED && finds_node_full(self) && add_limit(self, WRITE_FILLS_NODE)) {
         refusal = check(self);
     }
-    return refusal == WRITE_ALLOWED ? NULL : write_refusal_error(self->worker, refusal);
+    if (refusal == WRITE_ALLOWED) {
+        return NULL;
+    }
+    return may_refuse_merged(self) ? MERGE_REFUSED : write_refusal_error(self->worker, refusal);
 }
 
 bool client_request_survives(struct coordinator *self, enum write_refusal refusal)

@@ -74,6 +74,11 @@ void torc_together_command(struct call *call)
     call->outcome = CALL_TAKES_LONG;
 }
 
+void torc_merged_command(struct call *call)
+{
+    torc_together_command(call);
+}
+
 /* ---- creating and destroying ---- */
 
 static void on_timer(struct ev_loop *loop, ev_timer *timer, int events)
@@ -369,6 +374,9 @@ static void take_home(struct coordinator *self, uint64_t now_ms)
         self->next_ms = 0;
         self->answer_ms = now_ms;
         self->epoch = worker->view_epoch;
+        if (self->merged.member_count > 0 && self->patience_ends_ms == 0) {
+            self->patience_ends_ms = now_ms + self->merged.patience_ms;
+        }
         open_script_set_waiting(&self->scripts, false);
         set_stage(self, STAGE_STEPS);
         begin_execution(self, node_may_use(worker->node, FEATURE_ONE_CLOCK));
@@ -439,7 +447,8 @@ static void announce(struct coordinator *self)
 {
     struct worker *worker = self->worker;
     assert(self->decided);
-    stat_add(&worker->stats.transactions_committed, 1);
+    stat_add(&worker->stats.transactions_committed,
+             self->merged.member_count > 0 ? self->merged.member_count : 1);
     plan_commit_tally(self->plan, worker);
     messages_move(plan_messages(self->plan), 0, &self->request->answer.messages);
     if (buf_size(&self->prepared) > 0) {
@@ -496,6 +505,9 @@ static void execute_again(struct coordinator *self)
 /* Fails with the plan's error. No slot has counted a refused write, so that is done here. */
 static void fail_with_plan(struct coordinator *self)
 {
+    if (may_refuse_merged(self)) {
+        (void)plan_fail(self->plan, MERGE_REFUSED);
+    }
     const bool is_refused = write_refusal_of(buf_bytes(plan_reply(self->plan))) != WRITE_ALLOWED;
     plan_explain_failure(self->plan);
     if (is_refused) {
@@ -507,6 +519,11 @@ static void fail_with_plan(struct coordinator *self)
 
 static void follow_plan(struct coordinator *self, enum plan_state state, uint64_t now_ms)
 {
+    const bool writes = (self->request->command->flags & COMMAND_WRITE) != 0;
+    if (state == PLAN_DONE && may_refuse_members(self) &&
+        buf_size(plan_reply(self->plan)) > merged_reply_size_max(writes)) {
+        state = plan_fail(self->plan, MERGE_REFUSED);
+    }
     if (state == PLAN_DONE && !suits_all_clocks(self)) {
         state = plan_fail(self->plan, CLOCK_SKEW_ERROR);
     }
@@ -580,7 +597,9 @@ static void begin(struct coordinator *self, uint64_t now_ms)
         end(self, true);
         return;
     }
-    self->sample = crossing_sample_begin(self->worker, self->argv, self->argc);
+    if (self->merged.member_count == 0) {
+        self->sample = crossing_sample_begin(self->worker, self->argv, self->argc);
+    }
     /* A parked transaction has its deadline already, but a long parse must not count against it. */
     if (self->deadline_ms == 0 || self->is_long) {
         self->deadline_ms = now_ms + request_timeout_ms(self->worker);
@@ -628,6 +647,16 @@ static bool awaits_nodes(const struct coordinator *self)
 static bool is_abandoned(const struct coordinator *self)
 {
     return self->only_reads && request_is_abandoned(self->request);
+}
+
+/* True if the members of a merged transaction should part: one of them waits, takes long, or has a
+ * client that was killed. */
+static bool must_part(const struct coordinator *self, uint64_t now_ms)
+{
+    const bool is_withdrawn = self->merged.member_count > 0 && self->request->is_withdrawn &&
+                              request_repeat_epoch(self->request) == 0;
+    return is_withdrawn || (may_refuse_merged(self) && now_ms >= self->patience_ends_ms) ||
+           (may_refuse_members(self) && self->is_long);
 }
 
 /* The error with which to abort the transaction; NULL = continue. */
@@ -689,6 +718,9 @@ static void go_on(struct coordinator *self, uint64_t now_ms)
         return;
     }
     const char *failure = find_failure(self, now_ms);
+    if (!self->crashed && (failure != NULL ? may_refuse_merged(self) : must_part(self, now_ms))) {
+        failure = MERGE_REFUSED;
+    }
     if (failure != NULL) {
         buf_append_format(&self->request->answer.bytes, "-%s\r\n", failure);
         fail(self);
@@ -723,7 +755,12 @@ static uint64_t due_ms(const struct coordinator *self, uint64_t now_ms)
         (self->lost || self->next_ms > now_ms || self->stage == STAGE_RELEASE)) {
         return self->next_ms > now_ms ? self->next_ms : now_ms + AGAIN_MS;
     }
-    return now_ms + (self->gives_way ? 0 : self->is_queued ? QUEUED_MS : SILENCE_MS);
+    const uint64_t next_ms = now_ms + (self->gives_way   ? 0
+                                       : self->is_queued ? QUEUED_MS
+                                                         : SILENCE_MS);
+    return self->patience_ends_ms > now_ms && self->patience_ends_ms < next_ms
+               ? self->patience_ends_ms
+               : next_ms;
 }
 
 /* Appends queued transactions whose turn has come to the active ones. Returns the first of them. */

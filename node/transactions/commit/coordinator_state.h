@@ -15,6 +15,7 @@
 #include "node/requests/execute/write_checks.h"
 #include "node/requests/machine/join.h"
 #include "node/requests/machine/request.h"
+#include "node/transactions/batch/merged_batch.h"
 #include "node/transactions/commit/open_scripts.h"
 #include "node/transactions/commit/slot_steps.h"
 #include "node/transactions/commit/start_queue.h"
@@ -95,6 +96,8 @@ struct coordinator {
     size_t argc;
     const struct command *command; /* of `argv`; NULL if it is unknown */
     struct write_limits limits;    /* see client_request.c */
+    struct merged_terms merged;    /* zeroed unless it is a merged transaction */
+    uint64_t patience_ends_ms;     /* see may_refuse_merged; 0 unless it has locked its home slot */
     struct plan *plan;
     struct start_ticket start;
     struct step_room room;
@@ -220,6 +223,20 @@ static inline void note_waiting(const struct coordinator *self, uint64_t now_ms)
         slot_note_progress(home, now_ms);
     }
     slot_unlock(home);
+}
+
+/* True for a merged transaction that gets MERGE_REFUSED in place of any failure, or of a long wait,
+ * since the cause may be one member's. All members wait for the home slot anyway. A retry is never
+ * refused: an earlier attempt may still commit, so its members could not be sent again. */
+static inline bool may_refuse_merged(const struct coordinator *self)
+{
+    return self->patience_ends_ms != 0 && request_repeat_epoch(self->request) == 0;
+}
+
+/* The same, for causes that need several members. */
+static inline bool may_refuse_members(const struct coordinator *self)
+{
+    return self->merged.member_count > 1 && may_refuse_merged(self);
 }
 
 static inline bool meets_moving_keys(const struct coordinator *self)

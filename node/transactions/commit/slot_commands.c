@@ -24,6 +24,8 @@
 #include "node/resp/request_text.h"
 #include "node/store/keys/databases.h"
 #include "node/transactions/batch/batch_checks.h"
+#include "node/transactions/batch/hidden_values.h"
+#include "node/transactions/batch/merged_batch.h"
 #include "node/transactions/commit/coordinator.h"
 #include "node/transactions/commit/early_undo.h"
 #include "node/transactions/commit/slot_steps.h"
@@ -225,6 +227,10 @@ static const char *find_refusal(const struct call *call, const struct slot_step 
         batch_check_writes(worker, &limits, call->database, step->argv, step->argc);
     if (refusal != WRITE_ALLOWED) {
         return write_refusal_error(worker, refusal);
+    }
+    if (step->head.is_merged && batch_may_hide_values(worker->node->commands, step->slot->waiters,
+                                                      call->database, step->argv, step->argc)) {
+        return MERGE_REFUSED;
     }
     if (step->is_refused) {
         return WORKING_MEMORY_ERROR;

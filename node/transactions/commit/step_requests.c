@@ -32,6 +32,7 @@ struct transaction_head step_head(const struct coordinator *self, const struct s
     }
     head.slot = step->slot;
     head.hold = hold_of(self, step);
+    head.is_merged = may_refuse_members(self);
     head.is_last = self->is_long && node_may_use(self->worker->node, FEATURE_LAST_STEPS) &&
                    plan_is_surely_last_round(self->plan);
     /* A transaction that has run for long must not look like one whose node's clock is behind. The

@@ -14,6 +14,7 @@
 #include "node/requests/execute/rewrite.h"
 #include "node/requests/fanout/large_route.h"
 #include "node/requests/machine/connection.h"
+#include "node/requests/machine/keys_by_slot.h"
 #include "node/requests/machine/pause.h"
 #include "node/requests/machine/request.h"
 #include "node/requests/machine/requester.h"
@@ -24,6 +25,7 @@
 #include "node/scripts/script_cache.h"
 #include "node/scripts/script_debug.h"
 #include "node/transactions/batch/batch.h"
+#include "node/transactions/merge/merging.h"
 #include "node/transactions/multi/local_commands.h"
 #include "node/transactions/multi/transaction.h"
 
@@ -54,6 +56,7 @@ static void ended(struct node *node, struct session *session)
 {
     (void)node;
     late_commands_drop(session);
+    merging_forget_session(session);
     transaction_destroy(end_transaction(session));
 }
 
@@ -228,6 +231,15 @@ static bool selects(const struct node *node, const struct session *session,
     return true;
 }
 
+/* True if the command needs the values of several slots at once, which takes further rounds. */
+static bool combines_slots(const struct worker *worker, const struct prepared *prepared)
+{
+    const struct command *command = prepared->command;
+    return command->first_key != command->last_key && command->route == ROUTE_SLOT &&
+           !keys_in_one_slot(worker->groups.now, command, prepared->argv, prepared->request.count,
+                             prepared->slot);
+}
+
 /* Queues the client's request. Returns the error, or NULL. */
 static const char *queue_request(struct connection *connection, const struct prepared *prepared)
 {
@@ -249,6 +261,8 @@ static const char *queue_request(struct connection *connection, const struct pre
         session->transaction->is_fence || command->rank == RANK_MESSAGE ||
         ((command->flags & COMMAND_SCRIPT) != 0 &&
          (large > 0 || !worker->node->scripts->is_confined(worker, command, prepared->argv, argc)));
+    session->transaction->combines =
+        session->transaction->combines || (large == 0 && combines_slots(worker, prepared));
     const bool postpones =
         place != NULL && command->first_key > 0 && large_route_is_due(worker, argc);
     const size_t first_key = transaction_key_count(session->transaction);
@@ -308,6 +322,19 @@ static enum filtered before(struct connection *connection, const struct prepared
     return FILTER_ANSWERED;
 }
 
+/* For a transaction that names keys in several slots, and uses no others. */
+static bool may_merge(const struct worker *worker, const struct session *session)
+{
+    const struct transaction *transaction = session->transaction;
+    const bool watches = transaction->watched_count > 0 || transaction->missing_watches > 0;
+    const bool has_late_commands =
+        buf_size(&transaction->local) > 0 || buf_size(&transaction->counts) > 0;
+    return !transaction->is_fence && !transaction->combines && !watches && !has_late_commands &&
+           (transaction->flags & COMMAND_SCRIPT) == 0 && transaction->kept_size == 0 &&
+           merging_admits(worker, session, transaction_key_count(transaction),
+                          buf_size(&transaction->bytes) + buf_size(&transaction->commands));
+}
+
 static bool place_exec(const struct worker *worker, const struct session *session,
                        const struct command *command, struct place *place)
 {
@@ -326,6 +353,8 @@ static bool place_exec(const struct worker *worker, const struct session *sessio
     const unsigned flags = transaction->flags | transaction->local_flags;
     place->only_reads = (flags & (COMMAND_WRITE | COMMAND_DENYOOM)) == 0;
     place->spreads = (flags & COMMAND_SPREADS) != 0;
+    place->merges = !anywhere && place->slot == FRAME_NO_SLOT &&
+                    transaction_has_keys(transaction) && may_merge(worker, session);
     return true;
 }
 

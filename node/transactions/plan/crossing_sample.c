@@ -96,19 +96,21 @@ struct crossing_sample *crossing_sample_begin(struct worker *worker, const struc
     return self;
 }
 
-static void add_batch(struct crossing_sample *self, const struct step *step)
+/* `slot`: of its watched keys. */
+static void add_batch(struct crossing_sample *self, const struct bytes *batch, size_t batch_argc,
+                      uint16_t slot)
 {
     struct batch_reader reader;
     struct bytes key;
     struct key_state state;
     const struct bytes *argv;
     size_t argc;
-    batch_reader_init(&reader, step->argv, step->argc);
+    batch_reader_init(&reader, batch, batch_argc);
     while (batch_next_watch(&reader, &key, &state)) {
         if (is_full(self)) {
             return;
         }
-        crossing_add_key(&self->crossing, key, step->slot, CROSSING_VALUE);
+        crossing_add_key(&self->crossing, key, slot, CROSSING_VALUE);
     }
     for (size_t i = 0; i < CROSSING_KEYS_MAX && !is_full(self) && batch_next(&reader, &argv, &argc);
          i++) {
@@ -122,7 +124,7 @@ void crossing_sample_steps(struct crossing_sample *sample, const struct step *st
          steps = steps->next) {
         sample->is_for_all_nodes = steps->command != NULL;
         if (!sample->is_for_all_nodes) {
-            add_batch(sample, steps);
+            add_batch(sample, steps->argv, steps->argc, steps->slot);
         }
     }
 }
@@ -134,4 +136,13 @@ void crossing_sample_end(struct crossing_sample *sample)
                          sample->weight, clock_monotonic_ms());
     }
     free(sample);
+}
+
+void crossing_sample_batch(struct worker *worker, const struct bytes *argv, size_t argc)
+{
+    struct crossing_sample *sample = crossing_sample_begin(worker, argv, argc);
+    if (sample != NULL) {
+        add_batch(sample, argv, argc, SLOT_COUNT);
+        crossing_sample_end(sample);
+    }
 }

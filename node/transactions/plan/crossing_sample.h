@@ -21,5 +21,7 @@ struct crossing_sample *crossing_sample_begin(struct worker *worker, const struc
  * frees it. Both accept a NULL sample. */
 void crossing_sample_steps(struct crossing_sample *sample, const struct step *steps);
 void crossing_sample_end(struct crossing_sample *sample);
+/* Samples one member of a merged transaction, whose coordinator cannot tell the members apart. */
+void crossing_sample_batch(struct worker *worker, const struct bytes *argv, size_t argc);
 
 #endif

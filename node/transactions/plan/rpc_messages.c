@@ -13,6 +13,7 @@
 #define RECALLS_BIT 0x80u /* in the byte of the lock mode */
 #define MAY_FREE_BIT 0x40u
 #define IS_LAST_BIT 0x20u
+#define IS_MERGED_BIT 0x10u
 #define RESULT_SIZE 5 /* of an encoded step_result */
 
 void transaction_head_encode(struct buf *out, const struct transaction_head *head)
@@ -25,9 +26,10 @@ void transaction_head_encode(struct buf *out, const struct transaction_head *hea
     if (head->latest_us != 0) {
         write_u64(out, head->clock_us);
         write_u64(out, head->latest_us);
-        write_u8(out, (uint8_t)(head->mode | (head->recalls ? RECALLS_BIT : 0) |
-                                (head->may_free ? MAY_FREE_BIT : 0) |
-                                (head->is_last ? IS_LAST_BIT : 0)));
+        write_u8(out,
+                 (uint8_t)(head->mode | (head->recalls ? RECALLS_BIT : 0) |
+                           (head->may_free ? MAY_FREE_BIT : 0) | (head->is_last ? IS_LAST_BIT : 0) |
+                           (head->is_merged ? IS_MERGED_BIT : 0)));
     }
 }
 
@@ -46,10 +48,11 @@ int transaction_head_decode(struct bytes encoded, struct transaction_head *out)
     out->clock_us = has_clock ? read_u64(&reader) : 0;
     out->latest_us = has_clock ? read_u64(&reader) : 0;
     const unsigned wanted = has_clock ? read_u8(&reader) : LOCK_EXCLUSIVE;
-    const unsigned mode = wanted & ~(RECALLS_BIT | MAY_FREE_BIT | IS_LAST_BIT);
+    const unsigned mode = wanted & ~(RECALLS_BIT | MAY_FREE_BIT | IS_LAST_BIT | IS_MERGED_BIT);
     out->recalls = (wanted & RECALLS_BIT) != 0;
     out->may_free = (wanted & MAY_FREE_BIT) != 0;
     out->is_last = (wanted & IS_LAST_BIT) != 0;
+    out->is_merged = (wanted & IS_MERGED_BIT) != 0;
     out->mode = (enum lock_mode)mode;
     return out->slot < SLOT_COUNT && mode <= LOCK_SHARED_BESIDE ? reader_finish(&reader)
                                                                 : TORC_ECORRUPT;

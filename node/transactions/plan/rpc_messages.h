@@ -22,9 +22,10 @@ struct transaction_head {
     uint64_t clock_us;   /* at which the commands are executed */
     uint64_t latest_us;  /* the maximum of clock_us and the clocks of the slots locked so far */
     enum lock_mode mode; /* LOCK_EXCLUSIVE without FEATURE_LOCK_QUEUES */
-    bool recalls;  /* the slot's replicas must stop serving reads before the lock is granted */
-    bool may_free; /* for prepare: no replica serves reads in any slot of the transaction */
-    bool is_last;  /* for a step: no other follows at this clock. Needs FEATURE_LAST_STEPS */
+    bool recalls;   /* the slot's replicas must stop serving reads before the lock is granted */
+    bool may_free;  /* for prepare: no replica serves reads in any slot of the transaction */
+    bool is_last;   /* for a step: no other follows at this clock. Needs FEATURE_LAST_STEPS */
+    bool is_merged; /* for a step: it may be refused, see hidden_values.h. Needs FEATURE_MERGING */
 };
 
 /* torc.txn.find replies this instead of TRANSACTION_RUNNING if the transaction is making progress.

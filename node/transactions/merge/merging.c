@@ -1,0 +1,433 @@
+#include "node/transactions/merge/merging.h"
+
+#include "node/core/worker.h"
+#include "node/os/clock.h"
+#include "node/requests/execute/outcome.h"
+#include "node/requests/machine/advance.h"
+#include "node/requests/machine/connection.h"
+#include "node/requests/machine/request.h"
+#include "node/requests/machine/requester.h"
+#include "node/requests/replies/replies.h"
+#include "node/resp/element.h"
+#include "node/transactions/batch/batch.h"
+#include "node/transactions/batch/merged_batch.h"
+#include "node/transactions/merge/merge_queue.h"
+#include "node/transactions/plan/crossing_sample.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#define BATCH_AT 2 /* in a member's request, after torc.all.* and the routing key */
+#define KEYS_AT (BATCH_AT + BATCH_KEYS_AT)
+
+/* A larger EXEC would leave little room for others. */
+#define MEMBER_KEYS_MAX (MERGE_KEYS_MAX / 2)
+#define MEMBER_SIZE_MAX (MERGE_SIZE_MAX / 8)
+/* One merge under way and the next one. A client's further EXECs stay in its input. */
+#define CLIENT_SIZE_MAX (2 * MERGE_SIZE_MAX)
+
+/* The ledger counts the members' memory in these steps, so that few members never touch it. */
+#define COUNTED_STEP (16u * 1024)
+
+struct merging {
+    ev_timer timer; /* see merge_queue_due_ms */
+    size_t memory;  /* bytes of all members */
+    struct merge_queue queue;
+};
+
+/* Freed when its session has ended, and it has no members. */
+struct merging_client {
+    struct merge_client client;
+    bool has_ended;
+};
+
+struct merging_member {
+    struct member member;
+    struct request *request; /* the client's EXEC */
+    struct request *carrier; /* under way for it: `request`, or a merged one; or NULL */
+    struct merge *merge;     /* while there is a carrier */
+    size_t memory;
+    uint16_t slots[];
+};
+
+static struct merging_member *outer_of(struct member *member)
+{
+    return (struct merging_member *)member;
+}
+
+/* ---- creating and destroying ---- */
+
+static void on_timer(struct ev_loop *loop, ev_timer *timer, int events)
+{
+    (void)loop;
+    (void)events;
+    ((struct worker *)timer->data)->transactions.has_due_merges = true;
+}
+
+/* NULL without memory. */
+static struct merging *merging_of(struct worker *worker)
+{
+    if (worker->transactions.merging == NULL) {
+        struct merging *made = calloc(1, sizeof(*made));
+        if (made != NULL) {
+            ledger_grow(worker->node, sizeof(*made));
+            ev_timer_init(&made->timer, on_timer, 0, 0);
+            made->timer.data = worker;
+        }
+        worker->transactions.merging = made;
+    }
+    return worker->transactions.merging;
+}
+
+/* NULL without memory. */
+static struct merging_client *client_of(struct session *session)
+{
+    if (session->merging == NULL) {
+        session->merging = calloc(1, sizeof(*session->merging));
+    }
+    return session->merging;
+}
+
+static void free_if_unused(struct merging_client *client)
+{
+    if (client->has_ended && client->client.first == NULL) {
+        free(client);
+    }
+}
+
+void merging_forget_session(struct session *session)
+{
+    if (session->merging != NULL) {
+        session->merging->has_ended = true;
+        free_if_unused(session->merging);
+        session->merging = NULL;
+    }
+}
+
+static void set_memory(struct worker *worker, size_t memory)
+{
+    struct merging *merging = worker->transactions.merging;
+    const int64_t steps =
+        (int64_t)(memory / COUNTED_STEP) - (int64_t)(merging->memory / COUNTED_STEP);
+    if (steps != 0) {
+        ledger_enter(worker->node, ACCOUNT_INPUT, steps * COUNTED_STEP);
+    }
+    merging->memory = memory;
+}
+
+/* Frees a member whose merge has ended. `reply_size`: see merge_queue_remove. */
+static void remove_member(struct worker *worker, struct merging_member *self, size_t reply_size,
+                          uint64_t now_ms)
+{
+    struct merging *merging = worker->transactions.merging;
+    merge_queue_remove(&merging->queue, &self->member, reply_size, now_ms);
+    set_memory(worker, merging->memory - self->memory);
+    free_if_unused((struct merging_client *)self->member.client);
+    free(self);
+}
+
+void merging_destroy(struct worker *worker)
+{
+    struct merging *merging = worker->transactions.merging;
+    if (merging == NULL) {
+        return;
+    }
+    const uint64_t now_ms = clock_monotonic_ms();
+    struct merge *merge;
+    while ((merge = merge_queue_any_under_way(&merging->queue)) != NULL ||
+           (merge = merge_queue_take(&merging->queue, now_ms)) != NULL) {
+        merge_queue_end(&merging->queue, merge, false, now_ms);
+        struct member *next;
+        for (struct member *member = merge->first; member != NULL; member = next) {
+            struct merging_member *self = outer_of(member);
+            next = member->next_in_merge;
+            if (self->carrier != self->request) { /* carriers were destroyed where they waited */
+                request_destroy(self->request);
+            }
+            remove_member(worker, self, SIZE_MAX, now_ms);
+        }
+    }
+    ev_timer_stop(worker->loop, &merging->timer);
+    free(merging);
+    worker->transactions.merging = NULL;
+}
+
+/* ---- replies ---- */
+
+static bool has_committed(const struct request *request)
+{
+    const struct buf *reply = &request->answer.bytes;
+    return buf_size(reply) > 0 && *buf_head(reply) == '*';
+}
+
+/* Makes a member that has its reply an ordinary request of its client again. */
+static struct request *release_request(struct merging_member *self, uint64_t now_ms)
+{
+    struct request *request = self->request;
+    struct worker *worker = request->worker;
+    request->requester = &client_requester;
+    request_edit_rare(request)->member = NULL;
+    remove_member(worker, self,
+                  has_committed(request) ? buf_size(&request->answer.bytes) : SIZE_MAX, now_ms);
+    return request;
+}
+
+static void note_due(struct worker *worker)
+{
+    if (merge_queue_is_due(&worker->transactions.merging->queue)) {
+        worker->transactions.has_due_merges = true;
+    }
+}
+
+static void deliver_alone(struct request *request)
+{
+    struct worker *worker = request->worker;
+    struct merging_member *self = request_rare(request)->member;
+    const uint64_t now_ms = clock_monotonic_ms();
+    assert(self->carrier == request);
+    merge_queue_end(&worker->transactions.merging->queue, self->merge, has_committed(request),
+                    now_ms);
+    client_requester.deliver(release_request(self, now_ms));
+    note_due(worker);
+}
+
+static bool is_error(struct bytes reply, struct bytes error)
+{
+    return reply.size > 0 && *reply.data == '-' &&
+           bytes_begin_with((struct bytes){reply.data + 1, reply.size - 1}, error);
+}
+
+/* True if the member is to be sent again, alone, after its merged transaction got this reply. That
+ * needs a reply which says that nothing was executed. */
+static bool is_sent_again(const struct merging_member *self, const struct request *merged,
+                          uint64_t now_ms)
+{
+    const struct bytes reply = buf_bytes(&merged->answer.bytes);
+    if (is_error(reply, BYTES_LITERAL(MERGE_REFUSED)) ||
+        is_error(reply, BYTES_LITERAL(REQUEST_WITHDRAWN))) {
+        return true;
+    }
+    /* The home slot could not be locked. A member that needs it does not pay that timeout twice. */
+    return reply_says_unexecuted(reply) &&
+           (now_ms < self->request->deadline_ms || !member_names_slot(&self->member, merged->slot));
+}
+
+/* As note_write in forward.c does for a request in the client's queue. */
+static void note_write(const struct merging_member *self, const struct request *merged)
+{
+    struct connection *connection = self->request->connection;
+    if (self->member.writes && connection != NULL && merged->request_id.id != 0) {
+        connection->session.writes.peers |= node_set_of_peer(merged->target_sent);
+    }
+}
+
+static void deliver_merged(struct request *merged)
+{
+    struct worker *worker = merged->worker;
+    struct merge *merge = request_rare(merged)->member->merge;
+    const uint64_t now_ms = clock_monotonic_ms();
+    outcome_doubt_failure(&merged->answer.bytes, merged->uncertain);
+    assert(buf_size(&merged->answer.messages) == 0); /* no member publishes */
+    struct bytes replies = buf_bytes(&merged->answer.bytes);
+    const bool is_committed = has_committed(merged);
+    if (is_committed) {
+        (void)element_number(replies, &replies);
+        stat_add(&worker->stats.transactions_merged,
+                 merge->member_count > 1 ? merge->member_count : 0);
+    }
+    merge_queue_end(&worker->transactions.merging->queue, merge, is_committed, now_ms);
+    size_t failed_count = 0;
+    struct member *next;
+    for (struct member *member = merge->first; member != NULL; member = next) {
+        struct merging_member *self = outer_of(member);
+        next = member->next_in_merge;
+        self->carrier = NULL;
+        if (is_committed) {
+            merged_reply_cut(&replies, member->command_count, &self->request->answer.bytes);
+        } else if (is_sent_again(self, merged, now_ms)) {
+            member->goes_alone = true;
+            continue;
+        } else {
+            buf_append(&self->request->answer.bytes, replies.data, replies.size);
+            failed_count++;
+        }
+        note_write(self, merged);
+        request_finish(release_request(self, now_ms));
+    }
+    if (failed_count > 1) { /* the merged request has counted one */
+        worker_count_lasting_errors(worker, replies, failed_count - 1);
+    }
+    request_destroy(merged);
+    note_due(worker);
+}
+
+static struct request *withdraw(struct request *request)
+{
+    struct merging_member *self = request_rare(request)->member;
+    if (self->carrier == NULL) {
+        self->member.goes_alone = true; /* it is then dropped as any other request */
+    }
+    return self->carrier != NULL ? self->carrier : request;
+}
+
+static const struct requester member_requester = {.deliver = deliver_alone, .withdraw = withdraw};
+static const struct requester merged_requester = {.deliver = deliver_merged};
+
+/* ---- sending ---- */
+
+static void write_merged(struct request *merged, const struct merge *merge)
+{
+    struct worker *worker = merged->worker;
+    struct merged_writer writer = {0};
+    struct bytes home_key = {NULL, 0};
+    for (struct member *member = merge->first; member != NULL; member = member->next_in_merge) {
+        size_t argc = 0;
+        const struct bytes *argv = request_arguments(outer_of(member)->request, worker, &argc);
+        const struct command *batch = command_find(worker->node->commands, argv[BATCH_AT]);
+        merged_writer_add(&writer, batch->flags, argv + BATCH_AT, argc - BATCH_AT);
+        crossing_sample_batch(worker, argv + BATCH_AT, argc - BATCH_AT);
+        for (size_t i = 0; home_key.data == NULL && i < member->key_count; i++) {
+            if (member->slots[i] == merge->home) {
+                home_key = argv[KEYS_AT + i];
+            }
+        }
+    }
+    assert(home_key.data != NULL);
+    merged->command = command_find(worker->node->commands, bytes_of(merged_name(writer.flags)));
+    const struct merged_terms terms = {
+        .member_count = merge->member_count,
+        .patience_ms = merge_queue_patience_ms(&worker->transactions.merging->queue)};
+    merged_writer_finish(&writer, home_key, terms, &merged->text);
+}
+
+/* NULL without memory. */
+static struct request *make_merged(struct worker *worker, const struct merge *merge)
+{
+    struct request *merged = request_create(worker, &merged_requester);
+    if (merged == NULL) {
+        return NULL;
+    }
+    write_merged(merged, merge);
+    if (merged->text.failed) {
+        request_destroy(merged);
+        return NULL;
+    }
+    /* It must pass the checks that its members would have to pass: see struct member_kind. */
+    const struct request *first = outer_of(merge->first)->request;
+    merged->groups = first->groups;
+    merged->missed_user_changes = first->missed_user_changes;
+    merged->database = first->database;
+    merged->protocol = first->protocol;
+    merged->origin = first->origin;
+    merged->client = first->client;
+    merged->slot = merge->home;
+    request_edit_rare(merged)->member = outer_of(merge->first);
+    return merged;
+}
+
+static void send_merge(struct worker *worker, struct merge *merge, uint64_t now_ms)
+{
+    struct request *carrier =
+        merge->home == MERGE_NO_HOME ? outer_of(merge->first)->request : make_merged(worker, merge);
+    for (struct member *member = merge->first; member != NULL; member = member->next_in_merge) {
+        outer_of(member)->carrier = carrier;
+        outer_of(member)->merge = merge;
+        member->goes_alone = carrier == NULL;
+    }
+    if (carrier == NULL) { /* alone, the members need no further memory */
+        merge_queue_end(&worker->transactions.merging->queue, merge, false, now_ms);
+        return;
+    }
+    /* A write with little time left would end as UNCERTAIN. */
+    carrier->deadline_ms = now_ms + request_timeout_ms(worker);
+    request_start(carrier);
+}
+
+void merging_go_on(struct worker *worker)
+{
+    struct merging *merging = worker->transactions.merging;
+    const uint64_t now_ms = clock_monotonic_ms();
+    merging->queue.wait_max_ms = request_timeout_ms(worker) / 2;
+    struct merge *merge;
+    while ((merge = merge_queue_take(&merging->queue, now_ms)) != NULL) {
+        send_merge(worker, merge, now_ms);
+    }
+    worker->transactions.has_due_merges = false;
+    const uint64_t due_ms = merge_queue_due_ms(&merging->queue);
+    ev_timer_stop(worker->loop, &merging->timer);
+    if (due_ms != UINT64_MAX) {
+        ev_timer_set(&merging->timer, (double)(due_ms - now_ms) / 1000, 0);
+        ev_timer_start(worker->loop, &merging->timer);
+    }
+}
+
+/* ---- new members ---- */
+
+bool merging_admits(const struct worker *worker, const struct session *session, size_t key_count,
+                    size_t size)
+{
+    /* Any other mode, such as tracking, needs the client's own request. */
+    const unsigned harmless =
+        SESSION_MULTI | SESSION_DATABASE | SESSION_CHECKED | SESSION_MONITORED;
+    return key_count <= MEMBER_KEYS_MAX && size <= MEMBER_SIZE_MAX &&
+           (session->merging == NULL || session->merging->client.size <= CLIENT_SIZE_MAX) &&
+           session->access == ACCESS_ANY &&
+           (atomic_load_explicit(&session->modes, memory_order_relaxed) & ~harmless) == 0 &&
+           !atomic_load_explicit(&session->no_touch, memory_order_relaxed) &&
+           !worker->groups.is_changing && node_may_use(worker->node, FEATURE_MERGING);
+}
+
+/* NULL without memory. */
+static struct merging_member *make_member(struct request *request, const struct bytes *argv,
+                                          size_t argc)
+{
+    struct batch_reader reader;
+    batch_reader_init(&reader, argv + BATCH_AT, argc - BATCH_AT);
+    const size_t key_count = batch_key_count(&reader);
+    const size_t size = sizeof(struct merging_member) + key_count * sizeof(uint16_t);
+    struct merging_member *self = malloc(size);
+    if (self == NULL) {
+        return NULL;
+    }
+    *self = (struct merging_member){
+        .member = {.kind = {.groups_version = key_groups_version(request->groups),
+                            .missed_user_changes = request->missed_user_changes,
+                            .database = request->database,
+                            .protocol = (uint8_t)request->protocol},
+                   .slots = self->slots,
+                   .key_count = key_count,
+                   .size = buf_size(&request->text),
+                   .writes = (request->command->flags & COMMAND_WRITE) != 0},
+        .request = request,
+        .memory = size + sizeof(*request) + request->text.capacity};
+    for (size_t i = 0; i < key_count; i++) {
+        self->slots[i] = key_groups_slot(request->groups, argv[KEYS_AT + i]);
+    }
+    while (batch_next(&reader, &argv, &argc)) {
+        self->member.command_count++;
+    }
+    return self;
+}
+
+void merging_add(struct request *request, const struct bytes *argv, size_t argc)
+{
+    struct worker *worker = request->worker;
+    struct merging *merging = merging_of(worker);
+    struct merging_client *client = client_of(&request->connection->session);
+    struct merging_member *self = merging == NULL || client == NULL || request->text.failed
+                                      ? NULL
+                                      : make_member(request, argv, argc);
+    if (self == NULL) {
+        request_fail(request, "ERR out of memory");
+        return;
+    }
+    assert(request->requester == &client_requester);
+    assert(request->gaps == 0);
+    self->member.client = &client->client;
+    request->requester = &member_requester;
+    request_edit_rare(request)->member = self;
+    request_wait(request, WAIT_MERGING);
+    set_memory(worker, merging->memory + self->memory);
+    merge_queue_add(&merging->queue, &self->member);
+    note_due(worker);
+}
