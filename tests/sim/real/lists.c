@@ -316,6 +316,42 @@ void lists_add_writers(unsigned writer_count, unsigned list_count)
     }
 }
 
+static struct transaction *choose_hot(void)
+{
+    static const unsigned others[] = {1, 2, 4, 5, 6, 7}; /* not in the slot of list 0 */
+    struct transaction *transaction = new_transaction();
+    const double appending = chance(0.1) ? 0 : 0.9;
+    const unsigned lists[] = {chance(0.8) ? 0 : 3, others[draw_index(COUNT_OF(others))]};
+    const unsigned first = draw_index(2);
+    add_step(transaction, lists[first], chance(appending));
+    add_step(transaction, lists[1 - first], chance(appending));
+    transaction->form = FORM_MULTI;
+    return transaction;
+}
+
+/* Each is a fence, so it comes after those of its connection that were done. */
+static void step_on_hot_list(struct client *client)
+{
+    struct transaction *pipeline[PIPELINE_MAX];
+    const size_t count = draw(1, PIPELINE_MAX);
+    for (size_t i = 0; i < count; i++) {
+        pipeline[i] = choose_hot();
+        lists_send(client, pipeline[i]);
+    }
+    unsigned last_done = 0;
+    for (size_t i = 0; i < count; i++) {
+        pipeline[i]->follows = last_done;
+        last_done = lists_receive(client, pipeline[i]) ? pipeline[i]->number : last_done;
+    }
+}
+
+void lists_add_hot_writers(unsigned writer_count)
+{
+    for (unsigned i = 0; i < writer_count; i++) {
+        scenario_add_client("hot writer", step_on_hot_list);
+    }
+}
+
 void lists_make_transactions_long(double share)
 {
     lengthening = share;

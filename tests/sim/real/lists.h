@@ -42,11 +42,14 @@ struct transaction {
     bool ignores_pushes; /* a script does not use the replies of its appends */
     bool raises;         /* a script ends with an error, which undoes nothing */
     uint64_t watched_at; /* when WATCH was sent; 0 = it was not */
+    unsigned follows;    /* the number of a transaction that must come before it; or 0 */
     unsigned appended;   /* after lists_read_back: how many lists have its number */
 };
 
 /* Starts clients that use the first `list_count` lists, in place of the workload's. */
 void lists_add_writers(unsigned writer_count, unsigned list_count);
+/* Starts clients that send pipelines of MULTIs over two slots. Most of them append to list 0. */
+void lists_add_hot_writers(unsigned writer_count);
 /* After lists_add_writers: helpers execute about that share of the MULTIs. */
 void lists_make_transactions_long(double share);
 /* Of a list: the tags put some of them into one slot. */

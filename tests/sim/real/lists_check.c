@@ -147,6 +147,7 @@ static void order(unsigned first, unsigned second)
 
 static void order_steps(const struct transaction *transaction)
 {
+    order(transaction->follows, transaction->number);
     for (size_t i = 0; i < transaction->step_count; i++) {
         const struct step *step = &transaction->steps[i];
         if (step->appends) {

@@ -61,6 +61,9 @@ enum {
     FETCH_UNPACED,      /* a fetch in a recovery waits for the disk of the new primary */
     DISK_IGNORED,       /* a refill waits for the receiver's disk */
     STOP_MARK_STAYS,    /* the mark of an orderly stop is removed before the node serves */
+    MEMBERS_SWAPPED,    /* a client's transactions keep their order when they are merged */
+    UNCERTAIN_RESENT,   /* the members of a merge that may have committed are not sent again */
+    MERGE_UNREFUSED,    /* a merge does not wait long for one member's slot */
     DECIDE_EARLY,       /* a transaction is decided only when all its slots have voted */
     DECIDE_UNHELD,      /* a transaction that has lost its home slot is not decided */
     VOTE_UNHELD,        /* a slot that a transaction has lost votes no */

@@ -29,6 +29,7 @@
 #include "tests/sim/real/lost_sources.h"
 #include "tests/sim/real/lower_limits.h"
 #include "tests/sim/real/memory.h"
+#include "tests/sim/real/merges.h"
 #include "tests/sim/real/mixed_cache.h"
 #include "tests/sim/real/narrow_disks.h"
 #include "tests/sim/real/network.h"
@@ -250,6 +251,11 @@ const struct script scripts[] = {
     {"commit-with-a-slow-step", with_one_copy, commits_with_a_slow_step},
     {"commits-during-a-crash", commits_set_up_for_a_crash, commits_during_a_crash},
     {"commits-with-early-undos", commits_set_up_for_a_crash, commits_with_early_undos},
+    {"merges-on-a-hot-key", with_three_nodes_and_no_fault, merges_on_a_hot_key},
+    {"merges-with-lost-replies", merges_set_up, merges_with_lost_replies},
+    {"merges-during-a-crash", merges_set_up, merges_during_a_crash},
+    {"merges-beside-a-stuck-member", merges_set_up_long_leases, merges_beside_a_stuck_member},
+    {"merges-on-slow-links", merges_set_up_long_leases, merges_on_slow_links},
     {"items-during-a-crash", items_set_up, items_during_a_crash},
     {"flush-beside-a-script", items_set_up_port, items_flush_beside_a_script},
     {"searches-beside-writes", searches_set_up_calm, searches_beside_writes},
