@@ -1,25 +1,33 @@
 #!/usr/bin/python3
-"""Where transactions over slots stop scaling, and what the cures gain.
+"""Where transactions over slots stop scaling, and what merging and the cures gain.
 
 Such transactions wait for each other if they write the same key, or if they
-share a connection. The round trip between nodes then sets their rate.
+share a connection. The round trip between nodes then sets their rate. A cluster
+that is held at feature level 7 shows what they do without merging.
 
-Torc has three nodes with two copies, each in a network namespace, so this needs
-root. Packets between nodes are delayed, and those of the clients are not. Each
-transaction is a MULTI that writes two keys, and 32 are under way at a time.
+Torc has three nodes with two copies. Each transaction is a MULTI that writes two
+keys. For the first two tables each node has a network namespace, so this needs
+root. Packets between nodes are delayed, and those of the clients are not. In the
+first table 32 transactions are under way at a time. The second has the time until
+ten transactions are answered, at a round trip so long that the CPU does not count.
+
+The other tables are on loopback. In the last one the nodes run under callgrind.
 """
 
 import contextlib
 import functools
+import re
+import statistics
+import time
 
 import harness
 import servers
 from report import Report
-from servers import netns
+from servers import Target, netns, torc_cluster
 
 NODES = 3
 UNDER_WAY = 32
-COLUMN = "Torc"
+COLUMNS: dict[str, servers.Words] = {"without merging": ["--feature-level-max", 7], "Torc": []}
 
 
 def multi(*texts: str) -> list[str]:
@@ -27,35 +35,151 @@ def multi(*texts: str) -> list[str]:
 
 
 TWO_SLOTS = multi("SET a:__key__ __value__", "INCR b:__same__")
+HOT_KEY = multi("SET a:__key__ __value__", "INCR hot")
 LOADS = {  # the commands, and the connections
     "32 connections, no key in common": (TWO_SLOTS, UNDER_WAY),
-    "one hot key in all transactions": (multi("SET a:__key__ __value__", "INCR hot"), UNDER_WAY),
+    "one hot key in all transactions": (HOT_KEY, UNDER_WAY),
     "one hot key, written after `EXEC`": ([*TWO_SLOTS, "INCR hot"], UNDER_WAY),
     "one hot key, all keys with its hash tag": (
         multi("SET {hot}:__key__ __value__", "INCR {hot}"), UNDER_WAY),
     "one connection": (TWO_SLOTS, 1),
+    "one connection, a command after each transaction": ([*TWO_SLOTS, "GET a:__same__"], 1),
     "one connection, a hash tag for each transaction": (
         multi("SET a:{__key__} __value__", "INCR b:{__same__}"), 1),
     "a pool of 8 connections": (TWO_SLOTS, 8),
 }
 
+BURST, LONG_ROUND_TRIP_MS = 10, 20
+BURSTS = {  # the connections, and the second key
+    "ten on one connection": (1, "b:{}"),
+    "ten connections with one hot key": (BURST, "hot"),
+}
+CROWD_LABEL = "2 000 clients on one hot key"
+INSTRUCTIONS_LABEL = "instructions of a `MULTI` without a conflict"
+CALLGRIND = ("valgrind", "--tool=callgrind", "--fair-sched=yes", "--dump-before=time_command",
+             "--callgrind-out-file=counts.%p")
+PATIENT = ("--io", "poll", "--stuck-after-ms", -1, "--slow-node-ms", 0, "--lease-ms", 20000)
 
-def measure(options: harness.Options, report: Report, stack: contextlib.ExitStack) -> None:
-    def rate(texts: list[str], connections: int) -> float:
+
+def start_apart(stack: contextlib.ExitStack, round_trip_ms: float) -> dict[str, Target]:
+    network = stack.enter_context(netns.Network(NODES + 1))
+    network.among(range(NODES), delay_ms=round_trip_ms / 2)
+    targets = {}
+    for name, words in COLUMNS.items():
+        cluster = netns.NetCluster(network, [*servers.cluster_options(), *words])
+        cluster.count = NODES
+        targets[name] = servers.cluster_target(stack.enter_context(cluster))
+        targets[name].namespace = network.namespaces[-1]
+    return targets
+
+
+def measure_rates(options: harness.Options, report: Report, stack: contextlib.ExitStack) -> None:
+    def rate(target: Target, texts: list[str], connections: int) -> float:
         figures = target.bench(*servers.commands(*texts), "--clients", connections,
                                "--pipeline", UNDER_WAY // connections, "--seconds", options.seconds)
         return float(figures["operations_per_second"])
 
-    network = stack.enter_context(netns.Network(NODES + 1))
-    network.among(range(NODES), delay_ms=options.round_trip_ms / 2)
-    cluster = netns.NetCluster(network, servers.cluster_options())
-    cluster.count = NODES
-    target = servers.cluster_target(stack.enter_context(cluster))
-    target.namespace = network.namespaces[-1]
-    runs = {label: functools.partial(rate, *LOADS[label]) for label in filter(report.wants, LOADS)}
-    report.table(f"transactions a second, round trip of {options.round_trip_ms} ms", [COLUMN])
-    for label, rates in harness.take_turns(options.rounds, runs).items():
-        report.medians(label, {COLUMN: rates})
+    targets = start_apart(stack, options.round_trip_ms)
+    report.table(f"transactions a second, round trip of {options.round_trip_ms} ms", targets)
+    for label in filter(report.wants, LOADS):
+        runs = {name: functools.partial(rate, target, *LOADS[label]) for name, target in targets.items()}
+        report.medians(label, harness.take_turns(options.rounds, runs))
+
+
+def burst_seconds(connections: list[torc_cluster.Raw], second_key: str, first: int) -> float:
+    requests = [b"".join(torc_cluster.encode(*text.split())
+                         for text in multi(f"SET a:{number} 1", "INCR " + second_key.format(number)))
+                for number in range(first, first + BURST)]
+    each = BURST // len(connections)
+    began = time.monotonic()
+    for index, raw in enumerate(connections):
+        raw.send(b"".join(requests[index * each:(index + 1) * each]))
+    for raw in connections:
+        for reply in [raw.reply() for _ in range(4 * each)]:
+            if isinstance(reply, Exception):
+                raise servers.Failed(f"a transaction was answered with {reply}")
+    return time.monotonic() - began
+
+
+def measure_bursts(options: harness.Options, report: Report, stack: contextlib.ExitStack) -> None:
+    def round_trips(target: Target, count: int, second_key: str) -> float:
+        """The mean of all nodes. A node takes a whole pipeline only once it knows the client's replies."""
+        seconds = []
+        for address in target.addresses:
+            node = Target([], [address], namespace=target.namespace)
+            with contextlib.ExitStack() as opened:
+                connections = [opened.enter_context(node.connect()) for _ in range(count)]
+                burst_seconds(connections, second_key, 0)
+                seconds.append(burst_seconds(connections, second_key, next(numbers)))
+        return 1000 * statistics.mean(seconds) / LONG_ROUND_TRIP_MS
+
+    numbers = iter(range(BURST, 10**9, BURST))
+    targets = start_apart(stack, LONG_ROUND_TRIP_MS)
+    report.table("round trips of ten transactions", targets)
+    for label in filter(report.wants, BURSTS):
+        runs = {name: functools.partial(round_trips, target, *BURSTS[label])
+                for name, target in targets.items()}
+        report.medians(label, harness.take_turns(options.rounds, runs))
+
+
+def new_cluster(*arguments: object) -> torc_cluster.Cluster:
+    return torc_cluster.Cluster(NODES, [*servers.cluster_options(), *arguments])
+
+
+def measure_crowd(options: harness.Options, report: Report, stack: contextlib.ExitStack) -> None:
+    def rate(name: str) -> float:
+        """Without merging, some clients may get no reply in time."""
+        figures = targets[name].bench(*servers.commands(*HOT_KEY), "--clients", 50 if options.quick else 2000,
+                                      "--seconds", 2 * options.seconds, may_fail=name != "Torc")
+        return float(figures["operations_per_second"])
+
+    torc_cluster.raise_file_limit()
+    targets = {name: servers.cluster_target(stack.enter_context(new_cluster(*words)))
+               for name, words in COLUMNS.items()}
+    report.table("transactions a second, on loopback", targets)
+    runs = {name: functools.partial(rate, name) for name in targets}
+    report.medians(CROWD_LABEL, harness.take_turns(options.rounds, runs))
+
+
+class CountedNode(torc_cluster.Node):
+    """Writes its count of instructions to a file at each TIME."""
+
+    runner = CALLGRIND
+
+    def instructions(self) -> int:
+        """Since the last call."""
+        self.ask("TIME")
+        files = self.cluster.folder.glob(f"counts.{self.process.pid}.*")
+        newest = max(files, key=lambda path: int(path.suffix[1:]))
+        return int(re.findall(r"^(?:summary|totals): (\d+)", newest.read_text(), re.MULTILINE)[0])
+
+
+def measure_instructions(options: harness.Options, report: Report, stack: contextlib.ExitStack) -> None:
+    def instructions(cluster: torc_cluster.Cluster) -> float:
+        requests = 100 if options.quick else 3000
+        for node in cluster.nodes:
+            node.instructions()
+        servers.cluster_target(cluster).bench(*servers.commands(*TWO_SLOTS), "--clients", UNDER_WAY,
+                                              "--requests", requests)
+        return float(sum(node.instructions() for node in cluster.nodes) / requests)
+
+    runs = {}
+    for name, words in COLUMNS.items():
+        cluster = new_cluster(*PATIENT, *words)
+        cluster.node_class = CountedNode
+        instructions(stack.enter_context(cluster))  # creates the slots' tables
+        runs[name] = functools.partial(instructions, cluster)
+    report.table("all nodes together", runs)
+    report.ratios(INSTRUCTIONS_LABEL, harness.take_turns(options.rounds, runs), "instructions")
+
+
+def measure(options: harness.Options, report: Report, _: contextlib.ExitStack) -> None:
+    tables = [([*LOADS], measure_rates), ([*BURSTS], measure_bursts), ([CROWD_LABEL], measure_crowd),
+              ([INSTRUCTIONS_LABEL], measure_instructions)]
+    for labels, measure_table in tables:
+        if any(map(report.wants, labels)):
+            with contextlib.ExitStack() as stack:
+                measure_table(options, report, stack)
 
 
 if __name__ == "__main__":

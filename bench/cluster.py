@@ -39,12 +39,18 @@ LOADS = {  # SET:GET, and the pipeline
 FOUR_KEYS = 2 * ["SET __key__ __value__", "GET __key__"]
 WRITE_THREE = """for i = 1, 3 do redis.call('SET', KEYS[i], ARGV[1]) end
 return redis.call('GET', KEYS[4])"""
-TRANSACTIONS = {  # the commands, and at most so many keys
-    "`MULTI` over four random keys": (["MULTI", *FOUR_KEYS, "EXEC"], 100_000),
+CLIENTS = 64
+TRANSACTIONS = {  # the commands, at most so many keys, and the connections that the clients share
+    "`MULTI` over four random keys": (["MULTI", *FOUR_KEYS, "EXEC"], 100_000, CLIENTS),
     "a script that writes three of four random keys": (
-        [f"EVALSHA {hashlib.sha1(WRITE_THREE.encode()).hexdigest()} 4{4 * ' __key__'} __value__"], 100_000),
-    "`MULTI` over four of 100 hot keys": (["MULTI", *FOUR_KEYS, "EXEC"], 100),
-    "`MULTI` that reads 60 random keys": (["MULTI", *60 * ["GET __key__"], "EXEC"], 100_000),
+        [f"EVALSHA {hashlib.sha1(WRITE_THREE.encode()).hexdigest()} 4{4 * ' __key__'} __value__"], 100_000,
+        CLIENTS),
+    "`MULTI` over four of 100 hot keys": (["MULTI", *FOUR_KEYS, "EXEC"], 100, CLIENTS),
+    "`MULTI` over a random key and one hot key": (
+        ["MULTI", "SET __key__ __value__", "INCR hot", "EXEC"], 100_000, CLIENTS),
+    "`MULTI` over two random keys, all on one connection": (
+        ["MULTI", "SET __key__ __value__", "INCR count:__same__", "EXEC"], 100_000, 1),
+    "`MULTI` that reads 60 random keys": (["MULTI", *60 * ["GET __key__"], "EXEC"], 100_000, CLIENTS),
 }
 SCAN_LABEL, SCANNED_KEYS, FLUSHED_KEYS = "a loop over `SCAN`", 100_000, 50
 FLUSH_GROUP = """local cursor, deleted = 0, 0
@@ -105,14 +111,15 @@ def measure_commands(options: harness.Options, report: Report, stack: contextlib
 
 
 def measure_transactions(options: harness.Options, report: Report, stack: contextlib.ExitStack) -> None:
-    def cpu_us(target: Target, texts: list[str], keys: int) -> float:
-        return float(target.bench(*servers.commands(*texts), "--clients", 64,
+    def cpu_us(target: Target, texts: list[str], keys: int, connections: int) -> float:
+        return float(target.bench(*servers.commands(*texts), "--clients", connections,
+                                  "--pipeline", CLIENTS // connections,
                                   "--keys", min(keys, options.keys), "--seconds", options.seconds)["cpu_us"])
 
     targets = {name: start_replicated(stack, program) for name, program in options.releases.items()}
     targets["Torc, client port"] = start_nodes(stack)
     for target in targets.values():
-        target.fill(min(options.keys, max(keys for _, keys in TRANSACTIONS.values())))
+        target.fill(min(options.keys, max(keys for _, keys, _ in TRANSACTIONS.values())))
         target.command("SCRIPT", "LOAD", WRITE_THREE)
     report.table("CPU per transaction, beside one server with a replica", targets)
     for label in filter(report.wants, TRANSACTIONS):

@@ -181,7 +181,7 @@ def test_one_node_is_compared_also_with_a_peer_that_lacks_a_command(tables, cont
 
 
 @pytest.mark.parametrize("verb, words, expected", [
-    ("cluster", [], [5 * [4], 4 * [2], [3], 2 * [1]]),
+    ("cluster", [], [5 * [4], 6 * [2], [3], 2 * [1]]),
     ("latency", [], [10 * [4]]),
     ("values", ["--only", "32 000"], 3 * [[4]]),
     ("full", ["--only", "Zipf"], 5 * [[2]]),
@@ -335,11 +335,14 @@ def test_a_write_takes_two_round_trips_everywhere(tables, control_program):
 
 
 @pytest.mark.long
-def test_transactions_that_wait_for_each_other_take_a_round_trip_each(tables):
+def test_transactions_that_wait_for_each_other_take_a_round_trip_each_without_merging(tables):
     """The delay bounds their rate, on any machine."""
-    [rows] = tables("ceilings", "--round-trip-ms", 4, "--seconds", 0.5)
-    assert shape([rows]) == [7 * [1]]
-    assert rows["one hot key in all transactions"]["Torc"] <= 250 and rows["one connection"]["Torc"] <= 250
+    rates, trips, crowd = tables("ceilings", "--round-trip-ms", 4, "--seconds", 0.5,
+                                 "--only", "key", "connection")
+    assert shape([rates, trips, crowd]) == [8 * [2], 2 * [2], [2]]
+    assert all(rates[row]["without merging"] <= 250
+               for row in ("one hot key in all transactions", "one connection"))
+    assert all(row["without merging"] >= 10 for row in trips.values())
 
 
 @pytest.mark.long
