@@ -5,6 +5,7 @@
 #include "bench/torc_bench/check.h"
 #include "bench/torc_bench/issue.h"
 #include "bench/torc_bench/last_reads.h"
+#include "bench/torc_bench/late_replies.h"
 #include "bench/torc_bench/patience.h"
 #include "bench/torc_bench/reads.h"
 #include "bench/torc_bench/retries.h"
@@ -174,6 +175,7 @@ static void on_reply(struct connection *connection, const struct operation *oper
         count_abort(worker, client, operation);
     } else if (!follow_redirect(connection, operation, reply)) {
         fail_attempt(client, operation, reply->error);
+        late_replies_make_room(worker, reply->error);
         /* A server that is cut off from its cluster sends errors, and never MOVED. */
         want_map(worker);
     }
@@ -234,6 +236,7 @@ static void on_down(struct connection *connection, const char *reason, bool was_
         ev_break(worker->loop, EVBREAK_ALL);
         return;
     }
+    late_replies_make_room(worker, reason);
     answer_look_elsewhere(connection);
     connection_retry_after(connection, was_up ? RECONNECT_SOON_S : RECONNECT_LATER_S);
     if (worker->phase != PHASE_CONNECT) {

@@ -56,13 +56,12 @@ bool check_needs_last_read(const struct check *check, uint64_t key)
     return ledger_needs_last_read(&check->keys[key]);
 }
 
-uint64_t check_count_unread(const struct check *check)
+void check_count_keys(const struct check *check, struct ledger_counts *counts)
 {
-    uint64_t count = 0;
     for (uint64_t key = 0; key < check->key_count; key++) {
-        count += check_needs_last_read(check, key);
+        counts->unread_keys += ledger_needs_last_read(&check->keys[key]);
+        counts->unjudged_keys += ledger_is_unjudged(&check->keys[key]);
     }
-    return count;
 }
 
 static struct ledger_key *lock_key(const struct worker *worker, const struct operation *operation)
@@ -175,6 +174,21 @@ uint64_t check_fail_attempt(struct worker *worker, const struct operation *opera
 
 void check_abandon_write(struct worker *worker, const struct operation *operation)
 {
-    ledger_abandon_write(lock_key(worker, operation));
+    ledger_abandon_write(lock_key(worker, operation), worker->context.now_ns, &worker->checked);
     unlock_key(worker, operation);
+}
+
+void check_take_late_reply(struct worker *worker, const struct operation *operation)
+{
+    const struct sighting sighting = {operation->key, operation->found, clock_now_ns()};
+    ledger_take_late_reply(lock_key(worker, operation), operation->version, sighting,
+                           &worker->checked);
+    unlock_key(worker, operation);
+}
+
+bool check_lacks_reply(const struct worker *worker, const struct operation *operation)
+{
+    const bool is_unjudged = ledger_is_unjudged(lock_key(worker, operation));
+    unlock_key(worker, operation);
+    return is_unjudged;
 }

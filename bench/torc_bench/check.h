@@ -15,8 +15,8 @@
 /* NULL without memory. */
 struct check *check_create(uint64_t key_count);
 void check_destroy(struct check *check);
-/* After the workers have ended. */
-uint64_t check_count_unread(const struct check *check);
+/* After the workers have ended: adds the unread and the unjudged keys. */
+void check_count_keys(const struct check *check, struct ledger_counts *counts);
 
 /* Before an operation's first attempt. A write of a key that is being written becomes a read. */
 void check_begin(struct worker *worker, struct operation *operation);
@@ -34,6 +34,10 @@ uint64_t check_fail_attempt(struct worker *worker, const struct operation *opera
                             const char *error);
 /* The write is not sent again. */
 void check_abandon_write(struct worker *worker, const struct operation *operation);
+/* An attempt that has failed was answered after all, without an error. */
+void check_take_late_reply(struct worker *worker, const struct operation *operation);
+/* True while the operation's key is unjudged. */
+bool check_lacks_reply(const struct worker *worker, const struct operation *operation);
 /* Only after all writes have ended. */
 bool check_needs_last_read(const struct check *check, uint64_t key);
 

@@ -99,6 +99,19 @@ static void write_hit_ratio(const struct row *row, const json_t *json, char cell
     }
 }
 
+/* A count of --check, which some keys may have kept too low. */
+static void write_finding(const struct row *row, const json_t *json, char cell[CELL_SIZE])
+{
+    const json_t *field = field_at(json, row->path);
+    const bool is_partial = json_number_value(field_at(json, "check.missing_keys")) > 0 ||
+                            json_number_value(field_at(json, "check.unread_keys")) > 0 ||
+                            json_number_value(field_at(json, "check.unjudged_keys")) > 0;
+    if (json_is_number(field)) {
+        (void)snprintf(cell, CELL_SIZE, "%s%.0f", is_partial ? "at least " : "",
+                       json_number_value(field));
+    }
+}
+
 static const json_t *servers_of(const json_t *json)
 {
     return json_object_get(json, "server_costs");
@@ -169,10 +182,11 @@ static const struct row rows[] = {
     {"errors", write_number, "failed", 0},
     {"never sent", write_number, "behind", 0},
     {"acknowledged writes", write_number, "check.acknowledged_writes", 0},
-    {"lost writes", write_number, "check.lost_writes", 0},
-    {"stale reads", write_number, "check.stale_reads", 0},
-    {"missing keys", write_number, "check.missing_keys", 0},
+    {"lost writes", write_finding, "check.lost_writes", 0},
+    {"stale reads", write_finding, "check.stale_reads", 0},
+    {"missing keys", write_finding, "check.missing_keys", 0},
     {"unread keys", write_number, "check.unread_keys", 0},
+    {"unjudged keys", write_number, "check.unjudged_keys", 0},
     {"longest write, ms", write_number, "check.longest_write_ms", 1},
     {"server CPU, ns per op", write_number, "server_cpu_ns_per_operation", 0},
     {"server memory, B", write_sum, "memory_bytes", 0},

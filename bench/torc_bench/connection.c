@@ -64,12 +64,17 @@ int connection_push(struct connection *connection, const struct operation *opera
     return TORC_OK;
 }
 
+const struct operation *connection_operation(const struct connection *connection, size_t index)
+{
+    assert(index < connection->count);
+    return &connection->ring[(connection->head + index) & (connection->capacity - 1)];
+}
+
 bool connection_waits_for(const struct connection *connection, enum operation_kind kind,
                           uint64_t hash)
 {
     for (size_t i = 0; i < connection->count; i++) {
-        const struct operation *operation =
-            &connection->ring[(connection->head + i) & (connection->capacity - 1)];
+        const struct operation *operation = connection_operation(connection, i);
         if (operation->hash == hash && operation->kind == kind && !operation->silent) {
             return true;
         }
@@ -440,6 +445,29 @@ void connection_destroy(struct connection *connection)
     buf_deinit(&connection->out);
     free(connection->ring);
     free(connection);
+}
+
+struct connection *connection_set_aside(struct connection *connection,
+                                        struct connection_context *context)
+{
+    assert(connection->state == CONNECTION_UP);
+    assert(!connection->dirty);
+    struct connection *successor =
+        connection_create(connection->context, connection->owner, &connection->address);
+    if (successor == NULL) {
+        return NULL;
+    }
+    for (size_t i = 0; i < connection->count; i++) {
+        if (connection_push(successor, connection_operation(connection, i)) != TORC_OK) {
+            connection_destroy(successor);
+            return NULL;
+        }
+    }
+    successor->ever_up = true;
+    ev_io_stop(connection->context->loop, &connection->writable);
+    buf_reset(&connection->out, 0);
+    connection->context = context;
+    return successor;
 }
 
 /* A non-blocking socket on its way to one of the host's addresses, another one at each attempt.

@@ -121,6 +121,11 @@ void connection_destroy(struct connection *connection);
 void connection_open(struct connection *connection);
 /* Closes it because its client gives up: events.lost for every operation, but no events.down. */
 void connection_abandon(struct connection *connection);
+/* Lets a connection that is UP go on reading its replies in another context. It sends nothing more.
+ * Returns a closed connection to take its place, with copies of its operations, for
+ * connection_abandon. Without memory it returns NULL, and changes nothing. */
+struct connection *connection_set_aside(struct connection *connection,
+                                        struct connection_context *context);
 /* events.retry after that time. Only when CLOSED. */
 void connection_retry_after(struct connection *connection, double seconds);
 
@@ -128,6 +133,8 @@ void connection_retry_after(struct connection *connection, double seconds);
 int connection_push(struct connection *connection, const struct operation *operation) TORC_MUST_USE;
 /* For events.item: the operation whose reply is being read. Borrowed until the next push. */
 struct operation *connection_oldest(struct connection *connection);
+/* The operation at that place among those that wait, the oldest first. Borrowed as above. */
+const struct operation *connection_operation(const struct connection *connection, size_t index);
 /* Sends what is in `out` with one write, as soon as it is up. May end in events.down. */
 void connection_flush(struct connection *connection);
 /* True when an operation of that kind and trace hash waits for its reply. */

@@ -44,31 +44,46 @@ uint32_t ledger_begin_write(struct ledger_key *key, uint64_t now_ns)
 void ledger_doubt_write(struct ledger_key *key)
 {
     assert(key->is_writing);
-    if (key->doubts[0] == key->acknowledged + 1) {
+    if (key->doubts[0].version == key->acknowledged + 1) {
         return;
     }
-    key->excused_to = key->doubts[LEDGER_DOUBTS_MAX - 1];
+    const struct ledger_doubt *dropped = &key->doubts[LEDGER_DOUBTS_MAX - 1];
+    key->excused_to = dropped->version;
+    key->stays_unjudged |= dropped->lacks_reply;
     memmove(&key->doubts[1], &key->doubts[0], (LEDGER_DOUBTS_MAX - 1) * sizeof(key->doubts[0]));
-    key->doubts[0] = key->acknowledged + 1;
+    key->doubts[0] = (struct ledger_doubt){
+        .version = key->acknowledged + 1,
+        .counted = key->counted,
+        .lacks_reply = key->acknowledged > 0, /* the first write can hide no loss */
+    };
 }
 
-void ledger_abandon_write(struct ledger_key *key)
+static void stop_writing(struct ledger_key *key, uint64_t now_ns, struct ledger_counts *counts)
 {
     assert(key->is_writing);
     key->is_writing = false;
+    counts->longest_write_ns =
+        max_u64(counts->longest_write_ns, beyond(now_ns, key->first_attempt_ns));
 }
 
-static bool is_excused(const struct ledger_key *key, uint32_t version)
+void ledger_abandon_write(struct ledger_key *key, uint64_t now_ns, struct ledger_counts *counts)
 {
+    stop_writing(key, now_ns, counts);
+}
+
+/* NULL if the key remembers no doubt of that version. */
+static struct ledger_doubt *find_doubt(struct ledger_key *key, uint32_t version)
+{
+    assert(version > 0);
     for (size_t i = 0; i < LEDGER_DOUBTS_MAX; i++) {
-        if (key->doubts[i] == version) {
-            return true;
+        if (key->doubts[i].version == version) {
+            return &key->doubts[i];
         }
     }
-    return version <= key->excused_to;
+    return NULL;
 }
 
-enum verdict { VERDICT_RIGHT, VERDICT_TOO_OLD, VERDICT_FOREIGN };
+enum verdict { VERDICT_RIGHT, VERDICT_EXCUSED, VERDICT_TOO_OLD, VERDICT_FOREIGN };
 
 /* Also counts a missing key. */
 static enum verdict judge(struct ledger_key *key, uint32_t expected, uint32_t found,
@@ -85,7 +100,11 @@ static enum verdict judge(struct ledger_key *key, uint32_t expected, uint32_t fo
     if (found == FOUND_FOREIGN || found - 1 > key->acknowledged) {
         return VERDICT_FOREIGN;
     }
-    return found < expected && !is_excused(key, found) ? VERDICT_TOO_OLD : VERDICT_RIGHT;
+    if (found >= expected) {
+        return VERDICT_RIGHT;
+    }
+    const bool is_excused = found <= key->excused_to || find_doubt(key, found) != NULL;
+    return is_excused ? VERDICT_EXCUSED : VERDICT_TOO_OLD;
 }
 
 static void keep_first(struct ledger_fault *first, struct ledger_fault fault)
@@ -96,42 +115,99 @@ static void keep_first(struct ledger_fault *first, struct ledger_fault fault)
     }
 }
 
-/* The versions after the one that was found are lost, but some may have been counted before. */
-static void count_lost(struct ledger_key *key, struct sighting sighting,
-                       struct ledger_counts *counts)
+static uint32_t count_versions(struct version_range range)
 {
-    const uint64_t counted = beyond(key->counted_to, max_u32(sighting.found, key->counted_after));
-    counts->lost_writes += key->acknowledged - sighting.found - counted;
-    key->counted_after =
-        key->counted_to > 0 ? min_u32(key->counted_after, sighting.found) : sighting.found;
-    key->counted_to = key->acknowledged;
-    keep_first(&counts->first_lost_write, (struct ledger_fault){sighting, key->acknowledged});
+    return range.to > range.after ? range.to - range.after : 0;
 }
 
-/* For a request that no write of the key can have overtaken. */
-static bool look_for_losses(struct ledger_key *key, struct sighting sighting,
+static struct version_range intersect(struct version_range a, struct version_range b)
+{
+    return (struct version_range){max_u32(a.after, b.after), min_u32(a.to, b.to)};
+}
+
+/* It also takes in the versions between the two ranges, so a count can only be too low. */
+static void widen(struct version_range *range, struct version_range more)
+{
+    if (count_versions(*range) == 0) {
+        *range = more;
+    } else if (count_versions(more) > 0) {
+        *range =
+            (struct version_range){min_u32(range->after, more.after), max_u32(range->to, more.to)};
+    }
+}
+
+/* The versions after the one that was found are lost, but some may have been counted before. A late
+ * reply may show a loss that lies between two counted ones, so each doubt has its own range. */
+static void count_lost(struct ledger_key *key, uint32_t expected, struct sighting sighting,
+                       struct ledger_counts *counts)
+{
+    const struct version_range lost = {sighting.found, expected};
+    const struct ledger_doubt *own = find_doubt(key, expected + 1);
+    const struct version_range counted = own != NULL ? own->counted : key->counted;
+    counts->lost_writes += count_versions(lost) - count_versions(intersect(lost, counted));
+    widen(&key->counted, lost);
+    for (size_t i = 0; i < LEDGER_DOUBTS_MAX && key->doubts[i].version > 0; i++) {
+        const struct version_range older = {0, key->doubts[i].version - 1};
+        widen(&key->doubts[i].counted, intersect(lost, older));
+    }
+    keep_first(&counts->first_lost_write, (struct ledger_fault){sighting, expected});
+}
+
+/* Either a late attempt has covered that version, or it is lost. Only a late reply can tell. */
+static void note_displaced(struct ledger_key *key, uint32_t version)
+{
+    if (version != key->covered_late && version != key->displaced) {
+        key->stays_unjudged |= key->displaced > 0;
+        key->displaced = version;
+    }
+}
+
+/* For a write or a last read that was sent when `expected` was the newest acknowledged version. */
+static bool look_for_losses(struct ledger_key *key, uint32_t expected, struct sighting sighting,
                             struct ledger_counts *counts)
 {
-    const enum verdict verdict = judge(key, key->acknowledged, sighting.found, counts);
+    const enum verdict verdict = judge(key, expected, sighting.found, counts);
     if (verdict == VERDICT_TOO_OLD) {
-        count_lost(key, sighting, counts);
+        count_lost(key, expected, sighting, counts);
+    } else if (verdict == VERDICT_EXCUSED) {
+        note_displaced(key, expected);
     }
     return verdict != VERDICT_FOREIGN;
+}
+
+/* An attempt that finds its own version, or a newer one, came after another attempt of its write.
+ * So its reply does not tell what that write has covered. */
+static bool judge_attempt(struct ledger_key *key, uint32_t version, struct sighting sighting,
+                          struct ledger_counts *counts)
+{
+    struct ledger_doubt *doubt = find_doubt(key, version);
+    if (doubt != NULL && sighting.found < version) {
+        doubt->lacks_reply = false;
+    }
+    return look_for_losses(key, version - 1, sighting, counts);
 }
 
 bool ledger_end_write(struct ledger_key *key, struct sighting sighting,
                       struct ledger_counts *counts)
 {
-    assert(key->is_writing);
-    const bool is_known = look_for_losses(key, sighting, counts);
-    key->is_writing = false;
+    stop_writing(key, sighting.now_ns, counts);
+    const bool is_known = judge_attempt(key, key->acknowledged + 1, sighting, counts);
     key->acknowledged++;
     counts->acknowledged_writes++;
-    const uint64_t took_ns = beyond(sighting.now_ns, key->first_attempt_ns);
-    if (took_ns > counts->longest_write_ns) {
-        counts->longest_write_ns = took_ns;
-    }
     return is_known;
+}
+
+void ledger_take_late_reply(struct ledger_key *key, uint32_t version, struct sighting sighting,
+                            struct ledger_counts *counts)
+{
+    assert(version <= key->doubts[0].version);
+    (void)judge_attempt(key, version, sighting, counts);
+    if (sighting.found > version && sighting.found != FOUND_FOREIGN) {
+        key->covered_late = max_u32(key->covered_late, sighting.found);
+        if (key->displaced == sighting.found) {
+            key->displaced = 0;
+        }
+    }
 }
 
 bool ledger_take_read(struct ledger_key *key, uint32_t expected, struct sighting sighting,
@@ -151,12 +227,27 @@ bool ledger_take_last_read(struct ledger_key *key, struct sighting sighting,
 {
     assert(!key->is_writing);
     key->has_last_read = true;
-    return look_for_losses(key, sighting, counts);
+    return look_for_losses(key, key->acknowledged, sighting, counts);
 }
 
 bool ledger_needs_last_read(const struct ledger_key *key)
 {
     return key->acknowledged > 0 && !key->has_last_read;
+}
+
+bool ledger_is_unjudged(const struct ledger_key *key)
+{
+    for (size_t i = 0; i < LEDGER_DOUBTS_MAX; i++) {
+        if (key->doubts[i].lacks_reply) {
+            return true;
+        }
+    }
+    return key->displaced > 0 || key->stays_unjudged;
+}
+
+bool ledger_counts_are_partial(const struct ledger_counts *counts)
+{
+    return counts->missing_keys > 0 || counts->unread_keys > 0 || counts->unjudged_keys > 0;
 }
 
 void ledger_counts_merge(struct ledger_counts *into, const struct ledger_counts *from)
@@ -166,9 +257,8 @@ void ledger_counts_merge(struct ledger_counts *into, const struct ledger_counts 
     into->stale_reads += from->stale_reads;
     into->missing_keys += from->missing_keys;
     into->unread_keys += from->unread_keys;
-    if (from->longest_write_ns > into->longest_write_ns) {
-        into->longest_write_ns = from->longest_write_ns;
-    }
+    into->unjudged_keys += from->unjudged_keys;
+    into->longest_write_ns = max_u64(into->longest_write_ns, from->longest_write_ns);
     keep_first(&into->first_lost_write, from->first_lost_write);
     keep_first(&into->first_stale_read, from->first_stale_read);
 }

@@ -12,6 +12,10 @@
  *
  * An attempt without a clear answer may still be applied at any later time, and then it covers
  * newer versions through no fault of the server. Such a version is excused wherever it is found.
+ *
+ * That attempt may also cover the trace of a loss, and only its own reply can tell. So a late reply
+ * is judged too, by what was acknowledged when it was sent. A key is unjudged while no reply tells
+ * what one of its writes has covered.
  */
 #ifndef TORC_BENCH_LEDGER_H
 #define TORC_BENCH_LEDGER_H
@@ -29,15 +33,31 @@
 #define FOUND_NOTHING 0
 #define FOUND_FOREIGN UINT32_MAX /* a value that this run has not written */
 
+/* The versions after the first, and up to the second. All zero is empty. */
+struct version_range {
+    uint32_t after;
+    uint32_t to;
+};
+
+/* A version with an attempt that has had no clear answer. */
+struct ledger_doubt {
+    uint32_t version;             /* 0 = none */
+    struct version_range counted; /* as in the key, but only of older versions */
+    bool lacks_reply;             /* that tells which older version it has covered */
+};
+
 /* All zero: not written yet. */
 struct ledger_key {
-    uint64_t first_attempt_ns; /* of the write under way */
-    uint32_t acknowledged;     /* the newest such version */
-    /* The versions after the first and up to the second are not counted as lost again. */
-    uint32_t counted_after;
-    uint32_t counted_to;
-    uint32_t doubts[LEDGER_DOUBTS_MAX]; /* excused versions, the newest first; 0 = none */
-    uint32_t excused_to;                /* all versions up to the newest doubt that was dropped */
+    uint64_t first_attempt_ns;                     /* of the write under way */
+    uint32_t acknowledged;                         /* the newest such version */
+    struct version_range counted;                  /* these are not counted as lost again */
+    struct ledger_doubt doubts[LEDGER_DOUBTS_MAX]; /* excused versions, the newest first */
+    uint32_t excused_to; /* all versions up to the newest doubt that was dropped */
+    /* An excused version was found in place of this newer one, and no late reply has yet told that
+     * it covered this one. 0 = none. */
+    uint32_t displaced;
+    uint32_t covered_late; /* the newest version that a late reply of an older one has found */
+    bool stays_unjudged;   /* there was no room to remember which reply it lacks */
     bool is_writing;
     bool was_missing;
     bool has_last_read;
@@ -62,7 +82,8 @@ struct ledger_counts {
     uint64_t stale_reads;
     uint64_t missing_keys; /* each counts once */
     uint64_t unread_keys;
-    uint64_t longest_write_ns;
+    uint64_t unjudged_keys;
+    uint64_t longest_write_ns; /* also of those that were never acknowledged */
     struct ledger_fault first_lost_write;
     struct ledger_fault first_stale_read;
 };
@@ -78,7 +99,11 @@ uint32_t ledger_begin_write(struct ledger_key *key, uint64_t now_ns);
 /* An attempt of the write under way has failed in a way that leaves open whether it is applied. */
 void ledger_doubt_write(struct ledger_key *key);
 /* The write is not sent again. The key's next write has the same version. */
-void ledger_abandon_write(struct ledger_key *key);
+void ledger_abandon_write(struct ledger_key *key, uint64_t now_ns, struct ledger_counts *counts);
+/* A doubted attempt of this version was answered after all. That acknowledges nothing, and the
+ * version stays excused, since other attempts may be under way. */
+void ledger_take_late_reply(struct ledger_key *key, uint32_t version, struct sighting sighting,
+                            struct ledger_counts *counts);
 
 /* These three return false if the value was foreign, which makes the operation a failure. */
 /* The write is acknowledged, and has covered what was found. */
@@ -92,7 +117,11 @@ bool ledger_take_last_read(struct ledger_key *key, struct sighting sighting,
                            struct ledger_counts *counts);
 /* A key without an acknowledged write has nothing to lose. */
 bool ledger_needs_last_read(const struct ledger_key *key);
+/* A late reply may still make this false. */
+bool ledger_is_unjudged(const struct ledger_key *key);
 
+/* True if some keys may hide more losses and stale reads than were counted. */
+bool ledger_counts_are_partial(const struct ledger_counts *counts);
 void ledger_counts_merge(struct ledger_counts *into, const struct ledger_counts *from);
 
 #endif

@@ -3,10 +3,12 @@
  * the run, watches over the workers, and reports.
  */
 #include "base/error.h"
+#include "base/min_max.h"
 #include "bench/torc_bench/check.h"
 #include "bench/torc_bench/clock.h"
 #include "bench/torc_bench/compare.h"
 #include "bench/torc_bench/contact.h"
+#include "bench/torc_bench/late_replies.h"
 #include "bench/torc_bench/output.h"
 #include "bench/torc_bench/report.h"
 #include "bench/torc_bench/routing.h"
@@ -195,31 +197,32 @@ static int open_signals(void)
     return signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
-/* Many clients need many descriptors; take what the hard limit allows. Returns how many clients
- * fit, at most `clients`. */
-static size_t raise_file_limit(const struct run *run, size_t clients)
+/* Takes what the hard limit allows. Returns how many of these descriptors can be had. */
+static size_t raise_file_limit(size_t needed)
 {
     struct rlimit limit;
-    size_t servers = run->options->mode == MODE_DIRECT ? run->map.server_count : 1;
-    rlim_t spare = FILES_SPARE + (rlim_t)run->options->threads * FILES_PER_WORKER;
-    rlim_t needed = (rlim_t)clients * servers + spare;
     if (getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur >= needed) {
-        return clients;
+        return needed;
     }
-    limit.rlim_cur = needed < limit.rlim_max ? needed : limit.rlim_max;
+    limit.rlim_cur = min_u64(needed, limit.rlim_max);
     (void)setrlimit(RLIMIT_NOFILE, &limit);
-    return limit.rlim_cur > spare ? (limit.rlim_cur - spare) / servers : 0;
+    return limit.rlim_cur;
 }
 
 /* An open loop with a timeout adds clients. It needs one for each operation of a timeout, and as
- * many again to catch up when torc-bench itself was late. */
-static size_t count_clients(const struct run *run)
+ * many again to catch up when torc-bench itself was late. The connections that wait for late
+ * replies get only the descriptors that the clients leave. */
+static void share_descriptors(struct run *run)
 {
     const struct bench_options *options = run->options;
+    const size_t servers = options->mode == MODE_DIRECT ? run->map.server_count : 1;
+    const size_t spare = FILES_SPARE + (size_t)options->threads * FILES_PER_WORKER;
     const double added = ceil(2 * options->rate * options->timeout_ms / 1e3);
-    const size_t fit =
-        raise_file_limit(run, (size_t)fmin(options->clients + added, OPTIONS_CLIENTS_MAX));
-    return fit > options->clients ? fit : options->clients;
+    const size_t clients = (size_t)fmin(options->clients + added, OPTIONS_CLIENTS_MAX);
+    const size_t late = options->check ? LATE_CONNECTIONS_MAX : 0;
+    const size_t room = beyond(raise_file_limit(spare + clients * servers + late), spare);
+    run->clients_max = max_u64(options->clients, min_u64(clients, room / servers));
+    run->late_connections_max = beyond(room, clients * servers);
 }
 
 /* Everything but the servers. 0, or the exit status with the complaint made. */
@@ -256,7 +259,7 @@ static void gather_records(struct session *session)
     session->entries = first->entries;
     session->checked = first->checked;
     if (session->run->check != NULL) {
-        session->checked.unread_keys = check_count_unread(session->run->check);
+        check_count_keys(session->run->check, &session->checked);
     }
     first->timeline = (struct timeline){0};
     first->history = NULL;
@@ -361,7 +364,10 @@ static int status_of(const struct session *session)
 {
     const struct bench_options *options = session->run->options;
     const struct ledger_counts *checked = &session->checked;
-    if (checked->lost_writes > 0 || checked->stale_reads > 0) {
+    const uint64_t missing_keys =
+        options->audit ? session->total->reads.misses : checked->missing_keys;
+    if (checked->lost_writes > 0 || checked->stale_reads > 0 ||
+        (options->missing_is_lost && missing_keys > 0)) {
         return EXIT_WRONG_DATA;
     }
     const bool lacks_keys = checked->missing_keys > 0 || checked->unread_keys > 0 ||
@@ -398,7 +404,7 @@ static int run_bench(struct session *session)
         status = prepare_servers(run);
     }
     if (status == EXIT_GOOD) {
-        run->clients_max = count_clients(run);
+        share_descriptors(run);
         status = run_workers(session);
     }
     if (status == EXIT_GOOD) {

@@ -30,6 +30,7 @@ enum option_code {
     OPTION_VERIFY,
     OPTION_CHECK,
     OPTION_AUDIT,
+    OPTION_MISSING_IS_LOST,
     OPTION_RATIO,
     OPTION_COMMAND,
     OPTION_WEIGHT,
@@ -66,6 +67,7 @@ static const struct option table[] = {
     {"verify", no_argument, NULL, OPTION_VERIFY},
     {"check", no_argument, NULL, OPTION_CHECK},
     {"audit", no_argument, NULL, OPTION_AUDIT},
+    {"missing-is-lost", no_argument, NULL, OPTION_MISSING_IS_LOST},
     {"ratio", required_argument, NULL, OPTION_RATIO},
     {"command", required_argument, NULL, OPTION_COMMAND},
     {"weight", required_argument, NULL, OPTION_WEIGHT},
@@ -373,6 +375,7 @@ static int take_option(struct parse *parse, int code)
     case OPTION_VERIFY: options->verify = true; return TORC_OK;
     case OPTION_CHECK: options->check = true; return TORC_OK;
     case OPTION_AUDIT: options->audit = true; return TORC_OK;
+    case OPTION_MISSING_IS_LOST: options->missing_is_lost = true; return TORC_OK;
     case OPTION_VALUES: options->values_path = optarg; return TORC_OK;
     case OPTION_RATIO: return take_ratio(parse);
     case OPTION_COMMAND: return take_command(parse);
@@ -422,6 +425,9 @@ static int check_combination(const struct parse *parse)
     }
     if (options->memcached && options->mode != MODE_ANY) {
         return FAIL(parse->error, "--memcached: not with --mode direct");
+    }
+    if (options->missing_is_lost && !options->check && !options->audit) {
+        return FAIL(parse->error, "--missing-is-lost: needs --check or --audit");
     }
     if (options->timeout_ms > 0 && (trace || (options->rate > 0.0 && options->pipeline > 1))) {
         return FAIL(parse->error, "--timeout: not with --trace, or with both --rate and "

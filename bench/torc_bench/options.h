@@ -68,8 +68,9 @@ struct bench_options {
     bool load_said; /* false: `load` is a default, which the commands may overrule */
     bool fill_misses;
     bool verify;
-    bool check; /* count lost writes and stale reads */
-    bool audit; /* read each key once, and write nothing */
+    bool check;           /* count lost writes and stale reads */
+    bool audit;           /* read each key once, and write nothing */
+    bool missing_is_lost; /* the user knows that nothing evicts or deletes keys */
     bool quiet;
     uint64_t said; /* for options_said */
     bool help;     /* asked for: nothing else was checked */

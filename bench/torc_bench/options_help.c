@@ -63,6 +63,8 @@ static const char help[] =
     "                           all keys at the end. Cause a failover meanwhile\n"
     "      --audit              read each of --keys once, write nothing, and exit\n"
     "                           with 1 if one is missing\n"
+    "      --missing-is-lost    exit with 4 if a key is missing; for servers on which\n"
+    "                           nothing evicts or deletes keys\n"
     "Output\n"
     "      --json FILE          write all figures as JSON, - for standard output\n"
     "      --html FILE          write a page with charts of throughput, latency,\n"
@@ -75,7 +77,8 @@ static const char help[] =
     "                           --html draws up to four in the same charts\n"
     "\n"
     "Exit status: 0 all went well, 1 failed operations, or missing or unread keys,\n"
-    "2 wrong usage, 3 could not connect, 4 a lost write or a stale read.\n";
+    "2 wrong usage, 3 could not connect, 4 a lost write, a stale read, or with\n"
+    "--missing-is-lost a missing key.\n";
 
 const char *options_help(void)
 {

@@ -2,7 +2,7 @@
  * Clients that give up (--timeout). Runs in a worker's thread.
  *
  * A client's time runs from when it takes its operations, so connecting is part of it. When the
- * time is over, the client closes each connection on which it waits. In an open loop the clients
+ * time is over, the client leaves each connection on which it waits. In an open loop the clients
  * are an application's pool of connections:
  *
  *      idle ---- takes an operation ----> busy ---- gives up ----> closed

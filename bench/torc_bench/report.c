@@ -153,20 +153,42 @@ static void print_first_fault(const struct report *report, const struct ledger_f
                   report_seconds_of(report, fault));
 }
 
+const char *report_bound_of(const struct ledger_counts *checked)
+{
+    return ledger_counts_are_partial(checked) ? "at least " : "";
+}
+
+static void print_meaning_of_missing(const struct report *report, uint64_t count, FILE *out)
+{
+    if (count > 0) {
+        (void)fprintf(out, "            %s\n",
+                      report->options->missing_is_lost
+                          ? "The missing keys are lost, as --missing-is-lost says."
+                          : "If nothing evicts or deletes keys, add --missing-is-lost.");
+    }
+}
+
 static void print_check(const struct report *report, FILE *out)
 {
     const struct ledger_counts *checked = report->checked;
+    const char *bound = report_bound_of(checked);
     (void)fprintf(out,
                   "writes      %" PRIu64 " acknowledged, %" PRIu64
                   " sent again; the longest took %.1f ms\n",
                   checked->acknowledged_writes, report->stats->retried,
                   (double)checked->longest_write_ns / 1e6);
-    (void)fprintf(out, "lost writes %" PRIu64 "\n", checked->lost_writes);
+    (void)fprintf(out, "lost writes %s%" PRIu64 "\n", bound, checked->lost_writes);
     print_first_fault(report, &checked->first_lost_write, out);
-    (void)fprintf(out, "stale reads %" PRIu64 "\n", checked->stale_reads);
+    (void)fprintf(out, "stale reads %s%" PRIu64 "\n", bound, checked->stale_reads);
     print_first_fault(report, &checked->first_stale_read, out);
-    (void)fprintf(out, "keys        %" PRIu64 " missing, %" PRIu64 " unread at the end\n",
-                  checked->missing_keys, checked->unread_keys);
+    (void)fprintf(out,
+                  "keys        %s%" PRIu64 " missing, %" PRIu64 " unread at the end, %" PRIu64
+                  " unjudged\n",
+                  bound, checked->missing_keys, checked->unread_keys, checked->unjudged_keys);
+    print_meaning_of_missing(report, checked->missing_keys, out);
+    if (checked->unjudged_keys > 0) {
+        (void)fprintf(out, "            Unjudged: no reply told what a write has overwritten.\n");
+    }
 }
 
 static void print_audit(const struct report *report, FILE *out)
@@ -175,6 +197,7 @@ static void print_audit(const struct report *report, FILE *out)
     (void)fprintf(
         out, "keys        %" PRIu64 " found, %" PRIu64 " missing, %" PRIu64 " wrong or unread\n",
         reads->hits, reads->misses, report->options->keys - reads->hits - reads->misses);
+    print_meaning_of_missing(report, reads->misses, out);
 }
 
 static void print_errors(const struct stats *stats, FILE *out)

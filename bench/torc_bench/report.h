@@ -44,6 +44,8 @@ struct report {
 double report_server_cpu_ns_per_operation(const struct report *report);
 /* When the fault was found, counted from the start of the measured part; 0 if before that. */
 double report_seconds_of(const struct report *report, const struct ledger_fault *fault);
+/* What stands before the lost writes, stale reads and missing keys: "at least ", or nothing. */
+const char *report_bound_of(const struct ledger_counts *checked);
 /* At most 80 columns. */
 void report_print(const struct report *report, FILE *out);
 /* The same figures; a new reference, or NULL without memory. docs/man/torc-bench.1 lists them. */

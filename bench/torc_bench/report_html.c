@@ -83,20 +83,22 @@ static void print_totals(const struct report *report, FILE *out)
     (void)fputs("</dl>\n", out);
 }
 
-static void print_count(const char *name, uint64_t count, FILE *out)
+static void print_count(const char *name, const char *bound, uint64_t count, FILE *out)
 {
-    (void)fprintf(out, "<div><dt>%s</dt><dd%s>%" PRIu64 "</dd></div>\n", name,
-                  count > 0 ? " class='warning'" : "", count);
+    (void)fprintf(out, "<div><dt>%s</dt><dd%s>%s%" PRIu64 "</dd></div>\n", name,
+                  count > 0 ? " class='warning'" : "", bound, count);
 }
 
 static void print_check(const struct ledger_counts *checked, FILE *out)
 {
+    const char *bound = report_bound_of(checked);
     (void)fputs("<dl id='check'>\n", out);
     print_total("acknowledged writes", CHART_RATE, (double)checked->acknowledged_writes, out);
-    print_count("lost writes", checked->lost_writes, out);
-    print_count("stale reads", checked->stale_reads, out);
-    print_count("missing keys", checked->missing_keys, out);
-    print_count("unread keys", checked->unread_keys, out);
+    print_count("lost writes", bound, checked->lost_writes, out);
+    print_count("stale reads", bound, checked->stale_reads, out);
+    print_count("missing keys", bound, checked->missing_keys, out);
+    print_count("unread keys", "", checked->unread_keys, out);
+    print_count("unjudged keys", "", checked->unjudged_keys, out);
     print_total("longest write", CHART_LATENCY, (double)checked->longest_write_ns / 1e3, out);
     (void)fputs("</dl>\n", out);
 }

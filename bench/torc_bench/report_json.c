@@ -256,6 +256,7 @@ static json_t *check_json(const struct report *report)
     put_whole(&writer, "stale_reads", checked->stale_reads);
     put_whole(&writer, "missing_keys", checked->missing_keys);
     put_whole(&writer, "unread_keys", checked->unread_keys);
+    put_whole(&writer, "unjudged_keys", checked->unjudged_keys);
     put_real(&writer, "longest_write_ms", (double)checked->longest_write_ns / 1e6);
     put(&writer, "first_lost_write", fault_json(report, &checked->first_lost_write));
     put(&writer, "first_stale_read", fault_json(report, &checked->first_stale_read));

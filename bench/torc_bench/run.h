@@ -33,16 +33,17 @@ struct run {
     struct dataset dataset;
     struct request_format format;
     struct mix mix;
-    bool loads;                /* all keys are written first */
-    bool counts_mix_reads;     /* as hits and misses */
-    struct values values;      /* count 0 = none */
-    struct check *check;       /* NULL without --check; it has locks of its own */
-    struct trace trace;        /* count 0 = none */
-    struct zipf zipf;          /* when options->zipf_exponent > 0 */
-    size_t clients_max;        /* options->clients, and those that an open loop may add */
-    struct address_list seeds; /* those that answered; numeric without TLS */
-    pthread_barrier_t barrier; /* workers only, between the phases */
-    int wake_fd;               /* eventfd: wakes the main thread */
+    bool loads;                  /* all keys are written first */
+    bool counts_mix_reads;       /* as hits and misses */
+    struct values values;        /* count 0 = none */
+    struct check *check;         /* NULL without --check; it has locks of its own */
+    struct trace trace;          /* count 0 = none */
+    struct zipf zipf;            /* when options->zipf_exponent > 0 */
+    size_t clients_max;          /* options->clients, and those that an open loop may add */
+    size_t late_connections_max; /* see late_replies.h; 0 without --check */
+    struct address_list seeds;   /* those that answered; numeric without TLS */
+    pthread_barrier_t barrier;   /* workers only, between the phases */
+    int wake_fd;                 /* eventfd: wakes the main thread */
 
     /* The first worker, while the others wait at the barrier. */
     struct costs costs;

@@ -6,6 +6,7 @@
 #include "bench/torc_bench/clock.h"
 #include "bench/torc_bench/issue.h"
 #include "bench/torc_bench/last_reads.h"
+#include "bench/torc_bench/late_replies.h"
 #include "bench/torc_bench/patience.h"
 #include "bench/torc_bench/reads.h"
 #include "bench/torc_bench/retries.h"
@@ -90,6 +91,8 @@ void worker_abandon(struct client *client)
         }
         /* A closed connection has turned to the next server already, and has not tried it yet. */
         const bool has_tried = connection->state != CONNECTION_CLOSED;
+        connection = late_replies_keep(client->worker, connection);
+        client->connections[i] = connection;
         connection_abandon(connection);
         if (has_tried) {
             answer_look_elsewhere(connection);
@@ -125,7 +128,7 @@ static void on_publish(struct ev_loop *loop, ev_timer *watcher, int revents)
     hand_over_stats(watcher->data);
 }
 
-/* The connections are closed, so that no late reply counts in the next phase. */
+/* The clients leave their connections, so that no late reply counts in the next phase. */
 void worker_give_up(struct worker *worker)
 {
     worker->context.now_ns = clock_now_ns();
@@ -340,7 +343,7 @@ static void read_all_keys(struct worker *worker)
     last_reads_start(worker);
     run_phase(worker, PHASE_LAST_READS);
     last_reads_stop(worker);
-    hand_over_stats(worker);
+    worker->stopping = true;
 }
 
 /* All workers leave it together; false when the run is over. */
@@ -361,6 +364,16 @@ static bool survey(struct worker *worker, enum moment moment)
         survey_take(worker->run, moment);
     }
     return meet(worker);
+}
+
+static void finish_check(struct worker *worker)
+{
+    read_all_keys(worker);
+    /* The last reads of another worker may show that one of our replies is needed. */
+    if (meet(worker)) {
+        late_replies_await(worker);
+    }
+    hand_over_stats(worker);
 }
 
 static void *worker_main(void *argument)
@@ -393,7 +406,7 @@ static void *worker_main(void *argument)
     go_on = go_on && meet(worker);
     atomic_store(&run->has_measured, true);
     if (go_on && survey(worker, MOMENT_AFTER) && run->check != NULL) {
-        read_all_keys(worker);
+        finish_check(worker);
     }
     atomic_fetch_sub(&run->running, 1);
     run_wake_main(run);
@@ -469,7 +482,8 @@ int worker_init(struct worker *worker, struct run *run, unsigned index)
         .feed_size = feed < FEED_SIZE_MIN ? FEED_SIZE_MIN : feed,
     };
     if (worker->loop == NULL || worker->context.read_buffer == NULL ||
-        init_clients(worker) != TORC_OK || slot_map_adopt(&worker->map, &run->map) != TORC_OK) {
+        init_clients(worker) != TORC_OK || late_replies_init(worker) != TORC_OK ||
+        slot_map_adopt(&worker->map, &run->map) != TORC_OK) {
         worker_deinit(worker);
         return TORC_ENOMEM;
     }
@@ -493,6 +507,7 @@ void worker_deinit(struct worker *worker)
         }
         free(client->connections);
     }
+    late_replies_deinit(worker);
     free(worker->clients);
     free(worker->dirty);
     free(worker->history);

@@ -48,6 +48,14 @@ struct last_reads {
     unsigned bad_seconds;
 };
 
+/* bench/torc_bench/late_replies.c */
+struct late_replies {
+    struct connection_context context;
+    struct connection **connections; /* owned; the oldest first */
+    size_t count;
+    size_t capacity; /* 0 without --check */
+};
+
 struct worker {
     /* Main thread, before start and after join. */
     pthread_t thread;
@@ -98,6 +106,7 @@ struct worker {
     size_t retries_under_way;
     ev_timer retry_pause;
     struct last_reads last_reads;
+    struct late_replies late;
     struct prng prng;
     uint64_t outstanding; /* of all clients */
     uint64_t budget;      /* operations left to issue */
@@ -127,7 +136,7 @@ void worker_proceed(struct worker *worker, struct client *client);
  * memory, which has been noted with run_fail. */
 struct connection *worker_connection(struct client *client, const struct address *address,
                                      size_t index);
-/* Closes each connection on which the client waits. Its operations fail. */
+/* The client leaves each connection on which it waits. Its operations fail. */
 void worker_abandon(struct client *client);
 /* Ends the phase. All outstanding operations fail. */
 void worker_give_up(struct worker *worker);

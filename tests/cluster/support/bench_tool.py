@@ -43,5 +43,17 @@ def running_bench(ports: list[int], *arguments: object) -> Iterator[dict[str, An
             process.kill()
 
 
+def counts_of_check(report: dict[str, Any]) -> dict[str, int]:
+    """Those that are not 0."""
+    names = ["lost_writes", "stale_reads", "missing_keys", "unread_keys", "unjudged_keys"]
+    found = {name: report["check"][name] for name in names} | {"failed": report["failed"]}
+    return {name: count for name, count in found.items() if count}
+
+
+def version_of(value: bytes) -> int:
+    """Of a value that --check has written."""
+    return int(value.split(b":")[0])
+
+
 def commands(*texts: str) -> list[str]:
     return [word for text in texts for word in ("--command", text)]

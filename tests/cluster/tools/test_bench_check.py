@@ -5,15 +5,16 @@ import contextlib
 import functools
 import socket
 import subprocess
+import threading
 
 import pytest
 
-from bench_tool import commands, run_bench, run_bench_at, running_bench
+from bench_tool import commands, run_bench, run_bench_at, running_bench, version_of
+from bench_tool import counts_of_check as counts
 from mock_cache import HangUp, MockCache, Refusal, Silence
 from other_servers import redis_cluster, replica_of, server_program, serving
 from torc_cluster import MEMCACHED_PORT, free_port_base, parse_info, wait_until
 
-COUNTS = ["lost_writes", "stale_reads", "missing_keys", "unread_keys"]
 ONE_KEY = ["--check", "--keys", 1, "--clients", 1]
 LOADS = {
     "one client": ["--clients", 1],
@@ -21,16 +22,6 @@ LOADS = {
     "open loop": ["--clients", 2, "--threads", 2, "--rate", 5000, "--timeout", 50_000],
     "memcached": ["--memcached", "--clients", 4, "--threads", 2, "--pipeline", 4, "--verify"],
 }
-
-
-def counts(report):
-    """Those that are not 0."""
-    found = {name: report["check"][name] for name in COUNTS} | {"failed": report["failed"]}
-    return {name: count for name, count in found.items() if count}
-
-
-def version_of(value):
-    return int(value.split(b":")[0])
 
 
 class Forgetful(MockCache):
@@ -115,7 +106,7 @@ def test_a_write_that_was_sent_again_may_reappear_and_hides_no_other_loss(tmp_pa
         with Delaying(failure, dropped) as cache:
             report, text = run_bench_at(cache.port, tmp_path, *ONE_KEY, "--ratio", "1:0", "--requests", 12,
                                         *words, code=4 if found else 0)
-        assert counts(report) == found and "13 acknowledged, 3 sent again" in text
+        assert counts(report) == found | {"unjudged_keys": 1} and "13 acknowledged, 3 sent again" in text
         assert [version for (_, version), count in cache.attempts.items() if count == 2] == [1, 6, 11]
         assert report["check"]["longest_write_ms"] >= 40  # with the pause before the retry
 
@@ -124,14 +115,21 @@ def test_a_write_that_was_sent_again_may_reappear_and_hides_no_other_loss(tmp_pa
 def test_a_write_that_times_out_is_sent_again_and_may_reappear(tmp_path, words):
     class Freezing(Delaying):
         def set(self, key, value):
-            self.failure = Silence if version_of(value) > 1 else HangUp  # the loading has no timeout
-            return super().set(key, value)
+            version = version_of(value)
+            changed.notify_all()
+            try:
+                return super().set(key, value)
+            except HangUp:  # only after the timeout, but the loading has none
+                changed.wait_for(lambda: version == 1 or self.attempts[key, version] > 1)
+                raise
 
-    with Freezing(None) as cache:
+    with Freezing(HangUp) as cache:
+        changed = threading.Condition(cache.lock)
         with running_bench([cache.port], "--check", "--keys", 4, "--clients", 2, "--threads", 2,
                            "--ratio", "1:1", "--timeout", 100, *words) as report:
             wait_until(lambda: (b"key:0", 12) in cache.attempts, 60)
-    assert counts(report).keys() <= {"failed"} and report["check"]["longest_write_ms"] >= 100
+    assert counts(report).keys() <= {"failed", "unjudged_keys"}
+    assert report["check"]["longest_write_ms"] >= 100
     assert sum(second["in_time"] for second in report["timeline"]) <= report["operations"] - 2
 
 
@@ -215,6 +213,19 @@ def test_a_missing_key_and_a_foreign_value_are_no_loss(tmp_path, change, words, 
         assert counts(run(code=1)[0]) == found
 
 
+def test_a_missing_key_is_lost_if_the_user_says_so(tmp_path):
+    with MockCache() as cache:
+        run = functools.partial(run_bench_at, cache.port, tmp_path, "--keys", 1, "--requests", 1)
+        for kind in "--check", "--audit":
+            run(kind, "--missing-is-lost")
+        cache.get = lambda key: None
+        for kind in "--audit", "--check":
+            assert "add --missing-is-lost" in run(kind, code=1)[1]
+            report, text = run(kind, "--missing-is-lost", code=4)
+        assert counts(report) == {"missing_keys": 1} and "lost writes at least 0" in text
+        assert "needs --check" in run("--missing-is-lost", code=2)[1]
+
+
 class Unreadable(Forgetful):
     """The first reads of one key fail."""
 
@@ -275,7 +286,7 @@ def test_a_server_that_pauses_is_not_accused(program):
                 connections = figure("total_connections_received")
                 server.command("CLIENT", "PAUSE", 200, kind)
                 wait_until(lambda: figure("total_connections_received") > connections)
-    assert counts(report).keys() <= {"failed"}
+    assert counts(report).keys() <= {"failed", "unjudged_keys"}
 
 
 def test_a_server_that_evicts_is_not_accused(program, tmp_path):
@@ -329,7 +340,7 @@ def test_torc_loses_nothing_in_a_failover(new_cluster, mode, fault):
         wait_for_writes()
     if fault == "pause":
         victim.resume()
-    assert counts(report).keys() <= {"failed"} and "(wrong value)" not in report["errors"]
+    assert counts(report).keys() <= {"failed", "unjudged_keys"} and "(wrong value)" not in report["errors"]
     assert "server_cpu_ns_per_operation" not in report
 
 
