@@ -11,7 +11,7 @@ add_library(torc_bench ALIAS torc_bench_core)
 
 add_executable(torc-bench answer.c check.c compare.c connection.c contact.c issue.c last_reads.c
                late_replies.c main.c output.c patience.c reads.c retries.c routing.c run.c same_keys.c
-               survey.c topology.c unsent.c warnings.c worker.c workload.c)
+               sentinels.c survey.c topology.c unsent.c warnings.c worker.c workload.c)
 target_compile_definitions(torc-bench PRIVATE TORC_VERSION="${PROJECT_VERSION}")
 target_link_libraries(torc-bench PRIVATE torc_bench_core torc_ring PkgConfig::XXHASH
                       ${LIBEV_LIBRARY} Threads::Threads)

@@ -19,24 +19,16 @@
 #define RECONNECT_SOON_S 0.01 /* after a connection broke */
 #define RECONNECT_LATER_S 0.1 /* after it could not be made */
 
-static void want_map(struct worker *worker)
-{
-    struct run *run = worker->run;
-    if (run->options->mode == MODE_DIRECT && !atomic_exchange(&run->map_wanted, true)) {
-        run_wake_main(run);
-    }
-}
-
 void answer_look_elsewhere(struct connection *connection)
 {
     struct client *client = connection->owner;
     struct worker *worker = client->worker;
     const struct address_list *seeds = &worker->run->seeds;
-    if (worker->run->options->mode == MODE_ANY && worker->phase != PHASE_CONNECT) {
+    if (!options_use_map(worker->run->options) && worker->phase != PHASE_CONNECT) {
         client->seed = (client->seed + 1) % seeds->count;
         connection->address = seeds->items[client->seed];
     }
-    want_map(worker);
+    run_want_map(worker->run);
 }
 
 /* Follows MOVED and ASK. False when the reply is to be counted as an error. */
@@ -64,7 +56,7 @@ static bool follow_redirect(struct connection *connection, const struct operatio
     } else {
         worker->stats.moved++;
         worker->map.owners[redirect.slot] = server;
-        want_map(worker);
+        run_want_map(worker->run);
     }
     issue_again(client, operation, server, redirect.kind);
     return true;
@@ -177,7 +169,7 @@ static void on_reply(struct connection *connection, const struct operation *oper
         fail_attempt(client, operation, reply->error);
         late_replies_make_room(worker, reply->error);
         /* A server that is cut off from its cluster sends errors, and never MOVED. */
-        want_map(worker);
+        run_want_map(worker->run);
     }
 }
 

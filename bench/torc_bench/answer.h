@@ -10,7 +10,7 @@
 
 /* For connections whose owner is a struct client. Static storage. */
 const struct connection_events *answer_events(void);
-/* The server of this closed connection may have failed. In direct mode the slots are read again.
+/* The server of this closed connection may have failed. With a slot map, that is fetched again.
  * Otherwise the connection will go to the next of the given servers. */
 void answer_look_elsewhere(struct connection *connection);
 /* The operation has failed for good. */

@@ -142,7 +142,7 @@ static void write_server_count(const struct row *row, const json_t *json, char c
     }
 }
 
-/* Only if each server has told its part. */
+/* Only if each server was found, and has told its part. */
 static void write_sum(const struct row *row, const json_t *json, char cell[CELL_SIZE])
 {
     const size_t count = json_array_size(servers_of(json));
@@ -154,7 +154,7 @@ static void write_sum(const struct row *row, const json_t *json, char cell[CELL_
         }
         sum += json_number_value(part);
     }
-    if (count > 0) {
+    if (count > 0 && !json_is_true(json_object_get(json, "server_costs_incomplete"))) {
         (void)snprintf(cell, CELL_SIZE, "%.0f", sum);
     }
 }
@@ -189,6 +189,7 @@ static const struct row rows[] = {
     {"unjudged keys", write_number, "check.unjudged_keys", 0},
     {"longest write, ms", write_number, "check.longest_write_ms", 1},
     {"server CPU, ns per op", write_number, "server_cpu_ns_per_operation", 0},
+    {"server resident, B", write_sum, "resident_bytes", 0},
     {"server memory, B", write_sum, "memory_bytes", 0},
     {"evicted keys", write_sum, "evicted_keys", 0},
 };
@@ -293,7 +294,8 @@ static void warn_if_different(const struct pair *pair, const char *option)
     const json_t *second = json_object_get(options_of(pair->second), option);
     const bool is_unknown = (first == NULL && !has_all_options(pair->first)) ||
                             (second == NULL && !has_all_options(pair->second));
-    if (is_unknown || strcmp(option, "servers") == 0 || json_equal(first, second)) {
+    const bool names_servers = strcmp(option, "servers") == 0 || strcmp(option, "sentinel") == 0;
+    if (is_unknown || names_servers || json_equal(first, second)) {
         return;
     }
     char name[CELL_SIZE];

@@ -9,7 +9,8 @@
 #include "bench/torc_bench/run.h"
 
 /* Fills the credentials, the seeds and the map of the run. 0, or after a complaint on standard
- * error: TORC_EINVAL (wrong usage), TORC_ECONNECT, TORC_ENOMEM. */
+ * error: TORC_EINVAL (wrong usage), TORC_EREPLY (a server would refuse every operation),
+ * TORC_ECONNECT, TORC_ENOMEM. */
 int contact_servers(struct run *run) TORC_MUST_USE;
 
 #endif

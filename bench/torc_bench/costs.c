@@ -16,7 +16,12 @@
 /* ---- the list ---- */
 
 static const struct reading silence = {
-    .uptime_seconds = NAN, .cpu_seconds = NAN, .memory_bytes = NAN, .evicted_keys = NAN};
+    .uptime_seconds = NAN,
+    .cpu_seconds = NAN,
+    .resident_bytes = NAN,
+    .memory_bytes = NAN,
+    .evicted_keys = NAN,
+};
 
 void costs_deinit(struct costs *costs)
 {
@@ -68,18 +73,21 @@ static void add_host(struct costs *costs, struct bytes host, struct bytes port)
     }
 }
 
-/* A line is "ID HOST:PORT@BUS_PORT FLAGS ...". */
-void costs_add_nodes(struct costs *costs, struct bytes nodes, struct address asked)
+/* A line is "ID HOST:PORT@BUS_PORT[,NAME] FLAGS ...". */
+void costs_add_nodes(struct costs *costs, struct bytes nodes, struct address asked, bool by_name)
 {
     while (nodes.size > 0) {
         struct bytes line = text_take_line(&nodes);
         (void)text_take_until(&line, ' ');
         struct bytes addresses = text_take_until(&line, ' ');
         const struct bytes address = text_take_until(&addresses, '@');
+        (void)text_take_until(&addresses, ',');
+        const struct bytes name = text_take_until(&addresses, ',');
         const char *colon = address.size > 0 ? memrchr(address.data, ':', address.size) : NULL;
         if (colon != NULL) {
             const struct bytes host = {address.data, (size_t)(colon - address.data)};
-            add_host(costs, host.size > 0 ? host : bytes_of(asked.host),
+            const struct bytes chosen = by_name && name.size > 0 ? name : host;
+            add_host(costs, chosen.size > 0 ? chosen : bytes_of(asked.host),
                      (struct bytes){colon + 1, address.size - host.size - 1});
         }
     }
@@ -170,8 +178,25 @@ static void read_stats(struct reading *reading, struct bytes text)
     copy_printable(reading->process, sizeof(reading->process), field(text, "pid"));
     reading->uptime_seconds = number(text, "uptime");
     reading->cpu_seconds = number(text, "rusage_user") + number(text, "rusage_system");
+    reading->resident_bytes = NAN;
     reading->memory_bytes = number(text, "bytes");
     reading->evicted_keys = number(text, "evictions");
+}
+
+/* Not every software has children, or tells of them. */
+static void read_children(struct reading *reading, struct bytes text)
+{
+    const double seconds =
+        number(text, "used_cpu_user_children") + number(text, "used_cpu_sys_children");
+    if (isnan(seconds)) {
+        return;
+    }
+    reading->cpu_seconds += seconds;
+    /* Torc saves in a thread, whose time counts at once. */
+    reading->has_child =
+        strcmp(reading->software, "torc") != 0 && (number(text, "rdb_bgsave_in_progress") > 0 ||
+                                                   number(text, "aof_rewrite_in_progress") > 0 ||
+                                                   number(text, "module_fork_in_progress") > 0);
 }
 
 static void read_info(struct reading *reading, struct bytes text)
@@ -189,6 +214,9 @@ static void read_info(struct reading *reading, struct bytes text)
     reading->is_process_unique = run_id.size > 0;
     reading->uptime_seconds = number(text, "uptime_in_seconds");
     reading->cpu_seconds = number(text, "used_cpu_user") + number(text, "used_cpu_sys");
+    read_children(reading, text);
+    reading->is_in_cluster = number(text, "cluster_enabled") > 0;
+    reading->resident_bytes = number(text, "used_memory_rss");
     reading->memory_bytes = number(text, "used_memory");
     reading->evicted_keys = number(text, "evicted_keys");
 }
@@ -235,6 +263,7 @@ struct cost server_cost(const struct server *server)
         .software = named->software,
         .version = named->version,
         .cpu_seconds = NAN,
+        .resident_bytes = after->resident_bytes,
         .memory_bytes = after->memory_bytes,
         .evicted_keys = NAN,
     };
@@ -245,8 +274,12 @@ struct cost server_cost(const struct server *server)
     } else if (has_restarted(before, after)) {
         cost.why_no_cpu = "has restarted";
     } else {
-        cost.cpu_seconds = after->cpu_seconds - before->cpu_seconds;
-        cost.why_no_cpu = isnan(cost.cpu_seconds) ? "does not tell its CPU time" : NULL;
+        if (before->has_child || after->has_child) {
+            cost.why_no_cpu = "had a running child process";
+        } else {
+            cost.cpu_seconds = after->cpu_seconds - before->cpu_seconds;
+            cost.why_no_cpu = isnan(cost.cpu_seconds) ? "does not tell its CPU time" : NULL;
+        }
         /* CONFIG RESETSTAT sets the counter back. */
         if (after->evicted_keys >= before->evicted_keys) {
             cost.evicted_keys = after->evicted_keys - before->evicted_keys;

@@ -27,7 +27,10 @@ struct reading {
     char process[2 * COSTS_WORD_SIZE]; /* changes with a restart */
     bool is_process_unique;            /* no other machine has the same `process` */
     double uptime_seconds;
-    double cpu_seconds;
+    double cpu_seconds; /* with that of the children that have ended */
+    bool has_child;     /* that still runs, such as one that rewrites the append-only file */
+    bool is_in_cluster;
+    double resident_bytes;
     double memory_bytes;
     double evicted_keys;
 };
@@ -49,7 +52,8 @@ struct cost {
     const char *software; /* borrowed from the server, as is the version */
     const char *version;
     double cpu_seconds;
-    double memory_bytes; /* at the end */
+    double resident_bytes; /* these two: at the end */
+    double memory_bytes;
     double evicted_keys;
     const char *why_no_cpu; /* such as "has restarted"; NULL if cpu_seconds is known */
 };
@@ -58,8 +62,9 @@ void costs_deinit(struct costs *costs);
 
 /* These four add the servers that are new. They move costs->servers. */
 void costs_add(struct costs *costs, const struct address *address);
-/* From a reply to CLUSTER NODES. A node without a host is on that of `asked`. */
-void costs_add_nodes(struct costs *costs, struct bytes nodes, struct address asked);
+/* From a reply to CLUSTER NODES. A node without a host is on that of `asked`. With `by_name`, a
+ * node's host name counts in place of its number. */
+void costs_add_nodes(struct costs *costs, struct bytes nodes, struct address asked, bool by_name);
 /* From a reply to INFO. */
 void costs_add_replicas(struct costs *costs, struct bytes info);
 /* From the reply to memcached's `config get cluster` of the server with that index. `stats` cannot

@@ -59,10 +59,15 @@ static uint16_t slot_of_operation(struct worker *worker, const struct operation 
 static struct connection *route(struct client *client, const struct operation *operation)
 {
     struct worker *worker = client->worker;
-    if (worker->run->options->mode == MODE_ANY) {
+    if (!options_use_map(worker->run->options)) {
         return client->connection_capacity > 0
                    ? client->connections[0]
                    : worker_connection(client, &worker->run->seeds.items[client->seed], 0);
+    }
+    /* Another worker may have written this key at a new master already. The old one would be blamed
+     * for lacking that write. */
+    if (TORC_UNLIKELY(worker->run->check != NULL)) {
+        worker_adopt_map(worker);
     }
     uint16_t server = worker->map.owners[slot_of_operation(worker, operation)];
     if (server == SLOT_MAP_NONE) {

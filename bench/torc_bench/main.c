@@ -13,6 +13,7 @@
 #include "bench/torc_bench/report.h"
 #include "bench/torc_bench/routing.h"
 #include "bench/torc_bench/run.h"
+#include "bench/torc_bench/sentinels.h"
 #include "bench/torc_bench/topology.h"
 #include "bench/torc_bench/warnings.h"
 #include "bench/torc_bench/worker.h"
@@ -36,8 +37,9 @@
 
 #define PROGRESS_NS UINT64_C(1000000000)
 #define MAP_REFRESH_MIN_NS UINT64_C(100000000)
-#define FILES_SPARE 64     /* descriptors besides the clients' connections */
-#define FILES_PER_WORKER 3 /* of its loop and its schedule */
+#define SENTINEL_POLL_NS UINT64_C(1000000000) /* each question costs a Torc node some CPU */
+#define FILES_SPARE 64                        /* descriptors besides the clients' connections */
+#define FILES_PER_WORKER 3                    /* of its loop and its schedule */
 
 /* Main thread. */
 struct session {
@@ -50,6 +52,8 @@ struct session {
     uint64_t measure_began_ns; /* 0 = not yet */
     uint64_t shown_ns;         /* when the last progress line was written */
     uint64_t map_asked_ns;
+    uint64_t sentinel_asked_ns;
+    uint64_t sentinel_turn;
     struct stats *total;
     struct stats *interval;
     struct histogram *scratch;
@@ -77,7 +81,9 @@ static void refresh_map(struct session *session)
     slot_map_init(fresh);
     session->map_asked_ns = clock_now_ns();
     atomic_store(&run->map_wanted, false);
-    if (routing_fetch_map(run, fresh, error) == TORC_OK) {
+    const int fetched = run->options->sentinel != NULL ? sentinels_fetch_map(run, fresh, error)
+                                                       : routing_fetch_map(run, fresh, error);
+    if (fetched == TORC_OK) {
         (void)pthread_mutex_lock(&run->mutex);
         int result = slot_map_adopt(&run->map, fresh);
         run->map_generation++;
@@ -89,6 +95,22 @@ static void refresh_map(struct session *session)
     }
     slot_map_deinit(fresh);
     free(fresh);
+}
+
+/* A deposed master may go on without any error. With --check, each write that it takes is lost, so
+ * a slow client would make the count too high. */
+static void poll_sentinels(struct session *session, uint64_t now_ns)
+{
+    struct run *run = session->run;
+    const uint64_t pause_ns = run->check != NULL ? MAP_REFRESH_MIN_NS : SENTINEL_POLL_NS;
+    if (run->options->sentinel == NULL || atomic_load(&run->map_wanted) ||
+        now_ns - session->sentinel_asked_ns < pause_ns) {
+        return;
+    }
+    session->sentinel_asked_ns = now_ns;
+    if (sentinels_name_other_master(run, session->sentinel_turn++)) {
+        run_want_map(run);
+    }
 }
 
 static void collect(struct session *session)
@@ -175,6 +197,7 @@ static void watch(struct session *session)
                 (void)fputs("measuring\n", stderr);
             }
         }
+        poll_sentinels(session, now_ns);
         if (atomic_load(&run->map_wanted) && now_ns - session->map_asked_ns >= MAP_REFRESH_MIN_NS) {
             refresh_map(session);
         }
@@ -197,16 +220,24 @@ static int open_signals(void)
     return signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
-/* Takes what the hard limit allows. Returns how many of these descriptors can be had. */
-static size_t raise_file_limit(size_t needed)
+/* Takes all that the hard limit allows, and returns that. */
+static uint64_t raise_file_limit(void)
 {
     struct rlimit limit;
-    if (getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur >= needed) {
-        return needed;
+    if (getrlimit(RLIMIT_NOFILE, &limit) != 0) {
+        return UINT64_MAX;
     }
-    limit.rlim_cur = min_u64(needed, limit.rlim_max);
-    (void)setrlimit(RLIMIT_NOFILE, &limit);
-    return limit.rlim_cur;
+    const struct rlimit raised = {limit.rlim_max, limit.rlim_max};
+    return setrlimit(RLIMIT_NOFILE, &raised) == 0 ? limit.rlim_max : limit.rlim_cur;
+}
+
+/* The servers to which one client may be connected. */
+static size_t count_servers_of_client(const struct run *run)
+{
+    if (run->options->sentinel != NULL) {
+        return 2; /* the master, and after a failover its successor */
+    }
+    return run->options->mode == MODE_DIRECT ? run->map.server_count : 1;
 }
 
 /* An open loop with a timeout adds clients. It needs one for each operation of a timeout, and as
@@ -215,14 +246,14 @@ static size_t raise_file_limit(size_t needed)
 static void share_descriptors(struct run *run)
 {
     const struct bench_options *options = run->options;
-    const size_t servers = options->mode == MODE_DIRECT ? run->map.server_count : 1;
+    const size_t servers = count_servers_of_client(run);
     const size_t spare = FILES_SPARE + (size_t)options->threads * FILES_PER_WORKER;
     const double added = ceil(2 * options->rate * options->timeout_ms / 1e3);
     const size_t clients = (size_t)fmin(options->clients + added, OPTIONS_CLIENTS_MAX);
     const size_t late = options->check ? LATE_CONNECTIONS_MAX : 0;
-    const size_t room = beyond(raise_file_limit(spare + clients * servers + late), spare);
+    const uint64_t room = beyond(raise_file_limit(), spare);
     run->clients_max = max_u64(options->clients, min_u64(clients, room / servers));
-    run->late_connections_max = beyond(room, clients * servers);
+    run->late_connections_max = min_u64(late, beyond(room, clients * servers));
 }
 
 /* Everything but the servers. 0, or the exit status with the complaint made. */
@@ -246,8 +277,12 @@ static int prepare_workload(struct run *run)
 
 static int prepare_servers(struct run *run)
 {
-    const int result = contact_servers(run);
-    return result == TORC_OK ? EXIT_GOOD : result == TORC_EINVAL ? EXIT_USAGE : EXIT_CONNECT;
+    switch (contact_servers(run)) {
+    case TORC_OK: return EXIT_GOOD;
+    case TORC_EREPLY: return EXIT_OPERATIONS_FAILED;
+    case TORC_EINVAL: return EXIT_USAGE;
+    default: return EXIT_CONNECT;
+    }
 }
 
 /* Takes over the records of the first worker, and adds those of the others. */
@@ -342,7 +377,7 @@ static struct report make_report(const struct session *session)
         .version = TORC_VERSION,
         .trace_requests = run->trace.count,
         .servers =
-            run->options->mode == MODE_DIRECT ? slot_map_owner_count(&run->map) : run->seeds.count,
+            options_use_map(run->options) ? slot_map_owner_count(&run->map) : run->seeds.count,
         .interrupted = session->interrupted,
     };
     uint64_t start_ns = UINT64_MAX;

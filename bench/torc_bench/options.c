@@ -18,6 +18,7 @@ enum option_code {
     OPTION_HELP = 'h',
     OPTION_QUIET = 'q',
     OPTION_MODE = 256,
+    OPTION_SENTINEL,
     OPTION_MEMCACHED,
     OPTION_CLIENTS,
     OPTION_THREADS,
@@ -55,6 +56,7 @@ enum option_code {
 static const struct option table[] = {
     {"server", required_argument, NULL, OPTION_SERVER},
     {"mode", required_argument, NULL, OPTION_MODE},
+    {"sentinel", required_argument, NULL, OPTION_SENTINEL},
     {"memcached", no_argument, NULL, OPTION_MEMCACHED},
     {"clients", required_argument, NULL, OPTION_CLIENTS},
     {"threads", required_argument, NULL, OPTION_THREADS},
@@ -178,6 +180,15 @@ static int take_mode(const struct parse *parse)
     } else {
         return FAIL(parse->error, "--mode: '%s' is neither 'any' nor 'direct'", optarg);
     }
+    return TORC_OK;
+}
+
+static int take_sentinel(const struct parse *parse)
+{
+    if (optarg[0] == '\0' || strncmp(optarg, "--", 2) == 0) {
+        return FAIL(parse->error, "--sentinel: needs the name of a master, such as mymaster");
+    }
+    parse->options->sentinel = optarg;
     return TORC_OK;
 }
 
@@ -361,6 +372,7 @@ static int take_option(struct parse *parse, int code)
     switch (code) {
     case OPTION_SERVER: return take_servers(parse);
     case OPTION_MODE: return take_mode(parse);
+    case OPTION_SENTINEL: return take_sentinel(parse);
     case OPTION_MEMCACHED: options->memcached = true; return TORC_OK;
     case OPTION_CLIENTS:
         return take_unsigned(parse, "--clients", &options->clients, OPTIONS_CLIENTS_MAX);
@@ -425,6 +437,9 @@ static int check_combination(const struct parse *parse)
     }
     if (options->memcached && options->mode != MODE_ANY) {
         return FAIL(parse->error, "--memcached: not with --mode direct");
+    }
+    if (options->sentinel != NULL && (options->memcached || options->mode != MODE_ANY)) {
+        return FAIL(parse->error, "--sentinel: not with --mode direct or --memcached");
     }
     if (options->missing_is_lost && !options->check && !options->audit) {
         return FAIL(parse->error, "--missing-is-lost: needs --check or --audit");

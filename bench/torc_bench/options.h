@@ -38,6 +38,7 @@ struct bench_options {
     const char *servers; /* as given, perhaps with a password; borrowed from argv */
     struct login_options login;
     enum bench_mode mode;
+    const char *sentinel; /* the master's name; NULL = the seeds are no sentinels. From argv */
     unsigned clients;
     unsigned threads;
     unsigned pipeline;  /* unanswered operations a client may have */
@@ -84,6 +85,12 @@ int options_parse(struct bench_options *options, int argc, char **argv,
 bool options_said(const struct bench_options *options, const char *name);
 /* The text of --help; static storage. */
 const char *options_help(void);
+
+/* True if a slot map says where each key goes. Behind sentinels, the master has all slots. */
+static inline bool options_use_map(const struct bench_options *options)
+{
+    return options->mode == MODE_DIRECT || options->sentinel != NULL;
+}
 
 static inline bool options_have_warmup(const struct bench_options *options)
 {

@@ -8,6 +8,8 @@ static const char help[] =
     "  -s, --server HOST:PORT[,..]  servers to begin with (required)\n"
     "      --mode any|direct    any: through the given servers, in turn (default);\n"
     "                           direct: each key to the owner of its slot\n"
+    "      --sentinel NAME      -s names sentinels; use their master of this name,\n"
+    "                           and follow it through failovers\n"
     "      --memcached          speak memcached's text protocol instead of RESP\n"
     "      --clients N          concurrent clients (32)\n"
     "      --threads N          threads of torc-bench (1)\n"

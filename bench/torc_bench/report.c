@@ -34,6 +34,8 @@ static void print_head(const struct report *report, FILE *out)
     }
     if (options->mode == MODE_DIRECT) {
         (void)fprintf(out, ", direct: %zu server%s\n", report->servers, plural(report->servers));
+    } else if (options->sentinel != NULL) {
+        (void)fprintf(out, ", sentinel\nmaster      %.68s\n", options->sentinel);
     } else {
         (void)fprintf(out, ", any\n");
     }
@@ -308,8 +310,8 @@ static void print_cost(double figure, int width, int decimals, FILE *out)
 
 static void print_costs(const struct costs *costs, FILE *out)
 {
-    (void)fprintf(out, "\n%-26s %-19s %9s %10s %11s\n", "address", "software", "CPU s", "memory MB",
-                  "evicted");
+    (void)fprintf(out, "\n%-21s %-16s %8s %11s %9s %10s\n", "address", "software", "CPU s",
+                  "resident MB", "memory MB", "evicted");
     for (size_t i = 0; i < costs->count; i++) {
         if (costs->servers[i].is_alias) {
             continue;
@@ -320,10 +322,11 @@ static void print_costs(const struct costs *costs, FILE *out)
         address_format(&costs->servers[i].address, address);
         (void)snprintf(software, sizeof(software), "%s %s",
                        cost.software[0] != '\0' ? cost.software : "-", cost.version);
-        (void)fprintf(out, "%-26.26s %-19.19s", address, software);
-        print_cost(cost.cpu_seconds, 9, 2, out);
-        print_cost(cost.memory_bytes / 1e6, 10, 1, out);
-        print_cost(cost.evicted_keys, 11, 0, out);
+        (void)fprintf(out, "%-21.21s %-16.16s", address, software);
+        print_cost(cost.cpu_seconds, 8, 2, out);
+        print_cost(cost.resident_bytes / 1e6, 11, 1, out);
+        print_cost(cost.memory_bytes / 1e6, 9, 1, out);
+        print_cost(cost.evicted_keys, 10, 0, out);
         (void)fputc('\n', out);
     }
 }

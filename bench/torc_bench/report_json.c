@@ -131,7 +131,7 @@ static void put_request_options(struct writer *writer, const struct report *repo
     put_real(writer, "zipf_exponent", options->zipf_exponent);
 }
 
-/* `compare` warns if runs differ in any of these but the servers. */
+/* `compare` warns if runs differ in any of these but the servers and their master's name. */
 static json_t *options_json(const struct report *report)
 {
     const struct bench_options *options = report->options;
@@ -146,6 +146,7 @@ static json_t *options_json(const struct report *report)
     }
     put(&writer, "servers", servers);
     put(&writer, "mode", json_string(options->mode == MODE_DIRECT ? "direct" : "any"));
+    put_text(&writer, "sentinel", options->sentinel);
     put_whole(&writer, "clients", options->clients);
     put_whole(&writer, "threads", options->threads);
     put_whole(&writer, "pipeline", options->pipeline);
@@ -278,6 +279,9 @@ static json_t *cost_json(const struct server *server)
     if (!isnan(cost.cpu_seconds)) {
         put_real(&writer, "cpu_seconds", cost.cpu_seconds);
     }
+    if (!isnan(cost.resident_bytes)) {
+        put_whole(&writer, "resident_bytes", (uint64_t)cost.resident_bytes);
+    }
     if (!isnan(cost.memory_bytes)) {
         put_whole(&writer, "memory_bytes", (uint64_t)cost.memory_bytes);
     }
@@ -296,6 +300,7 @@ static void put_costs(struct writer *writer, const struct report *report)
         }
     }
     put(writer, "server_costs", writer_end(&servers));
+    put(writer, "server_costs_incomplete", json_boolean(report->costs->is_incomplete));
     const double cpu_ns = report_server_cpu_ns_per_operation(report);
     if (!isnan(cpu_ns)) {
         put_real(writer, "server_cpu_ns_per_operation", cpu_ns);

@@ -5,8 +5,6 @@
 
 #include <stdio.h>
 
-/* A frozen server accepts connections. A long wait for it would count as part of the failover. */
-#define OWNER_TIMEOUT_MS 200
 #define KEY_WORD_SIZE_MAX 4096 /* a longer word is a value, and is not shown to the server */
 
 int routing_fetch_map(const struct run *run, struct slot_map *map, char error[TOPOLOGY_ERROR_SIZE])
@@ -17,7 +15,7 @@ int routing_fetch_map(const struct run *run, struct slot_map *map, char error[TO
     slot_map_find_owners(known, owns);
     /* The owners take turns, since one that is cut off from the others keeps its old map. */
     struct topology_server server = {.credentials = &run->credentials,
-                                     .timeout_ms = OWNER_TIMEOUT_MS};
+                                     .timeout_ms = TOPOLOGY_SHORT_TIMEOUT_MS};
     for (size_t i = 0; i < known->server_count; i++) {
         const size_t index = (run->map_generation + i) % known->server_count;
         server.address = &known->servers[index];
@@ -106,8 +104,9 @@ static int ask_for_keys(const struct topology_server *server, struct sample *sam
 
 int routing_find_keys(struct run *run, char error[TOPOLOGY_ERROR_SIZE])
 {
-    const struct topology_server server = {&run->seeds.items[0], &run->credentials,
-                                           TOPOLOGY_TIMEOUT_MS};
+    const struct topology_server server = {.address = &run->seeds.items[0],
+                                           .credentials = &run->credentials,
+                                           .timeout_ms = TOPOLOGY_TIMEOUT_MS};
     struct sample sample = {0};
     for (size_t i = 0; i < TEMPLATE_KEYS_MAX; i++) {
         sample.keys[i] = (run->options->keys - 1) - i % run->options->keys;

@@ -10,6 +10,13 @@ void run_wake_main(struct run *run)
     (void)written; /* it fails only when the counter is full: main is being woken already */
 }
 
+void run_want_map(struct run *run)
+{
+    if (options_use_map(run->options) && !atomic_exchange(&run->map_wanted, true)) {
+        run_wake_main(run);
+    }
+}
+
 void run_fail(struct run *run, const char *reason)
 {
     (void)pthread_mutex_lock(&run->mutex);

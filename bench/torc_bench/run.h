@@ -47,13 +47,17 @@ struct run {
 
     /* The first worker, while the others wait at the barrier. */
     struct costs costs;
+    bool lacks_master; /* for the last reads: the sentinels have named none that answers */
+
+    /* Main thread, with --sentinel. */
+    uint64_t master_epoch; /* of the sentinel that has named the map's master */
 
     /* Under mutex. */
     pthread_mutex_t mutex;
-    struct slot_map map;            /* direct: newest map */
-    uint64_t map_generation;        /* grows with each new map */
-    struct stats collected;         /* handed over by workers, taken by main */
-    char failure[RUN_FAILURE_SIZE]; /* why the run cannot go on; "" = it can */
+    struct slot_map map;             /* the newest; see options_use_map */
+    _Atomic uint64_t map_generation; /* grows with each new map; read without the mutex too */
+    struct stats collected;          /* handed over by workers, taken by main */
+    char failure[RUN_FAILURE_SIZE];  /* why the run cannot go on; "" = it can */
 
     _Atomic bool stop;         /* issue no more of the workload */
     _Atomic bool is_stuck;     /* `stop` was set because a write fails again and again */
@@ -66,6 +70,8 @@ struct run {
 
 /* Any thread: notes why the run cannot go on; the first reason stays. */
 void run_fail(struct run *run, const char *reason);
+/* Any thread: the map looks old, so the main thread is to fetch another. */
+void run_want_map(struct run *run);
 /* Any thread: wakes the main thread. */
 void run_wake_main(struct run *run);
 

@@ -25,8 +25,9 @@ struct trial {
 static int ask(struct trial *trial, size_t seed)
 {
     const struct run *run = trial->run;
-    const struct topology_server server = {&run->seeds.items[seed], &run->credentials,
-                                           TOPOLOGY_TIMEOUT_MS};
+    const struct topology_server server = {.address = &run->seeds.items[seed],
+                                           .credentials = &run->credentials,
+                                           .timeout_ms = TOPOLOGY_TIMEOUT_MS};
     const struct bytes request = buf_bytes(&trial->request);
     redisReply *reply = NULL;
     int result = TORC_OK;

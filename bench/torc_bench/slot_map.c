@@ -112,6 +112,16 @@ int slot_map_read(struct slot_map *map, const redisReply *reply, const char *see
     return TORC_OK;
 }
 
+int slot_map_give_all(struct slot_map *map, const struct address *address)
+{
+    uint16_t server = 0;
+    const int error = slot_map_server(map, address, &server);
+    for (size_t slot = 0; error == TORC_OK && slot < SLOT_COUNT; slot++) {
+        map->owners[slot] = server;
+    }
+    return error;
+}
+
 int slot_map_adopt(struct slot_map *map, const struct slot_map *from)
 {
     uint16_t indexes[SLOT_MAP_SERVERS_MAX] = {0};

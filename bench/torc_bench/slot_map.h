@@ -35,6 +35,8 @@ int slot_map_server(struct slot_map *map, const struct address *address,
  * 0, TORC_EPROTOCOL (not such an answer, or no slot in it), TORC_ENOMEM, TORC_ETOOBIG. */
 int slot_map_read(struct slot_map *map, const redisReply *reply,
                   const char *seed_host) TORC_MUST_USE;
+/* Makes that server the owner of all slots. 0, TORC_ENOMEM, TORC_ETOOBIG. */
+int slot_map_give_all(struct slot_map *map, const struct address *address) TORC_MUST_USE;
 /* Takes over the owners of `from`, keeping the indexes of `map`. 0, TORC_ENOMEM, TORC_ETOOBIG. */
 int slot_map_adopt(struct slot_map *map, const struct slot_map *from) TORC_MUST_USE;
 /* Tells for each index whether that server owns a slot. */

@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "base/text.h"
+#include "bench/torc_bench/printable.h"
 
 #include <errno.h>
 #include <hiredis/hiredis.h>
@@ -10,7 +11,9 @@
 #include <sys/socket.h>
 #include <sys/time.h>
 
+#define PING_REQUEST BYTES_LITERAL("*1\r\n$4\r\nPING\r\n")
 #define READ_SIZE 16384
+#define REFUSAL_SIZE 401
 #define MEMCACHED_REPLY_SIZE_MAX (1u << 20) /* `stats` has a few kilobytes */
 
 /* hiredis connects and parses. Its TLS is not used: version 0.14 has none. */
@@ -19,6 +22,7 @@ struct probe {
     struct client_tls *tls; /* NULL = plain */
     redisReply *reply;      /* the last one */
     char name[ADDRESS_TEXT_SIZE];
+    char refusal[REFUSAL_SIZE]; /* of the login */
 };
 
 static void probe_close(struct probe *probe)
@@ -79,13 +83,27 @@ static const char *start_tls(struct probe *probe, const struct client_tls_contex
                                       : CLIENT_TLS_NO_ANSWER;
 }
 
-static const char *log_in(struct probe *probe, const struct credentials *credentials)
+/* True if every other command would get the same error. */
+static bool denies_access(const redisReply *reply)
+{
+    return reply->type == REDIS_REPLY_ERROR &&
+           (strstr(reply->str, "NOAUTH") != NULL || strstr(reply->str, "DENIED") != NULL ||
+            strstr(reply->str, "TLS") != NULL);
+}
+
+static const char *log_in(struct probe *probe, const struct topology_server *server)
 {
     struct buf request = {0};
-    credentials_write_auth(credentials, &request);
+    credentials_write_auth(server->credentials, &request);
     const char *failure = request.failed ? "out of memory" : ask(probe, buf_bytes(&request));
     buf_deinit(&request);
-    return failure == NULL && probe->reply->type == REDIS_REPLY_ERROR ? probe->reply->str : failure;
+    if (failure != NULL || probe->reply->type != REDIS_REPLY_ERROR) {
+        return failure;
+    }
+    (void)snprintf(probe->refusal, sizeof(probe->refusal), "%s", probe->reply->str);
+    const bool needs_no_login = server->is_login_optional && ask(probe, PING_REQUEST) == NULL &&
+                                !denies_access(probe->reply);
+    return needs_no_login ? NULL : probe->refusal;
 }
 
 static const char *connect_to(struct probe *probe, const struct topology_server *server)
@@ -101,7 +119,7 @@ static const char *connect_to(struct probe *probe, const struct topology_server 
     (void)redisSetTimeout(probe->context, timeout);
     const char *failure =
         credentials->tls != NULL ? start_tls(probe, credentials->tls, address->host) : NULL;
-    return failure == NULL && credentials->password != NULL ? log_in(probe, credentials) : failure;
+    return failure == NULL && credentials->password != NULL ? log_in(probe, server) : failure;
 }
 
 static int probe_open(struct probe *probe, const struct topology_server *server,
@@ -133,24 +151,16 @@ static void number_of_peer(const redisContext *context, struct address *address)
     }
 }
 
-/* True if every other command would get the same error. */
-static bool denies_access(const redisReply *reply)
-{
-    return reply->type == REDIS_REPLY_ERROR &&
-           (strstr(reply->str, "NOAUTH") != NULL || strstr(reply->str, "DENIED") != NULL ||
-            strstr(reply->str, "TLS") != NULL);
-}
-
-int topology_probe(struct address *address, const struct credentials *credentials, bool pings,
+int topology_probe(const struct topology_server *server, bool pings, struct address *answered,
                    char error[TOPOLOGY_ERROR_SIZE])
 {
     struct probe probe;
-    const struct topology_server server = {address, credentials, TOPOLOGY_TIMEOUT_MS};
-    int result = probe_open(&probe, &server, error);
+    *answered = *server->address;
+    int result = probe_open(&probe, server, error);
     if (result != TORC_OK) {
         return result;
     }
-    const char *failure = pings ? ask(&probe, BYTES_LITERAL("*1\r\n$4\r\nPING\r\n")) : NULL;
+    const char *failure = pings ? ask(&probe, PING_REQUEST) : NULL;
     if (failure != NULL) {
         result = TORC_EPROTOCOL;
         (void)snprintf(error, TOPOLOGY_ERROR_SIZE, "%s takes connections but does not answer: %s",
@@ -160,7 +170,7 @@ int topology_probe(struct address *address, const struct credentials *credential
         (void)snprintf(error, TOPOLOGY_ERROR_SIZE, "%s denies access: %.400s", probe.name,
                        probe.reply->str);
     } else if (probe.tls == NULL) { /* a certificate is compared with the name */
-        number_of_peer(probe.context, address);
+        number_of_peer(probe.context, answered);
     }
     probe_close(&probe);
     return result;
@@ -225,6 +235,19 @@ int topology_ask_memcached(const struct topology_server *server, struct bytes re
                        size > 0 ? "its reply is too long" : explain(&probe, size));
     }
     probe_close(&probe);
+    return result;
+}
+
+int topology_role(const struct topology_server *server, char role[TOPOLOGY_ROLE_SIZE],
+                  char error[TOPOLOGY_ERROR_SIZE])
+{
+    redisReply *reply = NULL;
+    const int result = topology_ask(server, BYTES_LITERAL("*1\r\n$4\r\nROLE\r\n"), &reply, error);
+    role[0] = '\0';
+    if (result == TORC_OK && reply->elements > 0 && reply->element[0]->type == REDIS_REPLY_STRING) {
+        (void)printable_copy(role, TOPOLOGY_ROLE_SIZE, bytes_of(reply->element[0]->str));
+    }
+    freeReplyObject(reply);
     return result;
 }
 

@@ -102,6 +102,9 @@ void warn_after_run(const struct run *run, const struct stats *stats, uint64_t f
     if (atomic_load(&run->is_stuck)) {
         warn("the run has ended early, because a write has failed for %d seconds", RETRIES_LIMIT_S);
     }
+    if (run->lacks_master) {
+        warn("no key was read at the end, because no sentinel named a master that answers as one");
+    }
     const uint64_t reads = stats->reads.hits + stats->reads.misses + stats->warmed;
     if (options->fill_misses && !run->loads && first_hits > 0 &&
         first_hits >= min_u64(SUSPECT_HITS, reads / options->threads)) {

@@ -10,6 +10,7 @@
 #include "bench/torc_bench/patience.h"
 #include "bench/torc_bench/reads.h"
 #include "bench/torc_bench/retries.h"
+#include "bench/torc_bench/sentinels.h"
 #include "bench/torc_bench/survey.h"
 #include "bench/torc_bench/unsent.h"
 
@@ -171,22 +172,28 @@ static void on_deadline(struct ev_loop *loop, ev_timer *watcher, int revents)
     }
 }
 
+void worker_adopt_map(struct worker *worker)
+{
+    struct run *run = worker->run;
+    if (atomic_load(&run->map_generation) == worker->map_generation) {
+        return;
+    }
+    (void)pthread_mutex_lock(&run->mutex);
+    worker->map_generation = run->map_generation;
+    const int result = slot_map_adopt(&worker->map, &run->map);
+    (void)pthread_mutex_unlock(&run->mutex);
+    if (result != TORC_OK) {
+        run_fail(run, torc_strerror(result));
+    }
+}
+
 static void on_wake(struct ev_loop *loop, ev_async *watcher, int revents)
 {
     struct worker *worker = watcher->data;
     struct run *run = worker->run;
     (void)loop;
     (void)revents;
-    (void)pthread_mutex_lock(&run->mutex);
-    int result = TORC_OK;
-    if (run->map_generation != worker->map_generation) {
-        worker->map_generation = run->map_generation;
-        result = slot_map_adopt(&worker->map, &run->map);
-    }
-    (void)pthread_mutex_unlock(&run->mutex);
-    if (result != TORC_OK) {
-        run_fail(run, torc_strerror(result));
-    }
+    worker_adopt_map(worker);
     if (atomic_load(&run->stop) && worker->phase != PHASE_LAST_READS) {
         begin_stop(worker);
     }
@@ -231,7 +238,7 @@ static void connect_all(struct worker *worker)
         if (i % CONNECTS_PER_ROUND == CONNECTS_PER_ROUND - 1) {
             ev_run(worker->loop, EVRUN_NOWAIT);
         }
-        if (run->options->mode == MODE_ANY) {
+        if (!options_use_map(run->options)) {
             worker->connecting++;
             (void)worker_connection(client, &run->seeds.items[client->seed], 0);
             continue;
@@ -343,7 +350,6 @@ static void read_all_keys(struct worker *worker)
     last_reads_start(worker);
     run_phase(worker, PHASE_LAST_READS);
     last_reads_stop(worker);
-    worker->stopping = true;
 }
 
 /* All workers leave it together; false when the run is over. */
@@ -368,7 +374,15 @@ static bool survey(struct worker *worker, enum moment moment)
 
 static void finish_check(struct worker *worker)
 {
-    read_all_keys(worker);
+    struct run *run = worker->run;
+    /* A deposed master would answer the last reads with just the writes that are lost. */
+    if (worker->index == 0 && run->options->sentinel != NULL) {
+        run->lacks_master = !sentinels_await_master(run);
+    }
+    if (meet(worker) && !run->lacks_master) {
+        read_all_keys(worker);
+    }
+    worker->stopping = true;
     /* The last reads of another worker may show that one of our replies is needed. */
     if (meet(worker)) {
         late_replies_await(worker);

@@ -136,6 +136,8 @@ void worker_proceed(struct worker *worker, struct client *client);
  * memory, which has been noted with run_fail. */
 struct connection *worker_connection(struct client *client, const struct address *address,
                                      size_t index);
+/* Takes over the run's map, if that is newer. */
+void worker_adopt_map(struct worker *worker);
 /* The client leaves each connection on which it waits. Its operations fail. */
 void worker_abandon(struct client *client);
 /* Ends the phase. All outstanding operations fail. */

@@ -14,7 +14,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     const struct address seed = {.host = "seed", .port = 1};
     struct costs costs = {0};
     costs_add(&costs, &seed);
-    costs_add_nodes(&costs, text, seed);
+    costs_add_nodes(&costs, text, seed, size % 2 == 0);
     costs_add_replicas(&costs, text);
     costs_add_memcached_nodes(&costs, 0, MOMENT_BEFORE, text);
     (void)costs_direct_port(text, size % 2 == 0);

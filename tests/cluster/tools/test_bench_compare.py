@@ -1,5 +1,6 @@
 """torc-bench compare, and what the JSON of a run holds for it."""
 
+import copy
 import json
 import re
 import subprocess
@@ -43,6 +44,22 @@ def test_runs_stand_side_by_side(cluster, save, tmp_path):
     assert rows["server memory, B"] == [str(sum(each["memory_bytes"] for each in run["server_costs"]))
                                         for run in runs]
     assert "commands p99, us" not in rows and len(set(map(len, out.splitlines()))) == 1
+
+
+def test_a_figure_stands_only_beside_its_like(save, tmp_path):
+    whole = save("a.json", "--check")
+    older, partial = copy.deepcopy(whole), copy.deepcopy(whole)
+    for server in older["server_costs"]:
+        del server["resident_bytes"]
+    partial["server_costs_incomplete"], partial["check"]["unjudged_keys"] = True, 1
+    (tmp_path / "b.json").write_text(json.dumps(older))
+    (tmp_path / "c.json").write_text(json.dumps(partial))
+    rows = table(compare("a.json", "b.json", "c.json")[0])
+    resident, memory = (str(sum(each[name] for each in whole["server_costs"]))
+                        for name in ("resident_bytes", "memory_bytes"))
+    assert [row for row in rows.items() if row[0].startswith("server ") and row[0].endswith(", B")] == [
+        ("server resident, B", [resident, "-", "-"]), ("server memory, B", [memory, memory, "-"])]
+    assert rows["lost writes"] == ["0", "0", "at least 0"]
 
 
 def test_the_json_has_the_data_of_the_charts(save):

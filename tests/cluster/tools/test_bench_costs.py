@@ -1,5 +1,7 @@
 """torc-bench reports what the servers have paid."""
 
+import ssl
+
 import pytest
 
 from bench_tool import run_bench, run_bench_at
@@ -9,7 +11,7 @@ from secure_cluster import Keys, TlsCluster
 from torc_cluster import MEMCACHED_PORT, REPLICA_PORT, parse_info
 
 LOAD = ["--keys", 10, "--clients", 2, "--threads", 2, "--requests", 100]
-FIELDS = {"address", "software", "version", "cpu_seconds", "memory_bytes", "evicted_keys"}
+FIELDS = {"address", "software", "version", "cpu_seconds", "resident_bytes", "memory_bytes", "evicted_keys"}
 
 
 def info(**changes):
@@ -66,6 +68,64 @@ def test_the_sum_needs_every_node(tmp_path, replies, left_out, said):
     assert said in text and max(map(len, text.splitlines())) <= 80
 
 
+def children(seconds, is_running=0):
+    return info(used_cpu_user_children=seconds, used_cpu_sys_children=seconds,
+                aof_rewrite_in_progress=is_running)
+
+
+def test_children_count_and_are_waited_for(tmp_path):
+    with Teller(children(1, 1), children(2), children(2, 1), children(2, 1), children(5)) as server:
+        report, _ = run_bench_at(server.port, tmp_path, *LOAD)
+    assert report["server_costs"][0]["cpu_seconds"] == 6
+
+
+@pytest.mark.long
+def test_there_is_no_sum_while_a_child_runs(tmp_path):
+    with Teller(children(1), *1000 * [children(1, 1)]) as server:
+        report, text = run_bench_at(server.port, tmp_path, *LOAD)
+    assert "server_cpu_ns_per_operation" not in report and "had a running child" in text
+
+
+def test_without_cluster_nodes_the_slot_map_and_its_replicas_count_or_there_is_no_sum(tmp_path):
+    class Primary(Teller):
+        def other(self, words):
+            row = b"*3\r\n:%d\r\n:%d\r\n*2\r\n$9\r\n127.0.0.1\r\n:%d\r\n"
+            slots = b"*2\r\n" + row % (0, 99, first.port) + row % (100, 16383, second.port)
+            return slots if words == [b"CLUSTER", b"SLOTS"] else super().other(words)
+
+    def replies(name, **more):
+        return [info(run_id=name, cluster_enabled=1, **more, **change) for change in 2 * [{}, AFTER]]
+
+    with Teller(*replies("c")) as replica, Primary(*replies("a")) as first, \
+            Primary(*replies("b", slave0=f"ip=127.0.0.1,port={replica.port}")) as second:
+        report, _ = run_bench_at(first.port, tmp_path, *LOAD, "--mode", "direct")
+        assert report["server_cpu_ns_per_operation"] == 3 * 2e7 and not report["server_costs_incomplete"]
+        report, text = run_bench_at(first.port, tmp_path, *LOAD)
+        assert "server_cpu_ns_per_operation" not in report and report["server_costs_incomplete"]
+        assert "were not found" in text
+
+
+@pytest.mark.long
+def test_nodes_are_asked_by_the_names_of_their_certificates(tmp_path):
+    class Named(Teller):
+        def get_request(self):
+            request, address = super().get_request()
+            return context.wrap_socket(request, server_side=True), address
+
+        def other(self, words):
+            if words == [b"CLUSTER", b"NODES"]:
+                return bulk(b"id 127.0.0.1:%d@1,localhost,shard-id=1 master\n" % other.port)
+            return super().other(words)
+
+    keys = Keys(tmp_path / "keys")
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(*keys.issue("localhost", 1))
+    with Named(info(), info(**AFTER)) as seed, Named(info(run_id="b"), info(run_id="b", **AFTER)) as other:
+        report, text = run_bench_at(seed.port, tmp_path, "-s", f"localhost:{seed.port}", *LOAD,
+                                    "--tls-ca", keys.ca)
+    assert report.get("server_cpu_ns_per_operation") == 4e7, text
+
+
 @pytest.mark.parametrize("pid, told", [(1, {"cpu_seconds": 3, "evicted_keys": 0}), (2, {})])
 def test_servers_of_memcached_may_have_the_same_pid(tmp_path, pid, told):
     with Teller(stats(1, 1), stats(1, 2)) as first, Teller(stats(1, 1), stats(pid, 4)) as second:
@@ -107,7 +167,8 @@ def test_each_node_of_torc_counts_once_by_any_port(new_cluster, tmp_path):
         report, text = run_bench(cluster, tmp_path, "-s", ",".join(f"127.0.0.1:{port}" for port in ports),
                                  *LOAD, "--size", "100kb", "--keys", 100, *words)
         servers = report["server_costs"]
-        assert all(set(each) == FIELDS and each["software"] == "torc" for each in servers), text
+        fields = FIELDS - {"resident_bytes"} if "--memcached" in words else FIELDS
+        assert all(set(each) == fields and each["software"] == "torc" for each in servers), text
         assert report["server_cpu_ns_per_operation"] == pytest.approx(
             sum(each["cpu_seconds"] for each in servers) * 1e9 / 100)
         own = sum(int(parse_info(node.ask("INFO", "memory"))["used_memory"]) for node in cluster.nodes)
