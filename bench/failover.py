@@ -11,9 +11,11 @@ In the first table three nodes hold --megabytes of values. In the second, an
 empty node gets SIGKILL.
 
 In the tables of lost writes, torc-bench --check sends 500 writes and 500 reads a
-second in direct mode, from a fourth machine. After one lease a primary is killed,
+second to the keys' primaries, from a fourth machine. After one lease one is killed,
 frozen, or cut off from its peers but not from the clients. Five leases later all
-keys are read. Valkey Cluster is set up as for a bad machine, below. They need root.
+keys are read. Valkey Cluster is set up as for a bad machine, below. Behind Sentinel,
+one primary has all keys and one replica. Each machine has a sentinel, which suspects
+the primary after one lease. These tables need root.
 
 In the tables of slow disks, each sync takes --sync-ms longer while a node stops,
 joins or is killed, or an option changes. Clients write 24 keys through the other
@@ -82,15 +84,16 @@ ALARMS = {"leases lost": r"serves again, after", "nodes excluded": r"node \w+ .*
           "nodes found slow": r"is slow"}
 CHECKED_NODES = 3
 FAULT_LEASES = 5  # for which the load goes on after a fault
-CHECKED_LOAD = ["--check", "--load", "--mode", "direct", "--keys", 1000, "--ratio", "1:1", "--rate", 1000,
-                "--timeout", 500]
+CHECKED_LOAD = ["--check", "--load", "--keys", 1000, "--ratio", "1:1", "--rate", 1000, "--timeout", 500]
+MASTER_NAME = "mymaster"
 # Each strikes the primary on the last machine of the cluster.
 CHECKED_FAULTS: dict[str, Callable[[servers.Process, netns.Network], None]] = {
     "a kill": lambda process, _: process.send_signal(signal.SIGKILL),
     "a freeze": lambda process, _: process.send_signal(signal.SIGSTOP),
     "a partition": lambda _, network: network.cut([CHECKED_NODES - 1], range(CHECKED_NODES - 1)),
 }
-# Starts a cluster in a network, with a lease in milliseconds. The primaries' processes come first.
+# Starts a cluster in a network, with a lease in milliseconds. Its first processes are on the
+# machines in their order, and the one on the last machine is a primary.
 System = Callable[[netns.Network, int], contextlib.AbstractContextManager[servers.Target]]
 
 
@@ -234,7 +237,42 @@ def release_in(network: netns.Network, lease_ms: int, program: str, count: int =
             namespace=network.namespaces[place])) for place in range(count)] for _ in range(2))
         servers.form_cluster(primaries, [*replicas[1:], replicas[0]])
         yield servers.Target([each.process for each in primaries + replicas],
-                             [each.addresses[0] for each in primaries])
+                             [each.addresses[0] for each in primaries], ["--mode", "direct"])
+
+
+def start_sentinel(network: netns.Network, place: int, lease_ms: int, program: str,
+                   primary: servers.Server) -> servers.Server:
+    folder, port, host = servers.new_folder(), torc_cluster.free_port_base(1), network.address(place)
+    (folder / "sentinel.conf").write_text(
+        f"bind {host}\nport {port}\nprotected-mode no\n"
+        f"sentinel monitor {MASTER_NAME} {primary.addresses[0][0]} {primary.port} {CHECKED_NODES // 2 + 1}\n"
+        f"sentinel down-after-milliseconds {MASTER_NAME} {lease_ms}\n")
+    return servers.Server([servers.path_of(program), folder / "sentinel.conf", "--sentinel"], port, folder,
+                          servers.ALL_CORES, host, network.namespaces[place])
+
+
+@contextlib.contextmanager
+def sentinels_in(network: netns.Network, lease_ms: int, program: str) -> Iterator[servers.Target]:
+    """The last machine has the primary, the first its replica, and each a sentinel."""
+    def start(place: int, *words: object) -> servers.Server:
+        return stack.enter_context(servers.start_release(
+            program, "--protected-mode", "no", *words, cores=servers.ALL_CORES, host=network.address(place),
+            namespace=network.namespaces[place]))
+
+    def knows_all(sentinel: servers.Server) -> bool:
+        return (len(sentinel.command("SENTINEL", "SENTINELS", MASTER_NAME)) == CHECKED_NODES - 1
+                and len(sentinel.command("SENTINEL", "REPLICAS", MASTER_NAME)) == 1)
+
+    with contextlib.ExitStack() as stack:
+        primary = start(CHECKED_NODES - 1)
+        replica = start(0, "--replicaof", *primary.addresses[0])
+        servers.wait_replicates(replica)
+        sentinels = [stack.enter_context(start_sentinel(network, place, lease_ms, program, primary))
+                     for place in range(CHECKED_NODES)]
+        torc_cluster.wait_until(lambda: all(map(knows_all, sentinels)), LIMIT_SECONDS,
+                                "the sentinels know each other and the replica")
+        yield servers.Target([replica.process, sentinels[1].process, primary.process],
+                             [each.addresses[0] for each in sentinels], ["--sentinel", MASTER_NAME])
 
 
 def count_lost_writes(options: harness.Options, system: System, fault: str) -> dict[str, float]:
@@ -246,7 +284,8 @@ def count_lost_writes(options: harness.Options, system: System, fault: str) -> d
             CHECKED_FAULTS[fault](cluster.processes[CHECKED_NODES - 1], network)
             time.sleep(FAULT_LEASES * lease_seconds)
     check = figures["check"]
-    counts = ["acknowledged_writes", "lost_writes", "stale_reads", "missing_keys", "unread_keys"]
+    counts = ["acknowledged_writes", "lost_writes", "stale_reads", "missing_keys", "unread_keys",
+              "unjudged_keys"]
     return {**{name.replace("_", " "): check[name] for name in counts},
             "failed operations": figures["failed"], "longest write, s": check["longest_write_ms"] / 1000}
 
@@ -256,6 +295,8 @@ def measure_lost_writes(options: harness.Options, report: Report) -> None:
         "Torc": functools.partial(torc_in, acks="in-sync"),
         "Torc with `--acks primary`": functools.partial(torc_in, acks="primary"),
         **{f"{peer} Cluster": functools.partial(release_in, program=program)
+           for peer, program in options.releases.items()},
+        **{f"{peer} with Sentinel": functools.partial(sentinels_in, program=program)
            for peer, program in options.releases.items()}}
     for fault, name in itertools.product(CHECKED_FAULTS, systems):
         if report.wants(f"lost writes in {fault}: {name}"):

@@ -274,11 +274,16 @@ def start_torc(*arguments: object, cores: str = SERVER_CORE, program: Words = (t
                   port, folder, cores)
 
 
+def path_of(program: str) -> str:
+    """A server runs in a folder of its own, where a relative path would not lead to it."""
+    return os.path.abspath(shutil.which(program) or program)
+
+
 def start_release(program: str, *arguments: object, cores: str = SERVER_CORE, host: str = LOOPBACK,
                   namespace: netns.Namespace | None = None) -> Server:
     """A valkey-server or redis-server."""
     port = torc_cluster.free_port_base(1)
-    return Server([os.path.abspath(shutil.which(program) or program), "--port", port, "--bind", host,
+    return Server([path_of(program), "--port", port, "--bind", host,
                    "--save", "", "--repl-diskless-sync-delay", 0, *arguments],
                   port, new_folder(), cores, host, namespace)
 

@@ -261,10 +261,10 @@ def test_the_failovers_have_all_their_figures(tables, control_program):
 @pytest.mark.parametrize("fault", ["a kill", "a freeze", "a partition"])
 def test_the_lost_writes_of_each_system_are_counted(tables, control_program, fault):
     [rows] = tables("failover", "--server", control_program, "--only", f"lost writes in {fault}")
-    torc, _, theirs = rows.values()
+    torc, _, *theirs = rows.values()
     assert all(row["acknowledged writes"] > 1000 and row["unread keys"] == 0 for row in rows.values())
     assert torc["lost writes"] == torc["stale reads"] == torc["missing keys"] == 0
-    assert theirs["lost writes"] > 0 or fault != "a partition"
+    assert [row["lost writes"] > 0 or fault != "a partition" for row in theirs] == [True, True]
 
 
 @pytest.mark.long

@@ -104,6 +104,16 @@ def test_the_figures_of_the_readme_are_those_of_the_benchmarks():
     ]
 
 
+def test_the_losses_of_the_readme_are_those_of_the_benchmarks():
+    measured, fault = {}, None
+    for label, system, lost, *_, longest in rows("benchmarks.md", "Lost writes"):
+        fault = label or fault
+        measured.setdefault(fault, {})[system] = f"{lost} ({longest})"
+    systems = re.search(r"^\| fault \| (.*) \|$", (ROOT / "README.md").read_text(), re.MULTILINE)[1]
+    assert measured == {label.split(" that ")[0]: dict(zip(systems.split(" | "), cells))
+                        for label, *cells in rows("../README.md", "What a failover loses")}
+
+
 def test_the_listed_errors_are_those_of_the_node():
     node = sources("node/**/*.[ch]")
     errors = [error for row in rows("errors.md", "Errors that clients see")
