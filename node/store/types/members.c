@@ -14,8 +14,8 @@ struct members *members_create(void)
 {
     struct members *members = store_allocate(sizeof(*members));
     if (members != NULL) {
+        *members = (struct members){.size = 0};
         table_init(&members->table);
-        members->size = 0;
     }
     return members;
 }

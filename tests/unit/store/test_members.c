@@ -99,6 +99,17 @@ START_TEST(members_like_the_model)
 }
 END_TEST
 
+/* The allocator usually hands out the block that was freed last. */
+START_TEST(the_largest_member_is_not_that_of_an_earlier_table)
+{
+    put("field", "a value that is longer than the next one");
+    teardown();
+    setup();
+    put("field", "short");
+    ck_assert_uint_eq(members->largest, 10);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("members");
@@ -107,6 +118,7 @@ int main(void)
     tcase_set_timeout(tests, 300);
     tcase_add_test(tests, members_have_values);
     tcase_add_test(tests, members_stay_where_they_are);
+    tcase_add_test(tests, the_largest_member_is_not_that_of_an_earlier_table);
     tcase_add_test(tests, members_by_chance);
     tcase_add_loop_test(tests, members_like_the_model, 0, 2);
     suite_add_tcase(suite, tests);

@@ -244,6 +244,20 @@ START_TEST(other_types)
 }
 END_TEST
 
+/* The allocator usually hands out the block that was freed last. */
+START_TEST(the_largest_member_is_not_that_of_an_earlier_set)
+{
+    const char *const names[] = {"a member that is longer than the next one", "short"};
+    for (size_t i = 0; i < 2; i++) {
+        struct zset_large *set = zset_large_create();
+        ck_assert_ptr_nonnull(set);
+        ck_assert_int_eq(zset_large_put(set, (struct zset_entry){bytes_of(names[i]), 1}), 0);
+        ck_assert_uint_eq(set->largest, zset_entry_size(bytes_of(names[i])));
+        zset_large_destroy(set);
+    }
+}
+END_TEST
+
 static void visit(void *context, struct bytes member, struct bytes score)
 {
     size_t *visits = context;
@@ -446,6 +460,7 @@ int main(void)
     tcase_add_test(tests, one_change_may_set_a_member_again_and_again);
     tcase_add_test(tests, a_member_of_a_large_set_takes_little);
     tcase_add_test(tests, other_types);
+    tcase_add_test(tests, the_largest_member_is_not_that_of_an_earlier_set);
     tcase_add_test(tests, scans_visit_all);
     tcase_add_test(tests, too_large_a_set_is_refused);
     tcase_add_test(tests, the_format_is_the_documented_one);

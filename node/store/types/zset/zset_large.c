@@ -22,9 +22,9 @@ struct zset_large *zset_large_create(void)
 {
     struct zset_large *set = store_allocate(sizeof(*set));
     if (set != NULL) {
+        *set = (struct zset_large){.size = 0};
         table_init(&set->table);
         order_init(&set->order);
-        set->size = 0;
     }
     return set;
 }
