@@ -11,7 +11,7 @@
 
 #include <stdlib.h>
 
-/* Sets that together are smaller than 1/32 of the largest allocation need no reservation. */
+/* A result that is surely smaller than 1/32 of the largest allocation needs no reservation. */
 #define SMALL_SHARE 32
 /* To estimate the size of a union, a set is compared with at most so many sets, itself included. */
 #define COMPARED_MAX 8
@@ -63,17 +63,28 @@ static uint64_t result_memory(enum set_operation operation, struct set_inputs al
     return bytes;
 }
 
+/* The bytes of the sets that contain all members of the result. */
+static uint64_t result_memory_max(enum set_operation operation, struct set_inputs inputs)
+{
+    uint64_t most = 0;
+    for (size_t i = 0; i < inputs.count; i++) {
+        const uint64_t bytes = inputs.sets[i] == NULL ? 0 : object_memory(inputs.sets[i]);
+        if (i == 0 || operation == SET_UNION) {
+            most += bytes;
+        } else if (operation == SET_INTERSECTION && bytes < most) {
+            most = bytes;
+        }
+    }
+    return most;
+}
+
 /* As call_defer_copy, for the result that is to be stored. */
 static bool defer_result(struct call *call, enum set_operation operation, struct set_inputs inputs)
 {
-    uint64_t bytes = 0;
-    for (size_t i = 0; i < inputs.count; i++) {
-        bytes += inputs.sets[i] == NULL ? 0 : object_memory(inputs.sets[i]);
-    }
-    if (bytes <= keyspace_allocation_max(call->keys) / SMALL_SHARE) {
+    if (result_memory_max(operation, inputs) <= keyspace_allocation_max(call->keys) / SMALL_SHARE) {
         return false;
     }
-    bytes = result_memory(operation, inputs);
+    const uint64_t bytes = result_memory(operation, inputs);
     return call_is_deferred(call) || call_defer_copy(call, bytes);
 }
 
