@@ -154,6 +154,7 @@ enum feature {
     FEATURE_LARGE_SLOTS,  /* a lease request has the sizes of the sender's largest slots */
     FEATURE_PIN_REPAIR,   /* a ring change rewrites the pins that it would make idle */
     FEATURE_PINS_ALONE,   /* a change of pins takes no share from a node that is down */
+    FEATURE_LARGE_INPUTS, /* torc.fetch, torc.combine: a large input stays in its slot */
     FEATURE_LAST_STEPS,   /* a step can say that it is the last one in its slot */
     FEATURE_THIRD_VOTER,  /* two healthy nodes give the third vote to a node that is not up */
     FEATURE_LACKED_SLOTS, /* a node says that it cannot load all its slots, and the view marks it */
@@ -292,6 +293,7 @@ static const uint16_t feature_levels[FEATURE_COUNT] = {
     [FEATURE_LARGE_SLOTS] = 8,
     [FEATURE_PIN_REPAIR] = 8,
     [FEATURE_PINS_ALONE] = 8,
+    [FEATURE_LARGE_INPUTS] = 8,
     [FEATURE_LAST_STEPS] = 8,
     [FEATURE_THIRD_VOTER] = 8,
     [FEATURE_LACKED_SLOTS] = 8,

@@ -30,7 +30,7 @@ const struct command geo_rows[] = {
      .syntax =
          "key longitude:double latitude:double radius:double (M | KM | FT | MI) [WITHCOORD] "
          "[WITHDIST] [WITHHASH] [COUNT count:int [ANY]] [ASC | DESC] [STORE key | STOREDIST key]",
-     .level = 1, .access = READS, .access_rest = REPLACES, .event = "georadiusstore"},
+     .level = 1, .access = READS, .access_rest = REPLACES, .event = "georadiusstore", COMBINES},
     {"georadius_ro", -6, READ, ROUTE_SLOT, ONE_KEY, GROUP_GEO, georadius_command,
      "Returns the members within a distance of a point.", "3.2.10", O_AREA,
      .syntax = "key longitude:double latitude:double radius:double (M | KM | FT | MI) [WITHCOORD] "
@@ -41,7 +41,7 @@ const struct command geo_rows[] = {
      "3.2.0", O_AREA,
      .syntax = "key member radius:double (M | KM | FT | MI) [WITHCOORD] [WITHDIST] [WITHHASH] "
                "[COUNT count:int [ANY]] [ASC | DESC] [STORE key | STOREDIST key]",
-     .level = 1, .access = READS, .access_rest = REPLACES, .event = "georadiusstore"},
+     .level = 1, .access = READS, .access_rest = REPLACES, .event = "georadiusstore", COMBINES},
     {"georadiusbymember_ro", -5, READ, ROUTE_SLOT, ONE_KEY, GROUP_GEO, georadiusbymember_command,
      "Returns the members within a distance of a member.", "3.2.10", O_AREA,
      .syntax = "key member radius:double (M | KM | FT | MI) [WITHCOORD] [WITHDIST] [WITHHASH] "
@@ -52,6 +52,6 @@ const struct command geo_rows[] = {
      .syntax = "key " AREA "[WITHCOORD] [WITHDIST] [WITHHASH]", .level = 1},
     {"geosearchstore", -8, GROW, ROUTE_SLOT, TWO_KEYS, GROUP_GEO, geosearchstore_command,
      "Stores the members in a circle, a box or a polygon.", "6.2.0", O_AREA,
-     .syntax = "destination:key source:key " AREA "[STOREDIST]", .level = 1, STORES},
+     .syntax = "destination:key source:key " AREA "[STOREDIST]", .level = 1, STORES, COMBINES},
     {0},
 };

@@ -61,7 +61,7 @@ const struct command string_rows[] = {
      "Finds the longest common subsequence of two strings.", "7.0.0",
      "O(N*M) where N and M are the sizes of the strings.",
      .syntax = "key1:key key2:key [LEN] [IDX] [MINMATCHLEN min-match-len:int] [WITHMATCHLEN]",
-     .level = 1},
+     .level = 1, COMBINES},
     {"mget", -2, READ | FAST, ROUTE_SPLIT, ALL_KEYS, GROUP_STRING, mget_command,
      "Returns the strings of several keys.", "1.0.0", O_N_ARGUMENTS, .syntax = "key ...",
      .merge = &merge_by_key, .info = TIP_TO_KEYS},

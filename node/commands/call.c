@@ -5,6 +5,7 @@
 #include "base/error.h"
 #include "node/commands/command.h"
 #include "node/commands/expired_fields.h"
+#include "node/commands/lent_keys.h"
 #include "node/resp/number.h"
 #include "node/store/keys/databases.h"
 #include "node/store/keys/on_flash.h"
@@ -117,7 +118,9 @@ struct object *call_find(struct call *call, struct bytes key, uint64_t hash)
     uint64_t due_ms;
     struct object *object = keyspace_find_with_due(call->keys, key, hash, &due_ms);
     if (TORC_LIKELY(!call_has_expired(call, due_ms)) || call->applying) {
-        return object;
+        return TORC_UNLIKELY(object == NULL && call->lent != NULL)
+                   ? lent_keys_find(call->lent, key, hash)
+                   : object;
     }
     return expire(call, object, key, hash);
 }

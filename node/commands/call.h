@@ -27,6 +27,7 @@ struct answer;
 struct call;
 struct command;
 struct copy;
+struct lent_keys;
 struct rewrite;
 struct request;
 struct session;
@@ -142,16 +143,17 @@ struct call {
     uint8_t write_refusal;  /* enum write_refusal; a script meets it only if it writes */
     bool may_consume;       /* the arguments are not needed again: see base/consume.h */
     uint8_t attempt;        /* enum call_attempt */
-    bool is_uncharged;      /* it changes only second copies of keys, which count for no tenant */
+    bool is_uncharged;      /* it uses only second copies of keys: no tenant or sample counts it */
     /* Set *must_wait if the read cannot be answered here and now. NULL except in the reads of
      * locked_read.h and replica_read.h. */
     bool *must_wait;
     /* With `for_primary`: collects the keys that were read, for eviction; else NULL. */
     struct buf *used_keys;
-    struct call_wait *wait;    /* for blocking commands; otherwise NULL */
-    struct answer *answer;     /* if `keys` is NULL: what the reply has to wait for */
-    union call_sequel *sequel; /* if `keys` is NULL and the client is this node's; else NULL */
-    struct large_value *large; /* on a worker: NULL unless it writes a large value */
+    struct call_wait *wait;       /* for blocking commands; otherwise NULL */
+    struct answer *answer;        /* if `keys` is NULL: what the reply has to wait for */
+    union call_sequel *sequel;    /* if `keys` is NULL and the client is this node's; else NULL */
+    struct large_value *large;    /* on a worker: NULL unless it writes a large value */
+    const struct lent_keys *lent; /* call_find also finds these; usually NULL */
     struct transaction_clock *clock; /* NULL outside of a transaction over several slots */
     /* The transaction that runs this command on all keys: see slot_visit.h. */
     const struct transaction_name *transaction;

@@ -95,6 +95,9 @@ enum command_trait {
     TRAIT_ENDS_MULTI = 1 << 11, /* EXEC and DISCARD */
     TRAIT_SELDOM_GROWS = 1 << 12, /* with DENYOOM: on a full node, its handler decides */
     TRAIT_RENAMES = 1 << 13,      /* stores its first key's value under another name */
+    /* SINTER: it reads its inputs only through call_find, and replaces at most one key. So a large
+     * input can stay in its slot: see transactions/plan/large_inputs.h. */
+    TRAIT_COMBINES = 1 << 14,
 };
 
 /* Where a command is executed if it is part of a transaction or of a script. A command that changes

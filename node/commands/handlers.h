@@ -365,6 +365,8 @@
     X(torc_transaction_steps)                                                                      \
     X(torc_transaction_visit)                                                                      \
     X(torc_clearslot)                                                                              \
+    X(torc_combine)                                                                                \
+    X(torc_fetch)                                                                                  \
     X(torc_writeback)                                                                              \
     X(torc_transaction_settle)                                                                     \
     X(unwatch)                                                                                     \

@@ -4,6 +4,7 @@
 #include "node/commands/command.h"
 #include "node/commands/invocation.h"
 #include "node/commands/key_access.h"
+#include "node/commands/lent_keys.h"
 #include "node/store/types/hash/hash.h"
 #include "node/store/types/list/list.h"
 #include "node/store/types/set/set.h"
@@ -94,6 +95,9 @@ static struct named_weight visit(struct named_values *values, const struct call 
     for (size_t i = (size_t)command->first_key; i < end; i = command_key_next(command, i)) {
         const uint64_t hash = key_hash(call->argv[i]);
         const struct object *object = keyspace_find(call->keys, call->argv[i], hash);
+        if (object == NULL && call->lent != NULL) {
+            object = lent_keys_find(call->lent, call->argv[i], hash);
+        }
         const int64_t weight = object == NULL || !weighs
                                    ? 0
                                    : (int64_t)(VALUE_COPIES * object_weight(object) +

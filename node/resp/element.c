@@ -65,3 +65,11 @@ size_t element_size(struct bytes text)
     }
     return text.size - left.size;
 }
+
+struct bytes element_text(struct bytes element)
+{
+    struct bytes body;
+    const int64_t size = element_number(element, &body);
+    const bool is_text = element.size > 0 && *element.data == '$' && size >= 0;
+    return is_text ? (struct bytes){body.data, (size_t)size} : (struct bytes){NULL, 0};
+}

@@ -4,6 +4,7 @@
 
 #include "base/bytes.h"
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -13,5 +14,12 @@ size_t element_size(struct bytes text);
 /* The number in the first line of a reply, as ":12", "*3" or "$5". *body is what follows the line.
  * A text without a number counts as 0, one that is cut short as empty. */
 int64_t element_number(struct bytes text, struct bytes *body);
+/* The contents of a bulk string; data is NULL for any other reply. */
+struct bytes element_text(struct bytes element);
+
+static inline bool element_is_error(struct bytes element)
+{
+    return element.size > 0 && *element.data == '-';
+}
 
 #endif

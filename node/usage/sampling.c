@@ -151,7 +151,7 @@ void usage_sample_call(const struct call *call, const struct call *outer)
     const struct command *command = call->command;
     const unsigned flags = flags_of(call, outer);
     /* The commands inside a script or a transaction come here themselves. */
-    if (command->first_key == 0 || call->keys == NULL || call->applying ||
+    if (command->first_key == 0 || call->keys == NULL || call->applying || call->is_uncharged ||
         (command->flags & (COMMAND_BATCH | COMMAND_ANY_KEY | COMMAND_TOGETHER)) != 0 ||
         (flags & (USE_HIT | USE_MISS | USE_WRITE)) == 0 ||
         (call->must_wait != NULL && *call->must_wait)) {

@@ -49,6 +49,7 @@
 #define REMOVES (KEY_REMOVE | KEY_DELETE) /* the key */
 
 #define STORES .access = REPLACES, .access_rest = READS
+#define COMBINES .traits = TRAIT_COMBINES
 #define MOVES_VALUE .access = TAKES, .access_rest = INSERTS, .traits = TRAIT_MOVES_VALUE
 #define POPS_FIRST .access = TAKES, .traits = TRAIT_POPS_FIRST
 #define AS_HELP .scope = SCOPE_NODE, .traits = TRAIT_UNORDERED, .info = INFO_STALE

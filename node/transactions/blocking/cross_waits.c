@@ -386,8 +386,9 @@ static bool refuse(struct request *request)
         return true;
     }
     struct transaction_clock clock = {.now_us = worker->now_wall_us};
-    (void)scratch_run(worker, keys, &clock, request->command, argv, argc, request->protocol, &reply,
-                      NULL, false);
+    const struct scratch scratch = {
+        .worker = worker, .keys = keys, .clock = &clock, .protocol = request->protocol};
+    (void)scratch_run(&scratch, request->command, argv, argc, &reply);
     const bool refused = is_refusal(buf_bytes(&reply));
     if (refused) {
         buf_deinit(&request->answer.bytes);

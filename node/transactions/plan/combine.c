@@ -3,8 +3,6 @@
 #include "base/error.h"
 #include "node/commands/call.h"
 #include "node/commands/command.h"
-#include "node/commands/held_messages.h"
-#include "node/commands/key_access.h"
 #include "node/core/worker.h"
 #include "node/requests/commands/copy_options.h"
 #include "node/requests/execute/inner_command.h"
@@ -16,6 +14,7 @@
 #include "node/transactions/plan/combine_msetex.h"
 #include "node/transactions/plan/combine_sort.h"
 #include "node/transactions/plan/combine_streams.h"
+#include "node/transactions/plan/combine_values.h"
 #include "node/transactions/plan/probe.h"
 #include "node/transactions/plan/scratch.h"
 #include "node/transactions/plan/write_back.h"
@@ -24,13 +23,6 @@
 #include <string.h>
 
 #define NO_KEY SIZE_MAX
-
-/* A key whose value was fetched from its slot. */
-struct fetched_key {
-    struct bytes key; /* borrowed from the command */
-    struct buf dump;  /* the value to write back; borrowed by the step */
-    bool may_change;
-};
 
 enum kind {
     KIND_MOVE,
@@ -41,7 +33,7 @@ enum kind {
     KIND_MSETEX,
     KIND_JSON,
     KIND_SORT,
-    KIND_FETCH
+    KIND_VALUES
 };
 
 struct combine {
@@ -57,13 +49,8 @@ struct combine {
     struct buf value; /* KIND_MOVE, KIND_COPY: the value to move or copy */
     struct copy_options copy;
     struct combined_sort sort;
-    struct fetched_key *keys;
-    size_t key_count;
-    /* KIND_FETCH: the reply, saved during the write-back. KIND_MOVE, KIND_FIRST: the reply if no
-     * key has values. */
-    struct buf answer;
-    bool takes_long;          /* KIND_FETCH: too long for a worker, although its values are small */
-    struct keyspace *scratch; /* KIND_FETCH: holds the fetched values */
+    struct combined_values values;
+    struct buf answer; /* KIND_MOVE, KIND_FIRST: the reply if no key has values */
 };
 
 /* ---- which command ---- */
@@ -78,7 +65,7 @@ static enum kind kind_of(const struct command *command)
            : strncmp(command->name, "sort", 4) == 0      ? KIND_SORT
            : command_has(command, TRAIT_POPS_FIRST)      ? KIND_FIRST
            : (command->flags & COMMAND_KEY_STREAMS) != 0 ? KIND_STREAMS
-                                                         : KIND_FETCH;
+                                                         : KIND_VALUES;
 }
 
 struct combine *combine_create(const struct plan_origin *origin, const struct command *command,
@@ -102,10 +89,7 @@ void combine_destroy(struct combine *combine)
     if (combine == NULL) {
         return;
     }
-    for (size_t i = 0; i < combine->key_count; i++) {
-        buf_deinit(&combine->keys[i].dump);
-    }
-    free(combine->keys);
+    combine_values_deinit(&combine->values);
     combine_sort_deinit(&combine->sort);
     buf_deinit(&combine->value);
     buf_deinit(&combine->answer);
@@ -116,7 +100,7 @@ size_t combine_memory(const struct combine *combine)
 {
     const struct sorting *sorting = &combine->sort.sorting;
     const size_t items = sorting->items == NULL ? 0 : sorting->count;
-    return combine->key_count * sizeof(*combine->keys) + items * sizeof(*sorting->items);
+    return combine_values_memory(&combine->values) + items * sizeof(*sorting->items);
 }
 
 /* ---- helpers ---- */
@@ -124,11 +108,6 @@ size_t combine_memory(const struct combine *combine)
 static const struct command *find(const struct combine *combine, const char *name)
 {
     return command_find(combine->worker->node->commands, bytes_of(name));
-}
-
-static const char *dump_name(const struct combine *combine)
-{
-    return node_may_use(combine->worker->node, FEATURE_ITEMS) ? "torc.dump" : "dump";
 }
 
 /* Adds a command to the round; a read is added as a probe (probe.h). Large arguments must live as
@@ -173,20 +152,6 @@ static struct reply_writer writer_to(const struct combine *combine, struct buf *
     return (struct reply_writer){.out = out, .protocol = combine->protocol};
 }
 
-static bool is_error(struct bytes element)
-{
-    return *element.data == '-';
-}
-
-/* The contents of a bulk string; data is NULL for any other reply. */
-static struct bytes text_of(struct bytes element)
-{
-    struct bytes body;
-    const int64_t size = element_number(element, &body);
-    const bool is_text = *element.data == '$' && size >= 0;
-    return is_text ? (struct bytes){body.data, (size_t)size} : (struct bytes){NULL, 0};
-}
-
 static bool is_type(struct bytes element, const char *type)
 {
     const struct bytes word = bytes_of(type);
@@ -207,22 +172,24 @@ static enum plan_state finish_wrong_type(const struct combine *combine, struct b
     return PLAN_DONE;
 }
 
-static void run_here(const struct combine *combine, const struct command *command,
-                     const struct bytes *argv, size_t argc, struct buf *reply)
+/* Its `keys` are NULL without memory. */
+static struct scratch scratch_of(const struct combine *combine, const struct plan *plan)
 {
-    (void)scratch_run(combine->worker, combine->scratch, combine->clock, command, argv, argc,
-                      combine->protocol, reply, NULL, false);
+    return (struct scratch){.worker = combine->worker,
+                            .keys = scratch_keys(combine->worker, plan_database(plan)),
+                            .clock = combine->clock,
+                            .protocol = combine->protocol};
 }
 
 /* Executes the command on an empty keyspace, and stores the reply in combine->answer. That is an
  * error if the options are invalid. False: there is no memory. */
 static bool answer_without_keys(struct combine *combine, const struct plan *plan)
 {
-    combine->scratch = scratch_keys(combine->worker, plan_database(plan));
-    if (combine->scratch == NULL) {
+    const struct scratch scratch = scratch_of(combine, plan);
+    if (scratch.keys == NULL) {
         return false;
     }
-    run_here(combine, combine->command, combine->argv, combine->argc, &combine->answer);
+    (void)scratch_run(&scratch, combine->command, combine->argv, combine->argc, &combine->answer);
     return !combine->answer.failed;
 }
 
@@ -246,7 +213,7 @@ static enum plan_state next_of_move(struct combine *combine, struct plan *plan, 
         if (!answer_without_keys(combine, plan)) {
             return plan_steps_or_failure(TORC_ENOMEM, reply);
         }
-        if (is_error(buf_bytes(&combine->answer))) {
+        if (element_is_error(buf_bytes(&combine->answer))) {
             return finish(reply, buf_bytes(&combine->answer));
         }
         result = add_three(combine, plan, "lindex", from, end);
@@ -256,8 +223,8 @@ static enum plan_state next_of_move(struct combine *combine, struct plan *plan, 
     if (combine->round == 2) {
         const struct bytes found = plan_take(plan, plan_slot(plan, from));
         const struct bytes type = plan_take(plan, plan_slot(plan, to));
-        const struct bytes value = text_of(found);
-        if (is_error(found)) {
+        const struct bytes value = element_text(found);
+        if (element_is_error(found)) {
             return finish(reply, found);
         }
         if (value.data == NULL) {
@@ -313,7 +280,7 @@ static enum plan_state next_of_copy(struct combine *combine, struct plan *plan, 
         if (!copy_options_read(&call, plan_database(plan), &combine->copy)) {
             return PLAN_DONE;
         }
-        const int result = add_read(combine, plan, dump_name(combine), from);
+        const int result = add_read(combine, plan, scratch_dump_name(combine->worker), from);
         return plan_steps_or_failure(
             result != TORC_OK ? result : add_two(combine, plan, "pexpiretime", from), reply);
     }
@@ -321,9 +288,9 @@ static enum plan_state next_of_copy(struct combine *combine, struct plan *plan, 
         struct bytes body;
         const struct bytes dump = plan_take(plan, plan_slot(plan, from));
         const struct bytes expiry = plan_take(plan, plan_slot(plan, from));
-        const struct bytes value = text_of(dump);
+        const struct bytes value = element_text(dump);
         if (value.data == NULL) {
-            return finish(reply, is_error(dump) ? dump : BYTES_LITERAL(":0\r\n"));
+            return finish(reply, element_is_error(dump) ? dump : BYTES_LITERAL(":0\r\n"));
         }
         const int64_t expire_at_ms = element_number(expiry, &body);
         buf_append_consuming(&combine->value, value.data, value.size);
@@ -337,7 +304,7 @@ static enum plan_state next_of_copy(struct combine *combine, struct plan *plan, 
     if (restored.size > taken.size && memcmp(restored.data, taken.data, taken.size) == 0) {
         return finish(reply, BYTES_LITERAL(":0\r\n"));
     }
-    return finish(reply, is_error(restored) ? restored : BYTES_LITERAL(":1\r\n"));
+    return finish(reply, element_is_error(restored) ? restored : BYTES_LITERAL(":1\r\n"));
 }
 
 /* ---- MSETEX ---- */
@@ -391,10 +358,10 @@ static enum plan_state next_of_move_member(struct combine *combine, struct plan 
         const bool exists = element_number(plan_take(plan, plan_slot(plan, from)), &body) != 0;
         const struct bytes found = plan_take(plan, plan_slot(plan, from));
         const struct bytes type = plan_take(plan, plan_slot(plan, to));
-        if (exists && !is_error(found) && is_wrong(type, "set")) {
+        if (exists && !element_is_error(found) && is_wrong(type, "set")) {
             return finish_wrong_type(combine, reply);
         }
-        if (is_error(found) || element_number(found, &body) == 0) {
+        if (element_is_error(found) || element_number(found, &body) == 0) {
             return finish(reply, found);
         }
         plan_clear_steps(plan);
@@ -440,7 +407,7 @@ static enum plan_state next_of_first(struct combine *combine, struct plan *plan,
         if (!answer_without_keys(combine, plan)) {
             return plan_steps_or_failure(TORC_ENOMEM, reply);
         }
-        if (is_error(buf_bytes(&combine->answer))) {
+        if (element_is_error(buf_bytes(&combine->answer))) {
             return finish(reply, buf_bytes(&combine->answer));
         }
         for (size_t i = next_key(combine, NO_KEY); i != NO_KEY && result == TORC_OK;
@@ -456,7 +423,7 @@ static enum plan_state next_of_first(struct combine *combine, struct plan *plan,
             struct bytes body;
             const struct bytes size = plan_take(plan, plan_slot(plan, combine->argv[i]));
             /* For a key of the wrong type, let the client's command produce the error. */
-            const bool chosen = is_error(size) || element_number(size, &body) > 0;
+            const bool chosen = element_is_error(size) || element_number(size, &body) > 0;
             combine->chosen = chosen ? i : NO_KEY;
         }
         if (combine->chosen == NO_KEY) {
@@ -486,181 +453,15 @@ static enum plan_state next_of_sort(struct combine *combine, struct plan *plan, 
 
 /* ---- all others ---- */
 
-/* Reads a key's value and expiry from the scratch keyspace. */
-static void look(const struct combine *combine, struct bytes key, struct buf *dump,
-                 int64_t *expire_at_ms)
+static enum plan_state next_of_values(struct combine *combine, struct plan *plan, struct buf *reply)
 {
-    struct buf reply = {0};
-    struct bytes body;
-    const struct bytes argv[] = {bytes_of(dump_name(combine)), key};
-    run_here(combine, find(combine, dump_name(combine)), argv, 2, &reply);
-    buf_reset(dump, SIZE_MAX);
-    /* An error must not look like a key that was deleted, or that does not expire. */
-    if (reply.failed || is_error(buf_bytes(&reply))) {
-        dump->failed = true;
-    } else {
-        const struct bytes text = text_of(buf_bytes(&reply));
-        buf_append_consuming(dump, text.data, text.size);
-    }
-    buf_reset(&reply, SIZE_MAX);
-    run_here(combine, find(combine, "pexpiretime"), argv, 2, &reply);
-    dump->failed = dump->failed || reply.failed;
-    *expire_at_ms = reply.failed ? 0 : element_number(buf_bytes(&reply), &body);
-    buf_deinit(&reply);
-}
-
-static int ask_values(struct combine *combine, struct plan *plan)
-{
-    const unsigned rest = combine->command->access_rest;
-    size_t count = 0;
-    int result = TORC_OK;
-    for (size_t i = next_key(combine, NO_KEY); i != NO_KEY; i = next_key(combine, i)) {
-        count++;
-    }
-    combine->keys = calloc(count, sizeof(*combine->keys));
-    if (combine->keys == NULL) {
-        return TORC_ENOMEM;
-    }
-    for (size_t i = next_key(combine, NO_KEY); i != NO_KEY && result == TORC_OK;
-         i = next_key(combine, i)) {
-        const unsigned access = combine->key_count == 0 ? combine->command->access : rest;
-        combine->keys[combine->key_count++] =
-            (struct fetched_key){.key = combine->argv[i],
-                                 .may_change = (combine->command->flags & COMMAND_WRITE) != 0 &&
-                                               (access & KEY_READ_ONLY) == 0};
-        result = add_two(combine, plan, dump_name(combine), combine->argv[i]);
-        result =
-            result != TORC_OK ? result : add_two(combine, plan, "pexpiretime", combine->argv[i]);
-    }
-    return result;
-}
-
-/* False: it has failed, and combine->answer has the error. */
-static bool restore_here(struct combine *combine, struct bytes key, struct bytes dump,
-                         int64_t expire_at_ms)
-{
-    char time[NUMBER_INT64_SIZE];
-    const size_t size = format_int64(time, expire_at_ms > 0 ? expire_at_ms : 0);
-    const struct bytes argv[] = {
-        BYTES_LITERAL("restore"), key, {time, size}, dump, BYTES_LITERAL("replace"),
-        BYTES_LITERAL("absttl")};
-    run_here(combine, find(combine, "restore"), argv, 6, &combine->answer);
-    const bool failed = combine->answer.failed || is_error(buf_bytes(&combine->answer));
-    if (!failed) {
-        buf_reset(&combine->answer, SIZE_MAX);
-    }
-    return !failed;
-}
-
-/* Executes the command on the fetched values. True if it has written something. For `misses`, see
- * scratch_run. */
-static bool execute_here(struct combine *combine, struct plan *plan, struct buf *misses)
-{
-    bool came = true;
-    for (size_t i = 0; i < combine->key_count && came; i++) {
-        struct fetched_key *fetched = &combine->keys[i];
-        struct bytes body;
-        const struct bytes dump = plan_take(plan, plan_slot(plan, fetched->key));
-        const struct bytes expiry = plan_take(plan, plan_slot(plan, fetched->key));
-        const struct bytes value = text_of(dump);
-        if (is_error(dump) || is_error(expiry)) {
-            buf_append(&combine->answer, dump.data, dump.size);
-            came = false;
-        } else if (value.data != NULL) {
-            came = restore_here(combine, fetched->key, value, element_number(expiry, &body));
-        }
-    }
-    plan_clear_steps(plan);
-    if (!came) {
-        return false;
-    }
-    const enum scratch_result result = scratch_run(
-        combine->worker, combine->scratch, combine->clock, combine->command, combine->argv,
-        combine->argc, combine->protocol, &combine->answer, misses, !combine->worker->is_helper);
-    combine->takes_long = result == SCRATCH_TAKES_LONG;
-    return result == SCRATCH_WROTE;
-}
-
-/* Reads each missed key again in its own slot, which raises the keymiss event there. */
-static int repeat_misses(const struct combine *combine, struct plan *plan, const struct buf *misses)
-{
-    struct message miss;
-    struct reader reader;
-    int result = misses->failed ? TORC_ENOMEM : TORC_OK;
-    reader_init(&reader, buf_bytes(misses));
-    while (result == TORC_OK && message_next(&reader, &miss)) {
-        result = add_read(combine, plan, "exists", miss.payload);
-    }
-    return result;
-}
-
-/* The first error among the replies of a step; size 0 = none. */
-static struct bytes first_error(struct bytes replies)
-{
-    size_t size;
-    while ((size = element_size(replies)) > 0 && !is_error(replies)) {
-        replies = (struct bytes){replies.data + size, replies.size - size};
-    }
-    return (struct bytes){replies.data, size};
-}
-
-/* Adds the writes for the command's destination keys. A key is written even if its value is the
- * same as before, because WATCH and notifications count that as a change within one slot too. */
-static int write_back(const struct combine *combine, struct plan *plan)
-{
-    int result = TORC_OK;
-    for (size_t i = 0; i < combine->key_count && result == TORC_OK; i++) {
-        struct fetched_key *target = &combine->keys[i];
-        if (!target->may_change) {
-            continue;
-        }
-        struct write_back write = {.origin = combine->command, .key = target->key};
-        look(combine, target->key, &target->dump, &write.expire_at_ms);
-        write.dump = buf_bytes(&target->dump);
-        result =
-            target->dump.failed ? TORC_ENOMEM : write_back_add(plan, combine->worker->node, &write);
-    }
-    return result;
-}
-
-static enum plan_state next_of_fetch(struct combine *combine, struct plan *plan, struct buf *reply)
-{
-    if (combine->round == 1) {
-        return plan_steps_or_failure(ask_values(combine, plan), reply);
-    }
-    if (combine->round == 2) {
-        combine->scratch = scratch_keys(combine->worker, plan_database(plan));
-        int result = combine->scratch == NULL ? TORC_ENOMEM : TORC_OK;
-        struct buf misses = {0};
-        const bool wrote =
-            result == TORC_OK &&
-            execute_here(combine, plan, misses_have_events(combine->worker->node) ? &misses : NULL);
-        plan_clear_steps(plan);
-        result = result != TORC_OK ? result : repeat_misses(combine, plan, &misses);
-        buf_deinit(&misses);
-        if (wrote && result == TORC_OK) {
-            result = write_back(combine, plan);
-        }
-        if (combine->scratch != NULL) {
-            scratch_clear(combine->worker, combine->scratch);
-        }
-        if (combine->takes_long) {
-            return PLAN_AGAIN_LONG;
-        }
-        if (result != TORC_OK || combine->answer.failed) {
-            return plan_steps_or_failure(TORC_ENOMEM, reply);
-        }
-        return plan_steps(plan) != NULL ? PLAN_STEPS : finish(reply, buf_bytes(&combine->answer));
-    }
-    for (const struct step *step = plan_steps(plan); step != NULL; step = step->next) {
-        const struct bytes error = first_error(step->left);
-        if (error.size > 0) {
-            buf_reset(reply, 0);
-            buf_append(reply, error.data, error.size);
-            return PLAN_FAILED; /* other keys may have been written, and must be undone */
-        }
-    }
-    return finish(reply, buf_bytes(&combine->answer));
+    const struct values_request request = {.command = combine->command,
+                                           .argv = combine->argv,
+                                           .argc = combine->argc,
+                                           .scratch = scratch_of(combine, plan)};
+    return request.scratch.keys == NULL
+               ? plan_steps_or_failure(TORC_ENOMEM, reply)
+               : combine_values_next(&combine->values, &request, plan, reply);
 }
 
 /* True if a command of the previous round ran out of memory. The transaction must then abort,
@@ -699,7 +500,7 @@ enum plan_state combine_next(struct combine *combine, struct worker *thread, str
     case KIND_MSETEX: return next_of_msetex(combine, plan, reply);
     case KIND_JSON: return next_of_json(combine, plan, reply);
     case KIND_SORT: return next_of_sort(combine, plan, reply);
-    case KIND_FETCH: break;
+    case KIND_VALUES: break;
     }
-    return next_of_fetch(combine, plan, reply);
+    return next_of_values(combine, plan, reply);
 }

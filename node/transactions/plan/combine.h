@@ -8,8 +8,8 @@
  *      MSETEX                 set each key on its own: see combine_msetex.h
  *      JSON.MGET, JSON.MSET   one command for each slot: see combine_json.h
  *      SORT                   read the elements, then the keys that they name: see combine_sort.h
- *      all others             fetch the values (DUMP), execute the command on these copies, and
- *                             write back what has changed (RESTORE)
+ *      all others             bring the values together, execute the command there, and write back
+ *                             what has changed: see combine_values.h
  */
 #ifndef TORC_NODE_TRANSACTIONS_PLAN_COMBINE_H
 #define TORC_NODE_TRANSACTIONS_PLAN_COMBINE_H

@@ -6,13 +6,17 @@
 #ifndef TORC_NODE_TRANSACTIONS_PLAN_SCRATCH_H
 #define TORC_NODE_TRANSACTIONS_PLAN_SCRATCH_H
 
+#include "base/attributes.h"
 #include "base/buf.h"
 #include "base/bytes.h"
 
+#include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 struct command;
 struct keyspace;
+struct lent_keys;
 struct transaction_clock;
 struct worker;
 
@@ -22,15 +26,34 @@ enum scratch_result {
     SCRATCH_TAKES_LONG, /* the command was not executed; only with `may_defer` */
 };
 
+/* How commands are executed in the keyspace. All is borrowed. */
+struct scratch {
+    struct worker *worker;
+    struct keyspace *keys; /* from scratch_keys */
+    struct transaction_clock *clock;
+    int protocol;
+    /* Only scratch_run uses the rest, which may be zero. */
+    const struct lent_keys *lent;
+    /* Gets a message (commands/held_messages.h) for each missing key, with the key as the payload.
+     */
+    struct buf *misses;
+    bool may_defer;
+};
+
 /* Created at its first use. NULL without memory. */
 struct keyspace *scratch_keys(struct worker *worker, unsigned database);
 /* Executes the command and appends its reply. A blocking command replies at once, as after a
- * timeout. If `misses` is not NULL, it gets a message (commands/held_messages.h) for each missing
- * key, with the key as the payload. */
-enum scratch_result scratch_run(struct worker *worker, struct keyspace *keys,
-                                struct transaction_clock *clock, const struct command *command,
-                                const struct bytes *argv, size_t argc, int protocol,
-                                struct buf *reply, struct buf *misses, bool may_defer);
+ * timeout. */
+enum scratch_result scratch_run(const struct scratch *scratch, const struct command *command,
+                                const struct bytes *argv, size_t argc, struct buf *reply);
+/* Executes a command of the node's own, which is never deferred and reports no misses. */
+void scratch_ask(const struct scratch *scratch, const struct bytes *argv, size_t argc,
+                 struct buf *reply);
+/* Stores a copy of a value. An expiry of 0 or less is none. False: an error was appended. */
+bool scratch_restore(const struct scratch *scratch, struct bytes key, struct bytes dump,
+                     int64_t expire_at_ms, struct buf *error) TORC_MUST_USE;
+/* The command that serializes a value for another key. */
+const char *scratch_dump_name(const struct worker *worker);
 /* Empties the keyspace, and frees the big values that commands have replaced or deleted there. */
 void scratch_clear(struct worker *worker, struct keyspace *keys);
 void scratch_destroy(struct worker *worker);

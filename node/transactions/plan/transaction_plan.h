@@ -3,8 +3,8 @@
  * one slot (batch.h). The steps of a round run concurrently, and the next round begins when all of
  * them have replied. The plan does no I/O: the coordinator executes the steps.
  *
- * A command whose keys are in several slots takes several rounds: its values are fetched, it is
- * executed on the coordinator's node, and its changes are written back (combine.h).
+ * A command whose keys are in several slots takes several rounds: its values are brought together,
+ * it is executed there, and its changes are written back (combine.h).
  *
  * A command on all nodes is a round of its own, with one step that has no slot: see all_nodes.h.
  */

@@ -282,6 +282,24 @@ def test_misses_and_new_keys_over_slots(events):
     listener.close()
 
 
+def test_events_of_a_command_that_runs_at_its_large_input(events):
+    """As in one slot, the command misses no key behind one of the wrong type."""
+    client = events[2].client()
+    client.sadd("large", *(f"member:{number}" for number in range(5000)))
+    client.sadd("small", "member:1")
+    client.set("text", 1)
+    switch(events[0], "Enmsg")
+    listener = Listener(events[0].port, events[1].port)
+    assert client.sdiffstore("result", "large", "a", "{large}b", "a", "small") == 4999
+    assert str(events[2].ask("SINTER", "c", "large", "text", "d")).startswith("WRONGTYPE")
+    assert client.sinterstore("result", "e") == 0
+    assert client.sinterstore("result", "f") == 0
+    client.delete("small")
+    listener.hear([("0:keymiss", key) for key in ("a", "a", "{large}b", "c", "e", "f")] +
+                  [("0:new", "result"), ("0:sdiffstore", "result"), ("0:del", "result"), ("0:del", "small")])
+    listener.close()
+
+
 def test_a_command_that_a_helper_repeats_misses_once(events):
     switch(events[0], "Enm")
     listener = Listener(events[0].port, events.primary("{t}").port)

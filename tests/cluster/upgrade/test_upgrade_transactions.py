@@ -1,13 +1,17 @@
-"""A node of level 7 would take the head of a transaction's last step for malformed."""
+"""A node of level 7 would take the head of a transaction's last step for malformed. And it does not know the
+steps that leave a large input in its slot."""
+
+import itertools
 
 import pytest
 
 from multi_exec import exchange, transaction
+from placement import keys_at_each_node
 from recovery import fast_arguments
 from released import each_of, of_levels
 from seeds import random_bytes
 from torc_cluster import key_for
-from upgrade_steps import upgrade
+from upgrade_steps import upgrade, wait_upgraded
 
 pytestmark = pytest.mark.failover
 
@@ -23,9 +27,25 @@ def commit_at_each_node(cluster, stage):
             assert exchange(raw, [("GET", key) for key in keys]).count(value) == len(keys)
 
 
+def combine_between_all_nodes(cluster, keys):
+    for small, large, result in itertools.permutations(keys):
+        with cluster[0].raw() as raw:
+            assert exchange(raw, [("SINTERCARD", 2, f"{{{small}}}small", f"{{{large}}}large"),
+                                  ("SINTERSTORE", result, f"{{{large}}}large", f"{{{small}}}small"),
+                                  ("ZUNIONSTORE", result, 1, f"{{{small}}}small"),
+                                  ("ZCARD", result)]) == [2, 2, 3, 3]
+
+
 @each_of(of_levels(7))
-def test_large_transactions_commit_at_every_stage(new_cluster, old):
+def test_large_transactions_and_large_inputs_work_at_every_stage(new_cluster, old):
     cluster = new_cluster(3, fast_arguments(lease_ms=2000), program=old.node)
+    tags = keys_at_each_node(cluster, "tag")
+    for tag in tags:
+        cluster[0].ask("SADD", f"{{{tag}}}small", "member:1", "member:2", "other")
+        cluster[0].ask("SADD", f"{{{tag}}}large", *(f"member:{number}" for number in range(5000)))
     for node in cluster.nodes:
         upgrade(cluster, node)
         commit_at_each_node(cluster, node.index)
+        combine_between_all_nodes(cluster, tags)
+    wait_upgraded(cluster)
+    combine_between_all_nodes(cluster, tags)

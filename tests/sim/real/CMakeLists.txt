@@ -30,6 +30,8 @@ set_source_files_properties(${top}/node/transactions/commit/step_room.c
                             ${top}/node/transactions/commit/step_requests.c
                             ${top}/node/transactions/commit/long_work.c PROPERTIES
                             COMPILE_DEFINITIONS "TURN_BYTES_MIN=16384u;LONG_STEPS_MAX=4")
+set_source_files_properties(${top}/node/transactions/plan/large_inputs.c PROPERTIES
+                            COMPILE_DEFINITIONS SMALL_INPUT_BYTES_MAX=256) # so that inputs stay in their slots
 set_source_files_properties(${top}/node/transactions/blocking/pop_queue.c PROPERTIES
                             COMPILE_DEFINITIONS POPS_ADMITTED_MAX=2) # so that pops queue
 set_source_files_properties(${top}/node/replicas/histories.c ${top}/replication/effect_history.c

@@ -1,0 +1,56 @@
+/*
+ * The steps that let a command with TRAIT_COMBINES leave a large input in its slot. `torc.fetch`
+ * replies a small value, or the size of a large one. `torc.combine` then takes copies of the other
+ * inputs to the large one, and executes the command there.
+ *
+ *      slot's keyspace ── lends the large inputs ──► scratch keyspace ◄── copies of the others
+ *                                                          │
+ *                                 the reply, the result to store, and the keys that were missed
+ *
+ * Both steps only read. The copies and the result never enter the slot's keyspace, so replicas,
+ * events, tenants and WATCH see nothing of them. docs/internals/protocol.md, "Transactions over
+ * slots", has the formats.
+ */
+#ifndef TORC_NODE_TRANSACTIONS_PLAN_LARGE_INPUTS_H
+#define TORC_NODE_TRANSACTIONS_PLAN_LARGE_INPUTS_H
+
+#include "base/attributes.h"
+#include "base/bytes.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+
+struct node;
+struct plan;
+
+/* Adds torc.fetch to the round. Its reply is a dump, or null for a missing key. With `only_small`,
+ * it is the bytes of memory of a large value. 0 or TORC_ENOMEM. */
+int large_inputs_add_fetch(struct plan *plan, const struct node *node, struct bytes key,
+                           bool only_small) TORC_MUST_USE;
+
+struct combine_step {
+    const struct bytes *staying; /* distinct keys of one slot; at least one */
+    size_t staying_count;
+    const struct bytes *copies; /* a key and its dump, for each other input that exists */
+    size_t copy_count;          /* of pairs */
+    const struct bytes *argv;   /* the client's command */
+    size_t argc;
+};
+
+/* Adds torc.combine to the round. Large arguments are borrowed until the round's steps are dropped.
+ * 0, TORC_ETOOBIG, TORC_ENOMEM. */
+int large_inputs_add_combine(struct plan *plan, const struct node *node,
+                             const struct combine_step *step) TORC_MUST_USE;
+
+/* Borrowed from the reply to torc.combine. */
+struct combine_result {
+    struct bytes reply; /* to the client's command */
+    struct bytes
+        stored; /* a reply: the dump of the destination, null if it has none, or an error */
+    struct bytes misses; /* a bulk string for each key that was missed */
+};
+
+/* `element` is the reply to torc.combine. If that is an error, it becomes the command's reply. */
+struct combine_result large_inputs_read_result(struct bytes element);
+
+#endif
