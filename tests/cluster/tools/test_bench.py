@@ -328,6 +328,12 @@ def test_a_measurement_of_search_has_all_its_figures(tables):
 
 
 @pytest.mark.long
+def test_a_measurement_of_large_inputs_has_all_its_figures(tables):
+    costs, evictions = tables("inputs")
+    assert shape([costs]) == [6 * [3]] and list(evictions) == ["keys that eight readers evict"]
+
+
+@pytest.mark.long
 def test_a_write_takes_two_round_trips_everywhere(tables, control_program):
     """The delay is a lower bound, on any machine."""
     [rows] = tables("latency", "--server", control_program, "--round-trip-ms", 2, "--only", "PING", "SET")
