@@ -22,8 +22,8 @@
 #define COPIED_STEPS_MAX 64
 #define LAST_STEPS_MAX 16 /* after a whole round has found nothing */
 #define URGENT_SEARCHES (SLOT_COUNT / PRIMARY_STEPS_MAX)
-#define LOOK_STEPS 8              /* a look at some keys takes as long as passing so many slots */
-#define SIZE_UNIT 256             /* of size_searched_in_vain; less than any value that moves */
+#define LOOK_STEPS 8  /* a look at EVICTOR_LOOK keys costs as much as passing so many slots */
+#define SIZE_UNIT 256 /* of size_searched_in_vain; less than any value that moves */
 #define ROUND_BYTES (256u * 1024) /* that a worker moves at least, before it looks at the clock */
 #define ROUND_US 1000
 #define DEBT_TIMES 2 /* a full file evicts so many bytes for each one that it takes */
@@ -211,17 +211,18 @@ static unsigned look_in_slot(struct worker *thread, struct flash_search *search,
     const uint32_t size = (uint32_t)(databases_memory(keys_of(slot)) / SIZE_UNIT) + 1;
     const bool is_drawn = evictor->walk.visit == VISIT_DRAWN;
     const bool is_skipped = !search->has_found && size <= LOAD(*size_searched_in_vain);
+    unsigned steps = 1;
     if (is_skipped) {
         evictor_skip(evictor);
     } else {
-        evictor_look(evictor, keys_of(slot));
+        steps = LOOK_STEPS * evictor_look(evictor, keys_of(slot));
     }
     /* A draw looks at too few keys to tell that a slot has no value to move. */
     if (evictor->walk.visit == VISIT_NONE && !is_drawn) {
         atomic_store_explicit(size_searched_in_vain, search->has_found ? 0 : size,
                               memory_order_relaxed);
     }
-    return is_skipped ? 1 : LOOK_STEPS;
+    return steps;
 }
 
 /* Returns the steps that it has taken. */

@@ -1,6 +1,7 @@
 #include "node/memory/evict.h"
 
 #include "node/core/peers.h"
+#include "node/core/slots/prefetch.h"
 #include "node/core/tenancy.h"
 #include "node/core/worker.h"
 #include "node/flash/flash.h"
@@ -206,9 +207,25 @@ static enum evict_progress end_fruitless_round(const struct worker *worker, stru
     return EVICT_NONE;
 }
 
-/* Lets the evictor look at some keys. If the node does not serve the slot, it is skipped. */
+static void prefetch_next_visits(const struct node *node, struct victim_walk *walk)
+{
+    struct walk_hint hints[WALK_PLAN_VISITS];
+    const unsigned count = victim_walk_plan(walk, node->store, hints);
+    if (count == 0) {
+        return;
+    }
+    struct prefetch places;
+    places.count = 0;
+    for (unsigned i = 0; i < count && i < CONNECTION_BATCH_MAX; i++) {
+        prefetch_add(&places, node, hints[i].slot, hints[i].hash);
+    }
+    prefetch_finish(&places, node);
+}
+
+/* Lets the evictor look at some keys. If the node does not serve the slot, it is skipped. A look
+ * at many keys sets *steps to what it has cost. */
 static enum evict_progress look(struct worker *worker, struct evictor *evictor,
-                                const struct evict_scope *scope)
+                                const struct evict_scope *scope, unsigned *steps)
 {
     struct node *node = worker->node;
     struct victim_walk *walk = &evictor->walk;
@@ -219,6 +236,7 @@ static enum evict_progress look(struct worker *worker, struct evictor *evictor,
     if (scope->slot_plus_one != 0) {
         victim_walk_jump(walk, scope->slot_plus_one - 1u);
     }
+    prefetch_next_visits(node, walk);
     const unsigned index = victim_walk_slot(walk, node->store, node->incoming_store);
     if (index == SLOT_COUNT) {
         return end_fruitless_round(worker, evictor, scope);
@@ -246,7 +264,7 @@ static enum evict_progress look(struct worker *worker, struct evictor *evictor,
             filter.rules.groups = NULL;
         }
         evictor->filter = adds_to_policy(&filter) ? &filter.base : NULL;
-        evictor_look(evictor, slot_keys(slot));
+        *steps = evictor_look(evictor, slot_keys(slot));
         evictor->filter = NULL;
     } else {
         evictor_skip(evictor);
@@ -419,17 +437,19 @@ struct eviction evict_some(struct worker *worker, struct evictor *evictor,
     uint64_t bytes = 0;
     unsigned evicted = 0;
     bool met_lock = false;
-    for (unsigned step = 0; step < (evictor->lacks_victims ? SPREAD_STEPS_MAX : STEPS_MAX) &&
-                            evicted < EVICTIONS_MAX && bytes < wanted && progress < EVICT_NONE;
-         step++) {
+    unsigned all_steps = 0;
+    while (all_steps < (evictor->lacks_victims ? SPREAD_STEPS_MAX : STEPS_MAX) &&
+           evicted < EVICTIONS_MAX && bytes < wanted && progress < EVICT_NONE) {
         if (progress == EVICT_DONE) {
             if (bytes > 0 && !has_excess(worker->node, scope)) {
                 break;
             }
             evictor_begin(evictor, policy);
         }
-        progress = evictor_must_look(evictor) ? look(worker, evictor, scope)
+        unsigned steps = 1;
+        progress = evictor_must_look(evictor) ? look(worker, evictor, scope, &steps)
                                               : take(worker, evictor, scope, &bytes);
+        all_steps += steps;
         evicted += progress == EVICT_DONE;
         met_lock |= progress == EVICT_LOCKED;
     }

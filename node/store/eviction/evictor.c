@@ -1,9 +1,12 @@
 #include "node/store/eviction/evictor.h"
 
+#include "base/min_max.h"
 #include "node/store/keys/databases.h"
 #include "node/store/keys/keyspace.h"
 #include "node/store/keys/on_flash.h"
 #include "node/store/keys/stamps.h"
+
+#include <string.h>
 
 /* Of S3-FIFO: how many keys of the queue that gives way are compared at least, and how many are
  * looked at most to find them. More of either changes no miss ratio of our traces by 1 %. */
@@ -186,14 +189,25 @@ static void note_floor(struct look *look, unsigned queue)
     }
 }
 
-/* All keys age alike, so the candidates stay in order. Where sizes count they only nearly do, but
- * sorting them again gains no hits. */
+/* How many of the candidates are less urgent. All keys age alike, so the candidates stay in order.
+ * Where sizes count they only nearly do, but sorting them again gains no hits. */
+static unsigned count_less_urgent(const struct look *look, const struct evictor_candidate *best,
+                                  unsigned count, uint64_t its)
+{
+    unsigned less = 0;
+    while (count > 0) {
+        const unsigned half = (count + 1) / 2;
+        less += urgency_of(look, &best[less + half - 1]) < its ? half : 0;
+        count -= half;
+    }
+    return less;
+}
+
 static void keep(struct look *look, const struct evictor_candidate *candidate)
 {
     const unsigned queue = queue_of(look->evictor, candidate);
     struct evictor_candidate *best = look->evictor->best[queue];
-    unsigned count = look->evictor->best_count[queue];
-    const uint64_t its = urgency_of(look, candidate);
+    const unsigned count = look->evictor->best_count[queue];
     /* It replaces the same key, seen a round ago, or else the least urgent key of a full list. */
     unsigned replaced = count == EVICTOR_BEST ? 0 : count;
     for (unsigned i = 0; i < count; i++) {
@@ -201,20 +215,16 @@ static void keep(struct look *look, const struct evictor_candidate *candidate)
             replaced = i;
         }
     }
-    count += replaced == count;
-    unsigned at = replaced;
-    for (; at > 0 && urgency_of(look, &best[at - 1]) >= its; at--) {
-        best[at] = best[at - 1];
-    }
-    for (; at + 1 < count && urgency_of(look, &best[at + 1]) < its; at++) {
-        best[at] = best[at + 1];
+    unsigned at = count_less_urgent(look, best, count, urgency_of(look, candidate));
+    if (at > replaced) {
+        at--;
+        memmove(&best[replaced], &best[replaced + 1], (at - replaced) * sizeof(best[0]));
+    } else {
+        memmove(&best[at + 1], &best[at], (replaced - at) * sizeof(best[0]));
     }
     best[at] = *candidate;
-    look->evictor->best_count[queue] = count;
+    look->evictor->best_count[queue] = count + (replaced == count);
     note_floor(look, queue);
-    if (at + 1 == count) {
-        __builtin_prefetch(ghosts_address(&look->eviction->ghosts, candidate->hash));
-    }
 }
 
 static struct look begin_look(struct evictor *evictor, const struct eviction *eviction,
@@ -338,7 +348,8 @@ static bool has_no_candidate(const struct evictor *evictor, const struct keyspac
                 : eviction_only_volatile(evictor->policy) && keyspace_expiry_count(keys) == 0);
 }
 
-static void look_in_keyspace(struct evictor *evictor, struct keyspace *keys)
+/* Returns how many keys it has seen. */
+static unsigned look_in_keyspace(struct evictor *evictor, struct keyspace *keys)
 {
     const struct eviction *eviction = keyspace_store(keys)->eviction;
     struct look look = begin_look(evictor, eviction, eviction_now_ms(eviction));
@@ -356,18 +367,25 @@ static void look_in_keyspace(struct evictor *evictor, struct keyspace *keys)
         evictor->lacks_victims = false;
         evictor->has_seen_victim = true;
     }
+    return look.findings.victims + look.findings.others;
 }
 
-void evictor_look(struct evictor *evictor, struct keyspace *all)
+unsigned evictor_look(struct evictor *evictor, struct keyspace *all)
 {
     struct keyspace *keys = victim_walk_keyspace(&evictor->walk, all);
     while (keys != NULL && has_no_candidate(evictor, keys)) {
         keys = victim_walk_leave_keyspace(&evictor->walk, keys);
     }
-    if (keys != NULL) {
-        look_in_keyspace(evictor, keys);
-    }
+    const unsigned key_count = keys == NULL ? 0 : look_in_keyspace(evictor, keys);
     evictor->passed += evictor->walk.visit == VISIT_NONE;
+    return key_count <= EVICTOR_LOOK ? 1 : (key_count + EVICTOR_LOOK - 1) / EVICTOR_LOOK;
+}
+
+/* What a choice leaves of the keys that were looked at. A search that has long found no candidate
+ * must not pay for many choices, so at most the rest of one visit is left. */
+static unsigned left_after_choice(unsigned looked, unsigned used)
+{
+    return (unsigned)min_u64(beyond(looked, used), VISIT_KEYS - 1);
 }
 
 bool evictor_pick(struct evictor *evictor, const struct eviction *eviction)
@@ -377,11 +395,15 @@ bool evictor_pick(struct evictor *evictor, const struct eviction *eviction)
     if (evictor->best_count[queue] == 0) {
         return false;
     }
-    evictor->chosen = evictor->best[queue][--evictor->best_count[queue]];
+    evictor->looked = left_after_choice(evictor->looked, sample_size(evictor));
+    evictor->seen = (unsigned)min_u64(left_after_choice(evictor->seen, SEEN_MIN), evictor->looked);
     evictor->passed = 0;
-    evictor->looked = 0;
     evictor->passed_over = 0;
-    evictor->seen = 0;
+    const unsigned left = --evictor->best_count[queue];
+    evictor->chosen = evictor->best[queue][left];
+    if (left > 0) {
+        __builtin_prefetch(ghosts_address(&eviction->ghosts, evictor->best[queue][left - 1].hash));
+    }
     return true;
 }
 

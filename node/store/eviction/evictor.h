@@ -1,7 +1,7 @@
 /*
  * Chooses what to evict. It walks over all keys (victim_walk.h), a few at each step, and remembers
  * the best candidates. Pure; one thread. The caller takes the slots' locks and knows what may be
- * deleted. A step looks at EVICTOR_LOOK keys, however many there are.
+ * deleted. A step looks at VISIT_KEYS keys at most, which is enough for several choices.
  *
  *      while (there must be room)
  *          if (evictor_must_look(e))
@@ -23,8 +23,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define EVICTOR_LOOK WALK_STEP_KEYS
-#define EVICTOR_BEST 16u /* candidates kept for each queue, as in Redis's pool */
+#define EVICTOR_LOOK 8u /* keys that it looks at for each choice, as a rule */
+/* Candidates kept for each queue. They last through eight visits whose keys are all in use. */
+#define EVICTOR_BEST (8 * VISIT_KEYS / EVICTOR_LOOK)
 
 struct evictor_candidate {
     uint64_t hash;
@@ -53,7 +54,7 @@ struct evictor {
     enum eviction_policy policy;
     struct victim_walk walk;
     unsigned passed;       /* visits since the last choice */
-    unsigned looked, seen; /* keys since the last choice: all; of the queue that must give */
+    unsigned looked, seen; /* keys for the next choices: all; of the queue that must give */
     float small_seen;      /* recent share of the small queue among the bytes seen */
     float window_bytes;    /* of the keys over which that share is counted */
     uint32_t evicted;      /* keys evicted since the last evictor_due */
@@ -96,8 +97,9 @@ bool evictor_has_candidates(const struct evictor *evictor);
 bool evictor_must_look(const struct evictor *evictor);
 /* Ends the visit of a slot at which the caller may not look. */
 void evictor_skip(struct evictor *evictor);
-/* Looks at some keys, and moves on. */
-void evictor_look(struct evictor *evictor, struct keyspace *all);
+/* Looks at some keys, and moves on. Returns what that has cost: 1 for each EVICTOR_LOOK keys, and
+ * at least 1. */
+unsigned evictor_look(struct evictor *evictor, struct keyspace *all);
 /* Chooses the best candidate for evictor_claim, and returns its slot. */
 unsigned evictor_choose(struct evictor *evictor, const struct store *store);
 /* The chosen object, which the caller now deletes, and in *keys the keyspace that has it. NULL if

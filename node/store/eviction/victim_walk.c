@@ -2,7 +2,6 @@
 
 #include "node/store/keys/databases.h"
 #include "node/store/keys/keyspace.h"
-#include "node/store/keys/surplus_list.h"
 
 /* 2^64 divided by the golden ratio. Its multiples are spread more evenly than random numbers: the
  * draws of a round seldom meet a key twice, and no slot has a long run of them by chance. */
@@ -80,20 +79,58 @@ static bool count_is_due(const struct victim_walk *walk, const struct store *sto
            eviction_now_ms(store->eviction) - LOAD(list->counted_ms) >= COUNT_AGE_MAX_MS;
 }
 
+static uint64_t cursor_of_part(double part)
+{
+    return (uint64_t)(part * (double)TABLE_CURSOR_MAX);
+}
+
+/* Does nothing while visits are left, or while no draw is wanted. True if it has made a plan. */
+static bool make_plan(struct victim_walk *walk, const struct surplus_list *list)
+{
+    const uint64_t surplus = atomic_load_explicit(&list->surplus, memory_order_acquire);
+    if (walk->plan_count > 0 || surplus == 0 || walk->draws_wait > 0) {
+        return false;
+    }
+    const uint64_t all = surplus + (uint64_t)LOAD(list->filled) * VISIT_KEYS;
+    for (unsigned i = WALK_PLAN_VISITS; i-- > 0;) {
+        walk->dial += GOLDEN_STEP;
+        const double place = (double)(walk->dial >> 11) * 0x1p-53 * (double)all;
+        walk->plan[i] = place < (double)surplus ? surplus_list_draw(list, place)
+                                                : (struct drawn_slot){.slot = SLOT_COUNT};
+    }
+    walk->plan_count = WALK_PLAN_VISITS;
+    return true;
+}
+
+unsigned victim_walk_plan(struct victim_walk *walk, const struct store *store,
+                          struct walk_hint hints[WALK_PLAN_VISITS])
+{
+    if (walk->visit != VISIT_NONE || !make_plan(walk, store->surplus_list)) {
+        return 0;
+    }
+    unsigned count = 0;
+    for (unsigned i = WALK_PLAN_VISITS; i-- > 0;) {
+        const struct drawn_slot *drawn = &walk->plan[i];
+        if (drawn->slot != SLOT_COUNT) {
+            hints[count++] =
+                (struct walk_hint){.slot = (uint16_t)drawn->slot,
+                                   .hash = cursor_of_part(drawn->part) << TABLE_CURSOR_SHIFT};
+        }
+    }
+    return count;
+}
+
 /* Begins a drawn visit, unless it is the round's turn. */
 static bool draw(struct victim_walk *walk, const struct surplus_list *list)
 {
-    const uint64_t surplus = atomic_load_explicit(&list->surplus, memory_order_acquire);
-    if (surplus == 0 || walk->draws_wait > 0) {
+    (void)make_plan(walk, list);
+    if (walk->plan_count == 0 || walk->draws_wait > 0) {
         return false;
     }
-    walk->dial += GOLDEN_STEP;
-    const uint64_t all = surplus + (uint64_t)LOAD(list->filled) * VISIT_KEYS;
-    const double place = (double)(walk->dial >> 11) * 0x1p-53 * (double)all;
-    if (place >= (double)surplus) {
+    const struct drawn_slot drawn = walk->plan[--walk->plan_count];
+    if (drawn.slot == SLOT_COUNT) {
         return false;
     }
-    const struct drawn_slot drawn = surplus_list_draw(list, place);
     begin_visit(walk, VISIT_DRAWN, drawn.slot);
     walk->part = drawn.part;
     return true;
@@ -180,12 +217,11 @@ struct keyspace *victim_walk_leave_keyspace(struct victim_walk *walk, struct key
 static void begin_keyspace(struct victim_walk *walk, struct keyspace *keys,
                            const struct walk_visitor *visitor)
 {
-    const size_t count = table_count(&keys->table);
     const bool is_drawn = walk->visit == VISIT_DRAWN;
     uint64_t first = 0;
     if (is_drawn) {
-        first = (uint64_t)(walk->part * (double)TABLE_CURSOR_MAX);
-    } else if (count > VISIT_KEYS) {
+        first = cursor_of_part(walk->part);
+    } else if (table_count(&keys->table) > VISIT_KEYS) {
         first = table_cursor(prng_next(&walk->prng));
     }
     walk->in = (struct keyspace_visit){
@@ -195,9 +231,6 @@ static void begin_keyspace(struct victim_walk *walk, struct keyspace *keys,
         .is_complete = visitor->is_thorough && !is_drawn && walk->fruitless >= SLOT_COUNT,
         .is_alone = visitor->is_alone,
     };
-    if (count > WALK_STEP_KEYS) {
-        table_prefetch_scan(&keys->table, first, VISIT_KEYS);
-    }
 }
 
 static bool has_seen_enough(const struct victim_walk *walk)
@@ -219,7 +252,7 @@ void victim_walk_scan(struct victim_walk *walk, struct keyspace *keys,
         begin_keyspace(walk, keys, visitor);
     }
     /* A step is cut short at the end of the table. The next makes up for it. */
-    const size_t budget = WALK_STEP_KEYS - in->key_count % WALK_STEP_KEYS;
+    const size_t budget = VISIT_KEYS - in->key_count % VISIT_KEYS;
     in->cursor = keyspace_scan(keys, in->cursor, budget, visitor->visit, visitor->context);
     in->key_count += visitor->findings->victims + visitor->findings->others;
     in->vain_count += visitor->findings->others;

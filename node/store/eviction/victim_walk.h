@@ -18,12 +18,14 @@
 #ifndef TORC_NODE_STORE_EVICTION_VICTIM_WALK_H
 #define TORC_NODE_STORE_EVICTION_VICTIM_WALK_H
 
+#include "node/store/keys/surplus_list.h"
 #include "node/store/store.h"
 
 #include <stdbool.h>
 #include <stdint.h>
 
-#define WALK_STEP_KEYS 8u /* keys that victim_walk_scan visits */
+/* So many visits are chosen at once, so that their cache misses overlap. */
+#define WALK_PLAN_VISITS 8u
 
 enum visit_kind { VISIT_NONE, VISIT_OF_ROUND, VISIT_DRAWN };
 
@@ -35,6 +37,9 @@ struct victim_walk {
     unsigned vain_draws; /* in a row, without such a key */
     unsigned draws_wait; /* for so many visits of the round */
     uint64_t visits;     /* since this walk has counted the large slots */
+    /* The next visits, the first one last. The slot SLOT_COUNT stands for the round's turn. */
+    struct drawn_slot plan[WALK_PLAN_VISITS];
+    unsigned plan_count;
 
     enum visit_kind visit;
     unsigned slot;     /* of that visit */
@@ -55,6 +60,15 @@ void victim_walk_init(struct victim_walk *walk, uint64_t seed);
 /* The slot at which to look next; SLOT_COUNT if no slot has keys. `beside` may be NULL. */
 unsigned victim_walk_slot(struct victim_walk *walk, const struct store *store,
                           const struct store *beside);
+/* Where a drawn visit will begin, if its slot has one keyspace. */
+struct walk_hint {
+    uint16_t slot;
+    uint64_t hash;
+};
+/* May be called before victim_walk_slot, by a caller that prefetches. If the walk has to choose its
+ * next visits, it does so now. Returns the number of hints: 0 otherwise. */
+unsigned victim_walk_plan(struct victim_walk *walk, const struct store *store,
+                          struct walk_hint hints[WALK_PLAN_VISITS]);
 /* In place of victim_walk_slot: the round goes on at that slot, and has passed those in between. */
 void victim_walk_jump(struct victim_walk *walk, unsigned slot);
 /* Ends the visit. */
@@ -83,7 +97,7 @@ struct walk_visitor {
     bool is_thorough;
     bool is_alone; /* it has no candidate, and many visits in a row have found none */
 };
-/* Visits the next keys, and leaves the keyspace if that is enough. */
+/* Visits the next VISIT_KEYS keys at most, and leaves the keyspace if that is enough. */
 void victim_walk_scan(struct victim_walk *walk, struct keyspace *keys,
                       const struct walk_visitor *visitor);
 

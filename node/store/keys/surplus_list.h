@@ -17,9 +17,10 @@
 #include <stdatomic.h>
 #include <stdint.h>
 
-/* The keys of a slot may all be in use. A longer run of such keys would use up the evictor's
- * candidates, and a shorter one would have more cache misses for each key. */
-#define VISIT_KEYS 16u
+/* A visit begins with several cache misses, one after the other, so it should be long. But the keys
+ * of a slot may all be in use, and a few such visits in a row must not use up the evictor's
+ * candidates: see EVICTOR_BEST. */
+#define VISIT_KEYS 32u
 
 struct surplus_list {
     _Atomic bool is_counting;

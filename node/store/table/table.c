@@ -4,6 +4,8 @@
 #include "node/store/allocate.h"
 
 #define RANDOM_TRIES_MAX 512 /* three or four do; so many fail only where hashes were chosen to */
+/* Objects that a scan prefetches at once. The more cache misses overlap, the less each costs. */
+#define BURST_MAX 32u
 
 void table_init(struct table *table)
 {
@@ -92,9 +94,9 @@ struct scan {
  * the instructions after it until its page walk has ended, so only a burst of them overlaps. */
 static size_t prefetch_burst(const struct segment *segment, size_t at, size_t most)
 {
-    const char *objects[TABLE_BURST];
+    const char *objects[BURST_MAX];
     size_t count = 0;
-    most = most > 0 && most < TABLE_BURST ? most : TABLE_BURST;
+    most = most < BURST_MAX ? most : BURST_MAX;
     for (; at < segment->capacity && count < most; at++) {
         objects[count] = (const char *)segment_object(segment, at);
         count += objects[count] != NULL;
@@ -108,13 +110,6 @@ static size_t prefetch_burst(const struct segment *segment, size_t at, size_t mo
     return at;
 }
 
-void table_prefetch_scan(struct table *table, uint64_t cursor, size_t count)
-{
-    const uint64_t hash = cursor << TABLE_CURSOR_SHIFT;
-    const struct segment *segment = table_segment(table, hash);
-    (void)prefetch_burst(segment, segment_home(segment, segment_tag(segment, hash)), count);
-}
-
 /* Visits the objects of a segment whose hash is not before `hash`, and all of one tag or none.
  * Returns the first hash that was not visited, 0 if there is none. */
 static uint64_t scan_segment(const struct segment *segment, uint64_t hash, struct scan *scan)
@@ -122,17 +117,17 @@ static uint64_t scan_segment(const struct segment *segment, uint64_t hash, struc
     const uint64_t *entries = segment_entries(segment);
     uint64_t first_tag = segment_tag(segment, hash);
     uint64_t last_tag = first_tag;
-    size_t prefetched = segment_home(segment, first_tag);
-    for (size_t at = prefetched; at < segment->capacity; at++) {
-        if (at == prefetched) {
-            prefetched = prefetch_burst(segment, at, scan->budget - scan->used);
-        }
+    size_t prefetched = 0;
+    for (size_t at = segment_home(segment, first_tag); at < segment->capacity; at++) {
         uint64_t tag = entry_tag(entries[at]);
         if (entries[at] == 0 || tag < first_tag) {
             continue;
         }
         if (scan->used >= scan->budget && tag != last_tag) {
             return tag_end_hash(segment, hash, last_tag);
+        }
+        if (at >= prefetched && scan->used < scan->budget) {
+            prefetched = prefetch_burst(segment, at, scan->budget - scan->used);
         }
         const struct object *object = entry_object(entries[at]);
         scan->visit(scan->context, object);

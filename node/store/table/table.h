@@ -199,10 +199,6 @@ uint64_t table_scan(struct table *table, uint64_t cursor, size_t budget, keyspac
                     void *context);
 uint64_t table_scan_bytes(struct table *table, uint64_t cursor, size_t budget,
                           keyspace_visitor *visit, void *context);
-/* Prefetches the next `count` objects of a scan, up to TABLE_BURST, for a caller that scans fewer
- * at a time. The more cache misses overlap, the less each of them costs. */
-#define TABLE_BURST 32u
-void table_prefetch_scan(struct table *table, uint64_t cursor, size_t count);
 /* A random object; all are equally likely. NULL if there are none. */
 struct object *table_random(struct table *table, struct prng *prng);
 

@@ -19,6 +19,7 @@ static const struct layout {
     {1, 0, CACHE_KEYS / 10, false},  {0, 1, CACHE_KEYS / 10, false},
     {20, 0, CACHE_KEYS / 3, false},  {0, 20, CACHE_KEYS / 10, false},
     {10, 10, CACHE_KEYS / 3, false}, {1, 1, CACHE_KEYS / 10, true},
+    {100, 0, CACHE_KEYS / 3, false}, {1, 0, CACHE_KEYS / 2, false},
 };
 
 static const enum eviction_policy policies[] = {
