@@ -74,9 +74,28 @@ static bool is_owned(unsigned slot)
            view_list_has(owners, view_owners(node->view, (uint16_t)slot, owners), index);
 }
 
+/* Such a node serves those slots only once it has all its others, so none of its refills waits. */
+static bool brings_back_slots(void)
+{
+    const struct node *node = host_self()->node;
+    const int index = node->view == NULL ? -1 : view_find(node->view, &node->id);
+    if (index < 0 || node->view->nodes[index].status != NODE_SYNCING) {
+        return false;
+    }
+    for (uint16_t slot = 0; slot < SLOT_COUNT; slot++) {
+        uint16_t owners[COPIES_MAX];
+        if (view_owners(node->view, slot, owners) > 0 && owners[0] == index &&
+            !view_slot_is_served(node->view, slot)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void log_queues_note_op(const struct disk_log *log, const struct op *op, enum disk_cause cause)
 {
-    const bool is_urgent = cause == DISK_CHANGE && (op->kind == OP_EFFECT || is_owned(op->slot));
+    const bool is_urgent = cause == DISK_CHANGE &&
+                           (op->kind == OP_EFFECT || is_owned(op->slot) || brings_back_slots());
     note(log, is_urgent ? op_size(op) : 0);
 }
 
