@@ -174,7 +174,8 @@ def test_a_value_that_is_read_in_pieces_is_no_working_memory(cache_of):
 def test_a_script_may_keep_the_distinct_values_that_it_reads(cache_of, tag):
     """It first glances at each key, which must not use up the key's entitlement."""
     cache = cache_of(6000, "--eviction", "lru")
-    wait_until(lambda: cache.ask(("OBJECT", "IDLETIME", "{a}doc")) > 0)  # or lru may find all keys equally new
+    # On a quick machine, lru would otherwise find all keys equally new.
+    wait_until(lambda: cache.ask(("OBJECT", "IDLETIME", "{a}doc")) > 0)
     keys = [f"{tag}read:{i}" for i in range(70)]
     cache.ask(*[("SET", key, f"{i:100000}") for i, key in enumerate(keys)])
     text = ("local t = {} for i, key in ipairs(KEYS) do "
