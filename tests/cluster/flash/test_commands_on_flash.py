@@ -219,3 +219,14 @@ def test_clients_that_hang_up_leave_nothing_behind(nodes):
     assert nodes[0].ask("MGET", *keys) == [value_of(key) for key in keys]
     wait_until(lambda: flash_metric(nodes, "open_reads") == 0)
     nodes.wait_nobody_waits()
+
+
+def test_a_large_input_on_flash_is_lent_to_a_command_over_slots(nodes):
+    large = random_bytes(100_000, "large")
+    fill(nodes[0], ["large"], large)
+    fill(nodes[0], ["small"], large[-100:])
+    wait_absent(nodes, COPIES * len(large))
+    assert nodes[1].ask("LCS", "small", "large", "LEN") == 100
+    wait_absent(nodes, COPIES * len(large))
+    assert nodes[1].ask("SUNIONSTORE", "large", "no set") == 0
+    assert nodes[1].ask("EXISTS", "large") == 0
