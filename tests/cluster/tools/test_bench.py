@@ -190,7 +190,7 @@ def test_one_node_is_compared_also_with_a_peer_that_lacks_a_command(tables, cont
     ("quiet", ["--only", "50 exp", "DBSIZE", "SCAN", "KEY"], [[2], 5 * [2], 5 * [2]]),
     ("persistence", [], [13 * [2]]),
     ("client", [], [[2, 2, 2, 2, 2, 1, 1, 1, 1, 1], [1, 1]]),
-    ("memory", ["--keys", 50000, "--only", "hash"], [[2]]),
+    ("memory", ["--keys", 50000, "--only", "hash"], [3 * [2]]),
     ("memory", ["--keys", 50000, "--only", "value"], [4 * [2], 3 * [2]]),
 ])
 @pytest.mark.long
