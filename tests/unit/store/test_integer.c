@@ -87,6 +87,31 @@ START_TEST(printing_and_reading_agree)
 }
 END_TEST
 
+/* Digits are converted in groups, so each length and each place of a digit is a case. */
+START_TEST(every_length_and_place)
+{
+    for (size_t size = 1; size <= 19; size++) {
+        for (size_t at = 0; at < size; at++) {
+            for (unsigned byte = 0; byte < 256; byte++) {
+                char text[20] = "1000000000000000000";
+                char back[INTEGER_TEXT_SIZE_MAX];
+                int64_t value;
+                text[size] = '\0';
+                text[at] = (char)byte;
+                const bool is_digit = byte >= '0' && byte <= '9';
+                const bool is_integer = is_digit && (text[0] != '0' || size == 1);
+                require(integer_parse((struct bytes){text, size}, &value) == is_integer);
+                if (is_integer) {
+                    require(value == strtoll(text, NULL, 10));
+                    require(bytes_equal((struct bytes){back, integer_format(value, back)},
+                                        bytes_of(text)));
+                }
+            }
+        }
+    }
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("integer");
@@ -95,6 +120,7 @@ int main(void)
     tcase_add_test(tests, canonical_text_is_an_integer);
     tcase_add_test(tests, other_text_is_not);
     tcase_add_test(tests, printing_and_reading_agree);
+    tcase_add_test(tests, every_length_and_place);
     suite_add_tcase(suite, tests);
     return run_suite(suite);
 }
