@@ -194,7 +194,8 @@ void sort_command(struct call *call)
     if (sorting_parse(sorting, call) && read_source(&sort) &&
         sorting_weigh(sorting, call, look_up, &sort) && !call_is_deferred(call) &&
         sorting_order(sorting, call) && sorting_project(sorting, call, look_up, &sort) &&
-        !call_is_deferred(call) && !call_defer_bytes(call, sorting->result_size)) {
+        !call_is_deferred(call) && sorting_finish(sorting, call) &&
+        !call_defer_bytes(call, sorting->result_size)) {
         if (sort.no_memory) {
             call_reply_no_memory(call);
         } else if (sorting->store != 0) {

@@ -250,7 +250,14 @@ bool sorting_project(struct sorting *sorting, struct call *call, sort_lookup *lo
             sorting->result_size += value.size;
         }
     }
-    return memory_ok(call, !sorting->key.failed) && result_ok(call, sorting->result_size);
+    return memory_ok(call, !sorting->key.failed);
+}
+
+bool sorting_finish(struct sorting *sorting, struct call *call)
+{
+    free(sorting->items);
+    sorting->items = NULL;
+    return result_ok(call, sorting->result_size);
 }
 
 void sorting_reply(const struct sorting *sorting, struct call *call)

@@ -3,7 +3,7 @@
  * transactions/plan/combine_sort.c asks other slots. Functions that return false have replied with
  * an error.
  *
- *      parse ──► the caller adds the elements ──► weigh ──► order ──► project ──► reply, or store
+ *      parse ──► the caller adds the elements ──► weigh ──► order ──► project ──► finish
  */
 #ifndef TORC_NODE_COMMANDS_KEY_SORTING_H
 #define TORC_NODE_COMMANDS_KEY_SORTING_H
@@ -16,8 +16,10 @@ typedef struct bytes sort_lookup(void *context, struct bytes key, struct bytes f
 
 struct sort_item {
     struct bytes element, weight; /* borrowed */
-    double score;
-    size_t position; /* before sorting */
+    union {
+        size_t position; /* before sorting; for ALPHA */
+        double score;    /* without ALPHA, from sorting_order on */
+    };
 };
 
 struct sorting {
@@ -59,6 +61,8 @@ bool sorting_order(struct sorting *sorting, struct call *call) TORC_MUST_USE;
 /* Fills `values` by the patterns of GET. May be repeated like sorting_weigh. */
 bool sorting_project(struct sorting *sorting, struct call *call, sort_lookup *lookup,
                      void *context) TORC_MUST_USE;
+/* Frees the items, and makes room for a reply or a dump of the values. */
+bool sorting_finish(struct sorting *sorting, struct call *call) TORC_MUST_USE;
 void sorting_reply(const struct sorting *sorting, struct call *call);
 
 #endif
