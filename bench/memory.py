@@ -57,7 +57,7 @@ def containers() -> dict[str, Kind]:
         "a list of 10 texts of 100 bytes": container("RPUSH", 10 * [100 * "x"], 2),
         "a list of 100 texts of 100 bytes": container("RPUSH", 100 * [100 * "x"], 20),
         "a hash of 5 short fields": container("HSET", (f"field:{n} value:{n}" for n in range(5))),
-        "a hash of 20 counters": container("HSET", (f"field:{n} {count}" for n, count in enumerate(counters))),
+        "a hash of 20 counters": container("HSET", (f"field:{n} {counters[n]}" for n in range(20))),
         "a hash of 100 ids and times": container("HSET", (f"{a} {b}" for a, b in zip(ids, times)), 5),
         "a set of 20 integers": container("SADD", counters),
         "a set of 20 UUIDs": container("SADD", uuids, 2),

@@ -159,6 +159,8 @@ enum feature {
     FEATURE_THIRD_VOTER,  /* two healthy nodes give the third vote to a node that is not up */
     FEATURE_LACKED_SLOTS, /* a node says that it cannot load all its slots, and the view marks it */
 
+    FEATURE_DENSE_CONTAINERS, /* the sizes that nodes report count lists and hashes as dense */
+
     FEATURE_COMPARED_FETCH, /* in a recovery, a primary fetches only the keys that differ */
     FEATURE_MERGING,        /* torc.merged.*: several EXECs travel as one transaction */
 
@@ -296,6 +298,7 @@ static const uint16_t feature_levels[FEATURE_COUNT] = {
     [FEATURE_LARGE_INPUTS] = 8,
     [FEATURE_LAST_STEPS] = 8,
     [FEATURE_THIRD_VOTER] = 8,
+    [FEATURE_DENSE_CONTAINERS] = 8,
     [FEATURE_LACKED_SLOTS] = 8,
     [FEATURE_COMPARED_FETCH] = 8,
     [FEATURE_MERGING] = 8,

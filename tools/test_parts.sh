@@ -209,7 +209,7 @@ run_with_newer_hiredis() {
 part_variants() {
     # What meets a limit that is smaller; where each allocation fails in turn that makes no difference.
     # No frame is as large there as those of test_outgoing.
-    run_units unit-tiny-limits tiny -R "^((resp|commands|$NODE_ROOMS)/|store/test_zset)" -E 'no_memory|test_outgoing'
+    run_units unit-tiny-limits tiny -R "^((resp|commands|$NODE_ROOMS)/|store/test_(list|zset))" -E 'no_memory|test_outgoing'
     run_with_newer_hiredis
     need_packages "${PACKAGES_CLANG[@]}"
     run_units unit-tsan tsan -R "^($(threaded_units))"

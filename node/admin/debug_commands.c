@@ -187,7 +187,7 @@ void debug_object_command(struct call *call)
         reply_error(call->reply, "ERR no such key");
         return;
     }
-    if (call_defer_bytes(call, object_plain_memory(object))) {
+    if (call_defer_bytes(call, object_text_memory(object))) {
         return;
     }
     rdb_write_dump(object, &rdb);

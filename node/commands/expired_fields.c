@@ -81,9 +81,9 @@ struct object *expired_fields_remove_named(struct call *call, struct object *obj
     struct removal removal = {call, call->argv[1]};
     for (size_t i = 0; i < fields.count && object != NULL; i++) {
         const struct bytes *name = field_argument(call, fields, i);
-        struct hash_field field;
-        if (hash_find(object, *name, &field) &&
-            object_expired_at(field.expire_at_ms, call->now_ms)) {
+        uint64_t expire_at_ms;
+        if (hash_find_expiry(object, *name, &expire_at_ms) &&
+            object_expired_at(expire_at_ms, call->now_ms)) {
             const bool removed = keyspace_hash_remove(call->keys, removal.key, call->hash, *name);
             assert(removed);
             record_effect(&removal, name, 1);

@@ -30,12 +30,23 @@ static inline const struct bytes *field_argument(const struct call *call,
 struct object *expired_fields_remove_named(struct call *call, struct object *object,
                                            struct field_arguments fields);
 
-/* Finds a field to read. False if the hash is NULL, or if the field is absent or has expired. */
+/* Finds a field to read. False if the hash is NULL, or if the field is absent or has expired. See
+ * hash_find for `scratch`. */
 static inline bool find_live_field(const struct call *call, const struct object *object,
-                                   struct bytes name, struct hash_field *out)
+                                   struct bytes name, struct number_scratch *scratch,
+                                   struct hash_field *out)
 {
-    return object != NULL && hash_find(object, name, out) &&
+    return object != NULL && hash_find(object, name, scratch, out) &&
            !call_has_expired(call, out->expire_at_ms);
+}
+
+/* The same for a caller that needs no value. */
+static inline bool has_live_field(const struct call *call, const struct object *object,
+                                  struct bytes name)
+{
+    uint64_t expire_at_ms;
+    return object != NULL && hash_find_expiry(object, name, &expire_at_ms) &&
+           !call_has_expired(call, expire_at_ms);
 }
 
 #endif

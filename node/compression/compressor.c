@@ -252,8 +252,8 @@ static bool has_room_for_hot(struct compressor *compressor, const struct slot *s
     return compressor->fill < fill_for(goal) ||
            (goal == WALK_PRIMARY && compressor->is_on && compressor->fill <= FILL_FULL &&
             LOAD(shared_of(compressor)->expand_bytes) > 0 &&
-            atomic_fetch_sub(&shared_of(compressor)->expand_bytes, (int64_t)object_weight(object)) >
-                0);
+            atomic_fetch_sub(&shared_of(compressor)->expand_bytes,
+                             (int64_t)object_read_memory(object)) > 0);
 }
 
 /* For a value that stays plain because there is room. */

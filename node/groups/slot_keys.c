@@ -77,7 +77,7 @@ static void visit(void *context, const struct object *object)
     }
     if (search->writer == NULL) {
         search->count += copies ? 3 : 1;
-        search->bytes += copies ? object_plain_memory(object) : key.size;
+        search->bytes += copies ? object_text_memory(object) : key.size;
         (void)(copies && call_lacks_value(search->call, object));
         return;
     }

@@ -240,7 +240,7 @@ bool snapshot_defers(struct call *call)
     size_t bytes = 0;
     for (size_t i = (size_t)command->first_key; i < end; i = command_key_next(command, i)) {
         const struct object *object = keyspace_snapshot_pending(call->keys, call->argv[i]);
-        bytes += object == NULL || object_is_absent(object) ? 0 : object_plain_memory(object);
+        bytes += object == NULL || object_is_absent(object) ? 0 : object_text_memory(object);
     }
     return call_defer_bytes(call, COST_PER_BYTE * bytes);
 }

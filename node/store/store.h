@@ -40,6 +40,12 @@ enum object_type {
 
 #define OBJECT_SCRATCH_SIZE 24 /* enough for any int64 as text */
 
+/* Lists and small hashes store integers as numbers. Whoever reads one of their values lends this
+ * room for a number's text. That text is gone when the room is lent again. */
+struct number_scratch {
+    char text[OBJECT_SCRATCH_SIZE];
+};
+
 /* What to evict when memory is full; evictor.h chooses. The volatile policies evict only keys with
  * an expiry. */
 enum eviction_policy {
@@ -82,6 +88,10 @@ size_t keyspace_allocation_max(const struct keyspace *keys);
  * at first. The command handlers enforce it. Any thread. */
 void store_set_trim_step_max(struct store *store, uint64_t count);
 uint64_t keyspace_trim_step_max(const struct keyspace *keys);
+/* Sets whether containers are *dense* from now on: lists and small hashes store integers as
+ * numbers, and the chunks of a new list fit their content. False at first. Values that exist keep
+ * their form, and all forms can always be read. Any thread. */
+void store_set_dense(struct store *store, bool is_dense);
 
 /* How long a stream remembers the messages of idempotent producers, and how many of each producer.
  * The bounds and the defaults are those of Redis. */
@@ -181,12 +191,15 @@ const char *object_type_name(const struct object *object); /* as TYPE: "string",
 const char *object_encoding_name(const struct object *object);
 struct bytes object_key(const struct object *object);
 size_t object_memory(const struct object *object); /* all bytes that it uses, key included */
-/* The same if the value were not compressed: for users, and for estimates of work. */
+/* The same if the value were not compressed: for users, and for copies within the store. */
 size_t object_plain_memory(const struct object *object);
-/* About object_plain_memory, for the budget of a walk. Much cheaper for a small object. */
+/* The same if its numbers were text too: for replies, dumps, and estimates of work. For a small
+ * list or hash this is an upper bound, which may be some KiB too high. */
+size_t object_text_memory(const struct object *object);
+/* About object_text_memory, for the budget of a walk. Much cheaper for a small object. */
 size_t object_weight(const struct object *object);
-/* Estimates the most bytes that `count` of the value's `total` members take. The estimate allows
- * for one member that is far larger than the average. */
+/* Estimates the most bytes that `count` of the value's `total` members take as text. The estimate
+ * allows for one member that is far larger than the average. */
 size_t object_members_memory(const struct object *object, size_t count, size_t total);
 
 #define FIELD_EXPIRY_MS_MAX ((UINT64_C(1) << 46) - 1) /* the year 4199, as in Redis */
@@ -305,7 +318,8 @@ double keyspace_mean_ttl_ms(struct keyspace *keys, uint64_t now_ms);
 typedef void keyspace_visitor(void *context, const struct object *object);
 uint64_t keyspace_scan(struct keyspace *keys, uint64_t cursor, size_t budget,
                        keyspace_visitor *visit, void *context);
-/* For the members of a container: members of a set, or fields of a hash with their values. */
+/* For the members of a container: members of a set, or fields of a hash with their values. Both
+ * are borrowed until return: the text of a number lies on the stack. */
 typedef void member_visitor(void *context, struct bytes member, struct bytes value);
 /* The same with a budget in bytes (object_weight), which the last object may exceed. */
 uint64_t keyspace_scan_bytes(struct keyspace *keys, uint64_t cursor, size_t budget,

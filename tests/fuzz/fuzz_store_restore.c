@@ -42,23 +42,25 @@ static void check_same_list(const struct object *object, const struct object *co
     assert(count > 0);
     assert(list_count(copy) == count);
     struct list_cursor cursor;
+    struct number_scratch scratch, copy_scratch;
     struct list_cursor copy_cursor;
     struct bytes value;
     struct bytes copy_value;
     list_cursor_init(&cursor, object, 0, LIST_TAIL);
     list_cursor_init(&copy_cursor, copy, 0, LIST_TAIL);
     for (size_t i = 0; i < count; i++) {
-        bool both = list_next(&cursor, &value) && list_next(&copy_cursor, &copy_value);
+        bool both = list_next(&cursor, &scratch, &value) &&
+                    list_next(&copy_cursor, &copy_scratch, &copy_value);
         assert(both);
         assert(bytes_equal(value, copy_value));
     }
-    assert(!list_next(&cursor, &value));
+    assert(!list_next(&cursor, &scratch, &value));
     list_cursor_init(&cursor, object, count - 1, LIST_HEAD);
     for (size_t i = 0; i < count; i++) {
-        bool more = list_next(&cursor, &value);
+        bool more = list_next(&cursor, &scratch, &value);
         assert(more);
     }
-    assert(!list_next(&cursor, &value));
+    assert(!list_next(&cursor, &scratch, &value));
 }
 
 struct walk {
@@ -69,8 +71,9 @@ struct walk {
 static void check_field(void *context, const struct hash_field *field)
 {
     struct walk *walk = context;
+    struct number_scratch scratch;
     struct hash_field copied = {0};
-    bool found = hash_find(walk->copy, field->name, &copied);
+    bool found = hash_find(walk->copy, field->name, &scratch, &copied);
     assert(found);
     assert(bytes_equal(copied.value, field->value));
     assert(copied.expire_at_ms == field->expire_at_ms);
@@ -169,6 +172,7 @@ static void check_round_trip(struct keyspace *keys, struct bytes key)
     struct buf dump = {0};
     object_dump(object, &dump);
     assert(!dump.failed);
+    store_set_dense(the_store(), false); /* so numbers are compared with their text */
     int result = keyspace_restore(keys, copy_key, key_hash(copy_key), buf_bytes(&dump), 0);
     assert(result == 0);
     struct object *copy = keyspace_find(keys, copy_key, key_hash(copy_key));
@@ -189,6 +193,7 @@ static void restore(struct bytes dump)
 {
     struct keyspace *keys = store_keyspace(the_store(), 0);
     struct bytes key = BYTES_LITERAL("key");
+    store_set_dense(the_store(), true);
     int result = keyspace_restore(keys, key, key_hash(key), dump, 77);
     if (result == 0) {
         check_round_trip(keys, key);

@@ -87,12 +87,12 @@ void hmset_command(struct call *call)
 void hsetnx_command(struct call *call)
 {
     bool wrong, added;
-    struct bytes value;
+    uint64_t expire_at_ms;
     const struct object *object = find_hash(call, 1, 1, &wrong);
     if (wrong) {
         return;
     }
-    if (object != NULL && hash_get(object, call->argv[2], &value)) {
+    if (object != NULL && hash_find_expiry(object, call->argv[2], &expire_at_ms)) {
         reply_integer(call->reply, 0);
     } else if (set_field(call, call->argv[2], call->argv[3], 0, &added)) {
         call_effect_verbatim(call);
@@ -128,7 +128,8 @@ void hincrby_command(struct call *call)
 {
     int64_t amount, value = 0;
     bool wrong, added;
-    struct bytes before;
+    struct number_scratch scratch;
+    struct hash_field before;
     if (!call_argument_int64(call, 3, &amount)) {
         return;
     }
@@ -136,8 +137,8 @@ void hincrby_command(struct call *call)
     if (wrong) {
         return;
     }
-    if (object != NULL && hash_get(object, call->argv[2], &before) &&
-        !parse_int64(before, &value)) {
+    if (object != NULL && hash_find(object, call->argv[2], &scratch, &before) &&
+        !parse_int64(before.value, &value)) {
         reply_error(call->reply, "ERR hash value is not an integer");
         return;
     }
@@ -189,6 +190,7 @@ void hincrbyfloat_command(struct call *call)
 {
     long double amount, value = 0;
     bool wrong, added;
+    struct number_scratch scratch;
     struct hash_field before = {0};
     if (!parse_amount(call, 3, &amount)) {
         return;
@@ -197,7 +199,7 @@ void hincrbyfloat_command(struct call *call)
     if (wrong) {
         return;
     }
-    if (object != NULL && hash_find(object, call->argv[2], &before) &&
+    if (object != NULL && hash_find(object, call->argv[2], &scratch, &before) &&
         !parse_long_double(before.value, &value)) {
         reply_error(call->reply, "ERR hash value is not a float");
         return;

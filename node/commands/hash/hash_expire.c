@@ -128,11 +128,12 @@ static enum field_status decide(enum action action, const struct field_options *
 static bool defer_values(struct call *call, const struct object *object, enum action action,
                          const struct field_options *options)
 {
-    const uint64_t all = object_plain_memory(object);
+    const uint64_t all = object_text_memory(object);
     uint64_t bytes = 0;
     for (size_t i = 0; i < options->fields.count; i++) {
+        struct number_scratch scratch;
         struct hash_field field;
-        if (hash_find(object, *field_argument(call, options->fields, i), &field)) {
+        if (hash_find(object, *field_argument(call, options->fields, i), &scratch, &field)) {
             bytes += field.value.size;
         }
     }
@@ -158,8 +159,9 @@ static void change_fields(struct call *call, struct object *object, enum action 
     reply_array(call->reply, options->fields.count);
     for (size_t i = 0; i < options->fields.count; i++) {
         const struct bytes name = *field_argument(call, options->fields, i);
+        struct number_scratch scratch;
         struct hash_field field;
-        if (object == NULL || !hash_find(object, name, &field)) {
+        if (object == NULL || !hash_find(object, name, &scratch, &field)) {
             values ? reply_null(call->reply) : reply_integer(call->reply, FIELD_ABSENT);
             continue;
         }
@@ -250,9 +252,8 @@ static bool may_set(const struct call *call, const struct object *object,
 {
     bool allowed = string_presence_allowed(options->if_key, object != NULL);
     for (size_t i = 0; i < options->fields.count && allowed && options->if_fields != 0; i++) {
-        struct hash_field field;
         const bool present =
-            find_live_field(call, object, *field_argument(call, options->fields, i), &field);
+            has_live_field(call, object, *field_argument(call, options->fields, i));
         allowed = string_presence_allowed(options->if_fields, present);
     }
     return allowed;
@@ -328,8 +329,9 @@ static void reply_times(struct call *call, unsigned unit)
     }
     reply_array(call->reply, fields.count);
     for (size_t i = 0; i < fields.count; i++) {
+        struct number_scratch scratch;
         struct hash_field field;
-        if (!find_live_field(call, object, *field_argument(call, fields, i), &field)) {
+        if (!find_live_field(call, object, *field_argument(call, fields, i), &scratch, &field)) {
             reply_integer(call->reply, FIELD_ABSENT);
         } else if (field.expire_at_ms == 0) {
             reply_integer(call->reply, FIELD_NEVER_EXPIRES);

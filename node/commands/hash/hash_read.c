@@ -38,8 +38,9 @@ static struct object *find_hash_read(struct call *call, bool *wrong)
 
 static void reply_value_of(struct call *call, const struct object *object, struct bytes name)
 {
+    struct number_scratch scratch;
     struct hash_field field;
-    if (!find_live_field(call, object, name, &field)) {
+    if (!find_live_field(call, object, name, &scratch, &field)) {
         reply_null(call->reply);
     } else if (!call_defer_copy(call, field.value.size)) {
         reply_bulk(call->reply, field.value);
@@ -71,21 +72,20 @@ void hmget_command(struct call *call)
 void hexists_command(struct call *call)
 {
     bool wrong;
-    struct hash_field field;
     const struct object *object = find_hash_read(call, &wrong);
     if (!wrong) {
-        bool found = find_live_field(call, object, call->argv[2], &field);
-        reply_integer(call->reply, found ? 1 : 0);
+        reply_integer(call->reply, has_live_field(call, object, call->argv[2]) ? 1 : 0);
     }
 }
 
 void hstrlen_command(struct call *call)
 {
     bool wrong;
+    struct number_scratch scratch;
     struct hash_field field = {0};
     const struct object *object = find_hash_read(call, &wrong);
     if (!wrong) {
-        bool found = find_live_field(call, object, call->argv[2], &field);
+        bool found = find_live_field(call, object, call->argv[2], &scratch, &field);
         reply_integer(call->reply, found ? (int64_t)field.value.size : 0);
     }
 }

@@ -84,13 +84,15 @@ static struct bytes look_up(void *context, struct bytes key, struct bytes field)
     }
     const size_t savepoint = object_begin_read(object);
     char scratch[OBJECT_SCRATCH_SIZE];
+    struct number_scratch number;
     struct hash_field found;
     struct bytes value = none;
     if (field.size == 0) {
         value = object_string(object, scratch);
         value = object_is_compressed(object) ? copy_text(sort, value) : keep(sort, value);
-    } else if (find_live_field(call, object, field, &found)) {
-        value = object_is_compressed(object) ? copy_text(sort, found.value) : found.value;
+    } else if (find_live_field(call, object, field, &number, &found)) {
+        const bool is_stored = !object_is_compressed(object) && found.value.data != number.text;
+        value = is_stored ? found.value : copy_text(sort, found.value);
     }
     object_end_read(savepoint);
     return value;
@@ -110,10 +112,11 @@ static void add_elements(struct slot_sort *sort, const struct object *source, si
     struct sorting *sorting = &sort->sorting;
     if (object_type(source) == OBJECT_LIST) {
         struct list_cursor cursor;
+        struct number_scratch scratch;
         struct bytes value;
         list_cursor_init(&cursor, source, rank, down ? LIST_HEAD : LIST_TAIL);
-        while (sorting->count < count && list_next(&cursor, &value)) {
-            sorting_add(sorting, value);
+        while (sorting->count < count && list_next(&cursor, &scratch, &value)) {
+            sorting_add(sorting, value.data == scratch.text ? copy_text(sort, value) : value);
         }
     } else if (object_type(source) == OBJECT_ZSET) {
         struct zset_cursor cursor;

@@ -33,23 +33,31 @@ static void list_reply_values(struct call *call, const struct object *list, size
 {
     reply_array(call->reply, count);
     struct list_cursor cursor;
+    struct number_scratch scratch;
     list_cursor_init(&cursor, list, index, to);
     for (size_t i = 0; i < count; i++) {
         struct bytes value = {0};
-        bool found = list_next(&cursor, &value);
+        bool found = list_next(&cursor, &scratch, &value);
         assert(found);
         reply_bulk(call->reply, value);
     }
 }
 
-struct bytes list_value_at_end(const struct object *list, enum list_end end)
+struct bytes list_value_at_end(const struct object *list, enum list_end end,
+                               struct number_scratch *scratch)
 {
     struct list_cursor cursor;
     struct bytes value = {0};
     list_cursor_init(&cursor, list, end == LIST_HEAD ? 0 : list_count(list) - 1, LIST_TAIL);
-    bool found = list_next(&cursor, &value);
+    bool found = list_next(&cursor, scratch, &value);
     assert(found);
     return value;
+}
+
+bool list_defer_value_at_end(struct call *call, const struct object *list, enum list_end end)
+{
+    struct number_scratch scratch;
+    return call_defer_copy(call, list_value_at_end(list, end, &scratch).size);
 }
 
 /* Removes values at an end and notes the access. */
@@ -75,7 +83,8 @@ void list_pop_values(struct call *call, struct bytes key, uint64_t hash, struct 
 void list_pop_value(struct call *call, struct bytes key, uint64_t hash, struct object *list,
                     enum list_end end)
 {
-    reply_bulk(call->reply, list_value_at_end(list, end));
+    struct number_scratch scratch;
+    reply_bulk(call->reply, list_value_at_end(list, end, &scratch));
     remove_at_end(call, key, hash, list, end, 1);
 }
 
@@ -144,20 +153,6 @@ bool list_defer_search(struct call *call, const struct object *list, struct byte
                                 (compared < all ? compared : all) / CALL_STEP_BYTES);
 }
 
-/* True if the value is in the list, first at *index. */
-static bool find_value(const struct object *list, struct bytes wanted, size_t *index)
-{
-    struct list_cursor cursor;
-    struct bytes value;
-    list_cursor_init(&cursor, list, 0, LIST_TAIL);
-    for (*index = 0; list_next(&cursor, &value); ++*index) {
-        if (bytes_equal(value, wanted)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 void linsert_command(struct call *call)
 {
     bool behind = call_argument_is(call, 2, "after");
@@ -173,11 +168,13 @@ void linsert_command(struct call *call)
         }
         return;
     }
-    size_t index;
     if (list_defer_search(call, list, call->argv[3])) {
         return;
     }
-    if (!find_value(list, call->argv[3], &index)) {
+    struct list_cursor cursor;
+    size_t passed = 0; /* the pivot is the last of them */
+    list_cursor_init(&cursor, list, 0, LIST_TAIL);
+    if (!list_find(&cursor, call->argv[3], SIZE_MAX, &passed)) {
         reply_integer(call->reply, -1);
         return;
     }
@@ -185,7 +182,7 @@ void linsert_command(struct call *call)
     keyspace_touch(call->keys, list);
     if (member_change_ok(call, "list",
                          keyspace_list_insert(call->keys, call->argv[1], call->hash,
-                                              index + (behind ? 1 : 0), call->argv[4]))) {
+                                              behind ? passed : passed - 1, call->argv[4]))) {
         call_effect_verbatim(call);
         reply_integer(call->reply, (int64_t)count);
     }
@@ -195,7 +192,7 @@ void linsert_command(struct call *call)
 
 static void pop_one(struct call *call, struct object *list, enum list_end end)
 {
-    if (call_defer_copy(call, list_value_at_end(list, end).size)) {
+    if (list_defer_value_at_end(call, list, end)) {
         return;
     }
     list_pop_value(call, call->argv[1], call->hash, list, end);
@@ -346,13 +343,14 @@ void lindex_command(struct call *call)
     }
     size_t index;
     struct list_cursor cursor;
+    struct number_scratch scratch;
     struct bytes value;
     if (!index_in(list, wanted, &index)) {
         reply_null(call->reply);
         return;
     }
     list_cursor_init(&cursor, list, index, LIST_TAIL);
-    bool found = list_next(&cursor, &value);
+    bool found = list_next(&cursor, &scratch, &value);
     assert(found);
     if (!call_defer_copy(call, value.size)) {
         reply_bulk(call->reply, value);

@@ -19,8 +19,11 @@ void list_pop_values(struct call *call, struct bytes key, uint64_t hash, struct 
 void list_pop_value(struct call *call, struct bytes key, uint64_t hash, struct object *list,
                     enum list_end end);
 
-/* The value at an end of a list. Borrowed from the list. */
-struct bytes list_value_at_end(const struct object *list, enum list_end end);
+/* The value at an end of a list. Borrowed from the list, or from `scratch`. */
+struct bytes list_value_at_end(const struct object *list, enum list_end end,
+                               struct number_scratch *scratch);
+/* As call_defer_copy, for that value. */
+bool list_defer_value_at_end(struct call *call, const struct object *list, enum list_end end);
 
 /* As call_defer, before the whole list is searched for a value. */
 bool list_defer_search(struct call *call, const struct object *list, struct bytes wanted);

@@ -75,7 +75,9 @@ static void move(struct call *call, enum list_end from, enum list_end to)
     }
     /* Finding the target may have deleted it, which ends what the first find returned. And the
      * value has to outlive the change of its list, when that is the target too. */
-    struct bytes value = list_value_at_end(keyspace_find(call->keys, source, call->hash), from);
+    struct number_scratch scratch;
+    struct bytes value =
+        list_value_at_end(keyspace_find(call->keys, source, call->hash), from, &scratch);
     if (call_defer_copy(call, value.size)) {
         return;
     }
@@ -175,7 +177,7 @@ static void pop_or_wait(struct call *call, enum list_end end)
     }
     if (from.object == NULL) {
         call_wait(call, 1, keys_end - 1, OBJECT_LIST);
-    } else if (!call_defer_copy(call, list_value_at_end(from.object, end).size)) {
+    } else if (!list_defer_value_at_end(call, from.object, end)) {
         const struct bytes effect[] = {
             end == LIST_HEAD ? BYTES_LITERAL("LPOP") : BYTES_LITERAL("RPOP"), from.key};
         reply_array(call->reply, 2);

@@ -81,12 +81,12 @@ static uint64_t search(const struct object *list, struct bytes wanted,
     uint64_t matches = 0;
     uint64_t found = 0;
     struct list_cursor cursor;
-    struct bytes value;
+    size_t passed = 0;
     list_cursor_init(&cursor, list, options->backward ? count - 1 : 0,
                      options->backward ? LIST_HEAD : LIST_TAIL);
-    for (size_t i = 0; i < look_max && found < limit && list_next(&cursor, &value); i++) {
-        if (bytes_equal(value, wanted) && ++matches >= options->rank) {
-            reply_integer(out, (int64_t)(options->backward ? count - 1 - i : i));
+    while (found < limit && list_find(&cursor, wanted, look_max, &passed)) {
+        if (++matches >= options->rank) {
+            reply_integer(out, (int64_t)(options->backward ? count - passed : passed - 1));
             found++;
         }
     }

@@ -92,9 +92,11 @@ static int read_hash_field(struct reading *reading)
     if (!meter_spend(reading->meter, STEPS_PER_LOOKUP)) {
         return TORC_ETOOBIG;
     }
+    struct number_scratch scratch;
     struct hash_field found;
-    reading->out->is_present = hash_find(reading->object, reading->field->identifier, &found) &&
-                               note_if_live(reading, &found);
+    reading->out->is_present =
+        hash_find(reading->object, reading->field->identifier, &scratch, &found) &&
+        note_if_live(reading, &found);
     if (!reading->out->is_present) {
         return 0;
     }

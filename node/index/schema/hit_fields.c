@@ -198,8 +198,9 @@ static int read_hash(const struct hit_field *field, const struct hit_source *sou
         return TORC_ETOOBIG;
     }
     const size_t savepoint = object_begin_read(source->object);
+    struct number_scratch scratch;
     struct hash_field found;
-    const bool is_live = hash_find(source->object, field->identifier, &found) &&
+    const bool is_live = hash_find(source->object, field->identifier, &scratch, &found) &&
                          !object_expired_at(found.expire_at_ms, source->now_ms);
     const int status = is_live ? append_text(source, found.value, out) : TORC_ENOTFOUND;
     object_end_read(savepoint);

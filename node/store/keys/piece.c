@@ -13,7 +13,7 @@ bool object_is_big(const struct object *object)
 size_t object_elements_within(const struct object *object, size_t budget)
 {
     size_t count = value_type_of(object)->count(object);
-    size_t each = object_memory(object) / (count == 0 ? 1 : count) + 1;
+    size_t each = object_weight(object) / (count == 0 ? 1 : count) + 1;
     return budget / each + 1;
 }
 

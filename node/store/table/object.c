@@ -11,6 +11,7 @@
 #include "node/store/value_type.h"
 
 #include <assert.h>
+#include <endian.h>
 
 /* Sets of forms */
 #define STRING_FORM(encoding) (1u << (OBJECT_STRING + (encoding)))
@@ -354,11 +355,19 @@ void object_copy_clock(struct object *to, const struct object *from)
 
 size_t object_pack_integer(int64_t value, char out[8])
 {
+    if (value >= INT8_MIN && value <= INT8_MAX) {
+        out[0] = (char)value;
+        return 1;
+    }
     /* Bytes from the top that only repeat the sign are not written. */
-    uint64_t magnitude = value < 0 ? ~(uint64_t)value : (uint64_t)value;
-    size_t size = 1;
-    while (size < 8 && magnitude >> (8 * size - 1) != 0) {
-        size++;
+    const size_t size = sizeof(value) - (size_t)__builtin_clrsbll(value) / 8;
+    if (size >= sizeof(uint32_t)) { /* as two words, which may overlap */
+        const size_t rest = size - sizeof(uint32_t);
+        const uint32_t low = htole32((uint32_t)value);
+        const uint32_t high = htole32((uint32_t)((uint64_t)value >> (8 * rest)));
+        memcpy(out, &low, sizeof(low));
+        memcpy(out + rest, &high, sizeof(high));
+        return size;
     }
     for (size_t i = 0; i < size; i++) {
         out[i] = (char)((uint64_t)value >> (8 * i));
@@ -369,6 +378,13 @@ size_t object_pack_integer(int64_t value, char out[8])
 int64_t object_unpack_integer(struct bytes packed)
 {
     assert(packed.size >= 1 && packed.size <= 8);
+    if (packed.size >= sizeof(uint32_t)) {
+        const size_t rest = packed.size - sizeof(uint32_t);
+        uint32_t low, high;
+        memcpy(&low, packed.data, sizeof(low));
+        memcpy(&high, packed.data + rest, sizeof(high));
+        return (int64_t)((uint64_t)(int64_t)(int32_t)le32toh(high) << (8 * rest) | le32toh(low));
+    }
     uint64_t value = (uint64_t)(int64_t)(signed char)packed.data[packed.size - 1];
     for (size_t i = packed.size - 1; i > 0; i--) {
         value = value << 8 | (unsigned char)packed.data[i - 1];
@@ -462,7 +478,7 @@ struct bytes object_key(const struct object *object)
 
 size_t object_members_memory(const struct object *object, size_t count, size_t total)
 {
-    const size_t all = object_plain_memory(object);
+    const size_t all = object_text_memory(object);
     const size_t largest =
         object_is_outside(object) ? container_of(object)->largest(object_outside(object)) : 0;
     const size_t likely = all / total * count > largest ? all / total * count : largest;
@@ -499,12 +515,24 @@ size_t object_plain_memory(const struct object *object)
     return memory;
 }
 
+static size_t saved_by_numbers(const struct object *object)
+{
+    const struct value_type *type = value_type_of(object);
+    return type->saved_by_numbers == NULL ? 0 : type->saved_by_numbers(object);
+}
+
+size_t object_text_memory(const struct object *object)
+{
+    return object_plain_memory(object) + saved_by_numbers(object);
+}
+
 size_t object_read_memory(const struct object *object)
 {
     return object_is_compressed(object) ? plain_object_size(object) : 0;
 }
 
-size_t object_weight(const struct object *object)
+/* About object_plain_memory. */
+static size_t plain_weight(const struct object *object)
 {
     if (TORC_UNLIKELY(object_is_compressed(object))) {
         return plain_object_size(object);
@@ -515,6 +543,11 @@ size_t object_weight(const struct object *object)
     }
     return OBJECT_HEAD_SIZE + object_lengths_size(WIDTH_KEY8_VALUE8) + object_key_size(object) +
            object_value_size(object);
+}
+
+size_t object_weight(const struct object *object)
+{
+    return plain_weight(object) + saved_by_numbers(object);
 }
 
 size_t object_rough_memory(const struct object *object)

@@ -2,31 +2,44 @@
 
 #include <assert.h>
 
-char *packed_frame(char *at, size_t size)
+static char *frame_long(char *at, size_t size)
 {
-    size_t length_size = packed_length_size(size);
-    char *end = at + length_size + size;
-    if (length_size == 1) {
-        *at = (char)size;
-        *end = (char)size;
-    } else {
-        assert(size <= UINT32_MAX);
-        uint32_t size32 = (uint32_t)size;
-        *at = (char)PACKED_LONG;
-        memcpy(at + 1, &size32, sizeof(size32));
-        memcpy(end, &size32, sizeof(size32));
-        end[sizeof(size32)] = (char)PACKED_LONG;
-    }
-    return at + length_size;
+    assert(size <= UINT32_MAX);
+    const uint32_t size32 = (uint32_t)size;
+    char *data = at + 1 + sizeof(size32);
+    *at = (char)PACKED_LONG;
+    memcpy(at + 1, &size32, sizeof(size32));
+    memcpy(data + size, &size32, sizeof(size32));
+    data[size + sizeof(size32)] = (char)PACKED_LONG;
+    return data;
 }
 
-char *packed_write(char *at, struct bytes value)
+char *packed_frame(char *at, size_t size)
 {
-    char *data = packed_frame(at, value.size);
+    if (size > PACKED_SHORT_MAX) {
+        return frame_long(at, size);
+    }
+    at[0] = at[1 + size] = (char)size;
+    return at + 1;
+}
+
+/* Puts the value into its frame, which begins at `at`. */
+static char *fill_frame(const char *at, char *data, struct bytes value)
+{
     if (value.size > 0) {
         memcpy(data, value.data, value.size);
     }
     return data + value.size + (data - at);
+}
+
+char *packed_write(char *at, struct bytes value)
+{
+    return fill_frame(at, packed_frame(at, value.size), value);
+}
+
+char *packed_write_long(char *at, struct bytes value)
+{
+    return fill_frame(at, frame_long(at, value.size), value);
 }
 
 size_t packed_check(struct bytes run, size_t at, struct bytes *value)
@@ -123,46 +136,4 @@ void packed_remove(struct packed *run, uint32_t from, uint32_t to, uint32_t coun
         run->end -= to - from;
     }
     run->count -= count;
-}
-
-uint32_t packed_count_equal(const struct packed *run, struct bytes value)
-{
-    const char *at = run->data + run->start;
-    uint32_t found = 0;
-    for (uint32_t i = 0; i < run->count; i++) {
-        struct bytes here;
-        at = packed_read(at, &here);
-        found += bytes_equal(here, value) ? 1 : 0;
-    }
-    return found;
-}
-
-uint32_t packed_remove_equal(struct packed *run, struct bytes value, uint32_t skip, size_t limit)
-{
-    const char *at = run->data + run->start;
-    const char *end = run->data + run->end;
-    char *kept = run->data + run->start;
-    uint32_t removed = 0;
-    while (at < end && removed < limit) {
-        struct bytes here;
-        const char *next = packed_read(at, &here);
-        bool equal = bytes_equal(here, value);
-        if (equal && skip == 0) {
-            removed++;
-        } else {
-            skip -= equal ? 1 : 0;
-            /* Nothing has to move before the first one is gone. */
-            if (kept != at) {
-                memmove(kept, at, (size_t)(next - at));
-            }
-            kept += next - at;
-        }
-        at = next;
-    }
-    if (removed > 0) {
-        memmove(kept, at, (size_t)(end - at));
-        run->end -= (uint32_t)(at - kept);
-        run->count -= removed;
-    }
-    return removed;
 }

@@ -1,9 +1,9 @@
 /*
  * A packed run: values one after the other in a block of bytes, each with its size on both sides,
- * so that a run can be walked in both directions. Small containers are stored like this, and large
- * lists consist of such runs. The caller owns the block, and decides how large it may get. This
- * format never leaves memory; docs/internals/protocol.md has the one that does. Internal to the
- * store.
+ * so that a run can be walked in both directions. Small sets, small sorted sets and the blocks of
+ * streams are stored like this; for lists and hashes see element.h. The caller owns the block, and
+ * decides how large it may get. The blocks of a stream have this format in its dump too
+ * (docs/internals/protocol.md), so it must not change. Internal to the store.
  *
  *      value of up to 253 bytes     [size]      bytes      [size]
  *      longer                       [254][u32]  bytes [u32][254]
@@ -22,6 +22,9 @@
 
 #define PACKED_SHORT_MAX 253u /* the largest size that takes one byte */
 #define PACKED_LONG 254u      /* marks a size that takes four more bytes */
+/* A block that must grow does so by at least this share of its container, so that it is not moved
+ * for each value. Little: copying a few KiB is quick, and most containers are small. */
+#define PACKED_GROWTH_SHARE 16
 
 struct packed {
     char *data;        /* the block */
@@ -81,6 +84,8 @@ static inline const char *packed_read_back(const char *end, struct bytes *value)
 
 /* Writes a value, which takes packed_entry_size bytes. Returns where the next one goes. */
 char *packed_write(char *at, struct bytes value);
+/* The same in the longer form, whatever the value's size. */
+char *packed_write_long(char *at, struct bytes value);
 /* Writes only the sizes around a value. Returns where the caller writes the value itself. */
 char *packed_frame(char *at, size_t size);
 /* Reads a value at `at` of a run that may be damaged. Returns the bytes that it takes; 0: there is
@@ -97,10 +102,5 @@ char *packed_open(struct packed *run, uint32_t offset, uint32_t size);
 void packed_insert(struct packed *run, uint32_t offset, struct bytes value);
 /* Removes `count` values, which must be all that lie between the two offsets. */
 void packed_remove(struct packed *run, uint32_t from, uint32_t to, uint32_t count);
-
-uint32_t packed_count_equal(const struct packed *run, struct bytes value);
-/* Removes at most `limit` values equal to `value`, after the first `skip` of them. Returns how
- * many. `value` must not lie in the run. */
-uint32_t packed_remove_equal(struct packed *run, struct bytes value, uint32_t skip, size_t limit);
 
 #endif

@@ -1,9 +1,5 @@
 #include "node/store/types/small.h"
 
-/* A small container that grows gets so much more for the next times. Little: copying a few KiB is
- * quick, and most containers are small. */
-#define SLACK_SHARE 16
-
 struct packed small_run(const struct object *container)
 {
     struct bytes value = object_value(container);
@@ -52,7 +48,8 @@ int small_grow(struct keyspace *keys, struct place place, size_t more, struct pa
 {
     uint32_t used = small_run(place_object(place)).capacity;
     size_t size = SMALL_HEAD_SIZE + used + more;
-    int result = keyspace_resize_at(keys, place, size, size / SLACK_SHARE);
+    size_t step = used / PACKED_GROWTH_SHARE;
+    int result = keyspace_resize_at(keys, place, size, step > more ? step - more : 0);
     if (result != 0) {
         return result;
     }

@@ -110,7 +110,7 @@ void torc_fetch_command(struct call *call)
         return;
     }
     struct object *object = call_find(call, call->argv[1], call->hash);
-    const size_t memory = object == NULL ? 0 : object_plain_memory(object);
+    const size_t memory = object == NULL ? 0 : object_text_memory(object);
     if (memory > limit) {
         reply_integer(call->reply, (int64_t)memory); /* a later step counts the read */
         return;

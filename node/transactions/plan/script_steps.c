@@ -70,9 +70,10 @@ static bool foresee_pop(void *context, const struct script_call *command, struct
         reply_null(&writer);
     } else if (list != NULL && object_type(list) == OBJECT_LIST) {
         struct list_cursor cursor;
+        struct number_scratch scratch;
         struct bytes value;
         list_cursor_init(&cursor, list, from_head ? 0 : list_count(list) - 1, LIST_TAIL);
-        known = list_next(&cursor, &value) && value.size <= FORESEEN_BYTES_MAX;
+        known = list_next(&cursor, &scratch, &value) && value.size <= FORESEEN_BYTES_MAX;
         if (known) {
             reply_bulk(&writer, value);
         }

@@ -245,6 +245,26 @@ def test_a_key_of_a_group_is_there_once_wherever_the_log_ends(new_cluster, tmp_p
     assert any("doubtful  1 keys" in text for text, _ in found)
 
 
+def export_within_64mb(path, node):
+    """Returns the report."""
+    # The peak resident size, in KiB. A child of pytest itself would inherit the peak of pytest.
+    script = "import os, sys; print(os.wait4(os.spawnv(os.P_NOWAIT, sys.argv[1], sys.argv[1:]), 0)[2][2])"
+    said = subprocess.run(["/usr/bin/python3", "-c", script, NODE, "--export-data", path, "--memory", "64mb",
+                           node.state_dir], capture_output=True, text=True, check=True).stdout
+    assert int(said.split()[-1]) < 64 * 1024 * 1.1, said
+    return said
+
+
+@pytest.mark.resident
+def test_a_slot_of_numbers_takes_no_more_memory_than_in_its_node(new_cluster, tmp_path):
+    cluster = persisting(new_cluster, 1, "snapshot")
+    ok(cluster[0], "RPUSH", "{tag}0", *range(2**62, 2**62 + 800))
+    for number in range(1, 3000):  # 24 MB, and 75 MB as text
+        ok(cluster[0], "COPY", "{tag}0", f"{{tag}}{number}")
+    stop_all(cluster)
+    assert "3000 keys" in export_within_64mb(tmp_path / "saved.rdb", cluster[0])
+
+
 @pytest.mark.peak
 def test_data_larger_than_the_memory_goes_in_passes(new_cluster, target, tmp_path):
     cluster = persisting(new_cluster, 1, "snapshot")
@@ -252,11 +272,7 @@ def test_data_larger_than_the_memory_goes_in_passes(new_cluster, target, tmp_pat
         ok(cluster[0], "SETRANGE", number, 499_999, "x")
     stop_all(cluster)
     path = tmp_path / "saved.rdb"
-    # The peak resident size, in KiB. A child of pytest itself would inherit the peak of pytest.
-    script = "import os, sys; print(os.wait4(os.spawnv(os.P_NOWAIT, sys.argv[1], sys.argv[1:]), 0)[2][2])"
-    said = subprocess.run(["/usr/bin/python3", "-c", script, NODE, "--export-data", path, "--memory", "64mb",
-                           cluster[0].state_dir], capture_output=True, text=True, check=True).stdout
-    assert "300 keys" in said and int(said.split()[-1]) < 64 * 1024 * 1.1, said
+    assert "300 keys" in export_within_64mb(path, cluster[0])
     assert ok(load(target, path), "STRLEN", 299) == 500_000
 
     process = subprocess.Popen([NODE, "--export-data", tmp_path / "cut.rdb", cluster[0].state_dir],

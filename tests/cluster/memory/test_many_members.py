@@ -120,3 +120,13 @@ def test_a_command_stores_them_in_another_key(pair, command, destination, in_scr
     send_well(pair[0], [[*script, command, *arguments(destination)]])
     assert pair[0].ask(LENGTH[adds], destination) == count
     assert_room_was_made(pair, keys)
+
+
+@pytest.mark.resident
+def test_ids_are_sorted_although_their_text_needs_room(pair):
+    """The list stores numbers, so SORT holds a copy of their text."""
+    ids = range(2**62, 2**62 + 170_000)
+    send_well(pair[0], [adding("RPUSH", ids[first:first + 1000]) for first in range(0, len(ids), 1000)])
+    keys = fill_up(pair[0])
+    assert send(pair[0], [("SORT", SOURCE, "ALPHA", "STORE", "{a}result")]) == [len(ids)]
+    assert_room_was_made(pair, keys)

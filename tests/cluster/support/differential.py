@@ -8,6 +8,11 @@ from torc_cluster import Raw
 NUMBERS = [b"0", b"1", b"-1", b"2", b"-2", b"3", b"5", b"-7", b"20", b"-30", b"100", b"1000"]
 ODD_NUMBERS = [b"x", b"", b"1.5", b"+1", b" 1", b"01", b"9223372036854775807",
                b"-9223372036854775807", b"-9223372036854775808", b"9223372036854775808"]
+# Members that are stored as numbers of each size, and those that only look so.
+NUMERIC_MEMBERS = [b"%d" % number for bits in range(7, 64, 8)
+                   for number in (2**bits - 1, 2**bits, -2**bits, -2**bits - 1)]
+NUMERIC_MEMBERS += [b"7", b"007", b"0", b"-0", b"00", b"1", b"+1", b"127 ", b"0127", b"+127", b"127.0",
+                    b"\x7f", b"%d" % 2**64]
 FOREVER = [b"0", b"0", b"1000", b"999.5"]  # timeouts that no test sees the end of
 KEYS = [b"{t}a", b"{t}b", b"{t}c", b"{t}d"]
 AGGREGATES = {b"*": 1, b"~": 1, b"%": 2, b">": 1}

@@ -115,7 +115,8 @@ class Sorts(Family):
 
     def element(self):
         """Not "" or " 2": releases of Redis disagree on whether these are numbers."""
-        return self.mostly(self.rng.randrange(-2, 12), "x", "1.5", "1e1", "inf", "long" * 10)
+        number = self.rng.randrange(-2, 12) * self.one(1, 1000)
+        return self.mostly(number, "007", "x", "1.5", "1e1", "inf", "long" * 10)
 
     def name(self, element):
         return self.one(*["{t}"] * 12, "") + self.one(f"w{element}", f"h{element}x")

@@ -1,6 +1,6 @@
 """Random commands on hashes, and on the expiry of their fields."""
 
-from differential import Commands, in_any_order, is_error
+from differential import NUMERIC_MEMBERS, Commands, in_any_order, is_error
 
 AMOUNTS = [b"1", b"-3", b"10", b"9223372036854775807", b"-9223372036854775807"]
 ODD_AMOUNTS = [b"x", b"", b"1.5", b"+1", b" 1", b"01", b"9223372036854775808"]
@@ -34,6 +34,8 @@ class HashCommands(Commands):
 
     def field(self):
         shape = self.rng.random()
+        if shape < 0.25:
+            return self.rng.choice(NUMERIC_MEMBERS)
         if shape < 0.7:
             return b"f%d" % self.rng.randrange(20)
         if shape < 0.98:
@@ -42,6 +44,8 @@ class HashCommands(Commands):
 
     def value(self):
         shape = self.rng.random()
+        if shape < 0.25:
+            return self.rng.choice(NUMERIC_MEMBERS)
         if shape < 0.5:
             return self.rng.choice([b"1", b"", b"-5", b"12", b"3.25", b"9223372036854775800"])
         if shape < 0.97:
@@ -65,7 +69,7 @@ class HashCommands(Commands):
         return self.random_words(b"HRANDFIELD", [b"WITHVALUES", b"withvalues", b"VALUES"])
 
     def scan(self):
-        return self.scan_words(b"HSCAN", [b"f1*", b"*", b"f?", b"none"], b"hash", b"1000")
+        return self.scan_words(b"HSCAN", [b"f1*", b"*7", b"*", b"f?", b"none"], b"hash", b"1000")
 
     def compared(self, words, reply):
         name = words[0]
@@ -137,9 +141,10 @@ class FieldExpiryCommands(Commands):
     compares them."""
 
     NAMES_MIN = 12
+    FIELDS = (b"f", b"g", b"127", b"0127")
 
     def field(self):
-        return self.one(*"fghi")
+        return self.one(*self.FIELDS)
 
     def fields(self):
         count = self.one(1, 1, 2, 3)
@@ -156,7 +161,7 @@ class FieldExpiryCommands(Commands):
         return in_any_order(reply, 2) if words[0] == b"HGETALL" else reply
 
     def contents(self, key):
-        return [[b"HGETALL", key], [b"HPEXPIRETIME", key, b"FIELDS", b"4", b"f", b"g", b"h", b"i"]]
+        return [[b"HGETALL", key], [b"HPEXPIRETIME", key, b"FIELDS", b"4", *self.FIELDS]]
 
     MAKERS = (
         (expire, 10),

@@ -1,6 +1,6 @@
 """Random commands on lists."""
 
-from differential import FOREVER, Commands
+from differential import FOREVER, NUMERIC_MEMBERS, Commands
 
 # For LMPOP; one that takes the word behind the keys for a key is refused earlier by a cluster.
 ODD_COUNTS = [b"x", b"", b"0", b"-1", b"100", b"9223372036854775807", b"9223372036854775808"]
@@ -13,12 +13,14 @@ class ListCommands(Commands):
 
     def value(self):
         shape = self.rng.random()
+        if shape < 0.25:
+            return self.rng.choice(NUMERIC_MEMBERS)
         if shape < 0.6:
             return self.rng.choice([b"a", b"b", b"c", b"", b"12", b"-5", b"0"])
         if shape < 0.95:
             return b"%d" % self.rng.randrange(1000) * self.rng.randint(1, 20)
         if shape < 0.99:
-            return self.rng.choice([b"x", b"y"]) * self.rng.randint(250, 260)
+            return self.rng.choice([b"x", b"y"]) * self.rng.randint(243, 260)
         return self.rng.choice([b"x", b"y"]) * self.rng.randint(4000, 20000)
 
     def values(self):

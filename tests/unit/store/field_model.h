@@ -112,6 +112,10 @@ static inline struct bytes field_value_text(const struct field_world *world, uin
                                             char out[FIELD_TEXT_MAX])
 {
     size_t size = 0;
+    if (world->type->values && value % 3 == 0) { /* integers of every size, and of both signs */
+        const int64_t number = (int64_t)(value * UINT64_C(0x9e3779b97f4a7c15)) >> value % 64;
+        return (struct bytes){out, (size_t)snprintf(out, FIELD_TEXT_MAX, "%" PRId64, number)};
+    }
     if (world->type->values) {
         size = world->shape == FIELDS_SOME_LONG && value % 97 == 0 ? value % 300 : value % 64;
     }
@@ -287,6 +291,8 @@ static inline void field_world_step(struct field_world *world, bool growing)
     uint32_t number = (uint32_t)field_draw(world, world->universe);
     size_t choice = field_draw(world, 1000);
     world->step++;
+    /* Text and numbers take turns, so that a small hash has both. */
+    store_set_dense(keyspace_store(world->keys), world->step / 70 % 3 != 0);
     if (choice < 3) {
         do_make_fields_over(world);
     } else if (choice < 20) {

@@ -95,6 +95,15 @@ static inline size_t model_remove_equal(struct list_world *world, struct bytes v
     return removed;
 }
 
+static inline size_t model_size(const struct list_world *world)
+{
+    size_t size = 0;
+    for (size_t i = 0; i < world->count; i++) {
+        size += packed_entry_size(world->values[i].size);
+    }
+    return size;
+}
+
 /* ---- comparing ---- */
 
 static inline const struct object *world_list(struct list_world *world)
@@ -105,7 +114,7 @@ static inline const struct object *world_list(struct list_world *world)
 /* What the header of chunks promises. */
 static inline void check_chunks(struct list_world *world, const struct chunks *chunks)
 {
-    size_t count = 0, size = 0;
+    size_t count = 0, size = 0, text_size = 0;
     size_t memory = store_allocated_size(chunks) + store_allocated_size(chunks->index);
     list_require(world, chunks->first + chunks->length <= chunks->capacity);
     for (size_t i = 0; i < chunks->length; i++) {
@@ -113,10 +122,17 @@ static inline void check_chunks(struct list_world *world, const struct chunks *c
         list_require(world, run->count > 0 && run->start < run->end && run->end <= run->capacity);
         list_require(world, packed_used(run) <= CHUNK_SIZE || run->count == 1);
         const char *at = run->data + run->start;
-        struct bytes value;
+        size_t run_text_size = 0;
         for (uint32_t j = 0; j < run->count; j++) {
-            at = packed_read(at, &value);
+            struct number_scratch scratch;
+            struct bytes value;
+            at = element_read(at, &scratch, &value);
+            run_text_size += packed_entry_size(value.size);
+            list_require(world, value.size <= chunks->largest);
         }
+        list_require(world, run_text_size == chunks->index[chunks->first + i].text_size);
+        list_require(world, run->capacity <= store_allocated_size(run->data));
+        text_size += run_text_size;
         list_require(world, at == run->data + run->end);
         count += run->count;
         size += packed_used(run);
@@ -124,6 +140,7 @@ static inline void check_chunks(struct list_world *world, const struct chunks *c
     }
     list_require(world, count == chunks->count);
     list_require(world, size == chunks->size);
+    list_require(world, text_size == chunks->text_size);
     list_require(world, memory == chunks->memory);
 }
 
@@ -131,16 +148,17 @@ static inline void check_walk(struct list_world *world, const struct object *lis
                               enum list_end to)
 {
     struct list_cursor cursor;
+    struct number_scratch scratch;
     struct bytes value;
     size_t index = from;
     size_t left = to == LIST_TAIL ? world->count - from : from + 1;
     list_cursor_init(&cursor, list, from, to);
     for (; left > 0; left--) {
-        list_require(world, list_next(&cursor, &value));
+        list_require(world, list_next(&cursor, &scratch, &value));
         list_require(world, bytes_equal(value, world->values[index]));
         index += to == LIST_TAIL ? 1 : (size_t)-1;
     }
-    list_require(world, !list_next(&cursor, &value));
+    list_require(world, !list_next(&cursor, &scratch, &value));
 }
 
 static inline void check_list(struct list_world *world, const struct object *list)
@@ -154,14 +172,17 @@ static inline void check_list(struct list_world *world, const struct object *lis
     if (object_is_outside(list)) {
         check_chunks(world, object_outside(list));
     }
+    list_require(world, object_text_memory(list) >= model_size(world));
+    list_require(world, object_weight(list) >= model_size(world));
     check_walk(world, list, 0, LIST_TAIL);
     check_walk(world, list, world->count - 1, LIST_HEAD);
     check_walk(world, list, list_draw(world, world->count), LIST_TAIL);
     check_walk(world, list, list_draw(world, world->count), LIST_HEAD);
     struct list_cursor cursor;
+    struct number_scratch scratch;
     struct bytes value;
     list_cursor_init(&cursor, list, world->count, LIST_HEAD);
-    list_require(world, !list_next(&cursor, &value));
+    list_require(world, !list_next(&cursor, &scratch, &value));
 }
 
 /* What the keyspace has been told is what its objects and its one table hold. */
@@ -178,12 +199,25 @@ static inline void check_world(struct list_world *world)
 
 /* ---- operations ---- */
 
+/* An integer of any size; or, now and then, a text that only looks like one. */
+static inline struct bytes draw_integer(struct list_world *world, char *out)
+{
+    const char *head = list_draw(world, 8) == 0 ? "0" : "";
+    const int64_t edge = INT64_MAX >> (4 * list_draw(world, 16));
+    const int64_t number = list_draw(world, 2) == 0 ? edge : -edge - 1;
+    return (struct bytes){out, (size_t)sprintf(out, "%s%" PRId64, head, number)};
+}
+
 /* A value into scratch; few enough different ones that many are equal. */
 static inline struct bytes draw_value(struct list_world *world, size_t scratch)
 {
+    const size_t shape = list_draw(world, 40);
+    if (shape >= 25) {
+        return draw_integer(world, world->scratch[scratch]);
+    }
     size_t size;
-    switch (list_draw(world, 40)) {
-    case 0: size = 250 + list_draw(world, 8); break;
+    switch (shape) {
+    case 0: size = ELEMENT_SHORT_MAX - 2 + list_draw(world, 15); break;
     case 1: size = list_draw(world, world->value_size_max * 20 + 1); break;
     case 2: size = list_draw(world, world->value_size_max * 200 + 1); break;
     default: size = list_draw(world, world->value_size_max + 1); break;
@@ -199,15 +233,6 @@ static inline void world_grant(struct list_world *world)
     if (world->allocations_left != NULL) {
         *world->allocations_left = list_draw(world, list_draw(world, 4) == 0 ? 60 : 4);
     }
-}
-
-static inline size_t model_size(const struct list_world *world)
-{
-    size_t size = 0;
-    for (size_t i = 0; i < world->count; i++) {
-        size += packed_entry_size(world->values[i].size);
-    }
-    return size;
 }
 
 /* True if the operation was done. */
@@ -349,10 +374,11 @@ static inline void do_make_over(struct list_world *world)
     }
 }
 
-/* Growing and shrinking take turns. */
+/* Growing and shrinking take turns. So do text and numbers, so that runs have both. */
 static inline void list_world_step(struct list_world *world, bool growing)
 {
     world->step++;
+    store_set_dense(keyspace_store(world->keys), (world->seed + world->step / 70) % 3 != 0);
     size_t choice = list_draw(world, growing ? 16 : 24);
     if (world->count == 0 || (choice < 8 && world->count < MODEL_COUNT_MAX - 8)) {
         do_push(world);

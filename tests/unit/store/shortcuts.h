@@ -16,6 +16,16 @@ static inline int keyspace_hash_set(struct keyspace *keys, struct bytes key, uin
     return keyspace_hash_put(keys, key, hash, &(struct hash_field){field, value, 0}, added, out);
 }
 
+/* As hash_find. The value is valid until the next call. */
+static inline bool hash_get(const struct object *object, struct bytes name, struct bytes *value)
+{
+    static struct number_scratch scratch;
+    struct hash_field field = {0};
+    const bool found = hash_find(object, name, &scratch, &field);
+    *value = field.value;
+    return found;
+}
+
 static inline size_t databases_expiry_count(struct keyspace *all)
 {
     size_t count = 0;

@@ -1,6 +1,7 @@
 #include "tests/unit/store/list_model.h"
 
 #include "base/codec.h"
+#include "node/store/keys/piece.h"
 
 #include <xxhash.h>
 
@@ -46,6 +47,7 @@ static const char *words(const char *key)
     static char text[4096];
     const struct object *list = find_text(keys, key);
     struct list_cursor cursor;
+    struct number_scratch scratch;
     struct bytes value;
     size_t size = 0;
     text[0] = '\0';
@@ -53,7 +55,7 @@ static const char *words(const char *key)
         return text;
     }
     list_cursor_init(&cursor, list, 0, LIST_TAIL);
-    while (list_next(&cursor, &value)) {
+    while (list_next(&cursor, &scratch, &value)) {
         size += (size_t)snprintf(text + size, sizeof(text) - size, "%s%.*s", size == 0 ? "" : " ",
                                  (int)value.size, value.data);
     }
@@ -230,10 +232,11 @@ START_TEST(long_values_have_blocks_of_their_own)
     hash = key_hash(name);
     ck_assert_int_eq(keyspace_list_push(keys, name, hash, LIST_TAIL, values, 7, NULL), 0);
     struct list_cursor cursor;
+    struct number_scratch scratch;
     struct bytes value;
     list_cursor_init(&cursor, find_text(keys, "l"), 0, LIST_TAIL);
     for (size_t i = 0; i < 7; i++) {
-        ck_assert(list_next(&cursor, &value));
+        ck_assert(list_next(&cursor, &scratch, &value));
         ck_assert(bytes_equal(value, values[i]));
     }
     ck_assert_uint_lt(object_memory(find_text(keys, "l")), 100000 + 6 * CHUNK_SIZE);
@@ -273,6 +276,114 @@ START_TEST(too_large_a_list_is_refused)
     ck_assert_uint_le(buf_size(&dump), CONTAINER_SIZE_MAX + 1024);
     ck_assert_int_eq(keyspace_restore(keys, name, hash, buf_bytes(&dump), 0), 0);
     buf_deinit(&dump);
+    free(text);
+#endif
+}
+END_TEST
+
+/* ---- dense lists ---- */
+
+#define ID_TEXT_SIZE 19
+
+static void push_ids(const char *key, enum list_end end, size_t count)
+{
+    name = bytes_of(key);
+    hash = key_hash(name);
+    for (size_t i = 0; i < count; i++) {
+        char text[INTEGER_TEXT_SIZE_MAX];
+        const struct bytes id = {text, integer_format(INT64_MAX - (int64_t)i, text)};
+        require(keyspace_list_push(keys, name, hash, end, &id, 1, NULL) == 0);
+    }
+}
+
+/* An older node must not be told of sizes that it cannot match. */
+START_TEST(only_a_dense_store_has_numbers_and_fitted_chunks)
+{
+    push_ids("old ids", LIST_TAIL, 800);
+    make_large("old texts", 100, 100);
+    store_set_dense(store, true);
+    push_ids("ids", LIST_TAIL, 800);
+    make_large("texts", 100, 100);
+    ck_assert_uint_gt(object_memory(find_text(keys, "old ids")), 800 * (ID_TEXT_SIZE + 2));
+    ck_assert_uint_gt(object_memory(find_text(keys, "old texts")), 2 * CHUNK_SIZE);
+    ck_assert_uint_lt(object_memory(find_text(keys, "ids")), 800 * 11);
+    ck_assert_uint_lt(object_memory(find_text(keys, "texts")), 100 * 112);
+    ck_assert_str_eq(object_encoding_name(find_text(keys, "old ids")), "quicklist");
+    ck_assert_str_eq(object_encoding_name(find_text(keys, "ids")), "listpack");
+
+    struct buf old = {0}, new = {0};
+    object_dump(find_text(keys, "old ids"), &old);
+    object_dump(find_text(keys, "ids"), &new);
+    ck_assert(bytes_equal(buf_bytes(&old), buf_bytes(&new)));
+    ck_assert_int_eq(keyspace_restore(keys, name, hash, buf_bytes(&old), 0), 0);
+    ck_assert_uint_lt(object_memory(find_text(keys, "texts")), 800 * 11);
+    buf_deinit(&old);
+    buf_deinit(&new);
+}
+END_TEST
+
+/* A feed: its oldest run shrinks as its newest one grows. */
+START_TEST(a_capped_list_keeps_fitting_its_content)
+{
+    store_set_dense(store, true);
+    push_ids("l", LIST_HEAD, 1000);
+    size_t sum = 0;
+    for (size_t i = 0; i < 5000; i++) {
+        push_ids("l", LIST_HEAD, 1);
+        keyspace_list_remove(keys, name, hash, 1000, 1);
+        sum += object_memory(find_text(keys, "l"));
+    }
+    ck_assert_uint_lt(sum / 5000, 1000 * 13);
+}
+END_TEST
+
+START_TEST(replies_and_pieces_are_sized_by_text)
+{
+    store_set_dense(store, true);
+    static const size_t counts[] = {10, 800, 30000};
+    push_ids("l", LIST_TAIL, counts[_i]);
+    const struct object *list = find_text(keys, "l");
+    ck_assert_uint_ge(object_members_memory(list, counts[_i] / 2, counts[_i]),
+                      counts[_i] / 2 * (ID_TEXT_SIZE + 2));
+    ck_assert_uint_le(object_elements_within(list, 100 * (ID_TEXT_SIZE + 2)), 100);
+    ck_assert_uint_ge(object_weight(list), counts[_i] * (ID_TEXT_SIZE + 2));
+}
+END_TEST
+
+/* A replica that stores the list as text must accept every write, and every dump. */
+START_TEST(the_limit_of_a_list_counts_text)
+{
+#ifdef TORC_TINY_LIMITS /* else it takes half a gigabyte to get there */
+    store_set_dense(store, true);
+    const size_t each = packed_entry_size(ID_TEXT_SIZE);
+    const struct bytes id = bytes_of("1234567890123456789");
+    char *text = calloc(1, CONTAINER_SIZE_MAX);
+    static const size_t counts[] = {100, 10000}; /* a small list, and a large one */
+    const size_t count = counts[_i];
+    push_ids("l", LIST_TAIL, count);
+    struct bytes rest = {text, CONTAINER_SIZE_MAX - count * each - 10 + 1};
+    ck_assert_int_eq(keyspace_list_push(keys, name, hash, LIST_TAIL, &rest, 1, NULL), TORC_ETOOBIG);
+    const struct bytes instead = {text, rest.size + each};
+    ck_assert_int_eq(keyspace_list_replace(keys, name, hash, 0, instead), TORC_ETOOBIG);
+    rest.size--;
+    ck_assert_int_eq(keyspace_list_push(keys, name, hash, LIST_TAIL, &rest, 1, NULL), 0);
+    ck_assert_int_eq(keyspace_list_replace(keys, name, hash, 0, id), 0);
+    ck_assert_int_eq(keyspace_list_replace(keys, name, hash, 0, bytes_of("-1234567890123456789")),
+                     TORC_ETOOBIG);
+
+    /* The same list with one more id, as a dump. */
+    struct bytes *values = calloc(count + 2, sizeof(*values));
+    for (size_t i = 0; i < count + 2; i++) {
+        values[i] = i == 0 ? rest : id;
+    }
+    for (size_t more = 0; more < 2; more++) {
+        struct buf dump = {0};
+        list_dump_values(values, count + 1 + more, &dump);
+        ck_assert_int_eq(keyspace_restore(keys, name, hash, buf_bytes(&dump), 0),
+                         more == 0 ? 0 : TORC_ECORRUPT);
+        buf_deinit(&dump);
+    }
+    free(values);
     free(text);
 #endif
 }
@@ -418,6 +529,10 @@ int main(void)
     tcase_add_test(tests, sparse_runs_are_joined);
     tcase_add_test(tests, long_values_have_blocks_of_their_own);
     tcase_add_test(tests, too_large_a_list_is_refused);
+    tcase_add_test(tests, only_a_dense_store_has_numbers_and_fitted_chunks);
+    tcase_add_test(tests, a_capped_list_keeps_fitting_its_content);
+    tcase_add_loop_test(tests, replies_and_pieces_are_sized_by_text, 0, 3);
+    tcase_add_loop_test(tests, the_limit_of_a_list_counts_text, 0, 2);
     tcase_add_test(tests, the_format_is_the_documented_one);
     tcase_add_test(tests, every_corrupted_byte_is_refused);
     tcase_add_test(tests, malformed_bodies_are_refused);

@@ -86,28 +86,6 @@ static void remove_some(struct world *world)
     model_remove(world, index, count);
 }
 
-static void remove_equal(struct world *world)
-{
-    char fill = (char)('a' + prng_below(&world->prng, 3));
-    size_t size = (size_t)prng_below(&world->prng, 12);
-    uint32_t skip = (uint32_t)prng_below(&world->prng, 2);
-    size_t limit = (size_t)prng_below(&world->prng, 3);
-    uint32_t found = 0, removed = 0;
-    for (size_t i = 0; i < world->count;) {
-        bool same = world->values[i].size == size && (size == 0 || world->values[i].fill == fill);
-        found += same ? 1 : 0;
-        if (same && found > skip && removed < limit) {
-            model_remove(world, i, 1);
-            removed++;
-        } else {
-            i++;
-        }
-    }
-    struct bytes value = value_of(fill, size);
-    require(packed_count_equal(&world->run, value) == found);
-    require(packed_remove_equal(&world->run, value, skip, limit) == removed);
-}
-
 START_TEST(random_operations_agree_with_an_array)
 {
     struct world *world = calloc(1, sizeof(*world));
@@ -116,7 +94,7 @@ START_TEST(random_operations_agree_with_an_array)
     world->run = (struct packed){.data = world->block, .capacity = BLOCK_SIZE};
     for (int i = 0; i < 100000; i++) {
         switch (prng_below(&world->prng, i / 1000 % 2 == 0 ? 4 : 8)) {
-        case 0: remove_equal(world); break;
+        case 0:
         case 1:
         case 4: remove_some(world); break;
         default: insert(world); break;

@@ -1,6 +1,7 @@
 /*
  * The expiry times of a small hash. They are one more value at the end of its run, so an odd count
- * marks a timed hash, and other hashes pay nothing. Internal to the store.
+ * marks a timed hash, and other hashes pay nothing. That value is no element: it has the format of
+ * packed.h. Internal to the store.
  *
  *      field, value, field, value ... | soonest: 6 bytes, offset, offset ... |
  *

@@ -156,7 +156,8 @@ static struct hash_field field_of_member(struct members *members, const struct o
                                table_expire_at_ms(&members->table, member)};
 }
 
-bool hash_find(const struct object *object, struct bytes name, struct hash_field *out)
+bool hash_find(const struct object *object, struct bytes name, struct number_scratch *scratch,
+               struct hash_field *out)
 {
     if (object_is_outside(object)) {
         struct members *members = large_members(object);
@@ -170,20 +171,32 @@ bool hash_find(const struct object *object, struct bytes name, struct hash_field
     struct small_field where;
     bool found = small_hash_find(&run, name, &where);
     if (found) {
-        *out = (struct hash_field){name, where.value,
-                                   field_times_exist(&run) ? field_times_at(&run, where.index) : 0};
+        out->name = name;
+        out->expire_at_ms = field_times_exist(&run) ? field_times_at(&run, where.index) : 0;
+        element_read(run.data + where.value_at, scratch, &out->value);
     }
     return found;
 }
 
-bool hash_get(const struct object *object, struct bytes field, struct bytes *value)
+bool hash_find_expiry(const struct object *object, struct bytes name, uint64_t *expire_at_ms)
 {
+    struct number_scratch scratch;
     struct hash_field found;
-    if (!hash_find(object, field, &found)) {
+    if (!hash_find(object, name, &scratch, &found)) {
         return false;
     }
-    *value = found.value;
+    *expire_at_ms = found.expire_at_ms;
     return true;
+}
+
+/* Visits the field of a small hash that begins at `at`. Returns where the next one begins. */
+static inline const char *visit_pair(const char *at, member_visitor *visit, void *context)
+{
+    struct number_scratch scratch[2];
+    struct bytes name, value;
+    at = element_read(element_read(at, &scratch[0], &name), &scratch[1], &value);
+    visit(context, name, value);
+    return at;
 }
 
 uint64_t hash_scan(const struct object *object, uint64_t cursor, size_t budget,
@@ -195,9 +208,7 @@ uint64_t hash_scan(const struct object *object, uint64_t cursor, size_t budget,
     struct packed run = small_run(object);
     const char *at = run.data;
     for (uint32_t i = 0; i < run.count / 2; i++) {
-        struct bytes field, value;
-        at = packed_read(packed_read(at, &field), &value);
-        visit(context, field, value);
+        at = visit_pair(at, visit, context);
     }
     return 0;
 }
@@ -226,7 +237,8 @@ uint64_t hash_scan_fields(const struct object *object, uint64_t cursor, size_t b
     const char *at = run.data;
     for (uint32_t i = 0; i < run.count / 2; i++) {
         struct hash_field field = {.expire_at_ms = field_times_at(&run, i)};
-        at = packed_read(packed_read(at, &field.name), &field.value);
+        struct number_scratch scratch[2];
+        at = element_read(element_read(at, &scratch[0], &field.name), &scratch[1], &field.value);
         visit(context, &field);
     }
     return 0;
@@ -241,10 +253,10 @@ void hash_random(const struct object *object, struct prng *prng, member_visitor 
         return;
     }
     struct packed run = small_run(object);
-    struct bytes field, value;
+    run.end = field_times_offset(&run); /* the times are no element */
+    run.count -= run.count % 2;
     uint32_t index = 2 * (uint32_t)prng_below(prng, run.count / 2);
-    packed_read(packed_read(run.data + packed_seek(&run, index), &field), &value);
-    visit(context, field, value);
+    visit_pair(run.data + elements_seek(&run, index), visit, context);
 }
 
 uint64_t hash_next_expiry_ms(const struct object *object)

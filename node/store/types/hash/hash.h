@@ -1,9 +1,9 @@
 /*
  * Hashes: fields with values, under one key of a keyspace. A hash of up to 512 fields, where no
- * field or value is longer than 64 bytes, is stored inside its object as one packed run. A larger
- * hash keeps its fields outside the object (see members.h), and never becomes small again. A hash
- * is never empty: removing the last field deletes the key. Like everything in the store this is
- * pure; the caller holds the slot's lock.
+ * field or value is longer than 64 bytes, is stored inside its object as one run (see element.h). A
+ * larger hash keeps its fields outside the object (see members.h), and never becomes small again. A
+ * hash is never empty: removing the last field deletes the key. Like everything in the store this
+ * is pure; the caller holds the slot's lock.
  *
  *      small    object { header | key | count u16 | field, value, field, value ... }    listpack
  *      large    object { header | key | pointer } ──► members                          hashtable
@@ -29,12 +29,17 @@ struct hash_field {
     struct bytes name, value;
     uint64_t expire_at_ms; /* 0 = never */
 };
+/* The field is borrowed until return. */
 typedef void hash_field_visitor(void *context, const struct hash_field *field);
 
-/* For an object that is a hash. What is read from it is borrowed until the hash changes. */
+/* For an object that is a hash. */
 size_t hash_count(const struct object *object);
-/* False if there is no such field. */
-bool hash_get(const struct object *object, struct bytes field, struct bytes *value);
+/* False if there is no such field. Its value is borrowed from the hash until that changes, or from
+ * `scratch`. */
+bool hash_find(const struct object *object, struct bytes name, struct number_scratch *scratch,
+               struct hash_field *out);
+/* The same for a caller that needs no value. */
+bool hash_find_expiry(const struct object *object, struct bytes name, uint64_t *expire_at_ms);
 /* As keyspace_scan, but visits fields and their values. A small hash is visited in one call. */
 uint64_t hash_scan(const struct object *object, uint64_t cursor, size_t budget,
                    member_visitor *visit, void *context);
@@ -42,8 +47,7 @@ uint64_t hash_scan(const struct object *object, uint64_t cursor, size_t budget,
 void hash_random(const struct object *object, struct prng *prng, member_visitor *visit,
                  void *context);
 
-/* As hash_get and hash_scan, with the expiry. */
-bool hash_find(const struct object *object, struct bytes name, struct hash_field *out);
+/* As hash_scan, with the expiry. */
 uint64_t hash_scan_fields(const struct object *object, uint64_t cursor, size_t budget,
                           hash_field_visitor *visit, void *context);
 /* As object_next_field_expiry_ms. */

@@ -2,38 +2,60 @@
 
 #include "node/store/types/hash/field_times.h"
 
+static_assert(SMALL_MEMBER_SIZE_MAX <= ELEMENT_SHORT_MAX, "no name or value is a long text");
+
 bool small_hash_find(const struct packed *run, struct bytes name, struct small_field *out)
 {
+    const struct element wanted = element_wanted(name);
     const uint32_t count = run->count / 2;
     const char *at = run->data;
     for (uint32_t index = 0; index < count; index++) {
-        struct bytes here, value;
-        const char *next = packed_read(packed_read(at, &here), &value);
-        if (here.size == name.size && object_bytes_same(here.data, name.data, name.size)) {
-            *out = (struct small_field){(uint32_t)(at - run->data), (uint32_t)(next - run->data),
-                                        index, value};
+        const char *value = element_skip_short(at);
+        const char *next = element_skip_short(value);
+        if (element_matches_short(at, &wanted)) {
+            *out = (struct small_field){.at = (uint32_t)(at - run->data),
+                                        .value_at = (uint32_t)(value - run->data),
+                                        .end = (uint32_t)(next - run->data),
+                                        .index = index};
             return true;
         }
         at = next;
     }
     const uint32_t end = (uint32_t)(at - run->data);
-    *out = (struct small_field){.at = end, .end = end, .index = count};
+    *out = (struct small_field){.at = end, .value_at = end, .end = end, .index = count};
     return false;
 }
 
-static char *write_field(char *at, const struct hash_field *field)
+/* A field as it will be stored. */
+struct pair {
+    struct element name, value;
+};
+
+static struct pair pair_of(const struct hash_field *field, bool is_dense)
 {
-    return packed_write(packed_write(at, field->name), field->value);
+    return (struct pair){element_of(field->name, is_dense), element_of(field->value, is_dense)};
+}
+
+static size_t pair_size(const struct pair *pair)
+{
+    return element_size(&pair->name) + element_size(&pair->value);
+}
+
+static char *write_pair(char *at, const struct pair *pair)
+{
+    return element_write(element_write(at, &pair->name), &pair->value);
 }
 
 int small_hash_create(struct keyspace *keys, struct bytes key, uint64_t hash, uint64_t expire_at_ms,
                       const struct hash_field *fields, uint32_t count)
 {
+    const bool is_dense = keyspace_is_dense(keys); /* once: another thread may set it */
     struct field_times times;
     size_t size = 0;
     times.count = count;
     for (uint32_t i = 0; i < count; i++) {
-        size += member_size(fields[i].name, fields[i].value);
+        const struct pair pair = pair_of(&fields[i], is_dense);
+        size += pair_size(&pair);
         times.expire_at_ms[i] = fields[i].expire_at_ms;
     }
     struct packed run = {.capacity = (uint32_t)(size + field_times_size(&times))};
@@ -44,7 +66,8 @@ int small_hash_create(struct keyspace *keys, struct bytes key, uint64_t hash, ui
     }
     char *at = run.data;
     for (uint32_t i = 0; i < count; i++) {
-        at = write_field(at, &fields[i]);
+        const struct pair pair = pair_of(&fields[i], is_dense);
+        at = write_pair(at, &pair);
     }
     if (run.capacity > size) {
         field_times_write(&times, &run, (uint32_t)size);
@@ -67,12 +90,11 @@ static void finish(struct keyspace *keys, struct place place, struct packed *run
 /* Replaces a range of the run by a field, or by nothing (NULL), and the times by `times`. They are
  * NULL if no field expires, before or after. */
 static int splice(struct keyspace *keys, struct place place, const struct small_field *where,
-                  const struct hash_field *field, const struct field_times *times)
+                  const struct pair *field, const struct field_times *times)
 {
     struct packed run = small_run(place_object(place));
     const uint32_t behind = field_times_offset(&run) - where->end;
-    const uint32_t end =
-        where->at + (field == NULL ? 0 : (uint32_t)member_size(field->name, field->value));
+    const uint32_t end = where->at + (field == NULL ? 0 : (uint32_t)pair_size(field));
     const size_t size = end + behind + (times == NULL ? 0 : field_times_size(times));
     if (size > run.capacity) {
         int result = small_grow(keys, place, size - run.capacity, &run);
@@ -84,7 +106,7 @@ static int splice(struct keyspace *keys, struct place place, const struct small_
         memmove(run.data + end, run.data + where->end, behind);
     }
     if (field != NULL) {
-        write_field(run.data + where->at, field);
+        write_pair(run.data + where->at, field);
     }
     if (times != NULL) {
         field_times_write(times, &run, end + behind);
@@ -103,13 +125,16 @@ int small_hash_put(struct keyspace *keys, struct place place, const struct small
     const bool keeps = field->expire_at_ms == FIELD_EXPIRY_KEEP;
     const bool sets_no_time = keeps || field->expire_at_ms == 0;
     const bool added = where->at == where->end;
-    if (!added && field->value.size == where->value.size &&
+    const bool is_dense = keyspace_is_dense(keys);
+    const struct element value = element_of(field->value, is_dense);
+    if (element_size(&value) == where->end - where->value_at &&
         (field_times_exist(&run) ? keeps : sets_no_time)) {
-        packed_write(run.data + where->end - packed_entry_size(field->value.size), field->value);
+        element_write(run.data + where->value_at, &value);
         return 0;
     }
+    const struct pair pair = {element_of(field->name, is_dense), value};
     if (!field_times_exist(&run) && sets_no_time) {
-        return splice(keys, place, where, field, NULL);
+        return splice(keys, place, where, &pair, NULL);
     }
     struct field_times times;
     field_times_read(&run, &times);
@@ -119,7 +144,7 @@ int small_hash_put(struct keyspace *keys, struct place place, const struct small
     if (!keeps) {
         times.expire_at_ms[where->index] = field->expire_at_ms;
     }
-    return splice(keys, place, where, field, &times);
+    return splice(keys, place, where, &pair, &times);
 }
 
 int small_hash_set_expiry(struct keyspace *keys, struct place place, struct bytes name,
@@ -160,12 +185,15 @@ static size_t visit_expired(const struct packed *run, const struct field_times *
                             uint64_t now_ms, expired_fields_visitor *visit, void *context)
 {
     struct bytes names[SMALL_HASH_FIELDS_MAX];
+    struct number_scratch scratch[SMALL_HASH_FIELDS_MAX]; /* one for each of `names` */
     size_t count = 0;
     const char *at = run->data;
     for (uint32_t i = 0; i < times->count; i++) {
-        struct bytes value;
-        at = packed_read(packed_read(at, &names[count]), &value);
-        count += object_expired_at(times->expire_at_ms[i], now_ms);
+        if (object_expired_at(times->expire_at_ms[i], now_ms)) {
+            element_read(at, &scratch[count], &names[count]);
+            count++;
+        }
+        at = element_skip_short(element_skip_short(at));
     }
     if (count > 0) {
         assert(count <= FIELDS_EXPIRED_MAX);
@@ -184,8 +212,7 @@ size_t small_hash_expire(struct keyspace *keys, struct place place, uint64_t now
     const char *from = run.data;
     uint32_t end = 0, kept = 0;
     for (uint32_t i = 0; i < times.count; i++) {
-        struct bytes name, value;
-        const uint32_t size = (uint32_t)(packed_read(packed_read(from, &name), &value) - from);
+        const uint32_t size = (uint32_t)(element_skip_short(element_skip_short(from)) - from);
         if (!object_expired_at(times.expire_at_ms[i], now_ms)) {
             memmove(run.data + end, from, size);
             end += size;

@@ -1,19 +1,19 @@
 /*
- * The small form of a hash: names and values alternate in a run, and their expiry times follow (see
- * field_times.h). Only for hash.c and hash_type.c. Functions that return a result give 0 or
- * TORC_ENOMEM, and then nothing has changed.
+ * The small form of a hash: names and values alternate in a run (see element.h), and their expiry
+ * times follow (see field_times.h). Only for hash.c and hash_type.c. Functions that return a result
+ * give 0 or TORC_ENOMEM, and then nothing has changed.
  */
 #ifndef TORC_NODE_STORE_TYPES_HASH_HASH_SMALL_H
 #define TORC_NODE_STORE_TYPES_HASH_HASH_SMALL_H
 
+#include "node/store/types/element.h"
 #include "node/store/types/hash/hash.h"
 #include "node/store/types/small.h"
 
 /* Where a field is in the run. For an absent field: the empty range behind the last one. */
 struct small_field {
-    uint32_t at, end; /* offsets */
-    uint32_t index;   /* among the fields */
-    struct bytes value;
+    uint32_t at, value_at, end; /* offsets */
+    uint32_t index;             /* among the fields */
 };
 
 static inline bool small_hash_fits(struct bytes name, struct bytes value)

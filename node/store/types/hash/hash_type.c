@@ -198,8 +198,9 @@ void journal_hash_field(struct keyspace *keys, struct bytes key, uint64_t hash, 
 {
     const struct object *object = journal_edit(keys, key, hash);
     if (object != NULL && object_type(object) == OBJECT_HASH) {
+        struct number_scratch scratch;
         struct hash_field old = {0};
-        enum undo_step step = hash_find(object, field, &old) ? UNDO_SET : UNDO_REMOVE;
+        enum undo_step step = hash_find(object, field, &scratch, &old) ? UNDO_SET : UNDO_REMOVE;
         journal_add_note(keys, OBJECT_HASH, step, key, hash, field, old.value)->number =
             old.expire_at_ms;
     }
@@ -220,8 +221,9 @@ static void hash_undo(struct keyspace *keys, struct note *note)
 
 static bool field_is_live(const struct object *object, struct bytes name, uint64_t now_ms)
 {
-    struct hash_field field;
-    return hash_find(object, name, &field) && !object_expired_at(field.expire_at_ms, now_ms);
+    uint64_t expire_at_ms;
+    return hash_find_expiry(object, name, &expire_at_ms) &&
+           !object_expired_at(expire_at_ms, now_ms);
 }
 
 struct live_scan {
@@ -260,11 +262,24 @@ static const char *encoding_name(const struct object *object)
                                           : "listpack";
 }
 
+static size_t saved_by_numbers(const struct object *object)
+{
+    if (object_is_compressed(object)) {
+        return elements_saved_max(2 * SMALL_HASH_FIELDS_MAX, object_read_memory(object));
+    }
+    if (object_is_outside(object)) {
+        return 0;
+    }
+    const struct packed run = small_run(object);
+    return elements_saved_max(run.count, run.capacity);
+}
+
 const struct value_type hash_value_type = {
     .name = "hash",
     .encoding_name = encoding_name,
     .count = hash_count,
     .scan = hash_scan,
+    .saved_by_numbers = saved_by_numbers,
     .container = &members_container,
     .field_expiry = &field_expiry,
     .format = {hash_dump, hash_restore, hash_piece, add_to_hash},

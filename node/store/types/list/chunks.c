@@ -6,7 +6,13 @@
 #include <assert.h>
 
 #define INDEX_CAPACITY_MIN 8u
-#define WASTE_MAX (CHUNK_SIZE / 8) /* free bytes that a run may keep that nothing is added to */
+#define SEALED_WASTE_SHARE 8 /* of a block that nothing is added to: so much may stay free */
+#define CLASS_STEP_MAX (CHUNK_SIZE / 8) /* between two size classes of the allocator */
+
+static struct chunk *chunk_at(const struct chunks *chunks, size_t chunk)
+{
+    return &chunks->index[chunks->first + chunk];
+}
 
 static void *take(struct chunks *chunks, size_t size)
 {
@@ -21,11 +27,11 @@ static void give(struct chunks *chunks, void *block)
     store_release(block);
 }
 
-struct chunks *chunks_create(void)
+struct chunks *chunks_create(bool is_fitted)
 {
     struct chunks *chunks = store_allocate(sizeof(*chunks));
     if (chunks != NULL) {
-        *chunks = (struct chunks){.memory = store_allocated_size(chunks)};
+        *chunks = (struct chunks){.memory = store_allocated_size(chunks), .is_fitted = is_fitted};
     }
     return chunks;
 }
@@ -57,13 +63,13 @@ bool chunks_free_some(struct chunks *chunks, struct freeing *freeing)
 /* Moves the index to a block of another capacity, its free places at both ends alike. */
 static int index_move(struct chunks *chunks, size_t capacity)
 {
-    struct packed *index = take(chunks, capacity * sizeof(*index));
+    struct chunk *index = take(chunks, capacity * sizeof(*index));
     if (index == NULL) {
         return TORC_ENOMEM;
     }
     size_t first = (capacity - chunks->length) / 2;
     if (chunks->length > 0) {
-        memcpy(index + first, chunks_at(chunks, 0), chunks->length * sizeof(*index));
+        memcpy(index + first, chunk_at(chunks, 0), chunks->length * sizeof(*index));
     }
     give(chunks, chunks->index);
     chunks->index = index;
@@ -83,7 +89,7 @@ static int index_reserve(struct chunks *chunks, size_t more)
     }
     size_t free = chunks->capacity - chunks->length;
     if (chunks->length <= chunks->capacity / 2 && free >= 2 * more) {
-        memmove(chunks->index + free / 2, chunks_at(chunks, 0),
+        memmove(chunks->index + free / 2, chunk_at(chunks, 0),
                 chunks->length * sizeof(*chunks->index));
         chunks->first = free / 2;
         return 0;
@@ -93,19 +99,19 @@ static int index_reserve(struct chunks *chunks, size_t more)
 }
 
 /* Makes a place at `chunk`; index_reserve has been asked for it. */
-static struct packed *index_open(struct chunks *chunks, size_t chunk)
+static struct chunk *index_open(struct chunks *chunks, size_t chunk)
 {
     size_t behind = chunks->length - chunk;
     if (chunk < behind) {
-        struct packed *from = chunks_at(chunks, 0);
+        struct chunk *from = chunk_at(chunks, 0);
         memmove(from - 1, from, chunk * sizeof(*from));
         chunks->first--;
     } else {
-        struct packed *from = chunks_at(chunks, chunk);
+        struct chunk *from = chunk_at(chunks, chunk);
         memmove(from + 1, from, behind * sizeof(*from));
     }
     chunks->length++;
-    return chunks_at(chunks, chunk);
+    return chunk_at(chunks, chunk);
 }
 
 /* Takes out `count` places, whose blocks are gone. */
@@ -113,11 +119,11 @@ static void index_close(struct chunks *chunks, size_t chunk, size_t count)
 {
     size_t behind = chunks->length - chunk - count;
     if (chunk < behind) {
-        struct packed *from = chunks_at(chunks, 0);
+        struct chunk *from = chunk_at(chunks, 0);
         memmove(from + count, from, chunk * sizeof(*from));
         chunks->first += count;
     } else {
-        struct packed *to = chunks_at(chunks, chunk);
+        struct chunk *to = chunk_at(chunks, chunk);
         memmove(to, to + count, behind * sizeof(*to));
     }
     chunks->length -= count;
@@ -129,33 +135,69 @@ static void index_close(struct chunks *chunks, size_t chunk, size_t count)
 
 /* ---- one run ---- */
 
-/* Gives the run a block of another capacity that holds it. 0 or TORC_ENOMEM. */
-static int run_fit(struct chunks *chunks, struct packed *run, uint32_t capacity)
+/* The free bytes that a block gets when it must grow. */
+static size_t growth_step(const struct chunks *chunks)
+{
+    const size_t size = chunks->size > CHUNK_SIZE ? chunks->size : CHUNK_SIZE;
+    return chunks->is_fitted ? size / PACKED_GROWTH_SHARE : CHUNK_SIZE;
+}
+
+/* The size of block to ask for, if a run of `used` bytes must grow by `more`. */
+static size_t grown_size(const struct chunks *chunks, size_t used, size_t more)
+{
+    const size_t stepped = used + growth_step(chunks);
+    const size_t least = stepped < CHUNK_SIZE ? stepped : CHUNK_SIZE;
+    return used + more > least ? used + more : least;
+}
+
+/* Makes a block, for which `size` bytes were asked, the run's. A run of several values uses the
+ * rest of the size class too. */
+static void run_set_block(struct chunks *chunks, struct packed *run, char *data, size_t size)
+{
+    const size_t allocated = store_allocated_size(data);
+    const size_t usable = allocated < CHUNK_SIZE ? allocated : CHUNK_SIZE;
+    run->data = data;
+    run->capacity = (uint32_t)(size > usable ? size : usable);
+    chunks->largest = run->capacity > chunks->largest ? run->capacity : chunks->largest;
+}
+
+/* Gives the run a block of another size that holds it. 0 or TORC_ENOMEM. */
+static int run_fit(struct chunks *chunks, struct packed *run, size_t size)
 {
     uint32_t used = packed_used(run);
-    assert(capacity >= used);
+    assert(size >= used);
     memmove(run->data, run->data + run->start, used);
     run->start = 0;
     run->end = used;
     size_t before = store_allocated_size(run->data);
-    char *data = store_reallocate(run->data, capacity);
+    char *data = store_reallocate(run->data, size);
     if (data == NULL) {
         return TORC_ENOMEM;
     }
     chunks->memory += store_allocated_size(data) - before;
-    chunks->largest = capacity > chunks->largest ? capacity : chunks->largest;
-    run->data = data;
-    run->capacity = capacity;
+    run_set_block(chunks, run, data, size);
     return 0;
 }
 
-/* Nothing will be added to the run for a while: gives back what it does not need. */
-static void run_seal(struct chunks *chunks, struct packed *run)
+/* Gives back what the run does not need, if that is more than `room_max`. */
+static void run_trim(struct chunks *chunks, struct packed *run, size_t room_max)
 {
-    if (packed_room(run) > WASTE_MAX) {
+    if (packed_room(run) > room_max) {
         /* Without memory it stays as large as it is. */
         (void)run_fit(chunks, run, packed_used(run));
     }
+}
+
+/* Nothing will be added to the run for a while. */
+static void run_seal(struct chunks *chunks, struct packed *run)
+{
+    run_trim(chunks, run, run->capacity / SEALED_WASTE_SHARE);
+}
+
+/* The run has become shorter, and may grow again. It keeps what a step of growth would give it. */
+static void run_note_shorter(struct chunks *chunks, struct packed *run)
+{
+    run_trim(chunks, run, growth_step(chunks) + CLASS_STEP_MAX);
 }
 
 /* True if `size` more bytes belong into the run and there is room for them. */
@@ -168,31 +210,49 @@ static bool run_has_room(const struct packed *run, size_t size)
 static bool run_make_room(struct chunks *chunks, struct packed *run, size_t size)
 {
     return run_has_room(run, size) ||
-           (packed_used(run) + size <= CHUNK_SIZE && run_fit(chunks, run, CHUNK_SIZE) == 0);
+           (packed_used(run) + size <= CHUNK_SIZE &&
+            run_fit(chunks, run, grown_size(chunks, packed_used(run), size)) == 0);
 }
 
-/* A new, empty run at `chunk`; NULL without memory. index_reserve has been asked for it. */
-static struct packed *run_add(struct chunks *chunks, size_t chunk, size_t size)
+/* A new, empty chunk at `index` with room for `size` bytes; NULL without memory. index_reserve has
+ * been asked for it. */
+static struct chunk *chunk_add(struct chunks *chunks, size_t index, size_t size)
 {
-    uint32_t capacity = size > CHUNK_SIZE ? (uint32_t)size : CHUNK_SIZE;
-    char *data = take(chunks, capacity);
-    chunks->largest = capacity > chunks->largest ? capacity : chunks->largest;
+    size = grown_size(chunks, 0, size);
+    char *data = take(chunks, size);
     if (data == NULL) {
         return NULL;
     }
-    struct packed *run = index_open(chunks, chunk);
+    struct chunk *chunk = index_open(chunks, index);
+    *chunk = (struct chunk){0};
+    run_set_block(chunks, &chunk->run, data, size);
     /* At the head more will come before what is put there first, elsewhere behind it. */
-    uint32_t start = chunk == 0 && chunks->length > 1 ? capacity : 0;
-    *run = (struct packed){.data = data, .capacity = capacity, .start = start, .end = start};
-    return run;
+    chunk->run.start = chunk->run.end = index == 0 && chunks->length > 1 ? chunk->run.capacity : 0;
+    return chunk;
 }
 
-/* Puts values of another run behind those of this one, which has the room. */
-static void run_append(struct packed *run, const struct packed *from)
+/* The chunk has the room. */
+static void chunk_insert(struct chunk *chunk, uint32_t offset, const struct element *value)
 {
-    uint32_t size = packed_used(from);
-    memcpy(packed_open(run, run->end, size), from->data + from->start, size);
-    run->count += from->count;
+    elements_insert(&chunk->run, offset, value);
+    chunk->text_size += (uint32_t)packed_entry_size(value->text.size);
+}
+
+/* Puts the values of another chunk behind those of this one, which has the room. */
+static void chunk_append(struct chunk *chunk, const struct chunk *from)
+{
+    struct packed *run = &chunk->run;
+    uint32_t size = packed_used(&from->run);
+    memcpy(packed_open(run, run->end, size), from->run.data + from->run.start, size);
+    run->count += from->run.count;
+    chunk->text_size += from->text_size;
+}
+
+/* A chunk that borrows the run's block. */
+static struct chunk chunk_of(struct packed run)
+{
+    const size_t text_size = elements_text_size(run.data + run.start, run.data + run.end);
+    return (struct chunk){run, (uint32_t)text_size};
 }
 
 /* ---- places ---- */
@@ -218,59 +278,62 @@ struct chunk_place chunks_place(const struct chunks *chunks, size_t index)
     return (struct chunk_place){chunk, (uint32_t)(index - before)};
 }
 
-static void note_insert(struct chunks *chunks, struct bytes value)
+static void note_insert(struct chunks *chunks, const struct element *value)
 {
     chunks->count++;
-    chunks->size += packed_entry_size(value.size);
+    chunks->size += element_size(value);
+    chunks->text_size += packed_entry_size(value->text.size);
 }
 
 /* Inserts where a run has room: that of the place, or the one before if the place is its end too.
  * False if none has. */
-static bool insert_in_place(struct chunks *chunks, struct chunk_place place, struct bytes value)
+static bool insert_in_place(struct chunks *chunks, struct chunk_place place,
+                            const struct element *value)
 {
-    size_t size = packed_entry_size(value.size);
-    struct packed *run = chunks_at(chunks, place.chunk);
-    uint32_t offset = packed_seek(run, place.inside);
-    if (place.inside == 0 && place.chunk > 0 && !run_has_room(run, size)) {
-        struct packed *previous = chunks_at(chunks, place.chunk - 1);
-        if (run_make_room(chunks, previous, size)) {
-            packed_insert(previous, previous->end, value);
+    size_t size = element_size(value);
+    struct chunk *chunk = chunk_at(chunks, place.chunk);
+    if (place.inside == 0 && place.chunk > 0 && !run_has_room(&chunk->run, size)) {
+        struct chunk *previous = chunk_at(chunks, place.chunk - 1);
+        if (run_make_room(chunks, &previous->run, size)) {
+            chunk_insert(previous, previous->run.end, value);
             return true;
         }
     }
-    uint32_t from_start = offset - run->start;
-    if (!run_make_room(chunks, run, size)) {
+    if (!run_make_room(chunks, &chunk->run, size)) {
         return false;
     }
-    packed_insert(run, run->start + from_start, value);
+    chunk_insert(chunk, elements_seek(&chunk->run, place.inside), value);
     return true;
 }
 
 /* Makes two runs of one, which both have values. 0 or TORC_ENOMEM. */
 static int split(struct chunks *chunks, struct chunk_place place)
 {
-    struct packed *right = run_add(chunks, place.chunk + 1, CHUNK_SIZE);
+    struct packed rest = *chunks_at(chunks, place.chunk);
+    rest.start = elements_seek(&rest, place.inside);
+    rest.count -= place.inside;
+    struct chunk *right = chunk_add(chunks, place.chunk + 1, packed_used(&rest));
     if (right == NULL) {
         return TORC_ENOMEM;
     }
-    struct packed *left = chunks_at(chunks, place.chunk);
-    uint32_t offset = packed_seek(left, place.inside);
-    struct packed moved = {
-        .data = left->data, .start = offset, .end = left->end, .count = left->count - place.inside};
-    run_append(right, &moved);
-    left->end = offset;
-    left->count = place.inside;
+    const struct chunk moved = chunk_of(rest);
+    chunk_append(right, &moved);
+    struct chunk *left = chunk_at(chunks, place.chunk);
+    left->run.end = rest.start;
+    left->run.count = place.inside;
+    left->text_size -= moved.text_size;
+    run_note_shorter(chunks, &left->run);
     return 0;
 }
 
 /* Inserts into a run of its own. 0 or TORC_ENOMEM. */
-static int insert_alone(struct chunks *chunks, size_t chunk, struct bytes value)
+static int insert_alone(struct chunks *chunks, size_t chunk, const struct element *value)
 {
-    struct packed *run = run_add(chunks, chunk, packed_entry_size(value.size));
-    if (run == NULL) {
+    struct chunk *added = chunk_add(chunks, chunk, element_size(value));
+    if (added == NULL) {
         return TORC_ENOMEM;
     }
-    packed_insert(run, run->start, value);
+    chunk_insert(added, added->run.start, value);
     if (chunk > 0) {
         run_seal(chunks, chunks_at(chunks, chunk - 1));
     }
@@ -280,7 +343,7 @@ static int insert_alone(struct chunks *chunks, size_t chunk, struct bytes value)
     return 0;
 }
 
-static int insert_at(struct chunks *chunks, struct chunk_place place, struct bytes value)
+static int insert_at(struct chunks *chunks, struct chunk_place place, const struct element *value)
 {
     if (insert_in_place(chunks, place, value)) {
         return 0;
@@ -302,7 +365,7 @@ static int insert_at(struct chunks *chunks, struct chunk_place place, struct byt
     return insert_alone(chunks, alone, value);
 }
 
-int chunks_insert(struct chunks *chunks, size_t index, struct bytes value)
+int chunks_insert(struct chunks *chunks, size_t index, const struct element *value)
 {
     int result = index_reserve(chunks, 2);
     if (result != 0) {
@@ -320,19 +383,21 @@ int chunks_append_run(struct chunks *chunks, const struct packed *run)
 {
     assert(packed_used(run) <= CHUNK_SIZE);
     int result = index_reserve(chunks, 1);
-    struct packed *added = result != 0 ? NULL : run_add(chunks, chunks->length, CHUNK_SIZE);
+    struct chunk *added = result != 0 ? NULL : chunk_add(chunks, chunks->length, packed_used(run));
     if (added == NULL) {
         return TORC_ENOMEM;
     }
-    run_append(added, run);
+    const struct chunk from = chunk_of(*run);
+    chunk_append(added, &from);
     chunks->count += run->count;
     chunks->size += packed_used(run);
+    chunks->text_size += from.text_size;
     return 0;
 }
 
 struct chunks *chunks_clone(const struct chunks *chunks)
 {
-    struct chunks *clone = chunks_create();
+    struct chunks *clone = chunks_create(chunks->is_fitted);
     if (clone == NULL || index_move(clone, chunks->length + 2) != 0) {
         goto err_clone;
     }
@@ -346,11 +411,13 @@ struct chunks *chunks_clone(const struct chunks *chunks)
             goto err_clone;
         }
         memcpy(data, from->data + from->start, size);
-        *chunks_at(clone, clone->length) =
-            (struct packed){.data = data, .capacity = size, .end = size, .count = from->count};
+        *chunk_at(clone, clone->length) = (struct chunk){
+            .run = {.data = data, .capacity = size, .end = size, .count = from->count},
+            .text_size = chunk_at(chunks, clone->length)->text_size};
     }
     clone->count = chunks->count;
     clone->size = chunks->size;
+    clone->text_size = chunks->text_size;
     return clone;
 
 err_clone:
@@ -360,20 +427,27 @@ err_clone:
 
 /* ---- removing ---- */
 
+/* Removes `count` values of a chunk, which are all that lie between the two offsets. */
+static void remove_between(struct chunks *chunks, struct chunk *chunk, uint32_t from, uint32_t to,
+                           uint32_t count)
+{
+    const size_t text_size = elements_text_size(chunk->run.data + from, chunk->run.data + to);
+    packed_remove(&chunk->run, from, to, count);
+    chunk->text_size -= (uint32_t)text_size;
+    chunks->count -= count;
+    chunks->size -= to - from;
+    chunks->text_size -= text_size;
+}
+
 /* Removes values of one run, not all. */
-static void remove_inside(struct chunks *chunks, struct packed *run, uint32_t inside,
+static void remove_inside(struct chunks *chunks, struct chunk *chunk, uint32_t inside,
                           uint32_t count)
 {
-    uint32_t from = packed_seek(run, inside);
-    uint32_t to = run->end;
-    if (inside + count < run->count) {
-        struct packed rest = *run;
-        rest.start = from;
-        rest.count -= inside;
-        to = packed_seek(&rest, count);
-    }
-    packed_remove(run, from, to, count);
-    chunks->size -= to - from;
+    struct packed rest = chunk->run;
+    rest.start = elements_seek(&rest, inside);
+    rest.count -= inside;
+    remove_between(chunks, chunk, rest.start, elements_seek(&rest, count), count);
+    run_note_shorter(chunks, &chunk->run);
 }
 
 void chunks_remove(struct chunks *chunks, size_t index, size_t count)
@@ -385,16 +459,17 @@ void chunks_remove(struct chunks *chunks, size_t index, size_t count)
     struct chunk_place place = chunks_place(chunks, index);
     size_t gone = 0;
     size_t gone_from = place.inside == 0 ? place.chunk : place.chunk + 1;
-    chunks->count -= count;
     for (size_t chunk = place.chunk; count > 0; chunk++, place.inside = 0) {
         struct packed *run = chunks_at(chunks, chunk);
         uint32_t here = run->count - place.inside;
         here = count < here ? (uint32_t)count : here;
         count -= here;
         if (here < run->count) {
-            remove_inside(chunks, run, place.inside, here);
+            remove_inside(chunks, chunk_at(chunks, chunk), place.inside, here);
         } else {
+            chunks->count -= here;
             chunks->size -= packed_used(run);
+            chunks->text_size -= chunk_at(chunks, chunk)->text_size;
             give(chunks, run->data);
             gone++;
         }
@@ -408,54 +483,57 @@ void chunks_remove(struct chunks *chunks, size_t index, size_t count)
 static void join_runs(struct chunks *chunks)
 {
     size_t kept = 0;
-    for (size_t chunk = 0; chunk < chunks->length; chunk++) {
-        struct packed *run = chunks_at(chunks, chunk);
-        struct packed *last = kept == 0 ? NULL : chunks_at(chunks, kept - 1);
-        bool joins = last != NULL && packed_used(last) + packed_used(run) <= CHUNK_SIZE &&
-                     run_make_room(chunks, last, packed_used(run));
-        if (joins && run->count > 0) {
-            run_append(last, run);
+    for (size_t index = 0; index < chunks->length; index++) {
+        struct chunk *chunk = chunk_at(chunks, index);
+        struct chunk *last = kept == 0 ? NULL : chunk_at(chunks, kept - 1);
+        const bool is_empty = chunk->run.count == 0;
+        const bool joins = !is_empty && last != NULL &&
+                           run_make_room(chunks, &last->run, packed_used(&chunk->run));
+        if (joins) {
+            chunk_append(last, chunk);
         }
-        if (joins || run->count == 0) {
-            give(chunks, run->data);
+        if (joins || is_empty) {
+            give(chunks, chunk->run.data);
         } else {
-            *chunks_at(chunks, kept++) = *run;
+            run_note_shorter(chunks, &chunk->run);
+            *chunk_at(chunks, kept++) = *chunk;
         }
     }
     index_close(chunks, kept, chunks->length - kept);
 }
 
-size_t chunks_remove_equal(struct chunks *chunks, struct bytes value, bool last_ones, size_t limit)
+size_t chunks_remove_equal(struct chunks *chunks, const struct element *wanted, bool last_ones,
+                           size_t limit)
 {
+    const size_t text_size = packed_entry_size(wanted->text.size);
     size_t removed = 0;
     for (size_t i = 0; i < chunks->length && removed < limit; i++) {
-        struct packed *run = chunks_at(chunks, last_ones ? chunks->length - 1 - i : i);
-        uint32_t skip = 0;
-        if (last_ones) {
-            uint32_t found = packed_count_equal(run, value);
-            skip = found > limit - removed ? found - (uint32_t)(limit - removed) : 0;
-        }
-        removed += packed_remove_equal(run, value, skip, limit - removed);
+        struct chunk *chunk = chunk_at(chunks, last_ones ? chunks->length - 1 - i : i);
+        const uint32_t before = packed_used(&chunk->run);
+        const uint32_t count =
+            elements_remove_equal(&chunk->run, wanted, last_ones, limit - removed);
+        /* Equal values have one text size, but each may be stored in either form. */
+        chunks->size -= before - packed_used(&chunk->run);
+        chunk->text_size -= (uint32_t)(count * text_size);
+        removed += count;
     }
     if (removed > 0) {
         chunks->count -= removed;
-        chunks->size -= removed * packed_entry_size(value.size);
+        chunks->text_size -= removed * text_size;
         join_runs(chunks);
     }
     return removed;
 }
 
-int chunks_replace(struct chunks *chunks, size_t index, struct bytes value)
+int chunks_replace(struct chunks *chunks, size_t index, const struct element *value)
 {
     assert(index < chunks->count);
     struct chunk_place place = chunks_place(chunks, index);
-    struct packed *run = chunks_at(chunks, place.chunk);
-    uint32_t from = packed_seek(run, place.inside);
-    struct bytes old;
-    uint32_t to = (uint32_t)(packed_read(run->data + from, &old) - run->data);
-    uint32_t old_size = to - from;
-    size_t size = packed_entry_size(value.size);
-    size_t used = packed_used(run) - old_size + size;
+    struct chunk *chunk = chunk_at(chunks, place.chunk);
+    struct packed *run = &chunk->run;
+    uint32_t from = elements_seek(run, place.inside);
+    uint32_t to = (uint32_t)(element_skip(run->data + from) - run->data);
+    size_t used = packed_used(run) - (to - from) + element_size(value);
     if (used > run->capacity || (run->count > 1 && used > CHUNK_SIZE)) {
         int result = chunks_insert(chunks, index, value);
         if (result == 0) {
@@ -463,12 +541,14 @@ int chunks_replace(struct chunks *chunks, size_t index, struct bytes value)
         }
         return result;
     }
-    packed_remove(run, from, to, 1);
-    packed_insert(run, packed_seek(run, place.inside), value);
-    chunks->size = chunks->size - old_size + size;
+    remove_between(chunks, chunk, from, to, 1);
+    chunk_insert(chunk, elements_seek(run, place.inside), value);
+    note_insert(chunks, value);
     if (run->capacity > CHUNK_SIZE && packed_room(run) > 0) {
         /* Without memory it stays as large as it is. */
-        (void)run_fit(chunks, run, used < CHUNK_SIZE ? CHUNK_SIZE : (uint32_t)used);
+        (void)run_fit(chunks, run, grown_size(chunks, 0, used));
+    } else {
+        run_note_shorter(chunks, run);
     }
     return 0;
 }

@@ -10,42 +10,59 @@
 
 static_assert(LIST_SMALL_SIZE_MAX / 2 <= UINT16_MAX, "the count of the shortest values");
 static_assert(CONTAINER_SIZE_MAX / 2 <= UINT32_MAX, "the count in a dump");
+static_assert(3 * LIST_SMALL_SIZE_MAX <= CONTAINER_SIZE_MAX / 2, "the text size of a small list");
 
 /* Values to put into a list: one after the other, or each before the one before it. */
 struct insertion {
     size_t index;
     const struct bytes *values;
     size_t count;
-    size_t size; /* bytes they will take */
+    size_t text_size; /* see element.h */
     bool reverse;
+    bool is_dense; /* see store_set_dense */
 };
 
-static struct insertion insertion_of(size_t index, const struct bytes *values, size_t count,
-                                     bool reverse)
+static struct insertion insertion_of(const struct keyspace *keys, size_t index,
+                                     const struct bytes *values, size_t count, bool reverse)
 {
-    struct insertion what = {.index = index, .values = values, .count = count, .reverse = reverse};
+    struct insertion what = {.index = index,
+                             .values = values,
+                             .count = count,
+                             .reverse = reverse,
+                             .is_dense = keyspace_is_dense(keys)};
     for (size_t i = 0; i < count; i++) {
-        what.size += packed_entry_size(values[i].size);
+        what.text_size += packed_entry_size(values[i].size);
     }
     return what;
 }
 
-static void write_values(char *at, const struct insertion *what)
-{
-    for (size_t i = 0; i < what->count; i++) {
-        at = packed_write(at, what->values[what->reverse ? what->count - 1 - i : i]);
-    }
-}
-
 /* ---- the small form ---- */
 
-static int small_insert(struct keyspace *keys, struct place place, const struct insertion *what)
+/* Writes the values in the order that they will have in the list. False if they take more than
+ * `room` bytes. */
+static bool write_values(const struct insertion *what, char *out, size_t room, size_t *size)
+{
+    *size = 0;
+    for (size_t i = 0; i < what->count; i++) {
+        const struct element value =
+            element_of(what->values[what->reverse ? what->count - 1 - i : i], what->is_dense);
+        if (element_size(&value) > room - *size) {
+            return false;
+        }
+        *size = (size_t)(element_write(out + *size, &value) - out);
+    }
+    return true;
+}
+
+/* `written` is what write_values has made of the values. */
+static int small_insert(struct keyspace *keys, struct place place, const struct insertion *what,
+                        struct bytes written)
 {
     struct packed run;
-    int result = small_grow(keys, place, what->size, &run);
+    int result = small_grow(keys, place, written.size, &run);
     if (result == 0) {
-        uint32_t offset = packed_seek(&run, (uint32_t)what->index);
-        write_values(packed_open(&run, offset, (uint32_t)what->size), what);
+        uint32_t offset = elements_seek(&run, (uint32_t)what->index);
+        memcpy(packed_open(&run, offset, (uint32_t)written.size), written.data, written.size);
         run.count += (uint32_t)what->count;
         small_settle(&run);
     }
@@ -64,7 +81,8 @@ static int large_insert(struct chunks *chunks, const struct insertion *what)
 {
     for (size_t i = 0; i < what->count; i++) {
         size_t index = what->reverse ? what->index : what->index + i;
-        int result = chunks_insert(chunks, index, what->values[i]);
+        const struct element value = element_of(what->values[i], what->is_dense);
+        int result = chunks_insert(chunks, index, &value);
         if (result != 0) {
             chunks_remove(chunks, what->index, i);
             return result;
@@ -74,10 +92,10 @@ static int large_insert(struct chunks *chunks, const struct insertion *what)
 }
 
 /* The large form of a small list; NULL without memory. */
-static struct chunks *enlarge(const struct object *list)
+static struct chunks *enlarge(const struct keyspace *keys, const struct object *list)
 {
     struct packed run = small_run(list);
-    struct chunks *chunks = chunks_create();
+    struct chunks *chunks = chunks_create(keyspace_is_dense(keys));
     if (chunks != NULL && chunks_append_run(chunks, &run) != 0) {
         chunks_destroy(chunks);
         return NULL;
@@ -119,17 +137,25 @@ size_t list_count(const struct object *list)
     return object_is_outside(list) ? large_chunks(list)->count : small_run(list).count;
 }
 
-/* Bytes of the values in runs. */
-static size_t list_size(const struct object *list)
+/* True if the list stays within CONTAINER_SIZE_MAX when its text size grows by `more`. */
+static bool has_room_for(const struct object *list, size_t more)
 {
-    return object_is_outside(list) ? large_chunks(list)->size : small_run(list).capacity;
+    if (object_is_outside(list)) {
+        return more <= CONTAINER_SIZE_MAX - large_chunks(list)->text_size;
+    }
+    /* Only a huge value makes it worthwhile to add up a small list. */
+    if (more <= CONTAINER_SIZE_MAX / 2) {
+        return true;
+    }
+    const struct packed run = small_run(list);
+    return more <= CONTAINER_SIZE_MAX - elements_text_size(run.data, run.data + run.end);
 }
 
 static void enter_run(struct list_cursor *cursor, const struct packed *run, uint32_t inside)
 {
     bool forward = cursor->to == LIST_TAIL;
     /* Walking to the head a value is reached from behind it. */
-    cursor->at = run->data + packed_seek(run, forward ? inside : inside + 1);
+    cursor->at = run->data + elements_seek(run, forward ? inside : inside + 1);
     cursor->limit = run->data + (forward ? run->end : run->start);
 }
 
@@ -165,14 +191,42 @@ static bool next_run(struct list_cursor *cursor)
     return true;
 }
 
-bool list_next(struct list_cursor *cursor, struct bytes *value)
+static bool has_next(struct list_cursor *cursor)
 {
-    if (cursor->at == cursor->limit && !next_run(cursor)) {
+    return cursor->at != cursor->limit || next_run(cursor);
+}
+
+/* Moves the cursor past a value. Returns where that begins. */
+static inline const char *pass_value(struct list_cursor *cursor)
+{
+    const char *from = cursor->at;
+    cursor->at = cursor->to == LIST_TAIL ? element_skip(from) : element_skip_back(from);
+    return cursor->to == LIST_TAIL ? from : cursor->at;
+}
+
+bool list_next(struct list_cursor *cursor, struct number_scratch *scratch, struct bytes *value)
+{
+    if (!has_next(cursor)) {
         return false;
     }
-    cursor->at = cursor->to == LIST_TAIL ? packed_read(cursor->at, value)
-                                         : packed_read_back(cursor->at, value);
+    if (cursor->to == LIST_TAIL) {
+        cursor->at = element_read(cursor->at, scratch, value);
+    } else {
+        element_read(pass_value(cursor), scratch, value);
+    }
     return true;
+}
+
+bool list_find(struct list_cursor *cursor, struct bytes wanted, size_t passed_max, size_t *passed)
+{
+    const struct element element = element_wanted(wanted);
+    while (*passed < passed_max && has_next(cursor)) {
+        ++*passed;
+        if (element_matches(pass_value(cursor), &element)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* ---- changing ---- */
@@ -180,16 +234,17 @@ bool list_next(struct list_cursor *cursor, struct bytes *value)
 static int create(struct keyspace *keys, struct bytes key, uint64_t hash,
                   const struct insertion *what)
 {
-    if (what->size <= LIST_SMALL_SIZE_MAX) {
+    char written[LIST_SMALL_SIZE_MAX];
+    size_t size;
+    if (write_values(what, written, sizeof(written), &size)) {
         char *run;
-        int result =
-            small_put(keys, OBJECT_LIST, key, hash, 0, (uint32_t)what->count, what->size, &run);
+        int result = small_put(keys, OBJECT_LIST, key, hash, 0, (uint32_t)what->count, size, &run);
         if (result == 0) {
-            write_values(run, what);
+            memcpy(run, written, size);
         }
         return result;
     }
-    struct chunks *chunks = chunks_create();
+    struct chunks *chunks = chunks_create(what->is_dense);
     if (chunks == NULL) {
         return TORC_ENOMEM;
     }
@@ -207,8 +262,7 @@ static int create(struct keyspace *keys, struct bytes key, uint64_t hash,
 static int insert_values(struct keyspace *keys, struct place place, const struct insertion *what)
 {
     struct object *list = place_object(place);
-    size_t size = list_size(list);
-    if (what->size > CONTAINER_SIZE_MAX - size) {
+    if (!has_room_for(list, what->text_size)) {
         return TORC_ETOOBIG;
     }
     if (object_is_outside(list)) {
@@ -218,10 +272,12 @@ static int insert_values(struct keyspace *keys, struct place place, const struct
         account_chunks(keys, chunks, before);
         return result;
     }
-    if (size + what->size <= LIST_SMALL_SIZE_MAX) {
-        return small_insert(keys, place, what);
+    char written[LIST_SMALL_SIZE_MAX];
+    size_t size;
+    if (write_values(what, written, sizeof(written) - small_run(list).capacity, &size)) {
+        return small_insert(keys, place, what, (struct bytes){written, size});
     }
-    struct chunks *chunks = enlarge(list);
+    struct chunks *chunks = enlarge(keys, list);
     if (chunks == NULL) {
         return TORC_ENOMEM;
     }
@@ -245,8 +301,8 @@ int keyspace_list_push(struct keyspace *keys, struct bytes key, uint64_t hash, e
         return TORC_ETYPE;
     }
     size_t index = list == NULL || end == LIST_HEAD ? 0 : list_count(list);
-    struct insertion what = insertion_of(index, values, count, end == LIST_HEAD);
-    if (what.size > CONTAINER_SIZE_MAX) {
+    struct insertion what = insertion_of(keys, index, values, count, end == LIST_HEAD);
+    if (what.text_size > CONTAINER_SIZE_MAX) {
         return TORC_ETOOBIG;
     }
     keyspace_will_change(keys, key, hash);
@@ -276,7 +332,7 @@ int keyspace_list_insert(struct keyspace *keys, struct bytes key, uint64_t hash,
 {
     struct place place = list_place(keys, key, hash);
     assert(index <= list_count(place_object(place)));
-    struct insertion what = insertion_of(index, &value, 1, false);
+    struct insertion what = insertion_of(keys, index, &value, 1, false);
     keyspace_will_change(keys, key, hash);
     const bool noted =
         keyspace_is_journaled(keys) && journal_list_insert(keys, key, hash, index, 1);
@@ -287,14 +343,13 @@ int keyspace_list_insert(struct keyspace *keys, struct bytes key, uint64_t hash,
     return result;
 }
 
-static int small_replace(struct keyspace *keys, struct place place, size_t index,
-                         struct bytes value)
+/* The old value takes `old_size` bytes. */
+static int small_replace(struct keyspace *keys, struct place place, size_t index, size_t old_size,
+                         const struct element *value)
 {
     struct packed run = small_run(place_object(place));
-    uint32_t from = packed_seek(&run, (uint32_t)index);
-    struct bytes old;
-    size_t old_size = (size_t)(packed_read(run.data + from, &old) - (run.data + from));
-    size_t size = packed_entry_size(value.size);
+    uint32_t from = elements_seek(&run, (uint32_t)index);
+    size_t size = element_size(value);
     if (size > old_size) {
         int result = small_grow(keys, place, size - old_size, &run);
         if (result != 0) {
@@ -302,7 +357,7 @@ static int small_replace(struct keyspace *keys, struct place place, size_t index
         }
     }
     packed_remove(&run, from, from + (uint32_t)old_size, 1);
-    packed_insert(&run, packed_seek(&run, (uint32_t)index), value);
+    elements_insert(&run, elements_seek(&run, (uint32_t)index), value);
     if (size < old_size) {
         small_shrink(keys, place, &run);
     } else {
@@ -313,9 +368,9 @@ static int small_replace(struct keyspace *keys, struct place place, size_t index
 
 /* A small list that one long value makes large. */
 static int replace_enlarged(struct keyspace *keys, struct place place, size_t index,
-                            struct bytes value)
+                            const struct element *value)
 {
-    struct chunks *chunks = enlarge(place_object(place));
+    struct chunks *chunks = enlarge(keys, place_object(place));
     if (chunks == NULL) {
         return TORC_ENOMEM;
     }
@@ -330,7 +385,7 @@ static int replace_enlarged(struct keyspace *keys, struct place place, size_t in
 }
 
 static int replace_in_chunks(struct keyspace *keys, struct place place, size_t index,
-                             struct bytes value)
+                             const struct element *value)
 {
     struct chunks *chunks = large_chunks(place_object(place));
     size_t before = chunks->memory;
@@ -351,20 +406,23 @@ int keyspace_list_replace(struct keyspace *keys, struct bytes key, uint64_t hash
     }
     struct place place = list_place(keys, key, hash);
     const struct object *list = place_object(place);
+    assert(index < list_count(list));
     struct list_cursor cursor;
-    struct bytes old = {0};
     list_cursor_init(&cursor, list, index, LIST_TAIL);
-    bool found = list_next(&cursor, &old);
-    assert(found);
-    size_t size = list_size(list) - packed_entry_size(old.size) + packed_entry_size(value.size);
-    if (size > CONTAINER_SIZE_MAX) {
+    const char *old = pass_value(&cursor);
+    const size_t old_text_size = elements_text_size(old, cursor.at);
+    const size_t text_size = packed_entry_size(value.size);
+    if (text_size > old_text_size && !has_room_for(list, text_size - old_text_size)) {
         return TORC_ETOOBIG;
     }
+    const struct element element = element_of(value, keyspace_is_dense(keys));
     if (object_is_outside(list)) {
-        return replace_in_chunks(keys, place, index, value);
+        return replace_in_chunks(keys, place, index, &element);
     }
-    return size <= LIST_SMALL_SIZE_MAX ? small_replace(keys, place, index, value)
-                                       : replace_enlarged(keys, place, index, value);
+    const size_t old_size = (size_t)(cursor.at - old);
+    return small_run(list).capacity - old_size + element_size(&element) <= LIST_SMALL_SIZE_MAX
+               ? small_replace(keys, place, index, old_size, &element)
+               : replace_enlarged(keys, place, index, &element);
 }
 
 void keyspace_list_remove(struct keyspace *keys, struct bytes key, uint64_t hash, size_t index,
@@ -388,23 +446,18 @@ void keyspace_list_remove(struct keyspace *keys, struct bytes key, uint64_t hash
         embed_if_few(keys, place);
     } else if (count > 0) {
         struct packed run = small_run(list);
-        uint32_t from = packed_seek(&run, (uint32_t)index);
-        uint32_t to = packed_seek(&run, (uint32_t)(index + count));
+        uint32_t from = elements_seek(&run, (uint32_t)index);
+        uint32_t to = elements_seek(&run, (uint32_t)(index + count));
         packed_remove(&run, from, to, (uint32_t)count);
         small_shrink(keys, place, &run);
     }
 }
 
-static size_t small_remove_equal(struct keyspace *keys, struct place place, struct bytes value,
-                                 enum list_end from, size_t limit)
+static size_t small_remove_equal(struct keyspace *keys, struct place place,
+                                 const struct element *wanted, enum list_end from, size_t limit)
 {
     struct packed run = small_run(place_object(place));
-    uint32_t skip = 0;
-    if (from == LIST_TAIL) {
-        uint32_t found = packed_count_equal(&run, value);
-        skip = found > limit ? found - (uint32_t)limit : 0;
-    }
-    size_t removed = packed_remove_equal(&run, value, skip, limit);
+    size_t removed = elements_remove_equal(&run, wanted, from == LIST_TAIL, limit);
     if (removed > 0) {
         small_shrink(keys, place, &run);
     }
@@ -420,15 +473,16 @@ size_t keyspace_list_remove_equal(struct keyspace *keys, struct bytes key, uint6
     }
     struct place place = list_place(keys, key, hash);
     const struct object *list = place_object(place);
+    const struct element wanted = element_wanted(value);
     size_t removed;
     bool large = object_is_outside(list);
     if (large) {
         struct chunks *chunks = large_chunks(list);
         size_t before = chunks->memory;
-        removed = chunks_remove_equal(chunks, value, from == LIST_TAIL, limit);
+        removed = chunks_remove_equal(chunks, &wanted, from == LIST_TAIL, limit);
         account_chunks(keys, chunks, before);
     } else {
-        removed = small_remove_equal(keys, place, value, from, limit);
+        removed = small_remove_equal(keys, place, &wanted, from, limit);
     }
     if (list_count(place_object(place)) == 0) {
         bool deleted = keyspace_delete(keys, key, hash);

@@ -1,10 +1,10 @@
 /*
  * Lists of values under one key of a keyspace. A list of up to 8 KiB is stored inside its object as
- * one packed run. A larger list keeps its runs outside the object (see chunks.h). A list is never
- * empty: removing the last value deletes the key. Like everything in the store this is pure; the
- * caller holds the slot's lock.
+ * one run (see element.h). A larger list keeps its runs outside the object (see chunks.h). A list
+ * is never empty: removing the last value deletes the key. Like everything in the store this is
+ * pure; the caller holds the slot's lock.
  *
- *      small    object { header | key | count u16 | packed run }       OBJECT ENCODING listpack
+ *      small    object { header | key | count u16 | run }              OBJECT ENCODING listpack
  *      large    object { header | key | pointer } ──► chunks           OBJECT ENCODING quicklist
  *
  * A function that runs out of memory leaves the list as it was. Arguments must not be part of the
@@ -20,7 +20,7 @@ enum list_end { LIST_HEAD, LIST_TAIL };
 /* The object must be a list. */
 size_t list_count(const struct object *list);
 
-/* Walks over the values, towards either end. Borrowed from the list until the list changes. */
+/* Walks over the values, towards either end. Valid until the list changes. */
 struct list_cursor {
     const char *at;              /* where the next value begins; towards the head: where it ends */
     const char *limit;           /* where the present run ends */
@@ -33,8 +33,11 @@ struct list_cursor {
  * returns none. */
 void list_cursor_init(struct list_cursor *cursor, const struct object *list, size_t index,
                       enum list_end to);
-/* False after the last value. */
-bool list_next(struct list_cursor *cursor, struct bytes *value);
+/* False after the last value. *value is borrowed from the list, or from `scratch`. */
+bool list_next(struct list_cursor *cursor, struct number_scratch *scratch, struct bytes *value);
+/* Moves the cursor past the next value that is equal to `wanted`. Adds each value that it passes to
+ * *passed, that one too. False if the list ends first, or if *passed reaches `passed_max`. */
+bool list_find(struct list_cursor *cursor, struct bytes wanted, size_t passed_max, size_t *passed);
 
 /* Adds values at one end, one after the other, so that several values at the head end up in reverse
  * order. Creates the list if need be. *out may be NULL. 0, TORC_ETYPE, TORC_ETOOBIG (over

@@ -39,9 +39,10 @@ static bool write_some(struct rdb_record_writer *writer, const struct object *ob
                        struct buf *out)
 {
     struct list_cursor walk;
+    struct number_scratch scratch;
     struct bytes value;
     list_cursor_init(&walk, object, (size_t)writer->cursor, LIST_TAIL);
-    for (size_t size = 0; size < budget && list_next(&walk, &value); writer->cursor++) {
+    for (size_t size = 0; size < budget && list_next(&walk, &scratch, &value); writer->cursor++) {
         rdb_write_element(writer, value, out);
         size += 1 + value.size;
     }

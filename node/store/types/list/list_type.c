@@ -14,10 +14,11 @@
 static void list_dump(const struct object *list, struct buf *out)
 {
     struct list_cursor cursor;
+    struct number_scratch scratch;
     struct bytes value;
     write_u32(out, (uint32_t)list_count(list));
     list_cursor_init(&cursor, list, 0, LIST_TAIL);
-    while (list_next(&cursor, &value)) {
+    while (list_next(&cursor, &scratch, &value)) {
         dump_write_value(out, value);
     }
 }
@@ -33,30 +34,39 @@ void list_dump_values(const struct bytes *values, size_t count, struct buf *out)
     dump_seal(out, begin);
 }
 
-/* Walks through all values; *size is what they take in runs. 0 or TORC_ECORRUPT. */
-static int measure(struct reader payload, uint32_t count, size_t *size)
+/* Walks through all values. *size is what they take in a run, or at least more than a small list
+ * holds. 0 or TORC_ECORRUPT. */
+static int measure(struct reader payload, uint32_t count, bool is_dense, size_t *size)
 {
+    size_t text_size = 0;
     *size = 0;
     if (count == 0) {
         return TORC_ECORRUPT;
     }
     for (uint32_t i = 0; i < count && !payload.failed; i++) {
-        *size += packed_entry_size(dump_read_value(&payload).size);
+        const struct bytes text = dump_read_value(&payload);
+        text_size += packed_entry_size(text.size);
+        if (*size <= LIST_SMALL_SIZE_MAX) {
+            const struct element value = element_of(text, is_dense);
+            *size += element_size(&value);
+        }
     }
     int result = reader_finish(&payload);
-    return result == 0 && *size > CONTAINER_SIZE_MAX ? TORC_ECORRUPT : result;
+    return result == 0 && text_size > CONTAINER_SIZE_MAX ? TORC_ECORRUPT : result;
 }
 
 static int restore_large(struct keyspace *keys, struct bytes key, uint64_t hash,
                          struct reader *payload, uint32_t count, uint64_t expire_at_ms)
 {
-    struct chunks *chunks = chunks_create();
+    const bool is_dense = keyspace_is_dense(keys);
+    struct chunks *chunks = chunks_create(is_dense);
     if (chunks == NULL) {
         return TORC_ENOMEM;
     }
     int result = 0;
     for (uint32_t i = 0; i < count && result == 0; i++) {
-        result = chunks_insert(chunks, i, dump_read_value(payload));
+        const struct element value = element_of(dump_read_value(payload), is_dense);
+        result = chunks_insert(chunks, i, &value);
     }
     if (result == 0) {
         result = large_put(keys, OBJECT_LIST, key, hash, expire_at_ms, chunks);
@@ -70,9 +80,10 @@ static int restore_large(struct keyspace *keys, struct bytes key, uint64_t hash,
 static int list_restore(struct keyspace *keys, struct bytes key, uint64_t hash,
                         struct reader *payload, uint64_t expire_at_ms)
 {
+    const bool is_dense = keyspace_is_dense(keys); /* once: another thread may set it */
     size_t size;
     uint32_t count = read_u32(payload);
-    int result = measure(*payload, count, &size);
+    int result = measure(*payload, count, is_dense, &size);
     if (result != 0) {
         return result;
     }
@@ -82,7 +93,8 @@ static int list_restore(struct keyspace *keys, struct bytes key, uint64_t hash,
     char *run;
     result = small_put(keys, OBJECT_LIST, key, hash, expire_at_ms, count, size, &run);
     for (uint32_t i = 0; i < count && result == 0; i++) {
-        run = packed_write(run, dump_read_value(payload));
+        const struct element value = element_of(dump_read_value(payload), is_dense);
+        run = element_write(run, &value);
     }
     return result;
 }
@@ -93,10 +105,11 @@ static uint64_t list_piece(const struct object *object, uint64_t cursor, size_t 
                            struct buf *out)
 {
     struct list_cursor walk;
+    struct number_scratch scratch;
     struct bytes value;
     size_t before = buf_size(out);
     list_cursor_init(&walk, object, (size_t)cursor, LIST_TAIL);
-    while (buf_size(out) - before < budget && list_next(&walk, &value)) {
+    while (buf_size(out) - before < budget && list_next(&walk, &scratch, &value)) {
         write_bytes32(out, value);
         cursor++;
     }
@@ -159,10 +172,11 @@ static const struct piece_effects piece_effects = {
 static void list_digest(const struct object *object, struct digest_part *part)
 {
     struct list_cursor cursor;
+    struct number_scratch scratch;
     struct bytes value;
     uint64_t at = part->from;
     list_cursor_init(&cursor, object, (size_t)at, LIST_TAIL);
-    while (digest_part_has(part, at) && list_next(&cursor, &value)) {
+    while (digest_part_has(part, at) && list_next(&cursor, &scratch, &value)) {
         part->digest = digest_bytes(value, part->digest);
         at++;
     }
@@ -200,9 +214,10 @@ void journal_list_replace(struct keyspace *keys, struct bytes key, uint64_t hash
     const struct object *list = journal_edit(keys, key, hash);
     if (list != NULL) {
         struct list_cursor cursor;
+        struct number_scratch scratch;
         struct bytes value = NOTE_NOTHING;
         list_cursor_init(&cursor, list, index, LIST_TAIL);
-        if (list_next(&cursor, &value)) {
+        if (list_next(&cursor, &scratch, &value)) {
             note_list(keys, UNDO_REPLACE, key, hash, index, value);
         }
     }
@@ -216,9 +231,10 @@ void journal_list_remove(struct keyspace *keys, struct bytes key, uint64_t hash,
         return; /* all of it: the list is deleted */
     }
     struct list_cursor cursor;
+    struct number_scratch scratch;
     struct bytes value;
     list_cursor_init(&cursor, list, index, LIST_TAIL);
-    for (size_t i = 0; i < count && list_next(&cursor, &value); i++) {
+    for (size_t i = 0; i < count && list_next(&cursor, &scratch, &value); i++) {
         /* The last note is undone first: each value goes in front of those that were behind it. */
         note_list(keys, UNDO_INSERT, key, hash, index, value);
     }
@@ -234,17 +250,13 @@ void journal_list_remove_equal(struct keyspace *keys, struct bytes key, uint64_t
     const size_t count = list_count(list);
     const bool up = from == LIST_HEAD;
     struct list_cursor cursor;
-    struct bytes at;
     list_cursor_init(&cursor, list, up ? 0 : count - 1, up ? LIST_TAIL : LIST_HEAD);
-    size_t found = 0;
-    for (size_t i = 0; found < limit && list_next(&cursor, &at); i++) {
-        if (bytes_equal(at, value)) {
-            /* Where it belongs once all that are noted later are back: from the head those behind
-             * it, from the tail those in front of it. */
-            size_t index = up ? i - found : count - 1 - i;
-            note_list(keys, UNDO_INSERT, key, hash, index, value);
-            found++;
-        }
+    size_t passed = 0;
+    for (size_t found = 0; found < limit && list_find(&cursor, value, count, &passed); found++) {
+        /* Where it belongs once all that are noted later are back: from the head those behind it,
+         * from the tail those in front of it. */
+        size_t index = up ? passed - 1 - found : count - passed;
+        note_list(keys, UNDO_INSERT, key, hash, index, value);
     }
 }
 
@@ -267,6 +279,16 @@ static void list_undo(struct keyspace *keys, struct note *note)
 static const char *encoding_name(const struct object *object)
 {
     return object_is_outside(object) ? "quicklist" : "listpack";
+}
+
+static size_t saved_by_numbers(const struct object *list)
+{
+    if (!object_is_outside(list)) {
+        const struct packed run = small_run(list);
+        return elements_saved_max(run.count, run.capacity);
+    }
+    const struct chunks *chunks = object_outside(list);
+    return chunks->text_size > chunks->size ? chunks->text_size - chunks->size : 0;
 }
 
 static size_t outside_memory(const void *outside)
@@ -317,6 +339,7 @@ const struct value_type list_value_type = {
     .name = "list",
     .encoding_name = encoding_name,
     .count = list_count,
+    .saved_by_numbers = saved_by_numbers,
     .container = &container,
     .format = {list_dump, list_restore, list_piece, add_to_list},
     .piece_effects = &piece_effects,

@@ -65,6 +65,7 @@ void harness_init(struct harness *harness)
     harness->session = calloc(1, sizeof(*harness->session));
     ck_assert(harness->store != NULL && harness->commands != NULL && harness->node != NULL &&
               worker != NULL && harness->slots != NULL && harness->session != NULL);
+    store_set_dense(harness->store, true);
     for (size_t i = 0; i < SLOT_COUNT; i++) {
         copy_init(&harness->slots[i].copy, (uint16_t)i);
         harness->slots[i].copy.role = COPY_PRIMARY;
