@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 HOT_RATIO_MIN = 0.9
 HOT_TENANT_FILLED = 0.8  # of its limit
 
-# The rows of the table in docs/memory.md.
+# The rows of the table in docs/internals/releasing.md.
 RESTART = "a node restarts, crashes or pauses"
 JOIN = "a node is added"
 REMOVAL = "one node of six is removed"
@@ -30,8 +30,8 @@ class Day(NamedTuple):
 
 def allowed_falls() -> dict[str, float]:
     """For each row of the manual: the share by which the keys, and the hit ratio, may fall."""
-    manual = (ROOT / "docs" / "memory.md").read_text()
-    week = manual.split("\n## An ordinary week\n")[1].split("\n## ")[0]
+    manual = (ROOT / "docs" / "internals" / "releasing.md").read_text()
+    week = manual.split("\n### An ordinary week\n")[1].split("\n## ")[0]
     return {row: int(percent) / 100 for row, percent in re.findall(r"^\| (.+) \| (\d+) % \|$", week, re.M)}
 
 

@@ -1,4 +1,4 @@
-/* Why keys are evicted. docs/memory.md explains each cause, and the simulator verifies it. */
+/* Why keys are evicted. docs/eviction.md explains each cause, and the simulator verifies it. */
 #ifndef TORC_NODE_CORE_STATS_EVICTION_CAUSE_H
 #define TORC_NODE_CORE_STATS_EVICTION_CAUSE_H
 
