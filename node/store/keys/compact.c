@@ -39,8 +39,10 @@ static size_t find_again(const struct segment *segment, uint64_t place,
 static bool compact_container(struct object *object, struct container_cursor *inside,
                               struct compaction *compaction)
 {
-    void *outside = compaction_move_if_sparse(compaction, object_outside(object));
-    object_set_outside(object, outside);
+    if (inside->part == 0 && inside->position == 0) {
+        object_set_outside(object, compaction_move_if_sparse(compaction, object_outside(object)));
+    }
+    void *outside = object_outside(object);
     while (value_type_of(object)->container->compact_next(outside, inside, compaction)) {
         if (compaction->budget == 0) {
             return true;

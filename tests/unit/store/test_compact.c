@@ -50,6 +50,9 @@ START_TEST(everything_moves_and_nothing_is_lost)
     ck_assert_uint_eq(compact_all(), count);
     ck_assert_uint_eq(keyspace_count(keys), count);
     ck_assert_uint_eq(keyspace_memory(keys), memory);
+    const struct directory *directory = table_directory(&keys->table);
+    ck_assert(directory == NULL || (uintptr_t)directory->soonest - (uintptr_t)directory <
+                                       store_allocated_size(directory));
     for (unsigned i = 0; i < count; i++) {
         const struct object *object = find_number(keys, i);
         require(object != NULL);
