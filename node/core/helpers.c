@@ -4,6 +4,7 @@
 #include "base/limits.h"
 #include "node/core/value_notes.h"
 #include "node/core/worker.h"
+#include "node/os/allocator.h"
 #include "node/os/clock.h"
 #include "node/os/signals.h"
 #include "node/os/thread.h"
@@ -12,6 +13,8 @@
 #include <assert.h>
 #include <stdlib.h>
 #include <time.h>
+
+#define FREED_MUCH (256 * 1024) /* bytes; freeing so many takes longer than to flush the cache */
 
 struct helper {
     struct worker *worker;      /* constant */
@@ -220,6 +223,19 @@ static bool is_background(const struct worker *helper)
     return helper->index - workers >= (workers + 1) / 2;
 }
 
+static void run_task(struct worker *self, struct task *task, bool stopping)
+{
+    const int64_t before = allocator_thread_bytes();
+    helper_of(self)->running = task;
+    task->run(task, self, stopping);
+    helper_of(self)->running = NULL;
+    /* The helper may now be idle for long. Each freed block in its cache would keep a whole slab,
+     * and compaction cannot move it. */
+    if (before - allocator_thread_bytes() >= FREED_MUCH) {
+        allocator_flush_thread();
+    }
+}
+
 static void *help(void *context)
 {
     struct worker *self = context;
@@ -243,9 +259,7 @@ static void *help(void *context)
         atomic_store(&self->activity.progress, progress + 1);
         (void)worker_take_view(self); /* a helper has no requests in flight */
         worker_begin(self);
-        helper->running = task;
-        task->run(task, self, stopping);
-        helper->running = NULL;
+        run_task(self, task, stopping);
         headroom_end(self);
         value_notes_tidy(self);
         worker_trim_arguments(self);
