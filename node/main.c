@@ -18,9 +18,15 @@
  * default is ten), so that the resident size is close to what is in use. A background thread
  * returns them, because madvise on a large area takes longer than a command may wait. Figures:
  * docs/internals/measurements.md. The heap opts out of transparent huge pages: each arena would
- * round its partly used pages up to 2 MiB. allocator_huge_table still asks for them. */
+ * round its partly used pages up to 2 MiB. allocator_huge_table still asks for them.
+ *
+ * Each slab costs 128 bytes of bookkeeping. For sizes that are powers of two a slab is one page, so
+ * that is 3 %. They get up to seven pages, which is the most that other sizes have. A block of a
+ * page or more keeps its own pages, and so leaves no hole. */
 extern const char *malloc_conf;
-const char *malloc_conf = "background_thread:true,dirty_decay_ms:1000,muzzy_decay_ms:0,thp:never";
+const char *malloc_conf = "background_thread:true,dirty_decay_ms:1000,muzzy_decay_ms:0,thp:never,"
+                          "slab_sizes:16-16:2|32-32:4|64-64:7|128-128:7|256-256:7|512-512:7|"
+                          "1024-1024:7|2048-2048:7";
 
 struct program {
     struct process_setup setup;
