@@ -1,5 +1,6 @@
 /* torc-node. */
 #include "node/core/node.h"
+#include "node/os/loader_pages.h"
 #include "node/os/thread.h"
 #include "node/process.h"
 #include "node/rescue/check_data.h"
@@ -97,6 +98,7 @@ int main(int argc, char **argv)
         return 1; /* without a watcher as its parent, the node would hang after a crash */
     }
     stop_waiting_for_reader(STDERR_FILENO);
+    loader_pages_release();
     program.setup.log_history = log_history_create();
     const int error = thread_run_main(run, &program);
     log_history_destroy(program.setup.log_history);
