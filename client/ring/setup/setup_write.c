@@ -14,12 +14,31 @@
 
 /* ---- the contents of the files ---- */
 
+static void write_address(struct buf *out, const char *before, const struct machine *machine)
+{
+    char address[ENDPOINT_TEXT_SIZE];
+    endpoint_format(&machine->address, address);
+    buf_append_format(out, "%s%s", before, address);
+}
+
 static void write_seeds(struct buf *out, const struct setup *setup)
 {
     for (size_t i = 0; i < setup->seed_count; i++) {
-        char address[ENDPOINT_TEXT_SIZE];
-        endpoint_format(&setup->machines[i].address, address);
-        buf_append_format(out, "%s%s", i > 0 ? "," : "", address);
+        write_address(out, i > 0 ? "," : "", &setup->machines[i]);
+    }
+}
+
+/* An added machine also names the newest machines, since the first ones may be retired before it
+ * is reinstalled. A new cluster names only its seeds, because it waits for every node of `join`. */
+static void write_join(struct buf *out, const struct setup *setup, const struct machine *machine)
+{
+    buf_append_text(out, "join ");
+    write_seeds(out, setup);
+    for (size_t i = setup->seed_count; i < setup->machine_count; i++) {
+        const bool is_among_newest = setup->machine_count - i <= SETUP_SEEDS_MAX;
+        if (setup->task == SETUP_ADD && is_among_newest && &setup->machines[i] != machine) {
+            write_address(out, ",", &setup->machines[i]);
+        }
     }
 }
 
@@ -69,8 +88,7 @@ static void write_config(struct buf *out, const struct setup *setup, const struc
     write_memory(out, machine->memory_bytes);
     buf_append_format(out, "\nbind %s\n", choose_bind(setup, machine));
     buf_append_format(out, "announce %s\n", machine->address.host);
-    buf_append_text(out, "join ");
-    write_seeds(out, setup);
+    write_join(out, setup, machine);
     /* Only a seed may found the cluster. A machine that is added later is never one. */
     const bool is_seed = machine < setup->machines + setup->seed_count;
     buf_append_format(out, "\nbootstrap %s\n", is_seed ? "yes" : "no");

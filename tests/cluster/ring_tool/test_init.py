@@ -127,6 +127,28 @@ def test_only_listed_nodes_may_found_a_large_cluster(tmp_path):
         assert (options["bootstrap"] == "yes") == (host in options["join"])
 
 
+def test_an_added_machine_also_names_the_newest_machines(made):
+    def join_of(number):
+        options = config(made / f"10.0.0.{number}")
+        assert options["bootstrap"] == "no"
+        return [int(last) for last in re.findall(r"(\d+):7001", options["join"])]
+
+    init("c", "10.0.0.4", "10.0.0.5", "10.0.0.6")
+    assert [join_of(number) for number in (4, 5, 6)] == [[1, 2, 3, 5, 6], [1, 2, 3, 4, 6], [1, 2, 3, 4, 5]]
+    for number in range(7, 14):
+        init("c", f"10.0.0.{number}")
+    assert join_of(7) == [1, 2, 3, 4, 5, 6]
+    assert join_of(13) == [1, 2, 3, 4, 5, 9, 10, 11, 12]
+
+
+def test_the_longest_join_fits_its_line(tmp_path):
+    hosts = [letter + LONG_NAME[1:] for letter in "abcdefghijklmnopqrst"]
+    init("c", *hosts[:10])
+    init("c", *hosts[10:])
+    join = config(tmp_path / "c" / hosts[10])["join"]
+    assert len(join.split(",")) == 10 and len(join) <= 4095
+
+
 def test_the_name_of_the_folder_stays_text(tmp_path):
     folder = tmp_path / "it's $(touch ran) `touch ran`; \"ü\" *"
     folder.mkdir()  # an empty folder is accepted
