@@ -244,5 +244,5 @@ def test_the_manual_takes_the_machine_to_production(shell, installed):
     operate("echo 'clients-max 77' >>mycluster/127.0.0.1/torc.conf")
     operate(change)
     assert operate(f"{ask} config get clients-max").endswith("77")
-    assert "is up to date" in operate(change)
+    assert "127.0.0.1 is up to date" in operate(change)
     assert operate(f"{ask} get hello") == "changed"

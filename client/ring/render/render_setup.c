@@ -42,47 +42,87 @@ static void write_ports(struct buf *out, const struct setup *setup)
     }
 }
 
-/* Begins a loop over the machines with this work, which packs the files of each. tar sets owners
- * and modes on the way, and leaves no copy of a secret in a home folder. "torc:0" means the
- * machine's group torc, or root if it has no such group. */
-static void write_loop_head(struct buf *out, const struct setup *setup, enum setup_work work)
+/* Begins a loop over the machines with this work and this client port, or any port for 0. It packs
+ * the files of each. tar sets owners and modes on the way, and leaves no copy of a secret in a home
+ * folder. "torc:0" means the machine's group torc, or root if it has no such group. */
+static void write_loop_head(struct buf *out, const struct setup *setup, enum setup_work work,
+                            uint16_t port)
 {
     buf_append_text(out, "    for host in");
     for (size_t i = 0; i < setup->machine_count; i++) {
-        if (setup->machines[i].work == work) {
-            buf_append_format(out, " %s", setup->machines[i].address.host);
+        const struct machine *machine = &setup->machines[i];
+        if (machine->work == work && (port == 0 || machine->address.port == port)) {
+            buf_append_format(out, " %s", machine->address.host);
         }
     }
     write_path(out, setup, "; do\n      tar -cC ",
                "$host --owner=0 --group=torc:0 --mode=g=rX,o= ");
 }
 
-/* New nodes wait for each other, so the loop cannot wait for a restart. It would therefore empty a
- * running cluster, and must restart no member. The file of the secret tells a member, also while
- * its node is down or serves nothing. A machine whose setup fails does not keep that file, so the
- * next run tries it again. */
-static void write_first_loop(struct buf *out, const struct setup *setup)
+/* New nodes wait for each other, so the loop cannot wait until a node serves. It would therefore
+ * empty a running cluster, and must restart no member. The file of the secret tells a member, also
+ * while its node is down or serves nothing.
+ *
+ * The loop waits only for the HTTP port, which a node opens after all others and before it joins.
+ * The package's lone node answers there too, so it is stopped first. A machine whose node has
+ * exited without answering does not keep the secret, so the next run tries it again. A node that
+ * still runs may have joined, so its secret stays. */
+static void write_first_loop(struct buf *out, const struct setup *setup, uint16_t port)
 {
-    write_loop_head(out, setup, WORK_CREATE);
-    buf_append_text(out, ". |\n"
-                         "        ssh $host \"sudo sh -ec '\n"
-                         "          cd /etc/torc\n"
-                         "          if test -e secret; then\n"
-                         "            echo $host is left alone: it has the files of a cluster\n"
-                         "            exec cat >/dev/null\n"
-                         "          fi\n"
-                         "          tar -x &&\n"
-                         "            runuser -u torc -- torc-node --config torc.conf "
-                         "--check-config &&\n"
-                         "            systemctl restart --no-block torc-node ||\n"
-                         "            { rm -f secret; echo $host is not set up; exit 1; }'\"\n"
-                         "    done\n");
+    write_loop_head(out, setup, WORK_CREATE, port);
+    buf_append_format(
+        out,
+        ". |\n"
+        "        ssh $host \"sudo sh -ec '\n"
+        "          cd /etc/torc\n"
+        "          if test -e secret; then\n"
+        "            echo $host is left alone: it has the files of a cluster\n"
+        "            exec cat >/dev/null\n"
+        "          fi\n"
+        "          give_up() { rm -f secret; echo $host is not set up; exit 1; }\n"
+        "          tar -x &&\n"
+        "            runuser -u torc -- torc-node --config torc.conf --check-config &&\n"
+        "            systemctl stop torc-node &&\n"
+        "            systemctl start --no-block torc-node || give_up\n"
+        "          for second in \\$(seq 30); do\n"
+        "            sleep 1\n"
+        "            curl -s -m 1 --noproxy 127.0.0.1 http://127.0.0.1:%d/healthz |\n"
+        "              grep -qx ok && exit\n"
+        "            systemctl -q is-failed torc-node && break\n"
+        "          done\n"
+        "          journalctl -t torc-node -n 5 -o cat\n"
+        "          systemctl -q is-failed torc-node && give_up\n"
+        "          echo $host has its files, but its node does not answer\n"
+        "          exit 1'\"\n"
+        "    done\n",
+        port + MACHINE_HTTP_PORT_OFFSET);
+}
+
+static bool is_first_with_its_port(const struct setup *setup, const struct machine *machine)
+{
+    for (const struct machine *other = setup->machines; other < machine; other++) {
+        if (other->work == machine->work && other->address.port == machine->address.port) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* A loop names the HTTP port, so machines with another port get a loop of their own. */
+static void write_first_loops(struct buf *out, const struct setup *setup)
+{
+    for (size_t i = 0; i < setup->machine_count; i++) {
+        const struct machine *machine = &setup->machines[i];
+        if (machine->work == WORK_CREATE && is_first_with_its_port(setup, machine)) {
+            write_first_loop(out, setup, machine->address.port);
+        }
+    }
 }
 
 static void write_certificate_loop(struct buf *out, const struct setup *setup)
 {
     buf_append_text(out, "Copy them to the machines. The nodes load them without a restart.\n\n");
-    write_loop_head(out, setup, WORK_REISSUE);
+    write_loop_head(out, setup, WORK_REISSUE, 0);
     buf_append_text(out, "\\\n"
                          "        node.crt ca.crt | ssh $host sudo tar -xC /etc/torc\n"
                          "    done\n");
@@ -109,8 +149,9 @@ static void write_warnings(struct buf *out, const struct setup *setup)
 {
     if (setup->task == SETUP_ADD) {
         buf_append_text(
-            out, "\nwarning: if you have rotated the secret, first copy /etc/torc/secret from a\n"
-                 "running node into each new folder. Also repeat any edits of torc.conf there.\n");
+            out,
+            "\nwarning: repeat any edits of torc.conf in each new folder. If you have rotated\n"
+            "the secret by hand, also copy /etc/torc/secret from a running node into it.\n");
     }
     write_password_doubts(out, setup);
     /* The new machines come last, and all have the same limit. */
@@ -134,11 +175,11 @@ static void write_installation(struct buf *out, const struct setup *setup)
     write_warnings(out, setup);
     write_ports(out, setup);
     buf_append_text(
-        out, "\n2. Install Torc on each machine. Then copy the machine's folder to /etc/torc,\n"
-             "   readable by the group torc, and restart its node. This loop sets a machine\n"
-             "   up only once. For later edits, see "
-             "\"Change torc.conf\" in production.md.\n\n");
-    write_first_loop(out, setup);
+        out, "\n2. Install Torc and curl on each machine. Then copy the machine's folder to\n"
+             "   /etc/torc, readable by the group torc, and restart its node. This loop sets a\n"
+             "   machine up only once. For later edits, see \"Change torc.conf\" in\n"
+             "   production.md.\n\n");
+    write_first_loops(out, setup);
     buf_append_text(out, "\n3. Point this shell at the cluster, and look at it:\n\n");
     write_path(out, setup, "    . ", "env\n    torc-ring status\n");
 }

@@ -149,6 +149,12 @@ def test_the_longest_join_fits_its_line(tmp_path):
     assert len(join.split(",")) == 10 and len(join) <= 4095
 
 
+def test_each_machine_is_asked_at_its_own_http_port():
+    printed = init("c", "a", "b:6380", "c", "d:6380")
+    assert re.findall(r"for host in (.*?);.*?:(\d+)/healthz", printed, re.DOTALL) == [
+        ("a c", "9001"), ("b d", "8380")]
+
+
 def test_the_name_of_the_folder_stays_text(tmp_path):
     folder = tmp_path / "it's $(touch ran) `touch ran`; \"ü\" *"
     folder.mkdir()  # an empty folder is accepted
@@ -167,7 +173,7 @@ def test_a_second_run_writes_only_the_new_folder(made):
     before = snapshot(made)
     assert "nothing is written" in init("c", *HOSTS, "--memory", "8gb")
     printed = init("c", "10.0.0.4", *HOSTS)
-    assert "rotated the secret" in printed and "for host in 10.0.0.4;" in printed
+    assert "the secret by hand" in printed and "for host in 10.0.0.4;" in printed
     assert {name.split("/")[0] for name in changed(before, snapshot(made))} == {"10.0.0.4"}
     new = made / "10.0.0.4"
     assert config(new) == {**config(made / HOSTS[0]), "announce": "10.0.0.4", "bootstrap": "no"}

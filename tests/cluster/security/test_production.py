@@ -34,8 +34,25 @@ def loop_in(text):
     return re.search(r"^    for host .*?^    done\n", text, re.MULTILINE | re.DOTALL)[0]
 
 
+def commands_of(heading):
+    """A test has no terminal at which torc-ring could ask."""
+    section = PAGE.split(f"\n## {heading}\n")[1].split("\n## ")[0]
+    return INDENTED.findall(section.replace("--watch", "--watch --yes"))
+
+
 PAGE = read_page("production.md")
-INIT, COPY, LOOK, ALIAS, MOVE_TIMER, BACK_UP, CHECK_BACKUPS, CHANGE = INDENTED.findall(PAGE)
+INIT, = commands_of("1. Write the files")
+COPY, LOOK, ALIAS = commands_of("2. Start the nodes")
+MOVE_TIMER, BACK_UP = commands_of("4. Back up every day")
+CHECK_BACKUPS, = commands_of("5. Check the backups")
+CHANGE, = commands_of("Change torc.conf")
+GO_AWAY, COME_BACK = commands_of("Take a machine away for a day")
+RETIRE, = commands_of("Retire a machine")
+UPDATE_LIST, = commands_of("Update the list of machines")
+ADD_THREE, DRAIN_THREE = commands_of("Replace all machines")
+NEW_ADDRESS, = commands_of("Change a machine's address")
+ROTATE, = commands_of("Rotate the secret")
+IMPATIENT_CHANGE = CHANGE.replace("seconds=600", "seconds=1")
 SHELL = LOOK.splitlines(keepends=True)[0] + ALIAS
 SETTINGS, = FENCED.findall(PAGE)
 DRILL, = blocks_of("backup.md", "Rehearse a restore")
@@ -86,6 +103,17 @@ class Site:
 
     def assert_all_keys(self):
         assert self.ask("MGET", *KEYS, user="app") == [value.encode() for value in KEYS.values()]
+
+    def assert_only_the_keys(self):
+        self.assert_all_keys()
+        assert self.ask("DBSIZE") == len(KEYS)
+
+    def option(self, name, host=None):
+        return self.ask("CONFIG", "GET", name, host=host)[1].decode()
+
+    def members(self):
+        status = json.loads(self.machines.attempt(SHELL + "torc-ring status --json").stdout)
+        return {node["host"]: node for node in status["nodes"]}
 
     def pids(self):
         return [self.machines.pid(host) for host in self.hosts]
@@ -381,9 +409,9 @@ def test_a_change_ends_at_the_first_failure(tmp_path):
         start(site)
         first, second, third = site.hosts
 
-        def refusal(change=CHANGE):
+        def refusal(change=CHANGE, host=first):
             done = site.machines.attempt(change)
-            assert done.returncode == 1 and f"stopped at {first}" in done.stdout, done.stdout
+            assert done.returncode == 1 and f"stopped at {host}" in done.stdout, done.stdout
             assert site.pids()[1:] == pids[1:] and "# edited" not in site.config_on(second)
             return done.stdout
 
@@ -394,7 +422,7 @@ def test_a_change_ends_at_the_first_failure(tmp_path):
         site.edit("s/^memroy 1gb/clients-max 77/")
         site.machines.power_off(third)
         wait_until(lambda: site.cluster_info()["cluster_nodes_down"] == "1", 30)
-        assert f"({third}:7001) is down" in refusal(CHANGE.replace("seconds=600", "seconds=1"))
+        assert "No route to host" in refusal(host=third)
         assert site.pids() == pids
         site.machines.power_on(third)
         site.wait_well()
@@ -410,6 +438,260 @@ def test_a_change_ends_at_the_first_failure(tmp_path):
 
 
 @pytest.mark.failover
+def test_the_first_loop_reports_a_node_that_exits(tmp_path):
+    with empty_site(tmp_path) as site:
+        made = site.machines
+        made.run(INIT)
+        with made.network.namespaces[1]:
+            old_sentinel = socket.create_server(("", 26379))
+        with old_sentinel:
+            for _ in range(2):
+                said = made.attempt("set +e\n" + COPY).stdout  # as in a terminal
+                assert "port 26379" in said and re.findall(r"(\S+) is not set up", said) == [site.hosts[1]]
+        assert made.run(COPY).count("is left alone") == 2
+        site.wait_well()
+        site.fill()
+        assert site.twice(COPY)[0].count("is left alone") == 3
+
+
+def starve(site, host):
+    """Gives the node too little memory for its kept keys, so that it runs but does not serve."""
+    site.edit("s/^memory .*/memory 64mb/", host)
+    done = site.machines.attempt(CHANGE.replace("timeout $seconds", "timeout 10"))
+    assert done.returncode == 1 and f"stopped at {host}" in done.stdout, done.stdout
+    wait_until(lambda: "--memory" in site.machines.attempt(LOOK).stdout, 60)
+    assert site.machines.runs(host)
+
+
+@pytest.mark.failover
+def test_a_node_that_runs_but_does_not_serve_is_repaired(tmp_path):
+    large = [f"large:{number}" for number in range(1500)]
+    with empty_site(tmp_path) as site:
+        start(site, INIT + "sed -i '$a eviction none' mycluster/*/torc.conf")
+        first, second, third = site.hosts
+        with site.connect(first, "app") as raw:
+            for key in large:
+                raw.command("SET", key, os.urandom(100_000))
+        starve(site, second)
+        pids = site.pids()
+        site.edit("$a clients-max 77", first)
+        refused = site.machines.attempt(IMPATIENT_CHANGE).stdout
+        assert f"({second}:7001) is being refilled" in refused and f"stopped at {first}" in refused
+        assert site.pids() == pids
+
+        site.edit("s/^memory .*/memory 2gb/")
+        said, again = site.twice(CHANGE)
+        assert re.findall(r"(\S+) restarts", said) == [second, first, third]
+        assert again.count("is up to date") == 3
+        site.wait_well()
+        assert site.ask("DBSIZE") == len(KEYS) + len(large) and site.ask("EXISTS", *large) == len(large)
+
+
+@pytest.mark.failover
+def test_a_node_that_does_not_serve_is_not_restarted_while_it_is_needed(tmp_path):
+    with empty_site(tmp_path, 5) as site:
+        made = site.machines
+        start(site, INIT.replace(" --memory", f" {made.install()} {made.install()} --memory"))
+        pids = site.pids()
+        site.edit("$a clients-max 77", site.hosts[3])
+        health = f"ssh {site.hosts[0]} curl -s http://127.0.0.1:9001/cluster-health"
+
+        def look():
+            down_count = int(site.cluster_info()["cluster_nodes_down"])
+            return down_count, made.run(health) == "all slots are served\n"
+
+        # First another node is down too. Then the node is the only one, but has the only copies.
+        for copies, places, are_all_served in ((3, (3, 4), True), (1, (3,), False)):
+            site.shell(f"torc-ring copies {copies} --watch --yes")
+            for place in places:
+                made.network.isolate(place)
+            wait_until(lambda wanted=(len(places), are_all_served): look() == wanted, 60)
+            assert f"stopped at {site.hosts[3]}" in made.attempt(CHANGE.replace("=600", "=3")).stdout
+            assert site.pids() == pids
+            made.network.heal()
+            site.wait_well()
+            site.assert_only_the_keys()
+
+
+@pytest.mark.failover
+def test_a_machine_returns_with_another_address(tmp_path):
+    old, new = "10.77.0.3", "10.77.0.13"
+    with empty_site(tmp_path, 13) as site:
+        made = site.machines
+        start(site, INIT + "sed -i '$a clients-max 77' mycluster/*/torc.conf")
+        node_id, pids = site.members()[old]["id"], site.pids()
+        made.power_off(old)
+        made.change_address(old, new)
+        made.power_on(new)
+
+        mistaken = made.attempt(SHELL + NEW_ADDRESS.replace(new, site.hosts[1]))
+        assert mistaken.returncode == 1 and "is not the machine" in mistaken.stdout
+        wait_until(lambda: site.cluster_info()["cluster_state"] == "ok"
+                   and site.members()[old]["status"] != "up", 60)
+        for step in (NEW_ADDRESS, UPDATE_LIST, CHANGE):
+            site.twice(step)
+        site.wait_well()
+        site.twice(NEW_ADDRESS + UPDATE_LIST + CHANGE)
+        assert site.members()[new]["id"] == node_id and site.pids()[:2] == pids[:2]
+        assert site.option("clients-max", new) == "77"
+        made.run(f"ssh {new} systemctl start torc-backup.service")
+        assert_lists_name_all_machines(site)
+        site.assert_only_the_keys()
+
+
+def assert_lists_name_all_machines(site):
+    addresses = ",".join(sorted(f"{host}:7001" for host in site.hosts))
+    assert site.shell("echo $TORC_SERVER") == f"rediss://{addresses}\n"
+    assert {path.parent.name for path in site.folder.glob("*/torc.conf")} == set(site.hosts)
+    for host in site.hosts:
+        assert f"\njoin {addresses}\n" in site.config_on(host)
+        assert site.config_on(host) == (site.folder / host / "torc.conf").read_text()
+
+
+def retire(site, host):
+    site.hosts.remove(host)
+    site.twice(RETIRE.replace("10.77.0.1", host))
+    site.twice(UPDATE_LIST)
+    assert set(site.members()) == set(site.hosts) and not site.machines.runs(host)
+    assert_lists_name_all_machines(site)
+    site.assert_only_the_keys()
+
+
+def reinstall(site, host):
+    """The machine has only its folder to find the cluster by."""
+    node_id = site.members()[host]["id"]
+    site.machines.reinstall(host)
+    site.machines.run(re.sub("for host in .*;", f"for host in {host};", COPY))
+    wait_until(lambda: site.members().get(host, {"id": node_id})["id"] != node_id, 60)
+    site.wait_well()
+    site.assert_only_the_keys()
+
+
+@pytest.mark.failover
+def test_all_machines_are_replaced(tmp_path):
+    with empty_site(tmp_path, 6) as site:
+        start(site)
+        old_hosts = list(site.hosts)
+        for _ in range(3):
+            site.machines.install()
+        site.twice(loop_in(site.twice(ADD_THREE)[0]))
+        site.twice(UPDATE_LIST)
+        site.wait_well()
+        site.twice(DRAIN_THREE)
+        for host in old_hosts:
+            retire(site, host)
+        reinstall(site, site.hosts[1])
+
+
+@pytest.mark.failover
+def test_machines_are_retired_one_by_one_alive_or_dead(tmp_path):
+    with empty_site(tmp_path, 6) as site:
+        made = site.machines
+        start(site)
+        first, second, third = site.hosts
+        for _ in range(3):
+            made.run(loop_in(made.run(f"torc-ring init mycluster {made.install()}")))
+            site.wait_well()
+        site.shell(f"torc-ring move key key:0 {first}:7001 {second}:7001 --watch --yes")
+
+        # Without an answer to its question, or without the cluster, the recipe touches nothing.
+        for script in (RETIRE.replace(" --yes", ""), "TORC_SERVER=rediss://10.77.0.1:7002\n" + RETIRE):
+            assert made.attempt(SHELL + script).returncode != 0
+            assert made.runs(first) and (site.folder / first).exists()
+
+        retire(site, first)
+        left = {path.name for path in (made.folder / first / "etc/torc").iterdir()}
+        assert "torc.conf" in left and not left & {"secret", "node.key", "backup.password"}
+        retire(site, second)
+        site.wait_well()
+        made.power_off(third)
+        wait_until(lambda: site.members()[third]["status"] == "down", 30)
+        retire(site, third)
+        site.wait_well()
+        reinstall(site, site.hosts[0])
+
+
+def secrets_of(site):
+    """What the nodes have loaded, and what their files and the folder have."""
+    ids = {parse_info(site.ask("INFO", "security", host=host))["secret_ids"] for host in site.hosts}
+    paths = [*site.machines.folder.glob("*/etc/torc/secret"), *site.folder.glob("**/secret")]
+    assert len(paths) == 2 * len(site.hosts) + 1
+    return ids, {path.read_text() for path in paths}
+
+
+@pytest.mark.failover
+def test_the_secret_is_rotated_and_an_interrupted_rotation_goes_on(tmp_path):
+    with empty_site(tmp_path, 4) as site, ThreadPoolExecutor(1) as pool:
+        made = site.machines
+        start(site)
+        pids, seen = site.pids(), [secrets_of(site)]
+
+        def rotate():
+            site.shell(ROTATE)
+            (ids,), (secret,) = now = secrets_of(site)
+            assert "," not in ids and secret.count("\n") == 1 and now not in seen
+            assert not (site.folder / "secret.new").exists()
+            seen.append(now)
+            return secret
+
+        load = Load(site, site.hosts[0], pool)
+        try:
+            rotate()
+            rotate()
+            for phase in ("secret", "/dev/null"):
+                step = f"send_with {phase};"
+                assert made.attempt(SHELL + ROTATE.replace(step, step + " exit 9;")).returncode == 9
+                assert len(secrets_of(site)[0]) == 2
+                begun = (site.folder / "secret.new").read_text()
+                assert rotate() == begun
+            load.wait_for_a_new_login()
+        finally:
+            load.stopping.set()
+        load.future.result()
+        assert site.pids() == pids and "is down" not in site.shell("torc-ring events")
+
+        host = made.install()
+        made.run(loop_in(made.run(f"torc-ring init mycluster {host}")))
+        site.wait_well()
+        made.run(f"mv mycluster/{host} forgotten")  # a rotation would cut this member off
+        refused = made.attempt(SHELL + ROTATE)
+        assert refused.returncode == 1 and "exactly the 3 machines" in refused.stdout
+        site.assert_all_keys()
+        assert site.ask("DBSIZE") == len(KEYS) + len(load.keys)
+
+
+@pytest.mark.failover
+@pytest.mark.parametrize("drain", ["no", "yes"])
+def test_a_machine_is_away_for_a_day(tmp_path, drain):
+    go_away, come_back = (block.replace("drain=no", f"drain={drain}") for block in (GO_AWAY, COME_BACK))
+    with empty_site(tmp_path, 4) as site:
+        made = site.machines
+        start(site, INIT + "sed -i '$a replace-after 777' mycluster/*/torc.conf")
+        away = site.hosts[2]
+        if drain == "yes":
+            made.run(loop_in(made.run(f"torc-ring init mycluster {made.install()}")))
+            site.wait_well()
+
+        assert "stopped already" in site.twice(go_away)[1]
+        made.power_off(away)
+        made.power_on(away)
+        assert not made.runs(away)
+        wait_until(lambda: site.members()[away]["status"] == "down", 30)
+        assert (site.option("replace-after"), site.members()[away]["weight"]) == {
+            "no": ("172800", 1), "yes": ("777", 0)}[drain]
+        if drain == "no":
+            second = site.hosts[1]
+            refused = made.attempt(SHELL + go_away.replace(away, second).replace("--retry 60", "--retry 1"))
+            assert f"({away}:7001) is down" in refused.stdout and made.runs(second)
+        site.ask("SET", "written", "meanwhile")
+
+        site.twice(come_back)
+        site.wait_well()
+        assert (site.option("replace-after"), site.members()[away]["weight"]) == ("777", 1)
+        assert site.ask("DBSIZE") == len(KEYS) + 1
+
+
+@pytest.mark.failover
 def test_the_node_whose_disk_is_the_reason_is_restarted(tmp_path):
     ask, restart = blocks_of("runbook.md", "Restart the node whose disk is the reason")
     with empty_site(tmp_path) as site:
@@ -421,7 +703,7 @@ def test_the_node_whose_disk_is_the_reason_is_restarted(tmp_path):
         behind = rf"the files of node \w+ \({third}:7001\) are behind\n"
         wait_until(lambda: re.fullmatch(behind, site.machines.run(ask)), 60)
         site.edit("$a data-dir /var/lib/torc/other-disk", third)
-        assert re.search(behind, site.machines.attempt(CHANGE.replace("seconds=600", "seconds=1")).stdout)
+        assert re.search(behind, site.machines.attempt(IMPATIENT_CHANGE).stdout)
         for _ in range(2):
             site.machines.run(restart)
         wait_until(lambda: site.machines.run(ask) == "safe\n", 60)

@@ -1,7 +1,8 @@
 """Machines on which Torc is installed, and an operator's shell that reaches them.
 
 Each machine has a network namespace, and its own /etc, /var/lib and /usr/local/bin. Scripts stand in for ssh,
-sudo, runuser and systemctl. Services run as the user torc, with the commands of the package's units.
+sudo, runuser, systemctl and journalctl. Services run as the user torc, with the commands of the package's
+units.
 """
 
 import contextlib
@@ -23,6 +24,10 @@ TORC_ID = 977  # of the user and the group
 
 SSH = """
 machine=$MACHINES/$1
+if [ ! -d "$machine" ] || [ -e "$machine/off" ]; then
+    echo "ssh: connect to host $1 port 22: No route to host" >&2
+    exit 255
+fi
 shift
 exec ip netns exec "$(cat "$machine/namespace")" unshare --mount sh -ec '
     mount --bind "$0/../bin" /usr/local/bin
@@ -38,26 +43,41 @@ shift 3
 exec setpriv --reuid torc --regid torc --clear-groups "$@"
 """
 
+JOURNALCTL = """
+[ "$*" = '-t torc-node -n 5 -o cat' ]
+tail -n 5 /var/lib/log
+"""
+
 # A node holds the lock of /var/lib/running for as long as it runs.
 SYSTEMCTL = """
 as_torc='runuser -u torc --'
 runs() { ! flock -n /var/lib/running true; }
 is_ready() { curl -sf -o /dev/null http://127.0.0.1:9001/readyz; }
-restart() {
+stop() {
+    touch /var/lib/stopped
     ! runs || kill "$(cat /var/lib/pid)"
+    flock /var/lib/running true
+}
+start() {
+    rm -f /var/lib/stopped
+    ! runs || return 0
     exec 9>/var/lib/running
-    flock 9  # until the old node has ended
-    (cd /var/lib/torc; exec $as_torc NODE_COMMAND) >>/var/lib/log 2>&1 </dev/null &
+    flock 9
+    (cd /var/lib/torc; exec setsid $as_torc NODE_COMMAND) >>/var/lib/log 2>&1 </dev/null &
     echo $! >/var/lib/pid
     exec 9>&-
 }
+await() { until is_ready; do runs; sleep 0.1; done; }
 case $* in
-'restart --no-block torc-node') restart ;;
-'restart torc-node')
-    restart
-    until is_ready; do runs; sleep 0.1; done ;;
+'stop torc-node') stop ;;
+'start --no-block torc-node') start ;;
+'start torc-node') start; await ;;
+'restart --no-block torc-node') stop; start ;;  # in the loop that 0.7.0 prints
+'restart torc-node') stop; start; await ;;
+'disable --now torc-node' | 'disable --now torc-node torc-backup.timer') touch /var/lib/disabled; stop ;;
+'enable --now torc-node') rm -f /var/lib/disabled; start; await ;;
 '-q is-active torc-node') is_ready ;;
-'-q is-failed torc-node') ! runs ;;
+'-q is-failed torc-node') ! runs && [ ! -e /var/lib/stopped ] ;;
 'start torc-backup.service')
     export BACKUP_ENVIRONMENT
     . BACKUP_FILE
@@ -73,6 +93,10 @@ def write_script(path: pathlib.Path, text: str) -> None:
     path.chmod(0o755)
 
 
+def place_of(host: str) -> int:
+    return int(host.rsplit(".", 1)[1]) - 1
+
+
 def setting(unit: str, name: str) -> str:
     value = " ".join(re.findall(rf"^{name}=-?(.*)", (DEPLOY / "debian" / unit).read_text(), re.MULTILINE))
     return re.sub(r"^/usr/\S*/", "", value)  # the programs are found by PATH
@@ -86,6 +110,7 @@ class Machines:
         self.folder = folder
         self.operator = network.namespaces[network.count - 1]
         self.hosts: list[str] = []
+        self.installed_count = 0
         programs = folder / "bin"
         programs.mkdir()
         for program in (NODE, RING, DEPLOY / "torc-backup"):
@@ -94,6 +119,7 @@ class Machines:
         write_script(programs / "ssh", SSH)
         write_script(programs / "sudo", 'exec "$@"\n')
         write_script(programs / "runuser", RUNUSER)
+        write_script(programs / "journalctl", JOURNALCTL)
         write_script(programs / "systemctl", SYSTEMCTL
                      .replace("NODE_COMMAND", setting("torc-node.service", "ExecStart"))
                      .replace("BACKUP_ENVIRONMENT", setting(backup, "Environment"))
@@ -102,22 +128,32 @@ class Machines:
 
     def install(self) -> str:
         """Leaves the next machine as the package does: its node runs alone. Returns the machine's address."""
-        place = len(self.hosts)
-        host = self.network.address(place)
+        host = self.network.address(self.installed_count)
+        self.installed_count += 1
+        self.hosts.append(host)
+        self.install_at(host)
+        return host
+
+    def install_at(self, host: str) -> None:
         root = self.folder / host
         for name in ("etc/torc", "lib/torc", "lib/torc-backup"):
             (root / name).mkdir(parents=True)
-        (root / "namespace").write_text(self.network.namespaces[place].name)
+        (root / "namespace").write_text(self.network.namespaces[place_of(host)].name)
         (root / "etc/passwd").write_text(f"root:x:0:0::/:/bin/sh\ntorc:x:{TORC_ID}:{TORC_ID}::/:/bin/false\n")
         (root / "etc/group").write_text(f"root:x:0:\ntorc:x:{TORC_ID}:\n")
         shutil.copy(DEPLOY / "torc.conf", root / "etc/torc")
         for name in ("lib/torc", "lib/torc-backup"):
             os.chown(root / name, TORC_ID, TORC_ID)
-        self.hosts.append(host)
-        self.run(f"ssh {host} systemctl restart --no-block torc-node")
+        self.run(f"ssh {host} systemctl start --no-block torc-node")
         probe = f"ssh {host} torc-ring -s 127.0.0.1:7001 slots k"
         wait_until(lambda: self.attempt(probe).returncode == 0, 30)
-        return host
+
+    def reinstall(self, host: str) -> None:
+        """The machine loses all its files."""
+        self.power_off(host)
+        shutil.rmtree(self.folder / host)
+        self.network.heal()
+        self.install_at(host)
 
     def pid(self, host: str) -> int:
         """Of the node that was started last."""
@@ -125,16 +161,28 @@ class Machines:
 
     def power_off(self, host: str) -> None:
         """Nothing leaves the machine any more, so nobody is told."""
-        place = self.hosts.index(host)
+        place = place_of(host)
         self.network.isolate(place)
         for pid in self.run(f"ip netns pids {self.network.namespaces[place].name}").split():
             with contextlib.suppress(ProcessLookupError):
                 os.kill(int(pid), signal.SIGKILL)
         self.run(f"flock {host}/lib/running true")
+        (self.folder / host / "off").touch()
 
     def power_on(self, host: str) -> None:
+        (self.folder / host / "off").unlink()
         self.network.heal()
-        self.run(f"ssh {host} systemctl restart --no-block torc-node")
+        if not (self.folder / host / "lib/disabled").exists():
+            self.run(f"ssh {host} systemctl start --no-block torc-node")
+
+    def change_address(self, old: str, new: str) -> None:
+        """Of a machine that is off."""
+        (self.folder / old).rename(self.folder / new)
+        (self.folder / new / "namespace").write_text(self.network.namespaces[place_of(new)].name)
+        self.hosts[self.hosts.index(old)] = new
+
+    def runs(self, host: str) -> bool:
+        return self.attempt(f"flock -n {host}/lib/running true").returncode != 0
 
     def attempt(self, script: str) -> subprocess.CompletedProcess[str]:
         """Runs commands in a new shell of the operator."""
