@@ -70,6 +70,7 @@ def fill_with_containers(cluster):
         name = f"{epoch(cluster, cluster[0])}:{batch}"
         writes = [("RPUSH", f"list:{name}:{number}", *IDS[:300]) for number in range(100)]
         writes += [("HSET", f"hash:{name}:{number}", *IDS[:200]) for number in range(100)]
+        writes = [write for write in writes if slot_of(write[1]) != slot_of(TAG)]  # its keys are counted
         send_well(cluster[0], (words for write in writes for words in (write, ("EXPIRE", write[1], 10000))))
     raise AssertionError("nothing is evicted")
 
@@ -113,10 +114,11 @@ def test_a_large_slot_is_refilled_in_a_full_cluster_of_both_releases(new_cluster
     assert sizes(primary, [f"{TAG}:long"])[0] > 0.9 * text_size[0]
     check()
 
+    # The replica may be refilled before the level rises, or after. So one of the next two checks
+    # compares numbers with text.
     upgrade(cluster, replica)
     fill_with_containers(cluster)
-    refill(cluster, primary)  # it gets numbers, and its replica keeps the text
-    assert_dense(primary, [f"{TAG}:long"], text_size)
     check()
-    refill(cluster, replica)
+    refill(cluster, primary)
+    assert_dense(primary, [f"{TAG}:long"], text_size)
     check()
