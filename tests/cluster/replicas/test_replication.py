@@ -48,7 +48,6 @@ def test_expired_keys_leave_the_replica_too(copied):
     wait_until(lambda: copied.copies(slot_of("expiring")) == [], 10)
 
 
-@pytest.mark.promise(6)
 def test_acks_primary_answers_and_the_replica_follows(new_cluster):
     cluster = new_cluster(3, ["--acks", "primary"])
     names = [f"later:{i}" for i in range(200)]
