@@ -66,6 +66,13 @@ size_t element_size(struct bytes text)
     return text.size - left.size;
 }
 
+struct bytes element_take(struct bytes *rest)
+{
+    const struct bytes element = {rest->data, element_size(*rest)};
+    *rest = (struct bytes){rest->data + element.size, rest->size - element.size};
+    return element;
+}
+
 struct bytes element_text(struct bytes element)
 {
     struct bytes body;

@@ -14,6 +14,8 @@ size_t element_size(struct bytes text);
 /* The number in the first line of a reply, as ":12", "*3" or "$5". *body is what follows the line.
  * A text without a number counts as 0, one that is cut short as empty. */
 int64_t element_number(struct bytes text, struct bytes *body);
+/* Removes the first reply from *rest, and returns it. Size 0: there is no complete one. */
+struct bytes element_take(struct bytes *rest);
 /* The contents of a bulk string; data is NULL for any other reply. */
 struct bytes element_text(struct bytes element);
 

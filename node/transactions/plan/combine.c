@@ -470,10 +470,9 @@ static bool round_lacked_memory(const struct plan *plan)
 {
     for (const struct step *step = plan_steps(plan); step != NULL; step = step->next) {
         struct bytes left = step->left;
-        for (size_t size; (size = element_size(left)) > 0;
-             left = (struct bytes){left.data + size, left.size - size}) {
-            if (write_refusal_is_oom(write_refusal_of(left)) ||
-                bytes_begin_with(left, BYTES_LITERAL("-ERR out of memory"))) {
+        for (struct bytes one; (one = element_take(&left)).size > 0;) {
+            if (write_refusal_is_oom(write_refusal_of(one)) ||
+                bytes_begin_with(one, BYTES_LITERAL("-ERR out of memory"))) {
                 return true;
             }
         }

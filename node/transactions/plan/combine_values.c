@@ -21,26 +21,33 @@
 #define TRAVELLING_BYTES_MAX (CONNECTION_INPUT_MAX / 2) /* they must fit into one request */
 
 enum place {
-    PLACE_UNKNOWN, /* the key is to be asked, or has been asked in this round */
-    PLACE_KNOWN,   /* its value is here, does not exist, or is not needed */
-    PLACE_LARGE,   /* only its size is here */
-    PLACE_STAYS,   /* the command is executed in its slot */
+    PLACE_KNOWN,   /* the values are here, do not exist, or are not needed */
+    PLACE_UNKNOWN, /* the keys are to be asked, or have been asked in this round */
+    PLACE_LARGE,   /* only the size of the values is here */
+    PLACE_STAYS,   /* the command is executed in their slot */
 };
 
-/* A key among the arguments. A repeated key is asked once. */
+/*
+ * A key among the arguments. Keys are asked in lists. If large inputs may stay, all inputs of a
+ * slot form one list, and they stay or travel together. Any other key is a list of its own.
+ */
 struct named_key {
     struct bytes key;        /* borrowed from the command */
     struct named_key *first; /* the first argument with this key; perhaps this one */
-    bool may_change;         /* the command may write this argument */
-    bool only_creates;       /* but not if the key exists */
+    uint16_t slot;
+    bool may_change;   /* the command may write this argument */
+    bool only_creates; /* but not if the key exists */
 
     /* Only in `first`. */
-    bool is_input; /* the command needs its value */
-    bool exists;
-    uint8_t place;        /* enum place */
-    struct bytes dump;    /* in a step's reply, or in `held`; data is NULL if it is not here */
-    uint64_t size;        /* of the dump, or the memory of a large value */
-    int64_t expire_at_ms; /* 0 or less: never, or the command does not care */
+    bool is_input;          /* the command needs its value */
+    bool exists;            /* or may exist, if it is an input that was not fetched */
+    struct bytes dump;      /* in a step's reply, or in `held`; data is NULL if it is not here */
+    int64_t expire_at_ms;   /* 0 or less: never, or the command does not care */
+    struct named_key *next; /* in its list */
+
+    /* Only in the head of a list. All other keys are at PLACE_KNOWN. */
+    uint8_t place; /* enum place */
+    uint64_t size; /* of the list's dumps, or the memory of its large values */
 
     struct buf held; /* a dump that outlasts its round, or that a step borrows */
 };
@@ -61,26 +68,18 @@ size_t combine_values_memory(const struct combined_values *values)
 
 /* ---- the keys ---- */
 
-static int by_key_and_position(const void *left, const void *right)
+static int by_slot_key_and_position(const void *left, const void *right)
 {
     const struct named_key *a = *(struct named_key *const *)left;
     const struct named_key *b = *(struct named_key *const *)right;
-    const int order = bytes_compare(a->key, b->key);
+    const int order = a->slot != b->slot ? a->slot - b->slot : bytes_compare(a->key, b->key);
     return order != 0 ? order : (a > b) - (a < b);
 }
 
-/* Leaves it to the first argument with each key to ask for that key. 0 or TORC_ENOMEM. */
-static int find_repeats(const struct combined_values *values)
+/* Leaves it to the first argument with each key to ask for that key. */
+static void find_repeats(struct named_key *const *sorted, size_t count)
 {
-    struct named_key **sorted = malloc(values->key_count * sizeof(struct named_key *));
-    if (sorted == NULL) {
-        return TORC_ENOMEM;
-    }
-    for (size_t i = 0; i < values->key_count; i++) {
-        sorted[i] = &values->keys[i];
-    }
-    qsort(sorted, values->key_count, sizeof(struct named_key *), by_key_and_position);
-    for (size_t i = 1; i < values->key_count; i++) {
+    for (size_t i = 1; i < count; i++) {
         struct named_key *named = sorted[i];
         if (bytes_equal(named->key, sorted[i - 1]->key)) {
             named->first = sorted[i - 1]->first;
@@ -89,12 +88,57 @@ static int find_repeats(const struct combined_values *values)
             named->place = PLACE_KNOWN;
         }
     }
+}
+
+/* Puts the inputs of each slot into one list. If there is only one list, its size does not matter:
+ * it stays. */
+static void link_inputs(struct named_key *const *sorted, size_t count)
+{
+    struct named_key *head = NULL;
+    struct named_key *last = NULL;
+    size_t lists = 0;
+    for (size_t i = 0; i < count; i++) {
+        struct named_key *named = sorted[i];
+        if (!named->is_input) {
+            continue;
+        }
+        if (last != NULL && last->slot == named->slot) {
+            last->next = named;
+            named->place = PLACE_KNOWN;
+        } else {
+            head = named;
+            lists++;
+        }
+        named->exists = true;
+        last = named;
+    }
+    if (lists == 1) {
+        head->place = PLACE_STAYS;
+    }
+}
+
+/* 0 or TORC_ENOMEM. */
+static int make_lists(const struct combined_values *values)
+{
+    struct named_key **sorted = malloc(values->key_count * sizeof(struct named_key *));
+    if (sorted == NULL) {
+        return TORC_ENOMEM;
+    }
+    for (size_t i = 0; i < values->key_count; i++) {
+        sorted[i] = &values->keys[i];
+    }
+    qsort(sorted, values->key_count, sizeof(struct named_key *), by_slot_key_and_position);
+    find_repeats(sorted, values->key_count);
+    if (values->leaves_inputs) {
+        link_inputs(sorted, values->key_count);
+    }
     free(sorted);
     return TORC_OK;
 }
 
 /* 0 or TORC_ENOMEM. */
-static int list_keys(struct combined_values *values, const struct values_request *request)
+static int read_keys(struct combined_values *values, const struct values_request *request,
+                     const struct plan *plan)
 {
     const struct command *command = request->command;
     const size_t first = (size_t)command->first_key;
@@ -114,77 +158,57 @@ static int list_keys(struct combined_values *values, const struct values_request
         struct named_key *named = &values->keys[values->key_count++];
         *named = (struct named_key){.key = request->argv[i],
                                     .first = named,
+                                    .slot = plan_slot(plan, request->argv[i]),
                                     .may_change = (command->flags & COMMAND_WRITE) != 0 &&
                                                   key_access_may_write(command, i),
                                     .only_creates = overwrites && (access & KEY_INSERT) != 0,
-                                    .is_input = !overwrites};
+                                    .is_input = !overwrites,
+                                    .place = PLACE_UNKNOWN};
     }
-    return find_repeats(values);
+    return make_lists(values);
 }
 
-static bool any_is_at(const struct combined_values *values, enum place place)
+/* The head of the first list at this place, or NULL. */
+static const struct named_key *find_list(const struct combined_values *values, enum place place)
 {
     for (size_t i = 0; i < values->key_count; i++) {
         if (values->keys[i].place == place) {
-            return true;
+            return &values->keys[i];
         }
     }
-    return false;
+    return NULL;
 }
 
-/* ---- what stays in its slot ---- */
-
-/* If all inputs are in one slot, their sizes do not matter. */
-static void leave_inputs_of_one_slot(const struct combined_values *values, const struct plan *plan)
+/* Writes the keys of a list to `keys`, and returns their number. */
+static size_t put_keys(const struct named_key *head, struct bytes *keys)
 {
-    const struct named_key *previous = NULL;
-    for (size_t i = 0; i < values->key_count; i++) {
-        const struct named_key *named = &values->keys[i];
-        if (!named->is_input) {
-            continue;
-        }
-        if (previous != NULL && plan_slot(plan, named->key) != plan_slot(plan, previous->key)) {
-            return;
-        }
-        previous = named;
+    size_t count = 0;
+    for (const struct named_key *named = head; named != NULL; named = named->next) {
+        keys[count++] = named->key;
     }
-    for (size_t i = 0; i < values->key_count; i++) {
-        if (values->keys[i].is_input) {
-            values->keys[i].place = PLACE_STAYS;
-        }
-    }
+    return count;
 }
 
-/* Decides for each large input whether it stays, or is asked again. */
-static void place_large_inputs(const struct combined_values *values, const struct plan *plan)
+/* Lets the largest of the large lists stay, if that is worth it. The others are asked again. */
+static void place_large_inputs(const struct combined_values *values)
 {
-    const struct named_key *largest = NULL;
+    struct named_key *largest = NULL;
     uint64_t all_bytes = 0;
     for (size_t i = 0; i < values->key_count; i++) {
-        const struct named_key *named = &values->keys[i];
-        all_bytes += named->size;
-        if (named->place == PLACE_LARGE && (largest == NULL || named->size > largest->size)) {
-            largest = named;
+        struct named_key *head = &values->keys[i];
+        all_bytes += head->size;
+        if (head->place == PLACE_LARGE) {
+            head->place = PLACE_UNKNOWN;
+            largest = largest == NULL || head->size > largest->size ? head : largest;
         }
     }
-    assert(largest != NULL);
-    const uint16_t slot = plan_slot(plan, largest->key);
-    uint64_t staying_bytes = 0;
-    for (size_t i = 0; i < values->key_count; i++) {
-        const struct named_key *named = &values->keys[i];
-        if (named->place == PLACE_LARGE && plan_slot(plan, named->key) == slot) {
-            staying_bytes += named->size;
-        }
+    if (largest == NULL) {
+        return;
     }
-    const uint64_t travelling_bytes = all_bytes - staying_bytes;
-    const bool is_worth = travelling_bytes <= TRAVELLING_TIMES_MAX * staying_bytes &&
-                          travelling_bytes <= TRAVELLING_BYTES_MAX;
-    for (size_t i = 0; i < values->key_count; i++) {
-        struct named_key *named = &values->keys[i];
-        if (named->place == PLACE_LARGE) {
-            named->place =
-                is_worth && plan_slot(plan, named->key) == slot ? PLACE_STAYS : PLACE_UNKNOWN;
-        }
+    const uint64_t travelling_bytes = all_bytes - largest->size;
+    if (travelling_bytes <= TRAVELLING_TIMES_MAX * largest->size &&
+        travelling_bytes <= TRAVELLING_BYTES_MAX) {
+        largest->place = PLACE_STAYS;
     }
 }
 
@@ -195,53 +219,67 @@ static int add_probe(struct plan *plan, const struct node *node, const char *nam
     return probe_add(plan, node, (const struct bytes[]){bytes_of(name), key}, 2);
 }
 
-/* Adds the questions for all keys at PLACE_UNKNOWN. */
+/* Adds the questions for all lists at PLACE_UNKNOWN. */
 static int ask(const struct combined_values *values, const struct worker *worker, struct plan *plan,
                bool only_small)
 {
     const struct node *node = worker->node;
-    int result = TORC_OK;
+    struct bytes *keys = malloc(values->key_count * sizeof(*keys));
+    int result = keys == NULL ? TORC_ENOMEM : TORC_OK;
     for (size_t i = 0; i < values->key_count && result == TORC_OK; i++) {
-        const struct named_key *named = &values->keys[i];
-        if (named->place != PLACE_UNKNOWN) {
+        const struct named_key *head = &values->keys[i];
+        if (head->place != PLACE_UNKNOWN) {
             continue;
         }
-        if (!named->is_input) {
-            result = add_probe(plan, node, "exists", named->key);
+        if (!head->is_input) {
+            result = add_probe(plan, node, "exists", head->key);
         } else if (values->leaves_inputs) {
-            result = large_inputs_add_fetch(plan, node, named->key, only_small);
+            result = large_inputs_add_fetch(plan, node, keys, put_keys(head, keys), only_small);
         } else {
-            result = add_probe(plan, node, scratch_dump_name(worker), named->key);
-            result = result != TORC_OK ? result : add_probe(plan, node, "pexpiretime", named->key);
+            result = add_probe(plan, node, scratch_dump_name(worker), head->key);
+            result = result != TORC_OK ? result : add_probe(plan, node, "pexpiretime", head->key);
         }
     }
+    free(keys);
     return result;
 }
 
-/* Takes the replies that `ask` has asked for one key. Returns an error among them; size 0 = none.
- */
-static struct bytes take_key(const struct combined_values *values, struct named_key *named,
-                             struct plan *plan)
+/* `dumps`: a dump or a null for each key of the list. */
+static void take_dumps(struct named_key *head, struct bytes dumps)
 {
-    const uint16_t slot = plan_slot(plan, named->key);
-    const struct bytes found = plan_take(plan, slot);
-    struct bytes body;
+    head->size = dumps.size;
+    for (struct named_key *named = head; named != NULL; named = named->next) {
+        named->dump = element_text(element_take(&dumps));
+        named->exists = named->dump.data != NULL;
+    }
+}
+
+/* Takes the replies to what `ask` has asked for one list. Returns the last one that it took, which
+ * may be an error. */
+static struct bytes take_list(const struct combined_values *values, struct named_key *head,
+                              struct plan *plan)
+{
+    const struct bytes found = plan_take(plan, head->slot);
     if (element_is_error(found)) {
         return found;
     }
+    struct bytes body;
     const int64_t number = element_number(found, &body);
-    named->dump = element_text(found);
-    named->exists = number > 0;
-    named->place = named->is_input && *found.data == ':' ? PLACE_LARGE : PLACE_KNOWN;
-    named->size = named->is_input && named->exists ? (uint64_t)number : 0;
-    if (named->is_input && !values->leaves_inputs) {
-        const struct bytes expiry = plan_take(plan, slot);
-        if (element_is_error(expiry)) {
-            return expiry;
-        }
-        named->expire_at_ms = element_number(expiry, &body);
+    head->place = PLACE_KNOWN;
+    if (!head->is_input) {
+        head->exists = number > 0;
+    } else if (!values->leaves_inputs) {
+        const struct bytes expiry = plan_take(plan, head->slot);
+        take_dumps(head, found);
+        head->expire_at_ms = element_number(expiry, &body);
+        return expiry;
+    } else if (*found.data == ':') {
+        head->place = PLACE_LARGE;
+        head->size = (uint64_t)number;
+    } else {
+        take_dumps(head, body);
     }
-    return (struct bytes){NULL, 0};
+    return found;
 }
 
 /* False: values->answer has an error. */
@@ -251,9 +289,9 @@ static bool take_keys(struct combined_values *values, struct plan *plan)
         if (values->keys[i].place != PLACE_UNKNOWN) {
             continue;
         }
-        const struct bytes error = take_key(values, &values->keys[i], plan);
-        if (error.size > 0) {
-            buf_append(&values->answer, error.data, error.size);
+        const struct bytes last = take_list(values, &values->keys[i], plan);
+        if (element_is_error(last)) {
+            buf_append(&values->answer, last.data, last.size);
             return false;
         }
     }
@@ -351,11 +389,10 @@ static enum plan_state check_writes(struct combined_values *values, const struct
 {
     for (const struct step *step = plan_steps(plan); step != NULL; step = step->next) {
         struct bytes left = step->left;
-        for (size_t size; (size = element_size(left)) > 0;
-             left = (struct bytes){left.data + size, left.size - size}) {
-            if (element_is_error(left)) {
+        for (struct bytes one; (one = element_take(&left)).size > 0;) {
+            if (element_is_error(one)) {
                 buf_reset(reply, 0);
-                buf_append(reply, left.data, size);
+                buf_append(reply, one.data, one.size);
                 return PLAN_FAILED; /* other keys may have been written, and must be undone */
             }
         }
@@ -443,13 +480,14 @@ static int add_combine(struct combined_values *values, const struct values_reque
         return TORC_ENOMEM;
     }
     struct bytes *copies = staying + values->key_count;
-    struct combine_step step = {
-        .staying = staying, .copies = copies, .argv = request->argv, .argc = request->argc};
+    struct combine_step step = {.staying = staying,
+                                .staying_count = put_keys(find_list(values, PLACE_STAYS), staying),
+                                .copies = copies,
+                                .argv = request->argv,
+                                .argc = request->argc};
     for (size_t i = 0; i < values->key_count; i++) {
         const struct named_key *named = &values->keys[i];
-        if (named->place == PLACE_STAYS) {
-            staying[step.staying_count++] = named->key;
-        } else if (named->dump.data != NULL) {
+        if (named->dump.data != NULL) {
             copies[2 * step.copy_count] = named->key;
             copies[2 * step.copy_count++ + 1] = named->dump;
         }
@@ -460,20 +498,12 @@ static int add_combine(struct combined_values *values, const struct values_reque
     return result;
 }
 
-static struct bytes take_combined(const struct combined_values *values, struct plan *plan)
-{
-    const struct named_key *staying = values->keys;
-    while (staying->place != PLACE_STAYS) {
-        staying++;
-    }
-    return plan_take(plan, plan_slot(plan, staying->key));
-}
-
 static enum plan_state use_combined(struct combined_values *values,
                                     const struct values_request *request, struct plan *plan,
                                     struct buf *reply)
 {
-    const struct combine_result combined = large_inputs_read_result(take_combined(values, plan));
+    const uint16_t slot = find_list(values, PLACE_STAYS)->slot;
+    const struct combine_result combined = large_inputs_read_result(plan_take(plan, slot));
     const bool has_failed = element_is_error(combined.reply);
     struct named_key *destination = NULL;
     for (size_t i = 0; i < values->key_count && !has_failed; i++) {
@@ -510,24 +540,21 @@ static int begin(struct combined_values *values, const struct values_request *re
     values->leaves_inputs = command_has(request->command, TRAIT_COMBINES) &&
                             node_may_use(worker->node, FEATURE_LARGE_INPUTS);
     values->awaited = VALUES_FETCHED;
-    int result = list_keys(values, request);
-    if (result == TORC_OK && values->leaves_inputs) {
-        leave_inputs_of_one_slot(values, plan);
-    }
+    int result = read_keys(values, request, plan);
     result = result != TORC_OK ? result : ask(values, worker, plan, true);
-    return result == TORC_OK && any_is_at(values, PLACE_STAYS) ? add_combine(values, request, plan)
-                                                               : result;
+    if (result == TORC_OK && find_list(values, PLACE_STAYS) != NULL) {
+        result = add_combine(values, request, plan);
+    }
+    return result;
 }
 
 static enum plan_state use_fetched(struct combined_values *values,
                                    const struct values_request *request, struct plan *plan,
                                    struct buf *reply)
 {
-    if (any_is_at(values, PLACE_LARGE)) {
-        place_large_inputs(values, plan);
-    }
-    const bool lacks_values = any_is_at(values, PLACE_UNKNOWN);
-    if (!lacks_values && !any_is_at(values, PLACE_STAYS)) {
+    place_large_inputs(values);
+    const bool lacks_values = find_list(values, PLACE_UNKNOWN) != NULL;
+    if (!lacks_values && find_list(values, PLACE_STAYS) == NULL) {
         return execute_here(values, request, plan, reply);
     }
     int result = hold_dumps(values, plan);

@@ -4,12 +4,14 @@
  * writes back what has changed (write_back.h). Of a key that the command only replaces, it asks no
  * more than whether it exists.
  *
+ * The inputs of one slot are small or large together.
+ *
  *      the inputs                       the rounds before the write-back
- *      are all small                    fetch them, and execute at the coordinator
+ *      are small in every slot          fetch them, and execute at the coordinator
  *      are all in one slot              execute in that slot
- *      have one large value             fetch the small ones; execute in the large one's slot
- *      have several large values        fetch the small ones; fetch the large ones that are not in
- *                                       the largest one's slot; execute in that slot
+ *      are large in one slot            fetch the small ones; execute in that slot
+ *      are large in several slots       fetch the small ones; fetch the large ones, except in the
+ *                                       slot that has most; execute in that slot
  *
  * The last three need TRAIT_COMBINES and FEATURE_LARGE_INPUTS: see large_inputs.h. Without them,
  * every input counts as small.

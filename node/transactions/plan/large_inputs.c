@@ -17,24 +17,17 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The memory of the largest value that counts as small. To copy it takes about as long as the round
- * trip that would leave it in its slot. The simulator lowers the limit. */
+/* The inputs in one slot count as small if together they take at most this much memory. To copy
+ * them takes about as long as the round trip that would leave them there. The simulator lowers it.
+ */
 #ifndef SMALL_INPUT_BYTES_MAX
 #define SMALL_INPUT_BYTES_MAX (64u * 1024)
 #endif
 #define DUMP_MEMBER_BYTES 16 /* typical; to tell how long it takes to restore a dump */
+#define FETCH_FIRST_KEY 2
 #define MALFORMED "ERR malformed request of a transaction"
 
 /* ---- at the coordinator ---- */
-
-int large_inputs_add_fetch(struct plan *plan, const struct node *node, struct bytes key,
-                           bool only_small)
-{
-    char limit[NUMBER_INT64_SIZE];
-    const size_t size = format_uint64(limit, only_small ? SMALL_INPUT_BYTES_MAX : UINT64_MAX);
-    const struct bytes argv[] = {BYTES_LITERAL("torc.fetch"), key, {limit, size}};
-    return plan_add_borrowing(plan, command_find(node->commands, *argv), argv, 3);
-}
 
 static struct bytes *put_words(struct bytes *to, const struct bytes *words, size_t count)
 {
@@ -42,6 +35,24 @@ static struct bytes *put_words(struct bytes *to, const struct bytes *words, size
         *to++ = words[i];
     }
     return to;
+}
+
+int large_inputs_add_fetch(struct plan *plan, const struct node *node, const struct bytes *keys,
+                           size_t count, bool only_small)
+{
+    char limit[NUMBER_INT64_SIZE];
+    const size_t size = format_uint64(limit, only_small ? SMALL_INPUT_BYTES_MAX : UINT64_MAX);
+    const size_t argc = FETCH_FIRST_KEY + count;
+    struct bytes *argv = malloc(argc * sizeof(*argv));
+    if (argv == NULL) {
+        return TORC_ENOMEM;
+    }
+    argv[0] = BYTES_LITERAL("torc.fetch");
+    argv[1] = (struct bytes){limit, size};
+    (void)put_words(argv + FETCH_FIRST_KEY, keys, count);
+    const int result = plan_add_borrowing(plan, command_find(node->commands, *argv), argv, argc);
+    free(argv);
+    return result;
 }
 
 int large_inputs_add_combine(struct plan *plan, const struct node *node,
@@ -66,14 +77,6 @@ int large_inputs_add_combine(struct plan *plan, const struct node *node,
     return result;
 }
 
-/* Cuts the first reply off `rest`. */
-static struct bytes take_element(struct bytes *rest)
-{
-    const struct bytes element = {rest->data, element_size(*rest)};
-    *rest = (struct bytes){rest->data + element.size, rest->size - element.size};
-    return element;
-}
-
 struct combine_result large_inputs_read_result(struct bytes element)
 {
     struct bytes rest;
@@ -82,8 +85,8 @@ struct combine_result large_inputs_read_result(struct bytes element)
             .reply = element_is_error(element) ? element : BYTES_LITERAL("-" MALFORMED "\r\n")};
     }
     struct combine_result result;
-    result.reply = take_element(&rest);
-    result.stored = take_element(&rest);
+    result.reply = element_take(&rest);
+    result.stored = element_take(&rest);
     (void)element_number(rest, &result.misses);
     return result;
 }
@@ -101,32 +104,62 @@ static void count_read(struct call *call, struct bytes key, struct object *objec
     }
 }
 
-/* torc.fetch key limit */
+static struct object *find_fetched(struct call *call, size_t index)
+{
+    return call_find(call, call->argv[index], key_argument_hash(call, index, FETCH_FIRST_KEY));
+}
+
+/* False without memory. */
+static bool reply_fetched(struct call *call, size_t index)
+{
+    struct object *object = find_fetched(call, index);
+    count_read(call, call->argv[index], object);
+    if (object == NULL) {
+        reply_null(call->reply);
+        return true;
+    }
+    struct buf dump = {0};
+    object_dump(object, &dump);
+    const bool is_dumped = !dump.failed;
+    if (is_dumped) {
+        reply_bulk_consuming(call->reply, buf_bytes(&dump));
+    }
+    buf_deinit(&dump);
+    return is_dumped;
+}
+
+/* torc.fetch limit key... */
 void torc_fetch_command(struct call *call)
 {
+    const size_t count = call->argc - FETCH_FIRST_KEY;
     uint64_t limit;
-    if (!parse_uint64(call->argv[2], &limit)) {
+    if (!parse_uint64(call->argv[1], &limit)) {
         reply_error(call->reply, MALFORMED);
         return;
     }
-    struct object *object = call_find(call, call->argv[1], call->hash);
-    const size_t memory = object == NULL ? 0 : object_text_memory(object);
-    if (memory > limit) {
-        reply_integer(call->reply, (int64_t)memory); /* a later step counts the read */
+    if (call_defer(call, count)) {
         return;
     }
-    count_read(call, call->argv[1], object);
-    if (object == NULL) {
-        reply_null(call->reply);
-    } else if (!call_defer_copy(call, memory)) {
-        struct buf dump = {0};
-        object_dump(object, &dump);
-        if (dump.failed) {
+    uint64_t memory = 0;
+    for (size_t i = FETCH_FIRST_KEY; i < call->argc; i++) {
+        const struct object *object = find_fetched(call, i);
+        memory += object == NULL ? 0 : object_text_memory(object);
+    }
+    if (memory > limit) {
+        reply_integer(call->reply, (int64_t)memory); /* a later step counts the reads */
+        return;
+    }
+    if (call_defer_copy(call, memory)) {
+        return;
+    }
+    const size_t savepoint = reply_savepoint(call);
+    reply_array(call->reply, count);
+    for (size_t i = FETCH_FIRST_KEY; i < call->argc; i++) {
+        if (!reply_fetched(call, i)) {
+            reply_drop(call->reply, savepoint);
             call_reply_no_memory(call);
-        } else {
-            reply_bulk_consuming(call->reply, buf_bytes(&dump));
+            return;
         }
-        buf_deinit(&dump);
     }
 }
 
@@ -181,7 +214,7 @@ static bool defer_copies(struct call *call, const struct combine_step *step)
     return false;
 }
 
-/* Lends those of the staying keys that exist. lent->names has room for all. */
+/* Lends the staying keys that exist. lent->names has room for all. */
 static void lend(struct call *call, const struct combine_step *step, struct lent_keys *lent)
 {
     for (size_t i = 0; i < step->staying_count; i++) {

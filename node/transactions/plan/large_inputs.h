@@ -1,7 +1,7 @@
 /*
- * The steps that let a command with TRAIT_COMBINES leave a large input in its slot. `torc.fetch`
- * replies a small value, or the size of a large one. `torc.combine` then takes copies of the other
- * inputs to the large one, and executes the command there.
+ * The steps that let a command with TRAIT_COMBINES leave large inputs in their slot. `torc.fetch`
+ * replies the inputs of one slot, or only their size if they are large together. `torc.combine`
+ * then takes copies of the other inputs to that slot, and executes the command there.
  *
  *      slot's keyspace ── lends the large inputs ──► scratch keyspace ◄── copies of the others
  *                                                          │
@@ -23,10 +23,11 @@
 struct node;
 struct plan;
 
-/* Adds torc.fetch to the round. Its reply is a dump, or null for a missing key. With `only_small`,
- * it is the bytes of memory of a large value. 0 or TORC_ENOMEM. */
-int large_inputs_add_fetch(struct plan *plan, const struct node *node, struct bytes key,
-                           bool only_small) TORC_MUST_USE;
+/* Adds torc.fetch to the round, for distinct keys of one slot. Its reply is an array with a dump
+ * for each key, or null for a missing one. With `only_small`, large values are not copied: the
+ * reply is then their bytes of memory. 0, TORC_ETOOBIG, TORC_ENOMEM. */
+int large_inputs_add_fetch(struct plan *plan, const struct node *node, const struct bytes *keys,
+                           size_t count, bool only_small) TORC_MUST_USE;
 
 struct combine_step {
     const struct bytes *staying; /* distinct keys of one slot; at least one */
@@ -44,9 +45,8 @@ int large_inputs_add_combine(struct plan *plan, const struct node *node,
 
 /* Borrowed from the reply to torc.combine. */
 struct combine_result {
-    struct bytes reply; /* to the client's command */
-    struct bytes
-        stored; /* a reply: the dump of the destination, null if it has none, or an error */
+    struct bytes reply;  /* to the client's command */
+    struct bytes stored; /* a reply: the destination's dump, null, or an error */
     struct bytes misses; /* a bulk string for each key that was missed */
 };
 

@@ -34,8 +34,8 @@ struct scratch {
     int protocol;
     /* Only scratch_run uses the rest, which may be zero. */
     const struct lent_keys *lent;
-    /* Gets a message (commands/held_messages.h) for each missing key, with the key as the payload.
-     */
+    /* Gets a message for each missing key, with the key as the payload: see
+     * commands/held_messages.h. */
     struct buf *misses;
     bool may_defer;
 };

@@ -37,6 +37,7 @@ LARGE = {"set", "{set}twin", "larger", "third", "fourth", "zset", "zlarger", "pl
 
 SET_INPUTS = [*itertools.permutations(("few", "set")), *itertools.permutations(("few", "set", "larger")),
               ("set", "{set}twin"), ("set", "few", "{set}twin"), ("{set}few", "few", "set"),
+              ("{set}none", "few", "set"), ("few", "{set}few", "{set}none"),
               ("set", "few", "set"), ("few", "none", "set"), ("none", "set"), ("numbers", "set"),
               ("set", "larger", "third", "fourth"), ("few", "text"), ("none", "set", "word"), ("few", "zset")]
 ZSET_INPUTS = [*itertools.permutations(("zfew", "zset")),

@@ -107,9 +107,20 @@ def test_a_large_value_is_not_copied(nodes):
     assert is_copied(nodes, "alone", ("COPY", "set", "result", "REPLACE")), "a copy would go unnoticed"
 
 
+def test_small_inputs_of_one_slot_are_large_together(nodes):
+    days = [f"{{days}}{number}" for number in range(50)]
+    for key in days:
+        add_members(nodes[0], "SADD", key, range(500))
+        assert nodes[0].ask("MEMORY", "USAGE", key) < 64 << 10
+    add_members(nodes[0], "SADD", "friends", range(490, 510))
+    assert nodes[0].ask("SINTERCARD", 51, "friends", *days) == 10
+    assert not is_copied(nodes, "alone", ("SINTER", "friends", *days))
+
+
 @pytest.mark.parametrize("words, requests", [
     (("SINTERCARD", 2, "here", "there"), 2),
     (("SINTERCARD", 2, "here", "large"), 3),
+    (("SINTERCARD", 4, "here", "there", "beside", "there"), 2),
     (("SINTERSTORE", "result", "here", "there"), 2),
     (("SINTERSTORE", "result", "here", "large"), 3),
     (("ZUNIONSTORE", "result", 1, "there"), 2),
@@ -118,9 +129,10 @@ def test_a_large_value_is_not_copied(nodes):
 def test_only_a_large_input_beside_others_costs_a_round_trip(nodes, words, requests):
     """The requests include the vote of the other node."""
     here, there, _ = keys_at_each_node(nodes, "trips")
-    names = {"here": here, "result": f"{{{here}}}result", "there": there, "large": f"{{{there}}}large"}
+    names = {"here": here, "result": f"{{{here}}}result", "there": there, "large": f"{{{there}}}large",
+             "beside": f"{{{there}}}beside"}
     nodes[0].ask("DEL", *names.values())
-    for name, count in (("here", 100), ("there", 400), ("large", 5000)):
+    for name, count in (("here", 100), ("there", 400), ("beside", 100), ("large", 5000)):
         add_members(nodes[0], "SADD", names[name], range(count))
     counts = []
     for _ in range(10):  # a slow node repeats requests
@@ -198,7 +210,7 @@ def microseconds(time):
 
 def test_clients_do_not_know_the_steps(nodes):
     with nodes[0].raw() as raw:
-        raw.send(encode("torc.fetch", "a", 1) + encode("torc.combine", 1, "a", 0, "sinter", "a"))
+        raw.send(encode("torc.fetch", 1, "a") + encode("torc.combine", 1, "a", 0, "sinter", "a"))
         assert all("unknown command" in str(raw.reply()) for _ in range(2))
 
 
