@@ -146,6 +146,18 @@ static void take_reply_of_nodes(struct coordinator *self, struct step *step, str
     count_reply(self, step, reply.size);
 }
 
+/* True if the reply is a refusal for memory that another attempt can avoid. */
+static bool falls_back(struct coordinator *self, struct bytes reply)
+{
+    if (!element_is_error(reply) || !write_refusal_is_oom(write_refusal_of(reply)) ||
+        !plan_fall_back_to_copies(self->plan)) {
+        return false;
+    }
+    self->lost = true;
+    note_progress(self);
+    return true;
+}
+
 /* Takes the reply that is in the step's buffer. */
 static void take_reply_of_slot(struct coordinator *self, struct step *step)
 {
@@ -155,7 +167,9 @@ static void take_reply_of_slot(struct coordinator *self, struct step *step)
     assert(!step->replied);
     if (reply.size == 0 || *reply.data != '*') {
         const bool is_number = reply.size > 0 && *reply.data == ':';
-        take_refusal(self, step, is_number ? element_number(reply, &body) : STEP_LOST);
+        if (!falls_back(self, reply)) { /* a full node may refuse to read a large request */
+            take_refusal(self, step, is_number ? element_number(reply, &body) : STEP_LOST);
+        }
         buf_reset(&step->reply, 0);
         return;
     }
@@ -166,7 +180,9 @@ static void take_reply_of_slot(struct coordinator *self, struct step *step)
     if (self->head.clock_us != 0) {
         take_times(self, &step->reply);
     }
-    count_reply(self, step, body.size);
+    if (!falls_back(self, buf_bytes(&step->reply))) {
+        count_reply(self, step, body.size);
+    }
     (void)decision_include(self, step, (uint64_t)hold);
 }
 

@@ -68,6 +68,12 @@ static enum kind kind_of(const struct command *command)
                                                          : KIND_VALUES;
 }
 
+static bool leaves_inputs(const struct plan_origin *origin, const struct command *command)
+{
+    return command_has(command, TRAIT_COMBINES) && !origin->copies_inputs &&
+           node_may_use(origin->worker->node, FEATURE_LARGE_INPUTS);
+}
+
 struct combine *combine_create(const struct plan_origin *origin, const struct command *command,
                                const struct bytes *argv, size_t argc)
 {
@@ -79,7 +85,8 @@ struct combine *combine_create(const struct plan_origin *origin, const struct co
                                     .argc = argc,
                                     .protocol = origin->protocol,
                                     .clock = origin->clock,
-                                    .kind = kind_of(command)};
+                                    .kind = kind_of(command),
+                                    .values.leaves_inputs = leaves_inputs(origin, command)};
     }
     return combine;
 }
@@ -94,6 +101,11 @@ void combine_destroy(struct combine *combine)
     buf_deinit(&combine->value);
     buf_deinit(&combine->answer);
     free(combine);
+}
+
+bool combine_is_at_input(const struct combine *combine)
+{
+    return combine->values.awaited == VALUES_COMBINED;
 }
 
 size_t combine_memory(const struct combine *combine)

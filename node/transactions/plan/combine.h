@@ -24,6 +24,8 @@ struct combine *combine_create(const struct plan_origin *origin, const struct co
 void combine_destroy(struct combine *combine); /* NULL is allowed */
 /* The bytes of its lists of keys and elements, without their values. */
 size_t combine_memory(const struct combine *combine);
+/* True if the present round executes the command in the slot of its large input. */
+bool combine_is_at_input(const struct combine *combine);
 /* Consumes the replies of the previous round, and adds the steps of the next round to the plan.
  * PLAN_DONE: the command's reply was appended to `reply`. PLAN_FAILED: the whole transaction must
  * be aborted, and `reply` has the error. */

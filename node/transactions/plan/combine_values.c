@@ -537,8 +537,6 @@ static int begin(struct combined_values *values, const struct values_request *re
                  struct plan *plan)
 {
     const struct worker *worker = request->scratch.worker;
-    values->leaves_inputs = command_has(request->command, TRAIT_COMBINES) &&
-                            node_may_use(worker->node, FEATURE_LARGE_INPUTS);
     values->awaited = VALUES_FETCHED;
     int result = read_keys(values, request, plan);
     result = result != TORC_OK ? result : ask(values, worker, plan, true);

@@ -14,7 +14,7 @@
  *                                       slot that has most; execute in that slot
  *
  * The last three need TRAIT_COMBINES and FEATURE_LARGE_INPUTS: see large_inputs.h. Without them,
- * every input counts as small.
+ * and after plan_fall_back_to_copies, every input counts as small.
  */
 #ifndef TORC_NODE_TRANSACTIONS_PLAN_COMBINE_VALUES_H
 #define TORC_NODE_TRANSACTIONS_PLAN_COMBINE_VALUES_H
@@ -22,7 +22,7 @@
 #include "node/transactions/plan/scratch.h"
 #include "node/transactions/plan/transaction_plan.h"
 
-/* Zeroed before the first round. */
+/* Before the first round, all is zero except `leaves_inputs`. */
 struct combined_values {
     enum { VALUES_START, VALUES_FETCHED, VALUES_COMBINED, VALUES_WRITTEN } awaited;
     struct named_key *keys; /* in the order of the arguments */

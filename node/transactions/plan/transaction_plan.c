@@ -193,6 +193,16 @@ uint16_t plan_database(const struct plan *plan)
     return innermost(plan)->database;
 }
 
+bool plan_fall_back_to_copies(struct plan *plan)
+{
+    const struct combine *combine = innermost(plan)->combine;
+    if (combine == NULL || !combine_is_at_input(combine)) {
+        return false;
+    }
+    plan->origin.copies_inputs = true;
+    return true;
+}
+
 bool plan_is_light(const struct plan *plan)
 {
     const struct plan *round = innermost(plan);

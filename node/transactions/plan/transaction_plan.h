@@ -77,6 +77,7 @@ struct plan_origin {
     enum script_caution caution;
     bool is_large;      /* the request is large, so workers run only the light rounds of scripts */
     bool follows_write; /* see struct call */
+    bool copies_inputs; /* see plan_fall_back_to_copies */
 };
 /* The session of the commands that the plan executes itself. */
 struct session *plan_session(const struct plan_origin *origin);
@@ -106,6 +107,10 @@ enum plan_state plan_steps_or_failure(int result, struct buf *reply) TORC_MUST_U
  * `thread` is the calling worker or helper. Once a helper has called it, only helpers may, until
  * plan_restart is called or plan_is_light is true. */
 enum plan_state plan_next(struct plan *plan, struct worker *thread) TORC_MUST_USE;
+/* Call it when a node has refused a step for lack of memory. True: the round executes a command at
+ * its large input, and the caller must restart the plan. That will copy all inputs instead, for
+ * which their nodes need much less memory. */
+bool plan_fall_back_to_copies(struct plan *plan);
 /* True if the steps are a small round of a script, after which a worker may call plan_next. */
 bool plan_is_light(const struct plan *plan);
 /* True if the plan's scripts have written at least REQUEST_LARGE bytes. */

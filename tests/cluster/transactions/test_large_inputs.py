@@ -7,11 +7,12 @@ import pytest
 
 from combined_inputs import CASES, KEYS, LARGE, VALUES, compare, store_values
 from differential import Wire
-from filling import fill_until_eviction
+from filling import fill, fill_until_eviction, numbered
 from multi_exec import exchange, transaction
 from node_figures import command_figures, counter, reset
 from other_servers import server_program
 from placement import keys_at_each_node
+from seeds import random_bytes
 from torc_cluster import Cluster, encode, running_server, wait_until
 
 
@@ -233,3 +234,29 @@ def test_full_nodes_combine_several_large_inputs(new_cluster):
         assert raw.command("SUNIONSTORE", "union", *keys) == 200_000
         assert raw.command("ZUNIONSTORE", "union", 3, *keys) == 200_000
         assert len(raw.command("SUNION", *keys)) == 200_000
+
+
+@pytest.mark.slow
+@pytest.mark.long
+def test_a_node_without_memory_for_the_command_sends_its_input(new_cluster):
+    """The node of the large input is full and cannot evict. The coordinator has room."""
+    cluster = new_cluster(3, ["--threads", 1, "--copies", 1, "--memory", "64mb", "--eviction", "none"])
+    assert cluster[0].ask("CONFIG", "SET", "maxmemory", "256mb") == b"OK"
+    small, large, _ = keys_at_each_node(cluster, "full")
+    result = f"{{{small}}}result"
+    count = 200_000
+    add_members(cluster[0], "ZADD", large, range(count))
+    add_members(cluster[0], "ZADD", small, range(count - 1000, count + 1000))
+    assert fill(cluster[1], numbered(f"{{{large}}}", 3000), random_bytes(20_000), may_refuse=True) == {"OOM"}
+    with cluster[0].raw(limit=60) as raw:
+        assert raw.command("ZUNIONSTORE", result, 2, small, large) == count + 1000
+        assert raw.command("ZRANGE", result, -1, -1, "WITHSCORES") == [b"user:%015d" % (count - 1),
+                                                                       b"%d" % (2 * (count - 1))]
+        assert transaction(raw, ("DEL", result), ("ZRANGESTORE", result, large, 0, -1)) == [1, count]
+        script = "return redis.call('ZDIFFSTORE', KEYS[1], 2, KEYS[2], KEYS[3])"
+        assert raw.command("DEL", result) == 1
+        assert raw.command("EVAL", script, 3, result, large, small) == count - 1000
+        # The full node has no room to receive a copy of this input.
+        assert raw.command("DEL", result) == 1
+        add_members(cluster[0], "SADD", result, range(count - 10))
+        assert raw.command("ZINTERCARD", 2, result, large) == count - 10
