@@ -693,6 +693,7 @@ enum call_outcome execute_for_client(struct worker *worker, const struct executi
                         .worker = worker,
                         .meter = {CALL_METER_STEPS, headroom_check},
                         .database = execution->database,
+                        .no_touch = execution->no_touch,
                         .may_defer = !worker->is_helper && (flags & COMMAND_BATCH) == 0,
                         .may_consume = worker->is_helper && (flags & COMMAND_ECHOES) != 0,
                         .answer = execution->answer,

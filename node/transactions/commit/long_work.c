@@ -104,7 +104,8 @@ static void prepare_step(struct coordinator *self, struct step *step, struct wor
                             .argv = step->argv,
                             .argc = step->argc,
                             .protocol = step->protocol,
-                            .database = plan_database(self->plan)};
+                            .database = plan_database(self->plan),
+                            .no_touch = self->request->no_touch};
     const struct bytes lent = find_lent(self, step);
     if (lent.size > 0) {
         helper->transactions.lent = lent;

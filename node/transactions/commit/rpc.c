@@ -54,6 +54,7 @@ static enum executed execute(struct worker *thread, const struct command *comman
                                         .database = rpc->database,
                                         .session = &thread->peer_session,
                                         .protocol = rpc->protocol == 0 ? 2 : rpc->protocol,
+                                        .no_touch = rpc->no_touch,
                                         .answer = answer};
     const enum executed executed = execute_local(thread, &execution);
     free(argv);
@@ -118,6 +119,7 @@ bool rpc_send(struct join *join, const struct rpc *rpc)
     child->command = command_find(worker->node->commands, bytes_of(rpc->command));
     child->protocol = rpc->protocol == 0 ? 2 : rpc->protocol;
     child->database = rpc->database;
+    child->no_touch = rpc->no_touch;
     child->target = here ? PEER_NONE : peer;
     if (rpc->reply != NULL) {
         buf_deinit(&child->answer.bytes);

@@ -28,6 +28,7 @@ struct rpc {
     size_t argc;
     int protocol;           /* of the reply; 0 = RESP2 */
     uint16_t database;      /* of the commands among the arguments */
+    bool no_touch;          /* the client has set CLIENT NO-TOUCH */
     struct buf *encoded;    /* optional: the result of rpc_encode, which the RPC takes over */
     struct buf *reply;      /* optional: the result of rpc_execute, which the RPC only delivers */
     void *context;          /* becomes the child's context */

@@ -316,6 +316,7 @@ static bool run(struct call *call, const struct slot_step *step, uint64_t slot_u
                                         .hash = key_hash(step->argv[step->command->first_key]),
                                         .session = call->session,
                                         .protocol = call->reply->protocol,
+                                        .no_touch = call->no_touch,
                                         .answer = call->answer};
     struct buf *out = call->reply->out;
     const size_t before = buf_size(out);

@@ -88,6 +88,7 @@ static void ask_alone(struct coordinator *self, struct step *step, bool is_last)
                             .argc = step->argc,
                             .protocol = step->protocol,
                             .database = plan_database(self->plan),
+                            .no_touch = self->request->no_touch,
                             .encoded = &step->request,
                             .reply = step->is_executed ? &step->reply : NULL,
                             .context = step,
@@ -135,6 +136,7 @@ static void ask_together(struct coordinator *self, struct step *first, enum step
                                 .argc = argc,
                                 .protocol = first->protocol,
                                 .database = plan_database(self->plan),
+                                .no_touch = self->request->no_touch,
                                 .context = first};
         if (!rpc_send(&self->rpcs, &rpc)) {
             self->lost = self->lacks_node = true;

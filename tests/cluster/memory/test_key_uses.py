@@ -47,6 +47,23 @@ def test_the_policy_in_info_tells_which_record_of_use_a_key_has(cluster, raw, li
         raw.command("CONFIG", "SET", "maxmemory", before)
 
 
+def test_no_touch_holds_over_slots(cluster, raw):
+    """The first use of a new key always raises its frequency. The last set is a large input."""
+    keys = keys_of_all_nodes(cluster)
+    raw.command("CONFIG", "SET", "maxmemory-policy", "allkeys-lfu")
+    for key, count in zip(keys, (10, 10, 10_000)):
+        dump = exchange(raw, [("DEL", key), ("SADD", key, *range(count)), ("DUMP", key)])[-1]
+        raw.command("RESTORE", key, 0, dump, "REPLACE", "FREQ", 0)
+    frequencies = [("OBJECT", "FREQ", key) for key in keys]
+    script = "for _, key in ipairs(KEYS) do redis.call('SISMEMBER', key, 1) end"
+    reads = [("SINTERCARD", len(keys), *keys), ("SUNION", *keys), ("EVAL", script, len(keys), *keys),
+             ("MULTI",), *[("SISMEMBER", key, 1) for key in keys], ("EXEC",)]
+    exchange(raw, [("CLIENT", "NO-TOUCH", "ON"), *reads, ("CLIENT", "NO-TOUCH", "OFF")])
+    assert exchange(raw, frequencies) == [0] * len(keys)
+    exchange(raw, reads[:1] * 20)
+    assert all(exchange(raw, frequencies))
+
+
 def test_no_touch_holds_at_every_node(cluster, raw):
     """The first use of a new key always raises its frequency."""
     keys = keys_of_all_nodes(cluster)
