@@ -186,7 +186,7 @@ void check_take_late_reply(struct worker *worker, const struct operation *operat
     unlock_key(worker, operation);
 }
 
-bool check_lacks_reply(const struct worker *worker, const struct operation *operation)
+bool check_is_unjudged(const struct worker *worker, const struct operation *operation)
 {
     const bool is_unjudged = ledger_is_unjudged(lock_key(worker, operation));
     unlock_key(worker, operation);

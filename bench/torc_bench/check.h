@@ -37,7 +37,7 @@ void check_abandon_write(struct worker *worker, const struct operation *operatio
 /* An attempt that has failed was answered after all, without an error. */
 void check_take_late_reply(struct worker *worker, const struct operation *operation);
 /* True while the operation's key is unjudged. */
-bool check_lacks_reply(const struct worker *worker, const struct operation *operation);
+bool check_is_unjudged(const struct worker *worker, const struct operation *operation);
 /* Only after all writes have ended. */
 bool check_needs_last_read(const struct check *check, uint64_t key);
 

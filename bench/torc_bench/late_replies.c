@@ -132,7 +132,7 @@ static bool is_any_awaited(const struct worker *worker)
         const struct connection *connection = worker->late.connections[i];
         for (size_t j = 0; j < connection->count; j++) {
             const struct operation *operation = connection_operation(connection, j);
-            if (is_write(operation) && check_lacks_reply(worker, operation)) {
+            if (is_write(operation) && check_is_unjudged(worker, operation)) {
                 return true;
             }
         }

@@ -41,21 +41,31 @@ uint32_t ledger_begin_write(struct ledger_key *key, uint64_t now_ns)
     return key->acknowledged + 1;
 }
 
-void ledger_doubt_write(struct ledger_key *key)
+static bool lacks_reply(const struct ledger_doubt *doubt)
 {
-    assert(key->is_writing);
-    if (key->doubts[0].version == key->acknowledged + 1) {
-        return;
-    }
+    return doubt->unanswered > 0 && !doubt->is_settled;
+}
+
+static void add_doubt(struct ledger_key *key)
+{
     const struct ledger_doubt *dropped = &key->doubts[LEDGER_DOUBTS_MAX - 1];
     key->excused_to = dropped->version;
-    key->stays_unjudged |= dropped->lacks_reply;
+    key->stays_unjudged |= lacks_reply(dropped);
     memmove(&key->doubts[1], &key->doubts[0], (LEDGER_DOUBTS_MAX - 1) * sizeof(key->doubts[0]));
     key->doubts[0] = (struct ledger_doubt){
         .version = key->acknowledged + 1,
         .counted = key->counted,
-        .lacks_reply = key->acknowledged > 0, /* the first write can hide no loss */
+        .is_settled = key->acknowledged == 0, /* the first write can hide no loss */
     };
+}
+
+void ledger_doubt_write(struct ledger_key *key)
+{
+    assert(key->is_writing);
+    if (key->doubts[0].version != key->acknowledged + 1) {
+        add_doubt(key);
+    }
+    key->doubts[0].unanswered++;
 }
 
 static void stop_writing(struct ledger_key *key, uint64_t now_ns, struct ledger_counts *counts)
@@ -83,9 +93,18 @@ static struct ledger_doubt *find_doubt(struct ledger_key *key, uint32_t version)
     return NULL;
 }
 
-enum verdict { VERDICT_RIGHT, VERDICT_EXCUSED, VERDICT_TOO_OLD, VERDICT_FOREIGN };
+/* Either a late attempt has covered that version, or it is lost. Only a late reply can tell. */
+static void note_displaced(struct ledger_key *key, uint32_t version)
+{
+    if (version != key->covered_late && version != key->displaced) {
+        key->stays_unjudged |= key->displaced > 0;
+        key->displaced = version;
+    }
+}
 
-/* Also counts a missing key. */
+enum verdict { VERDICT_RIGHT, VERDICT_TOO_OLD, VERDICT_FOREIGN };
+
+/* Also counts a missing key, and notes what leaves the key unjudged. */
 static enum verdict judge(struct ledger_key *key, uint32_t expected, uint32_t found,
                           struct ledger_counts *counts)
 {
@@ -98,13 +117,18 @@ static enum verdict judge(struct ledger_key *key, uint32_t expected, uint32_t fo
         return VERDICT_RIGHT;
     }
     if (found == FOUND_FOREIGN || found - 1 > key->acknowledged) {
+        /* Another client has written it, or the server is back at the data of an earlier run. */
+        key->stays_unjudged = true;
         return VERDICT_FOREIGN;
     }
     if (found >= expected) {
         return VERDICT_RIGHT;
     }
-    const bool is_excused = found <= key->excused_to || find_doubt(key, found) != NULL;
-    return is_excused ? VERDICT_EXCUSED : VERDICT_TOO_OLD;
+    if (found <= key->excused_to || find_doubt(key, found) != NULL) {
+        note_displaced(key, expected);
+        return VERDICT_RIGHT;
+    }
+    return VERDICT_TOO_OLD;
 }
 
 static void keep_first(struct ledger_fault *first, struct ledger_fault fault)
@@ -153,15 +177,6 @@ static void count_lost(struct ledger_key *key, uint32_t expected, struct sightin
     keep_first(&counts->first_lost_write, (struct ledger_fault){sighting, expected});
 }
 
-/* Either a late attempt has covered that version, or it is lost. Only a late reply can tell. */
-static void note_displaced(struct ledger_key *key, uint32_t version)
-{
-    if (version != key->covered_late && version != key->displaced) {
-        key->stays_unjudged |= key->displaced > 0;
-        key->displaced = version;
-    }
-}
-
 /* For a write or a last read that was sent when `expected` was the newest acknowledged version. */
 static bool look_for_losses(struct ledger_key *key, uint32_t expected, struct sighting sighting,
                             struct ledger_counts *counts)
@@ -169,29 +184,19 @@ static bool look_for_losses(struct ledger_key *key, uint32_t expected, struct si
     const enum verdict verdict = judge(key, expected, sighting.found, counts);
     if (verdict == VERDICT_TOO_OLD) {
         count_lost(key, expected, sighting, counts);
-    } else if (verdict == VERDICT_EXCUSED) {
-        note_displaced(key, expected);
     }
     return verdict != VERDICT_FOREIGN;
-}
-
-/* An attempt that finds its own version, or a newer one, came after another attempt of its write.
- * So its reply does not tell what that write has covered. */
-static bool judge_attempt(struct ledger_key *key, uint32_t version, struct sighting sighting,
-                          struct ledger_counts *counts)
-{
-    struct ledger_doubt *doubt = find_doubt(key, version);
-    if (doubt != NULL && sighting.found < version) {
-        doubt->lacks_reply = false;
-    }
-    return look_for_losses(key, version - 1, sighting, counts);
 }
 
 bool ledger_end_write(struct ledger_key *key, struct sighting sighting,
                       struct ledger_counts *counts)
 {
     stop_writing(key, sighting.now_ns, counts);
-    const bool is_known = judge_attempt(key, key->acknowledged + 1, sighting, counts);
+    struct ledger_doubt *doubt = find_doubt(key, key->acknowledged + 1);
+    if (doubt != NULL && sighting.found <= key->acknowledged) {
+        doubt->is_settled = true;
+    }
+    const bool is_known = look_for_losses(key, key->acknowledged, sighting, counts);
     key->acknowledged++;
     counts->acknowledged_writes++;
     return is_known;
@@ -201,7 +206,18 @@ void ledger_take_late_reply(struct ledger_key *key, uint32_t version, struct sig
                             struct ledger_counts *counts)
 {
     assert(version <= key->doubts[0].version);
-    (void)judge_attempt(key, version, sighting, counts);
+    struct ledger_doubt *doubt = find_doubt(key, version);
+    if (doubt != NULL) {
+        assert(doubt->unanswered > 0);
+        doubt->unanswered--;
+    }
+    if (sighting.found < version - 1 && (doubt == NULL || doubt->is_settled)) {
+        /* The retry did not meet this attempt. So the reply may come from a deposed primary, which
+         * lacks writes that its successor has. */
+        key->stays_unjudged = true;
+        return;
+    }
+    (void)look_for_losses(key, version - 1, sighting, counts);
     if (sighting.found > version && sighting.found != FOUND_FOREIGN) {
         key->covered_late = max_u32(key->covered_late, sighting.found);
         if (key->displaced == sighting.found) {
@@ -238,7 +254,7 @@ bool ledger_needs_last_read(const struct ledger_key *key)
 bool ledger_is_unjudged(const struct ledger_key *key)
 {
     for (size_t i = 0; i < LEDGER_DOUBTS_MAX; i++) {
-        if (key->doubts[i].lacks_reply) {
+        if (lacks_reply(&key->doubts[i])) {
             return true;
         }
     }

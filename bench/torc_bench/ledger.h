@@ -13,9 +13,10 @@
  * An attempt without a clear answer may still be applied at any later time, and then it covers
  * newer versions through no fault of the server. Such a version is excused wherever it is found.
  *
- * That attempt may also cover the trace of a loss, and only its own reply can tell. So a late reply
- * is judged too, by what was acknowledged when it was sent. A key is unjudged while no reply tells
- * what one of its writes has covered.
+ * That attempt may also cover the trace of a loss. The retry then finds its own version, and only
+ * the replies of all earlier attempts can tell what was there. So a late reply is judged too, by
+ * what was acknowledged when it was sent. A key is unjudged while it lacks such a reply, and when
+ * it shows a value that may or may not mean a loss.
  */
 #ifndef TORC_BENCH_LEDGER_H
 #define TORC_BENCH_LEDGER_H
@@ -43,7 +44,8 @@ struct version_range {
 struct ledger_doubt {
     uint32_t version;             /* 0 = none */
     struct version_range counted; /* as in the key, but only of older versions */
-    bool lacks_reply;             /* that tells which older version it has covered */
+    uint32_t unanswered;          /* attempts */
+    bool is_settled;              /* the acknowledged attempt has told what the write covered */
 };
 
 /* All zero: not written yet. */
@@ -57,7 +59,7 @@ struct ledger_key {
      * it covered this one. 0 = none. */
     uint32_t displaced;
     uint32_t covered_late; /* the newest version that a late reply of an older one has found */
-    bool stays_unjudged;   /* there was no room to remember which reply it lacks */
+    bool stays_unjudged;   /* no late reply can change that */
     bool is_writing;
     bool was_missing;
     bool has_last_read;

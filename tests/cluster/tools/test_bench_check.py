@@ -201,8 +201,9 @@ def test_a_redirected_write_keeps_its_version_and_is_not_excused(tmp_path):
 
 @pytest.mark.parametrize("change, words, found", [
     (lambda value, earlier: None, [], {"missing_keys": 1}),
-    (lambda value, earlier: earlier, [], {"failed": 6}),
-    (lambda value, earlier: value[:-1], ["--verify"], {"failed": 6})], ids=["missing", "other run", "cut"])
+    (lambda value, earlier: earlier, [], {"failed": 6, "unjudged_keys": 1}),
+    (lambda value, earlier: value[:-1], ["--verify"], {"failed": 6, "unjudged_keys": 1})],
+    ids=["missing", "other run", "cut"])
 def test_a_missing_key_and_a_foreign_value_are_no_loss(tmp_path, change, words, found):
     with MockCache() as cache:
         run = functools.partial(run_bench_at, cache.port, tmp_path, *ONE_KEY, "--ratio", "0:1",

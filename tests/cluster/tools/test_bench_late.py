@@ -36,7 +36,7 @@ class Late(MockCache):
             return self.apply_late(key, value)
         self.changed.wait_for(lambda: version != 4 or key in self.applied)
         if key in self.values and version < version_of(self.values[key]):
-            raise HangUp  # a busy machine has delayed this attempt
+            return value  # a busy machine has delayed this attempt
         return super().set(key, value)
 
     def apply_late(self, key, value):

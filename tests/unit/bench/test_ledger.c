@@ -29,12 +29,19 @@ static void write_up_to(struct book *book, uint32_t version)
     }
 }
 
-static void write_with_retry(struct book *book)
+static void write_after_failures(struct book *book, unsigned failures, uint32_t found)
 {
     (void)ledger_begin_write(&book->key, book->now_ns);
-    ledger_doubt_write(&book->key);
-    ledger_doubt_write(&book->key);
-    ck_assert(ledger_end_write(&book->key, see(book, book->key.acknowledged + 1), &book->counts));
+    for (unsigned i = 0; i < failures; i++) {
+        ledger_doubt_write(&book->key);
+    }
+    ck_assert(ledger_end_write(&book->key, see(book, found), &book->counts));
+}
+
+/* The failed attempt is applied first, so the retry finds its own version. */
+static void write_with_retry(struct book *book)
+{
+    write_after_failures(book, 1, book->key.acknowledged + 1);
 }
 
 static bool is_stale(struct book *book, uint32_t expected, uint32_t found)
@@ -156,22 +163,66 @@ START_TEST(a_late_reply_is_judged_by_when_it_was_sent)
 {
     struct book book = {0};
     write_up_to(&book, 4);
-    write_with_retry(&book);
+    write_after_failures(&book, 5, 5);
     write_up_to(&book, 9);
     reply_late(&book, 5, 5);
-    reply_late(&book, 5, FOUND_FOREIGN);
-    ck_assert(ledger_is_unjudged(&book.key));
     reply_late(&book, 5, 4);
-    ck_assert(!ledger_is_unjudged(&book.key));
     ck_assert_uint_eq(book.counts.lost_writes, 0);
     reply_late(&book, 5, 2);
     reply_late(&book, 5, 3);
     ck_assert_uint_eq(book.counts.lost_writes, 2);
     ck_assert_uint_eq(book.counts.first_lost_write.acknowledged, 4);
+    ck_assert(ledger_is_unjudged(&book.key)); /* one attempt may still hide more */
     reply_late(&book, 5, FOUND_NOTHING);
+    ck_assert(!ledger_is_unjudged(&book.key));
     ck_assert_uint_eq(book.counts.missing_keys, 1);
     ck_assert_uint_eq(book.counts.acknowledged_writes, 9);
     ck_assert(!is_stale(&book, 9, 5));
+}
+END_TEST
+
+START_TEST(a_retry_that_finds_the_last_version_needs_no_late_reply)
+{
+    struct book book = {0};
+    write_up_to(&book, 4);
+    write_after_failures(&book, 3, 4);
+    reply_late(&book, 5, 4);
+    reply_late(&book, 5, 5);
+    ck_assert(!ledger_is_unjudged(&book.key));
+}
+END_TEST
+
+START_TEST(the_late_reply_of_a_deposed_primary_does_not_accuse_its_successor)
+{
+    struct book book = {0};
+    write_up_to(&book, 4);
+    write_after_failures(&book, 1, 4);
+    reply_late(&book, 5, _i == 0 ? 2 : FOUND_NOTHING);
+    ck_assert_uint_eq(book.counts.lost_writes + book.counts.missing_keys, 0);
+    ck_assert(ledger_is_unjudged(&book.key));
+}
+END_TEST
+
+START_TEST(a_foreign_value_leaves_the_key_unjudged)
+{
+    struct book book = {0};
+    ck_assert(write_over(&book, FOUND_FOREIGN));
+    ck_assert(!ledger_is_unjudged(&book.key));
+    ck_assert(!write_over(&book, FOUND_FOREIGN));
+    ck_assert(ledger_is_unjudged(&book.key));
+}
+END_TEST
+
+START_TEST(a_read_that_may_be_stale_leaves_the_key_unjudged)
+{
+    struct book book = {0};
+    write_up_to(&book, 4);
+    write_after_failures(&book, 1, 4);
+    write_up_to(&book, 9);
+    ck_assert(!is_stale(&book, 9, 5));
+    ck_assert(ledger_is_unjudged(&book.key));
+    reply_late(&book, 5, 9);
+    ck_assert(!ledger_is_unjudged(&book.key));
 }
 END_TEST
 
@@ -194,7 +245,7 @@ END_TEST
 START_TEST(an_excused_version_leaves_the_key_unjudged_until_its_reply_explains_it)
 {
     struct book book = {0};
-    write_with_retry(&book); /* the first write covers nothing that counts */
+    write_after_failures(&book, 4, 1); /* the first write covers nothing that counts */
     write_up_to(&book, 4);
     reply_late(&book, 1, 4);
     ck_assert(write_over(&book, 1));
@@ -461,7 +512,9 @@ START_TEST(a_timeout_hides_no_loss)
     struct model model;
     unsigned only_unjudged = 0;
     for (uint64_t seed = 0; seed < SEEDS; seed++) {
-        run_model(&model, seed, (struct troubles){.loses_writes = true, .loses_replies = true});
+        run_model(&model, seed,
+                  (struct troubles){
+                      .loses_writes = true, .overlaps_losses = true, .loses_replies = true});
         if (model.losses > 0 && model.book.counts.lost_writes == 0) {
             ck_assert_msg(ledger_is_unjudged(&model.book.key), "seed %" PRIu64, seed);
             only_unjudged++;
@@ -498,6 +551,11 @@ int main(void)
     tcase_add_test(tcase, only_doubted_versions_are_excused_until_they_are_too_many);
     tcase_add_test(tcase, missing_and_foreign_values_are_no_losses);
     tcase_add_test(tcase, a_late_reply_is_judged_by_when_it_was_sent);
+    tcase_add_test(tcase, a_retry_that_finds_the_last_version_needs_no_late_reply);
+    tcase_add_loop_test(tcase, the_late_reply_of_a_deposed_primary_does_not_accuse_its_successor, 0,
+                        2);
+    tcase_add_test(tcase, a_foreign_value_leaves_the_key_unjudged);
+    tcase_add_test(tcase, a_read_that_may_be_stale_leaves_the_key_unjudged);
     tcase_add_test(tcase, a_late_reply_counts_a_loss_between_two_others);
     tcase_add_test(tcase, an_excused_version_leaves_the_key_unjudged_until_its_reply_explains_it);
     tcase_add_test(tcase, a_key_stays_unjudged_when_it_drops_a_doubt_that_lacks_its_reply);
