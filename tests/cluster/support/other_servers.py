@@ -35,11 +35,12 @@ def free_port():
 
 
 @contextlib.contextmanager
-def sentinel_of(program, folder, **masters):
+def sentinel_of(program, folder, *options, **masters):
     port = free_port()
     (folder / "sentinel.conf").write_text(f"bind 127.0.0.1\nport {port}\ndir {folder}\n" + "".join(
         f"sentinel monitor {name} 127.0.0.1 {master.port} 1\n" for name, master in masters.items()))
-    process = subprocess.Popen([program, folder / "sentinel.conf", "--sentinel"], stdout=subprocess.DEVNULL)
+    process = subprocess.Popen([program, folder / "sentinel.conf", "--sentinel", *map(str, options)],
+                               stdout=subprocess.DEVNULL)
     try:
         wait_until(lambda: socket.create_connection(("127.0.0.1", port)).close() is None)
         with Raw(port) as raw:

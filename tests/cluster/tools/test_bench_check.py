@@ -396,7 +396,9 @@ def test_a_server_that_redirects_needs_direct_mode(tmp_path):
     assert cache.values == {}
 
 
-def test_what_cannot_be_checked_is_refused_with_the_reason(cluster, tmp_path):
+def test_what_cannot_be_checked_is_refused_with_the_reason(cluster, tmp_path, monkeypatch):
+    # By default, ASan ends a program whose allocation fails.
+    monkeypatch.setenv("ASAN_OPTIONS", "allocator_may_return_null=1", prepend=":")
     both = [commands("PING"), ["--trace", "file"], ["--fill-misses"]]
     for option, refused in (("--check", [*both, ["--ttl", 5], ["--no-load"], ["--size", 26]]),
                             ("--audit", [*both, ["--load"], ["--check"], ["--warmup", 5]])):

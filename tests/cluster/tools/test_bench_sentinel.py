@@ -7,7 +7,7 @@ import pytest
 from bench_tool import commands, run_bench_at, running_bench, version_of
 from bench_tool import counts_of_check as counts
 from mock_cache import HangUp, MockCache, bulk
-from other_servers import ask, replica_of, sentinel_of, server_program, serving
+from other_servers import ask, free_port, replica_of, sentinel_of, server_program, serving
 from secure_cluster import Keys, TlsCluster
 from sentinel_port import master_of
 from torc_cluster import BENCH, PATIENCE, SENTINEL_PORT, Raw, wait_until
@@ -185,3 +185,30 @@ def test_torc_with_tls_and_a_user(tmp_path):
         report, _ = run_bench_at(cluster[0].sentinel_port, tmp_path, *words, "--password", "secret")
         assert len(report["server_costs"]) == 2 and "server_cpu_ns_per_operation" in report
         assert "WRONGPASS" in complaint(cluster[0].sentinel_port, *words, "--password", "wrong", code=3)
+
+
+@pytest.mark.fetches
+def test_valkey_with_tls_and_users(tmp_path):
+    def with_tls(port):
+        return ["--tls-port", port, "--tls-replication", "yes", "--tls-ca-cert-file", keys.ca,
+                "--tls-cert-file", keys.pair("node")[0], "--tls-key-file", keys.pair("node")[1]]
+
+    program, keys = server_program("valkey", "9.1"), Keys(tmp_path / "keys")
+    certificate, key = keys.pair("client")
+    ports = master_port, replica_port, sentinel_port = [free_port() for _ in range(3)]
+    words = [*LOAD, "--sentinel", "main", "--check", "--user", "app", "--tls-ca", keys.ca,
+             "--tls-cert", certificate, "--tls-key", key]
+    with serving(program, *with_tls(master_port)) as master, \
+            serving(program, *with_tls(replica_port), "--replicaof", "127.0.0.1", master_port) as replica, \
+            sentinel_of(program, tmp_path, *with_tls(sentinel_port)) as sentinel:
+        wait_until(lambda: b"master_link_status:up" in ask(replica, "INFO replication"), 30)
+        for server in master, replica:
+            ask(server, "ACL SETUSER app on >secret ~* +@read +@write +ping +info +role")
+        ask(sentinel, f"SENTINEL MONITOR main 127.0.0.1 {master_port} 1",
+            "ACL SETUSER app on >secret +ping +sentinel|master +sentinel|get-master-addr-by-name",
+            "ACL SETUSER default off")
+        report, _ = run_bench_at(sentinel_port, tmp_path, *words, "--password", "secret")
+        assert [each["address"] for each in report["server_costs"]] == [
+            f"127.0.0.1:{port}" for port in ports[:2]]
+        assert counts(report) == {} and "server_cpu_ns_per_operation" in report
+        assert "WRONGPASS" in complaint(sentinel_port, *words, "--password", "wrong", code=3)
