@@ -123,10 +123,15 @@ void answer_count_failure(struct worker *worker, const struct operation *operati
 }
 
 /* With --check, a write and a last read get another attempt. */
-static void fail_attempt(struct client *client, const struct operation *operation, const char *text)
+static void fail_attempt(struct client *client, const struct operation *operation, const char *text,
+                         bool was_sent)
 {
     struct worker *worker = client->worker;
     const bool is_checked_write = worker->run->check != NULL && operation->kind == OPERATION_SET;
+    /* Of all errors, only a redirection says for certain that the write is not applied. */
+    if (is_checked_write && was_sent && redirect_parse(bytes_of(text)).kind == REDIRECT_NONE) {
+        check_doubt_write(worker, operation);
+    }
     if (worker->phase == PHASE_LAST_READS) {
         last_reads_take_failure(client);
     } else if (!is_checked_write || !retries_take(client, operation, text)) {
@@ -166,7 +171,7 @@ static void on_reply(struct connection *connection, const struct operation *oper
     } else if (reply->kind != REPLY_ERROR) {
         count_abort(worker, client, operation);
     } else if (!follow_redirect(connection, operation, reply)) {
-        fail_attempt(client, operation, reply->error);
+        fail_attempt(client, operation, reply->error, true);
         late_replies_make_room(worker, reply->error);
         /* A server that is cut off from its cluster sends errors, and never MOVED. */
         run_want_map(worker->run);
@@ -204,13 +209,13 @@ static void on_lost(struct connection *connection, const struct operation *opera
     client->outstanding--;
     worker->outstanding--;
     if (worker->giving_up) {
-        fail_attempt(client, operation, "(unanswered)");
+        fail_attempt(client, operation, "(unanswered)", connection->may_have_sent);
         return;
     }
     address_format(&connection->address, address);
     (void)snprintf(text, sizeof(text), "(%s): %.90s",
                    connection->abandoned ? "timed out" : "connection lost", address);
-    fail_attempt(client, operation, text);
+    fail_attempt(client, operation, text, connection->may_have_sent);
 }
 
 static void on_down(struct connection *connection, const char *reason, bool was_up)

@@ -159,14 +159,15 @@ const char *check_end(struct worker *worker, const struct operation *operation)
     return worker->wrong_value;
 }
 
-uint64_t check_fail_attempt(struct worker *worker, const struct operation *operation,
-                            const char *error)
+void check_doubt_write(struct worker *worker, const struct operation *operation)
 {
-    struct ledger_key *key = lock_key(worker, operation);
-    /* Only a redirection says for certain that the write is not applied. */
-    if (redirect_parse(bytes_of(error)).kind == REDIRECT_NONE) {
-        ledger_doubt_write(key);
-    }
+    ledger_doubt_write(lock_key(worker, operation));
+    unlock_key(worker, operation);
+}
+
+uint64_t check_write_age_ns(const struct worker *worker, const struct operation *operation)
+{
+    const struct ledger_key *key = lock_key(worker, operation);
     const uint64_t waited_ns = beyond(worker->context.now_ns, key->first_attempt_ns);
     unlock_key(worker, operation);
     return waited_ns;

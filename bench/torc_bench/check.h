@@ -29,9 +29,10 @@ const char *check_take_item(struct connection *connection, const struct operatio
  * until the next call. */
 const char *check_end(struct worker *worker, const struct operation *operation);
 
-/* An attempt of a write has failed with this error. Returns the time since its first attempt. */
-uint64_t check_fail_attempt(struct worker *worker, const struct operation *operation,
-                            const char *error);
+/* An attempt of a write has failed, but the server may still apply it. */
+void check_doubt_write(struct worker *worker, const struct operation *operation);
+/* The time since the write's first attempt. */
+uint64_t check_write_age_ns(const struct worker *worker, const struct operation *operation);
 /* The write is not sent again. */
 void check_abandon_write(struct worker *worker, const struct operation *operation);
 /* An attempt that has failed was answered after all, without an error. */

@@ -108,6 +108,7 @@ static void lose_all(struct connection *connection)
         struct operation operation = ring_pop(connection);
         connection->context->events->lost(connection, &operation);
     }
+    connection->may_have_sent = false;
 }
 
 static void break_down(struct connection *connection, const char *reason)
@@ -152,6 +153,7 @@ static void become_up(struct connection *connection)
     ev_io_stop(loop, &connection->writable);
     connection->state = CONNECTION_UP;
     connection->attempts = 0;
+    connection->may_have_sent = true;
     connection->context->events->up(connection);
     connection->ever_up = true;
     ev_io_start(loop, &connection->readable);
@@ -464,6 +466,7 @@ struct connection *connection_set_aside(struct connection *connection,
         }
     }
     successor->ever_up = true;
+    successor->may_have_sent = true;
     ev_io_stop(connection->context->loop, &connection->writable);
     buf_reset(&connection->out, 0);
     connection->context = context;

@@ -92,6 +92,7 @@ struct connection {
     enum connection_state state;
     unsigned attempts; /* since it was last up */
     bool ever_up;
+    bool may_have_sent;     /* the operations that wait; false if it was not up for them */
     bool abandoned;         /* closed by connection_abandon, and not opened since */
     bool dirty;             /* owner's mark: has something to flush */
     int fd;                 /* -1 when closed */

@@ -70,7 +70,7 @@ bool retries_take(struct client *client, const struct operation *operation, cons
 {
     struct worker *worker = client->worker;
     worker->retries_under_way -= operation->is_retry;
-    const uint64_t waited_ns = check_fail_attempt(worker, operation, error);
+    const uint64_t waited_ns = check_write_age_ns(worker, operation);
     if (waited_ns >= RETRIES_LIMIT_S * NS_PER_S && !ev_is_active(&worker->deadline)) {
         atomic_store(&worker->run->is_stuck, true);
         atomic_store(&worker->run->stop, true);

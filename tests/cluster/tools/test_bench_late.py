@@ -86,6 +86,24 @@ def test_a_reply_that_comes_after_the_last_reads_is_waited_for(tmp_path):
     assert counts(report) == {"lost_writes": 2}
 
 
+def test_an_attempt_that_was_never_sent_needs_no_reply(tmp_path):
+    class SlowLogin(Late):
+        has_ignored_login = False
+
+        def other(self, words):
+            if words[0] != b"AUTH":
+                return super().other(words)
+            if self.attempts[b"key:0", 3] and not self.has_ignored_login:
+                self.has_ignored_login = True
+                raise Silence
+            return b"+OK\r\n"
+
+    with SlowLogin(lambda first, newest: newest) as cache:
+        report, _ = run_bench_at(cache.port, tmp_path, *WRITES, "--keys", 1, "--clients", 1,
+                                 "--password", "any")
+    assert counts(report) == {} and cache.has_ignored_login
+
+
 class Deaf(MockCache):
     """Ignores the first attempts of version 2, and counts its connections."""
 
