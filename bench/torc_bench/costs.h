@@ -63,7 +63,7 @@ void costs_deinit(struct costs *costs);
 /* These four add the servers that are new. They move costs->servers. */
 void costs_add(struct costs *costs, const struct address *address);
 /* From a reply to CLUSTER NODES. A node without a host is on that of `asked`. With `by_name`, a
- * node's host name counts in place of its number. */
+ * node's host name is used in place of its IP address. */
 void costs_add_nodes(struct costs *costs, struct bytes nodes, struct address asked, bool by_name);
 /* From a reply to INFO. */
 void costs_add_replicas(struct costs *costs, struct bytes info);

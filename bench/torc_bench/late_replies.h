@@ -10,7 +10,7 @@
 #include "bench/torc_bench/worker.h"
 
 /* Of all workers. That is a few for each key of a usual check, and less than half of the clients
- * that a server admits by default. */
+ * that Valkey admits by default. */
 #define LATE_CONNECTIONS_MAX 4096
 
 /* After worker->context is set. 0 or TORC_ENOMEM. */

@@ -189,7 +189,8 @@ static void print_check(const struct report *report, FILE *out)
                   bound, checked->missing_keys, checked->unread_keys, checked->unjudged_keys);
     print_meaning_of_missing(report, checked->missing_keys, out);
     if (checked->unjudged_keys > 0) {
-        (void)fprintf(out, "            Unjudged: the replies do not show whether a write was lost.\n");
+        (void)fprintf(out,
+                      "            Unjudged: the replies do not show whether a write was lost.\n");
     }
 }
 

@@ -62,8 +62,8 @@ static bool ask_memcached(const struct run *run, const struct address *address,
     return topology_ask_memcached(&server, request, text, error) == TORC_OK;
 }
 
-/* A certificate may have only a server's name, or only its number. The load has used one of them.
- */
+/* A certificate may have only a server's name, or only its IP address. So the survey uses the same
+ * kind of address as the load. */
 static bool needs_names(const struct survey *survey, const struct address *asked)
 {
     const struct address *used = survey->map.server_count > 0 ? &survey->map.servers[0] : asked;
