@@ -90,7 +90,7 @@ MASTER_NAME = "mymaster"
 CHECKED_FAULTS: dict[str, Callable[[servers.Process, netns.Network], None]] = {
     "a kill": lambda process, _: process.send_signal(signal.SIGKILL),
     "a freeze": lambda process, _: process.send_signal(signal.SIGSTOP),
-    "a partition": lambda _, network: network.cut([CHECKED_NODES - 1], range(CHECKED_NODES - 1)),
+    "a partition": lambda _, network: cut_off_last_machine(network),
 }
 # Starts a cluster in a network, with a lease in milliseconds. Its first processes are on the
 # machines in their order, and the one on the last machine is a primary.
@@ -273,6 +273,14 @@ def sentinels_in(network: netns.Network, lease_ms: int, program: str) -> Iterato
                                 "the sentinels know each other and the replica")
         yield servers.Target([replica.process, sentinels[1].process, primary.process],
                              [each.addresses[0] for each in sentinels], ["--sentinel", MASTER_NAME])
+
+
+def cut_off_last_machine(network: netns.Network) -> None:
+    """The routes go one by one, some milliseconds apart. Those from the primary go first. Otherwise
+    its replicas would get writes that it can never acknowledge, and their keys would be unjudged."""
+    last, others = [CHECKED_NODES - 1], range(CHECKED_NODES - 1)
+    network.cut(last, others, both=False)
+    network.cut(others, last, both=False)
 
 
 def count_lost_writes(options: harness.Options, system: System, fault: str) -> dict[str, float]:
