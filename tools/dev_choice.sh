@@ -76,6 +76,8 @@ need_for_files() {
 prepare_pytests() {
     local commits options=${TORC_TEST_OPTIONS:-} targets=("${PYTEST_TARGETS[@]}")
     ! grep -q '\[go[]-]' "$1" || need_packages "${PACKAGES_GO[@]}"
+    ! grep -qF 'test_the_examples_of[docs/connect.md]' "$1" ||
+        need_packages "${PACKAGES_PROGRAMS[@]}" "${PACKAGES_GO[@]}"
     ! grep -qF 'test_the_examples_of[docs/internals/proof.md]' "$1" || targets+=(sim_real)
     build "$CHOSEN_PRESET" "${targets[@]}"
     mapfile -t commits < <(field run 4 "$1")

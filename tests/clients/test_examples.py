@@ -6,8 +6,8 @@ cluster that the page has to itself. What cannot be run here is named in a comme
 
     <!-- not run: COMMAND [and COMMAND], which REASON -->
 
-A command that ends with the comment `# prints TEXT` or `# exits with N` must do so. After `./dev up`, the
-examples of a page use those nodes.
+A command that ends with the comment `# prints TEXT` or `# exits with N` must do so. A program with comments
+`prints TEXT` must print just those lines. After `./dev up`, the examples of a page use those nodes.
 """
 
 import os
@@ -28,12 +28,13 @@ PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md")),
 PAGES.remove(ROOT / "docs" / "frameworks.md")  # test_framework_programs.py runs it
 PAGES.remove(ROOT / "docs" / "runbook.md")  # tests/cluster/control/test_runbook.py runs it
 PAGES.remove(ROOT / "docs" / "production.md")  # tests/cluster/security/test_production.py runs it
-MODULES = ROOT / "tests" / "clients" / "node_modules"
+CLIENTS = ROOT / "tests" / "clients"  # has node_modules
 
 FENCED = re.compile(r"^```(?P<language>.*)\n(?P<code>(?:.*\n)*?)```$", re.MULTILINE)
 INDENTED = re.compile(r"(?<=\n\n)(?P<code>(?: {4}.*\n|\n(?= {4}))+)")
 MANUAL = re.compile(r"^\.Dl (?:\$ )?(?P<line>(?:torc|redis)-.*)\n"
                     r"|^\.Bd -literal.*\n(?P<code>(?:[^.].*\n)+)\.Ed", re.MULTILINE)
+PRINTS = re.compile(r" (?:#|//) prints (.*)")
 MARK = re.compile(r"<!-- not run: (?P<commands>.+?), which .+? -->\n\n\Z")
 
 # What an example may not do here: each is marked on its page. The value says whether that is still so.
@@ -150,7 +151,7 @@ class Reader:
         (folder / ".dev").symlink_to("dev-state")
         self.environment = dict(
             os.environ, TORC_DEV_PORT=str(self.base), TORC_DEV_DIR=str(folder / "dev-state"),
-            NODE_PATH=str(MODULES), CMAKE_PREFIX_PATH=str(folder / "installed"),
+            GO111MODULE="off", GOPATH="/usr/share/gocode", CMAKE_PREFIX_PATH=str(folder / "installed"),
             LD_LIBRARY_PATH=str(folder / "installed" / "lib"),
             PATH=":".join([f"{BUILD}/node:{BUILD}/client:{BUILD}/bench", os.environ["PATH"]]))
 
@@ -165,8 +166,10 @@ class Reader:
             assert self.cluster[0].ask("CONFIG", "SET", "cluster-commands", "no") == b"OK"
         return self.cluster[MACHINES[machine]].port + port - 7001
 
-    def translate(self, code, own):
+    def translate(self, code, own=False):
         """`own`: the example starts the nodes that it speaks of."""
+        own = own or (self.folder / "dev-state").exists()
+
         def machine(match):
             number, port = int(match[1]), int(match[3])
             mapped = self.base + number + port - 7001 if own else self.port(number, port)
@@ -206,7 +209,7 @@ class Reader:
             self.start_nodes(code)
             return
         code = self.prepare(code)
-        code = self.translate(code, own="./dev up" in code or (self.folder / "dev-state").exists())
+        code = self.translate(code, own="./dev up" in code)
         code = re.sub(r"^(.*?) +# prints (.*)$", r'test "$(\1)" = "\2"', code, flags=re.MULTILINE)
         code = re.sub(r"^(.*?) +# exits with (\d)$", r"\1 && s=0 || s=$?; test $s = \2", code,
                       flags=re.MULTILINE)
@@ -262,17 +265,42 @@ class Reader:
 
     # ---- programs
 
+    def program(self, example, *command, cwd=None):
+        said = self.run(*command, cwd=cwd)
+        promised = PRINTS.findall(example.code)
+        assert not promised or said.splitlines() == promised
+
     def python(self, example):
-        code = re.sub(r"^cache = .*", r"\g<0>\nassert cache.set('k', 'v') and cache.get('k') == b'v'",
-                      self.translate(example.code, own=False), flags=re.MULTILINE)
-        self.run(sys.executable, "-c", code)
+        code = self.translate(example.code)
+        if not PRINTS.search(code):
+            code = re.sub(r"^cache = .*", r"\g<0>\nassert cache.set('k', 'v') and cache.get('k') == b'v'",
+                          code, flags=re.MULTILINE)
+        self.program(example, sys.executable, "-c", code)
 
     def js(self, example):
-        names = re.findall(r"^const (\w+) = new", example.code, re.MULTILINE)
-        uses = "".join(f"await {name}.set('k', 'v'); console.log(await {name}.get('k'));\n"
-                       f"{name}.disconnect();\n" for name in names)
-        code = self.translate(example.code, own=False) + f"(async () => {{\n{uses}}})();"
-        assert self.run("node", "-e", code).split() == ["v"] * len(names)
+        self.program(example, "node", "--input-type=module", "-e", self.translate(example.code), cwd=CLIENTS)
+
+    def ruby(self, example):
+        self.program(example, "ruby", "-e", self.translate(example.code))
+
+    def perl(self, example):
+        self.program(example, "perl", "-e", self.translate(example.code))
+
+    def php(self, example):
+        """test_memcached_programs.py runs the example that is no whole program."""
+        if example.code.startswith("<?php"):
+            (self.folder / "example.php").write_text(self.translate(example.code))
+            self.program(example, "php", "example.php")
+
+    def go(self, example):
+        if not example.marked:
+            (self.folder / "example.go").write_text(self.translate(example.code))
+            self.program(example, "go", "run", "example.go")
+
+    def java(self, example):
+        assert example.marked, "Debian has no client for this language"
+
+    csharp = java
 
     def install(self):
         if not (self.folder / "installed").exists():
@@ -286,10 +314,10 @@ class Reader:
         else:
             body = re.sub(r"^(\s*\.\.\.|static .*;)$", "", code, flags=re.MULTILINE)
             code = PROGRAM.replace("BODY", body)
-        (self.folder / "example.c").write_text(self.translate(code, own=False))
+        (self.folder / "example.c").write_text(self.translate(code))
         flags = f"-I{self.folder}/installed/include -L{self.folder}/installed/lib -ltorc -lhiredis".split()
         self.run("cc", "example.c", *flags, "-o", "example")
-        self.run("./example", f"127.0.0.1:{self.port(1, 7001)}")
+        self.program(example, "./example", self.translate("127.0.0.1:7001"))
 
     def cmake(self, example):
         """A project around the lines."""
@@ -306,10 +334,8 @@ class Reader:
     def haproxy(self, example):
         """test_failover_programs.py runs it."""
 
-    def php(self, example):
+    def ini(self, example):
         """test_memcached_programs.py runs it."""
-
-    ini = php
 
     def text(self, example):
         """Nothing to run."""
@@ -332,3 +358,17 @@ def test_the_examples_of(page, reader):
             getattr(reader, example.language or "a language is missing")(example)
         except (AssertionError, subprocess.SubprocessError) as error:
             raise AssertionError(f"{example.name}\n{example.code}\n{error}") from error
+
+
+@pytest.mark.failover
+def test_the_first_block_of_the_readme_kills_a_node_and_loses_no_key_also_when_run_again(reader):
+    first = examples(ROOT / "README.md")[0]
+    written = {f"key:{number}".encode(): str(number).encode() for number in range(1, 1001)}
+    for _ in range(2):
+        reader.shell(first)
+        with pytest.raises(redis.ConnectionError):
+            redis.Redis(port=reader.base + 2).ping()
+        survivor = redis.Redis(port=reader.base + 1)
+        keys = survivor.keys()
+        assert dict(zip(keys, survivor.mget(keys))) == written
+        survivor.mset(dict.fromkeys(keys, "old"))  # or these keys would hide a write that the next run loses

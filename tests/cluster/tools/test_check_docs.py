@@ -1,5 +1,6 @@
 """tools/check_docs.py: what a page names must be there. And the tables of the docs that repeat the code."""
 
+import collections
 import math
 import re
 import runpy
@@ -81,37 +82,64 @@ def sources(*patterns):
     return re.sub(r'"[\s\\]*"', "", text)
 
 
+def first_digit(figure):
+    """The unit of a figure's first digit: 0.1 for 0.56."""
+    return 10 ** math.floor(math.log10(figure))
+
+
+def bracket(figure):
+    """For a figure of which only the first digit repeats between runs: "0.5 to 0.6" for 0.56."""
+    unit = first_digit(figure)
+    lower = math.floor(round(figure / unit, 6)) * unit
+    return f"{lower:g} to {lower + unit:g}"
+
+
 def test_the_figures_of_the_readme_are_those_of_the_benchmarks():
-    def measured(heading, label, torc_column):
-        """Valkey's figure without its time in brackets, and Torc's, from the first row with that label."""
+    def measured(label, heading="Beside Valkey 9.1 and Redis 8.8", column=3):
+        """Torc's figure in the first row with that label, in which Valkey has 1."""
         row = next(row for row in rows("benchmarks.md", heading) if row[0] == label)
-        return [row[1].split(" (")[0], row[torc_column]]
+        assert row[1].split(" (")[0] == "1"
+        return float(row[column])
 
-    def together(text, *labels):
-        return ["1", text.format(*(measured(small, label, 3)[1] for label in labels))]
+    def with_wait(label):
+        return f"{bracket(measured(label))}, or {bracket(measured(label + ', against `WAIT 1`'))}"
 
-    small, large = "Beside Valkey 9.1 and Redis 8.8", "Large values in a full cache"
-    multi = "`MULTI` that writes 3 keys"
-    assert [row[1:3] for row in rows("../README.md", "Beside Valkey")] == [
-        together("{}, from {} to {}", "mean", "lowest", "highest"),
-        measured(small, "`GET`, pipeline 16", 3),
-        measured(small, "`GET`, no pipeline", 3),
-        measured(large, "values of 500 000 bytes", 3),
-        measured(large, "values of 500 000 bytes", 4),
-        measured(small, "`GET`", 3),
-        together("{}, or {} if Valkey waits for its replica too", "`SET`", "`SET`, against `WAIT 1`"),
-        together("{}, or {} if Valkey waits", multi, f"{multi}, against `WAIT 1`"),
+    large = "values of 500 000 bytes", "Large values in a full cache"
+    assert [row[1] for row in rows("../README.md", "Memory, CPU and latency")] == [
+        f"{measured('mean'):.1f}, from {measured('lowest'):.1f} to {measured('highest'):.1f}",
+        f"{measured('`GET`, pipeline 16'):.1f}",
+        f"{measured('`GET`, no pipeline'):.1f}",
+        f"{measured(*large):.1f}",
+        f"{measured(*large, column=4):.1f}",
+        f"{measured('`GET`'):.1f}",
+        with_wait("`SET`") + " if Valkey waits for its replica too",
+        with_wait("`MULTI` that writes 3 keys") + " if Valkey waits",
     ]
 
 
 def test_the_losses_of_the_readme_are_those_of_the_benchmarks():
-    measured, fault = {}, None
+    def about(figure):
+        return f"about {round(figure / first_digit(figure)) * first_digit(figure):_g}".replace("_", " ")
+
+    readme = (ROOT / "README.md").read_text()
+    expected, fault = collections.defaultdict(dict), None
     for label, system, lost, *_, longest in rows("benchmarks.md", "Lost writes"):
         fault = label or fault
-        measured.setdefault(fault, {})[system] = f"{lost} ({longest})"
-    systems = re.search(r"^\| fault \| (.*) \|$", (ROOT / "README.md").read_text(), re.MULTILINE)[1]
-    assert measured == {label.split(" that ")[0]: dict(zip(systems.split(" | "), cells))
-                        for label, *cells in rows("../README.md", "What a failover loses")}
+        seconds, count = float(longest.removesuffix(" s")), int(re.sub(r"\D", "", lost))
+        if fault == "a partition":
+            pause = about(seconds) if seconds >= 0.1 else "under 0.1"
+            loss = about(count) if count else "none found"
+            expected["longest write in a partition"][system] = f"{pause} s"
+            expected["acknowledged writes lost in a partition"][system] = loss
+        else:
+            expected[f"longest write after {fault}"][system] = f"{bracket(seconds)} s"
+            assert lost == "0"  # which the README says below its table
+    systems = re.search(r"^\| \| (.*Sentinel) \|$", readme, re.MULTILINE)[1].split(" | ")
+    assert expected == {label: dict(zip(systems, cells))
+                        for label, *cells in rows("../README.md", "When a primary fails")}
+    kill, freeze = expected["longest write after a kill"], expected["longest write after a freeze"]
+    for system in ("Torc", "Valkey 9.1 Cluster"):
+        assert f"takes {kill[system]} after a kill, and {freeze[system]} after a freeze" in readme
 
 
 def test_the_listed_errors_are_those_of_the_node():
@@ -169,8 +197,20 @@ def test_the_listed_commands_of_our_own_are_for_clients(cluster):
 
 
 def test_the_lines_for_each_client_are_those_that_the_drivers_run():
-    table = (ROOT / "docs" / "connect.md").read_text().split("# Set up your client")[1].split("\n#")[0]
-    lines = [line for row in table.splitlines() if row.startswith("|") for line in re.findall("`(.+?)`", row)]
+    def unspaced(code):
+        return re.sub(r"\s", "", code)
+
     files = (ROOT / "tests" / "clients" / "counters").rglob("*.*")
-    drivers = "".join(file.read_text() for file in files)
-    assert lines and [line for line in lines if line not in drivers] == []
+    drivers = unspaced("".join(file.read_text() for file in files))
+    page = (ROOT / "docs" / "connect.md").read_text()
+    clients = page.split("\n## Set up your client")[1].split("\n## ")[0].split("\n### ")[1:]
+    assert clients
+    for client in clients:
+        _, block, notes = client.split("```")
+        setup = re.sub(r" (//|#) .*", "", block.rsplit("\n\n", 1)[0])  # the last paragraph uses the client
+        statements = re.sub(r"(?<=,)\n|\n +(?=\.|->)", "", setup)  # joins the lines of a long one
+        values = re.findall(r"(?: :?=|return) (?:await )?(.*?);?$", statements, re.MULTILINE)
+        settings = [value for value in values if "127.0.0.1" not in value]
+        ways = "".join(re.findall(r"^(?:- |  ).*\n", notes, re.MULTILINE))
+        codes = settings + re.findall("`(.+?)`", ways)
+        assert settings and [code for code in codes if unspaced(code) not in drivers] == [], client

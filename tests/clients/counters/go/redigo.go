@@ -11,7 +11,7 @@ import (
 func connect(mode string, hasTimeouts bool, addresses []string) func(string) (int64, error) {
 	var timeouts []redis.DialOption
 	if hasTimeouts {
-		timeouts = append(timeouts, redis.DialReadTimeout(3*time.Second))
+		timeouts = []redis.DialOption{redis.DialReadTimeout(3 * time.Second)}
 	}
 	dial := func(address string) (redis.Conn, error) { return redis.Dial("tcp", address, timeouts...) }
 	sentinels := &sentinel.Sentinel{Addrs: addresses, MasterName: "mymaster", Dial: dial}
