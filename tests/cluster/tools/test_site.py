@@ -123,6 +123,14 @@ def test_no_page_uses_the_network_or_is_wider_than_a_phone(site, browser):
         assert browser.get_log("browser") == [], name
 
 
+@pytest.mark.parametrize("name", ["index.html", "docs/connect.html"])
+def test_no_block_or_table_of_the_first_pages_is_cut_off_on_a_laptop(site, browser, name):
+    visit(browser, site + name, 1366)
+    boxes = "pre > code, .md-typeset__scrollwrap"
+    assert browser.texts("pre > code") and browser.texts(".md-typeset__scrollwrap")
+    assert values(browser, boxes, "scrollWidth") == values(browser, boxes, "clientWidth")
+
+
 def test_lists_tables_and_code_read_as_on_github(site, browser):
     visit(browser, site + "docs/guarantees.html")
     assert len(browser.texts("#what-is-promised + ol > li")) == 10
@@ -178,3 +186,19 @@ def test_a_search_for_a_command_leads_to_its_syntax(site, browser, query, anchor
     assert search(browser, site, query)[:2] == [page, f"{page}#{anchor}"]
     browser.one(f".md-search-result__link[href$='#{anchor}']").click()
     browser.wait_for("h3:target + p", f"{query.upper()} key")
+
+
+@pytest.mark.parametrize("query, page", [
+    ("eviction", "eviction"),
+    ("maxmemory", "memory"),
+    ("OOM", "memory"),
+    ("--lease-ms", "operations"),
+    ("replication lag", "monitoring"),
+    ("replication", "monitoring"),  # which is also the title of a page of the internals
+])
+def test_a_search_finds_the_page_for_users_first(site, browser, query, page):
+    assert search(browser, site, query)[0] == f"{site}docs/{page}.html"
+
+
+def test_a_search_for_a_word_of_the_internals_finds_its_heading_first(site, browser):
+    assert search(browser, site, "simulators")[0] == site + "docs/internals/proof.html"
