@@ -66,7 +66,8 @@ static void write_loop_head(struct buf *out, const struct setup *setup, enum set
  * The loop waits only for the HTTP port, which a node opens after all others and before it joins.
  * The package's lone node answers there too, so it is stopped first. A machine whose node has
  * exited without answering does not keep the secret, so the next run tries it again. A node that
- * still runs may have joined, so its secret stays. */
+ * still runs may have joined, so its secret stays. Without reset-failed, systemd refuses to start a
+ * node that has just exited five times. */
 static void write_first_loop(struct buf *out, const struct setup *setup, uint16_t port)
 {
     write_loop_head(out, setup, WORK_CREATE, port);
@@ -80,6 +81,7 @@ static void write_first_loop(struct buf *out, const struct setup *setup, uint16_
         "            exec cat >/dev/null\n"
         "          fi\n"
         "          give_up() { rm -f secret; echo $host is not set up; exit 1; }\n"
+        "          systemctl -q is-failed torc-node && systemctl reset-failed torc-node\n"
         "          tar -x &&\n"
         "            runuser -u torc -- torc-node --config torc.conf --check-config &&\n"
         "            systemctl stop torc-node &&\n"

@@ -70,6 +70,7 @@ start() {
 await() { until is_ready; do runs; sleep 0.1; done; }
 case $* in
 'stop torc-node') stop ;;
+'reset-failed torc-node') touch /var/lib/stopped ;;
 'start --no-block torc-node') start ;;
 'start torc-node') start; await ;;
 'restart --no-block torc-node') stop; start ;;  # in the loop that 0.7.0 prints
