@@ -65,8 +65,12 @@ static void note_reply(struct merge_queue *queue, const struct member *member, s
                        uint64_t now_ms)
 {
     struct reply_history *history = &member->client->replies[member->writes];
-    if (is_large_reply(member, size)) {
+    if (size == SIZE_MAX) {
         history->alone_until_ms = now_ms + MERGE_ALONE_MS;
+        return;
+    }
+    if (is_large_reply(member, size)) {
+        history->large_until_ms = now_ms + MERGE_ALONE_MS;
         return;
     }
     const size_t each = (size + member->command_count - 1) / member->command_count;
@@ -74,11 +78,17 @@ static void note_reply(struct merge_queue *queue, const struct member *member, s
     queue->reply_sizes[member->writes] = history->size;
 }
 
-static bool must_go_alone(const struct merge_queue *queue, const struct member *member,
-                          uint64_t now_ms)
+static bool must_go_alone(const struct member *member, uint64_t now_ms)
 {
-    return member->goes_alone || now_ms < member->client->replies[member->writes].alone_until_ms ||
-           is_large_reply(member, expected_reply_size(queue, member));
+    return member->goes_alone || now_ms < member->client->replies[member->writes].alone_until_ms;
+}
+
+static bool may_have_company(const struct merge_queue *queue, const struct member *member,
+                             uint64_t now_ms)
+{
+    return !must_go_alone(member, now_ms) &&
+           now_ms >= member->client->replies[member->writes].large_until_ms &&
+           !is_large_reply(member, expected_reply_size(queue, member));
 }
 
 /* ---- slots ---- */
@@ -147,7 +157,7 @@ static void open_for_waiters(struct merge_queue *queue, uint16_t slot, bool take
 static void admit(struct merge_queue *queue, struct merge_client *client, uint64_t now_ms)
 {
     struct member *member = client->first;
-    member->goes_alone = must_go_alone(queue, member, now_ms);
+    member->goes_alone = must_go_alone(member, now_ms);
     if (member->goes_alone) {
         (void)open_merge(queue, client, MERGE_NO_HOME);
         return;
@@ -174,7 +184,7 @@ static bool fits(const struct merge_queue *queue, const struct merge *merge,
 {
     const struct member *first = merge->first;
     return is_same_kind(member->kind, first->kind) && (first->writes || !member->writes) &&
-           !must_go_alone(queue, member, now_ms) &&
+           may_have_company(queue, member, now_ms) &&
            merge->key_count + member->key_count <= MERGE_KEYS_MAX &&
            merge->size + member->size <= MERGE_SIZE_MAX &&
            merge->reply_size + expected_reply_size(queue, member) <= reply_budget(first->writes);
@@ -251,9 +261,9 @@ static uint16_t choose_home(const struct merge_queue *queue, const struct merge 
 
 static void fill(struct merge_queue *queue, struct merge *merge, uint64_t now_ms)
 {
-    if (merge->first->goes_alone) {
+    if (!may_have_company(queue, merge->first, now_ms)) {
         append(queue, merge, merge->first);
-        merge->home = MERGE_NO_HOME;
+        merge->home = merge->first->goes_alone ? MERGE_NO_HOME : merge->home;
         return;
     }
     join(queue, merge, merge->first->client, now_ms);

@@ -12,7 +12,8 @@
  *    other waiters join if they fit. So does each client's next member, if its slots are free.
  * 4. An owner that takes too long loses its slots, and all their waiters go.
  * 5. A member goes alone, and ignores rule 2, if its merge was refused. So do a client's members
- *    for a while after an error or a large reply.
+ *    for a while after an error.
+ * 6. For a while after a large reply, each of a client's members takes its turn without others.
  *
  * Only rule 1 is needed for correctness. The work is proportional to the members that are added and
  * sent, however many wait. Pure, and allocates nothing. One thread.
@@ -30,7 +31,7 @@
 #define MERGE_KEYS_MAX 256                 /* with more, a transaction may wait for memory */
 #define MERGE_SIZE_MAX (REQUEST_LARGE / 4) /* bytes of its members' requests */
 #define MERGE_SKIPS_MAX 256                /* waiters that a merge passes because they do not fit */
-#define MERGE_ALONE_MS 1000                /* see rule 5 */
+#define MERGE_ALONE_MS 1000                /* see rules 5 and 6 */
 
 /* A member may first wait for a merge that is stuck, and then join one that gets stuck. These two
  * limits bound the two delays. Both grow by four times the usual duration of a merge. */
@@ -80,8 +81,9 @@ struct merge {
 
 /* What a client's reads, or its writes, have replied lately. */
 struct reply_history {
-    size_t size; /* bytes for each command; 0 = unknown */
-    uint64_t alone_until_ms;
+    size_t size;             /* bytes for each command; 0 = unknown */
+    uint64_t alone_until_ms; /* see rule 5 */
+    uint64_t large_until_ms; /* see rule 6 */
 };
 
 /* Zeroed = new. The caller owns it, and may free it when it has no members. */

@@ -257,10 +257,10 @@ START_TEST(a_merge_looks_at_few_waiters_that_do_not_fit)
 }
 END_TEST
 
-START_TEST(a_client_goes_alone_for_a_while_after_a_large_reply_or_an_error)
+START_TEST(a_client_goes_alone_for_a_while_after_an_error)
 {
     add(1, fresh(), fresh());
-    answer(take(), _i == 0 ? 2000 : SIZE_MAX);
+    answer(take(), SIZE_MAX);
     add(0, fresh(), HOT);
     struct merge *owner = take();
     add(2, fresh(), HOT);
@@ -272,6 +272,27 @@ START_TEST(a_client_goes_alone_for_a_while_after_a_large_reply_or_an_error)
     now_ms += MERGE_ALONE_MS;
     add(1, fresh(), HOT);
     add(2, fresh(), HOT);
+    expect("56", HOT);
+}
+END_TEST
+
+/* With another home, it would restart the merges of all nodes. */
+START_TEST(a_client_with_large_replies_takes_its_turn_without_others)
+{
+    add(1, fresh(), fresh());
+    answer(take(), 2000);
+    add(0, fresh(), HOT);
+    struct merge *owner = take();
+    add(2, fresh(), HOT);
+    add(1, fresh(), HOT);
+    add(3, fresh(), HOT);
+    ck_assert_ptr_null(take());
+    answer(owner, SMALL_REPLY);
+    answer(expect("24", HOT), SMALL_REPLY);
+    add(2, fresh(), HOT);
+    answer(expect("3", HOT), SMALL_REPLY);
+    now_ms += MERGE_ALONE_MS;
+    add(1, fresh(), HOT);
     expect("56", HOT);
 }
 END_TEST
@@ -388,10 +409,11 @@ static void end_at_random(struct prng *prng, const struct merge *under_way[RANDO
     for (size_t i = 0; i < RANDOM_CLIENTS; i++) {
         under_way[i] = under_way[i] == merge ? NULL : under_way[i];
     }
+    const uint64_t odd = prng_below(prng, 500);
     if (merge->home != MERGE_NO_HOME && prng_below(prng, 10) == 0) {
         refuse(merge);
     } else {
-        answer(merge, prng_below(prng, 300) == 0 ? SIZE_MAX : SMALL_REPLY);
+        answer(merge, odd == 0 ? SIZE_MAX : odd == 1 ? 2000 : SMALL_REPLY);
     }
 }
 
@@ -444,8 +466,8 @@ int main(void)
     tcase_add_loop_test(tests, another_kind_holds_up_only_its_own_client, 0, 4);
     tcase_add_loop_test(tests, a_merge_stays_within_its_limits, 0, 3);
     tcase_add_loop_test(tests, a_merge_looks_at_few_waiters_that_do_not_fit, 0, 2);
-    tcase_add_loop_test(tests, a_client_goes_alone_for_a_while_after_a_large_reply_or_an_error, 0,
-                        2);
+    tcase_add_test(tests, a_client_goes_alone_for_a_while_after_an_error);
+    tcase_add_test(tests, a_client_with_large_replies_takes_its_turn_without_others);
     tcase_add_test(tests, refused_members_go_alone_in_the_order_of_their_client);
     tcase_add_test(tests, a_waiter_that_must_go_alone_takes_nobody_with_it);
     tcase_add_test(tests, all_waiters_go_when_the_owner_stalls);
