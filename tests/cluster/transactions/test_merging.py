@@ -4,11 +4,13 @@ A busy machine may keep any one attempt from merging. So a test checks each atte
 until one has merged. The simulator checks the time limits."""
 
 import contextlib
+import json
 import socket
 import struct
 
 import pytest
 
+import ring_tool
 from multi_exec import transaction
 from node_figures import counter
 from placement import led_by
@@ -362,6 +364,42 @@ def test_a_stop_answers_every_member(new_cluster):
         assert nodes[0].terminate(30) == 0
         assert [result(raw) for _ in range(200)] == [[number, 1] for number in range(1, 201)]
     assert nodes[1].ask("GET", hot) == b"200"
+
+
+def test_wait_asks_the_home_of_a_merged_transaction(new_cluster):
+    """As it does after a transaction that has gone alone."""
+    nodes = new_cluster(3, ["--threads", 1, "--acks", "primary"])
+    hot = led_by(nodes, nodes[1], "hot")
+
+    def attempt():
+        with nodes[0].raw() as one, nodes[0].raw() as other:
+            assert [one.command("PING"), other.command("PING")] == [b"PONG"] * 2
+            send_at_once(nodes[0], [(one, multi(("INCR", hot), ("INCR", "a"))),
+                                    (other, multi(("INCR", hot), ("INCR", "b")))])
+            assert abs(result(one)[0] - result(other)[0]) == 1
+            proxied = counter(nodes[0], "commands_proxied")
+            assert other.command("WAIT", 1, 0) == 1
+            assert counter(nodes[0], "commands_proxied") > proxied
+
+    until_merged(nodes, 2, attempt)
+
+
+def test_advice_on_key_groups_comes_from_single_members(new_cluster):
+    """Each member uses one prefix, and its neighbours another."""
+    nodes = new_cluster(3, ["--threads", 1])
+    prefixes = ["mail", "video"] * 50
+
+    def advice():
+        with nodes[0].raw() as raw:
+            raw.send(b"".join(multi(("HSET", f"{prefix}:{number}", "a", 1), ("LPUSH", f"{prefix}:queue", 1))
+                              for number, prefix in enumerate(prefixes)))
+            assert all(isinstance(result(raw), list) for _ in prefixes)
+        status = json.loads(ring_tool.well(nodes, "status", "--json"))
+        found = {each["command"].split(" group add ")[1] for each in status["advice"]}
+        return {command for command in found if not command.startswith("rest")}
+
+    assert wait_until(advice, 60) <= {"mail mail:", "video video:"}
+    assert counter(nodes[0], "transactions_merged") > 0
 
 
 def test_nothing_merges_below_level_8(new_cluster):

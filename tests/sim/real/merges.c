@@ -69,14 +69,19 @@ void merges_set_up(void)
     scenario = (struct scenario){.node_count = NODES, .copies = (unsigned)draw(2, 3), .threads = 1};
 }
 
-/* Scripts, WATCH and single commands use the same lists. */
 static void start_load(void)
 {
     merged_count = 0;
     scenario.pause_max = 10 * MS;
     faults_slow_all_links(2 * MS);
-    lists_add_writers(1, LISTS);
     lists_add_hot_writers(HOT_WRITERS);
+}
+
+/* Scripts, WATCH and single commands use the same lists. */
+static void start_mixed_load(void)
+{
+    lists_add_writers(1, LISTS);
+    start_load();
 }
 
 static void end_load(struct client *client)
@@ -91,7 +96,7 @@ static void end_load(struct client *client)
 
 void merges_on_a_hot_key(struct client *client)
 {
-    start_load();
+    start_mixed_load();
     fiber_sleep(LEASE);
     end_load(client);
 }
@@ -100,7 +105,7 @@ void merges_on_a_hot_key(struct client *client)
  * merges end as UNCERTAIN, although some have committed. */
 void merges_with_lost_replies(struct client *client)
 {
-    start_load();
+    start_mixed_load();
     for (unsigned i = 0; i < 5; i++) {
         const unsigned node = draw_index(NODES);
         fiber_sleep(draw(10 * MS, 40 * MS));
@@ -115,10 +120,24 @@ void merges_with_lost_replies(struct client *client)
     end_load(client);
 }
 
+/* No member may meet a frozen key, although it has waited since before the change. */
+void merges_beside_key_groups(struct client *client)
+{
+    start_load();
+    fiber_sleep(50 * MS);
+    for (unsigned i = 0; i < 2; i++) {
+        must(client, client_call(client, "TORC.GROUP ADD lists PREFIXES list:{a} list:{b}"));
+        fiber_sleep(draw(20 * MS, 60 * MS));
+        must(client, client_call(client, "TORC.GROUP REMOVE lists"));
+        fiber_sleep(draw(20 * MS, 60 * MS));
+    }
+    end_load(client);
+}
+
 void merges_during_a_crash(struct client *client)
 {
     struct host *dying = scenario_any_host();
-    start_load();
+    start_mixed_load();
     fiber_sleep(draw(50 * MS, 150 * MS));
     host_kill(dying, chance(0.5));
     scenario.pause_max = LEASE / 2;

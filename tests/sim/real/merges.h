@@ -11,6 +11,7 @@ void merges_set_up_long_leases(void);
 /* These check strict serializability, and the order on each connection. */
 void merges_on_a_hot_key(struct client *client);
 void merges_with_lost_replies(struct client *client);
+void merges_beside_key_groups(struct client *client);
 void merges_during_a_crash(struct client *client);
 
 /* These check the limits of waiting. */

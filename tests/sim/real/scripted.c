@@ -253,6 +253,7 @@ const struct script scripts[] = {
     {"commits-with-early-undos", commits_set_up_for_a_crash, commits_with_early_undos},
     {"merges-on-a-hot-key", with_three_nodes_and_no_fault, merges_on_a_hot_key},
     {"merges-with-lost-replies", merges_set_up, merges_with_lost_replies},
+    {"merges-beside-key-groups", with_three_nodes_and_no_fault, merges_beside_key_groups},
     {"merges-during-a-crash", merges_set_up, merges_during_a_crash},
     {"merges-beside-a-stuck-member", merges_set_up_long_leases, merges_beside_a_stuck_member},
     {"merges-on-slow-links", merges_set_up_long_leases, merges_on_slow_links},
