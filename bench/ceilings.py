@@ -11,7 +11,8 @@ root. Packets between nodes are delayed, and those of the clients are not. In th
 first table 32 transactions are under way at a time. The second has the time until
 ten transactions are answered, at a round trip so long that the CPU does not count.
 
-The other tables are on loopback. In the last one the nodes run under callgrind.
+The other tables are on loopback. The last one has one client of a single node under
+callgrind: in a cluster, the count varies by more than merging adds.
 """
 
 import contextlib
@@ -21,6 +22,7 @@ import statistics
 import time
 
 import harness
+import queues
 import servers
 from report import Report
 from servers import Target, netns, torc_cluster
@@ -56,9 +58,6 @@ BURSTS = {  # the connections, and the second key
 }
 CROWD_LABEL = "2 000 clients on one hot key"
 INSTRUCTIONS_LABEL = "instructions of a `MULTI` without a conflict"
-CALLGRIND = ("valgrind", "--tool=callgrind", "--fair-sched=yes", "--dump-before=time_command",
-             "--callgrind-out-file=counts.%p")
-PATIENT = ("--io", "poll", "--stuck-after-ms", -1, "--slow-node-ms", 0, "--lease-ms", 20000)
 
 
 def start_apart(stack: contextlib.ExitStack, round_trip_ms: float) -> dict[str, Target]:
@@ -86,18 +85,26 @@ def measure_rates(options: harness.Options, report: Report, stack: contextlib.Ex
         report.medians(label, harness.take_turns(options.rounds, runs))
 
 
-def burst_seconds(connections: list[torc_cluster.Raw], second_key: str, first: int) -> float:
-    requests = [b"".join(torc_cluster.encode(*text.split())
-                         for text in multi(f"SET a:{number} 1", "INCR " + second_key.format(number)))
-                for number in range(first, first + BURST)]
-    each = BURST // len(connections)
-    began = time.monotonic()
+def transaction(number: int, second_key: str) -> bytes:
+    texts = multi(f"SET a:{number} {'v' * servers.VALUE_SIZE}", "INCR " + second_key.format(number))
+    return b"".join(torc_cluster.encode(*text.split()) for text in texts)
+
+
+def exchange(connections: list[torc_cluster.Raw], transactions: list[bytes]) -> None:
+    """Each connection sends its share of the transactions at once. Returns when all are answered."""
+    each = len(transactions) // len(connections)
     for index, raw in enumerate(connections):
-        raw.send(b"".join(requests[index * each:(index + 1) * each]))
+        raw.send(b"".join(transactions[index * each:(index + 1) * each]))
     for raw in connections:
-        for reply in [raw.reply() for _ in range(4 * each)]:
+        for reply in [raw.reply() for _ in range(len(TWO_SLOTS) * each)]:
             if isinstance(reply, Exception):
                 raise servers.Failed(f"a transaction was answered with {reply}")
+
+
+def burst_seconds(connections: list[torc_cluster.Raw], second_key: str, first: int) -> float:
+    transactions = [transaction(number, second_key) for number in range(first, first + BURST)]
+    began = time.monotonic()
+    exchange(connections, transactions)
     return time.monotonic() - began
 
 
@@ -122,10 +129,6 @@ def measure_bursts(options: harness.Options, report: Report, stack: contextlib.E
         report.medians(label, harness.take_turns(options.rounds, runs))
 
 
-def new_cluster(*arguments: object) -> torc_cluster.Cluster:
-    return torc_cluster.Cluster(NODES, [*servers.cluster_options(), *arguments])
-
-
 def measure_crowd(options: harness.Options, report: Report, stack: contextlib.ExitStack) -> None:
     def rate(name: str) -> float:
         """Without merging, some clients may get no reply in time."""
@@ -134,43 +137,37 @@ def measure_crowd(options: harness.Options, report: Report, stack: contextlib.Ex
         return float(figures["operations_per_second"])
 
     torc_cluster.raise_file_limit()
-    targets = {name: servers.cluster_target(stack.enter_context(new_cluster(*words)))
-               for name, words in COLUMNS.items()}
+    targets = {}
+    for name, words in COLUMNS.items():
+        cluster = stack.enter_context(torc_cluster.Cluster(NODES, [*servers.cluster_options(), *words]))
+        targets[name] = servers.cluster_target(cluster)
     report.table("transactions a second, on loopback", targets)
     runs = {name: functools.partial(rate, name) for name in targets}
     report.medians(CROWD_LABEL, harness.take_turns(options.rounds, runs))
 
 
-class CountedNode(torc_cluster.Node):
-    """Writes its count of instructions to a file at each TIME."""
-
-    runner = CALLGRIND
-
-    def instructions(self) -> int:
-        """Since the last call."""
-        self.ask("TIME")
-        files = self.cluster.folder.glob(f"counts.{self.process.pid}.*")
-        newest = max(files, key=lambda path: int(path.suffix[1:]))
-        return int(re.findall(r"^(?:summary|totals): (\d+)", newest.read_text(), re.MULTILINE)[0])
-
-
 def measure_instructions(options: harness.Options, report: Report, stack: contextlib.ExitStack) -> None:
-    def instructions(cluster: torc_cluster.Cluster) -> float:
-        requests = 100 if options.quick else 3000
-        for node in cluster.nodes:
-            node.instructions()
-        servers.cluster_target(cluster).bench(*servers.commands(*TWO_SLOTS), "--clients", UNDER_WAY,
-                                              "--requests", requests)
-        return float(sum(node.instructions() for node in cluster.nodes) / requests)
+    def instructions(node: servers.Server) -> float:
+        """Not by torc-bench, whose INFO would count too."""
+        count = 10 if options.quick else 500
+        with node.connect() as raw:
+            raw.command("TIME")
+            for number in range(count):
+                exchange([raw], [transaction(number, "b:{}")])
+            raw.command("TIME")
+        newest = max(node.folder.glob("counts.*"), key=lambda path: int(path.suffix[1:]))
+        return int(re.findall(r"^totals: (\d+)", newest.read_text(), re.MULTILINE)[0]) / count
 
+    program = (*queues.callgrind("on_before_sleep"), torc_cluster.NODE)
     runs = {}
     for name, words in COLUMNS.items():
-        cluster = new_cluster(*PATIENT, *words)
-        cluster.node_class = CountedNode
-        instructions(stack.enter_context(cluster))  # creates the slots' tables
-        runs[name] = functools.partial(instructions, cluster)
-    report.table("all nodes together", runs)
-    report.ratios(INSTRUCTIONS_LABEL, harness.take_turns(options.rounds, runs), "instructions")
+        node = stack.enter_context(
+            servers.start_torc(*queues.PATIENT, *words, cores=servers.ALL_CORES, program=program))
+        torc_cluster.wait_until(lambda: node.command("SET", "ready", 1), 120, "the node serves")
+        instructions(node)  # creates the keys
+        runs[name] = functools.partial(instructions, node)
+    report.table("at a single node", runs)
+    report.medians(INSTRUCTIONS_LABEL, harness.take_turns(options.rounds, runs))
 
 
 def measure(options: harness.Options, report: Report, _: contextlib.ExitStack) -> None:
