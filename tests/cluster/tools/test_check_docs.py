@@ -105,8 +105,11 @@ def test_the_figures_of_the_readme_are_those_of_the_benchmarks():
         return f"{bracket(measured(label))}, or {bracket(measured(label + ', against `WAIT 1`'))}"
 
     large = "values of 500 000 bytes", "Large values in a full cache"
+    containers = [int(torc) / int(valkey)
+                  for _, valkey, _, torc in rows("benchmarks.md", "Bytes of a container")]
     assert [row[1] for row in rows("../README.md", "Memory, CPU and latency")] == [
         f"{measured('mean'):.1f}, from {measured('lowest'):.1f} to {measured('highest'):.1f}",
+        f"{min(containers):.1f} to {max(containers):.1f}",
         f"{measured('`GET`, pipeline 16'):.1f}",
         f"{measured('`GET`, no pipeline'):.1f}",
         f"{measured(*large):.1f}",
