@@ -123,12 +123,15 @@ def test_no_page_uses_the_network_or_is_wider_than_a_phone(site, browser):
         assert browser.get_log("browser") == [], name
 
 
-@pytest.mark.parametrize("name", ["index.html", "docs/connect.html"])
-def test_no_block_or_table_of_the_first_pages_is_cut_off_on_a_laptop(site, browser, name):
-    visit(browser, site + name, 1366)
-    boxes = "pre > code, .md-typeset__scrollwrap"
-    assert browser.texts("pre > code") and browser.texts(".md-typeset__scrollwrap")
-    assert values(browser, boxes, "scrollWidth") == values(browser, boxes, "clientWidth")
+def test_no_block_or_table_of_a_page_for_users_is_cut_off_on_a_laptop(site, browser):
+    blocks, tables = "pre > code", ".md-typeset__scrollwrap"
+    visit(browser, site, 1366)
+    assert browser.texts(blocks) and browser.texts(tables)
+    boxes = f"{blocks}, {tables}"
+    for name in built_pages():
+        if re.fullmatch(r"(docs/)?[^/]+", name):
+            visit(browser, site + name, 1366)
+            assert values(browser, boxes, "scrollWidth") == values(browser, boxes, "clientWidth"), name
 
 
 def test_lists_tables_and_code_read_as_on_github(site, browser):
