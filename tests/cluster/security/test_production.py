@@ -438,6 +438,30 @@ def test_a_change_ends_at_the_first_failure(tmp_path):
 
 
 @pytest.mark.failover
+def test_a_second_run_brings_a_wrong_file_to_no_further_node(tmp_path):
+    """Once the others have replaced the first node, /safe-to-stop no longer holds the loop back."""
+    with empty_site(tmp_path, 4) as site, contextlib.ExitStack() as taken:
+        made = site.machines
+        start(site, INIT.replace(" --memory", f" {made.install()} --memory"))
+        site.ask("CONFIG", "SET", "replace-after", 1)
+        first, second = site.hosts[:2]
+        pids = site.pids()
+        site.edit("$a memcached-port 11211")
+        for place in range(4):
+            with made.network.namespaces[place]:
+                taken.enter_context(socket.create_server(("", 11211)))
+        for _ in range(2):
+            ask = f"ssh {second} curl -s http://127.0.0.1:9001/safe-to-stop"
+            wait_until(lambda ask=ask: made.run(ask) == "safe\n", 60)
+            said = made.attempt("set +e\n" + CHANGE).stdout  # as in a terminal
+            assert f"stopped at {first}" in said and site.pids()[1:] == pids[1:]
+        taken.close()
+        site.twice(CHANGE)
+        site.wait_well()
+        site.assert_only_the_keys()
+
+
+@pytest.mark.failover
 def test_the_first_loop_reports_a_node_that_exits(tmp_path):
     with empty_site(tmp_path) as site:
         made = site.machines
@@ -475,8 +499,7 @@ def test_a_node_that_runs_but_does_not_serve_is_repaired(tmp_path):
         starve(site, second)
         pids = site.pids()
         site.edit("$a clients-max 77", first)
-        refused = site.machines.attempt(IMPATIENT_CHANGE).stdout
-        assert f"({second}:7001) is being refilled" in refused and f"stopped at {first}" in refused
+        assert f"stopped at {second}" in site.machines.attempt(IMPATIENT_CHANGE).stdout
         assert site.pids() == pids
 
         site.edit("s/^memory .*/memory 2gb/")
@@ -550,7 +573,8 @@ def assert_lists_name_all_machines(site):
 
 def retire(site, host):
     site.hosts.remove(host)
-    site.twice(RETIRE.replace("10.77.0.1", host))
+    # The shell may point at machines that are gone, or at another cluster.
+    site.twice("TORC_SERVER=rediss://10.77.0.1:7002\n" + RETIRE.replace("10.77.0.1", host))
     site.twice(UPDATE_LIST)
     assert set(site.members()) == set(site.hosts) and not site.machines.runs(host)
     assert_lists_name_all_machines(site)
@@ -595,9 +619,11 @@ def test_machines_are_retired_one_by_one_alive_or_dead(tmp_path):
         site.shell(f"torc-ring move key key:0 {first}:7001 {second}:7001 --watch --yes")
 
         # Without an answer to its question, or without the cluster, the recipe touches nothing.
-        for script in (RETIRE.replace(" --yes", ""), "TORC_SERVER=rediss://10.77.0.1:7002\n" + RETIRE):
+        for script in (RETIRE.replace(" --yes", ""), RETIRE.replace("--json", "--json -s 10.77.0.1:7002")):
             assert made.attempt(SHELL + script).returncode != 0
             assert made.runs(first) and (site.folder / first).exists()
+        for wrong in ("", f"{first}/"):
+            assert "has no machine" in site.shell(RETIRE.replace(f"host={first}", f"host={wrong}"))
 
         retire(site, first)
         left = {path.name for path in (made.folder / first / "etc/torc").iterdir()}
@@ -672,6 +698,10 @@ def test_a_machine_is_away_for_a_day(tmp_path, drain):
             made.run(loop_in(made.run(f"torc-ring init mycluster {made.install()}")))
             site.wait_well()
 
+        # A node that does not answer at this port may still run, and be needed.
+        unheard = made.attempt(SHELL + go_away.replace(":9001", ":9002").replace("drain=yes", "drain=no"))
+        assert unheard.returncode != 0 and made.runs(away)
+
         assert "stopped already" in site.twice(go_away)[1]
         made.power_off(away)
         made.power_on(away)
@@ -733,6 +763,9 @@ def test_the_page_with_all_suggested_options(tmp_path):
             assert said.endswith(f"\n{len(KEYS)}\n"), said
         assert (site.ask("DBSIZE"), site.ask("GET", "key:0")) == (1, b"live")
 
+        options = re.search(r"add `(--cert .*)` to the alias", PAGE)[1]
+        site.shell(ALIAS.replace("--tls", f"--tls {options}") + ROTATE)
+
         site.client = None
         with pytest.raises((OSError, EOFError)):
             site.ask("PING")
@@ -752,6 +785,8 @@ def test_the_folder_that_a_release_has_written_works(tmp_path, old):
         add_a_machine(site)
         renew_the_certificates(site)
         reach_all_by_that_name(site)
+        site.twice(ROTATE)
+        retire(site, site.hosts[0])
 
 
 @pytest.mark.failover

@@ -67,6 +67,11 @@ start() {
     echo $! >/var/lib/pid
     exec 9>&-
 }
+state() {
+    if runs; then is_ready && echo active || echo activating
+    elif [ -e /var/lib/stopped ]; then echo inactive
+    else echo failed; fi
+}
 await() { until is_ready; do runs; sleep 0.1; done; }
 case $* in
 'stop torc-node') stop ;;
@@ -78,7 +83,8 @@ case $* in
 'disable --now torc-node' | 'disable --now torc-node torc-backup.timer') touch /var/lib/disabled; stop ;;
 'enable --now torc-node') rm -f /var/lib/disabled; start; await ;;
 '-q is-active torc-node') is_ready ;;
-'-q is-failed torc-node') ! runs && [ ! -e /var/lib/stopped ] ;;
+'-q is-failed torc-node') [ "$(state)" = failed ] ;;
+'show --value --property ActiveState torc-node') state ;;
 'start torc-backup.service')
     export BACKUP_ENVIRONMENT
     . BACKUP_FILE
