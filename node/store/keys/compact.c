@@ -17,19 +17,24 @@ static uint64_t place_of(const struct object *object)
 }
 
 /* The index of the key at that place. If that key has gone: the index of the keys behind it, and
- * *inside is zeroed for them. */
+ * *inside is zeroed for them. Of several keys at one place it is the last, or a round could go back
+ * for ever. Some of their blocks then stay. */
 static size_t find_again(const struct segment *segment, uint64_t place,
                          struct container_cursor *inside)
 {
     const uint64_t *entries = segment_entries(segment);
-    const uint64_t tag = tag_at_depth(segment->depth, place << TABLE_CURSOR_SHIFT);
+    const uint64_t tag = segment_tag(segment, place << TABLE_CURSOR_SHIFT);
+    size_t found = SEGMENT_NOT_FOUND;
     size_t at = 0;
     for (; at < segment->capacity && entry_tag(entries[at]) <= tag; at++) {
         if (entries[at] != 0 && entry_tag(entries[at]) == tag &&
             place_of(entry_object(entries[at])) == place &&
             object_is_outside(entry_object(entries[at]))) {
-            return at;
+            found = at;
         }
+    }
+    if (found != SEGMENT_NOT_FOUND) {
+        return found;
     }
     *inside = (struct container_cursor){0};
     return at;

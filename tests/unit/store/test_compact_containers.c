@@ -431,6 +431,20 @@ START_TEST(many_containers_in_two_databases_all_move)
 }
 END_TEST
 
+/* A cursor cannot tell these two keys apart: it has only 48 bits of their hashes. */
+START_TEST(a_round_ends_although_two_containers_have_one_place)
+{
+    const char *const names[] = {"{t}5e698231ae6b", "{t}c1591ff8e159"};
+    ck_assert_uint_eq(table_cursor(key_hash(bytes_of(names[0]))),
+                      table_cursor(key_hash(bytes_of(names[1]))));
+    add_elements(OBJECT_SET, names[0], 0, _i == 0 ? MANY : 100);
+    add_elements(OBJECT_SET, names[1], 0, _i == 0 ? 100 : MANY);
+    finish_round(&(struct compact_cursor){0});
+    assert_equals_twin(names[0]);
+    assert_equals_twin(names[1]);
+}
+END_TEST
+
 int main(void)
 {
     const int types = OBJECT_TYPE_LAST + 1;
@@ -442,6 +456,7 @@ int main(void)
     tcase_add_loop_test(tests, a_round_ends_while_elements_come_and_go, 0, types);
     tcase_add_loop_test(tests, a_key_may_change_its_type_between_steps, 0, types);
     tcase_add_test(tests, many_containers_in_two_databases_all_move);
+    tcase_add_loop_test(tests, a_round_ends_although_two_containers_have_one_place, 0, 2);
     suite_add_tcase(suite, tests);
     return run_suite(suite);
 }
