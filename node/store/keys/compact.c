@@ -104,13 +104,16 @@ struct compact_step databases_compact(struct keyspace *all, struct compact_curso
     struct segment *segment = cursor->is_inside
                                   ? table_segment(&keys->table, hash)
                                   : compaction_move_segment(&compaction, &keys->table, hash);
+    const uint64_t end_hash = segment_end_hash(segment, hash);
+    uint64_t next_hash = end_hash;
     if (!options.only_tables && !cursor->is_inside) {
         compaction.moved = 0; /* tables do not count */
-        compaction_move_objects(&compaction, segment);
+        next_hash = compaction_move_objects(&compaction, segment, hash);
         step.moved = compaction.moved;
     }
+    /* The containers of a segment follow when all its objects are done. */
     const struct object *unfinished = NULL;
-    if (!options.only_tables && keyspace_had_outside(keys)) {
+    if (!options.only_tables && next_hash == end_hash && keyspace_had_outside(keys)) {
         const size_t at = cursor->is_inside ? find_again(segment, place, &cursor->inside) : 0;
         unfinished = compact_containers(segment, at, &cursor->inside, &compaction, &step.moved);
     }
@@ -120,7 +123,7 @@ struct compact_step databases_compact(struct keyspace *all, struct compact_curso
         cursor->keys = (uint64_t)keyspace_number(keys) << DATABASE_SHIFT | end;
         cursor->is_inside = true;
     } else {
-        const uint64_t end = table_cursor(segment_end_hash(segment, hash));
+        const uint64_t end = table_cursor(next_hash);
         step.passed_bytes = bytes_between(keys, place, end == 0 ? TABLE_CURSOR_MAX + 1 : end);
         *cursor = (struct compact_cursor){.keys = databases_cursor(keys, end)};
     }

@@ -8,6 +8,8 @@
 /* Moving a block is so much work, and one more for each MOVE_BYTES of its size. */
 #define MOVE_WORK 3
 #define MOVE_BYTES 512
+/* Of the objects that one call moves, about. A whole segment of large ones has 14 MiB. */
+#define OBJECTS_BYTES_MAX (512 * 1024)
 
 static bool is_in_full_page(const struct compaction *compaction, const void *block)
 {
@@ -98,16 +100,25 @@ static void move_some(struct compaction *compaction, uint64_t *entries, const si
     }
 }
 
-void compaction_move_objects(struct compaction *compaction, struct segment *segment)
+uint64_t compaction_move_objects(struct compaction *compaction, struct segment *segment,
+                                 uint64_t hash)
 {
     uint64_t *entries = segment_entries(segment);
+    const uint64_t first_tag = segment_tag(segment, hash);
+    const size_t bytes_max = compaction->moved_bytes + OBJECTS_BYTES_MAX;
     size_t places[SPARSE_BLOCKS_MAX];
     void *objects[SPARSE_BLOCKS_MAX];
     unsigned count = 0;
     compaction_spend(compaction, segment->count / 8); /* also for those in full pages */
     for (size_t at = 0; at < segment->capacity; at++) {
-        if (entries[at] == 0 || is_in_full_page(compaction, entry_object(entries[at]))) {
+        const uint64_t tag = entry_tag(entries[at]);
+        if (entries[at] == 0 || tag < first_tag ||
+            is_in_full_page(compaction, entry_object(entries[at]))) {
             continue;
+        }
+        /* The next call begins with all objects of this tag, so it must be a later one. */
+        if (count == 0 && compaction->moved_bytes >= bytes_max && tag > first_tag) {
+            return key_hash(object_key(entry_object(entries[at])));
         }
         places[count] = at;
         objects[count++] = entry_object(entries[at]);
@@ -117,4 +128,5 @@ void compaction_move_objects(struct compaction *compaction, struct segment *segm
         }
     }
     move_some(compaction, entries, places, objects, count);
+    return segment_end_hash(segment, hash);
 }

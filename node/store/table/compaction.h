@@ -39,7 +39,9 @@ void *compaction_move_if_sparse(struct compaction *compaction, void *block);
  * directory too. Returns where the segment is now. */
 struct segment *compaction_move_segment(struct compaction *compaction, struct table *table,
                                         uint64_t hash);
-/* Moves the segment's objects, but not what they keep outside. */
-void compaction_move_objects(struct compaction *compaction, struct segment *segment);
+/* Moves the segment's objects from that hash on, but not what they keep outside. Returns the hash
+ * at which to go on: segment_end_hash, or an earlier one if it has moved many bytes. */
+uint64_t compaction_move_objects(struct compaction *compaction, struct segment *segment,
+                                 uint64_t hash);
 
 #endif

@@ -283,15 +283,14 @@ static bool outside_free_some(void *outside, struct freeing *freeing)
     return members_free_some(outside, freeing);
 }
 
-/* One segment. The cursor's position is a hash. */
+/* At most one segment. The cursor's position is a hash. */
 static bool outside_compact_next(void *outside, struct container_cursor *cursor,
                                  struct compaction *compaction)
 {
     struct members *members = outside;
     struct segment *segment =
         compaction_move_segment(compaction, &members->table, cursor->position);
-    compaction_move_objects(compaction, segment);
-    cursor->position = segment_end_hash(segment, cursor->position);
+    cursor->position = compaction_move_objects(compaction, segment, cursor->position);
     return cursor->position != 0;
 }
 

@@ -431,6 +431,23 @@ START_TEST(many_containers_in_two_databases_all_move)
 }
 END_TEST
 
+/* Blocks of this size still share their pages, and a segment has a thousand of them. */
+START_TEST(large_strings_and_members_move_in_bounded_steps)
+{
+    static char text[14000];
+    const struct bytes value = {text, sizeof(text)};
+    const struct key set = key_in(keys, "set");
+    for (unsigned i = 0; i < 1500; i++) {
+        bool added;
+        (void)snprintf(text, sizeof(text), "%u", i);
+        set_text(keys, text, value, 0);
+        require(keyspace_set_add(keys, set.name, set.hash, value, &added, NULL) == 0);
+    }
+    finish_round(&(struct compact_cursor){0});
+    ck_assert_uint_eq(first_moved_bytes, keyspace_memory(keys));
+}
+END_TEST
+
 /* A cursor cannot tell these two keys apart: it has only 48 bits of their hashes. */
 START_TEST(a_round_ends_although_two_containers_have_one_place)
 {
@@ -456,6 +473,7 @@ int main(void)
     tcase_add_loop_test(tests, a_round_ends_while_elements_come_and_go, 0, types);
     tcase_add_loop_test(tests, a_key_may_change_its_type_between_steps, 0, types);
     tcase_add_test(tests, many_containers_in_two_databases_all_move);
+    tcase_add_test(tests, large_strings_and_members_move_in_bounded_steps);
     tcase_add_loop_test(tests, a_round_ends_although_two_containers_have_one_place, 0, 2);
     suite_add_tcase(suite, tests);
     return run_suite(suite);
