@@ -73,8 +73,8 @@ static bool step(struct worker *worker, uint64_t *passed)
         done = compact_in_slot(worker, slot);
         slot_unlock(slot);
     } else if (has_begun && !slot_is_busy(slot)) {
-        /* A large slot takes thousands of steps. If each could skip it, none would reach its end.
-         */
+        /* A large slot takes thousands of steps. If any of them could skip it, no round would reach
+         * its end. A busy slot is skipped, since its script may be endless. */
         return false;
     }
     stat_add(&worker->stats.compacted, done.moved);

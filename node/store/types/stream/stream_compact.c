@@ -38,8 +38,7 @@ static bool pass_leaf(struct container_cursor *cursor, const struct pending_leaf
     return true;
 }
 
-/* These four move the next few blocks of a part, and advance the cursor. False: the part is done.
- */
+/* These four move a part's next few blocks, and advance the cursor. False: the part is done. */
 
 static bool compact_block(struct stream *stream, struct container_cursor *cursor,
                           struct compaction *compaction)

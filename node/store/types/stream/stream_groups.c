@@ -654,7 +654,7 @@ int groups_clone(const struct groups *groups, struct groups **out)
 /* ---- compaction ---- */
 
 /* Every group and every consumer points into `struct groups`. If there are more of them than one
- * step can tell, the struct stays: its one page is little beside theirs. */
+ * step can relink, the struct stays: its one slab is little beside theirs. */
 static bool is_worth_moving(const struct groups *groups)
 {
     size_t count = groups->count;
