@@ -415,6 +415,28 @@ START_TEST(a_key_may_change_its_type_between_steps)
 }
 END_TEST
 
+/* A transaction over slots releases the lock before it knows whether its changes stay. */
+START_TEST(a_transaction_is_undone_after_its_value_has_moved)
+{
+    if (!has_container(_i)) {
+        ck_assert_ptr_null(changes[_i].add);
+        return;
+    }
+    add_elements(_i, "key", 0, 1000);
+    require(keyspace_journal_begin(keys) == 0);
+    for (unsigned number = 0; number < 300; number++) {
+        changes[_i].add(key_in(keys, "key"), 1000 + number);
+        changes[_i].remove(key_in(keys, "key"), 3 * number);
+        if (number % 100 == 99) {
+            finish_round(&(struct compact_cursor){0});
+        }
+    }
+    keyspace_journal_undo(keys);
+    assert_equals_twin("key");
+    ck_assert(memory_adds_up(keys));
+}
+END_TEST
+
 /* Steps end in the midst of a segment's keys, and some of those have equal tags. */
 START_TEST(many_containers_in_two_databases_all_move)
 {
@@ -472,6 +494,7 @@ int main(void)
     tcase_add_loop_test(tests, every_block_moves_in_bounded_steps, 0, 2 * types);
     tcase_add_loop_test(tests, a_round_ends_while_elements_come_and_go, 0, types);
     tcase_add_loop_test(tests, a_key_may_change_its_type_between_steps, 0, types);
+    tcase_add_loop_test(tests, a_transaction_is_undone_after_its_value_has_moved, 0, types);
     tcase_add_test(tests, many_containers_in_two_databases_all_move);
     tcase_add_test(tests, large_strings_and_members_move_in_bounded_steps);
     tcase_add_loop_test(tests, a_round_ends_although_two_containers_have_one_place, 0, 2);
