@@ -27,7 +27,8 @@ struct slot_sort {
     struct call *call;
     struct sorting sorting;
     struct text_block *texts;
-    size_t text_bytes; /* of all blocks */
+    size_t text_bytes;               /* of all blocks */
+    char last_text[SORT_COPIED_MAX]; /* what look_up has found last, if that is short */
     bool no_memory;
 };
 
@@ -52,13 +53,17 @@ static struct bytes copy_text(struct slot_sort *sort, struct bytes text)
     return text;
 }
 
-/* Copies a text that is short enough to be an integer. Longer ones lie in the store. */
-static struct bytes keep(struct slot_sort *sort, struct bytes text)
+/* Lets a text outlive the read of its object. A short one may be that of a number. */
+static struct bytes keep(struct slot_sort *sort, const struct object *object, struct bytes text)
 {
-    return text.size > OBJECT_SCRATCH_SIZE ? text : copy_text(sort, text);
+    if (text.size <= sizeof(sort->last_text)) {
+        return (struct bytes){memcpy(sort->last_text, text.data, text.size), text.size};
+    }
+    return object_is_compressed(object) ? copy_text(sort, text) : text;
 }
 
-/* Expired keys are left to the sweep: effects may only name keys that are arguments. */
+/* A short text is valid until the next call. Expired keys are left to the sweep: effects may only
+ * name keys that are arguments. */
 static struct bytes look_up(void *context, struct bytes key, struct bytes field)
 {
     struct slot_sort *sort = context;
@@ -88,21 +93,27 @@ static struct bytes look_up(void *context, struct bytes key, struct bytes field)
     struct hash_field found;
     struct bytes value = none;
     if (field.size == 0) {
-        value = object_string(object, scratch);
-        value = object_is_compressed(object) ? copy_text(sort, value) : keep(sort, value);
+        value = keep(sort, object, object_string(object, scratch));
     } else if (find_live_field(call, object, field, &number, &found)) {
-        const bool is_stored = !object_is_compressed(object) && found.value.data != number.text;
-        value = is_stored ? found.value : copy_text(sort, found.value);
+        value = keep(sort, object, found.value);
     }
     object_end_read(savepoint);
     return value;
+}
+
+/* As look_up, for a value of the result. */
+static struct bytes look_up_result(void *context, struct bytes key, struct bytes field)
+{
+    struct slot_sort *sort = context;
+    const struct bytes value = look_up(sort, key, field);
+    return value.data == sort->last_text ? copy_text(sort, value) : value;
 }
 
 static void add_member(void *context, struct bytes member, struct bytes value)
 {
     struct slot_sort *sort = context;
     (void)value;
-    sorting_add(&sort->sorting, keep(sort, member));
+    sorting_add(&sort->sorting, member);
 }
 
 /* Adds `count` elements from that rank on; of a set, all. */
@@ -116,7 +127,7 @@ static void add_elements(struct slot_sort *sort, const struct object *source, si
         struct bytes value;
         list_cursor_init(&cursor, source, rank, down ? LIST_HEAD : LIST_TAIL);
         while (sorting->count < count && list_next(&cursor, &scratch, &value)) {
-            sorting_add(sorting, value.data == scratch.text ? copy_text(sort, value) : value);
+            sorting_add(sorting, value);
         }
     } else if (object_type(source) == OBJECT_ZSET) {
         struct zset_cursor cursor;
@@ -196,9 +207,8 @@ void sort_command(struct call *call)
     struct sorting *sorting = &sort.sorting;
     if (sorting_parse(sorting, call) && read_source(&sort) &&
         sorting_weigh(sorting, call, look_up, &sort) && !call_is_deferred(call) &&
-        sorting_order(sorting, call) && sorting_project(sorting, call, look_up, &sort) &&
-        !call_is_deferred(call) && sorting_finish(sorting, call) &&
-        !call_defer_bytes(call, sorting->result_size)) {
+        sorting_order(sorting, call) && sorting_project(sorting, call, look_up_result, &sort) &&
+        !call_is_deferred(call) && !call_defer_bytes(call, sorting->result_size)) {
         if (sort.no_memory) {
             call_reply_no_memory(call);
         } else if (sorting->store != 0) {

@@ -6,8 +6,34 @@
 #include "node/resp/number.h"
 #include "node/store/algorithms/partial_sort.h"
 
+#include <assert.h>
 #include <ctype.h>
 #include <stdlib.h>
+#include <string.h>
+
+static_assert(sizeof(struct bytes) <= SORT_COPIED_MAX, "a borrowed text fits the room of a copy");
+
+static struct sort_text text_of(struct bytes bytes)
+{
+    struct sort_text text = {.size = SORT_COPIED_MAX + 1};
+    if (bytes.data != NULL && bytes.size <= SORT_COPIED_MAX) {
+        memcpy(text.room, bytes.data, bytes.size);
+        text.size = (uint8_t)bytes.size;
+    } else {
+        memcpy(text.room, &bytes, sizeof(bytes));
+    }
+    return text;
+}
+
+/* Valid until the item moves. */
+static struct bytes text_bytes(const struct sort_text *text)
+{
+    struct bytes bytes = {text->room, text->size};
+    if (text->size > SORT_COPIED_MAX) {
+        memcpy(&bytes, text->room, sizeof(bytes));
+    }
+    return bytes;
+}
 
 static bool memory_ok(struct call *call, bool ok)
 {
@@ -84,8 +110,10 @@ bool sorting_reserve(struct sorting *sorting, struct call *call, size_t count)
 
 void sorting_add(struct sorting *sorting, struct bytes element)
 {
+    assert(sorting->count <= UINT32_MAX);
+    const struct sort_text text = text_of(element);
     sorting->items[sorting->count] =
-        (struct sort_item){.element = element, .weight = element, .position = sorting->count};
+        (struct sort_item){.position = (uint32_t)sorting->count, .element = text, .weight = text};
     sorting->count++;
 }
 
@@ -117,11 +145,12 @@ bool sorting_weigh(struct sorting *sorting, struct call *call, sort_lookup *look
     const bool has_weights = key_pattern_parse(sorting->by, &pattern);
     for (size_t i = 0; has_weights && i < sorting->count; i++) {
         struct sort_item *item = &sorting->items[i];
-        item->weight = item->element;
-        if (!look_up(sorting, call, &pattern, lookup, context, &item->weight)) {
+        struct bytes weight = text_bytes(&item->element);
+        if (!look_up(sorting, call, &pattern, lookup, context, &weight)) {
             return false;
         }
-        size += item->weight.size;
+        item->weight = text_of(weight);
+        size += weight.size;
     }
     /* All elements may name one large value, and nothing can stop the sort once it has begun. */
     if (size > SORT_RESULT_SIZE_MAX) {
@@ -152,9 +181,10 @@ static bool parse_weight(struct bytes text, double *out)
 static int by_score(const void *left, const void *right)
 {
     const struct sort_item *a = left, *b = right;
-    return a->score < b->score   ? -1
-           : a->score > b->score ? 1
-                                 : bytes_compare(a->element, b->element);
+    if (a->score < b->score || a->score > b->score) {
+        return a->score < b->score ? -1 : 1;
+    }
+    return bytes_compare(text_bytes(&a->element), text_bytes(&b->element));
 }
 
 static int by_score_descending(const void *a, const void *b)
@@ -165,8 +195,9 @@ static int by_score_descending(const void *a, const void *b)
 /* Missing weights are the least. Equal ones keep their order, in both directions. */
 static int compare_texts(const struct sort_item *a, const struct sort_item *b, int direction)
 {
-    int order = (a->weight.data != NULL) - (b->weight.data != NULL);
-    order = order != 0 ? order : bytes_compare(a->weight, b->weight);
+    const struct bytes left = text_bytes(&a->weight), right = text_bytes(&b->weight);
+    int order = (left.data != NULL) - (right.data != NULL);
+    order = order != 0 ? order : bytes_compare(left, right);
     if (order != 0) {
         return order < 0 ? -direction : direction;
     }
@@ -192,10 +223,12 @@ bool sorting_order(struct sorting *sorting, struct call *call)
     const size_t count = sorting_window(sorting, sorting->count, &first);
     if (!sorting->unsorted) {
         for (size_t i = 0; i < sorting->count && !sorting->alpha; i++) {
-            if (!parse_weight(items[i].weight, &items[i].score)) {
+            double score;
+            if (!parse_weight(text_bytes(&items[i].weight), &score)) {
                 reply_error(call->reply, "ERR One or more scores can't be converted into double");
                 return false;
             }
+            items[i].score = score;
         }
         const size_t memory = partial_sort_memory(sorting->count, sizeof(*items), first + count);
         if (call_defer_memory(call, memory)) {
@@ -239,7 +272,7 @@ bool sorting_project(struct sorting *sorting, struct call *call, sort_lookup *lo
         struct key_pattern pattern;
         const bool names_keys = key_pattern_parse(gets[column], &pattern);
         for (size_t i = 0; i < sorting->count; i++) {
-            struct bytes value = sorting->items[i].element;
+            struct bytes value = text_bytes(&sorting->items[i].element);
             if (names_keys && !look_up(sorting, call, &pattern, lookup, context, &value)) {
                 return false;
             }
@@ -250,14 +283,7 @@ bool sorting_project(struct sorting *sorting, struct call *call, sort_lookup *lo
             sorting->result_size += value.size;
         }
     }
-    return memory_ok(call, !sorting->key.failed);
-}
-
-bool sorting_finish(struct sorting *sorting, struct call *call)
-{
-    free(sorting->items);
-    sorting->items = NULL;
-    return result_ok(call, sorting->result_size);
+    return memory_ok(call, !sorting->key.failed) && result_ok(call, sorting->result_size);
 }
 
 void sorting_reply(const struct sorting *sorting, struct call *call)

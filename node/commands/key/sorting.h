@@ -3,22 +3,35 @@
  * transactions/plan/combine_sort.c asks other slots. Functions that return false have replied with
  * an error.
  *
- *      parse ──► the caller adds the elements ──► weigh ──► order ──► project ──► finish
+ *      parse ──► the caller adds the elements ──► weigh ──► order ──► project ──► reply, or store
  */
 #ifndef TORC_NODE_COMMANDS_KEY_SORTING_H
 #define TORC_NODE_COMMANDS_KEY_SORTING_H
 
 #include "node/commands/call.h"
+#include "node/store/algorithms/integer.h"
 
 /* Returns the string of a key, or a field of its hash if `field` is not empty; data NULL if there
- * is none. The result must stay valid as long as it is used. */
+ * is none. The result must stay valid as long as it is used. But sorting_weigh copies a text of up
+ * to SORT_COPIED_MAX bytes at once. */
 typedef struct bytes sort_lookup(void *context, struct bytes key, struct bytes field);
 
+/* The store has no text for the integers that it keeps as numbers. So an item has room for a text
+ * of that size, and sorting numbers takes no more memory than sorting other values. */
+#define SORT_COPIED_MAX INTEGER_TEXT_SIZE_MAX
+
+/* A copy of a short text, or the `struct bytes` of a borrowed one. */
+struct sort_text {
+    char room[SORT_COPIED_MAX];
+    uint8_t size; /* of the copy; above SORT_COPIED_MAX: the text is borrowed */
+};
+
 struct sort_item {
-    struct bytes element, weight; /* borrowed */
-    union {
-        size_t position; /* before sorting; for ALPHA */
-        double score;    /* without ALPHA, from sorting_order on */
+    uint32_t position; /* before sorting */
+    struct sort_text element;
+    union __attribute__((packed)) {
+        struct sort_text weight;
+        double score; /* without ALPHA, from sorting_order on */
     };
 };
 
@@ -30,7 +43,7 @@ struct sorting {
     bool unsorted, descending, alpha;
     struct sort_item *items;
     size_t count;
-    struct bytes *values; /* the result; data NULL = null */
+    struct bytes *values; /* the result, which may point into `items`; data NULL = null */
     size_t value_count;
     size_t result_size; /* bytes of `values` and of their texts */
     struct buf key;     /* the one that is being looked up */
@@ -51,6 +64,7 @@ size_t sorting_window(const struct sorting *sorting, size_t total, size_t *first
 
 /* Makes room for `count` calls of sorting_add. */
 bool sorting_reserve(struct sorting *sorting, struct call *call, size_t count) TORC_MUST_USE;
+/* The element is borrowed if it is longer than SORT_COPIED_MAX. */
 void sorting_add(struct sorting *sorting, struct bytes element);
 /* Looks up the weights of BY. May be repeated, and then looks up the same keys in the same order.
  */
@@ -61,8 +75,6 @@ bool sorting_order(struct sorting *sorting, struct call *call) TORC_MUST_USE;
 /* Fills `values` by the patterns of GET. May be repeated like sorting_weigh. */
 bool sorting_project(struct sorting *sorting, struct call *call, sort_lookup *lookup,
                      void *context) TORC_MUST_USE;
-/* Frees the items, and makes room for a reply or a dump of the values. */
-bool sorting_finish(struct sorting *sorting, struct call *call) TORC_MUST_USE;
 void sorting_reply(const struct sorting *sorting, struct call *call);
 
 #endif

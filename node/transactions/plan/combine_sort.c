@@ -161,8 +161,7 @@ static bool ask_values(struct round *round)
 static bool deliver(struct round *round)
 {
     struct sorting *sorting = round->sorting;
-    if (!sorting_project(sorting, round->call, take_value, round) ||
-        !sorting_finish(sorting, round->call)) {
+    if (!sorting_project(sorting, round->call, take_value, round)) {
         return false;
     }
     if (sorting->store == 0) {

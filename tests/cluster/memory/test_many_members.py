@@ -7,6 +7,7 @@ from memory_peak import LIMIT, assert_within, send, send_well
 from torc_cluster import USUAL_OVERHEAD
 
 SOURCE = "{a}source"
+FIRST_ID = 2**62
 FILLER = b"x" * 10_000
 MEMBER_WORDS = {
     "RPUSH": lambda i: [i],
@@ -32,6 +33,11 @@ def adding(command, numbers):
 
 def make_source(node, command, count):
     send_well(node, [adding(command, range(first, first + 1000)) for first in range(0, count, 1000)])
+
+
+def make_ids(node, count):
+    """A list that stores numbers. Their text is twice as long."""
+    send_well(node, [adding("RPUSH", range(first, first + 1000)) for first in range(FIRST_ID, FIRST_ID + count, 1000)])
 
 
 def fill_up(node):
@@ -124,9 +130,17 @@ def test_a_command_stores_them_in_another_key(pair, command, destination, in_scr
 
 @pytest.mark.resident
 def test_ids_are_sorted_although_their_text_needs_room(pair):
-    """The list stores numbers, so SORT holds a copy of their text."""
-    ids = range(2**62, 2**62 + 170_000)
-    send_well(pair[0], [adding("RPUSH", ids[first:first + 1000]) for first in range(0, len(ids), 1000)])
+    make_ids(pair[0], 170_000)
     keys = fill_up(pair[0])
-    assert send(pair[0], [("SORT", SOURCE, "ALPHA", "STORE", "{a}result")]) == [len(ids)]
+    assert send(pair[0], [("SORT", SOURCE, "ALPHA", "STORE", "{a}result")]) == [170_000]
     assert_room_was_made(pair, keys)
+
+
+@pytest.mark.resident
+def test_the_first_of_many_ids_are_found_on_a_full_node(new_cluster):
+    """Their items take over a quarter of --memory, so nothing more would be granted for their text."""
+    cluster = new_cluster(1, ["--memory", LIMIT, "--threads", 1])
+    make_ids(cluster[0], 350_000)
+    keys = fill_up(cluster[0])
+    assert send(cluster[0], [("SORT", SOURCE, "LIMIT", 0, 2)]) == [[b"%d" % FIRST_ID, b"%d" % (FIRST_ID + 1)]]
+    assert_room_was_made(cluster, keys)
