@@ -182,7 +182,7 @@ static bool read_source(struct slot_sort *sort)
 }
 
 /* Replicas get the result, because they do not see which keys have expired. */
-static void store_result(struct call *call, const struct sorting *sorting)
+static void store_result(struct call *call, struct sorting *sorting)
 {
     const struct bytes key = call->argv[sorting->store];
     const uint64_t hash = key_hash(key);
@@ -192,6 +192,8 @@ static void store_result(struct call *call, const struct sorting *sorting)
     }
     struct buf dump = {0};
     list_dump_values(sorting->values, sorting->value_count, &dump);
+    /* No room was reserved for the items beside the list and its effect. */
+    sorting_drop_items(sorting);
     (void)call_find(call, key, hash); /* deletes it if it has expired */
     const int error =
         dump.failed ? TORC_ENOMEM : keyspace_restore(call->keys, key, hash, buf_bytes(&dump), 0);
