@@ -104,11 +104,23 @@ bool reply_string_or_defer(struct call *call, const struct object *object)
     return true;
 }
 
+bool defer_whole_value(struct call *call, const struct object *object)
+{
+    /* The quick figure can be twice too high for a small list or hash. A worker then only passes
+     * the request on to a helper, but the helper might refuse it. */
+    return call_defer_copy(call, call->may_defer ? object_text_memory(object)
+                                                 : object_measure_text_memory(object));
+}
+
 bool defer_members(struct call *call, const struct object *container, size_t count, size_t total)
 {
-    return count > 0 && (call->may_defer || call->large != NULL) &&
-           (call_defer_copy(call, object_members_memory(container, count, total)) ||
-            call_defer(call, count));
+    if (count == 0 || (!call->may_defer && call->large == NULL)) {
+        return false;
+    }
+    const bool is_deferred =
+        count == total ? defer_whole_value(call, container)
+                       : call_defer_copy(call, object_members_memory(container, count, total));
+    return is_deferred || call_defer(call, count);
 }
 
 bool defer_named(struct call *call, uint64_t bytes, uint64_t container_bytes)

@@ -43,6 +43,8 @@ void effect_expire_at(struct call *call, struct bytes key, uint64_t expire_at_ms
  * call_defer: nothing was replied. */
 bool reply_string_or_defer(struct call *call, const struct object *object);
 
+/* As call_defer_copy, for a handler that is about to read all of a value. */
+bool defer_whole_value(struct call *call, const struct object *object);
 /* As call_defer, for a handler that is about to copy `count` of the members of a container: these
  * may be few and large. */
 bool defer_members(struct call *call, const struct object *container, size_t count, size_t total);

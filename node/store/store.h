@@ -196,6 +196,8 @@ size_t object_plain_memory(const struct object *object);
 /* The same if its numbers were text too: for replies, dumps, and estimates of work. For a small
  * list or hash this is an upper bound, which may be some KiB too high. */
 size_t object_text_memory(const struct object *object);
+/* The exact figure. To find it, this reads all of a small list or hash. */
+size_t object_measure_text_memory(const struct object *object);
 /* About object_text_memory, for the budget of a walk. Much cheaper for a small object. */
 size_t object_weight(const struct object *object);
 /* Estimates the most bytes that `count` of the value's `total` members take as text. The estimate

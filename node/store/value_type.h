@@ -95,9 +95,11 @@ struct value_type {
     /* As keyspace_scan, over the members. NULL: elements are addressed by their index. */
     uint64_t (*scan)(const struct object *object, uint64_t cursor, size_t budget,
                      member_visitor *visit, void *context);
-    /* The most bytes by which the value would grow if its numbers were text: see types/element.h.
-     * In constant time, and without expanding a compressed value. NULL: none. */
+    /* The bytes by which the value would grow if its numbers were text: see types/element.h. It may
+     * read all of a small value. NULL: none. */
     size_t (*saved_by_numbers)(const struct object *object);
+    /* An upper bound for that, in constant time, and without expanding a compressed value. */
+    size_t (*saved_by_numbers_max)(const struct object *object);
     const struct container_type *container;  /* NULL: the value always lies in its object */
     const struct field_expiry *field_expiry; /* NULL: only the whole key can expire */
 

@@ -24,7 +24,7 @@ static void reply_dump(struct call *call, bool keeps_flags)
         reply_null(call->reply);
         return;
     }
-    if (call_defer_copy(call, object_text_memory(object))) {
+    if (defer_whole_value(call, object)) {
         return;
     }
     struct buf dump = {0};

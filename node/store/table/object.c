@@ -515,15 +515,22 @@ size_t object_plain_memory(const struct object *object)
     return memory;
 }
 
-static size_t saved_by_numbers(const struct object *object)
+static size_t saved_by_numbers_max(const struct object *object)
 {
     const struct value_type *type = value_type_of(object);
-    return type->saved_by_numbers == NULL ? 0 : type->saved_by_numbers(object);
+    return type->saved_by_numbers_max == NULL ? 0 : type->saved_by_numbers_max(object);
 }
 
 size_t object_text_memory(const struct object *object)
 {
-    return object_plain_memory(object) + saved_by_numbers(object);
+    return object_plain_memory(object) + saved_by_numbers_max(object);
+}
+
+size_t object_measure_text_memory(const struct object *object)
+{
+    const struct value_type *type = value_type_of(object);
+    const size_t saved = type->saved_by_numbers == NULL ? 0 : type->saved_by_numbers(object);
+    return object_plain_memory(object) + saved;
 }
 
 size_t object_read_memory(const struct object *object)
@@ -547,7 +554,7 @@ static size_t plain_weight(const struct object *object)
 
 size_t object_weight(const struct object *object)
 {
-    return plain_weight(object) + saved_by_numbers(object);
+    return plain_weight(object) + saved_by_numbers_max(object);
 }
 
 size_t object_rough_memory(const struct object *object)

@@ -38,6 +38,12 @@ size_t elements_text_size(const char *from, const char *to)
     return size;
 }
 
+size_t elements_saved(const char *from, const char *to)
+{
+    const size_t text_size = elements_text_size(from, to), size = (size_t)(to - from);
+    return text_size > size ? text_size - size : 0;
+}
+
 size_t elements_saved_max(size_t count, size_t size)
 {
     /* A number of 6 bytes saves the largest share: it takes 8 bytes in a run, and its text 18. */

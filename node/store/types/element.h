@@ -118,6 +118,8 @@ static inline bool element_matches(const char *at, const struct element *wanted)
  * elements from `from` up to `to`. */
 size_t elements_text_size(const char *from, const char *to);
 
+/* The bytes by which numbers have shortened the elements from `from` up to `to`. */
+size_t elements_saved(const char *from, const char *to);
 /* The most bytes by which numbers can have shortened `count` elements that take `size` bytes. */
 size_t elements_saved_max(size_t count, size_t size);
 

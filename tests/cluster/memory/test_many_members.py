@@ -4,7 +4,7 @@ import pytest
 
 from filling import fill, numbered
 from memory_peak import LIMIT, assert_within, send, send_well
-from torc_cluster import USUAL_OVERHEAD
+from torc_cluster import USUAL_OVERHEAD, encode
 
 SOURCE = "{a}source"
 FIRST_ID = 2**62
@@ -144,3 +144,20 @@ def test_the_first_of_many_ids_are_found_on_a_full_node(new_cluster):
     keys = fill_up(cluster[0])
     assert send(cluster[0], [("SORT", SOURCE, "LIMIT", 0, 2)]) == [[b"%d" % FIRST_ID, b"%d" % (FIRST_ID + 1)]]
     assert_room_was_made(cluster, keys)
+
+
+@pytest.mark.parametrize("write, read", [
+    (("RPUSH", SOURCE, *200 * ["some text"]), ("DUMP", SOURCE)),
+    (("RPUSH", SOURCE, *200 * ["some text"]), ("LRANGE", SOURCE, 0, -1)),
+    (("HSET", SOURCE, *[word for n in range(100) for word in (f"field:{n}", "some text")]), ("HVALS", SOURCE)),
+], ids=["DUMP", "LRANGE", "HVALS"])
+def test_text_is_not_taken_for_numbers_when_a_transaction_is_sized(new_cluster, write, read):
+    """The reads fit. They would not if each value were a number, whose text is twice as long."""
+    node = new_cluster(1, ["--memory", LIMIT, "--threads", 1])[0]
+    send_well(node, [write])
+    count = 11_000
+    with node.raw(limit=60) as raw:
+        raw.send(encode("MULTI") + encode("SET", "{a}other", 1) + count * encode(*read))
+        assert [raw.reply() for _ in range(count + 2)][-1] == b"QUEUED"
+        raw.send(encode("EXEC") + encode("QUIT"))
+        assert raw.rest()[:100].split(b"\r\n")[0] == b"*%d" % (count + 1)

@@ -172,7 +172,8 @@ static inline void check_list(struct list_world *world, const struct object *lis
     if (object_is_outside(list)) {
         check_chunks(world, object_outside(list));
     }
-    list_require(world, object_text_memory(list) >= model_size(world));
+    list_require(world, object_measure_text_memory(list) >= model_size(world));
+    list_require(world, object_text_memory(list) >= object_measure_text_memory(list));
     list_require(world, object_weight(list) >= model_size(world));
     check_walk(world, list, 0, LIST_TAIL);
     check_walk(world, list, world->count - 1, LIST_HEAD);

@@ -152,6 +152,8 @@ START_TEST(only_a_dense_store_has_numbers)
                        : object_memory(hash_object()) > text_size);
     ck_assert_uint_ge(object_members_memory(hash_object(), 100, 100), text_size);
     ck_assert_uint_ge(object_weight(hash_object()), text_size);
+    ck_assert_uint_ge(object_measure_text_memory(hash_object()), text_size);
+    ck_assert_uint_le(object_measure_text_memory(hash_object()), text_size + text_size / 4);
 }
 END_TEST
 

@@ -4,6 +4,7 @@
 #include "node/store/keys/dump_value.h"
 #include "node/store/keys/journal_note.h"
 #include "node/store/keys/piece.h"
+#include "node/store/types/hash/field_times.h"
 #include "node/store/types/hash/hash.h"
 #include "node/store/types/hash/hash_form.h"
 #include "node/store/types/hash/hash_small.h"
@@ -264,6 +265,18 @@ static const char *encoding_name(const struct object *object)
 
 static size_t saved_by_numbers(const struct object *object)
 {
+    if (object_is_outside(object)) {
+        return 0;
+    }
+    const size_t savepoint = object_begin_read(object);
+    const struct packed run = small_run(object);
+    const size_t saved = elements_saved(run.data, run.data + field_times_offset(&run));
+    object_end_read(savepoint);
+    return saved;
+}
+
+static size_t saved_by_numbers_max(const struct object *object)
+{
     if (object_is_compressed(object)) {
         return elements_saved_max(2 * SMALL_HASH_FIELDS_MAX, object_read_memory(object));
     }
@@ -280,6 +293,7 @@ const struct value_type hash_value_type = {
     .count = hash_count,
     .scan = hash_scan,
     .saved_by_numbers = saved_by_numbers,
+    .saved_by_numbers_max = saved_by_numbers_max,
     .container = &members_container,
     .field_expiry = &field_expiry,
     .format = {hash_dump, hash_restore, hash_piece, add_to_hash},

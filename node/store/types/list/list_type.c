@@ -285,10 +285,19 @@ static size_t saved_by_numbers(const struct object *list)
 {
     if (!object_is_outside(list)) {
         const struct packed run = small_run(list);
-        return elements_saved_max(run.count, run.capacity);
+        return elements_saved(run.data + run.start, run.data + run.end);
     }
     const struct chunks *chunks = object_outside(list);
     return chunks->text_size > chunks->size ? chunks->text_size - chunks->size : 0;
+}
+
+static size_t saved_by_numbers_max(const struct object *list)
+{
+    if (object_is_outside(list)) {
+        return saved_by_numbers(list);
+    }
+    const struct packed run = small_run(list);
+    return elements_saved_max(run.count, run.capacity);
 }
 
 static size_t outside_memory(const void *outside)
@@ -340,6 +349,7 @@ const struct value_type list_value_type = {
     .encoding_name = encoding_name,
     .count = list_count,
     .saved_by_numbers = saved_by_numbers,
+    .saved_by_numbers_max = saved_by_numbers_max,
     .container = &container,
     .format = {list_dump, list_restore, list_piece, add_to_list},
     .piece_effects = &piece_effects,
