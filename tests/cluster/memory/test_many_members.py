@@ -130,9 +130,10 @@ def test_a_command_stores_them_in_another_key(pair, command, destination, in_scr
 
 @pytest.mark.resident
 def test_ids_are_sorted_although_their_text_needs_room(pair):
-    make_ids(pair[0], 170_000)
+    count = 160_000  # 180 000 are refused
+    make_ids(pair[0], count)
     keys = fill_up(pair[0])
-    assert send(pair[0], [("SORT", SOURCE, "ALPHA", "STORE", "{a}result")]) == [170_000]
+    assert send(pair[0], [("SORT", SOURCE, "ALPHA", "STORE", "{a}result")]) == [count]
     assert_room_was_made(pair, keys)
 
 
