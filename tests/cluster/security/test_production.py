@@ -549,6 +549,8 @@ def test_a_machine_returns_with_another_address(tmp_path):
 
         mistaken = made.attempt(SHELL + NEW_ADDRESS.replace(new, site.hosts[1]))
         assert mistaken.returncode == 1 and "is not the machine" in mistaken.stdout
+        made.run(SHELL + NEW_ADDRESS.replace(new, site.hosts[1]).replace(old, site.hosts[1]))
+        assert (site.folder / site.hosts[1] / "node.key").exists()
         wait_until(lambda: site.cluster_info()["cluster_state"] == "ok"
                    and site.members()[old]["status"] != "up", 60)
         for step in (NEW_ADDRESS, UPDATE_LIST, CHANGE):
