@@ -32,6 +32,18 @@ static inline bool request_is_abandoned(const struct request *request)
     return atomic_load_explicit(request_abandoned_flag(request), memory_order_relaxed);
 }
 
+/* True if the request is to be dropped. A command on several slots is not cut short once a part has
+ * begun, or an earlier attempt of its transaction may have. Dropping the retry of a merged
+ * transaction would give UNCERTAIN to the members of all other clients. */
+static inline bool request_is_withdrawn(const struct request *request)
+{
+    const struct request *whole = request->parent != NULL ? request->parent : request;
+    if (!whole->is_withdrawn || whole->has_begun_part) {
+        return false;
+    }
+    return (request->command->flags & COMMAND_TOGETHER) == 0 || request_repeat_epoch(request) == 0;
+}
+
 /* Not for a part, and calls nothing back. A blocking command needs blocking_abandon too. */
 static inline void request_abandon(struct request *request)
 {

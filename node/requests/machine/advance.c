@@ -655,13 +655,6 @@ static bool may_be_dropped(const struct request *request)
            command_is_plain_read(request->command);
 }
 
-/* A command on several slots is not cut short once a part has begun. */
-static bool is_withdrawn(const struct request *request)
-{
-    const struct request *whole = whole_of(request);
-    return whole->is_withdrawn && !whole->has_begun_part;
-}
-
 static inline bool step_ready(struct request *request)
 {
     struct worker *worker = request->worker;
@@ -686,7 +679,7 @@ static inline bool step_ready(struct request *request)
         }
     }
     if (TORC_UNLIKELY(request_is_abandoned(request))) {
-        if (is_withdrawn(request)) {
+        if (request_is_withdrawn(request)) {
             return fail(request, REQUEST_WITHDRAWN);
         }
         if (may_be_dropped(request)) {

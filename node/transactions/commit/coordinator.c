@@ -653,9 +653,8 @@ static bool is_abandoned(const struct coordinator *self)
  * client that was killed. */
 static bool must_part(const struct coordinator *self, uint64_t now_ms)
 {
-    const bool is_withdrawn = self->merged.member_count > 0 && self->request->is_withdrawn &&
-                              request_repeat_epoch(self->request) == 0;
-    return is_withdrawn || (may_refuse_merged(self) && now_ms >= self->patience_ends_ms) ||
+    return (self->merged.member_count > 0 && request_is_withdrawn(self->request)) ||
+           (may_refuse_merged(self) && now_ms >= self->patience_ends_ms) ||
            (may_refuse_members(self) && self->is_long);
 }
 

@@ -1,5 +1,6 @@
 /* Members at a node that is put together in memory. Their home slot's node never answers. */
 #include "node/bus/links.h"
+#include "node/requests/machine/abandon.h"
 #include "node/requests/machine/advance.h"
 #include "node/requests/machine/connection.h"
 #include "node/requests/machine/forward.h"
@@ -157,6 +158,22 @@ START_TEST(members_are_sent_again_only_if_nothing_was_executed)
 }
 END_TEST
 
+/* Dropping a retry would leave the members of all other clients uncertain. */
+START_TEST(a_kill_drops_a_merged_transaction_unless_it_is_a_retry)
+{
+    const bool is_retry = _i == 1;
+    struct request *merged = send_merged();
+    link_give_up(remote_link, is_any, NULL);
+    merged->uncertain = is_retry;
+    merged->is_withdrawn = true;
+    request_abandon(merged);
+    request_start(merged);
+    merging_go_on(worker);
+    ck_assert_uint_eq(count_waiting(WAIT_MERGING), is_retry ? MEMBERS : 0);
+    ck_assert_uint_eq(count_waiting(WAIT_PEER), is_retry ? 1 : MEMBERS);
+}
+END_TEST
+
 START_TEST(members_that_outdated_users_have_permitted_are_not_sent)
 {
     add_member("a");
@@ -187,6 +204,7 @@ int main(void)
     tcase_add_test(tests, members_have_one_request_and_one_id);
     tcase_add_loop_test(tests, members_are_sent_again_only_if_nothing_was_executed, 0,
                         sizeof(failures) / sizeof(*failures));
+    tcase_add_loop_test(tests, a_kill_drops_a_merged_transaction_unless_it_is_a_retry, 0, 2);
     tcase_add_test(tests, members_that_outdated_users_have_permitted_are_not_sent);
     tcase_add_test(tests, the_end_of_a_worker_frees_its_waiting_members);
     suite_add_tcase(suite, tests);
