@@ -230,10 +230,10 @@ static void deliver_merged(struct request *merged)
     assert(buf_size(&merged->answer.messages) == 0); /* no member publishes */
     struct bytes replies = buf_bytes(&merged->answer.bytes);
     const bool is_committed = has_committed(merged);
-    if (is_committed) {
+    const bool has_one_member = merge->member_count == 1;
+    if (is_committed && !has_one_member) {
         (void)element_number(replies, &replies);
-        stat_add(&worker->stats.transactions_merged,
-                 merge->member_count > 1 ? merge->member_count : 0);
+        stat_add(&worker->stats.transactions_merged, merge->member_count);
     }
     merge_queue_end(&worker->transactions.merging->queue, merge, is_committed, now_ms);
     size_t failed_count = 0;
@@ -242,7 +242,11 @@ static void deliver_merged(struct request *merged)
         struct merging_member *self = outer_of(member);
         next = member->next_in_merge;
         self->carrier = NULL;
-        if (is_committed) {
+        if (is_committed && has_one_member) { /* its reply has no limit, so it is not copied */
+            buf_deinit(&self->request->answer.bytes);
+            self->request->answer.bytes = merged->answer.bytes;
+            buf_init(&merged->answer.bytes);
+        } else if (is_committed) {
             merged_reply_cut(&replies, member->command_count, &self->request->answer.bytes);
         } else if (is_sent_again(self, merged, now_ms)) {
             member->goes_alone = true;

@@ -186,6 +186,21 @@ def test_a_client_with_large_replies_is_executed_once_and_lets_others_merge(node
     until_merged(nodes, 9, attempt)
 
 
+@pytest.mark.resident
+def test_the_large_reply_of_a_lone_member_is_not_copied(new_cluster):
+    """The member waits for the hot slot, so it travels as a merged transaction."""
+    nodes = new_cluster(3, ["--threads", 1, "--copies", 1])
+    hot, size = tags_of(nodes)[1], 20 << 20
+    reading = [("GET", hot + "page"), ("INCR", "own")]
+    assert nodes[1].ask("SETRANGE", hot + "page", size - 1, "x") == size
+    with nodes[0].raw() as other, nodes[0].raw() as reader:
+        assert len(transaction(reader, *reading)[0]) == size
+        alone = nodes[0].resident_bytes(peak=True)
+        send_at_once(nodes[0], [(other, count_up(1, hot)), (reader, multi(*reading))])
+        assert (result(other), len(result(reader)[0])) == ([1, 1], size)
+    assert nodes[0].resident_bytes(peak=True) < alone + size / 2
+
+
 def test_a_refusal_of_one_is_not_anothers(nodes, connect):
     refused, *others = connect(10)
     assert nodes[0].ask(*"TORC.TENANT SET full PREFIX full: EVICT never LIMIT 1mb".split()) == b"OK"
