@@ -76,7 +76,8 @@ void outcome_doubt_failure(struct buf *out, bool is_repeated)
     const struct bytes reply = buf_bytes(out);
     /* The client's node deals with an error that says to try again. */
     if (!is_repeated || reply.size == 0 || *reply.data != '-' || reply_says_unexecuted(reply) ||
-        bytes_begin_with(reply, BYTES_LITERAL("-CRASHED "))) {
+        bytes_begin_with(reply, BYTES_LITERAL("-CRASHED ")) ||
+        bytes_begin_with(reply, BYTES_LITERAL("-UNCERTAIN "))) {
         return;
     }
     struct buf doubt = {0};
