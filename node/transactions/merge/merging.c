@@ -5,6 +5,7 @@
 #include "node/requests/execute/outcome.h"
 #include "node/requests/machine/advance.h"
 #include "node/requests/machine/connection.h"
+#include "node/requests/machine/pause.h"
 #include "node/requests/machine/request.h"
 #include "node/requests/machine/requester.h"
 #include "node/requests/replies/replies.h"
@@ -329,17 +330,33 @@ static struct request *make_merged(struct worker *worker, const struct merge *me
     return merged;
 }
 
+/* NULL if the members have to go alone: they then need no further memory. And a pause must hold a
+ * client's own request, or a stop would wait for its reply (requests/client/drain.h). */
+static struct request *make_carrier(struct worker *worker, const struct merge *merge)
+{
+    if (merge->home == MERGE_NO_HOME) {
+        return outer_of(merge->first)->request;
+    }
+    const bool is_paused = merge->first->writes && pause_left_ms(worker->node, true) > 0;
+    return is_paused ? NULL : make_merged(worker, merge);
+}
+
 static void send_merge(struct worker *worker, struct merge *merge, uint64_t now_ms)
 {
-    struct request *carrier =
-        merge->home == MERGE_NO_HOME ? outer_of(merge->first)->request : make_merged(worker, merge);
+    struct request *carrier = make_carrier(worker, merge);
     for (struct member *member = merge->first; member != NULL; member = member->next_in_merge) {
         outer_of(member)->carrier = carrier;
         outer_of(member)->merge = merge;
         member->goes_alone = carrier == NULL;
     }
-    if (carrier == NULL) { /* alone, the members need no further memory */
+    if (carrier == NULL) {
         merge_queue_end(&worker->transactions.merging->queue, merge, false, now_ms);
+        return;
+    }
+    /* A stop cannot wait for one timeout after the other. */
+    if (now_ms >= outer_of(merge->first)->request->deadline_ms &&
+        atomic_load(&worker->node->draining)) {
+        request_fail(carrier, REQUEST_STOPPING);
         return;
     }
     /* A write with little time left would end as UNCERTAIN. */

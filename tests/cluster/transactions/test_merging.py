@@ -381,6 +381,36 @@ def test_a_stop_answers_every_member(new_cluster):
     assert nodes[1].ask("GET", hot) == b"200"
 
 
+@pytest.mark.failover
+def test_a_stop_does_not_wait_for_the_timeout_of_each_member(new_cluster):
+    nodes = new_cluster(3, ["--threads", 1, "--proxy-timeout-ms", 1000, "--leave-timeout", 600])
+    hot = led_by(nodes, nodes[1], "hot")
+    with nodes[0].raw() as raw:
+        assert [transaction(raw, ("INCR", "a"), ("INCR", "b")) for _ in range(30)][-1] == [30, 30]
+        assert nodes[1].ask("CLIENT", "PAUSE", 600000, "WRITE", direct=True) == b"OK"
+        raw.send(b"".join(multi(("INCR", hot), ("INCR", f"own:{number}")) for number in range(200)))
+        wait_until(lambda: waits_at(nodes[0], "merging") > 100)
+        assert nodes[0].terminate(30) == 0
+        errors = [line for line in raw.rest().splitlines() if line.startswith(b"-")]
+    assert errors[0].startswith(b"-UNCERTAIN the owner of the slot went away")
+    assert errors[-1] == b"-CLUSTERDOWN the node is stopping"
+
+
+@pytest.mark.failover
+def test_a_stop_does_not_wait_for_members_that_its_own_pause_holds(new_cluster):
+    nodes = new_cluster(3, ["--threads", 1, "--proxy-timeout-ms", 60000, "--leave-timeout", 600])
+    hot = led_by(nodes, nodes[1], "hot")
+    with nodes[0].raw() as raw:
+        assert [transaction(raw, ("INCR", "a"), ("INCR", "b")) for _ in range(30)][-1] == [30, 30]
+        with paused(nodes[1]):
+            raw.send(b"".join(multi(("INCR", hot), ("INCR", f"own:{number}")) for number in range(200)))
+            wait_until(lambda: waits_at(nodes[0], "merging") >= 199)
+            assert nodes[0].ask("CLIENT", "PAUSE", 600000, "WRITE", direct=True) == b"OK"
+        wait_until(lambda: waits_at(nodes[0], "pause") == 1)
+        assert nodes[0].terminate(30) == 0
+        assert raw.rest().count(b"*2\r\n") == int(nodes[1].ask("GET", hot)) < 200
+
+
 def test_wait_asks_the_home_of_a_merged_transaction(new_cluster):
     """As it does after a transaction that has gone alone."""
     nodes = new_cluster(3, ["--threads", 1, "--acks", "primary"])
