@@ -24,7 +24,7 @@ NEEDS_SIMULATOR='^sim/|^fuzz-smoke/node$'
 # threads share most, and requests outlive their clients. In the others clients, peers and replicas come and go.
 SANITIZED_FEATURES='.*(transaction|watch|several_slots|script|function|pubsub|message|event|observer|track|block).*'
 SANITIZED_CLIENTS='any_key|bad_input|client|direct|lists|long_pipelines|round_trips|transport|trunks'
-SANITIZED_CLIENTS+='|paused_replica|unconfirmed_replies|unwritable_state'
+SANITIZED_CLIENTS+='|merging|merging_pipelines|paused_replica|unconfirmed_replies|unwritable_state'
 SANITIZED_FAULTS='node_faults|formation|once|replication'
 SANITIZED_LIBTORC=(tests/cluster/libtorc/test_client_{differential,every_command,loads,scripts,transactions}.py
     tests/cluster/libtorc/test_client_{databases,fork,freeze,rotation,stuck}.py
