@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-/* A job may be due when a tick begins, and no longer when its turn comes. */
+/* Another thread may make a job due just after its turn, or for a moment before it. */
 #define MISSED_TICKS_MAX 8
 
 struct job_account {
@@ -63,10 +63,18 @@ static bool has_hurried_jobs(const struct tick *tick)
 const struct job *__real_tick_next(struct tick *tick, uint64_t now_us, uint64_t *deadline_us);
 REPLACE(const struct job *, tick_next, struct tick *tick, uint64_t now_us, uint64_t *deadline_us)
 {
+    size_t passed_row = tick->next;
     const struct job *job = __real_tick_next(tick, now_us, deadline_us);
     while (is_planted(HURRIED_ALONE) && job != NULL && job->pace == NULL &&
            has_hurried_jobs(tick)) {
         job = __real_tick_next(tick, now_us, deadline_us);
+    }
+    /* An earlier job of this tick may have ended the need for a later one. */
+    for (; passed_row < tick->next; passed_row++) {
+        struct job_account *account = &accounts_of(tick)[passed_row];
+        if (account->missed_ticks > 0 && !is_due(tick, &tick->jobs[passed_row], account->ran_us)) {
+            account->missed_ticks = 0;
+        }
     }
     if (job != NULL) {
         accounts_of(tick)[job - tick->jobs] = (struct job_account){.ran_us = tick->began_us};
