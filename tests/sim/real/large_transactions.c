@@ -8,8 +8,10 @@
 #define NODES 3
 #define CLIENTS 8
 #define KEYS 400 /* with more, the requests would already wait for their buffers */
+#define TAG_SIZE 16
 #define TIMEOUT_MS 200
-#define DELAY (10 * MS) /* so that the last client waits for longer than the timeout */
+#define DELAY (40 * MS) /* so that the last client waits for longer than the timeout */
+#define GAP (5 * MS)    /* between two clients; far less than a transaction takes */
 
 /* What the watcher has seen since the clients began. */
 static struct seen {
@@ -18,7 +20,9 @@ static struct seen {
     bool has_counted[NODES];
 } seen;
 
-static char tag[16]; /* of a slot that the first node leads, which therefore coordinates */
+/* Of slots that the first node leads, which therefore coordinates. The small transaction has its
+ * own, since a worker advances only a few transactions of one home slot. */
+static char tag[TAG_SIZE], small_tag[TAG_SIZE];
 
 void large_transactions_set_up(void)
 {
@@ -52,14 +56,25 @@ static void watch(struct client *client)
     }
 }
 
+/* Finds a tag whose slot the first node leads, and returns that slot. */
+static unsigned find_tag(struct client *client, char found[TAG_SIZE], unsigned avoided_slot)
+{
+    for (unsigned i = 0;; i++) {
+        snprintf(found, TAG_SIZE, "{%u}", i);
+        const unsigned slot =
+            (unsigned)must(client, client_call(client, "CLUSTER KEYSLOT %s", found))->number;
+        if (slot != avoided_slot && slot_leads(&host_at(0)->node->slots[slot])) {
+            return slot;
+        }
+    }
+}
+
 /* The first node ends up at 104 %, which leaves too little room for even one transaction. */
 static void prepare(struct client *client)
 {
     client_connect_to(client, host_at(0));
-    for (unsigned i = 0, slot = 0; i == 0 || !slot_leads(&host_at(0)->node->slots[slot]); i++) {
-        snprintf(tag, sizeof(tag), "{%u}", i);
-        slot = (unsigned)must(client, client_call(client, "CLUSTER KEYSLOT %s", tag))->number;
-    }
+    const unsigned slot = find_tag(client, tag, SLOT_COUNT);
+    (void)find_tag(client, small_tag, slot);
     for (unsigned i = 0; i < KEYS; i++) {
         must(client, client_call(client, "RPUSH list%s %u", tag, i));
     }
@@ -92,7 +107,7 @@ static void send_large(struct client *client, bool sorts)
 
 static void pass_the_queue(struct client *client)
 {
-    must(client, client_call(client, "SUNION set%s 0 1", tag));
+    must(client, client_call(client, "SUNION set%s 0 1", small_tag));
     if (!ledger_has_queue(ledger_at(0), ACCOUNT_STEPS)) {
         fail("turns", "no large transaction waits, or a small one has waited behind them");
     }
@@ -109,7 +124,7 @@ static void run_many(struct client *client, bool sorts)
         others[i] = (struct client){.name = "large", .is_steady = true};
         client_connect_to(&others[i], host_at(0));
         send_large(&others[i], sorts);
-        fiber_sleep(DELAY);
+        fiber_sleep(GAP);
     }
     pass_the_queue(client);
     for (unsigned i = 0; i < CLIENTS; i++) {
