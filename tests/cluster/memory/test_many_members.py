@@ -37,7 +37,8 @@ def make_source(node, command, count):
 
 def make_ids(node, count):
     """A list that stores numbers. Their text is twice as long."""
-    send_well(node, [adding("RPUSH", range(first, first + 1000)) for first in range(FIRST_ID, FIRST_ID + count, 1000)])
+    firsts = range(FIRST_ID, FIRST_ID + count, 1000)
+    send_well(node, [adding("RPUSH", range(first, first + 1000)) for first in firsts])
 
 
 def fill_up(node):
@@ -150,7 +151,8 @@ def test_the_first_of_many_ids_are_found_on_a_full_node(new_cluster):
 @pytest.mark.parametrize("write, read", [
     (("RPUSH", SOURCE, *200 * ["some text"]), ("DUMP", SOURCE)),
     (("RPUSH", SOURCE, *200 * ["some text"]), ("LRANGE", SOURCE, 0, -1)),
-    (("HSET", SOURCE, *[word for n in range(100) for word in (f"field:{n}", "some text")]), ("HVALS", SOURCE)),
+    (("HSET", SOURCE, *[word for n in range(100) for word in (f"field:{n}", "some text")]),
+     ("HVALS", SOURCE)),
 ], ids=["DUMP", "LRANGE", "HVALS"])
 def test_text_is_not_taken_for_numbers_when_a_transaction_is_sized(new_cluster, write, read):
     """The reads fit. They would not if each value were a number, whose text is twice as long."""
