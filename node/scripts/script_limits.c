@@ -6,9 +6,11 @@
  * next key of a table, is one instruction whose time grows with the string or table. So the larger
  * the largest block of memory is, the fewer instructions run between two checks.
  */
+#include "base/consume.h"
 #include "node/scripts/engine_state.h"
 
 #include <assert.h>
+#include <malloc.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -141,17 +143,23 @@ void budget_deinit(struct engine *engine)
     }
 }
 
+/* The host makes room only for the growth, but realloc would leave the old pages resident. */
+static bool outgrows_large_block(void *block, size_t old_size, size_t size)
+{
+    return old_size >= CONSUME_SIZE_MIN && size > malloc_usable_size(block);
+}
+
 static void *resize_block(struct engine *engine, void *block, size_t old_size, size_t size)
 {
     const size_t list = list_for(size);
-    if (list == list_for(old_size)) {
+    if (list == list_for(old_size) && !outgrows_large_block(block, old_size, size)) {
         return list == SPARE_LISTS ? realloc(block, size) : block;
     }
     void *moved = take_block(engine, size);
     if (moved == NULL) {
         return size < old_size ? block : NULL; /* Lua assumes that shrinking cannot fail */
     }
-    memcpy(moved, block, old_size < size ? old_size : size);
+    bytes_consume(moved, block, old_size < size ? old_size : size);
     leave_block(engine, block, old_size);
     return moved;
 }

@@ -7,6 +7,7 @@ import json
 import pytest
 
 from memory_limit import wait_for_overhead
+from memory_peak import assert_within
 from torc_cluster import encode, parse_info, wait_until
 
 MEGABYTE = 1 << 20
@@ -226,3 +227,13 @@ def test_the_memory_of_sorting_counts(cache_of):
     assert cache.ask(("SORT", "list", "LIMIT", 0, 1)) == [b"1"]
     assert "OOM command not allowed" in str(cache.ask(("SORT", "list", "LIMIT", count - 1, 1)))
     assert cache.ask(("LLEN", "list")) == count
+
+
+@pytest.mark.resident
+@pytest.mark.parametrize("count", range(2100, 3000, 100))
+def test_lua_that_doubles_a_string_stays_within_the_limit(cache_of, count):
+    """How near to the ceiling the last doubling comes depends on the number of keys."""
+    cache = cache_of(count)
+    library = "#!lua name=greedy\nlocal t = 'x' for i = 1, 28 do t = t .. t end"
+    assert "memory" in str(cache.ask(("FUNCTION", "LOAD", library)))
+    assert_within(cache.node, MEMORY)
