@@ -312,8 +312,13 @@ bool headroom_may_hold(struct node *node, uint64_t bytes)
 bool headroom_count_step(struct node *node, struct slot *slot, const struct bytes *argv,
                          size_t argc, int64_t grown)
 {
-    const int64_t bytes = (grown - entitlement(argv, argc)) / 1024 * 1024;
-    if (bytes <= 0 || ledger_watermark(node, WATERMARK_LIMIT) == 0) {
+    if (grown <= 0 || ledger_watermark(node, WATERMARK_LIMIT) == 0) {
+        return true;
+    }
+    const int64_t bytes = max_i64(grown - entitlement(argv, argc), 0) / 1024 * 1024;
+    /* Steps evict nothing themselves, and helpers store much between two looks at the process. */
+    ledger_grow(node, (uint64_t)(grown - bytes));
+    if (bytes == 0) {
         return true;
     }
     slot->uncommitted_kib += (uint32_t)(bytes / 1024);
