@@ -273,8 +273,8 @@ part_asan_nodes() {
     sized+=' or groups_count_against or test_search_limits and not (definitions or prefixes or administrator)'
     local files=($(cluster_files "$SANITIZED_FEATURES|$SANITIZED_CLIENTS")
         tests/cluster/*/test_{differential_{compressed,flash,memcached},json_model,search_*}.py)
-    run_steady nodes-asan debug 'not resident' --gate -k "not ($sized)" $(unthreaded "${files[@]}")
-    run_failover failover-asan debug 'not resident' --gate -k "not ($sized)" "${files[@]}"
+    run_steady nodes-asan debug 'not (resident or peak)' --gate -k "not ($sized)" $(unthreaded "${files[@]}")
+    run_failover failover-asan debug 'not (resident or peak)' --gate -k "not ($sized)" "${files[@]}"
     TORC_TEST_OPTIONS+=' --io poll'
     files=($(cluster_files "$SANITIZED_FAULTS")
         tests/cluster/requests/test_large_values.py::test_large_values_arrive_whole_and_in_order_in_any_command)

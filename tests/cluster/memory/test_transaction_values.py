@@ -70,6 +70,15 @@ def test_a_node_with_room_for_two_copies_commits_within_its_limit(new_cluster, s
     assert_stored(node, values)
 
 
+@pytest.mark.parametrize("shape", SHAPES)
+def test_the_values_arrive_whole_on_several_nodes(cluster, shape):
+    """This test also runs under ASan, where a node's size says nothing."""
+    values, commands_for = SHAPES[shape]()
+    commands = commands_for(values)
+    assert commit(cluster[0], commands, watched=["watched", "key:7"]) == [b"OK"] * len(commands)
+    assert_stored(cluster[1], values)
+
+
 @pytest.mark.long
 @pytest.mark.resident
 @pytest.mark.parametrize("nodes, megabytes, part, lost_max",
