@@ -179,12 +179,17 @@ size_t absent_count_to_run(const struct view *view)
     return count;
 }
 
+bool absent_has_successor(const struct view *view, const struct view_node *node)
+{
+    const struct view_node *other = absent_at_address(view, node);
+    return other != NULL && other->status != NODE_DOWN;
+}
+
 bool absent_is_superseded(const struct view *view, size_t index)
 {
     const struct view_node *node = &view->nodes[index];
-    const struct view_node *other = absent_at_address(view, node);
     return node->status == NODE_DOWN && node->weight_current == 0 && node->weight_target == 0 &&
-           !view_is_voter(view, &node->id) && other != NULL && other->status != NODE_DOWN;
+           !view_is_voter(view, &node->id) && absent_has_successor(view, node);
 }
 
 bool absent_waits_to_be_drained(const struct view_node *node)

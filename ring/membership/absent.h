@@ -74,6 +74,8 @@ bool absent_needs_operator(const struct view *view, size_t index);
 /* The node of the view that has the address of `joiner` and another id; NULL = none. One process
  * has an address at a time, so that node has ended. */
 const struct view_node *absent_at_address(const struct view *view, const struct view_node *joiner);
+/* True if another node runs at this node's address. */
+bool absent_has_successor(const struct view *view, const struct view_node *node);
 /* How many nodes the operator has to run: those that are not given up, and one for each address. */
 size_t absent_count_to_run(const struct view *view);
 /* True if the node is down and owns nothing, and another one that is not down has its address:

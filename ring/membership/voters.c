@@ -1,6 +1,7 @@
 #include "ring/membership/voters.h"
 
 #include "ring/feature_level.h"
+#include "ring/membership/absent.h"
 
 #include <string.h>
 
@@ -99,7 +100,8 @@ static bool is_healthy(const struct view_node *node)
 
 /* Two voters would be cut down to one, and the cluster would be lost with that node. If both are
  * healthy, they are a majority of three, and the third may be a node that is not up. It is one that
- * already runs again, or else the one that was up last. NULL = there is none. */
+ * already runs again, or else the one that was up last. A node with a successor at its address will
+ * not return, and a vote would keep it in the view. NULL = there is none. */
 static const struct view_node *absent_third(const struct view *view)
 {
     bool is_wanted = view->voter_count == 2 && level_has(view->level, FEATURE_THIRD_VOTER);
@@ -112,7 +114,7 @@ static const struct view_node *absent_third(const struct view *view)
         if (node->status == NODE_SYNCING && !node->leaving && !node->removing) {
             return node;
         }
-        if (node->status == NODE_DOWN && !is_given_up(node) &&
+        if (node->status == NODE_DOWN && !is_given_up(node) && !absent_has_successor(view, node) &&
             (best == NULL || node->last_up > best->last_up)) {
             best = node;
         }

@@ -23,8 +23,9 @@
  * persistence they shrink below three only to a node that has every slot in `present`, the sealed
  * view before `next`. Without persistence, `present` may be NULL.
  *
- * Two healthy nodes do not keep a single voter, unless all other nodes are given up. The third vote
- * goes to a node that is not up, as if that node had stopped while the two were well.
+ * Two healthy nodes do not keep a single voter, unless all other nodes are given up or have a
+ * successor at their address. The third vote goes to a node that is not up, as if that node had
+ * stopped while the two were well.
  */
 bool voters_choose(struct view *next, const struct view *present);
 

@@ -77,6 +77,20 @@ def test_a_death_is_a_warning_and_the_only_voter_is_named(new_cluster):
     assert f"note: {named}" in ring_tool.well(cluster, "status") and named in cluster[0].log()
 
 
+def test_a_cluster_of_two_does_not_wait_for_a_node_that_was_replaced_at_its_address(new_cluster):
+    cluster = new_cluster(2)
+    voter, other = cluster.nodes
+    assert voter.ask("MSET", *(word for number in range(100) for word in (f"key:{number}", number))) == b"OK"
+    other.kill()
+    other.forget()
+    other.start()
+    cluster.wait_formed(60)
+    nodes = json.loads(ring_tool.well(cluster, "status", "--json"))["nodes"]
+    assert {node["port"]: node["voter"] for node in nodes} == {voter.port: True, other.port: False}
+    other.kill()
+    wait_until(lambda: voter.ask("DBSIZE") == 100, 30, "the voter serves alone")
+
+
 def test_all_say_first_that_the_majority_is_gone(new_cluster):
     cluster = new_cluster(3)
     for node in cluster.nodes[1:]:

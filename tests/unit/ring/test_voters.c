@@ -17,6 +17,7 @@ static struct view *make_view(uint8_t count, unsigned zones)
     struct view *view = view_create();
     for (uint8_t i = 1; i <= count; i++) {
         struct view_node node = {.id = id_of(i), .host = "host", .status = NODE_UP};
+        node.bus_port = i;
         node.zone[0] = (char)(zones == 0 ? 0 : 'a' + (i - 1u) % zones);
         ck_assert_int_eq(view_put_node(view, &node), 0);
     }
@@ -252,6 +253,10 @@ START_TEST(a_single_voter_stays_where_three_would_be_worse)
     struct view *view = make_two_with_one_voter(3);
     view->nodes[2].lost = true; /* it was replaced */
     view->nodes[2].weight_target = 0;
+    expect_voters(view, 1u << 1);
+
+    view = make_two_with_one_voter(3);
+    view->nodes[1].bus_port = view->nodes[2].bus_port; /* it was started again without its state */
     expect_voters(view, 1u << 1);
 
     view = make_two_with_one_voter(3);
