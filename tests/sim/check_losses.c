@@ -1,7 +1,9 @@
 /* Which slots may have lost what was acknowledged: those all of whose in-sync copies are gone. */
+#include "ring/membership/voters.h"
 #include "tests/sim/check_history.h"
 #include "tests/sim/cluster_node.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -116,15 +118,26 @@ void check_left(struct cluster *cluster, uint64_t asked_us)
     }
 }
 
-bool check_majority_stays(struct cluster *cluster, const struct sim_node *but)
+static bool most_voters_stay(struct cluster *cluster, const struct view *view,
+                             const struct sim_node *but)
 {
-    const struct view *view = cluster->views[cluster->newest_epoch];
     size_t voters = 0;
     for (size_t i = 0; i < view->voter_count; i++) {
         const struct sim_node *voter = sim_find(cluster, &view->voters[i]);
         voters += voter != but && voter->state == SIM_RUNNING && !voter->leaving;
     }
     return voters > view->voter_count / 2;
+}
+
+bool check_majority_stays(struct cluster *cluster, const struct sim_node *but)
+{
+    const struct view *view = cluster->views[cluster->newest_epoch];
+    struct view *next = view_clone(view);
+    assert(next != NULL);
+    voters_choose(next, view);
+    const bool stays = most_voters_stay(cluster, view, but) && most_voters_stay(cluster, next, but);
+    view_release(next);
+    return stays;
 }
 
 bool check_bears_loss(struct cluster *cluster, const struct sim_node *node)

@@ -43,7 +43,9 @@ static void check_rewritten_pin(struct cluster *cluster, const struct view *view
     bool stops = false;
     for (size_t rank = 0; rank < old->owner_count; rank++) {
         const int node = view_find(view, &old->owners[rank]);
-        survivors += view->nodes[node].weight_target > 0;
+        /* A node that is given up owns nothing, even if a cancelled change restores its weight. */
+        survivors +=
+            view->nodes[node].weight_target > 0 && !view_node_is_given_up(&view->nodes[node]);
         stay += view_list_has(owners, count, node);
         stops = stops || (view->nodes[node].weight_target == 0 && view->nodes[node].leaving);
     }
