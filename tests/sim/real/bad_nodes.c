@@ -210,6 +210,7 @@ REPLACE(bool, view_install, struct node *node, const struct copy_adapter *adapte
 {
     if (view->epoch > seen.epoch) {
         follow_view(view);
+        causes_note_view(view);
     }
     return __real_view_install(node, adapter, view, peers);
 }

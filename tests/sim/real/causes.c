@@ -1,6 +1,8 @@
 #include "tests/sim/real/causes.h"
 
 #include "base/min_max.h"
+#include "ring/view/key_groups.h"
+#include "ring/view/view.h"
 #include "tests/sim/real/bad_nodes.h"
 #include "tests/sim/real/disk.h"
 #include "tests/sim/real/machines.h"
@@ -52,6 +54,8 @@ static const struct rule {
     /* A forwarded request times out in the primary's queue. */
     [CAUSE_OVERLOAD] = {.anywhere = UNAVAILABLE},
     [CAUSE_LONG_SCRIPT] = {.anywhere = SYMPTOM_TRYAGAIN},
+    /* A write that is sent again does not wait for its keys: see "Rare cases" in key-groups.md. */
+    [CAUSE_TWO_MOVES] = {.anywhere = SYMPTOM_UNCERTAIN},
 };
 
 /* When the last such fault has ended, or will end, with its pause; 0 = there was none. */
@@ -121,6 +125,23 @@ void causes_note_exclusion(const struct host *host, bool is_excluded)
     const bool has_cause =
         causes_explain(SYMPTOM_CLUSTERDOWN, host, probed_at) || causes_show_in_flash_probes(host);
     excluded[host->index] = is_excluded && has_cause;
+}
+
+void causes_note_view(const struct view *view)
+{
+    static struct node_id primaries[SLOT_COUNT];
+    bool hands_over = false;
+    for (uint16_t slot = 0; slot < SLOT_COUNT; slot++) {
+        uint16_t owners[COPIES_MAX];
+        if (view_owners(view, slot, owners) > 0) {
+            const struct node_id *primary = &view->nodes[owners[0]].id;
+            hands_over = hands_over || !node_id_equal(primary, &primaries[slot]);
+            primaries[slot] = *primary;
+        }
+    }
+    if (hands_over && key_groups_step(view->groups) >= GROUPS_DRAIN) {
+        causes_note(CAUSE_TWO_MOVES, host_self(), 0);
+    }
 }
 
 void causes_note_damage(const struct host *host)

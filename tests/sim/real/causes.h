@@ -9,6 +9,8 @@
 
 #include "tests/sim/real/host.h"
 
+struct view;
+
 enum cause {
     CAUSE_NODE_AWAY,       /* it has ended, and does not run yet */
     CAUSE_PLANNED_CHANGE,  /* one node stops in order, or starts */
@@ -24,6 +26,7 @@ enum cause {
     CAUSE_FLASH,           /* a transfer fails or is slow */
     CAUSE_OVERLOAD,        /* the clients offer more than the nodes can execute */
     CAUSE_LONG_SCRIPT,     /* it holds its slot */
+    CAUSE_TWO_MOVES,       /* a slot gets another primary while a key group moves keys */
     CAUSES
 };
 
@@ -48,6 +51,8 @@ void causes_note_absence(const struct host *host);
 bool causes_show_in_flash_probes(const struct host *host);
 /* Call it at each view. An excluded node returns only when it has been well for a while. */
 void causes_note_exclusion(const struct host *host, bool is_excluded);
+/* Call it once for each view. */
+void causes_note_view(const struct view *view);
 /* The damage lasts until causes_note_healing says that the cluster is whole. */
 void causes_note_damage(const struct host *host);
 void causes_note_healing(void);

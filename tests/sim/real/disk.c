@@ -441,6 +441,12 @@ void disk_repair(const struct host *host)
 {
     trace("the file at %s is repaired", host->name);
     flip(&disks[host->index]);
+    disks[host->index].damaged = NULL;
+}
+
+bool disk_is_damaged(const struct host *host)
+{
+    return disks[host->index].damaged != NULL;
 }
 
 void disk_remove_files(const struct host *host, bool all)

@@ -41,6 +41,8 @@ const void *disk_only_file(const struct host *host);
 bool disk_damage_text(const struct host *host, const char *text);
 /* Flips the last bit back, as an operator who has a copy of the file. */
 void disk_repair(const struct host *host);
+/* True if a bit was flipped, and is not repaired. The node may have replaced that file. */
+bool disk_is_damaged(const struct host *host);
 /* Removes one data file or all of them, for good, while the node may be running. */
 void disk_remove_files(const struct host *host, bool all);
 /* Copies the data files as they are now, while the node may be running. */

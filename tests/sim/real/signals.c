@@ -1,6 +1,7 @@
 /* In place of node/os/signals.c. */
 #include "node/os/signals.h"
 
+#include "tests/sim/real/causes.h"
 #include "tests/sim/real/network.h"
 
 #include <assert.h>
@@ -80,6 +81,8 @@ void host_crash_here(void)
     struct host *host = host_self();
     const struct signal_hooks *hooks = &signals[host->index].hooks;
     trace("%s crashes", host->name);
+    /* A peer may hear of the crash before the process has ended. */
+    causes_note(CAUSE_NODE_AWAY, host, 0);
     if (hooks->crashed != NULL) {
         hooks->crashed(hooks->context, true);
     }

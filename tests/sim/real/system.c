@@ -266,7 +266,9 @@ REPLACE(ssize_t, write, int fd, const void *data, size_t size)
     assert(fd == STDERR_FILENO && size > LOG_PREFIX_SIZE);
     if (says(data, size, "Slots that need it")) {
         process_self()->has_logged_damage = true;
-        if (disks_have_misbehaved()) { /* a failed write shows only at the next start */
+        /* A failed write shows only at the next start. A flipped bit shows at each start, until
+         * the node has replaced the file. */
+        if (disks_have_misbehaved() || disk_is_damaged(host_self())) {
             causes_note_damage(host_self());
         }
     }
