@@ -1,6 +1,7 @@
 #include "node/control/membership/leave.h"
 
 #include "base/error.h"
+#include "base/min_max.h"
 #include "node/control/membership/twins.h"
 #include "node/control/slots/view_install.h"
 #include "node/control/thread/control_thread.h"
@@ -284,7 +285,8 @@ static void allow_for_view(struct leave *leave, const struct view *view, uint64_
     if (leave->until_ms + delay_ms > leave->began_ms + longest_leave_ms(node)) {
         return;
     }
-    leave->views_ms += delay_ms;
+    /* The earlier views cannot have waited for longer than the stop has lasted. */
+    leave->views_ms = min_u64(leave->views_ms, now_ms - leave->began_ms) + delay_ms;
     leave->until_ms += delay_ms;
     if (delay_ms >= TELL_DELAY_MS_MIN && leave->until_ms > now_ms) {
         service_manager_stopping(&node->log, (uint32_t)((leave->until_ms - now_ms) / 1000));
