@@ -26,6 +26,7 @@
 #include "node/core/worker.h"
 #include "node/requests/execute/command_to_execute.h"
 #include "node/requests/execute/read_keys.h"
+#include "node/requests/machine/requester.h"
 #include "replication/outcomes.h"
 
 #include <assert.h>
@@ -99,7 +100,7 @@ enum reroute {
 };
 
 /* What few requests need. Reach it only through request_rare and request_edit_rare, so that the
- * others never touch this memory. */
+ * others never touch this memory. While a helper has the request, only the helper may. */
 struct request_rare {
     const struct command *script;  /* the EVAL, EVALSHA or FCALL that the client sent; or NULL */
     struct reservation intake;     /* memory reserved for a large `text` */
@@ -225,7 +226,7 @@ static inline struct request_rare *request_edit_rare(struct request *request)
 /* For a request in a client's queue: true if it is an unanswered EXEC that may be merged. */
 static inline bool request_is_member(const struct request *request)
 {
-    return request_rare(request)->member != NULL;
+    return request->requester->merges;
 }
 
 #define REQUEST_STOPPING "CLUSTERDOWN the node is stopping"

@@ -275,7 +275,8 @@ static struct request *withdraw(struct request *request)
     return self->carrier != NULL ? self->carrier : request;
 }
 
-static const struct requester member_requester = {.deliver = deliver_alone, .withdraw = withdraw};
+static const struct requester member_requester = {
+    .deliver = deliver_alone, .withdraw = withdraw, .merges = true};
 static const struct requester merged_requester = {.deliver = deliver_merged};
 
 /* ---- sending ---- */
