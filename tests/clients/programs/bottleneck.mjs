@@ -27,8 +27,19 @@ async function work() {
   assert(most <= 3, `${most} at one time`);
 }
 
+// A message is lost for a server that has not subscribed again yet, and its jobs would wait for ever.
+async function awaitSubscriptions() {
+  const deaf = new Set(limiters);
+  limiters.forEach((limiter) => limiter.once('message', () => deaf.delete(limiter)));
+  while (deaf.size > 0) {
+    await limiters[1].publish('anybody there?');
+    await sleep(20);
+  }
+}
+
 await work();
 console.log('ready');
 await once(process.stdin, 'data');
+await awaitSubscriptions();
 await work();
 process.exit();
