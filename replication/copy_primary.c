@@ -18,6 +18,7 @@
 #include "replication/copy_compare.h"
 #include "replication/copy_internal.h"
 #include "replication/copy_reads.h"
+#include "replication/copy_sink.h"
 #include "ring/feature_level.h"
 
 #include <assert.h>
@@ -395,6 +396,18 @@ void copy_note_unfinished(const struct copy_host *host, struct copy_member *memb
                           const struct effects *effects)
 {
     note_unfinished(host, member, effects != NULL ? effects : &(struct effects){.keys = NULL});
+}
+
+void copy_hold_reads(struct copy *copy, const struct copy_host *host, const struct effects *effects)
+{
+    for (size_t i = 0; i < copy->member_count; i++) {
+        if (copy->members[i].stage >= MEMBER_FOLLOWING) {
+            note_unfinished(host, &copy->members[i], effects);
+        }
+    }
+    if (copy->disk != NULL) {
+        note_unfinished(host, copy->disk, effects);
+    }
 }
 
 /* Every write passes here, so it copies the operation only once. */

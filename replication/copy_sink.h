@@ -24,6 +24,11 @@ static inline bool copy_has_readers(const struct copy *copy)
 /* Numbers the effects of a command that was executed here, and passes them to the sink. */
 void copy_publish(struct copy *copy, const struct copy_host *host, const struct effects *effects);
 
+/* Lets reads of these keys wait for all earlier effects of the slot, as if the last effect had
+ * changed them. Only `keys`, `key_count` and `hash` count. */
+void copy_hold_reads(struct copy *copy, const struct copy_host *host,
+                     const struct effects *effects);
+
 /* The fast path of copy_publish, for a write without a request ID in a slot without readers. False:
  * it does not apply, and nothing was done. */
 static inline bool copy_publish_unread(struct copy *copy, const struct request_id *request_id)

@@ -1,5 +1,5 @@
-/* Determines which replica acknowledgements the reply to a call must wait for. For execute.c only;
- * slot lock held. */
+/* Determines which replica acknowledgements the reply to a call must wait for. For this folder
+ * only; slot lock held. */
 #ifndef TORC_NODE_REQUESTS_EXECUTE_CALL_ACKS_H
 #define TORC_NODE_REQUESTS_EXECUTE_CALL_ACKS_H
 

@@ -245,6 +245,43 @@ START_TEST(test_members_hear_of_what_changed_nothing)
 }
 END_TEST
 
+static size_t take_responses(void)
+{
+    size_t count = 0;
+    struct frame frame;
+    for (size_t size = 0; buf_size(&bus->out) > 0; buf_consume(&bus->out, size), count++) {
+        ck_assert_int_eq(frame_decode(buf_bytes(&bus->out), &frame, &size), TORC_OK);
+    }
+    return count;
+}
+
+/* After a failover between the two replies, the retry might change what the read has seen. */
+START_TEST(test_a_read_does_not_pass_a_write_that_changed_nothing)
+{
+    const bool is_refused = _i == 1;
+    lead(NODE_UP);
+    atomic_store(&fake->node.feature_level, FEATURE_LEVEL);
+    char tag[8];
+    strcpy(tag, key);
+    snprintf(key, sizeof(key), "{%s}busy", tag);
+    ask(1, 1, "SET", "text");
+    snprintf(key, sizeof(key), "{%s}key", tag);
+    ask(0, 0, "GET", NULL);
+    expect(RESPONSE_DONE, "$-1"); /* the write of another key does not hold it */
+
+    atomic_store(&fake->node.disk.takes, is_refused ? DISK_TAKES_DELETIONS : DISK_TAKES_ALL);
+    atomic_store(&fake->node.disk.limits_writes, is_refused);
+    ask(2, 1, is_refused ? "INCR" : "DEL", NULL);
+    ask(0, 0, "GET", NULL);
+    expect_nothing();
+    snprintf(key, sizeof(key), "{%s}other", tag);
+    ask(0, 0, "GET", NULL);
+    expect(RESPONSE_DONE, "$-1");
+    acknowledge_all();
+    ck_assert_uint_eq(take_responses(), 3);
+}
+END_TEST
+
 /* Its node passes the error on, so only a lost reply brings the same name again. */
 START_TEST(test_a_refused_write_of_a_node_stays_refused)
 {
@@ -642,6 +679,7 @@ int main(void)
     tcase_add_test(tests, test_one_effect_goes_to_the_members);
     tcase_add_loop_test(tests, test_what_changed_nothing_is_kept, 0, 3);
     tcase_add_test(tests, test_members_hear_of_what_changed_nothing);
+    tcase_add_loop_test(tests, test_a_read_does_not_pass_a_write_that_changed_nothing, 0, 2);
     tcase_add_test(tests, test_a_refused_write_of_a_node_stays_refused);
     tcase_add_test(tests, test_long_reply_of_what_changed_nothing);
     tcase_add_test(tests, test_reply_too_long_to_keep);
