@@ -1,5 +1,6 @@
 #include "tests/sim/real/evictions.h"
 
+#include "base/min_max.h"
 #include "node/core/tenancy.h"
 #include "node/flash/flash_state.h"
 #include "node/memory/maintenance.h"
@@ -33,10 +34,12 @@ static struct watched {
     struct gauge primary;          /* the primary slots, against their share */
     struct gauge primary_with_loans;
     struct gauge kept; /* kept and new keys of the primary slots, against that share */
-    struct low_point {
-        int64_t bytes;
+    struct period {
+        int64_t bytes_least;   /* of all keys */
+        int64_t primary_least; /* of those in primary slots */
+        int64_t kept_most;     /* of kept_primary */
         uint64_t since;
-    } low_points[2];      /* of all keys, in this period of COUNT_LAG and in the last */
+    } periods[2];         /* of COUNT_LAG: this one and the last */
     int64_t kept_primary; /* at the last look at every key */
     struct gauge file;
 } watched[NODE_HOSTS];
@@ -98,16 +101,23 @@ static int64_t primary_share(const struct node *node, int64_t bytes)
     return held == 0 ? 0 : bytes * primary / held;
 }
 
-/* By how much the keys have grown in the last one or two periods of COUNT_LAG. */
-static int64_t note_growth(struct watched *at, int64_t bytes)
+/* The bytes that the node may take for kept keys of its primary slots. Its count is up to two
+ * periods old: it may still have keys that are no longer kept, and knows nothing of new keys. */
+static int64_t may_seem_kept(struct watched *at, int64_t bytes, int64_t primary)
 {
-    struct low_point *lows = at->low_points;
-    if (world_now() >= lows[0].since + COUNT_LAG) {
-        lows[1] = lows[0];
-        lows[0] = (struct low_point){bytes, world_now()};
+    struct period *periods = at->periods;
+    if (world_now() >= periods[0].since + COUNT_LAG) {
+        periods[1] = periods[0];
+        periods[0] =
+            (struct period){.bytes_least = bytes, .primary_least = primary, .since = world_now()};
     }
-    lows[0].bytes = bytes < lows[0].bytes ? bytes : lows[0].bytes;
-    return bytes - (lows[0].bytes < lows[1].bytes ? lows[0].bytes : lows[1].bytes);
+    periods[0].bytes_least = min_i64(periods[0].bytes_least, bytes);
+    periods[0].primary_least = min_i64(periods[0].primary_least, primary);
+    periods[0].kept_most = max_i64(periods[0].kept_most, at->kept_primary);
+    const int64_t growth =
+        max_i64(bytes - min_i64(periods[0].bytes_least, periods[1].bytes_least),
+                primary - min_i64(periods[0].primary_least, periods[1].primary_least));
+    return max_i64(periods[0].kept_most, periods[1].kept_most) + growth;
 }
 
 static void measure_memory(unsigned host)
@@ -137,8 +147,7 @@ static void measure_memory(unsigned host)
     if (share > 0) {
         set_gauge(&watched[host].primary, primary, share);
         set_gauge(&watched[host].primary_with_loans, primary + loans, share);
-        const int64_t new_bytes = note_growth(&watched[host], all) + loans;
-        set_gauge(&watched[host].kept, watched[host].kept_primary + new_bytes, share);
+        set_gauge(&watched[host].kept, may_seem_kept(&watched[host], all, primary) + loans, share);
     }
 }
 
