@@ -22,8 +22,9 @@ def test_a_primary_that_is_behind_keeps_its_equal_keys(new_cluster, monkeypatch,
 
     (tmp_path / f"hang.{primary.process.pid}").touch()
     with primary.raw() as raw:
-        raw.send(encode("RENAME", KEYS[0], "{large}renamed") + encode("SET", "{large}added", 1))
-        wait_until(lambda: any(b"{large}added" in path.read_bytes() for path in data_files(replica)),
+        # RENAME is a fence: a command behind it would wait for the disk, and so for a failover.
+        raw.send(encode("SET", "{large}added", 1) + encode("RENAME", KEYS[0], "{large}renamed"))
+        wait_until(lambda: any(b"{large}renamed" in path.read_bytes() for path in data_files(replica)),
                    what="the replica's files have the writes")
         kill_all(cluster)
     start_all(cluster)
