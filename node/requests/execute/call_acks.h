@@ -1,13 +1,15 @@
-/* Determines which replica acknowledgements the reply to a call must wait for. For this folder
- * only; slot lock held. */
+/* Determines which replica acknowledgements the reply to a call must wait for. For execute.c only;
+ * slot lock held. */
 #ifndef TORC_NODE_REQUESTS_EXECUTE_CALL_ACKS_H
 #define TORC_NODE_REQUESTS_EXECUTE_CALL_ACKS_H
 
 #include "node/commands/call.h"
 #include "node/commands/command.h"
 #include "node/core/worker.h"
+#include "node/replicas/copy_adapter.h"
 #include "node/replicas/propagate.h"
 #include "node/requests/execute/command_to_execute.h"
+#include "replication/copy_sink.h"
 
 /* Commands that may use keys other than those that the command table names. */
 #define OTHER_KEYS (COMMAND_ANY_KEY | COMMAND_BATCH | COMMAND_KEY_PATTERNS | COMMAND_INTERNAL)
@@ -55,6 +57,23 @@ call_collect_acks(const struct slot *slot, const struct execution *execution,
     } else if (!slot_is_acknowledged(slot)) {
         collect_acks_of_keys(slot, call, acks);
     }
+}
+
+/* For a write with a request ID that has changed nothing. Its reply waits for the whole slot, but a
+ * read waits only for writes of its keys, and a peer gets each reply when it is ready. If this node
+ * failed between the two, the retry of the write might change a key that the client's later read
+ * has already seen. A client of the direct port gets its replies in order. */
+static __attribute__((noinline)) void
+keep_reads_behind(struct slot *slot, const struct execution *execution, const struct call *call)
+{
+    if (execution->session->access == ACCESS_DIRECT || slot_is_acknowledged(slot)) {
+        return;
+    }
+    const bool names_its_keys = (execution->command->flags & OTHER_KEYS) == 0;
+    const struct effects keys = {.keys = names_its_keys ? execution->argv + 1 : NULL,
+                                 .key_count = execution->argc - 1,
+                                 .hash = hash_of_only_key(execution)};
+    copy_hold_reads(&slot->copy, &call->worker->adapter->copies, &keys);
 }
 
 #endif

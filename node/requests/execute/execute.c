@@ -411,6 +411,9 @@ static inline __attribute__((always_inline)) void end_call(struct slot *slot,
     }
     if (copy_has_readers(&slot->copy) && replied) {
         call_collect_acks(slot, execution, call);
+        if (TORC_UNLIKELY(execution->request_id != NULL) && call->changes == 0) {
+            keep_reads_behind(slot, execution, call);
+        }
     }
 }
 

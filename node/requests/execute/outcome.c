@@ -3,11 +3,8 @@
 #include "node/commands/command.h"
 #include "node/commands/held_messages.h"
 #include "node/core/worker.h"
-#include "node/replicas/copy_adapter.h"
 #include "node/replicas/propagate.h"
-#include "node/requests/execute/call_acks.h"
 #include "node/requests/execute/write_checks.h"
-#include "replication/copy_sink.h"
 #include "replication/outcome_pool.h"
 
 /* True if there is no room for the write's request ID. It has then replied. */
@@ -140,33 +137,14 @@ bool outcome_keep_refusal(const struct node *node, struct slot *slot,
     return false;
 }
 
-/* The reply to the write waits for the slot's earlier effects, but a read waits only for those of
- * its keys, and a peer gets each reply when it is ready. If this node failed between the two, the
- * retry of the write might change a key that the client's later read has already seen. */
-static void keep_reads_behind(struct slot *slot, const struct execution *execution,
-                              const struct call *call)
-{
-    if (execution->session->access != ACCESS_BUS || slot_is_acknowledged(slot)) {
-        return;
-    }
-    const bool names_its_keys = (execution->command->flags & OTHER_KEYS) == 0;
-    const struct effects keys = {.keys = names_its_keys ? execution->argv + 1 : NULL,
-                                 .key_count = execution->argc - 1,
-                                 .hash = hash_of_only_key(execution)};
-    copy_hold_reads(&slot->copy, &call->worker->adapter->copies, &keys);
-}
-
 void outcome_publish_unchanged(struct slot *slot, const struct execution *execution,
                                const struct call *call, size_t before)
 {
     const unsigned flags = execution->command->flags;
     struct bytes reply = call_reply_from(call, before);
     /* No later command can overtake a blocking one. */
-    if ((flags & COMMAND_BLOCKING) != 0) {
-        return;
-    }
-    keep_reads_behind(slot, execution, call);
-    if (outcome_keep_refusal(call->worker->node, slot, execution->request_id, reply,
+    if ((flags & COMMAND_BLOCKING) != 0 ||
+        outcome_keep_refusal(call->worker->node, slot, execution->request_id, reply,
                              call->write_refusal != WRITE_ALLOWED)) {
         return;
     }

@@ -282,6 +282,22 @@ START_TEST(test_a_read_does_not_pass_a_write_that_changed_nothing)
 }
 END_TEST
 
+/* The reply to a refusal waits for its own outcome, even in an idle slot. */
+START_TEST(test_a_read_does_not_pass_a_refusal)
+{
+    lead(NODE_UP);
+    atomic_store(&fake->node.feature_level, FEATURE_LEVEL);
+    atomic_store(&fake->node.config.min_replicas, FAKE_NODES);
+    atomic_store(&fake->node.config.min_replicas_lag_s, 10);
+    ask(1, 1, "SET", "text");
+    ask(0, 0, "GET", NULL);
+    expect_nothing();
+    acknowledge_all();
+    ck_assert_uint_eq(take_responses(), 2);
+    ck_assert_str_eq(value(), "");
+}
+END_TEST
+
 /* Its node passes the error on, so only a lost reply brings the same name again. */
 START_TEST(test_a_refused_write_of_a_node_stays_refused)
 {
@@ -680,6 +696,7 @@ int main(void)
     tcase_add_loop_test(tests, test_what_changed_nothing_is_kept, 0, 3);
     tcase_add_test(tests, test_members_hear_of_what_changed_nothing);
     tcase_add_loop_test(tests, test_a_read_does_not_pass_a_write_that_changed_nothing, 0, 2);
+    tcase_add_test(tests, test_a_read_does_not_pass_a_refusal);
     tcase_add_test(tests, test_a_refused_write_of_a_node_stays_refused);
     tcase_add_test(tests, test_long_reply_of_what_changed_nothing);
     tcase_add_test(tests, test_reply_too_long_to_keep);
