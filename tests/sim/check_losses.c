@@ -1,9 +1,8 @@
 /* Which slots may have lost what was acknowledged: those all of whose in-sync copies are gone. */
-#include "ring/membership/voters.h"
+#include "ring/feature_level.h"
 #include "tests/sim/check_history.h"
 #include "tests/sim/cluster_node.h"
 
-#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -118,9 +117,9 @@ void check_left(struct cluster *cluster, uint64_t asked_us)
     }
 }
 
-static bool most_voters_stay(struct cluster *cluster, const struct view *view,
-                             const struct sim_node *but)
+bool check_majority_stays(struct cluster *cluster, const struct sim_node *but)
 {
+    const struct view *view = cluster->views[cluster->newest_epoch];
     size_t voters = 0;
     for (size_t i = 0; i < view->voter_count; i++) {
         const struct sim_node *voter = sim_find(cluster, &view->voters[i]);
@@ -129,21 +128,23 @@ static bool most_voters_stay(struct cluster *cluster, const struct view *view,
     return voters > view->voter_count / 2;
 }
 
-bool check_majority_stays(struct cluster *cluster, const struct sim_node *but)
+/* Once two nodes are healthy, a single voter shares its vote with the other, and with a node that
+ * is away. So a cluster of three or more needs two nodes, whoever votes at the moment. */
+static bool two_nodes_stay(struct cluster *cluster, const struct view *view,
+                           const struct sim_node *but)
 {
-    const struct view *view = cluster->views[cluster->newest_epoch];
-    struct view *next = view_clone(view);
-    assert(next != NULL);
-    voters_choose(next, view);
-    const bool stays = most_voters_stay(cluster, view, but) && most_voters_stay(cluster, next, but);
-    view_release(next);
-    return stays;
+    size_t staying = 0;
+    for (size_t i = 0; i < view->node_count; i++) {
+        const struct sim_node *node = sim_find(cluster, &view->nodes[i].id);
+        staying += node != NULL && node != but && node->state == SIM_RUNNING && !node->leaving;
+    }
+    return staying >= 2 || view->node_count < 3 || !level_has(view->level, FEATURE_THIRD_VOTER);
 }
 
 bool check_bears_loss(struct cluster *cluster, const struct sim_node *node)
 {
     const struct view *view = cluster->views[cluster->newest_epoch];
-    bool bears = check_majority_stays(cluster, node);
+    bool bears = check_majority_stays(cluster, node) && two_nodes_stay(cluster, view, node);
     for (uint16_t slot = 0; slot < SLOT_COUNT; slot++) {
         bears = bears && is_held(cluster, view, slot, node);
     }

@@ -291,8 +291,7 @@ void check_losses(struct cluster *cluster);
 /* A process has left in an orderly way: that loses nothing, unless another one crashed since
  * `asked_us`, when it asked the others whether they are alive. */
 void check_left(struct cluster *cluster, uint64_t asked_us);
-/* True if a majority of the voters runs and stays without this one, and also a majority of those
- * that the next view will have. */
+/* True if a majority of the voters runs and stays, without this one. */
 bool check_majority_stays(struct cluster *cluster, const struct sim_node *but);
 /* True if the cluster would lose no slot with this process, and keep a majority of its voters. */
 bool check_bears_loss(struct cluster *cluster, const struct sim_node *node);
