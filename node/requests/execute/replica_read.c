@@ -65,7 +65,8 @@ bool replica_may_read_stale(const struct slot *slot, const struct execution *exe
     return session != NULL && session->readonly && session->access == ACCESS_DIRECT &&
            !caches_all_reads(session) && !execution->tracked &&
            (execution->command->flags & COMMAND_WRITE) == 0 && slot->copy.role == COPY_FOLLOWER &&
-           slot->copy.owner && slot->copy.attached && slot->copy.transactions == NULL;
+           slot->copy.owner && slot->copy.attached &&
+           !transactions_has_prepared(slot->copy.transactions);
 }
 
 bool replica_recall_reads(struct worker *thread, struct slot *slot)
