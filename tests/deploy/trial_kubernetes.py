@@ -248,7 +248,7 @@ def test_without_persistence_pods_are_removed_by_kubectl_helm_and_torc_ring(rele
 
 def test_pods_that_lack_the_room_lose_nothing_and_the_operator_is_told(release):
     release.install("replicas=5", "persist=everysec", "options.memory=96mb", "shutdown.removeSeconds=40")
-    release.fill(15500, 10000)
+    release.fill(14500, 10000)  # four nodes hold 13 900 at most; five begin to evict at about 15 300
     release.scale(3)
     release.wait_for_event("torc-4.", "cannot be removed", "scale statefulset torc --replicas=5")
     assert "lack the memory" in kubectl("logs", "torc-4")
@@ -260,7 +260,7 @@ def test_pods_that_lack_the_room_lose_nothing_and_the_operator_is_told(release):
     release.scale(5)
     release.wait_for(5)
     eventually(release.is_healthy, "the health pod is ready")
-    assert release.ask("DBSIZE") == "15500"
+    assert release.ask("DBSIZE") == "14500"
 
 
 def test_a_move_that_outlasts_the_grace_period_loses_nothing(release):
