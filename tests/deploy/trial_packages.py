@@ -22,6 +22,7 @@ ssh() {
     if [ "$1" = 127.0.0.1 ]; then shift; eval "$*"; else cat >/dev/null; fi
 }
 """
+ALIAS = re.search("alias .*", commands_in("production.md", "2. Start the nodes"))[0]
 
 
 def make_packages(release, root):
@@ -245,4 +246,23 @@ def test_the_manual_takes_the_machine_to_production(shell, installed):
     operate(change)
     assert operate(f"{ask} config get clients-max").endswith("77")
     assert "127.0.0.1 is up to date" in operate(change)
+    assert operate(f"{ask} get hello") == "changed"
+
+    # The check accepts this folder, but the unit keeps the node from writing there.
+    shell("install -d -o torc /srv/torc")
+    operate("echo 'state-dir /srv/torc' >>mycluster/127.0.0.1/torc.conf")
+    assert "stopped at 127.0.0.1" in operate(f"! {change}")
+    operate("sed -i '$d' mycluster/127.0.0.1/torc.conf")
+    operate(change)
+    assert service(shell, "ActiveState") == "active" and operate(f"{ask} get hello") == "changed"
+
+    def state_after_twice(block):
+        for _ in range(2):
+            operate(f"{ALIAS}\n. mycluster/env\n{block}")
+        return service(shell, "ActiveState"), service(shell, "UnitFileState")
+
+    for_a_day = follow("Take a machine away for a day").replace("other=127.0.0.1", "other=127.0.0.2")
+    go_away, come_back = re.split(r"(?<=\n\))\n", for_a_day.replace("127.0.0.3", "127.0.0.1"))
+    assert state_after_twice(go_away) == ("inactive", "disabled")
+    assert state_after_twice(come_back) == ("active", "enabled")
     assert operate(f"{ask} get hello") == "changed"
