@@ -31,7 +31,8 @@ struct trunk_connection {
     uint64_t asked_ms;    /* since when a greeting is unanswered; monotonic; 0 = none */
     size_t counted;       /* of trunk.out, in ACCOUNT_OUTGOING */
     bool opened_here;
-    bool welcomed; /* channels send nothing until this is set */
+    bool welcomed;       /* channels send nothing until this is set */
+    bool delays_welcome; /* until this worker's own trunk to the peer is welcomed, or has failed */
 };
 
 static const struct transport_owner trunk_owner;
@@ -52,8 +53,22 @@ static void count_unsent(struct trunk_connection *connection)
     }
 }
 
+/* Call it when the peer has welcomed a trunk of this worker, or never will. */
+static void send_delayed_welcomes(const struct trunk_connection *own)
+{
+    for (struct trunk_connection *at = own->all->first; at != NULL; at = at->next) {
+        if (at->peer == own->peer && at->delays_welcome) {
+            at->delays_welcome = false;
+            transport_want_send(&at->transport);
+        }
+    }
+}
+
 static void close_with(struct trunk_connection *connection, struct bytes final_input)
 {
+    if (!connection->welcomed) {
+        send_delayed_welcomes(connection);
+    }
     transport_close(&connection->transport);
     trunk_end(&connection->trunk, final_input);
     count_unsent(connection);
@@ -108,7 +123,7 @@ static size_t read_for_channel(struct trunk *trunk, char *data, size_t size)
 static struct bytes next_output(void *context)
 {
     const struct trunk_connection *connection = context;
-    return connection->trunk.out.failed
+    return connection->trunk.out.failed || connection->delays_welcome
                ? (struct bytes){NULL, 0}
                : buf_bytes(greets(connection) ? &connection->greeting : &connection->trunk.out);
 }
@@ -169,6 +184,7 @@ static bool take_welcome(struct trunk_connection *connection)
     connection->incarnation = welcome.incarnation;
     connection->welcomed = true;
     transport_want_send(&connection->transport);
+    send_delayed_welcomes(connection);
     return true;
 }
 
@@ -349,6 +365,14 @@ int trunks_connect(struct trunks *trunks, struct peer *peer, struct transport *t
     return TORC_OK;
 }
 
+/* The peer has opened a trunk while `own` waits for its welcome. Only one of the two may be
+ * welcomed, or both would stay open. True if `own` gives way. Even the preferred trunk does so
+ * while its hello is unsent: it may hang, and the peer cannot have given way to it. */
+static bool gives_way(const struct trunk_connection *own)
+{
+    return !is_preferred(own) || buf_size(&own->greeting) > 0;
+}
+
 void trunks_accept(struct trunks *trunks, struct peer *peer, const struct hello *hello, int fd,
                    struct transport_codec *codec)
 {
@@ -357,15 +381,17 @@ void trunks_accept(struct trunks *trunks, struct peer *peer, const struct hello 
     if (hello->shard == trunks->worker && net_peer_address(fd, &address)) {
         address.port = (uint16_t)hello->generation;
     }
-    /* If this side is opening a trunk too, that one may give way. Its channels have sent nothing,
-     * so they can move to the new socket. */
     struct trunk_connection *connection = find(trunks, peer, &address);
-    if (connection != NULL && !connection->welcomed && !is_preferred(connection)) {
+    const bool is_opening = connection != NULL && !connection->welcomed;
+    if (is_opening && gives_way(connection)) {
+        /* Its channels have sent nothing, so they can move to the new socket. */
         transport_close(&connection->transport);
         buf_reset(&connection->in, 0);
         buf_reset(&connection->greeting, 0);
         connection->asked_ms = clock_monotonic_ms();
-    } else if ((connection = create(trunks, peer)) == NULL) {
+    } else if ((connection = create(trunks, peer)) != NULL) {
+        connection->delays_welcome = is_opening; /* so that the peer can still give way */
+    } else {
         transport_discard(fd, codec);
         return;
     }

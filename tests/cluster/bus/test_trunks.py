@@ -48,13 +48,17 @@ def bus_connections(cluster):
     return {(row[1], row[2]) for row in rows if row[3] == ESTABLISHED and row[2][-4:] in ports}
 
 
-def test_each_pair_of_workers_needs_one_connection(new_cluster):
-    cluster = new_cluster(2, ["--threads", 2])
-    for node in cluster.nodes * 12:  # so that every worker gets a client
+@pytest.mark.parametrize("has_secret", [False, True], ids=["plain", "TLS"])
+def test_each_pair_of_workers_needs_one_connection(new_cluster, tmp_path, has_secret):
+    """After a join, all workers of both nodes connect at once, and their hellos often cross."""
+    threads = 8
+    secret = write_secrets(tmp_path / "secret", "a secret that is long enough")
+    cluster = new_cluster(2, ["--threads", threads, *(["--secret-file", secret] if has_secret else [])])
+    for node in cluster.nodes * 40:  # so that most workers get a client
         with node.raw() as raw:
             assert raw.command("MSET", *(word for i in range(40) for word in (f"k{i}", "x"))) == b"OK"
-    # Each control thread has a link and a probe. Two workers that connect at the same moment may keep both.
-    assert 2 <= len(bus_connections(cluster)) <= 2 * 2 + 2 * 2
+    # Each control thread has a link and a probe.
+    assert threads <= len(bus_connections(cluster)) <= threads + 2 * 2
 
 
 @pytest.mark.long
