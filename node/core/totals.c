@@ -52,9 +52,7 @@ static void add_cost(struct command_total *total, const struct command_cost *cos
     total->refused += stat_read(&cost->refused);
     total->failed += stat_read(&cost->failed);
     total->time_ns += stat_read(&cost->time_ns);
-    for (size_t i = 0; i < LATENCY_BUCKETS; i++) {
-        total->latency[i] += stat_read(&cost->latency[i]);
-    }
+    command_cost_sum_latencies(cost, total->latency);
 }
 
 static void sum_command(const struct node *node, size_t number, struct command_total *out)

@@ -13,7 +13,22 @@
 void command_stats_deinit(struct command_stats *stats)
 {
     for (size_t i = 0; i < COMMANDS_MAX; i++) {
-        free(stats->cost[i]);
+        struct command_cost *cost = stats->cost[i];
+        for (size_t row = 0; cost != NULL && row < LATENCY_ROWS; row++) {
+            free(cost->latency[row]);
+        }
+        free(cost);
+    }
+}
+
+void command_cost_sum_latencies(const struct command_cost *cost, uint64_t calls[LATENCY_BUCKETS])
+{
+    for (size_t index = 0; index < LATENCY_ROWS; index++) {
+        const struct latency_row *row =
+            atomic_load_explicit(&cost->latency[index], memory_order_acquire);
+        for (size_t i = 0; row != NULL && i < LATENCY_ROW_SIZE; i++) {
+            calls[index * LATENCY_ROW_SIZE + i] += stat_read(&row->calls[i]);
+        }
     }
 }
 
@@ -52,12 +67,26 @@ static uint8_t next_weight(uint64_t calls, uint64_t time_ns)
     return (uint8_t)weight;
 }
 
+/* Without memory nothing is noted. */
+static void add_to_bucket(struct command_cost *cost, size_t bucket, uint64_t calls)
+{
+    _Atomic(struct latency_row *) *at = &cost->latency[bucket / LATENCY_ROW_SIZE];
+    struct latency_row *row = atomic_load_explicit(at, memory_order_relaxed);
+    if (row == NULL) {
+        row = calloc(1, sizeof(*row));
+        atomic_store_explicit(at, row, memory_order_release);
+    }
+    if (row != NULL) {
+        stat_add(&row->calls[bucket % LATENCY_ROW_SIZE], calls);
+    }
+}
+
 static void add_time(struct command_cost *cost, uint64_t time_ns, uint64_t weight, bool keep)
 {
     stat_add(&cost->time_ns, time_ns * weight);
     if (keep) {
         size_t bucket = histogram_bucket(time_ns, LATENCY_SUB_BITS);
-        stat_add(&cost->latency[bucket < LATENCY_BUCKETS ? bucket : LATENCY_BUCKETS - 1], weight);
+        add_to_bucket(cost, bucket < LATENCY_BUCKETS ? bucket : LATENCY_BUCKETS - 1, weight);
     }
 }
 

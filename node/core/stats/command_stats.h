@@ -24,16 +24,24 @@
 #define LATENCY_SUB_BITS 4
 #define LATENCY_BITS 37 /* nanoseconds: two minutes */
 #define LATENCY_BUCKETS ((LATENCY_BITS - LATENCY_SUB_BITS + 1) << LATENCY_SUB_BITS)
+#define LATENCY_ROW_SIZE (1 << LATENCY_SUB_BITS)
+#define LATENCY_ROWS (LATENCY_BUCKETS / LATENCY_ROW_SIZE)
+
+/* The buckets between two powers of two. Each thread has a histogram for each command, and most
+ * have times in only a few rows. So a row is allocated when it is first needed. */
+struct latency_row {
+    _Atomic uint64_t calls[LATENCY_ROW_SIZE];
+};
 
 struct command_cost {
-    _Atomic uint64_t refused;                  /* calls that were not executed */
-    _Atomic uint64_t failed;                   /* calls that replied with an error */
-    _Atomic uint64_t time_ns;                  /* of all calls, estimated from the sample */
-    _Atomic uint64_t latency[LATENCY_BUCKETS]; /* histogram of the calls' times */
-    uint64_t timed_calls;                      /* number of calls before the last timed one */
-    uint64_t first_calls;                      /* number of calls when sampling last restarted */
-    uint64_t inner_ns;   /* the last time measured inside a transaction or script */
-    unsigned inner_uses; /* how many more such calls use `inner_ns` */
+    _Atomic uint64_t refused; /* calls that were not executed */
+    _Atomic uint64_t failed;  /* calls that replied with an error */
+    _Atomic uint64_t time_ns; /* of all calls, estimated from the sample */
+    _Atomic(struct latency_row *) latency[LATENCY_ROWS]; /* histogram of the calls' times */
+    uint64_t timed_calls; /* number of calls before the last timed one */
+    uint64_t first_calls; /* number of calls when sampling last restarted */
+    uint64_t inner_ns;    /* the last time measured inside a transaction or script */
+    unsigned inner_uses;  /* how many more such calls use `inner_ns` */
 };
 
 #define ERROR_NAMES_MAX 128 /* as in Redis */
@@ -64,6 +72,9 @@ struct command_stats {
 };
 
 void command_stats_deinit(struct command_stats *stats);
+
+/* Adds the histogram of `cost` to `calls`. Any thread. */
+void command_cost_sum_latencies(const struct command_cost *cost, uint64_t calls[LATENCY_BUCKETS]);
 
 /* Restarts sampling: the next calls of each command are timed as if they were its first. */
 void command_stats_restart(struct command_stats *stats);

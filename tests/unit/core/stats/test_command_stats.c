@@ -29,9 +29,11 @@ static uint64_t make_calls(struct command_stats *stats, uint64_t calls, uint64_t
 
 static uint64_t sum_latencies(const struct command_cost *cost)
 {
+    uint64_t calls[LATENCY_BUCKETS] = {0};
+    command_cost_sum_latencies(cost, calls);
     uint64_t sum = 0;
     for (size_t i = 0; i < LATENCY_BUCKETS; i++) {
-        sum += stat_read(&cost->latency[i]);
+        sum += calls[i];
     }
     return sum;
 }
@@ -93,10 +95,49 @@ START_TEST(longest_times_have_a_bucket)
     command_stats_time(stats, &get, UINT64_C(1) << 60, true);
     command_stats_time(stats, &get, (UINT64_C(1) << LATENCY_BITS) - 1, true);
     command_stats_time(stats, &get, 5, false);
-    ck_assert_uint_eq(stat_read(&stats->cost[get.number]->latency[LATENCY_BUCKETS - 1]), 2);
+    uint64_t calls[LATENCY_BUCKETS] = {0};
+    command_cost_sum_latencies(stats->cost[get.number], calls);
+    ck_assert_uint_eq(calls[LATENCY_BUCKETS - 1], 2);
     ck_assert_uint_eq(sum_latencies(stats->cost[get.number]), 2);
     ck_assert_uint_eq(histogram_bucket_top(LATENCY_BUCKETS - 1, LATENCY_SUB_BITS),
                       (UINT64_C(1) << LATENCY_BITS) - 1);
+    command_stats_deinit(stats);
+    free(stats);
+}
+END_TEST
+
+START_TEST(each_time_is_in_its_own_bucket)
+{
+    struct command_stats *stats = calloc(1, sizeof(*stats));
+    uint64_t calls[LATENCY_BUCKETS];
+    for (size_t i = 0; i < LATENCY_BUCKETS; i++) {
+        const struct command_sums sums = {
+            .calls = i, .timed = 1, .time_ns = histogram_bucket_top(i, LATENCY_SUB_BITS)};
+        command_stats_add(stats, &get, &sums, true);
+        calls[i] = 1000; /* of another thread */
+    }
+    command_cost_sum_latencies(stats->cost[get.number], calls);
+    for (size_t i = 0; i < LATENCY_BUCKETS; i++) {
+        ck_assert_uint_eq(calls[i], 1000 + i);
+    }
+    command_stats_deinit(stats);
+    free(stats);
+}
+END_TEST
+
+/* A node may have 64 workers, and an application a hundred commands. */
+START_TEST(a_command_with_ordinary_times_takes_less_than_a_kilobyte)
+{
+    struct command_stats *stats = calloc(1, sizeof(*stats));
+    for (uint64_t time_ns = 1000; time_ns <= 8000; time_ns += 10) {
+        command_stats_time(stats, &get, time_ns, true);
+    }
+    const struct command_cost *cost = stats->cost[get.number];
+    size_t size = sizeof(*cost);
+    for (size_t row = 0; row < LATENCY_ROWS; row++) {
+        size += cost->latency[row] == NULL ? 0 : sizeof(struct latency_row);
+    }
+    ck_assert_uint_lt(size, 1024);
     command_stats_deinit(stats);
     free(stats);
 }
@@ -152,6 +193,8 @@ int main(void)
     tcase_add_test(tcase, of_many_some_are_timed_for_all);
     tcase_add_test(tcase, first_calls_again);
     tcase_add_test(tcase, longest_times_have_a_bucket);
+    tcase_add_test(tcase, each_time_is_in_its_own_bucket);
+    tcase_add_test(tcase, a_command_with_ordinary_times_takes_less_than_a_kilobyte);
     tcase_add_test(tcase, errors_by_name);
     tcase_add_test(tcase, errors_have_a_limit);
     suite_add_tcase(suite, tcase);
