@@ -1,6 +1,8 @@
 /* Two workers connect to each other at once, and only one of their trunks is welcomed. */
 #include "tests/unit/bus/link_fixture.h"
 
+#include <poll.h>
+
 #define LOWER_ID 1 /* than the peer's */
 #define HIGHER_ID 3
 
@@ -32,8 +34,10 @@ static struct crossing connect_both(uint8_t id)
     ck_assert_int_eq(net_connect(&address, &crossing.opened), TORC_OK);
     TURN_UNTIL(fixture, peer_accepts(fixture));
     crossing.accepted = fixture->connection;
-    fixture->connection = -1;
     ck_assert(!link_is_open(&fixture->link));
+    struct pollfd listener = {.fd = fixture->listener, .events = POLLIN};
+    ck_assert_int_eq(poll(&listener, 1, LIMIT_MS), 1); /* a turn would send the hello */
+    ck_assert(peer_accepts(fixture));
     return crossing;
 }
 
@@ -42,7 +46,6 @@ static void send_own_hello(const struct crossing *crossing)
     struct fixture *fixture = crossing->fixture;
     struct frame frame;
     size_t used = 0;
-    TURN_UNTIL(fixture, peer_accepts(fixture));
     TURN_UNTIL(fixture, peer_reads(fixture, &frame, &used));
     ck_assert_uint_eq(frame.kind, FRAME_HELLO);
 }
@@ -100,7 +103,6 @@ START_TEST(test_the_lower_id_gives_way_if_its_hello_is_unsent)
 {
     const struct crossing crossing = connect_both(LOWER_ID);
     take_peer_hello(&crossing);
-    TURN_UNTIL(crossing.fixture, peer_accepts(crossing.fixture));
     expect_node_gives_way(&crossing);
     end(&crossing);
 }
