@@ -29,7 +29,7 @@ from recovery import wait_recovered  # noqa: E402
 from servers import cpu_ns  # noqa: E402
 from soak_application import Application  # noqa: E402
 from soak_cache import KEY_PREFIX, Cache  # noqa: E402
-from soak_cluster import LIMIT_SECONDS, PLACES, PREFIX, SoakCluster, SoakNode  # noqa: E402
+from soak_cluster import LIMIT_SECONDS, PLACES, PREFIX, SoakCluster, SoakNode, disk_limit  # noqa: E402
 from soak_faults import Fault, Faults  # noqa: E402
 from soak_checkers import Checkers  # noqa: E402
 from soak_report import Report, Round, Sample  # noqa: E402
@@ -127,18 +127,19 @@ class Soak:
         self.too_large.update(node.process.pid for node in over)
         assert not over, ", ".join(f"node {node.index} has had {peak} MB" for node, peak in over.items())
 
+    def check_disks(self) -> None:
+        for node in self.cluster.nodes:
+            size, limit = sum(node.file_sizes()), disk_limit(node.figures("memory"))
+            assert size <= limit, f"node {node.index} has {size // MB} MB, and may have {limit // MB} MB"
+
     def measure_node(self, node: SoakNode) -> dict[str, float]:
-        files = [path for folder in (node.state_dir, node.data_dir) for path in folder.glob("*")]
-        data_bytes = 0
-        for path in files:
-            with contextlib.suppress(FileNotFoundError):  # a rewrite has just ended
-                data_bytes += path.stat().st_size
+        files = node.file_sizes()
         log_before = self.log_sizes.get(node.log_path, 0)
         self.log_sizes[node.log_path] = node.log_path.stat().st_size
         return {"memory": node.resident_bytes() / MB,
                 "overhead": int(node.figures("memory")["used_memory_overhead"]) / MB,
                 "descriptors": len(os.listdir(f"/proc/{node.process.pid}/fd")),
-                "files": len(files), "data files": data_bytes / MB,
+                "files": len(files), "data files": sum(files) / MB,
                 "log": (self.log_sizes[node.log_path] - log_before) / 1024}
 
     def measure(self) -> Sample:
@@ -175,6 +176,8 @@ class Soak:
     def end_round(self, name: str) -> None:
         with self.checking("memory limit"):
             self.check_peaks()
+        with self.checking("data files"):
+            self.steadily(self.check_disks)
         sample = self.steadily(self.measure)
         self.report.requests += self.cache.requests
         self.cache.requests = 0

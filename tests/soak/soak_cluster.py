@@ -1,5 +1,6 @@
 """The nodes of a soak, each with a network namespace and a disk of its own."""
 
+import contextlib
 import os
 import shutil
 import string
@@ -25,6 +26,12 @@ DISK_FACTOR = 6  # the manual asks for four times the data, and compressed keys 
 def group_prefixes(groups: object) -> list[bytes]:
     assert isinstance(groups, list)
     return [prefix for group in groups for prefix in group[group.index(b"prefixes") + 1]]
+
+
+def disk_limit(memory: dict[str, str]) -> int:
+    """The bytes that docs/persistence.md allows the files of a node with this INFO memory."""
+    saved = int(memory["compressed_bytes_before"]) - int(memory["compressed_bytes_after"])
+    return 4 * (int(memory["used_memory"]) + saved) + (64 << 20)
 
 
 def beside(taken: list[str], start: str) -> list[str]:
@@ -54,6 +61,13 @@ class SoakNode(NetNode):
     def forget(self) -> None:
         super().forget()
         shutil.rmtree(self.data_dir, ignore_errors=True)
+
+    def file_sizes(self) -> list[int]:
+        sizes = []
+        for path in [*self.state_dir.glob("*"), *self.data_dir.glob("*")]:
+            with contextlib.suppress(FileNotFoundError):  # a rewrite has just ended
+                sizes.append(path.stat().st_size)
+        return sizes
 
     def figures(self, section: str) -> dict[str, str]:
         return parse_info(self.ask("INFO", section))

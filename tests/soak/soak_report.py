@@ -78,7 +78,7 @@ class Report:
             parts.append(f'<polyline points="{points}" fill="none" stroke="{colour}" stroke-width="1.5"/>')
             legend.append(f'<small style="color: {colour}">&#9632; {escape(whose)}</small>')
         return (f'<figure class="{"bad" if bad else "good"}"><figcaption><b>{measure.name}</b>, '
-                f'{escape(measure.unit)}{": <b>only gets worse</b>" if bad else ""}<br>{" ".join(legend)}'
+                f'{escape(measure.unit)}{": <b>has a finding</b>" if bad else ""}<br>{" ".join(legend)}'
                 f'</figcaption><svg viewBox="0 0 {WIDTH} {HEIGHT}">{"".join(parts)}</svg></figure>')
 
     def page(self) -> str:

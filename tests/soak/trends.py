@@ -10,6 +10,7 @@ SAMPLES_MIN = 12  # with fewer, not even a straight line is certain enough
 CERTAINTY = 3.3  # standard deviations: independent noise gets so far in one series of 2000
 # Of the rise from the second quarter to the fourth, a straight line makes half in the last step.
 LAST_STEP_MIN = 1 / 3
+NO_TREND = math.inf  # as an amount: no rise matters
 
 
 @dataclasses.dataclass(frozen=True)
@@ -20,7 +21,6 @@ class Measure:
     amount: float
     share: float
     falls: bool = False  # less is worse
-    is_saw: bool = False  # it rises by design, and drops now and then
 
 
 MEASURES = (
@@ -28,7 +28,8 @@ MEASURES = (
     Measure("overhead", "MB", 2, 0.05),
     Measure("descriptors", "open", 3, 0),
     Measure("files", "in the node's folders", 3, 0),
-    Measure("data files", "MB", 32, 0.25, is_saw=True),
+    # They rise by design until the next checkpoint, which may take most of a run. So they have a limit.
+    Measure("data files", "MB", NO_TREND, 0),
     # A log always grows, so what counts is how fast.
     Measure("log", "KB in a round", 2, 0.5),
     Measure("idle CPU", "% of a core", 1, 0.25),
@@ -57,8 +58,6 @@ def judge(measure: Measure, values: Sequence[float]) -> str | None:
                              for start, end in itertools.pairwise(bounds))
     rise = sign * (fourth - second)
     if rise <= max(measure.amount, measure.share * second) or sign * (fourth - third) < LAST_STEP_MIN * rise:
-        return None
-    if measure.is_saw and fourth <= max(values[:bounds[0]]):
         return None
     if sign * certainty_of_rise(values[bounds[0]:]) < CERTAINTY:
         return None

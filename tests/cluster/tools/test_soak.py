@@ -12,11 +12,13 @@ sys.path += [str(ROOT / "tests" / "soak"), str(ROOT / "bench")]
 
 import soak_week  # noqa: E402 (found by the line above)
 from soak_application import Holdings  # noqa: E402
+from soak_cluster import disk_limit  # noqa: E402
 from soak_report import Report, Round  # noqa: E402
-from trends import MEASURES, SAMPLES_MIN, judge  # noqa: E402
+from trends import MEASURES, NO_TREND, SAMPLES_MIN, judge  # noqa: E402
 
 pytestmark = pytest.mark.quick
-each_measure = pytest.mark.parametrize("measure", MEASURES, ids=lambda measure: measure.name)
+each_measure = pytest.mark.parametrize("measure", [each for each in MEASURES if each.amount != NO_TREND],
+                                       ids=lambda measure: measure.name)
 LEVEL = 100
 
 
@@ -56,11 +58,16 @@ def test_an_improvement_or_a_tiny_change_is_no_trend(measure):
     assert not judge(measure, series(measure, lambda time: time))
 
 
-@each_measure
-def test_only_data_files_may_rise_again_to_an_earlier_size(measure):
-    """They grow between two checkpoints, which can take most of a short run."""
-    values = series(measure, lambda time: 10 * ((time + 0.8) % 1))
-    assert bool(judge(measure, values)) == (measure.name != "data files")
+def test_only_data_files_may_rise_for_a_whole_run():
+    """They grow between two checkpoints, and have a limit instead."""
+    rise = range(0, 1000, 10)
+    assert [each.name for each in MEASURES if not each.falls and not judge(each, rise)] == ["data files"]
+
+
+def test_the_limit_of_the_data_files_is_that_of_the_manual():
+    assert "four times the node's data, plus 64 MB" in (ROOT / "docs" / "persistence.md").read_text()
+    megabytes = {"used_memory": 160, "compressed_bytes_before": 60, "compressed_bytes_after": 20}
+    assert disk_limit({name: str(size << 20) for name, size in megabytes.items()}) == 864 << 20
 
 
 def report_of(count):
