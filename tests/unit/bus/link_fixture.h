@@ -62,6 +62,13 @@ static inline void on_done(struct link_request *link_request, int result, const 
     }
 }
 
+static inline void accept_no_channel(void *context, struct transport_codec *codec)
+{
+    (void)context;
+    (void)codec;
+    ck_abort();
+}
+
 static inline struct view *make_view(const struct node_id *self)
 {
     struct view *view = view_create();

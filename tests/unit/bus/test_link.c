@@ -478,13 +478,6 @@ START_TEST(test_give_up_while_done_sends)
 }
 END_TEST
 
-static void accept_no_channel(void *context, struct transport_codec *codec)
-{
-    (void)context;
-    (void)codec;
-    ck_abort();
-}
-
 static void give_secret(struct node *node)
 {
     const int fd = memfd_create("secret", 0);

@@ -14,13 +14,6 @@ struct crossing {
     struct hello hello;
 };
 
-static void accept_no_channel(void *context, struct transport_codec *codec)
-{
-    (void)context;
-    (void)codec;
-    ck_abort();
-}
-
 /* Both sides have connected, and neither has sent its hello. */
 static struct crossing connect_both(uint8_t id)
 {
