@@ -166,7 +166,8 @@ def test_a_tenant_is_charged_once_and_its_limit_fails_no_commit(new_cluster, rul
         return pairs(ok(node, "TORC.TENANT", "LIST")[0])[b"bytes"]
 
     if rule == "any":
-        wait_until(lambda: 0.8 * limit < size() <= limit)
+        # Without a write, a node evicts nothing for an excess of up to 1/64.
+        wait_until(lambda: 0.8 * limit < size() <= limit + limit // 64)
     else:
         assert_stored(node, values)
         wait_until(lambda: 2 * limit <= size() < 3 * limit)
