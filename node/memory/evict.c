@@ -23,6 +23,11 @@
 #define SPREAD_STEPS_MAX 32 /* the last round found only kept keys, so the next is spread out */
 #define DOUBTFUL_ROUNDS 2   /* this round, and the time until the next one has ended */
 
+/* Once in RECHECK_MS, a call takes at least RECHECK_STEPS before it gives up. It needs the rest of
+ * STEPS_MAX to end the round, and to look for last resorts after that. */
+#define RECHECK_MS 250
+#define RECHECK_STEPS (STEPS_MAX / 2)
+
 #define CLEANING_MS_MAX 10000 /* a change of key groups that is stuck must not stop eviction */
 
 /* The last two end a search. */
@@ -229,10 +234,6 @@ static enum evict_progress look(struct worker *worker, struct evictor *evictor,
 {
     struct node *node = worker->node;
     struct victim_walk *walk = &evictor->walk;
-    /* A round has found no key that may be evicted, and nor has the next, thorough one. */
-    if (walk->fruitless >= 2 * SLOT_COUNT) {
-        return end_fruitless_round(worker, evictor, scope);
-    }
     if (scope->slot_plus_one != 0) {
         victim_walk_jump(walk, scope->slot_plus_one - 1u);
     }
@@ -423,6 +424,18 @@ bool evict_holds_writes(const struct node *node)
                atomic_load_explicit(&node->ledger.gap_end, memory_order_relaxed);
 }
 
+/* The steps that this call takes before it believes that there are no victims. An evictor can rest
+ * for minutes, in which the node gets other slots and keys. Its next few steps could all fall on
+ * slots that other nodes lead, and a write would be refused although most keys may be evicted. */
+static unsigned plan_recheck(struct evictor *evictor, uint64_t now_ms)
+{
+    if (now_ms < evictor->recheck_at_ms) {
+        return 0;
+    }
+    evictor->recheck_at_ms = now_ms + RECHECK_MS;
+    return RECHECK_STEPS;
+}
+
 struct eviction evict_some(struct worker *worker, struct evictor *evictor,
                            const struct evict_scope *scope, uint64_t wanted)
 {
@@ -433,12 +446,13 @@ struct eviction evict_some(struct worker *worker, struct evictor *evictor,
         return (struct eviction){.found_none = true};
     }
     const enum eviction_policy policy = node_eviction_order(worker->node);
+    const unsigned recheck_steps = plan_recheck(evictor, worker->now_monotonic_ms);
     enum evict_progress progress = EVICT_DONE;
     uint64_t bytes = 0;
     unsigned evicted = 0;
     bool met_lock = false;
     unsigned all_steps = 0;
-    while (all_steps < (evictor->lacks_victims ? SPREAD_STEPS_MAX : STEPS_MAX) &&
+    while (all_steps < (evictor->lacks_victims ? recheck_steps + SPREAD_STEPS_MAX : STEPS_MAX) &&
            evicted < EVICTIONS_MAX && bytes < wanted && progress < EVICT_NONE) {
         if (progress == EVICT_DONE) {
             if (bytes > 0 && !has_excess(worker->node, scope)) {
@@ -447,8 +461,14 @@ struct eviction evict_some(struct worker *worker, struct evictor *evictor,
             evictor_begin(evictor, policy);
         }
         unsigned steps = 1;
-        progress = evictor_must_look(evictor) ? look(worker, evictor, scope, &steps)
-                                              : take(worker, evictor, scope, &bytes);
+        if (!evictor_must_look(evictor)) {
+            progress = take(worker, evictor, scope, &bytes);
+        } else if (evictor->walk.fruitless >= 2 * SLOT_COUNT && all_steps >= recheck_steps) {
+            /* A round has found no key that may be evicted, and nor has the next, thorough one. */
+            progress = end_fruitless_round(worker, evictor, scope);
+        } else {
+            progress = look(worker, evictor, scope, &steps);
+        }
         all_steps += steps;
         evicted += progress == EVICT_DONE;
         met_lock |= progress == EVICT_LOCKED;

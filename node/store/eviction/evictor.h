@@ -77,6 +77,7 @@ struct evictor {
     /* For the caller: so many more rounds may find nothing only because it has skipped a slot. */
     unsigned doubtful_rounds;
     enum last_resorts last_resorts; /* for the caller */
+    uint64_t recheck_at_ms; /* for the caller: when it next doubts that there are no victims */
 };
 
 /* True for policies that evict only keys with an expiry. */

@@ -220,6 +220,68 @@ START_TEST(an_earlier_search_is_no_reason_to_refuse_while_compression_makes_room
 }
 END_TEST
 
+/* The node is full, and only slots of other nodes have keys that may be evicted. */
+static void fill_without_victims(void)
+{
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+        const bool leads = fake->node.slots[slot].copy.role == COPY_PRIMARY;
+        fake_set(fake, (uint16_t)slot, "first", "value", leads ? 0 : NOW_MS + 1000);
+    }
+    atomic_store(&fake->node.config.eviction, EVICTION_VOLATILE_LRU);
+    set_limit(node_memory(&fake->node) / 4); /* it leads a third of the slots */
+}
+
+/* A node that is set aside leads no slots, so its workers find no victims. One of them may get its
+ * next write minutes later, while its walk is among slots that other nodes lead. Its old search had
+ * ended a whole round, or was about to. */
+START_TEST(a_search_of_long_ago_is_no_reason_to_refuse)
+{
+    const bool has_ended_round = _i == 0;
+    const unsigned slots_without_victims = 200;
+    struct evictor *evictor = &fake->worker.evictor;
+    fill_without_victims();
+    ck_assert(may_write());
+    evictor->lacks_victims = has_ended_round;
+    evictor->walk.fruitless = has_ended_round ? 0 : 2 * SLOT_COUNT - slots_without_victims / 2;
+    for (unsigned ahead = slots_without_victims; ahead < SLOT_COUNT; ahead++) {
+        const unsigned slot = (evictor->walk.round_slot + ahead) % SLOT_COUNT;
+        fake_set(fake, (uint16_t)slot, "second", "value", NOW_MS + 1000);
+    }
+    fake->worker.now_monotonic_ms += 1000;
+    ck_assert(may_write());
+    ck_assert_uint_gt(fake->worker.stats.evicted, 0);
+}
+END_TEST
+
+START_TEST(rare_writes_that_find_no_victims_are_refused_too)
+{
+    fill_without_victims();
+    for (unsigned writes = 0; may_write(); writes++) {
+        ck_assert_uint_lt(writes, 100);
+        fake->worker.now_monotonic_ms += 1000;
+    }
+}
+END_TEST
+
+START_TEST(writes_that_find_no_victims_are_refused_after_a_short_search)
+{
+    struct evictor *evictor = &fake->worker.evictor;
+    fill_without_victims();
+    evictor->lacks_victims = true;
+    for (unsigned seconds = 0; seconds < 3; seconds++) {
+        fake->worker.now_monotonic_ms += 1000;
+        ck_assert(!may_write());
+        for (unsigned writes = 0; writes < 10; writes++) {
+            const unsigned before = evictor->passed;
+            fake->worker.now_monotonic_ms++;
+            ck_assert(!may_write());
+            ck_assert_uint_gt(evictor->passed, before);
+            ck_assert_uint_le(evictor->passed - before, 32);
+        }
+    }
+}
+END_TEST
+
 START_TEST(large_requests_that_pass_are_no_reason_to_refuse_small_writes)
 {
     const uint64_t bytes = 4 * node_memory(&fake->node);
@@ -468,6 +530,29 @@ START_TEST(a_search_spares_last_resorts_again_once_the_excess_is_small)
 }
 END_TEST
 
+/* A write for a full replica may search in only one call. That is enough for three rounds of these
+ * slots: two find no other victim, and the third takes the last resort. */
+START_TEST(one_call_finds_the_last_resort_among_some_hundred_slots)
+{
+    struct node *node = &fake->node;
+    atomic_store(&node->config.eviction, EVICTION_TTL);
+    uint16_t slot = primary_slot;
+    for (unsigned filled = 0; filled < 300 || node->slots[slot].copy.role != COPY_PRIMARY;
+         filled++) {
+        fake_set(fake, ++slot, "kept", "value", 0);
+    }
+    fake_set(fake, slot, "big", "value", NOW_MS + 1000);
+    struct keyspace *keys = slot_keys(&node->slots[slot]);
+    keyspace_touch(keys, keyspace_find(keys, big, key_hash(big)));
+    sized_keys_add(&node->sized_keys, key_hash(big), fake->worker.now_monotonic_ms);
+    const struct evict_scope scope = {
+        .cause = EVICTED_FOR_REQUEST, .replica = COPY_PEER_NONE, .value_bytes_max = UINT64_MAX};
+    victim_walk_jump(&fake->worker.evictor.walk, primary_slot);
+    evictor_begin_search(&fake->worker.evictor);
+    ck_assert_uint_gt(evict_some(&fake->worker, &fake->worker.evictor, &scope, 1).bytes, 0);
+}
+END_TEST
+
 struct key_goal {
     uint64_t bytes;
     unsigned steps;
@@ -621,6 +706,9 @@ int main(void)
     tcase_add_test(tests, a_full_node_finds_the_keys_to_evict_in_the_slot_of_the_write);
     tcase_add_loop_test(tests, a_write_may_come_before_the_first_primary_slots_are_counted, 0, 2);
     tcase_add_test(tests, an_earlier_search_is_no_reason_to_refuse_while_compression_makes_room);
+    tcase_add_loop_test(tests, a_search_of_long_ago_is_no_reason_to_refuse, 0, 2);
+    tcase_add_test(tests, rare_writes_that_find_no_victims_are_refused_too);
+    tcase_add_test(tests, writes_that_find_no_victims_are_refused_after_a_short_search);
     tcase_add_loop_test(tests, keys_that_came_with_a_refill_are_no_reason_to_refuse, 0, 2);
     tcase_add_loop_test(tests, large_requests_that_pass_are_no_reason_to_refuse_small_writes, 0, 2);
     tcase_add_test(tests, what_waits_is_no_reason_to_refuse);
@@ -634,6 +722,7 @@ int main(void)
     tcase_add_test(tests, eviction_has_its_memory_before_it_begins);
     tcase_add_test(tests, one_lack_costs_one_large_value);
     tcase_add_test(tests, a_search_spares_last_resorts_again_once_the_excess_is_small);
+    tcase_add_test(tests, one_call_finds_the_last_resort_among_some_hundred_slots);
     tcase_add_test(tests, eviction_goes_on_until_its_goal);
     tcase_add_test(tests, eviction_takes_one_step_after_its_deadline);
     tcase_add_test(tests, eviction_does_not_spin_on_slots_that_a_transaction_holds);
