@@ -286,9 +286,9 @@ static void watch_growth(struct node *node, uint64_t now_ms)
     if (has_grown) {
         /* Slots that arrive get no notes, nor do the indexes that are built for them. No key must
          * be evicted for those while values are plain. */
-        const struct slot_counts slots = ledger_budget(node).slots;
+        const struct budget budget = ledger_budget(node);
         const bool is_urgent =
-            slots.missing + slots.awaited > 0 || store_derived_memory(node->store) > 0;
+            budget_awaits_slots(&budget) || store_derived_memory(node->store) > 0;
         ask_to_compress(shared, is_urgent ? NEED_URGENT : NEED_TIDY);
     }
     if (has_grown || plain < shared->least_plain) {

@@ -216,9 +216,7 @@ int64_t budget_primary_permille(const struct budget *budget)
  * evict for a full node, so borrowed memory does not count while the node can give it back. */
 static int64_t full_size(const struct budget *budget)
 {
-    const struct slot_counts *slots = &budget->slots;
-    const bool awaits_keys =
-        slots->gains_slots || slots->keys_move || slots->awaited + slots->missing > 0;
+    const bool awaits_keys = budget_awaits_slots(budget) || budget->slots.keys_move;
     /* Without eviction no key can be taken back, so new overhead counts at once. */
     const int64_t early = budget->may_evict ? 0 : min_i64(rise(budget), margin(budget));
     const int64_t usual = budget->limit + tolerance(budget) - early + borrowed_now(budget);
@@ -380,6 +378,11 @@ int64_t budget_follow_overhead(const struct budget *budget, struct overhead_wind
 
 /* ---- slots that arrive ---- */
 
+bool budget_awaits_slots(const struct budget *budget)
+{
+    return budget->slots.gains_slots || budget->slots.awaited + budget->slots.missing > 0;
+}
+
 /* A node that was full must get back all the slots that it had, so the tolerance is added. */
 int64_t budget_refills_lack(const struct budget *budget)
 {
@@ -402,7 +405,7 @@ bool budget_paces_refills(const struct budget *budget)
 
 int64_t budget_credit(const struct budget *budget)
 {
-    if (budget->limit == 0 || budget->slots.awaited + budget->slots.missing == 0) {
+    if (budget->limit == 0 || !budget_awaits_slots(budget)) {
         return INT64_MAX;
     }
     const int64_t counted = -budget_refills_lack(budget) - tolerance(budget);

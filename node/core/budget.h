@@ -150,6 +150,9 @@ bool budget_never_holds(const struct budget *budget, int64_t size, int64_t block
 int64_t budget_loan_max(const struct budget *budget, int64_t spared);
 /* True if ACCOUNT_WORK may grow by so many bytes. */
 bool budget_work_fits(const struct budget *budget, int64_t bytes);
+/* True while refills may arrive. A slot that has arrived may be sent again until the node serves
+ * it, for example by a new primary. */
+bool budget_awaits_slots(const struct budget *budget);
 /* True if refills wait until values have moved to flash, instead of having keys evicted. */
 bool budget_paces_refills(const struct budget *budget);
 /* How many bytes of refills the node can take now. INT64_MAX: it awaits none. */

@@ -201,7 +201,7 @@ static bool file_will_fill(const struct node *node)
 static int64_t find_memory_max(const struct node *node, const struct budget *budget)
 {
     int64_t awaited = budget->slots.awaited + budget->slots.missing;
-    if (awaited > 0) {
+    if (budget_awaits_slots(budget)) {
         /* As much again is for the quota, since the estimate is far too low for one huge slot. */
         awaited += 2 * budget_refill_reserve(budget->limit);
     }
@@ -225,11 +225,6 @@ static void weigh_stubs(struct node *node, const struct budget *budget, const st
     atomic_store(&node->flash->stubs_take_half, primary_stubs > primary_room / 2);
     atomic_store(&node->flash->relieves_copies,
                  has_room_for_copies(node) && use->stubs - primary_stubs <= copied / 2);
-}
-
-static bool awaits_slots(const struct budget *budget)
-{
-    return budget->slots.awaited + budget->slots.missing > 0;
 }
 
 static bool has_leaver(const struct view *view)
@@ -262,7 +257,7 @@ static void admit_kept_copies(struct flash *flash, const struct budget *budget)
 {
     const int64_t room =
         budget_room_for_keys(budget->limit + budget_allowance(budget->limit), budget->overhead);
-    if (!awaits_slots(budget)) {
+    if (!budget_awaits_slots(budget)) {
         atomic_store(&flash->moves_kept_copies, false);
     } else if (budget->slots.unevictable - budget->slots.leaving > room &&
                !atomic_exchange(&flash->moves_kept_copies, true)) {
@@ -315,7 +310,7 @@ static void survey(struct worker *worker, uint64_t now_ms)
     flash->primary_values = use.primary > 0;
     weigh_stubs(node, &budget, &use);
     pace_refills(node, &budget, now_ms);
-    if (awaits_slots(&budget) && has_leaver(worker_view(worker))) {
+    if (budget_awaits_slots(&budget) && has_leaver(worker_view(worker))) {
         flash_hurry(node); /* the leaver may have last copies, and little time to hand them over */
     }
     admit_kept_copies(flash, &budget);
@@ -528,7 +523,7 @@ static uint64_t import_room(const struct node *node)
 static bool refill_waits(struct node *node)
 {
     const struct budget budget = ledger_budget(node);
-    return awaits_slots(&budget) && budget.copies_wait_for_flash &&
+    return budget_awaits_slots(&budget) && budget.copies_wait_for_flash &&
            budget.stored > LOAD(node->flash->memory_max);
 }
 

@@ -196,10 +196,13 @@ enum flash_move flash_move_chosen(struct worker *thread, struct slot *slot, stru
 
 /* ---- searching ---- */
 
-/* A slot that is being refilled grows in its second keyspace. */
+/* A slot that is being refilled grows in its second keyspace. In a whole refill the larger keyspace
+ * gives way, or old values could keep most of the memory. If the old ones cannot move, the new copy
+ * will need about as much memory anyway. That is not so if only differences arrive. */
 static struct keyspace *keys_of(const struct slot *slot)
 {
-    return databases_memory(slot->incoming) > 0 ? slot->incoming : slot_keys(slot);
+    const size_t old_size = slot->copy.is_compared ? 0 : databases_memory(slot_keys(slot));
+    return databases_memory(slot->incoming) > old_size ? slot->incoming : slot_keys(slot);
 }
 
 /* Returns the steps that it has taken. Slot lock held. */

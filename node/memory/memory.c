@@ -94,14 +94,13 @@ uint64_t memory_shortage(struct node *node)
     if (budget_paces_refills(&budget) && budget.refused == 0) {
         return 0;
     }
-    if (budget_credit(&budget) == 0) {
-        return (uint64_t)(budget.slots.awaited + budget.slots.missing);
+    if (budget_credit(&budget) > 0) {
+        return (uint64_t)budget.refused;
     }
-    /* After a failover, slots that have arrived must be sent again, and a full node gets none. */
-    if (budget.slots.gains_slots && budget.stored > budget_key_limits(&budget).indexed) {
-        return (uint64_t)(budget.stored - budget_room_for_keys(budget.limit, budget.overhead));
-    }
-    return (uint64_t)budget.refused;
+    /* Even if all slots have arrived, a full node cannot take one that is sent again. */
+    const int64_t excess = budget.stored - budget_room_for_keys(budget.limit, budget.overhead);
+    const int64_t to_come = budget.slots.awaited + budget.slots.missing;
+    return (uint64_t)max_i64(max_i64(to_come, budget.refused), excess);
 }
 
 struct capacity memory_capacity(struct node *node)
@@ -489,7 +488,7 @@ static bool is_pressed(const struct ledger *ledger, const struct budget *budget)
 static bool purge_or_spare(struct node *node, const struct budget *budget)
 {
     struct memory_watch *watch = &node->memory_watch;
-    const bool moves = budget->slots.awaited + budget->slots.leaving + budget->slots.missing > 0;
+    const bool moves = budget_awaits_slots(budget) || budget->slots.leaving > 0;
     const bool is_needed = budget->limit != 0 && (moves || ledger_has_waiters(&node->ledger));
     if (!is_needed && !is_pressed(&node->ledger, budget)) {
         return false;

@@ -47,8 +47,8 @@ static bool awaits_compression(const struct bus_connection *bus)
         ledger_free(node) > 0) {
         return false;
     }
-    const struct slot_counts slots = ledger_budget(node).slots;
-    return slots.missing + slots.awaited > 0;
+    const struct budget budget = ledger_budget(node);
+    return budget_awaits_slots(&budget);
 }
 
 /* What cannot be told apart from the input behind it cannot be refused either. */

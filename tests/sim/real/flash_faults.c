@@ -3,12 +3,14 @@
 #include "node/core/node.h"
 #include "node/flash/flash.h"
 #include "ring/slot.h"
+#include "tests/sim/real/compared_copies.h"
 #include "tests/sim/real/disk.h"
 #include "tests/sim/real/evictions.h"
 #include "tests/sim/real/faults.h"
 #include "tests/sim/real/flash.h"
 #include "tests/sim/real/flash_disk.h"
 #include "tests/sim/real/healing.h"
+#include "tests/sim/real/memory.h"
 #include "tests/sim/real/network.h"
 
 #include <stdio.h>
@@ -472,6 +474,7 @@ void flash_at_a_full_replica(struct client *client)
 /* The credit of a node of 1 MiB is less than one value, so it gets one with each credit: ten a
  * second. */
 #define OVERSIZED_REFILL_LIMIT (OVERSIZED_BYTES / COLD_SIZE * SECOND / 10)
+#define RESENT_REFILL_LIMIT (30 * SECOND) /* the quota lets about 2 MB pass in a second */
 #define HOT_KEYS 20
 #define FLOOD_ROUNDS 50
 #define WRITE_RATE (ROOMY_MEMORY / 8)
@@ -559,6 +562,79 @@ void flash_refilled_at_its_rate(struct client *client)
 void flash_refilled_with_a_huge_slot(struct client *client)
 {
     refill_at_the_rate(client, owner_of(0, chance(0.5) ? COPY_PRIMARY : COPY_FOLLOWER), "{0}");
+}
+
+void flash_set_up_four_roomy_nodes(void)
+{
+    flash_set_up_roomy();
+    scenario.node_count = 4;
+    compared_copies_force(0); /* no catch-up, as when a slot's history is too short */
+}
+
+/* The first host after `from` that has no copy of the slot of {0}. */
+static struct host *next_without_copy(unsigned from)
+{
+    while (host_at(from)->node->slots[slot_of(0)].copy.role != COPY_NONE) {
+        from++;
+    }
+    return host_at(from);
+}
+
+static bool has_all_its_slots(const struct host *host)
+{
+    for (unsigned i = 0; i < SLOT_COUNT; i++) {
+        const struct copy *copy = &host->node->slots[i].copy;
+        if (copy->role != COPY_NONE && !copy->complete) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static void set_write_rate(struct client *client, struct host *host, long rate)
+{
+    client_connect_to(client, host);
+    must(client, client_call(client, "CONFIG SET flash-write-rate %ld", rate));
+}
+
+/* A ring change waits for a slow node. Another node has all its new slots, when a huge one gets a
+ * new primary and is sent again. That refill once had no quota. */
+void flash_sent_a_huge_slot_again(struct client *client)
+{
+    (void)write_cold_keys(client, "{0}");
+    struct host *replica = owner_of(0, COPY_FOLLOWER);
+    struct host *receiver = next_without_copy(0);
+    struct host *slow = next_without_copy(receiver->index + 1);
+    const struct copy *copy = &receiver->node->slots[slot_of(0)].copy;
+    set_write_rate(client, slow, 1);
+    must(client,
+         client_call(client, "TORC.RING COPIES %016llx %u",
+                     (unsigned long long)view_ring_tag(slow->node->view), scenario.node_count));
+    while (!copy->complete || !has_all_its_slots(receiver)) {
+        fiber_sleep(10 * MS);
+    }
+    fiber_sleep(2 * SECOND); /* longer than a quota holds */
+    /* With more copies the primary has less of its file, which may have cost it some keys. */
+    const size_t before = count_cold_keys(client);
+    memory_watch_nodes();
+    set_write_rate(client, receiver, 4 * WRITE_RATE);
+    client_connect_to(client, replica);
+    must(client, client_call(client, "CLUSTER FAILOVER"));
+    fiber_sleep(LEASE);
+    set_write_rate(client, slow, 0);
+    for (const uint64_t until = world_now() + SETTLE_LIMIT; !copy->receiving; fiber_sleep(MS)) {
+        if (world_now() > until) {
+            fail("flash", "the slot is not sent again, so the scenario has missed its case");
+        }
+    }
+    if (!healing_succeeds(client, RESENT_REFILL_LIMIT)) {
+        fail("flash", "the ring change does not end");
+    }
+    scenario_end_load(client);
+    const size_t after = count_cold_keys(client);
+    if (after < before) {
+        fail("flash", "a refill has cost %zu of %zu keys", before - after, before);
+    }
 }
 
 /* The slot fits neither into the memory of its empty replica, nor into the file. That node once

@@ -36,6 +36,9 @@ void flash_refilled_at_its_rate(struct client *client);
 void flash_refilled_with_a_huge_slot(struct client *client);
 void flash_refilled_with_a_slot_beyond_its_file(struct client *client);
 
+void flash_set_up_four_roomy_nodes(void);
+void flash_sent_a_huge_slot_again(struct client *client);
+
 void flash_set_up_limit(void);
 void flash_at_a_full_replica(struct client *client);
 

@@ -1027,6 +1027,14 @@ START_TEST(the_credit_for_moving_slots_heeds_new_overhead)
 }
 END_TEST
 
+START_TEST(a_node_gives_credit_until_it_serves_the_slots_that_have_arrived)
+{
+    ck_assert_int_eq(budget_credit(&budget), INT64_MAX);
+    budget.slots.gains_slots = true;
+    ck_assert_int_eq(budget_credit(&budget), 50 * MB);
+}
+END_TEST
+
 /* The first large slots are offered before their senders have a credit. */
 START_TEST(large_slots_wait_for_an_overhead_that_lags)
 {
@@ -1222,6 +1230,7 @@ int main(void)
     tcase_add_loop_test(tests, random_waiters_keep_the_limit_and_all_get_an_answer, 0,
                         seeds != NULL ? (int)strtol(seeds, NULL, 10) : 30);
     tcase_add_test(tests, the_credit_for_moving_slots_heeds_new_overhead);
+    tcase_add_test(tests, a_node_gives_credit_until_it_serves_the_slots_that_have_arrived);
     tcase_add_test(tests, large_slots_wait_for_an_overhead_that_lags);
     tcase_add_test(tests, with_flash_a_slot_has_credit_for_what_it_has_reserved);
     tcase_add_test(tests, a_syncing_node_gets_credit_to_replace_old_copies_of_any_size);
