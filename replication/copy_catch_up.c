@@ -80,10 +80,15 @@ size_t copy_limit_history(struct copy *copy, struct history_limits limits)
 
 /* ---- sender ---- */
 
+bool copy_may_offer_catch_up(const struct copy *copy, const struct copy_member *member)
+{
+    return copy->has_history && !member->declined && member->offers < OFFERS_MAX;
+}
+
 bool copy_offer_catch_up(const struct copy_host *host, const struct copy *copy,
                          struct copy_member *member)
 {
-    if (!copy->has_history || member->declined || member->offers >= OFFERS_MAX) {
+    if (!copy_may_offer_catch_up(copy, member)) {
         return false;
     }
     struct buf outline = {0};

@@ -21,6 +21,8 @@
 /* Creates, trims or frees the history to fit `limits`; limits of 0 free it. Call it regularly. A
  * copy keeps no history while no other copy could use one. Returns the history's size in bytes. */
 size_t copy_limit_history(struct copy *copy, struct history_limits limits);
+/* True if the member will be offered a catch-up before any refill. */
+bool copy_may_offer_catch_up(const struct copy *copy, const struct copy_member *member);
 /* True if a member is being sent what it has missed. */
 bool copy_has_member_catching_up(const struct copy *copy);
 

@@ -251,7 +251,7 @@ static void pace_refills(struct node *node, const struct budget *budget, uint64_
 }
 
 /* Keys that have become kept while they were on flash may not fit into the memory of a new copy.
- * They then go to flash there too, until all slots have arrived. Writes alone never make so many
+ * They then go to flash there too, while it awaits slots. Writes alone never make so many
  * kept keys, because a full node refuses them. */
 static void admit_kept_copies(struct flash *flash, const struct budget *budget)
 {

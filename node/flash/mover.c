@@ -196,9 +196,9 @@ enum flash_move flash_move_chosen(struct worker *thread, struct slot *slot, stru
 
 /* ---- searching ---- */
 
-/* A slot that is being refilled grows in its second keyspace. In a whole refill the larger keyspace
- * gives way, or old values could keep most of the memory. If the old ones cannot move, the new copy
- * will need about as much memory anyway. That is not so if only differences arrive. */
+/* The keyspace whose values move. A slot that is being refilled has two. In a compared refill the
+ * values that arrive move. In a whole refill those of the larger keyspace do, or the old values
+ * could keep most of the memory. If they cannot move, the new copy needs about as much anyway. */
 static struct keyspace *keys_of(const struct slot *slot)
 {
     const size_t old_size = slot->copy.is_compared ? 0 : databases_memory(slot_keys(slot));

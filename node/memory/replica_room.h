@@ -15,7 +15,8 @@
  * can take: its *credit*. Refills stay within the credit (replicas/refills.c). Credits come late,
  * so a primary also has only a *window* of slots on their way to each peer: a part of its credit.
  * A large slot needs no credit once its receiver has reserved the memory. But a receiver with flash
- * reserves only a little, and *paces* such a slot by its credit.
+ * reserves only a little, and *paces* such a slot by its credit. The catch-up of a large slot that
+ * is moving needs no credit to begin.
  *
  * With persistence the credit is also no more than the receiver's disk can take, with or without
  * --memory (persistence/disk_credit.h). While the disk is the limit, the receiver paces all slots.

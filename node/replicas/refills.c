@@ -209,6 +209,11 @@ static void add_to_window(const struct node *node, const struct copy_member *mem
     }
 }
 
+static bool is_full(const struct copy_member *member)
+{
+    return member->stream != NULL && atomic_load(&member->stream->replica_is_full);
+}
+
 /* True if the member has room for a refill. Credits may be delayed; without a current credit, a
  * member gets slots until it reports that it is full. */
 static bool has_credit(const struct node *node, const struct copy_member *member)
@@ -218,7 +223,7 @@ static bool has_credit(const struct node *node, const struct copy_member *member
     if (now_ms < atomic_load(&room->credit_until_ms)) {
         return replica_room_has_credit(room, now_ms);
     }
-    return member->stream == NULL || !atomic_load(&member->stream->replica_is_full);
+    return !is_full(member);
 }
 
 /* The most that a refill of the slot sends. Slot lock held. */
@@ -249,6 +254,16 @@ static bool is_large(const struct worker *worker, const struct slot *slot)
 {
     const struct copy_host *host = &worker->adapter->copies;
     return host->refill_size(host->context, slot->copy.index) > 0;
+}
+
+/* A moving slot has only a short history. It would overflow while a catch-up waits for credit, and
+ * the whole slot would travel. If the member declines the catch-up, it must still reserve memory
+ * for a large slot. Slot lock held. */
+static bool may_catch_up_now(const struct worker *worker, const struct slot *slot,
+                             const struct copy_member *member)
+{
+    return !member->syncing && copy_may_offer_catch_up(&slot->copy, member) &&
+           is_large(worker, slot) && !is_full(member);
 }
 
 /* True if each slice that the member is sent needs credit. A disk gets all that is sent. But only a
@@ -289,9 +304,11 @@ static unsigned find_receivers(const struct worker *worker, struct slot *slot)
     bool may_move = true;
     for (size_t i = 0; i < copy->member_count; i++) {
         struct copy_member *member = &copy->members[i];
-        member->no_memory = member->stage == MEMBER_WANTED && !member->owner &&
-                            (window_is_full(node, member) || !has_credit(node, member) ||
-                             compares_too_many(worker, slot, member));
+        member->no_memory =
+            member->stage == MEMBER_WANTED && !member->owner &&
+            (window_is_full(node, member) ||
+             !(has_credit(node, member) || may_catch_up_now(worker, slot, member)) ||
+             compares_too_many(worker, slot, member));
         may_move = may_move && (!member->no_memory || member->syncing);
     }
     for (size_t i = 0; i < copy->member_count; i++) {

@@ -474,7 +474,7 @@ void flash_at_a_full_replica(struct client *client)
 /* The credit of a node of 1 MiB is less than one value, so it gets one with each credit: ten a
  * second. */
 #define OVERSIZED_REFILL_LIMIT (OVERSIZED_BYTES / COLD_SIZE * SECOND / 10)
-#define RESENT_REFILL_LIMIT (30 * SECOND) /* the quota lets about 2 MB pass in a second */
+#define HELD_CHANGE_LIMIT (30 * SECOND) /* the quota lets about 2 MB pass in a second */
 #define HOT_KEYS 20
 #define FLOOD_ROUNDS 50
 #define WRITE_RATE (ROOMY_MEMORY / 8)
@@ -568,10 +568,9 @@ void flash_set_up_four_roomy_nodes(void)
 {
     flash_set_up_roomy();
     scenario.node_count = 4;
-    compared_copies_force(0); /* no catch-up, as when a slot's history is too short */
 }
 
-/* The first host after `from` that has no copy of the slot of {0}. */
+/* The first host from `from` on that has no copy of the slot of {0}. */
 static struct host *next_without_copy(unsigned from)
 {
     while (host_at(from)->node->slots[slot_of(0)].copy.role != COPY_NONE) {
@@ -591,50 +590,94 @@ static bool has_all_its_slots(const struct host *host)
     return true;
 }
 
+static bool gives_a_quota(const struct host *host)
+{
+    const struct budget budget = ledger_budget(host->node);
+    return budget_credit(&budget) > 0;
+}
+
 static void set_write_rate(struct client *client, struct host *host, long rate)
 {
     client_connect_to(client, host);
     must(client, client_call(client, "CONFIG SET flash-write-rate %ld", rate));
 }
 
-/* A ring change waits for a slow node. Another node has all its new slots, when a huge one gets a
- * new primary and is sent again. That refill once had no quota. */
-void flash_sent_a_huge_slot_again(struct client *client)
+/* The nodes of a ring change that gives all of them the huge slot of {0}. */
+struct held_change {
+    struct host *replica;  /* has had the slot before */
+    struct host *receiver; /* has got all its new slots */
+    struct host *slow;     /* holds the change up, by its write rate */
+};
+
+static struct held_change hold_a_change(struct client *client)
 {
     (void)write_cold_keys(client, "{0}");
-    struct host *replica = owner_of(0, COPY_FOLLOWER);
-    struct host *receiver = next_without_copy(0);
-    struct host *slow = next_without_copy(receiver->index + 1);
-    const struct copy *copy = &receiver->node->slots[slot_of(0)].copy;
-    set_write_rate(client, slow, 1);
+    struct held_change change = {.replica = owner_of(0, COPY_FOLLOWER),
+                                 .receiver = next_without_copy(0)};
+    change.slow = next_without_copy(change.receiver->index + 1);
+    const struct node *receiver = change.receiver->node;
+    set_write_rate(client, change.slow, 1);
     must(client,
          client_call(client, "TORC.RING COPIES %016llx %u",
-                     (unsigned long long)view_ring_tag(slow->node->view), scenario.node_count));
-    while (!copy->complete || !has_all_its_slots(receiver)) {
+                     (unsigned long long)view_ring_tag(receiver->view), scenario.node_count));
+    while (!receiver->slots[slot_of(0)].copy.complete || !has_all_its_slots(change.receiver)) {
         fiber_sleep(10 * MS);
     }
     fiber_sleep(2 * SECOND); /* longer than a quota holds */
+    return change;
+}
+
+static void fail_over_and_release(struct client *client, const struct held_change *change)
+{
+    client_connect_to(client, change->replica);
+    must(client, client_call(client, "CLUSTER FAILOVER"));
+    fiber_sleep(LEASE);
+    set_write_rate(client, change->slow, 0);
+}
+
+static void await_end_of_change(struct client *client)
+{
+    if (!healing_succeeds(client, HELD_CHANGE_LIMIT)) {
+        fail("flash", "the ring change does not end");
+    }
+    scenario_end_load(client);
+}
+
+/* The slot's new primary sends it again. That refill once had no quota. */
+void flash_sent_a_huge_slot_again(struct client *client)
+{
+    compared_copies_force(0); /* no catch-up, as when the slot's history is too short */
+    const struct held_change change = hold_a_change(client);
+    const struct copy *copy = &change.receiver->node->slots[slot_of(0)].copy;
     /* With more copies the primary has less of its file, which may have cost it some keys. */
     const size_t before = count_cold_keys(client);
     memory_watch_nodes();
-    set_write_rate(client, receiver, 4 * WRITE_RATE);
-    client_connect_to(client, replica);
-    must(client, client_call(client, "CLUSTER FAILOVER"));
-    fiber_sleep(LEASE);
-    set_write_rate(client, slow, 0);
+    set_write_rate(client, change.receiver, 4 * WRITE_RATE);
+    fail_over_and_release(client, &change);
     for (const uint64_t until = world_now() + SETTLE_LIMIT; !copy->receiving; fiber_sleep(MS)) {
         if (world_now() > until) {
             fail("flash", "the slot is not sent again, so the scenario has missed its case");
         }
     }
-    if (!healing_succeeds(client, RESENT_REFILL_LIMIT)) {
-        fail("flash", "the ring change does not end");
-    }
-    scenario_end_load(client);
+    await_end_of_change(client);
     const size_t after = count_cold_keys(client);
     if (after < before) {
         fail("flash", "a refill has cost %zu of %zu keys", before - after, before);
     }
+}
+
+/* The receiver's quota is 0, because new values wait for its write rate. It lacks nothing, so the
+ * slot's new primary must not wait for that quota. */
+void flash_catches_up_without_a_quota(struct client *client)
+{
+    const struct held_change change = hold_a_change(client);
+    set_write_rate(client, change.receiver, 1);
+    for (unsigned key = 0; gives_a_quota(change.receiver); key++) {
+        must(client, client_call(client, "SET new:%u{0} #%d", key, COLD_SIZE));
+        fiber_sleep(10 * MS);
+    }
+    fail_over_and_release(client, &change);
+    await_end_of_change(client);
 }
 
 /* The slot fits neither into the memory of its empty replica, nor into the file. That node once

@@ -38,6 +38,7 @@ void flash_refilled_with_a_slot_beyond_its_file(struct client *client);
 
 void flash_set_up_four_roomy_nodes(void);
 void flash_sent_a_huge_slot_again(struct client *client);
+void flash_catches_up_without_a_quota(struct client *client);
 
 void flash_set_up_limit(void);
 void flash_at_a_full_replica(struct client *client);

@@ -166,6 +166,8 @@ const struct script scripts[] = {
     {"flash-refilled-with-a-slot-beyond-its-file", flash_set_up_limit,
      flash_refilled_with_a_slot_beyond_its_file},
     {"flash-sent-a-huge-slot-again", flash_set_up_four_roomy_nodes, flash_sent_a_huge_slot_again},
+    {"flash-catches-up-without-a-quota", flash_set_up_four_roomy_nodes,
+     flash_catches_up_without_a_quota},
     {"flash-kept-over-a-restart", flash_set_up, flash_kept_over_a_restart},
     {"flash-kept-without-a-copy", flash_set_up, flash_kept_without_a_copy},
     {"flash-kept-and-then-a-crash", flash_set_up, flash_kept_and_then_a_crash},
