@@ -198,6 +198,7 @@ void fetches_of_acknowledged_writes(struct client *client)
     must(client, client_call(client, "SET {large}last 1"));
     cut_power(client);
     start(replica); /* only it has the write, and with --acks primary no start waits for it */
+    start(primary); /* a late one would be refilled, and fetch nothing */
     outages_start_nodes();
     outages_heal(client);
     expect_last_write(client);

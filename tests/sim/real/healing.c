@@ -21,6 +21,13 @@ static long field(const struct reply *info, const char *name)
     return at == NULL ? -1 : strtol(at + strlen(name), NULL, 10);
 }
 
+/* A node that has restarted shows the view from before, until the voters have noticed. */
+static bool view_knows_of_start(const struct node *node)
+{
+    const int self = view_find(node->view, &node->id);
+    return self >= 0 && node->view->nodes[self].incarnation == node->incarnation;
+}
+
 /* The epoch of the node's view; -1 if that is not whole. */
 static long whole_epoch(struct client *client, struct host *host)
 {
@@ -37,8 +44,8 @@ static long whole_epoch(struct client *client, struct host *host)
                        field(info, "cluster_ring_changing:") == 0 &&
                        field(info, "cluster_nodes_syncing:") == 0;
     /* A view that a fault has begun may be decided only after the fault, if disks delay it. */
-    const bool is_settled =
-        whole && host_runs(host) && quorum_pending_view(host->node->control->thread.quorum) == NULL;
+    const bool is_settled = whole && host_runs(host) && view_knows_of_start(host->node) &&
+                            quorum_pending_view(host->node->control->thread.quorum) == NULL;
     return is_settled ? field(info, "cluster_current_epoch:") : -1;
 }
 

@@ -12,6 +12,8 @@
 #define TIMEOUT_MS 200
 #define DELAY (40 * MS) /* so that the last client waits for longer than the timeout */
 #define GAP (5 * MS)    /* between two clients; far less than a transaction takes */
+/* A SORT takes much longer. Even on a preempted thread, two must not make their steps at once. */
+#define SORT_GAP (50 * MS)
 
 /* What the watcher has seen since the clients began. */
 static struct seen {
@@ -124,7 +126,7 @@ static void run_many(struct client *client, bool sorts)
         others[i] = (struct client){.name = "large", .is_steady = true};
         client_connect_to(&others[i], host_at(0));
         send_large(&others[i], sorts);
-        fiber_sleep(GAP);
+        fiber_sleep(sorts ? SORT_GAP : GAP);
     }
     pass_the_queue(client);
     for (unsigned i = 0; i < CLIENTS; i++) {
