@@ -1,5 +1,6 @@
 #include "node/requests/machine/long_command.h"
 
+#include "node/core/headroom.h"
 #include "node/core/helpers.h"
 #include "node/core/scripts/script_state.h"
 #include "node/core/worker.h"
@@ -42,10 +43,26 @@ static bool wait_for_scripts(struct worker *helper)
     return true;
 }
 
+/* A client's request has got room for its arguments as they arrived, but a peer's only for its
+ * text. False: there is none. */
+static bool await_room_for_arguments(const struct request *request, struct worker *helper)
+{
+    const bool is_from_peer = requester_is_peer(request->requester);
+    struct bytes name;
+    const size_t count = is_from_peer ? request_peek(buf_bytes(&request->text), &name, 1) : 0;
+    const size_t size = count * sizeof(struct bytes);
+    return size < BUDGET_LARGE || headroom_await(helper, size, 0);
+}
+
 static void execute(struct long_command *command, struct worker *helper)
 {
     struct task *task = &command->work.task;
     struct request *request = command->work.request;
+    if (!await_room_for_arguments(request, helper)) {
+        buf_append_format(&request->answer.bytes, "-%s\r\n", helper->headroom.refusal);
+        command->executed = EXECUTED;
+        return;
+    }
     size_t argc = 0;
     const struct bytes *argv = request_arguments(request, helper, &argc);
     if (argv == NULL) {
