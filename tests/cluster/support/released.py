@@ -10,7 +10,7 @@ from torc_cluster import BUILD, NODE, PATIENCE, ROOT
 
 COMMITS = [line for line in (ROOT / "tools" / "released_commits.txt").read_text().split("\n")
            if line and not line.startswith("#")]
-LEVELS = dict(zip(COMMITS, [0, 1, 2, 3, 4, 5, 6, 7], strict=True))  # the feature level of each
+LEVELS = dict(zip(COMMITS, range(9), strict=True))  # the feature level of each
 
 
 def of_levels(*levels):
@@ -56,7 +56,7 @@ class Programs:
         return done.stdout
 
 
-NEW = Programs("new", BUILD, level=8)
+NEW = Programs("new", BUILD, level=9)
 NEW.node = NODE
 
 

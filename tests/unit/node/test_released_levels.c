@@ -11,7 +11,7 @@
 #include <string.h>
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
-#define NEWEST_RELEASED 7
+#define NEWEST_RELEASED 8
 
 static const enum feature features_of_level_1[] = {
     FEATURE_FULL_VIEW,      FEATURE_TLS_PORTS,       FEATURE_LEFT_OUT_NODES,
@@ -92,6 +92,12 @@ static const enum feature features_of_level_7[] = {
     FEATURE_BORROWING,    FEATURE_SETTLED_SENDERS, FEATURE_PINS,
 };
 
+static const enum feature features_of_level_8[] = {
+    FEATURE_LARGE_SLOTS,    FEATURE_PIN_REPAIR,  FEATURE_PINS_ALONE,   FEATURE_LARGE_INPUTS,
+    FEATURE_LAST_STEPS,     FEATURE_THIRD_VOTER, FEATURE_LACKED_SLOTS, FEATURE_DENSE_CONTAINERS,
+    FEATURE_COMPARED_FETCH, FEATURE_MERGING,
+};
+
 static const struct {
     const enum feature *list;
     size_t count;
@@ -103,6 +109,7 @@ static const struct {
     [5] = {features_of_level_5, COUNT(features_of_level_5)},
     [6] = {features_of_level_6, COUNT(features_of_level_6)},
     [7] = {features_of_level_7, COUNT(features_of_level_7)},
+    [8] = {features_of_level_8, COUNT(features_of_level_8)},
 };
 
 /* A command that nodes never forward, or forward only after they have asked for a feature, may be
@@ -203,6 +210,7 @@ static const struct {
     {5, "torc.tenant|remove torc.tenant|set torc.tenant|size torc.tenants"},
     {6, "debug|settle"},
     {7, "torc.ring|pin torc.wait"},
+    {8, "torc.combine torc.fetch torc.merged.read torc.merged.write"},
 };
 
 static bool is_listed(enum feature feature, const enum feature *list, size_t count)
