@@ -14,7 +14,7 @@ from history import History, endpoints
 from node_state import checksum
 from recovery import epoch, fast_arguments, wait_recovered
 from released import COMMITS, LEVELS
-from released_settings import expect_level_6_settings
+from released_settings import expect_level_6_settings, expect_level_8_settings
 from released_tenants import expect_tenants
 from torc_cluster import Cluster, free_port_base, run_node, wait_until
 
@@ -78,6 +78,8 @@ def test_a_state_file_of_a_release_opens(new_cluster, commit):
         expect_level_6_settings(node)
     if LEVELS[commit] >= 7:
         expect_pins(node)
+    if LEVELS[commit] >= 8:
+        expect_level_8_settings(node)
 
 
 DAMAGE = {

@@ -15,7 +15,9 @@ From level 6 on, the state directories have the options of released_settings.py,
 with a request ID. flash_files/COMMIT.tar.xz has the flash file that a node has kept at its stop, and the
 state directory of the only other node, after the first was removed.
 From level 7 on, the state file and the state directories have pins, and the checkpoints have a sender whose
-request IDs are settled."""
+request IDs are settled.
+From level 8 on, they have the shared option replace-after, lists and hashes of integers, and the effects of
+a command whose large input has stayed in its slot."""
 
 import itertools
 import pathlib
@@ -32,7 +34,7 @@ from persisted import FAR, MODES, arguments, contents, fill, kill_all, ok, start
 from pins import id_of, pinned, propose
 from recovery import fast_arguments, status
 from released import released
-from released_settings import set_level_6_settings
+from released_settings import set_level_6_settings, set_level_8_settings
 from released_tenants import set_tenants
 from ring_tool import address
 from torc_cluster import MEMCACHED_PORT, Cluster, wait_until
@@ -139,6 +141,15 @@ def write_settled_sender(node):
     assert refuses_settled_write(node)
 
 
+def write_level_8(node, part):
+    ok(node, "RPUSH", f"ids:{part}", *range(-300, 300), 2 ** 63 - 1, "007", "-0")
+    ok(node, "HSET", f"numbers:{part}", 1, -1, "007", 2 ** 63 - 1, 2 ** 63, "1.0")
+    ok(node, "SADD", f"many:{part}", *(f"member:{number}" for number in range(5000)))
+    ok(node, "SADD", f"few:{part}", "member:1", "other")
+    assert ok(node, "SINTERSTORE", f"both:{part}", f"many:{part}", f"few:{part}") == 1
+    ok(node, "DEL", f"many:{part}")
+
+
 def write_part(node, part, level):
     if level >= 3:
         write_level_3(node, part)
@@ -146,6 +157,8 @@ def write_part(node, part, level):
         write_level_4(node, part)
     if level >= 6:
         ok(node, *Writer().name("EVAL", "return redis.call('INCR', KEYS[1])", 1, f"once:{part}"))
+    if level >= 8:
+        write_level_8(node, part)
 
 
 def write_history(cluster, mode, level):
@@ -160,6 +173,8 @@ def write_history(cluster, mode, level):
     if level >= 7:
         write_pins(node)
         write_settled_sender(node)
+    if level >= 8:
+        set_level_8_settings(node)
     ok(node, "RPUSH", "in pieces", *["element" * 20] * 5000)
     ok(node, "CONFIG", "SET", "persist", mode, "timeout", 777)
     ok(node, "ACL", "SETUSER", "reader", "on", ">word", "~*", "+get", "db=0")
@@ -204,6 +219,8 @@ def make_state_file(programs, name):
             cluster.wait_formed()
         if programs.level >= 7:
             write_pins(cluster[0])
+        if programs.level >= 8:
+            set_level_8_settings(cluster[0])
         assert cluster[0].terminate() == 0
         shutil.copyfile(cluster[0].state_dir / "node.state", STATE_FOLDER / f"{name}.state")
         if programs.level >= 5:

@@ -9,6 +9,7 @@ import pytest
 
 from libtorc import Writer
 from memcached_wire import Memcached, storing
+from node_figures import counter
 from persisted import MODES, Bank, contents, data_files, fill, kill_all, ok, persisting, setting, start_all
 from pins import owners_of, pin_elsewhere, pinned
 from recovery import epoch, fast_arguments, wait_recovered
@@ -17,7 +18,7 @@ from released_settings import LEVEL_6_SETTINGS, expect_level_6_settings, set_lev
 from released_tenants import MEGABYTE, expect_tenants, listed, set_tenants
 from ring_tool import address
 from server_dumps import recorded, value_of
-from torc_cluster import MEMCACHED_PORT, PATIENCE, key_for, slot_of, wait_until
+from torc_cluster import MEMCACHED_PORT, PATIENCE, encode, key_for, slot_of, wait_until
 from tracking_client import resp3
 from upgrade_clients import EXIT_SECONDS, explained
 from upgrade_steps import transaction, upgrade
@@ -303,6 +304,30 @@ def expect_wait_asks_peers(cluster):
             assert raw.command("WAIT", 1, 0) == 1
 
 
+def expect_merging(node):
+    """A busy machine may keep any one pipeline from merging."""
+    count = 30
+
+    def has_merged():
+        ok(node, "DEL", "merged:a", "merged:b")
+        raw.send(b"".join(encode(*words) for words in
+                          [("MULTI",), ("INCR", "merged:a"), ("INCR", "merged:b"), ("EXEC",)] * count))
+        assert [raw.reply() for _ in range(4 * count)][3::4] == [[n, n] for n in range(1, count + 1)]
+        return counter(node, "transactions_merged") > before
+
+    before = counter(node, "transactions_merged")
+    with node.raw() as raw:
+        wait_until(has_merged, 30, "transactions are merged")
+
+
+def expect_level_8_works(cluster, step):
+    """Each node merges transactions, and changes replace-after for all nodes."""
+    for seconds, node in enumerate(cluster.nodes, 1000 * (step + 1)):
+        expect_merging(node)
+        ok(node, "CONFIG", "SET", "replace-after", seconds)
+        assert [setting(each, "replace-after") for each in cluster.nodes] == [str(seconds)] * 3
+
+
 @each_of(LATER)
 @pytest.mark.upgrade
 def test_features_work_between_any_two_nodes_at_every_step(new_cluster, old):
@@ -316,6 +341,8 @@ def test_features_work_between_any_two_nodes_at_every_step(new_cluster, old):
         set_tenants(cluster[0])
     for node in cluster.nodes:
         upgrade(cluster, node)
+        if old.level >= 8:
+            expect_level_8_works(cluster, node.index)
         if old.level >= 7:
             expect_pins_work(cluster, old, node.index)
             expect_wait_asks_peers(cluster)

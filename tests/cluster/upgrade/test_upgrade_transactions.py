@@ -8,7 +8,7 @@ import pytest
 from multi_exec import exchange, transaction
 from placement import keys_at_each_node
 from recovery import fast_arguments
-from released import each_of, of_levels
+from released import each_of, from_level
 from seeds import random_bytes
 from torc_cluster import key_for
 from upgrade_steps import upgrade, wait_upgraded
@@ -36,7 +36,7 @@ def combine_between_all_nodes(cluster, keys):
                                   ("ZCARD", result)]) == [2, 2, 3, 3]
 
 
-@each_of(of_levels(7))
+@each_of(from_level(7))
 def test_large_transactions_and_large_inputs_work_at_every_stage(new_cluster, old):
     cluster = new_cluster(3, fast_arguments(lease_ms=2000), program=old.node)
     tags = keys_at_each_node(cluster, "tag")

@@ -24,7 +24,7 @@
 #define CLIENTS_MAX 60
 #define STEPS_MAX 400 /* of a client; the histories have room for so many */
 #define STOP_LIMIT (10 * SECOND)
-#define RELEASED_LEVEL 7
+#define RELEASED_LEVEL 8
 
 struct scenario scenario;
 
