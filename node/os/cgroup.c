@@ -19,27 +19,29 @@ typedef uint64_t group_limit(const char *root, const char *group, char file[CGRO
 
 /* ---- the files of one group ---- */
 
-/* Reads the first line of a file. False if there is none. */
-static bool read_line(const char *root, const char *path, char line[LINE_SIZE])
+/* Writes the file's path without the root into `file`. NULL if it cannot be opened. */
+static FILE *open_file(const char *root, const char *group, const char *name,
+                       char file[CGROUP_PATH_SIZE])
 {
     char full[2 * CGROUP_PATH_SIZE];
-    if (snprintf(full, sizeof(full), "%s%s", root, path) >= (int)sizeof(full)) {
-        return false;
+    if (snprintf(file, CGROUP_PATH_SIZE, "%s/%s", group, name) >= CGROUP_PATH_SIZE ||
+        snprintf(full, sizeof(full), "%s%s", root, file) >= (int)sizeof(full)) {
+        return NULL;
     }
-    FILE *file = fopen(full, "re");
-    if (file == NULL) {
-        return false;
-    }
-    bool found = fgets(line, LINE_SIZE, file) != NULL;
-    fclose(file);
-    return found;
+    return fopen(full, "re");
 }
 
+/* Reads the first line of a file. False if there is none. */
 static bool read_file(const char *root, const char *group, const char *name,
                       char file[CGROUP_PATH_SIZE], char line[LINE_SIZE])
 {
-    return snprintf(file, CGROUP_PATH_SIZE, "%s/%s", group, name) < CGROUP_PATH_SIZE &&
-           read_line(root, file, line);
+    FILE *lines = open_file(root, group, name, file);
+    if (lines == NULL) {
+        return false;
+    }
+    const bool found = fgets(line, LINE_SIZE, lines) != NULL;
+    fclose(lines);
+    return found;
 }
 
 /* "max" and other text is 0, as no group limits a process to nothing. */
@@ -62,6 +64,27 @@ static uint64_t memory_v2(const char *root, const char *group, char file[CGROUP_
         return high;
     }
     return most;
+}
+
+/* The lowest limit of a v1 group and of all groups around it, also of those that are not mounted.
+ */
+static uint64_t inherited_memory_v1(const char *root, const char *group,
+                                    char file[CGROUP_PATH_SIZE])
+{
+    static const char name[] = "hierarchical_memory_limit ";
+    char line[LINE_SIZE];
+    uint64_t limit = 0;
+    FILE *lines = open_file(root, group, "memory.stat", file);
+    if (lines == NULL) {
+        return 0;
+    }
+    while (fgets(line, sizeof(line), lines) != NULL) {
+        if (strncmp(line, name, strlen(name)) == 0) {
+            limit = number_in(line + strlen(name));
+        }
+    }
+    fclose(lines);
+    return limit;
 }
 
 static uint64_t memory_v1(const char *root, const char *group, char file[CGROUP_PATH_SIZE])
@@ -234,6 +257,7 @@ void cgroup_limits_read(const char *root, struct cgroup_limits *out)
     /* A controller belongs to one of the two versions. The other one lacks its files. */
     look(root, NULL, memory_v2, &out->memory_bytes, out->memory_file);
     look(root, "memory", memory_v1, &out->memory_bytes, out->memory_file);
+    look(root, "memory", inherited_memory_v1, &out->memory_bytes, out->memory_file);
     look(root, NULL, cpu_v2, &out->cpu_thousandths, out->cpu_file);
     look(root, "cpu", cpu_v1, &out->cpu_thousandths, out->cpu_file);
 }

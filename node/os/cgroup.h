@@ -18,8 +18,9 @@ struct cgroup_limits {
     char cpu_file[CGROUP_PATH_SIZE];
 };
 
-/* The lowest limits of the process's group and all groups around it that are visible. `root` is a
- * folder that holds proc/ and the mounted groups; "" for the machine itself. */
+/* The lowest limits of the process's group and all groups around it that are visible. Only v1 also
+ * tells the memory limit of hidden groups. `root` is a folder that holds proc/ and the mounted
+ * groups; "" for the machine itself. */
 void cgroup_limits_read(const char *root, struct cgroup_limits *out);
 
 #endif

@@ -121,6 +121,26 @@ START_TEST(v1_in_a_container)
 }
 END_TEST
 
+/* As on ECS, where the task has the limit, and its container has none. */
+START_TEST(v1_tells_the_memory_limit_of_a_hidden_parent)
+{
+    put("/proc/self/cgroup", "5:memory:/ecs/task/ab\n");
+    put("/proc/self/mountinfo",
+        "41 30 0:31 /ecs/task/ab /sys/fs/cgroup/memory ro - cgroup cgroup rw,memory\n");
+    put("/sys/fs/cgroup/memory/memory.limit_in_bytes", "9223372036854771712\n");
+    put("/sys/fs/cgroup/memory/memory.stat",
+        "cache 4096\nhierarchical_memory_limit 536870912\nhierarchical_memsw_limit 1073741824\n");
+    expect(536870912, "/sys/fs/cgroup/memory/memory.stat", 0, "");
+    put("/sys/fs/cgroup/memory/memory.limit_in_bytes", "1073741824\n");
+    expect(536870912, "/sys/fs/cgroup/memory/memory.stat", 0, "");
+    put("/sys/fs/cgroup/memory/memory.limit_in_bytes", "536870912\n");
+    expect(536870912, "/sys/fs/cgroup/memory/memory.limit_in_bytes", 0, "");
+    put("/sys/fs/cgroup/memory/memory.limit_in_bytes", "9223372036854771712\n");
+    put("/sys/fs/cgroup/memory/memory.stat", "hierarchical_memory_limit 9223372036854771712\n");
+    expect(0, "", 0, "");
+}
+END_TEST
+
 START_TEST(both_versions_at_once)
 {
     put("/proc/self/cgroup", "4:memory:/a b/c\n1:cpu:/\n0::/v2\n");
@@ -169,6 +189,7 @@ int main(void)
     tcase_add_test(tests, a_container_with_v2_sees_its_own_group_as_the_root);
     tcase_add_test(tests, the_lowest_limit_of_nested_groups_counts);
     tcase_add_test(tests, v1_in_a_container);
+    tcase_add_test(tests, v1_tells_the_memory_limit_of_a_hidden_parent);
     tcase_add_test(tests, both_versions_at_once);
     tcase_add_test(tests, a_group_outside_of_the_mounted_one);
     tcase_add_test(tests, files_that_say_nothing_set_no_limit);
