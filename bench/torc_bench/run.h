@@ -50,7 +50,8 @@ struct run {
     bool lacks_master; /* for the last reads: the sentinels have named none that answers */
 
     /* Main thread, with --sentinel. */
-    uint64_t master_epoch; /* of the sentinel that has named the map's master */
+    uint64_t master_epoch;                   /* of the sentinel that has named the map's master */
+    bool has_named_master[ADDRESS_LIST_MAX]; /* by seed: it has named that master */
 
     /* Under mutex. */
     pthread_mutex_t mutex;

@@ -15,6 +15,7 @@
 
 /* What one sentinel says. */
 struct opinion {
+    size_t sentinel; /* its index among the seeds */
     struct address master;
     uint64_t epoch;
 };
@@ -114,17 +115,43 @@ static int ask_address(const struct run *run, const struct topology_server *sent
     return result;
 }
 
-/* False if no sentinel names a master; `error` is then about the last one. */
-static bool find_newest_opinion(const struct run *run, unsigned timeout_ms, struct opinion *newest,
+static void note_master(struct run *run, size_t sentinel, const struct address *master)
+{
+    run->has_named_master[sentinel] |= is_known_master(run, master);
+}
+
+/* A lower epoch alone proves nothing: SENTINEL REMOVE and MONITOR set it back to 0. A sentinel that
+ * has named the map's master, and now names another, has news. */
+static bool is_outdated(const struct run *run, const struct opinion *opinion)
+{
+    return opinion->epoch < run->master_epoch && !run->has_named_master[opinion->sentinel];
+}
+
+static bool is_newer(const struct run *run, const struct opinion *a, const struct opinion *b)
+{
+    if (a->epoch != b->epoch) {
+        return a->epoch > b->epoch;
+    }
+    return run->has_named_master[a->sentinel] && !run->has_named_master[b->sentinel];
+}
+
+/* False if no sentinel names a master, outdated ones aside; `error` is then about the last one. */
+static bool find_newest_opinion(struct run *run, unsigned timeout_ms, struct opinion *newest,
                                 char error[TOPOLOGY_ERROR_SIZE])
 {
     bool is_found = false;
     for (size_t i = 0; i < run->seeds.count; i++) {
         const struct topology_server sentinel = sentinel_at(run, i, timeout_ms);
-        struct opinion opinion;
-        if (ask_epoch(run, &sentinel, &opinion.epoch, error) == TORC_OK &&
-            (!is_found || opinion.epoch > newest->epoch) &&
-            ask_address(run, &sentinel, &opinion.master, error) == TORC_OK) {
+        struct opinion opinion = {.sentinel = i};
+        if (ask_epoch(run, &sentinel, &opinion.epoch, error) != TORC_OK ||
+            ask_address(run, &sentinel, &opinion.master, error) != TORC_OK) {
+            continue;
+        }
+        note_master(run, i, &opinion.master);
+        if (is_outdated(run, &opinion)) {
+            (void)snprintf(error, TOPOLOGY_ERROR_SIZE,
+                           "--sentinel: only outdated sentinels answer");
+        } else if (!is_found || is_newer(run, &opinion, newest)) {
             *newest = opinion;
             is_found = true;
         }
@@ -159,10 +186,6 @@ int sentinels_fetch_map(struct run *run, struct slot_map *map, char error[TOPOLO
         return TORC_ECONNECT;
     }
     const bool is_new = !is_known_master(run, &opinion.master);
-    if (is_new && opinion.epoch < run->master_epoch) {
-        (void)snprintf(error, TOPOLOGY_ERROR_SIZE, "--sentinel: only outdated sentinels answer");
-        return TORC_EREPLY;
-    }
     /* Under load, a wait for a frozen master would delay the news of its successor. */
     int result = is_new || atomic_load(&run->has_measured)
                      ? require_master_role(run, &opinion.master, error)
@@ -173,19 +196,29 @@ int sentinels_fetch_map(struct run *run, struct slot_map *map, char error[TOPOLO
     result = slot_map_give_all(map, &opinion.master);
     if (result != TORC_OK) {
         (void)snprintf(error, TOPOLOGY_ERROR_SIZE, "%s", torc_strerror(result));
-    } else if (opinion.epoch > run->master_epoch) {
+        return result;
+    }
+    if (is_new) {
+        memset(run->has_named_master, 0, sizeof(run->has_named_master));
+        run->has_named_master[opinion.sentinel] = true;
+    }
+    if (is_new || opinion.epoch > run->master_epoch) {
         run->master_epoch = opinion.epoch;
     }
-    return result;
+    return TORC_OK;
 }
 
-bool sentinels_name_other_master(const struct run *run, uint64_t turn)
+bool sentinels_name_other_master(struct run *run, uint64_t turn)
 {
-    const struct topology_server sentinel =
-        sentinel_at(run, turn % run->seeds.count, TOPOLOGY_SHORT_TIMEOUT_MS);
+    const size_t index = turn % run->seeds.count;
+    const struct topology_server sentinel = sentinel_at(run, index, TOPOLOGY_SHORT_TIMEOUT_MS);
     char error[TOPOLOGY_ERROR_SIZE];
     struct address master;
-    return ask_address(run, &sentinel, &master, error) == TORC_OK && !is_known_master(run, &master);
+    if (ask_address(run, &sentinel, &master, error) != TORC_OK) {
+        return false;
+    }
+    note_master(run, index, &master);
+    return !is_known_master(run, &master);
 }
 
 bool sentinels_await_master(struct run *run)

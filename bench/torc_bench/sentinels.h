@@ -16,7 +16,7 @@ int sentinels_fetch_map(struct run *run, struct slot_map *map,
                         char error[TOPOLOGY_ERROR_SIZE]) TORC_MUST_USE;
 /* Main thread: asks one sentinel, the next one at each turn. True if it names another master than
  * the map has. */
-bool sentinels_name_other_master(const struct run *run, uint64_t turn);
+bool sentinels_name_other_master(struct run *run, uint64_t turn);
 /* A worker, after the measured part: waits until the main thread has found the master anew. False
  * if it finds none within ten seconds. */
 bool sentinels_await_master(struct run *run);

@@ -72,6 +72,22 @@ def test_a_deposed_master_is_left_although_it_answers_and_has_a_sentinel():
     assert counts(report) == {"lost_writes": taken - copied} and old.writes() == taken
 
 
+def test_a_master_is_followed_after_the_epoch_has_fallen():
+    """SENTINEL REMOVE and MONITOR set the epoch back to 0."""
+    def move(master, epoch):
+        with informed.lock:
+            informed.master, informed.epoch = master, epoch
+        wait_until(lambda: len(master.values) == 5)
+
+    with Server() as first, Server() as second, Server() as third, Server() as fourth, \
+            Sentinel(first) as informed, Sentinel(first) as outdated:
+        with running_bench([outdated.port, informed.port], *WRITES):
+            move(first, 0)
+            move(second, 2)
+            move(third, 0)
+            move(fourth, 1)
+
+
 def test_the_last_reads_go_to_the_master_of_that_time(tmp_path):
     class Deposed(Server):
         def set(self, key, value):
