@@ -207,8 +207,8 @@ def configuration_text(names: list[str]) -> str:
              "says so.\nIf a value asks for another behaviour, as `replica-read-only no` does, the node also "
              "says what it does instead:\n")
     text += listed([name for name in names if name in idle and name not in own]) + ".\n"
-    text += ("But `save`, `appendonly` and `appendfsync` count once "
-             "[`persist` is set](persistence.md#commands-of-redis).\n")
+    text += ("But `save`, `appendonly` and `appendfsync` "
+             "[can turn persistence on](persistence.md#rediss-settings-of-persistence).\n")
     text += ("\n**Refused**, because a node without them would be open to others, or not do what it was set "
              "up\nfor. A node with such a line does not start, unless the value asks for nothing, like\n"
              "`no`, `\"\"` or `replicaof no one`:\n")

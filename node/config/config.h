@@ -109,7 +109,7 @@ struct config {
     bool threads_given;     /* the operator has set --threads */
     bool memory_given;      /* the operator has set --memory: see config_machine.h */
     bool persist_given;     /* the operator has set --persist */
-    unsigned persist_asked; /* its enum persist_mode, which the node proposes to the cluster */
+    unsigned persist_asked; /* the enum persist_mode of --persist, or else of `appendonly yes` */
     /* --last-copy-lost older; once the node has a view, the cluster's value. Any thread. */
     _Atomic int keeps_older;
 

@@ -69,7 +69,8 @@ static void apply_if_log_format(struct config *config, struct bytes name, struct
 /* What a file and those that it includes have in common. */
 struct reading {
     struct redis_habits *habits;
-    struct buf options_set; /* the offset of each, as a size_t */
+    struct persist_words *loose_words; /* see keep_loose_word */
+    struct buf options_set;            /* the offset of each, as a size_t */
     unsigned includes, depth;
     struct persist_words persist_words; /* Redis's directives since the last `persist` line */
 };
@@ -80,7 +81,6 @@ struct file {
     struct buf idle;        /* names that have no effect, as a list of words */
     struct bytes idle_last; /* the last of them, which may be repeated */
     bool says_something;
-    bool asks_for_disk; /* a directive of Redis asks for persistence */
 };
 
 static int shown(struct bytes text)
@@ -92,9 +92,6 @@ static int shown(struct bytes text)
 static bool leave_out(struct file *file, const struct config_line *line, struct buf *out)
 {
     const enum redis_name kind = redis_name_find(line->name);
-    const bool turned_off = (line->quoted && line->value.size == 0) ||
-                            bytes_equal_nocase(line->value, "no") ||
-                            bytes_equal_nocase(line->value, "off");
     const bool has_value = line->quoted || line->value.size > 0;
     switch (has_value && redis_name_is_idle_with(line->name, line->value) ? REDIS_NAME_IDLE
                                                                           : kind) {
@@ -103,9 +100,6 @@ static bool leave_out(struct file *file, const struct config_line *line, struct 
             buf_append_format(&file->idle, " %.*s", shown(line->name), line->name.data);
         }
         file->idle_last = line->name;
-        file->asks_for_disk =
-            file->asks_for_disk || (!turned_off && (bytes_equal_nocase(line->name, "save") ||
-                                                    bytes_equal_nocase(line->name, "appendonly")));
         return true;
     case REDIS_NAME_NEEDED:
         buf_append_format(out,
@@ -312,6 +306,19 @@ static bool keep_persist_word(const struct file *file, const struct config_line 
     return good;
 }
 
+/* Notes a line with appendonly or appendfsync that has no `persist` line above it. False if the
+ * line has no effect in any case. */
+static bool keep_loose_word(struct persist_words *words, enum persist_name name, struct bytes value)
+{
+    if (name != NAME_APPENDONLY && name != NAME_APPENDFSYNC) {
+        return false;
+    }
+    struct buf ignored = {0};
+    const bool is_valid = persist_words_add(words, name, value, &ignored) == TORC_OK;
+    buf_deinit(&ignored);
+    return is_valid && (name == NAME_APPENDFSYNC || words->values[name] != 0);
+}
+
 static bool apply_line(struct config *config, struct file *file, const struct config_line *line,
                        struct buf *out)
 {
@@ -335,6 +342,8 @@ static bool apply_line(struct config *config, struct file *file, const struct co
         file->reading->persist_words = (struct persist_words){0};
     } else if (persist_name != PERSIST_NAMES && config->persist != CHOICE_NOT_GIVEN) {
         return keep_persist_word(file, line, out);
+    } else if (keep_loose_word(file->reading->loose_words, persist_name, line->value)) {
+        return true;
     }
     char where[CONFIG_PATH_SIZE_MAX + 64];
     snprintf(where, sizeof(where), "%s:%u: %.*s", file->path, line->number, shown(line->name),
@@ -430,12 +439,6 @@ static bool read_file(struct config *config, struct reading *reading, const char
     if (good) {
         list_idle(&file, out);
     }
-    if (good && file.asks_for_disk) {
-        buf_append_format(out,
-                          PROGRAM ": warning: %s: save and appendonly write nothing to disk; only "
-                                  "persist does, as in 'persist everysec'\n",
-                          path);
-    }
     if (good && !file.says_something) {
         buf_append_format(out, PROGRAM ": warning: %s sets no option\n", path);
     }
@@ -472,15 +475,15 @@ static bool apply_persist_words(struct config *config, const struct persist_word
     return true;
 }
 
-static bool read_config(struct config *config, struct redis_habits *habits, const char *path,
-                        struct buf *out)
+static bool read_config(struct config *config, struct redis_habits *habits,
+                        struct persist_words *loose_words, const char *path, struct buf *out)
 {
     if (strlen(path) > CONFIG_PATH_SIZE_MAX) {
         buf_append_format(out, PROGRAM ": --config: the path is longer than %d bytes\n",
                           CONFIG_PATH_SIZE_MAX);
         return false;
     }
-    struct reading reading = {.habits = habits};
+    struct reading reading = {.habits = habits, .loose_words = loose_words};
     const bool good = read_file(config, &reading, path, out) &&
                       apply_persist_words(config, &reading.persist_words, path, out);
     buf_deinit(&reading.options_set);
@@ -585,6 +588,36 @@ static bool finish_encryption(struct config *config, struct buf *out)
     return true;
 }
 
+/* Without `persist`, a file's `appendonly yes` asks for a mode. It does not set persist_given: a
+ * line that is left over from a redis.conf must neither lower the cluster's mode, nor keep a node
+ * with flash from starting. */
+static void finish_persistence(struct config *config, const struct persist_words *loose_words,
+                               struct buf *out)
+{
+    config->persist_given = config->persist != CHOICE_NOT_GIVEN;
+    config->persist = config->persist_given ? config->persist : PERSIST_OFF;
+    config->persist_asked = (unsigned)config->persist;
+    struct persist_choice wanted = {.mode = PERSIST_OFF};
+    if (persist_words_apply(loose_words, &wanted) != NULL || wanted.mode <= config->persist_asked) {
+        return;
+    }
+    if (config->persist_given) {
+        buf_append_format(out,
+                          PROGRAM ": warning: 'appendonly yes' has no effect: 'persist %s' "
+                                  "overrides it\n",
+                          persist_mode_name((enum persist_mode)config->persist_asked));
+    } else if (config->flash_dir[0] != '\0') {
+        buf_append_text(out, PROGRAM ": warning: 'appendonly yes' has no effect, and nothing is "
+                                     "saved: this node has --flash-dir\n");
+    } else {
+        config->persist_asked = wanted.mode;
+        buf_append_format(out,
+                          PROGRAM ": 'appendonly yes' asks for persist %s, unless the cluster "
+                                  "already has a mode\n",
+                          persist_mode_name(wanted.mode));
+    }
+}
+
 static bool derive_directories(struct config *config, struct buf *out)
 {
     if (config->state_dir[0] == '\0') {
@@ -659,6 +692,7 @@ enum config_outcome config_parse_text(struct config *config, int argc, char **ar
     config->tls_clients = CHOICE_NOT_GIVEN;
     config->secret_mode = CHOICE_NOT_GIVEN;
     struct redis_habits habits = {0};
+    struct persist_words loose_words = {0};
     struct argument argument;
     /* The second pass refuses a stray word, after an unknown option as in "--save 60 1". */
     for (int i = 1; i < argc && is_option(argv[i]); i += argument.word_count) {
@@ -669,7 +703,7 @@ enum config_outcome config_parse_text(struct config *config, int argc, char **ar
             return CONFIG_EXIT_USAGE;
         }
         if (bytes_equal(argument.name, BYTES_LITERAL("config")) && argument.value != NULL &&
-            !read_config(config, &habits, argument.value, out)) {
+            !read_config(config, &habits, &loose_words, argument.value, out)) {
             return CONFIG_EXIT_USAGE;
         }
     }
@@ -690,9 +724,7 @@ enum config_outcome config_parse_text(struct config *config, int argc, char **ar
     config->threads = config->threads_given ? config->threads : threads;
     config->memory_bytes_max = config->memory_given ? config->memory_bytes_max : 0;
     warn_of_little_memory(config, out);
-    config->persist_given = config->persist != CHOICE_NOT_GIVEN;
-    config->persist = config->persist_given ? config->persist : PERSIST_OFF;
-    config->persist_asked = (unsigned)config->persist;
+    finish_persistence(config, &loose_words, out);
     if (!derive_directories(config, out) || !check_flash(config, out)) {
         return CONFIG_EXIT_USAGE;
     }

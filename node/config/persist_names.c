@@ -62,17 +62,11 @@ static bool says(const struct persist_words *words, enum persist_name name, bool
     return words->given[name] ? words->values[name] != 0 : present;
 }
 
-const char *persist_words_apply(const struct persist_words *words, struct persist_choice *choice)
+static const char *apply_words_of_redis(const struct persist_words *words,
+                                        struct persist_choice *choice)
 {
-    const bool *given = words->given;
     const bool logs = says(words, NAME_APPENDONLY, choice->mode > PERSIST_SNAPSHOT);
     const bool is_timed = choice->mode != PERSIST_OFF && choice->snapshot_every_s > 0;
-    if (given[NAME_PERSIST]) {
-        choice->mode = (enum persist_mode)words->values[NAME_PERSIST];
-        return given[NAME_SAVE] || given[NAME_APPENDONLY] || given[NAME_APPENDFSYNC]
-                   ? "give either persist, or save, appendonly and appendfsync"
-                   : NULL;
-    }
     if (logs) {
         const bool always = says(words, NAME_APPENDFSYNC, choice->mode == PERSIST_ALWAYS);
         choice->mode = always ? PERSIST_ALWAYS : PERSIST_EVERYSEC;
@@ -85,10 +79,22 @@ const char *persist_words_apply(const struct persist_words *words, struct persis
     } else if (choice->mode != PERSIST_SNAPSHOT || is_timed) {
         choice->mode = PERSIST_OFF;
     }
-    if (given[NAME_SAVE] && choice->mode != PERSIST_OFF) {
+    if (words->given[NAME_SAVE] && choice->mode != PERSIST_OFF) {
         choice->snapshot_every_s = words->values[NAME_SAVE];
     }
     return NULL;
+}
+
+const char *persist_words_apply(const struct persist_words *words, struct persist_choice *choice)
+{
+    if (!words->given[NAME_PERSIST]) {
+        return apply_words_of_redis(words, choice);
+    }
+    const enum persist_mode named = (enum persist_mode)words->values[NAME_PERSIST];
+    choice->mode = named;
+    const bool agree = apply_words_of_redis(words, choice) == NULL && choice->mode == named;
+    return agree ? NULL
+                 : "save, appendonly or appendfsync contradict persist; remove one or the other";
 }
 
 const char *persist_name_value(enum persist_name name, struct persist_choice choice,

@@ -33,6 +33,12 @@ static inline struct persist_choice persist_choice_of(const struct config *confi
                                    atomic_load(&config->snapshot_every_s)};
 }
 
+/* True if the node was started with --persist, or with a file whose `appendonly yes` counts. */
+static inline bool persist_is_asked_for(const struct config *config)
+{
+    return config->persist_given || config->persist_asked != PERSIST_OFF;
+}
+
 /* Returns PERSIST_NAMES if the name is not a persistence parameter. */
 enum persist_name persist_name_find(struct bytes name);
 /* 0, or TORC_EINVAL after appending to `error` what is accepted. */

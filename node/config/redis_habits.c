@@ -41,10 +41,11 @@ void redis_habits_note(struct redis_habits *habits, struct bytes name, struct by
     habits->is_redis_file |= !is_persistence && redis_name_find(name) != REDIS_NAME_UNKNOWN &&
                              config_option_of_redis(name, &choices) == NULL;
     habits->appends = is(name, "appendonly") ? is(value, "yes") : habits->appends;
+    habits->saves = is(name, "save") ? value.size > 0 : habits->saves;
     habits->has_maxmemory |= is(name, "maxmemory");
     habits->has_eviction |= is(name, "maxmemory-policy") || is(name, "eviction");
     habits->has_port |= is(name, "port");
-    habits->has_persistence |= is(name, "save") || is(name, "persist");
+    habits->has_save |= is(name, "save");
 }
 
 /* ---- files of Redis ---- */
@@ -106,7 +107,12 @@ void redis_habits_report(const struct redis_habits *habits, const struct config 
                                      "keys, where Redis refuses writes. For that, add "
                                      "'maxmemory-policy noeviction'\n");
     }
-    if (habits->is_redis_file && !habits->has_persistence && !habits->appends) {
+    const bool has_mode = config->persist_given || habits->appends;
+    if (habits->saves && !has_mode) {
+        buf_append_text(out, WARNING "a line 'save' writes no snapshots in Torc. For that, add "
+                                     "'persist snapshot'\n");
+    }
+    if (habits->is_redis_file && !habits->has_save && !has_mode) {
         buf_append_text(out, WARNING "without a line 'save', Redis writes snapshots, but Torc "
                                      "does not. For that, add 'persist snapshot'\n");
     }

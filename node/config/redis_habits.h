@@ -15,7 +15,8 @@ struct redis_habits {
     char paths[REDIS_PATH_COUNT][CONFIG_PATH_SIZE_MAX + 1]; /* "" = Redis's default */
     bool is_redis_file; /* a file has a name that only Redis needs */
     bool appends;       /* appendonly yes */
-    bool has_maxmemory, has_eviction, has_port, has_persistence;
+    bool saves;         /* the last `save` has points */
+    bool has_maxmemory, has_eviction, has_port, has_save;
 };
 
 /* Call this for each line of a config file, and with the name and value of each option. */

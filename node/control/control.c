@@ -336,7 +336,8 @@ static bool has_flash(void *context, const struct view_node *member)
     struct node *node = ((struct control *)context)->thread.node;
     struct member_meta meta;
     pthread_mutex_lock(&node->gossip_lock);
-    const struct gossip_member *known = gossip_find(node->gossip, &member->id);
+    const struct gossip_member *known =
+        node->gossip == NULL ? NULL : gossip_find(node->gossip, &member->id);
     const bool says_so =
         known != NULL && member_meta_decode(&meta, known->meta) == TORC_OK && meta.has_flash;
     pthread_mutex_unlock(&node->gossip_lock);

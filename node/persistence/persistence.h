@@ -15,6 +15,7 @@
 #include <stdint.h>
 
 struct async_reply;
+struct reply_writer;
 struct call;
 struct copy_adapter;
 struct ev_loop;
@@ -151,6 +152,12 @@ uint64_t persistence_progress(struct node *node);
 /* Any thread, with FEATURE_PERSISTENCE. Changes the cluster's mode, and gives the reply when the
  * new promise holds. */
 void persistence_set_mode(struct node *node, enum persist_mode mode, struct async_reply *reply);
+/* Likewise, but a higher mode stays. The caller may have seen an outdated mode. */
+void persistence_raise_mode(struct node *node, enum persist_mode mode, struct async_reply *reply);
+/* Any thread. False, after writing an error, if a node of the view has flash and rules `mode` out.
+ */
+bool persistence_check_flash(const struct node *node, const struct view *view,
+                             enum persist_mode mode, struct reply_writer *writer);
 /* For a handler, with FEATURE_LAST_COPY_CHANGE. Changes view.keeps_older, and replies when all
  * nodes that are not down have that view. It works without persistence too. */
 void persistence_set_keeps_older(struct call *call, bool keeps_older);

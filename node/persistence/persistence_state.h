@@ -49,7 +49,7 @@ struct persistence_driver {
     uint64_t left_out_epoch;         /* the last epoch in which a slot had no owner up */
     uint64_t moved_epoch;            /* the last epoch in which slots were moving */
     bool snapshot_runs;     /* by the leader's last message; true after a change of the mode */
-    bool wants_option;      /* the node has yet to ask for the mode of --persist */
+    bool wants_option;      /* the node has yet to ask for the mode of config.persist_asked */
     uint64_t propose_at_ms; /* no proposal goes to the voters before */
 
     /* coming up: see persistence_may_complete */
@@ -128,7 +128,7 @@ void persistence_propose(struct persistence_driver *driver, struct persistence_p
 bool persistence_may_become(const struct persistence_driver *driver, enum persist_mode mode);
 /* A node that runs with flash, and so rules `mode` out; or NULL. */
 const struct view_node *persistence_find_flash(const struct persistence_driver *driver,
-                                               enum persist_mode mode);
+                                               const struct view *view, enum persist_mode mode);
 
 /* status.c */
 /* Notes how many writes the node has made, before a message raises its counter. */

@@ -14,6 +14,7 @@
 #include "base/whole_file.h"
 #include "node/access/access.h"
 #include "node/commands/call.h"
+#include "node/config/persist_names.h"
 #include "node/control/thread/control_thread.h"
 #include "node/control/views/settings_driver.h"
 #include "node/control/views/settings_file.h"
@@ -83,7 +84,7 @@ static bool is_fresh(const struct node *node, const struct view *view,
                      const struct settings *settings)
 {
     bool fresh = (view->groups == NULL || view->groups->count == 0) &&
-                 (node->config.persist_given || !persistence_is_on(&view->persistence));
+                 (persist_is_asked_for(&node->config) || !persistence_is_on(&view->persistence));
     for (size_t i = 0; fresh && settings != NULL && i < settings->count; i++) {
         fresh = follows_from_options(node, &settings->items[i]);
     }

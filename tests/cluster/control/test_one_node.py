@@ -26,7 +26,6 @@ def test_a_lone_node_is_healthy(new_cluster):
 
 def test_where_a_lone_node_differs_from_redis(new_cluster, tmp_path):
     node = new_cluster(1)[0]
-    ok(node, "CONFIG", "SET", "appendonly", "yes", "save", "1 1")
     assert (setting(node, "persist"), setting(node, "maxmemory-policy")) == ("off", "allkeys-s3fifo")
     for words in (["REPLICAOF", "127.0.0.1", node.port], ["CONFIG", "REWRITE"]):
         assert "not supported" in str(node.ask(*words))

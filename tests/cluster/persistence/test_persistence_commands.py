@@ -43,30 +43,32 @@ def test_the_promise_holds_when_config_set_replies_and_outlasts_the_option(new_c
     cluster[0].wait_for_log("--persist off has no effect")
 
 
-def test_the_names_of_redis_count_once_persist_has_been_said(new_cluster):
+def test_the_names_of_redis_choose_the_mode(new_cluster):
     node = new_cluster(1)[0]
 
     def after(*words):
         ok(node, "CONFIG", "SET", *words)
         return [setting(node, name) for name in ("persist", "save", "appendonly", "appendfsync")]
 
-    assert after("appendonly", "yes", "save", "1 1", "appendfsync", "always") == ["off", "", "no", "no"]
-    node.cluster.settle()
-    assert "CONFIG SET appendonly has no effect until persist" in node.log() and data_files(node) == []
-    assert after("persist", "off") == ["off", "", "no", "no"]
+    assert after("appendonly", "no", "save", "", "appendfsync", "everysec") == ["off", "", "no", "no"]
+    assert data_files(node) == []
     assert after("save", "900 1 60 100") == ["snapshot", "60 1", "no", "no"]
     assert after("appendonly", "yes") == ["everysec", "60 1", "yes", "everysec"]
     assert after("appendfsync", "always") == ["always", "60 1", "yes", "always"]
+    assert after("appendonly", "yes") == after("save", "60 1") == ["always", "60 1", "yes", "always"]
     assert after("appendonly", "no") == ["snapshot", "60 1", "no", "no"]
     assert after("snapshot-every", 0) == after("save", "") == ["snapshot", "", "no", "no"]
     assert after("appendfsync", "always", "appendonly", "yes") == ["always", "", "yes", "always"]
     assert after("appendonly", "no") == ["off", "", "no", "no"]
     assert after("save", "5 1") == ["snapshot", "5 1", "no", "no"]
+    assert after("persist", "always", "appendonly", "yes") == ["always", "5 1", "yes", "always"]
+    assert after("appendonly", "no", "save", "") == ["off", "", "no", "no"]
+    assert after("save", "5 1") == ["snapshot", "5 1", "no", "no"]
     assert after("save", "") == ["off", "", "no", "no"]
     for words, said in [(("persist", "often"), "one of off, snapshot"), (("save", "60"), "Invalid save"),
                         (("appendonly", "1"), "one of yes, no"),
                         (("appendfsync", "always"), "needs appendonly"),
-                        (("persist", "always", "appendonly", "no"), "either"),
+                        (("persist", "always", "appendonly", "no"), "contradict"),
                         (("persist", "always", "memory", "much"), "much")]:
         assert said in str(node.ask("CONFIG", "SET", *words))
     assert setting(node, "persist") == "off"

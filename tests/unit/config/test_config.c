@@ -523,6 +523,36 @@ START_TEST(test_words_of_redis_choose_the_mode_below_persist)
 }
 END_TEST
 
+START_TEST(test_appendonly_asks_for_a_mode_in_a_file_without_persist)
+{
+    static const struct {
+        const char *content, *options;
+        enum persist_mode mode;
+        const char *says;
+    } cases[] = {
+        {"appendonly yes\n", "", PERSIST_EVERYSEC, "asks for persist everysec"},
+        {"appendfsync always\nappendonly YES\n", "", PERSIST_ALWAYS, "asks for persist always"},
+        {"appendonly yes\nappendfsync no\nsave 1 1\n", "", PERSIST_EVERYSEC, "Torc:\n    save\n"},
+        {"appendonly yes\nappendonly no\n", "", PERSIST_OFF, "Torc:\n    appendonly\n"},
+        {"appendonly no\nappendfsync always\n", "", PERSIST_OFF, "Torc:\n    appendonly\n"},
+        {"appendonly perhaps\n", "", PERSIST_OFF, "Torc:\n    appendonly\n"},
+        {"save 1 1\n", "", PERSIST_OFF, "writes no snapshots"},
+        {"appendonly yes\n", "--flash-dir /f --flash-size 4mb", PERSIST_OFF, "has --flash-dir"},
+        {"appendonly yes\n", "--persist off", PERSIST_OFF, "'persist off' overrides"},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct parse parse;
+        char path[32];
+        parse_file(&parse, cases[i].content, cases[i].options, path);
+        ck_assert_msg(parse.outcome == CONFIG_RUN && parse.config.persist_asked == cases[i].mode &&
+                          strstr(parse.text, cases[i].says) != NULL,
+                      "%s%s", cases[i].content, parse.text);
+        ck_assert(parse.config.persist_given == (strstr(cases[i].options, "--persist") != NULL));
+        ck_assert_uint_eq(parse.config.snapshot_every_s, 300);
+    }
+}
+END_TEST
+
 /* A redis.conf starts a node with what has a meaning here. */
 START_TEST(test_file_of_redis)
 {
@@ -551,8 +581,8 @@ START_TEST(test_file_of_redis)
     expect_file_says(strchr(content, '\n'),
                      "torc-node: %1$s: these have no effect in Torc:\n"
                      "    proc-title-template save\n"
-                     "torc-node: warning: %1$s: save and appendonly write nothing to disk; only "
-                     "persist does, as in 'persist everysec'\n");
+                     "torc-node: warning: a line 'save' writes no snapshots in Torc. For that, add "
+                     "'persist snapshot'\n");
     parse_file(&parse, "bind * -::*\n", "", path);
     ck_assert(parse.config.bind_is_lenient);
     parse_file(&parse, "bind * -::*\n", "--bind ::1", path);
@@ -736,9 +766,6 @@ END_TEST
 START_TEST(test_set_without_effect)
 {
     static const char *const settings[][3] = {
-        {"save", "3600 1", ""},
-        {"appendonly", "yes", "no"},
-        {"appendfsync", "always", "no"},
         {"stop-writes-on-bgsave-error", "yes", "no"},
         {"lazyfree-lazy-expire", "no", "yes"},
     };
@@ -792,6 +819,7 @@ int main(void)
     tcase_add_test(tests, test_file_refusals);
     tcase_add_test(tests, test_file_of_redis);
     tcase_add_test(tests, test_words_of_redis_choose_the_mode_below_persist);
+    tcase_add_test(tests, test_appendonly_asks_for_a_mode_in_a_file_without_persist);
     tcase_add_test(tests, test_warnings);
     tcase_add_test(tests, test_settings_without_effect);
     tcase_add_test(tests, test_help_and_version);
