@@ -37,25 +37,25 @@ struct seed_answer {
 
 struct discovery {
     enum discovery_state state;
-    size_t index;               /* of the seed or node to be asked */
-    size_t running_count;       /* attempts of this round */
-    uint64_t round_sequence;    /* calls up to this one belong to earlier rounds */
-    unsigned delay_ms;          /* between attempts */
-    size_t start;               /* REFRESHING: the node that was asked first */
-    size_t asked;               /* REFRESHING: how many nodes were asked */
-    uint64_t deadline_ms;       /* JOINING: for all seeds together */
-    uint64_t due_ms;            /* of the next attempt; PAUSING: of the next round */
-    uint64_t check_ms;          /* see discovery_check */
-    bool is_inherited;          /* calls wait for a refresh, since the topology is a parent's */
-    bool has_text;              /* JOINING: `text` is of this round */
-    bool asks_again;            /* a seed has no view yet, or only an attempt has timed out */
-    bool answered;              /* a node of this cluster answered the last refresh */
-    struct waiter *waiter;      /* for the end of the next refresh; may be NULL */
-    struct topology *foreign;   /* REFRESHING: of another cluster, to which a seed belongs now */
-    struct seed_choice choice;  /* JOINING */
-    struct seed_answer best;    /* JOINING: the answer that waits to win */
-    int error;                  /* of the last seed */
-    char text[ERROR_TEXT_SIZE]; /* what each seed said */
+    size_t index;                 /* of the seed or node to be asked */
+    size_t running_count;         /* attempts of this round */
+    uint64_t round_sequence;      /* calls up to this one belong to earlier rounds */
+    unsigned delay_ms;            /* between attempts */
+    size_t start;                 /* REFRESHING: the node that was asked first */
+    size_t asked;                 /* REFRESHING: how many nodes were asked */
+    uint64_t deadline_ms;         /* JOINING: for all seeds together */
+    uint64_t due_ms;              /* of the next attempt; PAUSING: of the next round */
+    uint64_t check_ms;            /* see discovery_check */
+    bool is_inherited;            /* calls wait for a refresh, since the topology is a parent's */
+    bool has_text;                /* JOINING: `text` is of this round */
+    bool asks_again;              /* a seed has no view yet, or only an attempt has timed out */
+    bool answered;                /* a node of this cluster answered the last refresh */
+    struct waiter *waiter;        /* for the end of the next refresh; may be NULL */
+    struct topology *replacement; /* REFRESHING: a seed's, of another cluster or an older epoch */
+    struct seed_choice choice;    /* JOINING */
+    struct seed_answer best;      /* JOINING: the answer that waits to win */
+    int error;                    /* of the last seed */
+    char text[ERROR_TEXT_SIZE];   /* what each seed said */
 };
 
 /* Starts to ask the seeds, unless that is under way. When it succeeds the calls in handle->unrouted

@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import shutil
 import signal
 import time
 
@@ -10,6 +11,7 @@ import pytest
 from libtorc import pause
 from libtorc_driver import Driver
 from other_servers import redis_cluster
+from persisted import kill_all, start
 from placement import led_by
 from relay import Relay
 from torc_cluster import SENTINEL_PORT, Raw, listening_socket, running_server, wait_until
@@ -117,6 +119,27 @@ def test_the_first_seed_also_wins_when_the_cluster_is_replaced(cluster, new_clus
             cluster[0].ask("SET", "k", "value")
             first.release()
             assert driver.reply() == b"value"
+
+
+@pytest.mark.failover
+def test_a_cluster_is_followed_after_its_epoch_has_fallen(new_cluster, tmp_path):
+    """Its state directory is put back from a copy, which has one node less."""
+    cluster = new_cluster(1)
+    first = cluster[0]
+    first.terminate()
+    shutil.copytree(first.state_dir, tmp_path / "copy")
+    start([first])
+    cluster.add()
+    cluster.wait_formed()
+    keys = [f"key:{number}" for number in range(20)]
+    with Driver(seeds_at(first.port), timeout_ms=1000) as driver:
+        for key in keys:
+            driver.command("SET", key, "before")
+        kill_all(cluster)
+        shutil.rmtree(first.state_dir)
+        shutil.copytree(tmp_path / "copy", first.state_dir)
+        start([first])
+        wait_until(lambda: all(driver.attempt("SET", key, "after") == b"OK" for key in keys))
 
 
 @pytest.mark.long
