@@ -136,6 +136,23 @@ def test_keys_are_counted_right_after_a_flush(cluster):
     assert scrape(node).value("redis_db_keys", db="db0") == 1
 
 
+def test_a_node_without_keys_names_the_databases_of_the_others(cluster):
+    primary = cluster.primary("k")
+    with primary.raw() as raw:
+        raw.command("SELECT", 3)
+        raw.command("SET", "k", 1)
+        raw.command("SELECT", 5)
+        raw.command("MSET", "{k}1", 1, "{k}2", 1)
+    other = next(node for node in cluster.nodes if node is not primary)
+
+    def databases():
+        info = parse_info(other.ask("INFO"))
+        assert "nodes_summed" not in info
+        return {name: value.split(",")[0] for name, value in info.items() if name.startswith("db")}
+
+    wait_until(lambda: databases() == {"db3": "keys=1", "db5": "keys=2"})
+
+
 def test_avg_ttl_weighs_each_key_alike(cluster):
     """One slot has a quarter of the keys that expire, and theirs is the longer time."""
     client, day_ms = cluster[0].client(), 86_400_000
