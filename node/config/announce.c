@@ -72,7 +72,8 @@ static bool is_for_one_machine(const struct config *config)
 
 /* The route to --join does not count: a founder has none, and a cluster with two networks may join
  * over one and announce the other. A bus on IPv4 stays at 127.0.0.1: nodes with the same --bind may
- * share the machine, and could not reach an IPv6 address. */
+ * share the machine, and could not reach an IPv6 address. A link-local address comes last: a pod
+ * with only IPv6 may have one that no other pod reaches. */
 static void find_own_host(const struct config *config, const struct bind_addresses *bind,
                           char out[ADDRESS_SIZE])
 {
@@ -86,7 +87,7 @@ static void find_own_host(const struct config *config, const struct bind_address
     const bool uses_ipv6 = strcmp(bind->main, BIND_ALL_ADDRESSES) == 0 &&
                            net_own_address(NET_IPV6, out, ADDRESS_SIZE) &&
                            !is_for_one_machine(config);
-    if (!uses_ipv6) {
+    if (!uses_ipv6 && !net_own_address(NET_IPV4_LINK_LOCAL, out, ADDRESS_SIZE)) {
         snprintf(out, ADDRESS_SIZE, "127.0.0.1");
     }
 }

@@ -309,9 +309,12 @@ void net_local_name(int fd, char *out, size_t size)
     format_name(getsockname(fd, (struct sockaddr *)&name, &name_size), &name, out, size);
 }
 
-/* fe80::/10 */
+/* 169.254.0.0/16 or fe80::/10 */
 static bool is_link_local(const struct gossip_address *address)
 {
+    if (net_is_ipv4(address)) {
+        return address->ip[12] == 169 && address->ip[13] == 254;
+    }
     return address->ip[0] == 0xfe && (address->ip[1] & 0xc0) == 0x80;
 }
 
@@ -340,11 +343,11 @@ static bool is_passing(const struct gossip_address *address)
     return (field & (IFA_F_TEMPORARY | IFA_F_DEPRECATED | IFA_F_DADFAILED)) != 0;
 }
 
-/* False if other machines cannot use the address of that interface. */
-static bool read_interface(const struct ifaddrs *interface, enum net_family family,
+/* False unless the interface has a usable address of that kind. */
+static bool read_interface(const struct ifaddrs *interface, enum net_address_kind kind,
                            struct gossip_address *out)
 {
-    const bool is_ipv4 = family == NET_IPV4;
+    const bool is_ipv4 = kind != NET_IPV6;
     if (interface->ifa_addr == NULL ||
         interface->ifa_addr->sa_family != (is_ipv4 ? AF_INET : AF_INET6) ||
         (interface->ifa_flags & (IFF_LOOPBACK | IFF_UP)) != IFF_UP) {
@@ -354,10 +357,10 @@ static bool read_interface(const struct ifaddrs *interface, enum net_family fami
     memcpy(&storage, interface->ifa_addr,
            is_ipv4 ? sizeof(struct sockaddr_in) : sizeof(struct sockaddr_in6));
     return net_from_sockaddr(&storage, out) &&
-           (is_ipv4 || (!is_link_local(out) && !is_passing(out)));
+           is_link_local(out) == (kind == NET_IPV4_LINK_LOCAL) && (is_ipv4 || !is_passing(out));
 }
 
-bool net_own_address(enum net_family family, char *out, size_t size)
+bool net_own_address(enum net_address_kind kind, char *out, size_t size)
 {
     struct ifaddrs *all = NULL;
     if (getifaddrs(&all) != 0) {
@@ -366,7 +369,7 @@ bool net_own_address(enum net_family family, char *out, size_t size)
     struct gossip_address address;
     bool found = false;
     for (const struct ifaddrs *at = all; at != NULL && !found; at = at->ifa_next) {
-        found = read_interface(at, family, &address);
+        found = read_interface(at, kind, &address);
     }
     freeifaddrs(all);
     if (found) {

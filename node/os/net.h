@@ -76,10 +76,11 @@ bool net_has_undelivered(int fd);
 bool net_peer_address(int fd, struct gossip_address *out) TORC_MUST_USE;
 void net_peer_name(int fd, char *out, size_t size);
 void net_local_name(int fd, char *out, size_t size);
-enum net_family { NET_IPV4, NET_IPV6 };
-/* The first address of this machine that is not loopback; false if there is none. Of IPv6, only
- * addresses count that last and that reach beyond their link. */
-bool net_own_address(enum net_family family, char *out, size_t size);
+/* A link-local IPv6 address is of no use without the name of an interface, so it has no kind. */
+enum net_address_kind { NET_IPV4, NET_IPV6, NET_IPV4_LINK_LOCAL };
+/* This machine's first address of that kind; false if there is none. Loopback does not count, nor
+ * does an IPv6 address that will not last. */
+bool net_own_address(enum net_address_kind kind, char *out, size_t size);
 /* 0 if this machine has the address, TORC_ENOTFOUND if not. TORC_EIO: that cannot be told now, as
  * for lack of descriptors. */
 int net_check_own(const struct gossip_address *address) TORC_MUST_USE;

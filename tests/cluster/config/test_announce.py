@@ -16,6 +16,7 @@ from users import http_get
 IPV6 = [[f"fd77::{index}/64"] for index in (1, 2, 3)]
 BOTH = [[f"fd77::{index}/64", f"10.77.0.{index}/24"] for index in (1, 2)]
 NAT = "10.0.2.15"
+LINK_LOCAL = "169.254.172.2"
 KEYS = [f"key:{number}" for number in range(20)]
 
 
@@ -105,6 +106,22 @@ def test_ipv6_is_the_default_only_without_ipv4(addresses, bind, expected):
         assert announced(cluster) == [expected]
         assert bus_is_open(cluster[0], expected)
         assert bus_is_open(cluster[0], "::1") == (bind == "::")
+
+
+@pytest.mark.parametrize("address, bind, expected", [
+    ("fd77::1/64", "::", "fd77::1"),
+    ("10.77.0.1/24", "::", "10.77.0.1"),
+    ("10.77.0.1/24", "0.0.0.0", "10.77.0.1"),
+    ("fd77::1/64", "0.0.0.0", LINK_LOCAL),
+    ("fe80::1/64", "::", LINK_LOCAL)])
+def test_a_link_local_address_comes_last(address, bind, expected):
+    with Lan([[address]], nat=f"{LINK_LOCAL}/22") as lan, LanCluster(lan, ["--bind", bind]) as cluster:
+        assert announced(cluster) == [expected]
+
+
+def test_pods_with_ipv6_and_the_same_link_local_address_form_a_cluster():
+    with Lan(IPV6[:2], nat=f"{LINK_LOCAL}/22") as lan, LanCluster(lan, ["--bind", "::"]) as cluster:
+        assert announced(cluster) == ["fd77::1", "fd77::2"]
 
 
 class BootstrappedCluster(Cluster):
