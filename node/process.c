@@ -42,6 +42,7 @@
 #include "node/rescue/export_data.h"
 #include "node/scripts/scripts.h"
 #include "node/search/search.h"
+#include "node/security/bus_guard.h"
 #include "node/security/credentials.h"
 #include "node/sentinel/sentinel.h"
 #include "node/tenants/tenants.h"
@@ -52,6 +53,8 @@
 #include "node/transactions/merge/merging.h"
 #include "node/usage/usage.h"
 #include "replication/outcome_pool.h"
+#include "ring/quorum/quorum.h"
+#include "ring/view/lone.h"
 #include "ring/view/naming.h"
 
 #include <errno.h>
@@ -62,6 +65,10 @@
 #include <unistd.h>
 
 enum exit_code { EXIT_RUNTIME_FAILURE = 1, EXIT_BAD_USAGE = 2 };
+
+/* A result of the steps of a start, beside the negative TORC_E... codes. It leads to
+ * EXIT_BAD_USAGE, after which systemd does not try again. */
+enum { BUS_CLOSED_TO_JOIN = 1 };
 
 static int create_parts(struct node *node)
 {
@@ -243,20 +250,52 @@ static int identify(struct node *node, struct node_state *state)
     return state_file_write(&control->thread.state_file, &node->log, state);
 }
 
-/* Reads the cluster's settings, the cluster secret and the certificates. */
+static int read_credentials(struct node *node, const struct node_state *state)
+{
+    node->credentials = credentials_create(&node->config, &node->log, node_client_host(node));
+    if (node->credentials == NULL) {
+        return TORC_EINVAL;
+    }
+    node->credentials->bus_is_on_network = !bind_host_is_loopback(node->bind.main);
+    if (state->view != NULL && (view_has_others(state->view, &node->id) ||
+                                quorum_has_voted_for_others(buf_bytes(&state->quorum)))) {
+        bus_guard_note_member(node->credentials);
+    }
+    return TORC_OK;
+}
+
+/* BUS_CLOSED_TO_JOIN, logged. */
+static int check_bus(const struct node *node)
+{
+    if (!bus_guard_is_closed(node->credentials)) {
+        return TORC_OK;
+    }
+    if (node->config.join[0] == '\0') {
+        log_info(&node->log, "no node can join this one: " BUS_IS_CLOSED ". " BUS_CURES);
+        return TORC_OK;
+    }
+    log_error(&node->log,
+              "--join needs a cluster secret, or anybody who reaches the bus port at %s could read "
+              "and change all keys. " BUS_CURES ". --protected-mode no is enough only without "
+              "passwords, users and required certificates",
+              node->bind.main);
+    return BUS_CLOSED_TO_JOIN;
+}
+
+/* Reads the cluster secret, the certificates and the cluster's settings. */
 static int read_settings_and_credentials(struct node *node, const struct node_state *state)
 {
+    int result = read_credentials(node, state);
+    if (result != TORC_OK) {
+        return result;
+    }
     lone_node_examine(&node->control->lone, state);
     const struct settings_start start = {.joins =
                                              state->view != NULL || node->config.join[0] != '\0',
                                          .was_member = state->view != NULL,
                                          .may_give_up = node->control->lone.state == LONE_WAITS};
-    const int result = settings_driver_open(node->control->settings, start);
-    if (result != TORC_OK) {
-        return result;
-    }
-    node->credentials = credentials_create(&node->config, &node->log, node_client_host(node));
-    return node->credentials != NULL ? TORC_OK : TORC_EINVAL;
+    result = settings_driver_open(node->control->settings, start);
+    return result == TORC_OK ? check_bus(node) : result;
 }
 
 static int listen_everywhere(struct node *node)
@@ -667,6 +706,9 @@ static int run_once(struct node *node, const struct process_setup *setup, enum s
     destroy_parts(node);
     session_registry_deinit(&node->sessions);
     log_flush(&node->log, LOG_LAST_WAIT_MS);
+    if (result == BUS_CLOSED_TO_JOIN) {
+        return EXIT_BAD_USAGE;
+    }
     return result == TORC_OK ? 0 : EXIT_RUNTIME_FAILURE;
 }
 

@@ -274,6 +274,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} could not reload its certificate or its cluster secret."
 
+      - alert: TorcBusOpen
+        expr: torc_bus_unprotected == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} restricts its clients, but its bus port is open to anybody."
+
       # The mode is needed for one rolling restart.
       - alert: TorcSecretNotRequired
         expr: torc_secret_optional == 1

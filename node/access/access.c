@@ -3,6 +3,8 @@
 #include "base/error.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
+#include "node/security/bus_guard.h"
+#include "node/security/credentials.h"
 
 #include <stdlib.h>
 #include <sys/random.h>
@@ -193,7 +195,7 @@ static void warn_if_open(struct node *node)
         return;
     }
     if (!open) {
-        if (node->config.secret_file[0] == '\0' && !bind_host_is_loopback(node->bind.main)) {
+        if (bus_guard_is_unprotected(node->credentials)) {
             log_warning(&node->log, "passwords do not protect the bus port: set --secret-file");
         }
     } else if (access_is_protected(node, access->policy)) {
@@ -223,6 +225,7 @@ void access_follow(struct node *node, const struct access_cluster_state *cluster
     } else if (settings != NULL && settings != access->followed) {
         follow_settings(node, settings);
     }
+    atomic_store(&node->credentials->needs_login, !user_is_open(access->policy->default_user));
     /* The secret has let this node join without a password, so the cluster may well have one. */
     const bool joined_by_secret = cluster->shared && cluster->settings != NULL &&
                                   settings == NULL && node->config.secret_file[0] != '\0';

@@ -221,12 +221,14 @@ const struct plain_metric plain_metrics[] = {
      "1 if the last reload of the cluster secret has failed."},
     {"secret_optional", "torc_secret_optional", GAUGE,
      "1 if the node has a cluster secret, and --secret-mode accept."},
+    {"bus_unprotected", "torc_bus_unprotected", GAUGE,
+     "1 if the node restricts its clients, but has no cluster secret and an open bus."},
     {"tls_handshakes_failed", "torc_tls_handshakes_failed_total", COUNTER,
      "Failed TLS handshakes."},
     {"failed_reloads", "torc_credential_reloads_failed_total", COUNTER,
      "Failed reloads of the certificate or the cluster secret."},
     {"datagrams_refused", "torc_datagrams_refused_total", COUNTER,
-     "Datagrams that failed the check of the cluster secret."},
+     "Datagrams that failed the check of the cluster secret, or came to a closed bus."},
 
     /* The cluster, by this node's view */
     {"cluster_enabled", "redis_cluster_enabled", GAUGE, "Always 1."},

@@ -65,9 +65,7 @@ static bool is_for_one_machine(const struct config *config)
     if (config->join[0] != '\0') {
         return joins_only_over_loopback(config);
     }
-    const bool has_users = config->requirepass[0] != '\0' || config->requirepass_file[0] != '\0' ||
-                           config->aclfile[0] != '\0' || config->user_lines[0] != '\0';
-    return atomic_load(&config->protected_mode) != 0 && !has_users;
+    return atomic_load(&config->protected_mode) != 0 && !config_names_users(config);
 }
 
 /* The route to --join does not count: a founder has none, and a cluster with two networks may join

@@ -47,7 +47,7 @@ enum pipeline_order { ORDER_DEFAULT, ORDER_RANKED, ORDER_STRICT };
 enum compress_mode { COMPRESS_OFF, COMPRESS_AUTO };
 enum tls_clients { TLS_CLIENTS_NO, TLS_CLIENTS_OPTIONAL, TLS_CLIENTS_REQUIRED };
 enum slow_node_exclude { EXCLUDE_AUTO, EXCLUDE_YES, EXCLUDE_NO };
-enum secret_mode { SECRET_REQUIRE, SECRET_ACCEPT };
+enum secret_mode { SECRET_REQUIRE, SECRET_ACCEPT, SECRET_NONE };
 
 /* The logs of COMMANDLOG. The first is SLOWLOG too. */
 enum command_log_type {
@@ -194,6 +194,13 @@ void config_defaults(struct config *config);
 static inline uint16_t config_main_port(const struct config *config)
 {
     return config->port != 0 ? config->port : config->tls_port;
+}
+
+/* True if the options give a password, an ACL file or user lines. */
+static inline bool config_names_users(const struct config *config)
+{
+    return config->requirepass[0] != '\0' || config->requirepass_file[0] != '\0' ||
+           config->aclfile[0] != '\0' || config->user_lines[0] != '\0';
 }
 
 /* The replicas that a write needs: see requests/execute/write_checks.h. As in Redis,

@@ -581,8 +581,11 @@ static bool finish_encryption(struct config *config, struct buf *out)
     }
     if (config->secret_mode == CHOICE_NOT_GIVEN) {
         config->secret_mode = SECRET_REQUIRE;
-    } else if (config->secret_file[0] == '\0') {
-        buf_append_text(out, PROGRAM ": --secret-mode needs --secret-file\n");
+    } else if (config->secret_mode == SECRET_NONE && config->secret_file[0] != '\0') {
+        buf_append_text(out, PROGRAM ": --secret-mode none cannot be used with --secret-file\n");
+        return false;
+    } else if (config->secret_mode != SECRET_NONE && config->secret_file[0] == '\0') {
+        buf_append_text(out, PROGRAM ": --secret-mode needs --secret-file, unless it is none\n");
         return false;
     }
     return true;

@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "node/os/clock.h"
 #include "node/os/net.h"
+#include "node/security/bus_guard.h"
 #include "node/security/tls_context.h"
 
 #include <inttypes.h>
@@ -255,7 +256,7 @@ static bool start_certificate(struct credentials *credentials)
     watched_files_start(&credentials->tls_files);
     if (!credentials_have_secret(credentials)) {
         log_warning(credentials->log, "--tls-port protects clients only: without --secret-file the "
-                                      "bus port is unencrypted and open to anybody");
+                                      "bus port is unencrypted");
     }
     return load_certificate(credentials);
 }
@@ -339,6 +340,8 @@ void credentials_write_info(struct credentials *credentials, struct buf *out)
     } fields[] = {
         {"secret_optional", secrets.count > 0 && credentials_allow_plain(credentials)},
         {"secret_reload_failed", credentials->secret_is_stale},
+        {"bus_closed", bus_guard_is_closed(credentials)},
+        {"bus_unprotected", bus_guard_is_unprotected(credentials)},
         {"bus_connections_admitted", credentials->bus_connections},
         {"datagrams_silent_ms", datagram_ms == 0 ? 0 : clock_monotonic_ms() - datagram_ms},
         {"datagrams_other_secret", credentials->meets_other_secret},

@@ -27,6 +27,7 @@ struct credentials {
     SSL_CTX *secret_context; /* NULL = the node has no secret */
     struct ev_loop *loop;    /* of credentials_watch */
     int udp_fd;              /* borrowed: see datagrams.h */
+    bool bus_is_on_network;  /* its address is not loopback */
 
     /* lock */
     pthread_mutex_t lock;
@@ -44,6 +45,8 @@ struct credentials {
     _Atomic bool meets_other_secret; /* a datagram was refused for its secret since then */
     _Atomic uint64_t handshakes, handshakes_resumed, handshakes_failed, handshakes_pending;
     _Atomic uint64_t bus_connections; /* that the node has admitted */
+    _Atomic bool knows_members;       /* for bus_guard.h: this run has known of another member */
+    _Atomic bool needs_login;         /* likewise: the default user has a password, or is off */
     _Atomic uint64_t datagrams_plain, datagrams_refused, datagrams_replayed;
 
     /* control thread */

@@ -2,6 +2,7 @@
 
 #include "node/os/clock.h"
 #include "node/os/net.h"
+#include "node/security/bus_guard.h"
 
 #include <assert.h>
 #include <xxhash.h>
@@ -46,6 +47,11 @@ bool datagrams_open(struct credentials *credentials, const struct gossip_address
                     struct bytes *datagram, char scratch[SEAL_PLAIN_SIZE_MAX])
 {
     assert(credentials != NULL);
+    if (bus_guard_is_closed(credentials)) {
+        credentials_log_refusal(credentials, from, BUS_IS_CLOSED ". " BUS_CURES);
+        credentials->datagrams_refused++;
+        return false;
+    }
     const bool sealed = seal_has_magic(*datagram);
     enum seal_verdict verdict = sealed ? SEAL_OTHER_SECRET : SEAL_DELIVER;
     if (credentials_have_secret(credentials)) {

@@ -147,6 +147,7 @@ static const struct {
     {"tls_reload_failed:", AT(certificate_is_stale)},
     {"secret_reload_failed:", AT(secret_is_stale)},
     {"secret_optional:", AT(accepts_plain)},
+    {"bus_unprotected:", AT(bus_is_unprotected)},
     {"datagrams_silent_ms:", AT(udp_silent_ms)},
     {"datagrams_other_secret:", AT(meets_other_secret)},
     {"bus_connections_admitted:", AT(bus_connections)},

@@ -79,7 +79,8 @@ struct node_info {
     /* As in INFO security. */
     uint64_t certificate_expiry_s, authority_expiry_s; /* Unix time */
     uint64_t certificate_names_host, certificate_is_stale, secret_is_stale;
-    uint64_t accepts_plain; /* 1: it has a secret, and --secret-mode accept */
+    uint64_t accepts_plain;      /* 1: it has a secret, and --secret-mode accept */
+    uint64_t bus_is_unprotected; /* 1: it has no secret and an open bus, but restricts clients */
     uint64_t udp_silent_ms, meets_other_secret, bus_connections;
 
     /* Counters, for SUMMARY_RATE. */

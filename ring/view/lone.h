@@ -11,6 +11,12 @@ static inline bool view_is_lone(const struct view *view)
     return view->node_count == 1 && view->removed_count == 0;
 }
 
+/* True if the view has a member other than `self`. A node that joins is not in the view yet. */
+static inline bool view_has_others(const struct view *view, const struct node_id *self)
+{
+    return view->node_count > 1 || view_find(view, self) < 0;
+}
+
 /* How many copies each slot of a healthy cluster has. */
 static inline unsigned view_healthy_copies(const struct view *view)
 {

@@ -192,6 +192,9 @@ CASES = {
         5, NODE, "a could not reload its certificate or its cluster secret.",
         {"torc_tls_reload_failed": "1 1 1 " + steady(0), "torc_secret_reload_failed": "0 0 0 " + steady(1)},
         [{"torc_secret_reload_failed": steady(0)}]),
+    "TorcBusOpen": Case(
+        60, NODE, "a restricts its clients, but its bus port is open to anybody.",
+        {"torc_bus_unprotected": steady(1)}, [{"torc_bus_unprotected": "1+0x50 " + steady(0)}]),
     "TorcSecretNotRequired": Case(
         60, NODE, "The bus port of a is open to anybody: secret-mode is still accept.",
         {"torc_secret_optional": steady(1)}, [{"torc_secret_optional": "1+0x50 " + steady(0)}]),

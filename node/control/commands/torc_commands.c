@@ -1,6 +1,7 @@
 /* Commands from other nodes, and from client libraries that know Torc: views, quorum messages and
  * gossip. */
 #include "base/error.h"
+#include "base/own_clients.h"
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
 #include "node/control/control.h"
@@ -9,7 +10,10 @@
 #include "node/core/node.h"
 #include "node/core/sessions/session.h"
 #include "node/os/clock.h"
+#include "node/security/bus_guard.h"
 #include "ring/feature_level.h"
+
+#include <string.h>
 
 /* TORC.VIEW [LEVEL level]: replies with the encoded view, in a form that a reader of that feature
  * level can decode. Without a level, clients get the form that every client can read, and nodes get
@@ -29,6 +33,11 @@ void torc_view_command(struct call *call)
     }
     if (!feature_level_is_valid(reader_level)) {
         reply_error(call->reply, "ERR the level is out of range");
+        return;
+    }
+    if (strcmp(call->session->name, NAME_OF_NODE) == 0 && bus_guard_is_closed(node->credentials)) {
+        /* With the view, the other node would count itself a member, and wait in vain. */
+        reply_error(call->reply, "DENIED " BUS_IS_CLOSED ". " BUS_CURES);
         return;
     }
     const struct view *view = node_view(node);

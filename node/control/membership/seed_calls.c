@@ -11,6 +11,7 @@
 #include "node/os/clock.h"
 #include "node/os/net.h"
 #include "node/os/resolver.h"
+#include "node/security/bus_guard.h"
 #include "node/security/credentials.h"
 #include "node/security/port_policy.h"
 #include "node/security/tunnel.h"
@@ -266,6 +267,10 @@ static void take_reply(struct seed *seed, const redisReply *reply)
         calls->answered(calls->context, seed, NULL,
                         "it asks for a login: give this node the cluster's --secret-file, or its "
                         "present --requirepass-file or --aclfile");
+    } else if (is_error(reply, "DENIED " BUS_IS_CLOSED)) {
+        calls->answered(calls->context, seed, NULL,
+                        "its bus is closed, because it has no cluster secret. " BUS_CURES
+                        ", which CONFIG SET can set there");
     } else if (is_error(reply, "DENIED")) {
         calls->answered(calls->context, seed, NULL,
                         "it is in protected mode: start the nodes with --requirepass-file and "

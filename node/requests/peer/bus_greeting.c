@@ -6,6 +6,7 @@
 #include "node/os/net.h"
 #include "node/replicas/stream_receiver.h"
 #include "node/requests/peer/arrival.h"
+#include "node/security/bus_guard.h"
 
 static void refuse(struct bus_connection *bus, enum log_level level, const char *why)
 {
@@ -42,6 +43,10 @@ static void pass_socket_on(struct bus_connection *bus, const struct hello *hello
 bool bus_greeting_take(struct bus_connection *bus, const struct frame *frame)
 {
     struct node *node = bus->worker->node;
+    if (bus_guard_is_closed(node->credentials)) {
+        bus_greeting_refuse(bus, BUS_IS_CLOSED ". " BUS_CURES);
+        return false;
+    }
     struct hello hello;
     int result = frame->kind == FRAME_HELLO ? hello_decode(frame->payload, &hello) : TORC_EPROTOCOL;
     if (result != TORC_OK) {

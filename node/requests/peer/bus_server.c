@@ -19,6 +19,7 @@
 #include "node/requests/peer/bus_working.h"
 #include "node/requests/peer/peer_intake.h"
 #include "node/requests/peer/peer_requests.h"
+#include "node/security/bus_guard.h"
 #include "node/store/keys/offer.h"
 
 #include <stdlib.h>
@@ -289,6 +290,14 @@ void bus_connections_trim(struct worker *worker)
     }
 }
 
+static bool must_close(const struct bus_connection *bus, uint64_t now_ms)
+{
+    if (bus->state == BUS_GREETING) {
+        return now_ms > bus->opened_ms + GREETING_LIMIT_MS;
+    }
+    return peer_requests_may_be_stale(bus) || bus_guard_is_closed(bus->worker->node->credentials);
+}
+
 void bus_connections_tick(struct worker *worker, uint64_t now_ms)
 {
     struct bus_connection *bus = worker->bus_connections;
@@ -300,8 +309,7 @@ void bus_connections_tick(struct worker *worker, uint64_t now_ms)
         if (bus->state == BUS_RECEIVING_STREAM) {
             stream_receiver_tick(bus);
         }
-        if ((bus->state == BUS_GREETING && now_ms > bus->opened_ms + GREETING_LIMIT_MS) ||
-            peer_requests_may_be_stale(bus)) {
+        if (must_close(bus, now_ms)) {
             bus_connection_close(bus);
         } else if (bus->held != BUS_NOT_HELD) {
             bus_set_hold(bus, BUS_NOT_HELD);

@@ -22,7 +22,7 @@ void bus_connection_close(struct bus_connection *bus);
 /* Gives another slice of time to the peers whose requests wait: see `has_peer_input`. */
 void bus_connections_go_on(struct worker *worker);
 /* Continues the worker's streams that waited for a view, and closes connections of peers that never
- * sent a hello. */
+ * sent a hello, or that came before the bus was closed. */
 void bus_connections_tick(struct worker *worker, uint64_t now_ms);
 /* Frees their empty buffers. */
 void bus_connections_trim(struct worker *worker);

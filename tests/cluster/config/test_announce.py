@@ -35,7 +35,7 @@ def run_on(machine, *command, stdin=""):
 def check_fixture(tmp_path):
     """Gives the output of --check-config, which must succeed."""
     return lambda machine, *options: run_on(
-        machine, NODE, "--check-config", "--state-dir", tmp_path / "state", *options)
+        machine, NODE, "--check-config", "--state-dir", tmp_path / "state", "--secret-mode", "none", *options)
 
 
 def bus_is_open(node, host):
@@ -130,7 +130,7 @@ class BootstrappedCluster(Cluster):
 
 
 @pytest.mark.parametrize("kind, options, founder", [
-    (Cluster, [], "127.0.0.1"),
+    (Cluster, ["--secret-mode", "none"], "127.0.0.1"),
     (BootstrappedCluster, ["--protected-mode", "no"], "127.0.0.1"),
     (Cluster, ["--protected-mode", "no"], "fd77::1")], ids=["protected", "bootstrap", "open"])
 def test_nodes_that_share_a_machine_with_only_ipv6_go_on_working(kind, options, founder):

@@ -18,7 +18,7 @@ def test_it_serves_all_keys_and_comes_back_after_a_crash(new_cluster, tmp_path):
     path = tmp_path / "s"
     cluster = new_cluster(2, room=3)
     node = cluster.add("--unixsocket", path, "--unixsocketperm", "640", "--threads", 3, "--bind", "0.0.0.0",
-                       "--announce", "127.0.0.1")
+                       "--announce", "127.0.0.1", "--secret-mode", "none")
     cluster.wait_formed()
     assert stat.S_IMODE(path.stat().st_mode) == 0o640
     values = {b"key%d" % number: b"x" * 50_000 for number in range(30)}

@@ -4,11 +4,11 @@ import concurrent.futures
 import contextlib
 import hmac
 import socket
-import struct
 import subprocess
 import threading
 
 import pytest
+from bus_frames import REFUSED, WELCOME, bus_hello, bus_ping
 from forwarder import Forwarder
 from released import COMMITS, NEW, each_of
 from secure_cluster import security, write_secrets
@@ -16,14 +16,6 @@ from torc_cluster import PATIENCE, Cluster, Node, Raw, parse_info, wait_until
 from upgrade_steps import wait_upgraded
 
 OLD, NEXT = "the secret of last year", "the secret of this year"
-WELCOME, REFUSED = 2, 3
-
-
-def bus_hello(node):
-    """A valid first frame of the bus."""
-    cluster_id = bytes.fromhex(parse_info(node.ask("INFO", "torc"))["cluster_id"])
-    payload = b"TORC" + struct.pack("<HBHQ20s20sQ", 2, 1, 0, 0, cluster_id, b"x" * 20, 1)
-    return struct.pack("<IBBHQ", len(payload), 1, 0, 0xffff, 0) + payload
 
 
 def derive(secret, label):
@@ -43,11 +35,6 @@ def bus_client(node, claimed, known):
             client.stdin.write(bus_hello(node))
         yield client
         client.terminate()
-
-
-def bus_ping():
-    ping = b"*1\r\n$4\r\nPING\r\n"
-    return struct.pack("<IBBHQ", len(ping), 4, 0, 0xffff, 1) + ping
 
 
 def test_the_bus_needs_the_key_and_drops_a_secret_that_is_withdrawn(new_cluster, tmp_path):

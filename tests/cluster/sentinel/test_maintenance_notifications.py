@@ -36,7 +36,7 @@ def prepare(raw, *commands):
 @pytest.mark.parametrize("reach", ["no", "yes"])
 def test_who_is_told_what(new_cluster, reach):
     cluster = new_cluster(2, ["--bind", "0.0.0.0", "--announce", "127.0.0.1", "--leave-timeout", 5,
-                              "--clients-reach-nodes", reach])
+                              "--secret-mode", "none", "--clients-reach-nodes", reach])
     node, other = cluster.nodes
     named, null, nothing = b"127.0.0.1:%d" % other.port, None, b""
     address, none = ((*ON, "moving-endpoint-type", kind) for kind in ("internal-ip", "none"))

@@ -81,7 +81,8 @@ void host_start(struct host *host, const char *options)
 {
     assert(!host_runs(host));
     char *line = world_allocate(COMMAND_LINE_SIZE);
-    snprintf(line, COMMAND_LINE_SIZE, "torc-node --bind %s --port %d --io poll %s", host->address,
+    snprintf(line, COMMAND_LINE_SIZE,
+             "torc-node --bind %s --port %d --protected-mode no --io poll %s", host->address,
              CLIENT_PORT, options);
     trace("%s starts: %s", host->name, line);
     causes_note_absence(host);
