@@ -5,8 +5,10 @@ import gzip
 import itertools
 import lzma
 import pathlib
+import re
 import shlex
 import struct
+import subprocess
 import threading
 import time
 
@@ -75,6 +77,33 @@ def test_a_file_with_databases_expiries_groups_and_functions(source, target, tmp
         (tmp_path / "packed").write_bytes(compress(path.read_bytes()))
         assert rows(well(target, "import", tmp_path / "packed", "--replace")) == rows(plan)
     assert_same(source, target)
+
+
+def test_what_redis_cli_writes_to_a_pipe(control_program, source, target, tmp_path):
+    """It ends with the delimiter of the transfer."""
+    def piped(port):
+        cli = pathlib.Path(control_program).with_name("redis-cli")
+        data = subprocess.run([cli, "-p", str(port), "--rdb", "-"], capture_output=True, timeout=60).stdout
+        assert re.fullmatch(b"[0-9a-f]{40}", data[-40:])
+        return data
+
+    fill(source)
+    ask(source, "CONFIG SET repl-diskless-sync yes repl-diskless-sync-delay 0")
+    for port in (source.socket.getpeername()[1], target[0].port):
+        data = piped(port)
+        for content in (data, gzip.compress(data)):
+            (tmp_path / "file").write_bytes(content)
+            target[0].ask("FLUSHALL")
+            well(target, "import", tmp_path / "file", "--replace")
+            assert_same(source, target)
+
+
+def test_commands_of_the_size_of_a_delimiter_are_replayed(target, tmp_path):
+    command = encode("SET", "k", "v" * 13)
+    assert len(command) == 40
+    (tmp_path / "file").write_bytes(b"REDIS0011\xff" + bytes(8) + command)
+    well(target, "import", tmp_path / "file")
+    assert target[0].ask("GET", "k") == b"v" * 13
 
 
 @pytest.mark.parametrize("name", ["redis-8.8.rdb", "valkey-9.1.rdb"])
@@ -222,6 +251,8 @@ def test_a_bad_file_is_named_with_the_place_and_changes_nothing(target, tmp_path
         (good[:-3], f"byte {len(good) - 9}: the file ends too early"),
         (good.replace(b"three", b"thre!"), f"byte {len(good) - 9}: the checksum is wrong"),
         (gzip.compress(good)[:-3], "gzip cannot expand it"),
+        (gzip.compress(good + b"a" * 40)[:-3], "gzip cannot expand it"),
+        (good + b"a" * 40 + commands, f"byte {len(good)}: this is no command"),
         (key + b"\0\3lie\x80\x7f\0\0\0abc", "byte 14, key 'lie': the file ends too early"),
         (key + b"\0\1k\xc7" + bytes(20), "byte 14, key 'k': the file is damaged"),
         (key + b"\x63\1k\1v", "byte 14: Torc does not know type 99 of Redis's RDB version 11"),
