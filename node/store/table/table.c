@@ -3,7 +3,9 @@
 #include "base/error.h"
 #include "node/store/allocate.h"
 
-#define RANDOM_TRIES_MAX 512 /* three or four do; so many fail only where hashes were chosen to */
+/* Three or four do, unless the objects crowd into a part of the hashes. A scan that deletes what it
+ * finds leaves them so. */
+#define RANDOM_TRIES_MAX 512
 /* Objects that a scan prefetches at once. The more cache misses overlap, the less each costs. */
 #define BURST_MAX 32u
 
@@ -166,21 +168,24 @@ uint64_t table_scan_bytes(struct table *table, uint64_t cursor, size_t budget,
     return scan_table(table, cursor, &scan);
 }
 
-/* The object at or after a random place: not quite uniform, but always found. */
-static struct object *random_nearby(struct table *table, struct prng *prng)
+/* Uniform however the objects are spread, but it walks over the segments to choose one by its share
+ * of the objects. */
+static struct object *random_by_counts(struct table *table, struct prng *prng)
 {
-    uint64_t hash = prng_next(prng);
-    for (;;) {
-        const struct segment *segment = table_segment(table, hash);
-        size_t start = segment->capacity == 0 ? 0 : (size_t)prng_below(prng, segment->capacity);
-        for (size_t i = 0; i < segment->capacity; i++) {
-            uint64_t entry = segment_entries(segment)[(start + i) % segment->capacity];
-            if (entry != 0) {
-                return entry_object(entry);
-            }
-        }
+    uint64_t rank = prng_below(prng, table_count(table));
+    uint64_t hash = 0;
+    const struct segment *segment = table_segment(table, hash);
+    while (rank >= segment->count) {
+        rank -= segment->count;
         hash = segment_end_hash(segment, hash);
+        assert(hash != 0);
+        segment = table_segment(table, hash);
     }
+    struct object *object = NULL;
+    while (object == NULL) {
+        object = segment_object(segment, (size_t)prng_below(prng, segment->capacity));
+    }
+    return object;
 }
 
 struct object *table_random(struct table *table, struct prng *prng)
@@ -203,7 +208,7 @@ struct object *table_random(struct table *table, struct prng *prng)
             return segment_object(segment, (size_t)at);
         }
     }
-    return random_nearby(table, prng);
+    return random_by_counts(table, prng);
 }
 
 /* Puts copies of the objects of a segment into an empty one of the same depth. Adds to *memory what

@@ -284,6 +284,22 @@ START_TEST(keys_may_come_in_the_order_of_a_scan)
 }
 END_TEST
 
+/* Such a scan leaves the keys with the last hashes. */
+START_TEST(random_keys_are_uniform_after_a_scan_has_deleted_most)
+{
+    const unsigned count = KEYS_MAX;
+    for (unsigned i = 0; i < count; i++) {
+        set_number(keys, i, "x", 0);
+    }
+    for (unsigned i = 0; i < count; i++) {
+        if (key_hash(object_key(find_number(keys, i))) < UINT64_MAX / 100 * 99) {
+            delete_number(keys, i);
+        }
+    }
+    assert_uniform((unsigned)keyspace_count(keys), 100);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("scan");
@@ -296,6 +312,7 @@ int main(void)
     tcase_add_loop_test(tests, scanning_while_the_table_grows_and_shrinks_misses_nothing, 0, 4);
     tcase_add_test(tests, keys_may_come_in_the_order_of_a_scan);
     tcase_add_test(tests, random_keys_are_uniform);
+    tcase_add_test(tests, random_keys_are_uniform_after_a_scan_has_deleted_most);
     tcase_add_loop_test(tests, keys_chosen_to_collide_are_served_all_the_same, 0, 2);
     suite_add_tcase(suite, tests);
     return run_suite(suite);
