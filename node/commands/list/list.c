@@ -438,9 +438,9 @@ void ltrim_command(struct call *call)
         if (behind > 0) {
             keyspace_list_remove(call->keys, call->argv[1], call->hash, kept.count, behind);
         }
-    }
-    if (count > 0) { /* as in Redis, it is a write even if it removes nothing */
         call_effect_verbatim(call);
+    } else if (count > 0) { /* as in Valkey, subscribers hear of it although nothing has changed */
+        call_event(call, EVENT_LIST, "ltrim", call->argv[1]);
     }
     reply_ok(call->reply);
 }

@@ -62,6 +62,8 @@ KNOWN = (
      lambda step, keys, expected, got: expected is None and has_command(step, GROUP_COMMANDS, keys)),
     ("watcher", "Redis does not report that XGROUP CREATE has made a stream",
      lambda step, keys, expected, got: expected is None and has_command(step, b"XGROUP", keys, b"MKSTREAM")),
+    ("watcher tracker", "Redis reports an LTRIM that removes nothing; Valkey does not",
+     lambda step, keys, expected, got: got is None and has_command(step, b"LTRIM", keys)),
     ("watcher tracker", "in a transaction or script PFCOUNT does not write its count into the value",
      lambda step, keys, expected, got: has_command(step, b"PFCOUNT", keys)),
     ("watcher tracker", "Redis does not report that PFDEBUG has made a value dense",

@@ -40,7 +40,7 @@ def test_a_command_that_is_too_large_aborts_its_transaction(new_cluster):
 GROUP = [("XADD", "{t}a", "1-1", "f", 1), ("XGROUP", "CREATE", "{t}a", "g", 0)]
 READ_FOR_GROUP = ("XREADGROUP", "GROUP", "g", "c", "STREAMS", "{t}a", ">")
 IDEMPOTENT_ADD = ("XADD", "{t}a", "IDMP", "p", "a", "*", "f", 1)
-# What is there, and commands that leave {t}a as it was. They abort no transaction in Redis.
+# What is there, and commands that leave {t}a as it was. They abort no transaction in Redis; LTRIM, in Valkey.
 HARMLESS = {
     "del": ([("SET", "{t}b", 1)], [("DEL", "{t}a", "{t}b")]),
     "source": ([("SADD", "{t}a", 1)], [("SUNIONSTORE", "{t}b", "{t}a"), ("COPY", "{t}a", "{t}c")]),
@@ -50,6 +50,7 @@ HARMLESS = {
                [("SADD", "{t}a", 1), ("SMOVE", "{t}b", "{t}a", 1)]),
     "condition": ([("SET", "{t}a", 1)], [("SETNX", "{t}a", 2), ("PERSIST", "{t}a"), ("SET", "{t}b", 1)]),
     "pop": ([("RPUSH", "{t}b", 1)], [("LMPOP", 2, "{t}a", "{t}b", "LEFT")]),
+    "trim": ([("RPUSH", "{t}a", 1, 2)], [("LTRIM", "{t}a", 0, -1), ("LTRIM", "{t}a", -9, 9)]),
     "group": (GROUP, [READ_FOR_GROUP, ("XACK", "{t}a", "g", "1-1"), ("XGROUP", "DESTROY", "{t}a", "g")]),
     "claim": ([*GROUP, READ_FOR_GROUP],
               [("XNACK", "{t}a", "g", "FAIL", "IDS", 1, "1-1"),

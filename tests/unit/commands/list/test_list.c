@@ -149,7 +149,7 @@ START_TEST(removing)
     EXPECT_EFFECT(&h, "LREM m 0 x", ":3\r\n", "LREM m 0 x");
     EXPECT(&h, "EXISTS m", ":0\r\n");
     EXPECT_EFFECT(&h, "RPUSH t 1 2 3 4 5", ":5\r\n", "RPUSH t 1 2 3 4 5");
-    EXPECT_EFFECT(&h, "LTRIM t 0 -1", R_OK, "LTRIM t 0 -1");
+    EXPECT(&h, "LTRIM t 0 -1", R_OK);
     EXPECT_EFFECT(&h, "LTRIM t 1 -2", R_OK, "LTRIM t 1 -2");
     EXPECT_LIST("t", "2 3 4");
     EXPECT(&h, "LTRIM t x 0", R_NOT_INTEGER);
