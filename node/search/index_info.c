@@ -19,6 +19,9 @@
 #define CATCH_UP_MS 2000
 #define FAILED_KEY_SIZE_MAX 1024 /* the rest of the name is cut off */
 #define OWN_PAIRS 22
+/* Libraries ask FT.INFO whether an index exists. They look for the words of Redis, or for those of
+ * Valkey. */
+#define INDEX_NOT_FOUND_ERROR UNKNOWN_INDEX_ERROR ": index not found"
 
 /* A part has these numbers as u64, then the failed key and the reason as bytes16. */
 enum figure {
@@ -210,7 +213,7 @@ static int merge(void *state, const struct query_merge *parts, struct reply_writ
 
 const struct cluster_query_type index_info_query = {.name = "ft.info",
                                                     .state_size = sizeof(struct schema *),
-                                                    .unknown_index = UNKNOWN_INDEX_ERROR,
+                                                    .unknown_index = INDEX_NOT_FOUND_ERROR,
                                                     .catch_up_ms = CATCH_UP_MS,
                                                     .parse = parse,
                                                     .write_part = write_part,
@@ -227,7 +230,7 @@ static void reply_name_only(struct call *call)
     const unsigned database = call->keys != NULL ? keyspace_number(call->keys) : call->database;
     const struct setting *index = definitions_resolve(settings, database, call->argv[1]);
     if (index == NULL) {
-        reply_error(call->reply, UNKNOWN_INDEX_ERROR);
+        reply_error(call->reply, INDEX_NOT_FOUND_ERROR);
     } else {
         reply_map(call->reply, 1);
         reply_bulk_text(call->reply, "index_name");

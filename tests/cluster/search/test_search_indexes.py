@@ -60,12 +60,20 @@ def test_every_node_knows_a_definition_once_the_command_has_replied(cluster):
         assert [node.ask("FT._LIST") for node in cluster.nodes] == [[]] * 3
 
 
+def test_an_index_has_the_older_keys_also_with_skipinitialscan(cluster):
+    assert cluster[0].ask("HSET", "doc:1", "a", "x", "b", "y") == 2
+    ok(cluster[0], "FT.CREATE", "shop", "PREFIX", 1, "doc:", "SKIPINITIALSCAN", "SCHEMA", "a", "TAG")
+    ok(cluster[1], "FT.ALTER", "shop", "SKIPINITIALSCAN", "SCHEMA", "ADD", "b", "TAG")
+    assert cluster[2].ask("FT.SEARCH", "shop", "@a:{x} @b:{y}", "NOCONTENT") == [1, b"doc:1"]
+
+
 def test_clients_find_the_errors_that_they_compare(cluster):
     node = cluster[0]
     assert str(node.ask("FT.DROPINDEX", "shop")) == "Unknown Index name"
     assert str(node.ask("FT.DROPINDEX", "shop", "DD")) == "Unknown Index name"
-    for words in (("FT.INFO", "shop"), ("FT.INFO", "s" * 5000), ("FT.ALIASADD", "a", "shop"),
-                  ("FT.ALTER", "shop", "SCHEMA", "ADD", "a", "TAG")):
+    for name in ("shop", "s" * 5000):  # mem0's store for Valkey looks for "not found"
+        assert str(node.ask("FT.INFO", name)) == "Unknown index name: index not found"
+    for words in (("FT.ALIASADD", "a", "shop"), ("FT.ALTER", "shop", "SCHEMA", "ADD", "a", "TAG")):
         assert str(node.ask(*words)) == "Unknown index name"
     assert str(node.ask("FT.ALIASDEL", "a")) == "Alias does not exist"
     assert "BOOLEAN" in str(node.ask("FT.CREATE", "shop", "SCHEMA", "a", "BOOLEAN"))

@@ -92,7 +92,7 @@ static const char *const mistakes[][2] = {
     {"SCORE 1.5 SCHEMA a TAG", "a number from 0 to 1 after SCORE but got '1.5'"},
     {"LANGUAGE chinese SCHEMA a TAG", "LANGUAGE 'chinese' is not supported, at argument 3"},
     {"filter @a==1 SCHEMA a TAG", "FILTER is not supported, at argument 2"},
-    {"SKIPINITIALSCAN SCHEMA a TAG", "SKIPINITIALSCAN is not supported"},
+    {"SKIPINITIALSCAN SKIPINITIALSCAN SCHEMA a TAG", "but got 'SKIPINITIALSCAN', at argument 3"},
     {"TEMPORARY 5 SCHEMA a TAG", "TEMPORARY is not supported"},
     {"SCORE_FIELD s SCHEMA a TAG", "SCORE_FIELD is not supported"},
     {"NOFREQS SCHEMA a TAG", "NOFREQS is not supported"},
@@ -179,7 +179,6 @@ START_TEST(altering_adds_fields_to_a_new_schema)
     ck_assert_int_eq(schema_alter(before, line.argv, line.argc, &after, &error), 0);
     command_line_destroy(line);
     assert_refused(before, "SCHEMA ADD a TAG", "Duplicate field in schema - a, at argument 4");
-    assert_refused(before, "SKIPINITIALSCAN SCHEMA ADD c TAG", "SKIPINITIALSCAN is not supported");
     assert_refused(before, "SCHEMA DROP a", "expected ADD but got 'DROP', at argument 3");
     assert_refused(before, "SCHEMA ADD", "expected a field");
     ck_assert_uint_eq(before->field_count, 1);
@@ -237,6 +236,24 @@ START_TEST(the_encoded_form_is_frozen)
 }
 END_TEST
 
+START_TEST(skipinitialscan_is_accepted_and_not_encoded)
+{
+    struct schema *plain = schema_of("PREFIX 1 SKIPINITIALSCAN SCHEMA a TEXT b TAG");
+    struct schema *before = schema_of("skipinitialscan PREFIX 1 SKIPINITIALSCAN SCHEMA a TEXT");
+    const struct command_line line =
+        command_line_create("FT.ALTER i", "SKIPINITIALSCAN SCHEMA ADD b TAG");
+    struct schema *after = NULL;
+    struct schema_error error;
+    ck_assert_int_eq(schema_alter(before, line.argv, line.argc, &after, &error), 0);
+    ck_assert(bytes_equal(after->encoded, plain->encoded));
+    ck_assert(schema_is_altered_by(after, line.argv, line.argc));
+    command_line_destroy(line);
+    schema_release(after);
+    schema_release(before);
+    schema_release(plain);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("schema");
@@ -250,6 +267,7 @@ int main(void)
     tcase_add_test(tests, altering_adds_fields_to_a_new_schema);
     tcase_add_test(tests, by_default_all_keys_and_the_stop_words_of_redis);
     tcase_add_test(tests, the_encoded_form_is_frozen);
+    tcase_add_test(tests, skipinitialscan_is_accepted_and_not_encoded);
     suite_add_tcase(suite, tests);
     return run_suite(suite);
 }
