@@ -31,10 +31,15 @@ bool geo_unit_parse(struct call *call, size_t index, double *unit_m)
     return false;
 }
 
-bool geo_member_point(const struct object *zset, struct bytes member, struct geo_point *out)
+bool geo_member_point(const struct call *call, const struct object *zset, struct bytes member,
+                      struct geo_point *out)
 {
     double score;
     if (zset == NULL || !zset_score(zset, member, &score)) {
+        return false;
+    }
+    /* ZADD can store any score. An effect must not fail: release 0.8.0 takes each for a place. */
+    if ((score < 0 || score >= 0x1p64) && !call->applying) {
         return false;
     }
     *out = geo_cell_centre(geohash_decode(score));
@@ -128,7 +133,8 @@ static void reply_each(struct call *call, void (*found)(struct call *, struct ge
     reply_array(call->reply, call->argc - 2);
     for (size_t i = 2; i < call->argc; i++) {
         struct geo_point point;
-        geo_member_point(zset, call->argv[i], &point) ? found(call, point) : absent(call->reply);
+        geo_member_point(call, zset, call->argv[i], &point) ? found(call, point)
+                                                            : absent(call->reply);
     }
 }
 
@@ -163,7 +169,8 @@ void geodist_command(struct call *call)
     bool wrong;
     struct geo_point a, b;
     const struct object *zset = zset_find_read(call, &wrong);
-    if (geo_member_point(zset, call->argv[2], &a) && geo_member_point(zset, call->argv[3], &b)) {
+    if (geo_member_point(call, zset, call->argv[2], &a) &&
+        geo_member_point(call, zset, call->argv[3], &b)) {
         geo_reply_distance(call, geo_distance_m(a, b) / unit_m);
     } else if (!wrong) {
         reply_null(call->reply);

@@ -12,8 +12,9 @@ bool geo_point_parse(struct call *call, size_t index, struct geo_point *out) TOR
 /* M, KM, FT or MI. */
 bool geo_unit_parse(struct call *call, size_t index, double *unit_m) TORC_MUST_USE;
 
-/* False if the set is NULL or lacks the member. */
-bool geo_member_point(const struct object *zset, struct bytes member, struct geo_point *out);
+/* False if the set is NULL or lacks the member, or if the member's score is no geohash. */
+bool geo_member_point(const struct call *call, const struct object *zset, struct bytes member,
+                      struct geo_point *out);
 
 void geo_reply_point(struct call *call, struct geo_point point);
 void geo_reply_distance(struct call *call, double distance); /* with four decimals */

@@ -117,12 +117,17 @@ class SortedSetCommands(Commands):
         words += self.limit() if kind or self.rng.random() < 0.05 else []
         return words + self.some(b"REV") + (self.scored() if len(head) == 1 else [])
 
+    def weight(self, name):
+        """What Redis makes of zero times infinity in an intersection depends on the sizes of the sets."""
+        weight = self.score()
+        return b"2" if name.startswith(b"ZINTER") and weight.lstrip(b"-") in (b"0", b"inf") else weight
+
     def combined(self, name, target=False, weighs=True, scores=True):
         keys = [self.rng.choice([*KEYS, SET_KEY]) for _ in range(self.rng.randint(1, 3))]
         count = b"%d" % len(keys) if self.rng.random() < 0.97 else self.rng.choice(ODD_COUNTS)
         words = [name] + ([self.key()] if target else []) + [count, *keys]
         if weighs and self.rng.random() < 0.3:
-            words += [b"WEIGHTS", *[self.score() for _ in keys]]
+            words += [b"WEIGHTS", *[self.weight(name) for _ in keys]]
         if weighs and self.rng.random() < 0.4:
             words += [b"AGGREGATE", self.rng.choice([b"SUM", b"min", b"MAX", b"MAX", b"AVG"])]
         return words + (self.scored() if scores else [])

@@ -567,6 +567,49 @@ START_TEST(waiting)
 }
 END_TEST
 
+START_TEST(zero_times_infinity_is_zero_in_each_input)
+{
+    run("ZADD a 5 m");
+    run("ZADD b inf m 1 n");
+    run("ZADD c 0 m 1 n");
+    for (int round = 0; round < 2; round++) {
+        EXPECT_WORDS("ZINTER 2 a b WEIGHTS 1 0 WITHSCORES", "m 5");
+        EXPECT_WORDS("ZINTER 2 a c WEIGHTS 1 -inf WITHSCORES", "m 5");
+        EXPECT_WORDS("ZINTER 2 a b WEIGHTS 1 0 AGGREGATE MIN WITHSCORES", "m 0");
+        EXPECT_WORDS("ZINTER 2 a b WEIGHTS -1 0 AGGREGATE MAX WITHSCORES", "m 0");
+        run("ZADD a 1 x 1 y"); /* now the larger set */
+    }
+}
+END_TEST
+
+START_TEST(an_intersection_reaches_replicas_of_0_8)
+{
+    run("ZADD a 0.1 m 2 n");
+    run("ZADD b inf m 1 n 1 o");
+    h.applying = true;
+    run("ZINTERSTORE d 2 a b WEIGHTS 1 0");
+    EXPECT_ENTRIES("d", "m 0 n 2");
+    h.applying = false;
+    EXPECT_EFFECT(&h, "ZINTERSTORE a 2 a b WEIGHTS 5 0", ":2\r\n",
+                  "ZINTERSTORE a 2 a b WEIGHTS 5 0 | ZADD a 0.5 m");
+    EXPECT_ENTRIES("a", "m 0.5 n 10");
+}
+END_TEST
+
+START_TEST(a_score_that_is_no_geohash_is_no_place)
+{
+    run("ZADD z -5 low 1e30 high 0 corner");
+    EXPECT(&h, "GEOPOS z low high", "*2\r\n*-1\r\n*-1\r\n");
+    EXPECT(&h, "GEOHASH z low high", "*2\r\n" R_NULL R_NULL);
+    EXPECT(&h, "GEODIST z corner low", R_NULL);
+    EXPECT(&h, "GEODIST z corner corner", "$6\r\n0.0000\r\n");
+    EXPECT(&h, "GEOSEARCHSTORE d z FROMMEMBER high BYRADIUS 1 m",
+           "-ERR could not decode requested zset member\r\n");
+    h.applying = true; /* an effect of release 0.8.0 */
+    ck_assert_str_eq(harness_run(&h, "GEOSEARCHSTORE d z FROMMEMBER high BYRADIUS 1 m"), ":1\r\n");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("commands/zset");
@@ -593,6 +636,9 @@ int main(void)
     tcase_add_test(tests, large_sorted_sets);
     tcase_add_test(tests, reading_and_writing_are_accesses);
     tcase_add_test(tests, waiting);
+    tcase_add_test(tests, zero_times_infinity_is_zero_in_each_input);
+    tcase_add_test(tests, an_intersection_reaches_replicas_of_0_8);
+    tcase_add_test(tests, a_score_that_is_no_geohash_is_no_place);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);
