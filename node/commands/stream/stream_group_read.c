@@ -61,13 +61,24 @@ static bool claims(const struct group_read *read, const struct source *source)
 
 /* As claimable_find. */
 static bool find_claimable(const struct call *call, const struct group_read *read,
-                           const struct source *source, uint64_t steps, struct buf *out)
+                           const struct source *source, uint64_t steps, struct claim_findings *out)
 {
     const struct claim_terms terms = {.stream = source->place.stream,
                                       .group = source->place.group,
                                       .now_ms = call_time_ms(call),
                                       .idle_ms = read->options.claim_idle_ms};
     return claimable_find(&terms, read->options.limit, steps, out);
+}
+
+/* Drops the deleted entries that the search meets, and fills `claimable`, which must be empty. */
+static void prepare_claim(struct call *call, const struct group_read *read,
+                          const struct source *source, struct buf *claimable)
+{
+    struct claim_findings found = {0};
+    (void)find_claimable(call, read, source, UINT64_MAX, &found);
+    group_forget(call, &source->place,
+                 &(struct id_list){.items = found.deleted, .count = found.deleted_count});
+    *claimable = found.claimable;
 }
 
 /* NULL if the object is NULL or no stream, or lacks the group. */
@@ -262,7 +273,7 @@ static bool visit(struct call *call, const struct group_read *read, const struct
     struct buf claimable = {0};
     bool ok;
     if (TORC_UNLIKELY(claims(read, source))) {
-        (void)find_claimable(call, read, source, UINT64_MAX, &claimable);
+        prepare_claim(call, read, source, &claimable);
     }
     if (claimable.failed) {
         ok = fail(call, savepoint);
@@ -332,11 +343,12 @@ static uint64_t claim_steps_of(const struct call *call, const struct group_read 
     const uint64_t pending = source->place.group->pending.count;
     uint64_t count = pending < read->options.limit ? pending : read->options.limit;
     if (call->may_defer && pending > CALL_STEPS_MAX / CLAIM_STEPS) {
-        struct buf claimable = {0};
-        const bool ended =
-            find_claimable(call, read, source, CALL_STEPS_MAX / CLAIM_STEPS, &claimable);
-        count = ended ? buf_size(&claimable) / sizeof(struct group_pending) : pending;
-        buf_deinit(&claimable);
+        struct claim_findings found = {0};
+        const bool ended = find_claimable(call, read, source, CALL_STEPS_MAX / CLAIM_STEPS, &found);
+        count =
+            ended ? buf_size(&found.claimable) / sizeof(struct group_pending) + found.deleted_count
+                  : pending;
+        buf_deinit(&found.claimable);
     }
     return CLAIM_STEPS * count + stream_entry_steps(source->place.stream, count);
 }

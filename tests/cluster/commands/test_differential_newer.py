@@ -155,6 +155,8 @@ class References(Newer):
     """Streams stay within one node of Redis, whose bounds would show in trims."""
 
     OWN = (b"radix-", b"idmp-", b"pids-", b"iids-")  # fields of XINFO that differ, or that Torc leaves out
+    # With ACKED, Redis 8.8 also replies 2 for an entry that does not exist. Its later versions reply this.
+    WHEN_ABSENT = {b"XDELEX": b":-1", b"XACKDEL": b":1"}
     last = 1
 
     def key(self):
@@ -194,6 +196,8 @@ class References(Newer):
     def compared(self, words, reply):
         if words[:2] == [b"XINFO", b"STREAM"] and not is_error(reply):
             return [pair for pair in zip(reply[1::2], reply[2::2]) if not pair[0][1].startswith(self.OWN)]
+        if words[0] in self.WHEN_ABSENT and b"ACKED" in words and isinstance(reply, list):
+            return [self.WHEN_ABSENT[words[0]] if each == b":2" else each for each in reply]
         return reply
 
     MAKERS = ((xadd, 25), (read, 18), (look, 25),
@@ -259,13 +263,19 @@ class Producers(Newer):
 
 
 class Claims(References):
-    """An entry is idle for an hour only if XNACK or XCLAIM TIME has made it so. No two times are equal."""
+    """An entry is idle for an hour only if XNACK or XCLAIM TIME has made it so. No two times are equal.
+    CLAIM meets no deleted entry, because Redis 8.8 does not drop those yet."""
 
     HOUR_MS = 3_600_000
+    CLAIMED = ("{t}a", "{t}b", "d")
+    WITH_DELETED = "{t}e"
     times = 0
 
     def key(self):
-        return self.one("{t}a", "{t}a", "{t}b", "d")
+        return self.one("{t}a", *self.CLAIMED, self.WITH_DELETED)
+
+    def rule(self):
+        return self.one(["DELREF"], ["ACKED"])
 
     def xnack(self):
         ids = [self.id() for _ in range(self.one(1, 3, 6))]
@@ -280,7 +290,7 @@ class Claims(References):
                 "TIME", self.times * 7919 % 1_000_003, *self.maybe("JUSTID")]
 
     def claim(self):
-        keys = self.rng.sample(["{t}a", "{t}b", "d"], self.one(1, 1, 2))
+        keys = self.rng.sample(self.CLAIMED, self.one(1, 1, 2))
         # Redis also ignores CLAIM for the streams after an id other than >.
         ids = [*">" * (len(keys) - 1), self.one(*">" * 9, 0)]
         idle = self.HOUR_MS if self.rng.random() < 0.98 else self.one(-1, "x")
@@ -314,11 +324,11 @@ class Claims(References):
         return self.vague(reply)
 
     MAKERS = ((References.xadd, 22), (xnack, 16), (xclaim, 14), (claim, 14), (look, 20),
-              (lambda s: ["XDEL", s.key(), s.id()], 3),
+              (lambda s: ["XDEL", s.WITH_DELETED, s.id()], 3),
               (lambda s: ["XACK", s.key(), s.group(), s.id(), s.id()], 4),
               (lambda s: ["XGROUP", "CREATE", s.key(), s.group(), 0, "MKSTREAM"], 8),
               (lambda s: ["XGROUP", "DELCONSUMER", s.key(), s.group(), "c"], 0.5),
-              (lambda s: ["COPY", s.key(), s.key(), "REPLACE"], 0.5),
+              (lambda s: ["COPY", s.one(*s.CLAIMED), s.key(), "REPLACE"], 0.5),
               (lambda s: ["DEL", s.key()], 0.7))
 
 

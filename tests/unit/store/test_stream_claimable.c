@@ -34,14 +34,14 @@ START_TEST(the_oldest_are_found_among_many)
     struct store *store = store_create();
     const struct claim_terms terms = fill(store_keyspace(store, 1), factors[_i]);
     for (size_t limit = 1; limit <= MANY; limit *= 7) {
-        struct buf found = {0};
+        struct claim_findings found = {0};
         ck_assert(claimable_find(&terms, limit, _i == 0 ? limit : UINT64_MAX, &found));
-        ck_assert_uint_eq(buf_size(&found), limit * sizeof(struct group_pending));
-        const struct group_pending *items = (const void *)buf_head(&found);
+        ck_assert_uint_eq(buf_size(&found.claimable), limit * sizeof(struct group_pending));
+        const struct group_pending *items = (const void *)buf_head(&found.claimable);
         for (size_t i = 0; i < limit; i++) {
             require(items[i].delivered_ms == i + 1);
         }
-        buf_deinit(&found);
+        buf_deinit(&found.claimable);
     }
     store_destroy(store);
 }

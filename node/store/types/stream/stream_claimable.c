@@ -1,5 +1,6 @@
 #include "node/store/types/stream/stream_claimable.h"
 
+#include "base/min_max.h"
 #include "node/store/algorithms/partial_sort.h"
 
 #define ITEM_SIZE sizeof(struct group_pending)
@@ -47,52 +48,92 @@ static void keep_oldest(struct buf *items, size_t first, uint64_t limit)
     }
 }
 
+struct search {
+    const struct claim_terms *terms;
+    uint64_t steps_left;
+    size_t deleted_max;
+    struct stream_id unlisted; /* the deleted entries below this id are in `out` already */
+    struct claim_findings *out;
+};
+
+/* Trimming leaves deleted entries at the beginning, where idle_entries does not look. */
+static void list_leading_deleted(struct search *search)
+{
+    struct claim_findings *out = search->out;
+    struct group_cursor cursor = group_pending_from(search->terms->group, NULL, STREAM_ID_MIN);
+    struct group_pending pending;
+    while (out->deleted_count < search->deleted_max && group_next_pending(&cursor, &pending)) {
+        if (exists(search->terms, pending.id)) {
+            search->unlisted = pending.id;
+            return;
+        }
+        out->deleted[out->deleted_count++] = pending.id;
+    }
+    search->deleted_max = out->deleted_count; /* the list is full, or has all pending entries */
+}
+
+/* Adds a pending entry to the claimable ones, and returns true; or else to the deleted ones. */
+static bool take(struct search *search, const struct group_pending *pending)
+{
+    struct claim_findings *out = search->out;
+    if (exists(search->terms, pending->id)) {
+        buf_append(&out->claimable, pending, ITEM_SIZE);
+        return true;
+    }
+    if (out->deleted_count < search->deleted_max &&
+        stream_id_compare(pending->id, search->unlisted) >= 0) {
+        out->deleted[out->deleted_count++] = pending->id;
+    }
+    return false;
+}
+
 /* Entries are walked by id. Each time that enough are found, the walk narrows to entries that are
  * older than those. Since deliveries mostly follow the ids, it then skips nearly all others. */
-static bool find_idle(const struct claim_terms *terms, uint64_t limit, uint64_t steps,
-                      struct buf *out)
+static bool find_idle(struct search *search, uint64_t limit)
 {
-    const size_t first = buf_size(out) / ITEM_SIZE;
-    uint64_t latest_ms = latest_delivery_ms(terms, terms->now_ms);
-    struct group_cursor cursor = idle_entries(terms, latest_ms);
+    struct buf *items = &search->out->claimable;
+    const size_t first = buf_size(items) / ITEM_SIZE;
+    uint64_t latest_ms = latest_delivery_ms(search->terms, search->terms->now_ms);
+    struct group_cursor cursor = idle_entries(search->terms, latest_ms);
     struct group_pending pending;
     uint64_t found = 0;
-    while (!out->failed && group_next_idle(&cursor, latest_ms, &pending)) {
-        if (steps-- == 0) {
+    while (!items->failed && group_next_idle(&cursor, latest_ms, &pending)) {
+        if (search->steps_left-- == 0) {
             return false;
         }
-        if (pending.consumer == NULL || !exists(terms, pending.id)) {
+        if (pending.consumer == NULL || !take(search, &pending)) {
             continue;
         }
-        buf_append(out, &pending, ITEM_SIZE);
-        if (++found % limit == 0 && !out->failed) {
-            keep_oldest(out, first, limit);
-            memcpy(&pending, buf_tail(out) - ITEM_SIZE, ITEM_SIZE);
+        if (++found % limit == 0 && !items->failed) {
+            keep_oldest(items, first, limit);
+            memcpy(&pending, buf_tail(items) - ITEM_SIZE, ITEM_SIZE);
             if (pending.delivered_ms == 0) {
                 break;
             }
             latest_ms = pending.delivered_ms - 1;
         }
     }
-    keep_oldest(out, first, limit);
+    keep_oldest(items, first, limit);
     return true;
 }
 
 bool claimable_find(const struct claim_terms *terms, uint64_t limit, uint64_t steps,
-                    struct buf *out)
+                    struct claim_findings *out)
 {
+    struct search search = {.terms = terms,
+                            .steps_left = steps,
+                            .deleted_max = (size_t)min_u64(limit, CLAIM_DELETED_MAX),
+                            .out = out};
     struct group_pending released;
+    list_leading_deleted(&search);
     for (bool more = group_first_released(terms->group, &released); more && limit > 0;
          more = group_next_released(terms->group, &released)) {
-        if (steps-- == 0) {
+        if (search.steps_left-- == 0) {
             return false;
         }
-        if (exists(terms, released.id)) {
-            buf_append(out, &released, ITEM_SIZE);
-            limit--;
-        }
+        limit -= take(&search, &released) ? 1 : 0;
     }
-    return limit == 0 || find_idle(terms, limit, steps, out);
+    return limit == 0 || find_idle(&search, limit);
 }
 
 uint64_t claimable_in_ms(const struct claim_terms *terms, uint32_t horizon_ms)

@@ -106,6 +106,38 @@ START_TEST(only_a_long_search_is_deferred)
 }
 END_TEST
 
+START_TEST(deleted_entries_are_dropped)
+{
+    fill(7, 7);
+    RUN("XCLAIM s g c 0 4 5 IDLE 100 JUSTID");
+    RUN("XNACK s g FAIL IDS 2 2 6");
+    RUN("XTRIM s MINID 2");
+    RUN("XDEL s 2 4 6 7");
+    ck_assert_ptr_nonnull(strstr(RUN("XREADGROUP GROUP g c COUNT 1 CLAIM 100 STREAMS s 0"), "1-0"));
+    ck_assert_ptr_null(strstr(harness_effects(&h), "XACK"));
+    ck_assert_str_eq(RUN("XREADGROUP GROUP g d CLAIM 100 STREAMS s >"), OF_S(1) ENTRY(5, 100, 1));
+    ck_assert_ptr_nonnull(strstr(harness_effects(&h), "XACK s g 1-0 2-0 6-0 4-0 | torc.deliver"));
+    ck_assert_ptr_nonnull(strstr(RUN("XPENDING s g"), "*4\r\n:3\r\n")); /* 7 is not idle yet */
+    RUN("XACK s g 3 5");
+    EXPECT_EFFECT(&h, "XREADGROUP GROUP g d CLAIM 100 STREAMS s >", "*-1\r\n", "XACK s g 7-0");
+    EXPECT(&h, "XPENDING s g - + 9", R_EMPTY);
+}
+END_TEST
+
+START_TEST(one_read_drops_a_limited_number)
+{
+    fill(151, 150);
+    RUN("XTRIM s MAXLEN 1");
+    ck_assert_str_eq(RUN("XREADGROUP GROUP g d COUNT 2 CLAIM 0 NOACK STREAMS s >"),
+                     OF_S(1) "*4\r\n$5\r\n151-0\r\n*2\r\n$1\r\nf\r\n$1\r\nv\r\n:0\r\n:0\r\n");
+    ck_assert_ptr_nonnull(strstr(RUN("XPENDING s g"), "*4\r\n:148\r\n"));
+    RUN("XREADGROUP GROUP g d CLAIM 0 STREAMS s >");
+    ck_assert_ptr_nonnull(strstr(RUN("XPENDING s g"), "*4\r\n:48\r\n"));
+    RUN("XREADGROUP GROUP g d CLAIM 0 STREAMS s >");
+    EXPECT(&h, "XPENDING s g - + 9", R_EMPTY);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("stream_claim");
@@ -116,6 +148,8 @@ int main(void)
     tcase_add_test(tests, released_then_idle_then_new);
     tcase_add_test(tests, a_waiter_learns_when_an_entry_is_due);
     tcase_add_test(tests, only_a_long_search_is_deferred);
+    tcase_add_test(tests, deleted_entries_are_dropped);
+    tcase_add_test(tests, one_read_drops_a_limited_number);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);

@@ -1,4 +1,4 @@
-/* XDELEX, XACKDEL, and trims with DELREF and ACKED. Replies are those of Redis 8.8. */
+/* XDELEX, XACKDEL, and trims with DELREF and ACKED. Replies are those of Redis. */
 #include "tests/unit/commands/support/harness.h"
 
 #include <check.h>
@@ -49,7 +49,7 @@ START_TEST(deleting)
     acknowledge(&h, 3, 3);
     EXPECT_EFFECT(&h, "XDELEX s IDS 3 1 1 9", "*3\r\n:1\r\n:-1\r\n:-1\r\n", "XDEL s 1-0");
     EXPECT_EFFECT(&h, "XDELEX s DELREF IDS 1 1", "*1\r\n:-1\r\n", "XACK s g 1-0 | XACK s h 1-0");
-    EXPECT_EFFECT(&h, "XDELEX s IDS 5 1 2 3 5 9 ACKED", "*5\r\n:-1\r\n:2\r\n:1\r\n:2\r\n:2\r\n",
+    EXPECT_EFFECT(&h, "XDELEX s IDS 5 1 2 3 5 9 ACKED", "*5\r\n:-1\r\n:2\r\n:1\r\n:2\r\n:-1\r\n",
                   "XDEL s 3-0");
     EXPECT_EFFECT(&h, "XACKDEL s g ACKED IDS 3 2 2 5", "*3\r\n:2\r\n:-1\r\n:-1\r\n",
                   "XACK s g 2-0");
@@ -60,6 +60,16 @@ START_TEST(deleting)
            "-ERR Invalid stream ID specified as stream command argument\r\n");
     EXPECT(&h, "XACKDEL s none IDS 1 x", "*1\r\n:-1\r\n");
     EXPECT(&h, "XLEN s", ":1\r\n");
+}
+END_TEST
+
+START_TEST(an_entry_that_is_gone_is_not_still_referenced)
+{
+    fill(&h, 2, 2);
+    harness_run(&h, "XDEL s 1");
+    EXPECT(&h, "XDELEX s ACKED IDS 3 1 2 9", "*3\r\n:-1\r\n:2\r\n:-1\r\n");
+    EXPECT_EFFECT(&h, "XACKDEL s g ACKED IDS 2 1 2", "*2\r\n:1\r\n:2\r\n", "XACK s g 1-0 2-0");
+    EXPECT_EFFECT(&h, "XACK s h 1", ":1\r\n", "XACK s h 1");
 }
 END_TEST
 
@@ -126,6 +136,7 @@ int main(void)
     tcase_add_checked_fixture(tests, setup, teardown);
     tcase_set_timeout(tests, 120);
     tcase_add_test(tests, deleting);
+    tcase_add_test(tests, an_entry_that_is_gone_is_not_still_referenced);
     tcase_add_test(tests, trimming);
     tcase_add_test(tests, only_the_limit_of_a_rough_trim_has_steps);
     tcase_add_loop_test(tests, a_long_trim_is_deferred_and_replicas_follow, 0, 3);
