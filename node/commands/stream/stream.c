@@ -3,6 +3,8 @@
 
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
+#include "node/resp/number.h"
+#include "node/store/types/stream/stream_lag.h"
 
 static struct object *find_stream_read(struct call *call, bool *wrong)
 {
@@ -174,6 +176,30 @@ static const char *settings_wrong(const struct stream *stream, const struct sett
     return NULL;
 }
 
+/* No group can have read more entries than the stream has had. Each change is an effect of its own,
+ * because the effect XSETID leaves the groups alone, as in release 0.8.0. */
+static void clamp_groups(struct call *call, struct stream *stream)
+{
+    for (size_t i = 0; i < groups_count(stream->groups); i++) {
+        struct stream_group *group = groups_at(stream->groups, i);
+        const int64_t entries_read = stream_clamp_read(stream, group->entries_read);
+        if (entries_read == group->entries_read) {
+            continue;
+        }
+        group_touch(group);
+        group->entries_read = entries_read;
+        char id_text[STREAM_ID_TEXT_SIZE], read_text[NUMBER_INT64_SIZE];
+        const struct bytes argv[] = {BYTES_LITERAL("XGROUP"),
+                                     BYTES_LITERAL("SETID"),
+                                     call->argv[1],
+                                     group_name(group),
+                                     {id_text, stream_id_format(id_text, group->last_id)},
+                                     BYTES_LITERAL("ENTRIESREAD"),
+                                     {read_text, format_int64(read_text, entries_read)}};
+        call_effect_without_event(call, 7, argv);
+    }
+}
+
 void xsetid_command(struct call *call)
 {
     struct settings settings;
@@ -192,6 +218,10 @@ void xsetid_command(struct call *call)
         reply_error(call->reply, "ERR %s", error);
         return;
     }
+    const bool clamps = settings.entries_added >= 0 && !call->applying;
+    if (clamps && call_defer(call, groups_count(object_stream(object)->groups))) {
+        return;
+    }
     struct stream *stream = keyspace_stream_change(call->keys, call->argv[1], call->hash);
     stream->last_id = settings.last_id;
     if (settings.entries_added >= 0) {
@@ -199,6 +229,9 @@ void xsetid_command(struct call *call)
     }
     if (!stream_id_is_zero(settings.max_deleted_id)) {
         stream->max_deleted_id = settings.max_deleted_id;
+    }
+    if (clamps) {
+        clamp_groups(call, stream);
     }
     keyspace_stream_changed(call->keys, stream);
     call_effect_verbatim(call);

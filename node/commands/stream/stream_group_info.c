@@ -19,7 +19,7 @@ static void reply_progress(struct reply_writer *writer, const struct stream *str
     if (group->entries_read == GROUP_READ_UNKNOWN) {
         reply_null(writer);
     } else {
-        reply_integer(writer, group->entries_read);
+        reply_integer(writer, stream_clamp_read(stream, group->entries_read));
     }
     reply_bulk_text(writer, "lag");
     if (group_lag(group, stream, &lag)) {

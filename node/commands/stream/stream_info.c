@@ -4,6 +4,7 @@
 #include "node/commands/stream/stream.h"
 #include "node/commands/stream/stream_group_info.h"
 #include "node/store/types/stream/stream_groups.h"
+#include "node/store/types/stream/stream_lag.h"
 #include "node/store/types/stream/stream_producers.h"
 
 static void reply_id_field(struct call *call, const char *name, struct stream_id id)
@@ -64,7 +65,7 @@ static void reply_numbers(struct call *call, const struct stream *stream)
     reply_named_count(call->reply, "radix-tree-nodes", stream->length + 1);
     reply_id_field(call, "last-generated-id", stream->last_id);
     reply_id_field(call, "max-deleted-entry-id", stream->max_deleted_id);
-    reply_named_count(call->reply, "entries-added", stream->entries_added);
+    reply_named_count(call->reply, "entries-added", (uint64_t)stream_entries_added(stream));
     reply_id_field(call, "recorded-first-entry-id", stream_first_id(stream));
     if (stream->producers != NULL) {
         reply_producers(call, stream->producers);

@@ -53,8 +53,8 @@ class GroupCommands(Commands):
         return [self.id() for _ in range(self.rng.choice([1, 1, 2, 5, 40]))]
 
     def entries_read(self):
-        """Not so many that the next one overflows: Redis goes on with negative numbers."""
-        return self.number().replace(b"9223372036854775807", b"4611686018427387904")
+        """The count must never pass that of the added entries: Torc clamps it, and Redis 7.4 does not."""
+        return self.one(*[b"0"] * 8, b"-1", b"-1", b"-2", b"x", b"9223372036854775808")
 
     def edge(self):
         return self.rng.choice([b"-", b"+", self.id(), b"(" + self.id()])

@@ -1,5 +1,7 @@
 #include "node/store/types/stream/stream_lag.h"
 
+#include "base/min_max.h"
+
 /* True if an entry behind that id may be missing, because XDEL has removed it. */
 static bool has_gap_after(const struct stream *stream, struct stream_id id)
 {
@@ -36,6 +38,17 @@ int64_t stream_entry_number(const struct stream *stream, struct stream_id id)
     return GROUP_READ_UNKNOWN;
 }
 
+int64_t stream_entries_added(const struct stream *stream)
+{
+    return (int64_t)min_u64(stream->entries_added, INT64_MAX);
+}
+
+int64_t stream_clamp_read(const struct stream *stream, int64_t entries_read)
+{
+    const int64_t added = stream_entries_added(stream);
+    return entries_read < added ? entries_read : added;
+}
+
 void group_advance(struct stream_group *group, const struct stream *stream, struct stream_id id)
 {
     const bool skips_none = stream_id_compare(group->last_id, stream_first_id(stream)) >= 0 &&
@@ -48,6 +61,7 @@ void group_advance(struct stream_group *group, const struct stream *stream, stru
     if (group->entries_read < 0) { /* a client has set a counter so high that it has wrapped */
         group->entries_read = GROUP_READ_UNKNOWN;
     }
+    group->entries_read = stream_clamp_read(stream, group->entries_read);
     group->last_id = id;
 }
 
@@ -58,7 +72,7 @@ bool group_lag(const struct stream_group *group, const struct stream *stream, ui
         *lag = stream->count; /* all that is left is unread */
         return true;
     }
-    int64_t read = group->entries_read;
+    int64_t read = stream_clamp_read(stream, group->entries_read);
     if (read == GROUP_READ_UNKNOWN || has_gap_after(stream, group->last_id)) {
         read = stream_entry_number(stream, group->last_id);
     }

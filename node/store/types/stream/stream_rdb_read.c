@@ -220,8 +220,9 @@ static int read_group(struct reader *in, enum rdb_type type, struct stream *stre
     const struct bytes name = rdb_read_string(in, &scratch);
     const struct stream_id last_id = read_id_lengths(in);
     /* Dumps of Redis 5 and 6 lack this count. */
-    const int64_t entries_read =
-        type == RDB_STREAM ? stream_entry_number(stream, last_id) : (int64_t)rdb_read_length(in);
+    const int64_t entries_read = type == RDB_STREAM
+                                     ? stream_entry_number(stream, last_id)
+                                     : stream_clamp_read(stream, (int64_t)rdb_read_length(in));
     int result = in->failed ? TORC_ECORRUPT
                             : groups_add(&stream->groups, name, last_id, entries_read, &group);
     buf_deinit(&scratch);

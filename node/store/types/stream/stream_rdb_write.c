@@ -1,6 +1,7 @@
 #include "node/store/types/stream/stream.h"
 #include "node/store/types/stream/stream_form.h"
 #include "node/store/types/stream/stream_groups.h"
+#include "node/store/types/stream/stream_lag.h"
 #include "node/store/types/stream/stream_rdb.h"
 #include "rdb/rdb_string.h"
 
@@ -190,7 +191,7 @@ static enum stage write_next_block(struct progress *progress, const struct strea
     write_id_lengths(step->out, stream->last_id);
     write_id_lengths(step->out, stream_first_id(stream));
     write_id_lengths(step->out, stream->max_deleted_id);
-    rdb_write_length(step->out, stream->entries_added);
+    rdb_write_length(step->out, (uint64_t)stream_entries_added(stream));
     rdb_write_length(step->out, groups_count(stream->groups));
     return STAGE_GROUP;
 }
@@ -284,13 +285,14 @@ static enum stage write_released(struct progress *progress, const struct stream_
     return STAGE_RELEASED;
 }
 
-static enum stage write_of_group(struct progress *progress, const struct stream_group *group,
+static enum stage write_of_group(struct progress *progress, const struct stream *stream,
                                  const struct rdb_step *step)
 {
+    const struct stream_group *group = groups_at(stream->groups, progress->group);
     if (progress->stage == STAGE_GROUP) {
         rdb_write_element(step->writer, group_name(group), step->out);
         write_id_lengths(step->out, group->last_id);
-        rdb_write_length(step->out, (uint64_t)group->entries_read);
+        rdb_write_length(step->out, (uint64_t)stream_clamp_read(stream, group->entries_read));
         rdb_write_length(step->out, group->pending.count);
         return STAGE_GROUP_PENDING;
     }
@@ -373,7 +375,7 @@ static enum stage write_item(struct progress *progress, const struct stream *str
         return write_next_block(progress, stream, step);
     }
     if (progress->group < groups_count(stream->groups)) {
-        return write_of_group(progress, groups_at(stream->groups, progress->group), step);
+        return write_of_group(progress, stream, step);
     }
     return progress->type >= RDB_STREAM_8_6 ? write_producers(progress, stream->producers, step)
                                             : STAGE_END;

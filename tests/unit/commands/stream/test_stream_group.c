@@ -227,10 +227,75 @@ END_TEST
 START_TEST(a_counter_that_wraps_becomes_unknown)
 {
     add(1, 2);
+    harness_run(&h, "XSETID s 2 ENTRIESADDED 9223372036854775807");
     harness_run(&h, "XGROUP CREATE s g 1 ENTRIESREAD 9223372036854775807");
     harness_run(&h, "XREADGROUP GROUP g c STREAMS s >");
     ck_assert_ptr_nonnull(strstr(harness_run(&h, "XINFO GROUPS s"), "entries-read\r\n$-1\r\n"));
     ck_assert_int_eq(*harness_run(&h, "DUMP s"), '$');
+}
+END_TEST
+
+#define EXPECT_PROGRESS(read, lag)                                                                 \
+    ck_assert_ptr_nonnull(strstr(harness_run(&h, "XINFO GROUPS s"),                                \
+                                 "entries-read\r\n:" #read "\r\n$3\r\nlag\r\n:" #lag "\r\n"))
+
+START_TEST(no_group_has_read_more_than_was_added)
+{
+    EXPECT_EFFECT(&h, "XGROUP CREATE t g $ ENTRIESREAD 9 MKSTREAM", R_OK,
+                  "XGROUP CREATE t g 0-0 ENTRIESREAD 0 MKSTREAM");
+    add(1, 1);
+    EXPECT_EFFECT(&h, "XGROUP CREATE s g $ ENTRIESREAD 100", R_OK,
+                  "XGROUP CREATE s g 1-0 ENTRIESREAD 1");
+    EXPECT_PROGRESS(1, 0);
+    add(2, 3);
+    EXPECT_PROGRESS(1, 2);
+    EXPECT_EFFECT(&h, "XGROUP SETID s g 2 ENTRIESREAD 100", R_OK,
+                  "XGROUP SETID s g 2-0 ENTRIESREAD 3");
+    harness_run(&h, "XREADGROUP GROUP g c STREAMS s >");
+    add(4, 4);
+    EXPECT_PROGRESS(3, 1);
+    harness_run(&h, "XTRIM s MAXLEN 2");
+    EXPECT_EFFECT(&h, "XSETID s 4 ENTRIESADDED 2", R_OK,
+                  "XGROUP SETID s g 3-0 ENTRIESREAD 2 | XSETID s 4 ENTRIESADDED 2");
+    add(5, 5);
+    EXPECT_PROGRESS(2, 1);
+}
+END_TEST
+
+/* The bytes of the reply to DUMP. The caller frees them. */
+static struct buf dump_of_s(void)
+{
+    struct buf dump = {0};
+    harness_run(&h, "DUMP s");
+    buf_append(&dump, buf_head(&h.reply), buf_size(&h.reply));
+    return dump;
+}
+
+START_TEST(a_stored_count_that_is_too_high_is_clamped_when_shown)
+{
+    add(1, 1);
+    harness_run(&h, "XGROUP CREATE s g $ ENTRIESREAD 1");
+    struct buf sound = dump_of_s();
+    h.applying = true; /* an effect of release 0.8.0 */
+    ck_assert_str_eq(harness_run(&h, "XGROUP SETID s g 1-0 ENTRIESREAD 100"), R_OK);
+    h.applying = false;
+    EXPECT_PROGRESS(1, 0);
+    struct buf clamped = dump_of_s();
+    ck_assert(bytes_equal(buf_bytes(&clamped), buf_bytes(&sound)));
+    add(2, 2); /* the copy has stored the same count as its primary */
+    EXPECT_PROGRESS(2, 0);
+    buf_deinit(&clamped);
+    buf_deinit(&sound);
+}
+END_TEST
+
+START_TEST(the_count_of_added_entries_stops_at_the_largest_integer)
+{
+    add(1, 1);
+    harness_run(&h, "XSETID s 1 ENTRIESADDED 9223372036854775807");
+    add(2, 2);
+    ck_assert_ptr_nonnull(
+        strstr(harness_run(&h, "XINFO STREAM s"), "entries-added\r\n:9223372036854775807\r\n"));
 }
 END_TEST
 
@@ -248,6 +313,9 @@ int main(void)
     tcase_add_test(tests, replicas_follow);
     tcase_add_test(tests, describing);
     tcase_add_test(tests, a_counter_that_wraps_becomes_unknown);
+    tcase_add_test(tests, no_group_has_read_more_than_was_added);
+    tcase_add_test(tests, a_stored_count_that_is_too_high_is_clamped_when_shown);
+    tcase_add_test(tests, the_count_of_added_entries_stops_at_the_largest_integer);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);
