@@ -28,6 +28,7 @@ struct recovery_driver {
     bool accepts_loss;         /* TORC.RECOVER ACCEPT-LOSS */
     bool lacks_all_files;      /* see recovery_driver_awaits_folder */
     bool lacks_slots;          /* see persistence_lacks_slots */
+    bool doubts_own_files;     /* stays set: a node that comes up no longer shows its cuts */
     struct slot_set salvaged;  /* see persistence_salvaged */
     uint64_t salvaged_epoch;   /* of the last load of such slots; 0 = there are none */
     bool writes_thinned;       /* LOADING: the loader is done, and its checkpoint is not */

@@ -10,6 +10,9 @@
 #define FLAG_DAMAGED 4
 #define FLAG_ASSUMES_CUT 8
 
+/* Sound files may lack one cut: a crash can come between the claims of two nodes. */
+#define OLDER_COPY_CUTS 2
+
 /* ---- holdings ---- */
 
 const struct held_cut *holdings_find_cut(const struct holdings *holdings, uint64_t cut)
@@ -36,6 +39,34 @@ uint64_t holdings_last_claim(const struct holdings *holdings, uint16_t slot)
         last = held->cut > last && slot_set_has(&held->slots, slot) ? held->cut : last;
     }
     return last;
+}
+
+/* Cuts from the time after `node` went down say nothing about its files. That includes its own
+ * claims of a recovery that was cut short. */
+static bool is_behind(const struct view *view, const struct holdings *const *all, size_t node,
+                      size_t witness)
+{
+    const uint64_t down_at = persistence_last_count(view->nodes[node].last_up);
+    uint64_t last = 0;
+    for (size_t i = 0; i < all[node]->cut_count; i++) {
+        const uint64_t cut = all[node]->cuts[i].cut;
+        last = cut > last && cut < down_at ? cut : last;
+    }
+    size_t later = 0;
+    for (size_t i = 0; i < all[witness]->cut_count; i++) {
+        const uint64_t cut = all[witness]->cuts[i].cut;
+        later += cut > last && cut < down_at;
+    }
+    return later >= OLDER_COPY_CUTS;
+}
+
+bool holdings_look_older(const struct view *view, const struct holdings *const *all, size_t node)
+{
+    bool found = false;
+    for (size_t i = 0; i < view->node_count && all[node] != NULL; i++) {
+        found = found || (all[i] != NULL && is_behind(view, all, node, i));
+    }
+    return found;
 }
 
 void holdings_read_index(struct holdings *holdings, const struct disk_index *index)
@@ -162,12 +193,14 @@ struct slot_facts {
     uint64_t last_up;
     size_t holder_count;
     uint16_t holders[COPIES_MAX];
-    uint64_t last_claim;                    /* of any holder; 0 = none */
-    int absent;                             /* a node that is down and may have more; -1 = none */
-    bool is_kept;                           /* an owner is up, or a holder has the slot in memory */
-    bool is_decided;                        /* the view's recovery applies to the slot */
-    bool whole, on_file, restored, damaged; /* true if so at any holder */
-    bool has_witness;                       /* some holder's files show that holder's last cut */
+    uint64_t last_claim;             /* of any holder; 0 = none */
+    int absent;                      /* a node that is down and may have more; -1 = none */
+    bool is_kept;                    /* an owner is up, or a holder has the slot in memory */
+    bool is_decided;                 /* the view's recovery applies to the slot */
+    bool on_file, restored, damaged; /* true if so at any holder */
+    bool whole;                      /* some holder has whole files that count */
+    bool is_doubted;   /* all whole files are in doubt, and do not count while `absent` is down */
+    bool has_witness;  /* some holder's files show that holder's last cut */
     bool has_newcomer; /* some holder never claimed the slot: any node may have its last cut */
     bool was_whole;    /* a holder's whole files are damaged; other copies may have less */
 };
@@ -195,6 +228,37 @@ static int find_silent_owner(const struct survey *survey, const struct slot_fact
     return -1;
 }
 
+/* An older copy of whole files must not displace newer files that are short. */
+static bool is_behind_short_files(const struct survey *survey, const struct slot_facts *facts,
+                                  size_t node)
+{
+    bool found = false;
+    for (size_t i = 0; i < facts->holder_count && !facts->was_whole; i++) {
+        const struct holdings *other = survey->all[facts->holders[i]];
+        found = found ||
+                (other != NULL && !other->is_whole && slot_set_has(&other->on_file, facts->slot) &&
+                 is_behind(survey->view, survey->all, node, facts->holders[i]));
+    }
+    return found;
+}
+
+/* Sets `whole` and `is_doubted`. */
+static void judge_whole_files(const struct survey *survey, struct slot_facts *facts)
+{
+    bool any_whole = false;
+    bool any_trusted = false;
+    for (size_t i = 0; i < facts->holder_count; i++) {
+        const struct holdings *holder = survey->all[facts->holders[i]];
+        if (holder != NULL && is_whole_at(holder, facts->slot) &&
+            !is_behind_short_files(survey, facts, facts->holders[i])) {
+            any_whole = true;
+            any_trusted = any_trusted || !holder->is_doubted;
+        }
+    }
+    facts->is_doubted = any_whole && !any_trusted && facts->absent >= 0;
+    facts->whole = any_whole && !facts->is_doubted;
+}
+
 static struct slot_facts look_at(const struct survey *survey, uint16_t slot)
 {
     struct slot_facts facts = {
@@ -209,7 +273,6 @@ static struct slot_facts look_at(const struct survey *survey, uint16_t slot)
             continue;
         }
         facts.is_kept = facts.is_kept || slot_set_has(&holder->in_memory, slot);
-        facts.whole = facts.whole || is_whole_at(holder, slot);
         facts.on_file = facts.on_file || slot_set_has(&holder->on_file, slot);
         facts.restored = facts.restored || slot_set_has(&holder->restored, slot);
         facts.damaged = facts.damaged || holder->is_damaged;
@@ -221,6 +284,7 @@ static struct slot_facts look_at(const struct survey *survey, uint16_t slot)
         facts.last_claim = claimed > facts.last_claim ? claimed : facts.last_claim;
         facts.has_newcomer = facts.has_newcomer || claimed == 0;
     }
+    judge_whole_files(survey, &facts);
     if (facts.holder_count > 0 && facts.absent < 0 && !facts.whole) {
         facts.absent = find_silent_owner(survey, &facts, false);
     }
@@ -246,6 +310,7 @@ static void wait_for_holder(const struct slot_facts *facts, struct recovery_plan
 {
     slot_set_put(&plan->waiting, facts->slot, true);
     plan->awaited = facts->absent;
+    plan->has_doubt = plan->has_doubt || facts->is_doubted;
 }
 
 /* ---- one slot ---- */
@@ -631,15 +696,27 @@ static bool is_lacked(const struct survey *survey, const struct slot_facts *fact
            !slot_set_has(&plan->waiting, slot) && !slot_set_has(&plan->stuck, slot);
 }
 
+/* Doubt outlasts a view's decision: the other holder may have gone down since, or a node without
+ * that doubt may have proposed it. But all claims of a cut are equal. */
+static bool absent_may_have_more(const struct survey *survey, const struct slot_facts *facts)
+{
+    if (facts->is_decided) {
+        return facts->is_doubted && find_demand(survey, facts).kind != DEMAND_CUT;
+    }
+    return facts->absent >= 0 && !facts->whole;
+}
+
 static void plan_slot(const struct survey *survey, const struct slot_facts *facts,
                       struct recovery_plan *plan)
 {
-    if (slot_set_has(&survey->all[survey->self]->restored, facts->slot)) {
-        /* A node that may have more has gone down since this copy was loaded. */
-        if (facts->absent >= 0 && !facts->whole && !facts->is_decided) {
-            wait_for_holder(facts, plan);
-            plan->must_not_serve = true;
-        }
+    const bool is_restored = slot_set_has(&survey->all[survey->self]->restored, facts->slot);
+    if (absent_may_have_more(survey, facts)) {
+        wait_for_holder(facts, plan);
+        /* That node may have gone down after this copy was loaded. */
+        plan->must_not_serve = plan->must_not_serve || is_restored;
+        return;
+    }
+    if (is_restored) {
         return;
     }
     slot_set_put(&plan->decided, facts->slot, facts->is_decided);

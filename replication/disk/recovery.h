@@ -16,6 +16,10 @@
  * or from its memory if it was only cut off. If no rule restores a slot, the slot waits for a
  * holder to start, or for the operator to accept a loss.
  *
+ * Whole files are *in doubt* if they may be an older copy that was put back, or if primaries reply
+ * before their replicas have a write. A slot that has no other whole files then waits for all its
+ * holders. Each node judges that for itself. Nodes may disagree, since doubt only delays a load.
+ *
  * A holder that must get slots from other nodes *lacks* them. It tells the voters, and then gives
  * way to the other holders: see view_owners.
  *
@@ -38,6 +42,7 @@ struct held_cut {
 struct holdings {
     bool accepts_loss;
     bool is_whole;    /* its files have every write that it has acknowledged */
+    bool is_doubted;  /* another holder may have more, even if is_whole. Not sent */
     bool is_damaged;  /* its files may lack slots that they once had */
     bool assumes_cut; /* the last of `cuts` is from the manifest, and may name slots that had moved
                          on */
@@ -56,8 +61,12 @@ const struct held_cut *holdings_find_cut(const struct holdings *holdings, uint64
 bool holdings_claim(const struct holdings *holdings, uint64_t cut, uint16_t slot);
 /* The highest cut that the node has claimed for the slot; 0 = none. */
 uint64_t holdings_last_claim(const struct holdings *holdings, uint16_t slot);
+/* True if the files of that node may be an older copy: another node has claimed two later cuts
+ * before that node went down. `all` is as for recovery_plan. A node that serves names no cuts, so
+ * the caller must remember the answer. */
+bool holdings_look_older(const struct view *view, const struct holdings *const *all, size_t node);
 
-/* Sets the fields that describe the files, except is_whole. */
+/* Sets the fields that describe the files, except is_whole and is_doubted. */
 void holdings_read_index(struct holdings *holdings, const struct disk_index *index);
 /* Stops offering these slots, which could not be loaded after all. */
 void holdings_drop_files(struct holdings *holdings, const struct slot_set *slots);
@@ -89,6 +98,7 @@ struct recovery_plan {
     struct slot_set decided;   /* the slots for which the view's recovery holds */
     struct slot_set waiting;   /* slots that wait for a holder that is down */
     int awaited;               /* one such holder, in view->nodes; -1 = none */
+    bool has_doubt;            /* some of them wait because their whole files are in doubt */
     struct slot_set stuck;     /* slots that no files can give */
     struct slot_set lacked;    /* slots that this node holds, and must get from another node */
     bool must_not_serve; /* nothing can be loaded yet, or what is loaded may not be the best */

@@ -197,8 +197,8 @@ void fetches_of_acknowledged_writes(struct client *client)
     outages_trouble_disk(primary, DISK_STALLS, STALL);
     must(client, client_call(client, "SET {large}last 1"));
     cut_power(client);
-    start(replica); /* only it has the write, and with --acks primary no start waits for it */
-    start(primary); /* a late one would be refilled, and fetch nothing */
+    start(replica);
+    start(primary);
     outages_start_nodes();
     outages_heal(client);
     expect_last_write(client);

@@ -45,6 +45,8 @@ enum {
     PART_RENAMED,       /* a part of a bundle is sent again with the same request ID */
     OUTAGE_IGNORED,     /* no transaction is repeated whose outcome may have been lost */
     SHORT_IS_WHOLE,     /* files that may lack acknowledged writes do not count as whole */
+    OLDER_COPY_TRUSTED, /* whole files that lack two cuts wait for the slot's other holder */
+    REPLICA_TRUSTED,    /* with --acks primary, all whole files do so */
     CLAIM_EARLY,        /* a cut is claimed only when all members have the effects below it */
     FRAME_UNCOUNTED,    /* frames carry the counter, so that a cut on disk is one moment */
     DELETE_EARLY,       /* old files stay until a durable cut no longer needs them */

@@ -224,11 +224,24 @@ REPLACE(bool, absent_keep_older, struct view *next, const struct persistence_pro
     return changed;
 }
 
+bool __real_holdings_look_older(const struct view *view, const struct holdings *const *all,
+                                size_t node);
+REPLACE(bool, holdings_look_older, const struct view *view, const struct holdings *const *all,
+        size_t node)
+{
+    return !is_planted(OLDER_COPY_TRUSTED) && __real_holdings_look_older(view, all, node);
+}
+
 void __real_recovery_plan(const struct view *view, int self, const struct holdings *const *all,
                           struct recovery_plan *plan);
 REPLACE(void, recovery_plan, const struct view *view, int self, const struct holdings *const *all,
         struct recovery_plan *plan)
 {
+    for (size_t i = 0; i < view->node_count && is_planted(REPLICA_TRUSTED); i++) {
+        if (all[i] != NULL) {
+            ((struct holdings *)all[i])->is_doubted = false;
+        }
+    }
     __real_recovery_plan(view, self, all, plan);
     if (is_planted(LACK_UNNOTICED)) {
         plan->lacked = (struct slot_set){0};

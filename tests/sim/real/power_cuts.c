@@ -141,8 +141,8 @@ static void cut_power(struct host *unlucky, enum mishap mishap)
     }
 }
 
-/* Older files may pass for whole. A start then waits for no late node, and would lose its writes.
- */
+/* The older files may lack only one cut, and so raise no doubt. A start then waits for no late
+ * node, and would lose its writes. */
 static void start_nodes_in_any_order(void)
 {
     const double lateness = mishap_of_seed() == OLDER_FILES ? 0 : 0.3;

@@ -12,6 +12,7 @@
 #include "tests/sim/real/crowd.h"
 #include "tests/sim/real/diagnoses.h"
 #include "tests/sim/real/disk.h"
+#include "tests/sim/real/doubts.h"
 #include "tests/sim/real/due_keys.h"
 #include "tests/sim/real/exports.h"
 #include "tests/sim/real/faults.h"
@@ -367,6 +368,10 @@ const struct script scripts[] = {
     {"refill-to-a-narrow-disk", narrow_disks_set_up_arrival, narrow_disks_pace_a_refill},
     {"refill-without-settings", narrow_disks_set_up, narrow_disks_pace_without_settings},
     {"refill-to-a-hopeless-disk", narrow_disks_set_up, narrow_disks_hold_up_no_refill},
+    {"late-node-and-an-older-copy", doubts_set_up_always, doubts_about_an_older_copy},
+    {"late-zone-and-an-older-copy", doubts_set_up_two_zones, doubts_about_an_older_copy},
+    {"late-node-and-sound-files", doubts_set_up_always, doubts_spare_sound_files},
+    {"late-node-and-acks-primary", doubts_set_up_acks_primary, doubts_about_a_replica},
     {"fetch-after-a-power-cut", fetches_set_up_always, fetches_after_a_power_cut},
     {"fetch-of-acknowledged-writes", fetches_set_up_without_acks, fetches_of_acknowledged_writes},
     {"fetch-of-a-thinned-slot", fetches_set_up_logs, fetches_of_a_thinned_slot},

@@ -160,6 +160,126 @@ START_TEST(whole_copies_need_no_cut_and_no_further_node)
 }
 END_TEST
 
+static void make_all_whole(void)
+{
+    for (int node = 0; node < NODES; node++) {
+        held[node].is_whole = true;
+    }
+}
+
+static void expect_wait_for(int node)
+{
+    expect_no_proposal();
+    ck_assert_int_eq(plan.awaited, node);
+    ck_assert(slot_set_has(&plan.waiting, SLOT));
+    ck_assert(plan.has_doubt);
+    ck_assert(!slot_set_has(&plan.lacked, SLOT));
+}
+
+START_TEST(files_look_older_if_they_lack_two_cuts)
+{
+    claim_at_all(5);
+    claim(other, 6);
+    claim(owners[1], 6);
+    ck_assert(!holdings_look_older(rig.view, all, owners[0]));
+    claim(other, 7);
+    ck_assert(holdings_look_older(rig.view, all, owners[0]));
+    ck_assert(!holdings_look_older(rig.view, all, owners[1]));
+    ck_assert(!holdings_look_older(rig.view, all, (size_t)other));
+    claim(owners[0], persistence_first_count(11)); /* it has loaded them, and crashed again */
+    ck_assert(holdings_look_older(rig.view, all, owners[0]));
+}
+END_TEST
+
+START_TEST(cuts_after_a_node_went_down_raise_no_doubt)
+{
+    claim_at_all(5);
+    claim(other, persistence_first_count(9) + 1);
+    claim(other, persistence_first_count(9) + 2);
+    CHANGE_VIEW(&rig, view->nodes[owners[0]].last_up = 8);
+    ck_assert(!holdings_look_older(rig.view, all, owners[0]));
+}
+END_TEST
+
+START_TEST(files_in_doubt_wait_until_the_other_holder_is_back)
+{
+    make_all_whole();
+    held[owners[0]].is_doubted = held[owners[1]].is_doubted = true;
+    take_down(owners[1]);
+    expect_wait_for(owners[1]);
+    CHANGE_VIEW(&rig, view->nodes[owners[1]].status = NODE_SYNCING);
+    all[owners[1]] = &held[owners[1]];
+    expect_and_grant(PROPOSE_RECOVERY, RECOVER_WHOLE);
+    ck_assert_int_eq(load_of(owners[0]), LOAD_ALL);
+    ck_assert_int_eq(load_of(owners[1]), LOAD_ALL);
+}
+END_TEST
+
+START_TEST(files_in_doubt_count_once_the_other_holder_is_given_up)
+{
+    make_all_whole();
+    held[owners[0]].is_doubted = true;
+    take_down(owners[1]);
+    CHANGE_VIEW(&rig, {
+        view->nodes[owners[1]].last_up = 0;
+        view->nodes[owners[1]].lost = view->nodes[owners[1]].removing = true;
+    });
+    expect_and_grant(PROPOSE_RECOVERY, RECOVER_WHOLE);
+    ck_assert_int_eq(load_of(owners[0]), LOAD_ALL);
+}
+END_TEST
+
+START_TEST(files_in_doubt_also_wait_while_other_slots_are_in_memory)
+{
+    held[other].in_memory = placed[other];
+    held[owners[0]].is_whole = held[owners[0]].is_doubted = true;
+    take_down(owners[1]);
+    expect_wait_for(owners[1]);
+    ck_assert(!plan.must_not_serve);
+}
+END_TEST
+
+START_TEST(doubt_outlasts_the_decision_for_whole_files)
+{
+    make_all_whole();
+    take_down(owners[1]);
+    expect_and_grant(PROPOSE_RECOVERY, RECOVER_WHOLE); /* as a node without the doubt proposes */
+    held[owners[0]].is_doubted = true;
+    expect_wait_for(owners[1]);
+    ck_assert(!plan.must_not_serve);
+    ck_assert_uint_eq(slot_set_count(&plan.waiting), SLOT_COUNT - slot_set_count(&placed[other]));
+    slot_set_put(&held[owners[0]].restored, SLOT, true);
+    expect_wait_for(owners[1]);
+    ck_assert(plan.must_not_serve);
+}
+END_TEST
+
+START_TEST(doubt_does_not_delay_a_cut_that_is_decided)
+{
+    claim_at_all(5);
+    held[owners[0]].is_whole = held[owners[0]].is_doubted = true;
+    expect_and_grant(PROPOSE_RECOVERY, 5);
+    take_down(owners[1]);
+    ck_assert_int_eq(load_of(owners[0]), LOAD_CUT);
+}
+END_TEST
+
+START_TEST(an_older_whole_copy_does_not_displace_newer_short_files)
+{
+    claim_at_all(5);
+    held[owners[0]].is_whole = held[other].is_whole = true;
+    claim(owners[1], 6);
+    claim(other, 6);
+    (void)load_of(owners[0]);
+    ck_assert_uint_eq(plan.proposal.value, RECOVER_WHOLE);
+    claim(owners[1], 7);
+    claim(other, 7);
+    expect_and_grant(PROPOSE_RECOVERY, 7);
+    ck_assert_int_eq(load_of(owners[0]), LOAD_NOTHING);
+    ck_assert_int_eq(load_of(owners[1]), LOAD_CUT);
+}
+END_TEST
+
 START_TEST(a_cut_applies_to_whole_copies_too)
 {
     claim_at_all(5);
@@ -524,6 +644,14 @@ int main(void)
     tcase_add_test(tests, a_holder_lacks_the_slots_that_another_has_in_memory);
     tcase_add_test(tests, a_slot_that_waits_is_not_lacked);
     tcase_add_test(tests, whole_copies_need_no_cut_and_no_further_node);
+    tcase_add_test(tests, files_look_older_if_they_lack_two_cuts);
+    tcase_add_test(tests, cuts_after_a_node_went_down_raise_no_doubt);
+    tcase_add_test(tests, files_in_doubt_wait_until_the_other_holder_is_back);
+    tcase_add_test(tests, files_in_doubt_count_once_the_other_holder_is_given_up);
+    tcase_add_test(tests, files_in_doubt_also_wait_while_other_slots_are_in_memory);
+    tcase_add_test(tests, doubt_outlasts_the_decision_for_whole_files);
+    tcase_add_test(tests, doubt_does_not_delay_a_cut_that_is_decided);
+    tcase_add_test(tests, an_older_whole_copy_does_not_displace_newer_short_files);
     tcase_add_test(tests, a_cut_applies_to_whole_copies_too);
     tcase_add_test(tests, short_copies_wait_for_a_holder_that_is_down);
     tcase_add_test(tests, memory_wins_and_other_slots_load_all_that_they_have);
