@@ -121,15 +121,30 @@ void call_set_error(struct call *call, int error, const struct endpoint *endpoin
                    name.size < NAME_SHOWN_MAX ? (int)name.size : NAME_SHOWN_MAX, name.data, reason);
 }
 
-/* A node checks the login, the user's rights and the script before it looks for the request ID. */
+/* True for a refusal that the node may give without having looked for the request ID, or without
+ * recording it there. It says nothing about an earlier attempt. */
 static bool was_refused_before_its_id(const struct call *call)
 {
-    const redisReply *reply = call->reply;
-    if (reply == NULL) {
-        return call->error == TORC_EREPLY; /* of the greeting */
+    static const char *const refusals[] = {"NOAUTH ",
+                                           "NOPERM ",
+                                           "DENIED ",
+                                           "LIMITED ",
+                                           "READONLY ",
+                                           "ERR max number of clients",
+                                           "OOM ",
+                                           "MISCONF ",
+                                           "BUSY ",
+                                           "NOSCRIPT ",
+                                           "ERR Function not found"};
+    if (call->reply == NULL) {
+        return call->error == TORC_EREPLY || call->error == TORC_ETLS; /* of a new connection */
     }
-    return reply_is_error(reply, "NOAUTH ") || reply_is_error(reply, "NOPERM ") ||
-           reply_is_error(reply, "NOSCRIPT ") || reply_is_error(reply, "ERR Function not found");
+    for (size_t i = 0; i < sizeof(refusals) / sizeof(*refusals); i++) {
+        if (reply_is_error(call->reply, refusals[i])) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* True if the call's result tells the application that the command was not executed. */
@@ -142,6 +157,9 @@ static bool says_unexecuted(const struct call *call)
         struct reply_action action;
         reply_action_read(&action, call->reply, "");
         return action.kind != REPLY_RETURN && action.kind != REPLY_MAYBE_EXECUTED;
+    }
+    if (call->error == TORC_ETIMEOUT) { /* the last attempt may not have been sent */
+        return call->text != NULL && strstr(call->text, "not executed") != NULL;
     }
     return call->error == TORC_ECONNECT || call->error == TORC_ERESOLVE ||
            call->error == TORC_EUNAVAILABLE || call->error == TORC_EAGAIN;

@@ -4,6 +4,7 @@
  * besides.
  */
 #include "base/error.h"
+#include "client/engine/call.h"
 #include "client/engine/idempotent_writes.h"
 #include "ring/slot.h"
 #include "tests/unit/client/support/fake.h"
@@ -28,7 +29,7 @@ static struct {
     unsigned close_after; /* so many commands from now on the connection breaks; 0 = never */
     bool executes_first;  /* ... after it was executed */
     const char *refusal;  /* the reply to the next command with a name */
-    bool goes_down;       /* after the connection has broken, it replies CLUSTERDOWN */
+    const char *lasting;  /* the reply to all commands after the connection has broken */
     bool loses_replies;   /* all of them, until "GET end" breaks the connection */
     struct seen seen[SEEN_MAX];
     unsigned seen_count;
@@ -93,8 +94,8 @@ static bool answer_locked(const struct arguments *arguments, struct buf *out)
     if (fake_introduce(arguments, NULL, out)) {
         return true;
     }
-    if (server.goes_down && server.close_after == 0) {
-        buf_append_text(out, "-CLUSTERDOWN no owner\r\n");
+    if (server.lasting != NULL && server.close_after == 0) {
+        buf_append_text(out, server.lasting);
         return true;
     }
     const struct seen *seen = NULL;
@@ -215,6 +216,12 @@ START_TEST(a_write_without_an_answer_is_sent_again_under_its_name)
 }
 END_TEST
 
+static const char *const lasting_refusals[] = {
+    "-CLUSTERDOWN no owner\r\n",  "-OOM no room\r\n",
+    "-LIMITED retry in 5 ms\r\n", "-BUSY a script\r\n",
+    "-MISCONF no disk\r\n",       "-DENIED protected mode\r\n",
+    "-NOPERM no right\r\n",       "-ERR max number of clients reached\r\n"};
+
 START_TEST(a_write_without_an_answer_is_never_called_unexecuted)
 {
     struct fake fake;
@@ -226,7 +233,8 @@ START_TEST(a_write_without_an_answer_is_never_called_unexecuted)
     ck_assert_int_eq(incr(torc), 1);
     pthread_mutex_lock(&server.lock);
     server.close_after = 1;
-    server.executes_first = server.goes_down = true;
+    server.executes_first = true;
+    server.lasting = lasting_refusals[_i];
     pthread_mutex_unlock(&server.lock);
     ck_assert_ptr_null(torc_command(torc, "INCR k"));
     ck_assert_ptr_nonnull(strstr(torc_error(torc), "may or may not have been executed"));
@@ -328,6 +336,44 @@ START_TEST(an_uncertain_write_is_asked_for_again_but_not_one_that_was_made)
 }
 END_TEST
 
+START_TEST(a_retry_that_was_never_sent_is_not_called_unexecuted)
+{
+    const struct bytes argv[] = {BYTES_LITERAL("INCR"), BYTES_LITERAL("k")};
+    struct call *call = call_create(argv, 2, ONCE_PREFIX_SIZE_MAX);
+    ck_assert_ptr_nonnull(call);
+    call->has_id = true;
+    if (_i == 0) {
+        call_set_error(call, TORC_ETIMEOUT, NULL, "not sent in time; it was not executed");
+    } else {
+        call_set_error(call, TORC_ETLS, NULL, "the certificate has expired");
+    }
+    call_report_maybe_executed(call);
+    ck_assert_int_eq(call->error, TORC_ETIMEOUT);
+    ck_assert_ptr_nonnull(strstr(call->text, "may or may not have been executed"));
+    call_release(call);
+}
+END_TEST
+
+/* Otherwise the node would have to call its refusal of the next attempt uncertain. */
+START_TEST(a_write_that_was_only_refused_has_no_age)
+{
+    struct fake fake;
+    begin_server(true);
+    struct torc *torc = connect_to(&fake, 0);
+    server.refusal = "-TRYAGAIN later\r\n";
+    ck_assert_int_eq(incr(torc), 1);
+    ck_assert_uint_eq(server.seen_count, 2);
+    ck_assert_uint_eq(server.seen[1].id, server.seen[0].id);
+    ck_assert_uint_eq(server.seen[1].age, 0);
+    server.refusal = "-OOM no room\r\n";
+    redisReply *reply = torc_command(torc, "INCR k");
+    ck_assert_ptr_nonnull(reply);
+    ck_assert_str_eq(reply->str, "OOM no room");
+    torc_reply_free(reply);
+    end(torc, &fake);
+}
+END_TEST
+
 static const char *const refusals[] = {
     "-ONCEFULL slot 1 keeps the outcomes of 256 clients already\r\n",
     "-ERR unknown command 'TORC.ONCE', with args\r\n"};
@@ -372,7 +418,10 @@ int main(void)
                         sizeof(pairs) / sizeof(*pairs));
     tcase_add_test(tests, a_write_behind_a_read_ends_at_its_deadline);
     tcase_add_test(tests, an_uncertain_write_is_asked_for_again_but_not_one_that_was_made);
-    tcase_add_test(tests, a_write_without_an_answer_is_never_called_unexecuted);
+    tcase_add_loop_test(tests, a_write_without_an_answer_is_never_called_unexecuted, 0,
+                        sizeof(lasting_refusals) / sizeof(*lasting_refusals));
+    tcase_add_loop_test(tests, a_retry_that_was_never_sent_is_not_called_unexecuted, 0, 2);
+    tcase_add_test(tests, a_write_that_was_only_refused_has_no_age);
     tcase_add_loop_test(tests, a_name_that_is_refused_is_left_out, 0, 2);
     tcase_add_loop_test(tests, without_names_a_write_in_doubt_is_an_error, 0, 2);
     suite_add_tcase(suite, tests);
