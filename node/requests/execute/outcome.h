@@ -19,11 +19,13 @@ bool outcome_answer_again(const struct node *node, const struct slot *slot,
  * it. If the home slot may have lost data since the first attempt, other slots may have committed
  * that attempt. Then this replies UNCERTAIN, and returns true. */
 bool outcome_refuse_if_lost(const struct node *node, const struct execution *execution);
-/* For the reply of a transaction over slots that was undone. It leaves no outcome, so an earlier
- * attempt may still commit. The error of a retry is therefore changed to UNCERTAIN. */
+/* For an attempt that ends without an outcome: it was refused before its slot had looked its ID up,
+ * or it is a transaction over slots that was undone. An earlier attempt may have been executed, or
+ * may still be. So if this is a retry, its error in `out` is changed to UNCERTAIN. */
 void outcome_doubt_failure(struct buf *out, bool is_repeated);
 /* For a write that has changed nothing. True: its outcome must not be published, and this copy has
- * kept as much of it as a retry needs. `slot_refuses`: see write_check_slot. Slot lock held. */
+ * kept as much of it as a retry needs. `reply` is that of outcome_of_write, so that a script which
+ * has published does not count as refused. `slot_refuses`: see write_check_slot. Slot lock held. */
 bool outcome_keep_refusal(const struct node *node, struct slot *slot,
                           const struct request_id *request_id, struct bytes reply,
                           bool slot_refuses);

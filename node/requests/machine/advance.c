@@ -22,6 +22,7 @@
 #include "node/requests/execute/key_uses.h"
 #include "node/requests/execute/outcome.h"
 #include "node/requests/execute/write_backlog.h"
+#include "node/requests/execute/write_checks.h"
 #include "node/requests/machine/admit.h"
 #include "node/requests/machine/blocking.h"
 #include "node/requests/machine/claim_timer.h"
@@ -114,20 +115,32 @@ static bool is_rerouted(struct request *request)
     return true;
 }
 
+/* An earlier attempt of this write may have been executed, and only its slot knows. So an error
+ * that the retry has met on its way there must not say that nothing was done. `has_failed`: this
+ * node has ended the request. A node judges a request's size before it reads the request ID. */
+static void doubt_refusal(struct request *request, bool has_failed)
+{
+    struct buf *reply = &request->answer.bytes;
+    if (request->uncertain && reply_says_unexecuted(buf_bytes(reply))) {
+        buf_reset(reply, 0);
+        buf_append_text(reply, "-" UNANSWERED "\r\n");
+        return;
+    }
+    const bool is_too_large = write_refusal_of(buf_bytes(reply)) == WRITE_NEEDS_TOO_MUCH;
+    outcome_doubt_failure(reply, has_failed || is_too_large);
+}
+
 /* The request has its reply. `state` is STATE_EXECUTED or STATE_COMMITTED. */
 static inline bool replied(struct request *request, enum request_state state)
 {
-    struct buf *reply = &request->answer.bytes;
     if (TORC_UNLIKELY(request->reroute != REROUTE_NEVER) && request->state < STATE_EXECUTED &&
         is_rerouted(request)) {
         request_wait(request, request->reroute == REROUTE_DUE ? WAIT_GROUPS : WAIT_PRIMARY);
         requests_retry_slot(request->worker, request->slot); /* not only at the next tick */
         return false;
     }
-    /* This attempt was not executed, but an earlier attempt may have been. */
-    if (TORC_UNLIKELY(request->uncertain) && reply_says_unexecuted(buf_bytes(reply))) {
-        buf_reset(reply, 0);
-        buf_append_text(reply, "-" UNANSWERED "\r\n");
+    if (TORC_UNLIKELY(request->uncertain || request->is_repeated)) {
+        doubt_refusal(request, state == STATE_COMMITTED);
     }
     if (TORC_UNLIKELY(request->blocked != NULL) && request->state < STATE_EXECUTED) {
         request_renew_deadline(request); /* for the replicas, as for any other request */

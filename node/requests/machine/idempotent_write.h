@@ -9,7 +9,8 @@
  *      origin    32 hexadecimal digits, drawn at random by the client, once
  *      id        1, 2, ...: a new one for each write, the same each time the write is sent again
  *      settled   all ids below it have been answered and will not be sent again
- *      age       milliseconds since the write was first sent: 0 the first time
+ *      age       milliseconds since the write was first sent; 0 if no attempt can have been
+ * executed
  *
  * One thread: the worker.
  */
@@ -32,5 +33,7 @@ void idempotent_write_read(const struct prepared *prepared, struct request_id *o
 
 /* True for a TORC.ONCE that the client has sent before. */
 bool idempotent_write_is_repeated(const struct prepared *prepared);
+/* The same for the first request in a client's input, which need not be complete. */
+bool idempotent_write_begins_retry(struct bytes input);
 
 #endif

@@ -6,6 +6,7 @@
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/requests/execute/execute.h"
+#include "node/requests/execute/outcome.h"
 #include "node/requests/machine/abandon.h"
 #include "node/requests/machine/offload.h"
 #include "node/requests/machine/request.h"
@@ -54,20 +55,26 @@ static bool await_room_for_arguments(const struct request *request, struct worke
     return size < BUDGET_LARGE || headroom_await(helper, size, 0);
 }
 
+static void refuse_unread(struct long_command *command, const char *error)
+{
+    struct request *request = command->work.request;
+    buf_append_format(&request->answer.bytes, "-%s\r\n", error);
+    outcome_doubt_failure(&request->answer.bytes, request_repeat_epoch(request) != 0);
+    command->executed = EXECUTED;
+}
+
 static void execute(struct long_command *command, struct worker *helper)
 {
     struct task *task = &command->work.task;
     struct request *request = command->work.request;
     if (!await_room_for_arguments(request, helper)) {
-        buf_append_format(&request->answer.bytes, "-%s\r\n", helper->headroom.refusal);
-        command->executed = EXECUTED;
+        refuse_unread(command, helper->headroom.refusal);
         return;
     }
     size_t argc = 0;
     const struct bytes *argv = request_arguments(request, helper, &argc);
     if (argv == NULL) {
-        buf_append_text(&request->answer.bytes, "-" REQUEST_UNREADABLE "\r\n");
-        command->executed = EXECUTED;
+        refuse_unread(command, REQUEST_UNREADABLE);
         return;
     }
     struct execution execution = request_execution(request, &command->session);

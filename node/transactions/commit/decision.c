@@ -155,8 +155,8 @@ static void record_unchanged(struct coordinator *self, struct worker *thread,
     struct slot *slot = home_of(self);
     const bool slot_refuses = self->command != NULL &&
                               write_check_slot(thread->node, slot, self->command) != WRITE_ALLOWED;
-    if (!outcome_keep_refusal(thread->node, slot, decision->request_id,
-                              buf_bytes(plan_reply(self->plan)), slot_refuses)) {
+    if (!outcome_keep_refusal(thread->node, slot, decision->request_id, decision->reply,
+                              slot_refuses)) {
         slot_publish_unchanged(thread, slot, decision->request_id, decision->reply);
     }
 }

@@ -86,6 +86,57 @@ def test_a_repeated_script_does_not_publish_again(cluster, writer, rest):
         assert [subscriber.reply()[2] for _ in range(2)] == [b"first", b"last"]
 
 
+@pytest.mark.parametrize("rest", ["", "redis.call('exists', 'once:b') "], ids=["one slot", "two slots"])
+def test_a_script_that_publishes_and_asks_for_a_retry_does_not_publish_again(cluster, writer, rest):
+    script = "redis.call('publish', 'once', 'first') " + rest + "return redis.error_reply('TRYAGAIN later')"
+    with cluster[0].raw() as subscriber:
+        subscriber.command("SUBSCRIBE", "once")
+        assert text(cluster[0].ask(*writer.name("EVAL", script, 1, "once:publisher"))) == "TRYAGAIN later"
+        again = cluster[0].ask(*writer.name("EVAL", script, 1, "once:publisher", new=False, age=1))
+        cluster[0].ask("PUBLISH", "once", "last")
+        assert [subscriber.reply()[2] for _ in range(2)] == [b"first", b"last"]
+        assert text(again).startswith("UNCERTAIN the write was made")
+
+
+@pytest.mark.parametrize("small", [0, 1], ids=["at its node", "at the primary"])
+def test_a_retry_that_is_refused_for_its_size_is_uncertain(new_cluster, writer, small):
+    cluster = new_cluster(2, ["--memory", 256 << 20, "--copies", 1, "--eviction", "none"])
+    table = cluster.primaries()
+    key = key_for(lambda slot: table[slot] is cluster[1], "large")
+    words = ("SET", key, bytes(12 << 20), "NX")
+    assert cluster[0].ask(*writer.name(*words)) == b"OK"
+    assert cluster[0].ask(*writer.name(*words, new=False, age=1)) == b"OK"
+    assert cluster[small].ask("CONFIG", "SET", "maxmemory", 32 << 20) == b"OK"
+    assert text(cluster[0].ask(*writer.name(*words, new=False, age=1))).startswith("UNCERTAIN the write may")
+    assert text(cluster[0].ask(*writer.name(*words))).startswith("OOM "), "a first attempt"
+    assert cluster[0].ask("STRLEN", key) == 12 << 20
+
+
+def test_a_retry_gets_the_refusal_that_its_slot_has_stored(new_cluster, writer):
+    node = new_cluster(1, ["--min-replicas-to-write", 1])[0]
+    for age in 0, 1:
+        assert text(node.ask(*writer.name("INCR", "k", new=age == 0, age=age))).startswith("NOREPLICAS ")
+
+
+@pytest.mark.parametrize("code, change", [
+    ("NOPERM", ("ACL", "SETUSER", "app", "-incr")),
+    ("LIMITED", ("TORC.LIMIT", "SET", "USER", "app", 1, "BURST", 1))], ids=["rights", "rate"])
+def test_a_retry_that_its_user_may_not_send_is_uncertain(new_cluster, writer, code, change):
+    cluster = new_cluster(1)
+    cluster.settle()
+    node = cluster[0]
+    assert node.ask("ACL", "SETUSER", "app", "on", ">secret", "~*", "+@all") == b"OK"
+    with node.raw() as raw:
+        assert raw.command("AUTH", "app", "secret") == b"OK"
+        assert raw.command(*writer.name("INCR", "k")) == 1
+        assert node.ask(*change) == b"OK"
+        replies = pipelined(raw, [writer.name("INCR", "k", new=False, age=1)] * 30)
+        refusals = [text(reply) for reply in replies if reply != 1]
+        assert refusals and all(one.startswith("UNCERTAIN ") and f"got {code} " in one for one in refusals)
+        replies = pipelined(raw, [writer.name("INCR", "k") for _ in range(30)])
+        assert {text(reply).split()[0] for reply in replies if not isinstance(reply, int)} == {code}
+
+
 def test_what_is_no_lawful_name_is_refused(cluster, writer):
     node = cluster[0]
     origin = writer.origin

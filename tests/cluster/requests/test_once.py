@@ -9,6 +9,7 @@ import time
 
 import pytest
 
+from placement import led_by
 from recovery import epoch, fast_arguments, lease_seconds, wait_recovered
 from torc_cluster import PATIENCE, encode, key_for, parse_nodes, slot_of, wait_until
 
@@ -257,3 +258,22 @@ def test_told_to_stop(loaded):
         wait_until(lambda: load.leads(victim), 15, "it leads its slots again")
         load.wait_progress()
     load.check()
+
+
+def test_a_retry_that_is_refused_for_its_size_is_uncertain(new_cluster):
+    """The primary begins the write, and dies before it replies. Its successor has no room for the retry."""
+    cluster = new_cluster(3, fast_arguments(lease_ms=2000))
+    primary = cluster[VICTIM]
+    key = led_by(cluster, primary)
+    assert primary.ask("APPEND", key, "small") == 5
+    asked, replica = sorted((cluster[index] for index in AT), key=lambda node: node.ask(
+        "CLUSTER", "COUNTKEYSINSLOT", slot_of(key), direct=True))
+    assert replica.ask("CONFIG", "SET", "maxmemory", 32 << 20) == b"OK"
+    with asked.raw(limit=LIMIT * PATIENCE) as raw:
+        replica.pause()
+        raw.send(encode("SET", key, bytes(30 << 20)))
+        wait_until(lambda: b" cmd=set " in primary.ask("DEBUG", "REQUESTS"))
+        primary.kill()
+        replica.resume()
+        reply = str(raw.reply())
+    assert reply.startswith("UNCERTAIN ") and "this one got OOM " in reply

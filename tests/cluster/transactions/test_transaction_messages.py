@@ -3,9 +3,11 @@ replies."""
 
 import contextlib
 import itertools
+import re
 
 import pytest
 
+from libtorc import Writer
 from netns import NetCluster, Network
 from persisted import ok
 from recovery import wait_recovered
@@ -122,20 +124,25 @@ def test_a_transaction_that_watch_has_stopped_has_no_message(cluster, form):
 # ---- faults ----
 
 
+def recover(cluster):
+    cluster.network.heal()
+    for node in cluster.nodes:
+        if not node.alive():
+            node.start()
+    wait_recovered(cluster)
+
+
 @pytest.fixture(scope="module")
 def network_cluster():
     arguments = ["--lease-ms", int(1500 * PATIENCE), "--proxy-timeout-ms", 30000, "--copies", 2]
     with Network(3) as network, NetCluster(network, arguments) as cluster:
         yield cluster
+        recover(cluster)  # or a stopping node would wait to hand its slots over
 
 
 @pytest.fixture
 def faulty(network_cluster):
-    network_cluster.network.heal()
-    for node in network_cluster.nodes:
-        if not node.alive():
-            node.start()
-    wait_recovered(network_cluster)
+    recover(network_cluster)
     return network_cluster
 
 
@@ -202,3 +209,42 @@ def test_the_successor_of_a_primary_answers_with_the_messages(faulty):
         assert sorted(heard(listening, replica)) == sorted(text for _, text in cases[:-1])
         assert replica.ask("MGET", *[one for one, _ in keys]) == [b"1"] * len(keys)
         assert str(too_long).startswith("UNCERTAIN")
+
+
+def count_publishes(node):
+    """Unlike a read, INFO waits for no replica."""
+    stats = node.ask("INFO", "commandstats").decode()
+    return sum(int(calls) for calls in re.findall("cmdstat_s?publish:calls=([0-9]+)", stats))
+
+
+@pytest.mark.failover
+def test_a_retried_script_that_only_publishes_does_so_once(faulty):
+    """The replica does not hear of the first attempts, and then their primary dies."""
+    primary, replica, asked = faulty.nodes
+    publish = "redis.call(ARGV[2], 'news', ARGV[1]) "
+    library = f"#!lua name=news\nredis.register_function('news', function(KEYS, ARGV) {publish} end)"
+    assert asked.ask("FUNCTION", "LOAD", "REPLACE", library) == b"news"
+    faulty.settle()
+    other = key_owned_by(faulty, primary, replica, "other")
+    forms = {"script": ("EVAL", publish), "function": ("FCALL", "news"),
+             "script over slots": ("EVAL", publish + f"redis.call('exists', '{other}')")}
+    attempts = {}
+    for (form, words), verb in itertools.product(forms.items(), ("publish", "spublish")):
+        text = f"{form} {verb}"
+        key = key_owned_by(faulty, primary, replica, text)
+        writer = Writer()
+        script = (*words, 1, key, text, verb)
+        attempts[text] = writer.name(*script), writer.name(*script, new=False, age=1)
+    with subscriber(asked) as listening, contextlib.ExitStack() as stack:
+        before = count_publishes(primary)
+        faulty.network.cut([primary.index], [replica.index], both=False)
+        for first, _ in attempts.values():
+            send(stack.enter_context(primary.raw()), [first])
+        wait_until(lambda: count_publishes(primary) >= before + 4)  # those in one slot
+        messages = heard(listening, primary)
+        primary.kill()
+        replies = {text: asked.ask(*retry) for text, (_, retry) in attempts.items()}
+        messages += heard(listening, replica)
+    for text, reply in replies.items():
+        assert reply is None or str(reply).startswith("UNCERTAIN the write was made"), text
+        assert messages.count(text) in ((1,) if reply is None else (0, 1)), text

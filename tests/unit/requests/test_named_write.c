@@ -3,6 +3,8 @@
 #include "base/error.h"
 #include "base/linked_list.h"
 #include "node/bus/link.h"
+#include "node/core/headroom.h"
+#include "node/core/ledger.h"
 #include "node/core/streams.h"
 #include "node/os/clock.h"
 #include "node/requests/machine/advance.h"
@@ -632,7 +634,8 @@ static void respond(struct link *link, struct link_request *request, const struc
 START_TEST(test_a_refusal_after_a_lost_reply_is_uncertain)
 {
     static const struct requester requester = {.deliver = keep_reply};
-    static const char *const refusals[] = {"CLUSTERDOWN no owner", "TRYAGAIN later", "BUSY script"};
+    static const char *const refusals[] = {"CLUSTERDOWN no owner", "TRYAGAIN later", "BUSY script",
+                                           LEDGER_ERROR, HEADROOM_ERROR};
     struct fake_view down = {.epoch = 6, .copies = 3, .status = {NODE_SYNCING, NODE_UP, NODE_DOWN}};
     lead(NODE_UP);
     ck_assert(fake_node_install(fake, &down));
