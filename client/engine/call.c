@@ -122,7 +122,8 @@ void call_set_error(struct call *call, int error, const struct endpoint *endpoin
 }
 
 /* True for a refusal that the node may give without having looked for the request ID, or without
- * recording it there. It says nothing about an earlier attempt. */
+ * recording it there. It says nothing about an earlier attempt. A node marks some as UNCERTAIN
+ * itself, and the program gets the same error for those. */
 static bool was_refused_before_its_id(const struct call *call)
 {
     static const char *const refusals[] = {"NOAUTH ",
@@ -135,7 +136,8 @@ static bool was_refused_before_its_id(const struct call *call)
                                            "MISCONF ",
                                            "BUSY ",
                                            "NOSCRIPT ",
-                                           "ERR Function not found"};
+                                           "ERR Function not found",
+                                           "UNCERTAIN the write may yet be made "};
     if (call->reply == NULL) {
         return call->error == TORC_EREPLY || call->error == TORC_ETLS; /* of a new connection */
     }
