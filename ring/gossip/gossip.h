@@ -155,6 +155,14 @@ void gossip_leave(struct gossip *gossip, uint64_t now_ms);
 void gossip_call(struct gossip *gossip, const struct node_id *id, uint64_t since_ms,
                  uint64_t now_ms);
 
+/* Pings whichever node has that address, in the name of the member `id`, which gossip need not
+ * know. The ping carries no rumours, and a missing answer accuses nobody. */
+void gossip_ping(struct gossip *gossip, const struct node_id *id,
+                 const struct gossip_address *address, uint64_t now_ms);
+/* For a member that was removed from the cluster. Unless it is known to be alive, it now counts as
+ * having left, so gossip pings it no more. If it still runs, it gets answers as before. */
+void gossip_give_up(struct gossip *gossip, const struct node_id *id, uint64_t now_ms);
+
 /* The members, this node included. An index is 0 .. count - 1, in no stable order. Members are
  * borrowed until the next call that is not const. gossip_find returns NULL if the id is unknown. */
 size_t gossip_member_count(const struct gossip *gossip);

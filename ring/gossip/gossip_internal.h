@@ -109,6 +109,7 @@ struct gossip_outgoing {
     struct gossip_peer *recipient; /* NULL when unknown */
     bool own;                      /* carries this node's alive update, whatever the budget */
     bool filler;                   /* without rumours it carries a random member's update */
+    bool bare;                     /* it carries no updates at all */
     size_t updates_size;           /* bytes for updates; 0 = as many as the datagram holds */
 };
 void gossip_send(struct gossip *gossip, const struct gossip_outgoing *outgoing, uint64_t now_ms);

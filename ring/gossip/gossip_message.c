@@ -198,6 +198,17 @@ int gossip_message_decode(struct gossip_message *out, struct bytes data, uint64_
     return reader_finish(&reader);
 }
 
+uint64_t gossip_message_cluster_tag(struct bytes data)
+{
+    struct reader reader;
+    reader_init(&reader, data);
+    (void)read_u32(&reader); /* magic */
+    (void)read_u8(&reader);  /* version */
+    (void)read_u8(&reader);  /* type */
+    (void)read_u8(&reader);  /* flags */
+    return read_u64(&reader);
+}
+
 void gossip_state_head_encode(const struct gossip_sender *sender, uint64_t cluster_tag,
                               uint32_t count, struct buf *out)
 {

@@ -94,6 +94,9 @@ void gossip_message_encode(const struct gossip_message *message, uint64_t cluste
 int gossip_message_decode(struct gossip_message *out, struct bytes data,
                           uint64_t cluster_tag) TORC_MUST_USE;
 
+/* Returns the cluster tag of a datagram, with which it can be decoded; 0 if it is too short. */
+uint64_t gossip_message_cluster_tag(struct bytes data);
+
 /* Appends the head of the full state. The caller then appends `count` records. */
 void gossip_state_head_encode(const struct gossip_sender *sender, uint64_t cluster_tag,
                               uint32_t count, struct buf *out);

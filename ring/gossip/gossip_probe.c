@@ -100,6 +100,23 @@ void gossip_call(struct gossip *gossip, const struct node_id *id, uint64_t since
     send_ping(gossip, peer, peer->call_sequence, true, now_ms);
 }
 
+void gossip_ping(struct gossip *gossip, const struct node_id *id,
+                 const struct gossip_address *address, uint64_t now_ms)
+{
+    if (gossip->leaving) {
+        return;
+    }
+    /* A rumour is sent only a few times, and these pings mostly reach nobody. */
+    struct gossip_outgoing outgoing = {
+        .type = GOSSIP_PING,
+        .sequence = ++gossip->sequence,
+        .subject = *id,
+        .to = *address,
+        .bare = true,
+    };
+    gossip_send(gossip, &outgoing, now_ms);
+}
+
 /* A random alive member that is none of `excluded`; NULL when luck has it so. */
 static struct gossip_peer *pick_alive(struct gossip *gossip, struct gossip_peer *const *excluded,
                                       size_t excluded_count)

@@ -257,6 +257,18 @@ void gossip_apply(struct gossip *gossip, const struct gossip_update *update,
     }
 }
 
+/* The member stays in the table, or an old rumour that it is alive would bring it back. */
+void gossip_give_up(struct gossip *gossip, const struct node_id *id, uint64_t now_ms)
+{
+    struct gossip_peer *peer = gossip_members_find(&gossip->members, id);
+    if (peer == NULL || peer->member.status == GOSSIP_LEFT) {
+        return;
+    }
+    if (peer->member.status != GOSSIP_ALIVE || peer->provisional) {
+        gossip_members_set_status(&gossip->members, peer, GOSSIP_LEFT, now_ms);
+    }
+}
+
 void gossip_sweep_members(struct gossip *gossip, uint64_t now_ms)
 {
     struct gossip_peer *peer = TAILQ_FIRST(&gossip->members.suspects);

@@ -247,7 +247,9 @@ void gossip_send(struct gossip *gossip, const struct gossip_outgoing *outgoing, 
     if (datagram == NULL) {
         return;
     }
-    select_updates(gossip, outgoing, &message);
+    if (!outgoing->bare) {
+        select_updates(gossip, outgoing, &message);
+    }
     buf_reset(&gossip->scratch, SCRATCH_KEEP_BYTES);
     gossip_message_encode(&message, gossip->cluster_tag, &gossip->scratch);
     size_t size = buf_size(&gossip->scratch);
