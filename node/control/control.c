@@ -261,6 +261,7 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
     uint64_t now_ms = clock_monotonic_ms();
     twins_tick(&control->twins, now_ms);
     gossip_driver_tick(&control->gossip, now_ms);
+    second_cluster_driver_tick(&control->second_cluster, now_ms);
     step_down_tick(&control->step_down, now_ms);
     drive_views(control);
     view_install_late(control->thread.node, &control->thread.adapter,
@@ -435,8 +436,12 @@ static void connect_modules(struct control *control)
     control->lone = (struct lone_node){.thread = thread, .settings = control->settings};
     control->twins = (struct twins){.thread = thread};
     control->search = (struct member_search){.thread = thread, .twins = &control->twins};
-    control->gossip = (struct gossip_driver){
-        .thread = thread, .quorum_driver = &control->quorum_driver, .udp_fd = -1};
+    control->second_cluster =
+        (struct second_cluster_driver){.thread = thread, .lone = &control->lone};
+    control->gossip = (struct gossip_driver){.thread = thread,
+                                             .quorum_driver = &control->quorum_driver,
+                                             .second_cluster = &control->second_cluster,
+                                             .udp_fd = -1};
     control->gossip.own =
         (struct own_address){.thread = thread, .quorum_driver = &control->quorum_driver};
     control->leave = (struct leave){

@@ -36,6 +36,7 @@
 #include "node/control/membership/leave.h"
 #include "node/control/membership/lone_node.h"
 #include "node/control/membership/removal.h"
+#include "node/control/membership/second_cluster_driver.h"
 #include "node/control/membership/step_down.h"
 #include "node/control/membership/twins.h"
 #include "node/control/membership/watcher_driver.h"
@@ -82,6 +83,7 @@ struct control {
     struct join_report join_report;
     struct twins twins;
     struct member_search search;
+    struct second_cluster_driver second_cluster;
     struct gossip_driver gossip;
     struct leave leave;
     struct removal removal;

@@ -245,7 +245,7 @@ static void write_info(struct buf *out, struct node *node, const struct view *vi
     }
     pthread_mutex_unlock(&node->gossip_lock);
     bool good = summary->slots_assigned == SLOT_COUNT && summary->slots_dead == 0 && view != NULL &&
-                !is_about_to_load(node, view);
+                !is_about_to_load(node, view) && !out_of_service_is_active(&node->out_of_service);
     unsigned long long epoch = view == NULL ? 0 : view->epoch;
     buf_append_format(out,
                       "cluster_state:%s\r\n"

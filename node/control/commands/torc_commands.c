@@ -40,6 +40,11 @@ void torc_view_command(struct call *call)
         reply_error(call->reply, "DENIED " BUS_IS_CLOSED ". " BUS_CURES);
         return;
     }
+    if (out_of_service_is_active(&node->out_of_service)) {
+        /* Joining nodes and clients then turn to their other seeds. */
+        reply_error(call->reply, "%s", out_of_service_error(&node->out_of_service).text);
+        return;
+    }
     const struct view *view = node_view(node);
     if (view == NULL) {
         struct lone_node *lone = &node->control->lone;

@@ -43,6 +43,11 @@ void lease_log_tick(struct lease_log *log, uint64_t slept_ms)
     const uint64_t due_ms = log->ticked_ms + slept_ms;
     const uint64_t until_ms = atomic_load(&node->lease_until_ms);
     log->ticked_ms = now_ms;
+    if (out_of_service_is_active(&node->out_of_service)) {
+        /* The log has the reason already. The next lease counts as the first one. */
+        *log = (struct lease_log){.thread = log->thread, .ticked_ms = now_ms};
+        return;
+    }
     const struct view *view = quorum_view(log->thread->quorum);
     const int self = view_find(view, &node->id);
     if (log->until_ms == 0 && (self < 0 || view->nodes[self].status != NODE_UP)) {

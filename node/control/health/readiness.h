@@ -25,7 +25,8 @@ struct readiness {
 void readiness_update(struct readiness *readiness, bool complete);
 /* Any thread. True if /readyz answers 200. */
 bool readiness_look(const struct readiness *readiness);
-/* Any thread. During a recovery from files, appends a line on its progress. */
+/* Any thread. Appends a line on why the node is out of service, and one on the progress of a
+ * recovery from files, if these apply. */
 void readiness_explain(struct node *node, struct buf *out);
 /* Any thread. Appends a line for each reason why it is not safe to stop a node of the cluster
  * now. */

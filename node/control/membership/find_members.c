@@ -190,7 +190,7 @@ static void look(struct member_search *search, uint64_t now_ms)
 {
     struct node *node = search->thread->node;
     size_t missing = count_missing(search);
-    if (node_has_lease(node)) {
+    if (node_has_lease(node) || out_of_service_is_active(&node->out_of_service)) {
         search->alone_since_ms = 0;
         search->period_ms = missing > 0 ? MISSING_PERIOD_MS : 0;
         return;

@@ -9,6 +9,7 @@
 #include "node/config/shown_zone.h"
 #include "node/control/membership/own_address.h"
 #include "ring/gossip/gossip.h"
+#include "ring/gossip/missing_members.h"
 #include "ring/view/view.h"
 
 #include <stdbool.h>
@@ -16,10 +17,12 @@
 
 struct control_thread;
 struct quorum_driver;
+struct second_cluster_driver;
 
 struct gossip_driver {
     struct control_thread *thread;
     struct quorum_driver *quorum_driver;
+    struct second_cluster_driver *second_cluster;
     int udp_fd;          /* also receives the datagrams of the quorum */
     uint16_t meta_level; /* the cluster's level for which this node's meta was written */
     uint16_t level_max;  /* --feature-level-max, for the meta */
@@ -27,6 +30,7 @@ struct gossip_driver {
     bool meta_is_outdated;
     char shown_zone[SHOWN_ZONE_SIZE]; /* for the meta */
     struct own_address own;
+    struct missing_members missing;
 };
 
 /* Creates the node's gossip for the cluster of this view. TORC_E..., logged. */

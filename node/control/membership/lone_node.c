@@ -163,6 +163,7 @@ void lone_node_examine(struct lone_node *lone, const struct node_state *remember
                     "join, empty "
                     "--state-dir and --data-dir; torc-ring export and import take the keys along",
                     node->config.data_dir);
+        lone->ignores_join = true;
         return;
     }
     lone->state = is_recorded(&node->config, "") ? LONE_WAITS : LONE_ASKS_ONCE;

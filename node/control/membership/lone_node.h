@@ -29,6 +29,7 @@ struct lone_node {
     struct control_thread *thread;
     const struct settings_driver *settings;
     enum lone_state state;
+    bool ignores_join;              /* it keeps its cluster, because its data files have keys */
     bool is_fresh;                  /* its cluster; unless LONE_NO */
     char reply[HOST_SIZE_MAX + 64]; /* LONE_WAITS: the error with which it answers TORC.VIEW */
 

@@ -239,6 +239,9 @@ static bool give_up(struct request *request)
     if (request->uncertain) {
         return fail(request, UNANSWERED);
     }
+    if (out_of_service_is_active(&request->worker->node->out_of_service)) {
+        return fail(request, out_of_service_error(&request->worker->node->out_of_service).text);
+    }
     if (request->slot == FRAME_NO_SLOT) {
         return fail(request, atomic_load(&request->worker->groups.is_stuck)
                                  ? KEYS_MOVED_ERROR
