@@ -9,8 +9,8 @@
  *      origin    32 hexadecimal digits, drawn at random by the client, once
  *      id        1, 2, ...: a new one for each write, the same each time the write is sent again
  *      settled   all ids below it have been answered and will not be sent again
- *      age       milliseconds since the write was first sent; 0 if no attempt can have been
- * executed
+ *      age       milliseconds since the write was first sent;
+ *                0 if no earlier attempt can have been executed
  *
  * One thread: the worker.
  */
