@@ -7,6 +7,7 @@
  *      new, another weight, other copies ─► a target ring ─► slots move ─► it becomes current
  *      a key group is added or removed ─► the steps of key_groups.h
  *      every member reads a higher feature level ─► the view has that level
+ *      a stored view is below the floor ─► it rises to the floor, before anything else changes
  */
 #ifndef TORC_RING_MEMBERSHIP_H
 #define TORC_RING_MEMBERSHIP_H

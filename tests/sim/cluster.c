@@ -151,10 +151,10 @@ static struct view *first_view(struct cluster *cluster)
     }
     node_id_generate(&view->cluster_id, &cluster->network.prng);
     snprintf(view->cluster_name, sizeof(view->cluster_name), "sim");
-    view->level = cluster->setup.upgrading ? 0 : FEATURE_LEVEL;
+    view->level = cluster->setup.upgrading ? FEATURE_LEVEL_OLDEST : FEATURE_LEVEL;
     view->copies = (uint8_t)cluster->setup.copies;
     view->lease_ms = cluster->setup.lease_ms;
-    view->keeps_older = cluster->setup.keeps_older && level_has(view->level, FEATURE_KEEPS_OLDER);
+    view->keeps_older = cluster->setup.keeps_older;
     for (size_t i = 0; i < cluster->node_count; i++) {
         struct view_node node = {.id = cluster->nodes[i]->id,
                                  .incarnation = 1,

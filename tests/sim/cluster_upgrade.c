@@ -12,9 +12,6 @@
 
 #define UPGRADE_CHANCE 0.6 /* at a start */
 #define OLD_JOINER_CHANCE 0.5
-/* Seeds. In the other runs old nodes have level 0, so that a new level leaves those runs, and most
- * seeds that once found a mistake, as they are. */
-#define ALL_RELEASES_EVERY 4
 
 /* The same whatever else is drawn, so that other runs stay as they are. */
 void cluster_upgrade_draw(struct cluster *cluster)
@@ -61,8 +58,7 @@ uint16_t sim_choose_release(struct sim_node *node)
     } else if (node->level < FEATURE_LEVEL) {
         old_chance = 1 - UPGRADE_CHANCE;
     }
-    const uint64_t old_levels = cluster->seed % ALL_RELEASES_EVERY == 0 ? FEATURE_LEVEL : 1;
-    uint16_t old = (uint16_t)prng_below(prng, old_levels);
+    const uint16_t old = FEATURE_LEVEL_OLDEST;
     return prng_unit(prng) < old_chance && can_start(node, old) ? old : FEATURE_LEVEL;
 }
 

@@ -13,7 +13,6 @@ static void set_up(void)
 {
     rig_init(&rig, 3);
     CHANGE_VIEW(&rig, {
-        view->level = feature_levels[FEATURE_PERSISTENCE];
         view->persistence =
             ((struct persistence){.mode = PERSIST_EVERYSEC, .mode_epoch = 2, .on_epoch = 2});
     });

@@ -26,7 +26,6 @@ static void set_up(void)
     view_owners(rig.view, SLOT, owners);
     other = 3 - owners[0] - owners[1];
     CHANGE_VIEW(&rig, {
-        view->level = feature_levels[FEATURE_PERSISTENCE];
         view->persistence = ((struct persistence){
             .mode = PERSIST_EVERYSEC, .has_cut = true, .mode_epoch = 2, .on_epoch = 2});
         for (size_t i = 0; i < NODES; i++) {

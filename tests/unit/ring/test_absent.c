@@ -10,10 +10,15 @@ static void rig_with_one_down(struct rig *rig, size_t count)
                 (view->nodes[count - 1].status = NODE_DOWN, view->nodes[count - 1].last_up = 5));
 }
 
-/* Moves every slot whose primary may say so, until the change is over; returns the last view. */
+/* Moves every slot whose primary may say so, until the change is over; returns the last view.
+ * Nodes that are down have been waited for. */
 static const struct view *finish_change(struct rig *rig)
 {
     for (unsigned i = 0; i < 10 && rig->view->changing; i++) {
+        for (size_t node = 0; node < rig->view->node_count; node++) {
+            const bool is_down = rig->view->nodes[node].status == NODE_DOWN;
+            rig->states[node].down_ms = is_down ? 3 * rig->view->lease_ms : 0;
+        }
         ready_all(rig);
         next_of(rig);
     }
@@ -134,7 +139,6 @@ START_TEST(a_change_that_can_go_neither_way_leaves_out_who_is_lost)
     struct rig rig;
     rig_init(&rig, 6);
     CHANGE_VIEW(&rig, {
-        view->level = 1;
         view->changing = true;
         view->nodes[4].weight_current = 4 * WEIGHT_UNIT;
         view->nodes[5].weight_target = 4 * WEIGHT_UNIT;
@@ -161,7 +165,6 @@ START_TEST(a_change_that_can_go_neither_way_leaves_out_who_is_lost)
     ck_assert_uint_eq(slots_short(rig.view), 0);
     /* It comes back with what it asks for itself. */
     add_fact(&rig, 3, 10, 3 * WEIGHT_UNIT);
-    rig.facts[0].level = 1;
     for (unsigned i = 0; i < 5 && !rig.view->changing; i++) {
         rig.states[2].heard = true;
         next_of(&rig);

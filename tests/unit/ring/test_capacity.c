@@ -113,6 +113,7 @@ START_TEST(no_change_follows_another_if_it_does_not_fit)
 {
     rig_init(&rig, 4);
     CHANGE_VIEW(&rig, (view->changing = true, memset(view->moved, 0xff, sizeof(view->moved)),
+                       view->nodes[0].weight_current = WEIGHT_UNIT / 2,
                        view->nodes[3].status = NODE_DOWN, view->nodes[3].last_up = 5));
     report(_i == 0 ? 110 : 145);
     ck_assert_int_eq(next_of(&rig)->changing, _i == 1);

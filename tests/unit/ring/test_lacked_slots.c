@@ -96,18 +96,6 @@ START_TEST(a_restart_ends_the_mark)
 }
 END_TEST
 
-START_TEST(a_lower_level_has_no_mark)
-{
-    CHANGE_VIEW(&rig, view->level = feature_levels[FEATURE_LACKED_SLOTS] - 1);
-    report_lack(first);
-    expect_nothing(&rig);
-    struct view *marked = view_clone(rig.view);
-    marked->nodes[first].lacks_slots = true;
-    ck_assert_int_eq(view_seal(marked), TORC_EINVAL);
-    view_release(marked);
-}
-END_TEST
-
 START_TEST(older_readers_never_get_the_mark)
 {
     for (uint16_t level = 0; level <= FEATURE_LEVEL; level++) {
@@ -157,7 +145,6 @@ int main(void)
     tcase_add_test(tests, it_leads_if_no_unmarked_holder_runs);
     tcase_add_test(tests, the_mark_stays_until_the_node_is_up);
     tcase_add_test(tests, a_restart_ends_the_mark);
-    tcase_add_test(tests, a_lower_level_has_no_mark);
     tcase_add_test(tests, older_readers_never_get_the_mark);
     tcase_add_loop_test(tests, a_bad_list_of_marked_nodes_is_refused, 0, 4);
     suite_add_tcase(suite, tests);

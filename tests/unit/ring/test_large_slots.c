@@ -182,14 +182,12 @@ START_TEST(refused_pins_keep_their_shortage_beside_a_replacement_that_is_held_ba
 }
 END_TEST
 
-/* Below level 8, and for a slot whose keys may be evicted. */
-START_TEST(a_large_slot_may_hold_nothing_back)
+START_TEST(a_large_slot_whose_keys_may_be_evicted_holds_nothing_back)
 {
     begin(5, "");
-    CHANGE_VIEW(&rig, view->level = _i == 0 ? 7 : FEATURE_LEVEL);
     const uint16_t slot = find_slot("01", 1, "04", 0);
     keep(slot, 40);
-    sizes.large.items[0].is_kept = _i == 0;
+    sizes.large.items[0].is_kept = false;
     sizes.rooms[4] = 30 * MB;
     forget(1);
     carry_out();
@@ -441,7 +439,7 @@ int main(void)
     tcase_add_test(tests, a_kept_slot_that_does_not_fit_holds_a_replacement_back_until_it_is_moved);
     tcase_add_test(tests, two_slots_may_each_need_a_move);
     tcase_add_test(tests, refused_pins_keep_their_shortage_beside_a_replacement_that_is_held_back);
-    tcase_add_loop_test(tests, a_large_slot_may_hold_nothing_back, 0, 2);
+    tcase_add_test(tests, a_large_slot_whose_keys_may_be_evicted_holds_nothing_back);
     tcase_add_loop_test(tests, a_new_node_reports_before_it_gets_a_large_slot, 0, 2);
     tcase_add_loop_test(tests, a_free_place_goes_to_the_ring_unless_keys_would_be_evicted_there, 0,
                         3);

@@ -45,6 +45,7 @@ START_TEST(one_that_is_heard_again_syncs)
     rig_init(&rig, 3);
     CHANGE_VIEW(&rig, (view->nodes[1].status = NODE_DOWN, view->nodes[1].last_up = 4,
                        view->nodes[1].leaving = true));
+    add_fact(&rig, 2, 10, WEIGHT_UNIT);
     rig.states[1].heard = true;
     rig.states[1].incarnation = 9;
     expect_nothing(&rig); /* an older run */
@@ -160,6 +161,7 @@ START_TEST(several_things_at_once)
     rig_init(&rig, 6);
     CHANGE_VIEW(&rig, (view->nodes[1].status = NODE_SYNCING, view->nodes[1].last_up = 4,
                        view->nodes[2].status = NODE_DOWN, view->nodes[2].last_up = 4));
+    add_fact(&rig, 3, 10, WEIGHT_UNIT);
     rig.states[0].silent = true;
     rig.states[2].heard = true;
     rig.states[3].accused = true;

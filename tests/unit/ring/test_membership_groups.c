@@ -14,10 +14,7 @@
 static void begin(struct rig *rig, size_t count, const struct key_groups *groups)
 {
     rig_init(rig, count);
-    CHANGE_VIEW(rig, {
-        view->level = feature_levels[FEATURE_KEY_GROUPS];
-        view->groups = groups;
-    });
+    CHANGE_VIEW(rig, { view->groups = groups; });
 }
 
 /* The view that grants the proposal, which is taken over. */
@@ -73,14 +70,12 @@ START_TEST(steps_end_when_all_have_carried_them_out_or_on_a_proposal)
 }
 END_TEST
 
-START_TEST(a_proposal_waits_for_the_level_and_for_all_nodes_and_counts_once)
+START_TEST(a_proposal_waits_for_all_nodes_and_counts_once)
 {
     struct rig rig;
     const struct key_groups *proposal = groups_begun(NULL, "jobs q:");
     rig_init(&rig, 3);
     rig.input.groups = proposal;
-    expect_nothing(&rig);
-    CHANGE_VIEW(&rig, view->level = feature_levels[FEATURE_KEY_GROUPS]);
     rig.states[1].complete_epoch--;
     expect_nothing(&rig);
     CHANGE_VIEW(&rig, view->groups = groups_changed(NULL, "mail m:"));
@@ -268,24 +263,6 @@ START_TEST(gathering_holds_all_keys_until_the_slots_are_back_and_all_nodes_are_d
 }
 END_TEST
 
-START_TEST(below_its_level_the_voters_grant_no_gathering_but_a_sweep)
-{
-    struct rig rig;
-    const uint16_t level = feature_levels[FEATURE_GATHERING] - 1;
-    bring_back_two(&rig, groups_at(groups_begun(NULL, "jobs q:"), GROUPS_STEADY));
-    CHANGE_VIEW(&rig, view->level = level);
-    rig.states[3].complete_epoch = rig.states[4].complete_epoch = 0;
-    const struct key_groups *asked = key_groups_gather_and_sweep(rig.view->groups);
-    rig.input.groups = asked;
-    expect_nothing(&rig);
-    rig.input.groups = NULL;
-    expect_readable(asked, level, true);
-    key_groups_release(asked);
-    ck_assert(key_groups_are_swept(grant(&rig, key_groups_sweep(rig.view->groups))->groups));
-    rig_deinit(&rig);
-}
-END_TEST
-
 /* Node 1 is the only voter. What the nodes send arrives at once. */
 static void run(struct quorum *nodes[2], uint64_t *now_ms, uint64_t length_ms)
 {
@@ -314,10 +291,8 @@ START_TEST(the_voters_hear_a_proposal_of_any_node)
     begin(&rig, 2, NULL);
     CHANGE_VIEW(&rig, view->lease_ms = 1000);
     for (size_t i = 0; i < 2; i++) {
-        const struct quorum_options options = {.self = id_of(i + 1),
-                                               .incarnation = 10,
-                                               .seed = 1,
-                                               .level = feature_levels[FEATURE_KEY_GROUPS]};
+        const struct quorum_options options = {
+            .self = id_of(i + 1), .incarnation = 10, .seed = 1, .level = FEATURE_LEVEL};
         nodes[i] = quorum_create(&options, rig.view, (struct bytes){NULL, 0}, now_ms);
     }
     run(nodes, &now_ms, 2000);
@@ -343,7 +318,7 @@ int main(void)
     tcase_add_loop_test(tests, only_readers_of_their_level_get_the_groups, 0,
                         feature_levels[FEATURE_KEY_GROUPS] + 1);
     tcase_add_test(tests, steps_end_when_all_have_carried_them_out_or_on_a_proposal);
-    tcase_add_test(tests, a_proposal_waits_for_the_level_and_for_all_nodes_and_counts_once);
+    tcase_add_test(tests, a_proposal_waits_for_all_nodes_and_counts_once);
     tcase_add_loop_test(tests, a_slot_without_an_owner_undoes_a_change_until_the_switch,
                         GROUPS_MEASURE, GROUPS_CLEAN);
     tcase_add_loop_test(tests, a_slot_without_an_owner_makes_unsaved_deletions_be_repeated, 0, 2);
@@ -352,7 +327,6 @@ int main(void)
     tcase_add_test(tests, a_sweep_needs_no_room_among_the_prefixes);
     tcase_add_loop_test(
         tests, gathering_holds_all_keys_until_the_slots_are_back_and_all_nodes_are_done, 0, 2);
-    tcase_add_test(tests, below_its_level_the_voters_grant_no_gathering_but_a_sweep);
     tcase_add_loop_test(tests, the_voters_hear_a_proposal_of_any_node, 0, 2);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);

@@ -57,6 +57,7 @@ START_TEST(slots_wait_for_the_owner_that_a_leaver_relied_on)
     const size_t shared = count_unserved(next_of(&rig));
     ck_assert_uint_gt(shared, 0);
 
+    add_fact(&rig, 4, 10, WEIGHT_UNIT);
     rig.states[3].heard = true;
     ck_assert_int_eq((int)next_of(&rig)->nodes[3].status, NODE_SYNCING);
     ck_assert_uint_eq(count_unserved(rig.view), shared);

@@ -107,23 +107,18 @@ START_TEST(a_status_makes_no_pin_idle)
 }
 END_TEST
 
-START_TEST(below_level_8_a_pin_is_idle_without_weight_and_leaves_with_its_node)
+/* Views from the files of 0.7.0 may have such pins. */
+START_TEST(an_idle_pin_leaves_with_its_node)
 {
     begin(6, "");
-    CHANGE_VIEW(&rig, view->level = 7);
     pin_at_once(SLOT, "51");
     pin_at_once(SLOT + 1, "21");
-    const struct ring_proposal_node steps[] = {{.id = id_of(6)},
-                                               {.id = id_of(6), .weight = WEIGHT_UNIT},
-                                               {.id = id_of(6), .remove = true}};
-    for (size_t i = 0; i < 3; i++) {
-        struct ring_proposal_node step = steps[i];
-        grant(&(struct ring_proposal){.tag = view_ring_tag(rig.view), .count = 1, .nodes = &step});
-        finish();
-        ck_assert_int_eq(view_pins_state(rig.view, pins_find(&rig.view->pins_current, SLOT)),
-                         step.weight > 0 ? PIN_APPLIES : PIN_LACKS_WEIGHT);
-        ck_assert_int_eq(rig.view->owners[SLOT][0] == 5, step.weight > 0);
-    }
+    CHANGE_VIEW(&rig, view->nodes[5].weight_current = view->nodes[5].weight_target = 0);
+    ck_assert_int_eq(view_pins_state(rig.view, pins_find(&rig.view->pins_current, SLOT)),
+                     PIN_LACKS_WEIGHT);
+    ck_assert_uint_ne(rig.view->owners[SLOT][0], 5);
+
+    CHANGE_VIEW(&rig, view->nodes[5].removing = true);
     ck_assert_uint_eq(next_of(&rig)->node_count, 5);
     ck_assert_uint_eq(rig.view->pins_current.count, 1);
     expect_owners(rig.view, SLOT + 1, "21");
@@ -152,14 +147,6 @@ START_TEST(refusals_name_their_reason)
     CHANGE_VIEW(&rig, view->nodes[3].status = NODE_DOWN);
     ck_assert_int_eq(check(&pins, why), TORC_OK);
     expect_refusal(pin_of(SLOT, "03"), "cannot move without node 04010000, which is down");
-    CHANGE_VIEW(&rig, view->level = 7);
-    expect_refusal(pin_of(SLOT, "02"), "node 04010000 is down");
-    ck_assert_int_eq(check(&(struct pins){0}, why), TORC_EINVAL);
-    rig_deinit(&rig);
-
-    begin(3, "");
-    CHANGE_VIEW(&rig, view->level = 6);
-    expect_refusal(pin_of(SLOT, "02"), "upgrade all nodes");
     rig_deinit(&rig);
 }
 END_TEST
@@ -247,9 +234,7 @@ static void go_on_without(size_t node)
 START_TEST(a_change_of_pins_takes_no_share)
 {
     const bool fails_before = _i == 0;
-    const bool is_level_7 = _i == 2;
     begin(4, "");
-    CHANGE_VIEW(&rig, view->level = is_level_7 ? 7 : FEATURE_LEVEL);
     const uint16_t slot = slot_at(0, 1);
     if (fails_before) {
         take_down(3);
@@ -258,8 +243,8 @@ START_TEST(a_change_of_pins_takes_no_share)
     take_down(3);
     go_on_without(3);
     expect_owners(rig.view, slot, "21");
-    ck_assert_uint_eq(rig.view->nodes[3].weight_current, is_level_7 ? 0 : WEIGHT_UNIT);
-    ck_assert_int_eq(rig.view->nodes[3].lost, is_level_7);
+    ck_assert_uint_eq(rig.view->nodes[3].weight_current, WEIGHT_UNIT);
+    ck_assert(!rig.view->nodes[3].lost);
     rig_deinit(&rig);
 }
 END_TEST
@@ -503,11 +488,11 @@ int main(void)
     tcase_add_test(tests, a_pin_moves_its_slot_by_a_ring_change);
     tcase_add_test(tests, a_cancelled_change_restores_the_pins);
     tcase_add_test(tests, a_status_makes_no_pin_idle);
-    tcase_add_test(tests, below_level_8_a_pin_is_idle_without_weight_and_leaves_with_its_node);
+    tcase_add_test(tests, an_idle_pin_leaves_with_its_node);
     tcase_add_test(tests, refusals_name_their_reason);
     tcase_add_test(tests, a_released_reader_gets_the_view_without_pins);
     tcase_add_test(tests, malformed_pins_are_refused);
-    tcase_add_loop_test(tests, a_change_of_pins_takes_no_share, 0, 3);
+    tcase_add_loop_test(tests, a_change_of_pins_takes_no_share, 0, 2);
     tcase_add_test(tests, only_the_pins_that_need_a_failed_node_turn_back);
     tcase_add_test(tests, the_pin_of_a_slot_that_has_moved_never_turns_back);
     tcase_add_test(tests, a_removed_pin_that_finds_the_ring_full_waits_until_its_node_is_replaced);

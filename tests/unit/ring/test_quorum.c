@@ -183,7 +183,7 @@ START_TEST(a_vote_survives_a_restart)
     ck_assert_int_eq(quorum_receive(net.nodes[1], buf_bytes(&bytes), net.now_ms), TORC_OK);
     ck_assert(quorum_must_write(net.nodes[1]));
     write_disk(&net, 1);
-    ck_assert_int_eq(quorum_check_durable(buf_bytes(&net.disks[1]), 0), TORC_OK);
+    ck_assert_int_eq(quorum_check_durable(buf_bytes(&net.disks[1]), FEATURE_LEVEL), TORC_OK);
     quorum_destroy(net.nodes[1]);
     start(&net, 1, present, 11);
     net.dead[0] = true; /* whoever proposed it */
@@ -208,9 +208,9 @@ START_TEST(damaged_memory_is_refused)
         ck_assert_int_eq(quorum_check_durable((struct bytes){buf_head(disk), size}, 0),
                          TORC_ECORRUPT);
     }
-    ck_assert_int_eq(quorum_check_durable((struct bytes){NULL, 0}, 0), TORC_OK);
+    ck_assert_int_eq(quorum_check_durable((struct bytes){NULL, 0}, FEATURE_LEVEL), TORC_OK);
     buf_head(disk)[0] = 2;
-    ck_assert_int_eq(quorum_check_durable(buf_bytes(disk), 0), TORC_EVERSION);
+    ck_assert_int_eq(quorum_check_durable(buf_bytes(disk), FEATURE_LEVEL), TORC_EVERSION);
     struct quorum_options options = {.self = id_of(0)};
     ck_assert_ptr_null(quorum_create(&options, view_of(&net, 0), buf_bytes(disk), 0));
     net_deinit(&net);
@@ -552,7 +552,8 @@ START_TEST(slots_wait_for_those_of_other_nodes)
         net_init(&net, 4, 3);
         run(&net, LEASE);
         net.facts[0] = (struct member_fact){
-            .node = {.id = id_of(3), .incarnation = 10, .host = "third", .weight_asked = 200}};
+            .node = {.id = id_of(3), .incarnation = 10, .host = "third", .weight_asked = 200},
+            .level = FEATURE_LEVEL};
         net.fact_count = 1;
         while (!view_of(&net, 0)->changing) {
             step(&net);
@@ -603,7 +604,8 @@ START_TEST(a_joiner_is_not_called_silent_before_it_could_speak)
     start(&net, 3, second, 20);
     run(&net, 2 * LEASE);
     struct member_fact fact = {
-        .node = {.id = id_of(3), .incarnation = 20, .host = "third", .weight_current = 100}};
+        .node = {.id = id_of(3), .incarnation = 20, .host = "third", .weight_current = 100},
+        .level = FEATURE_LEVEL};
     net.facts[0] = fact;
     net.fact_count = 1;
     net.dead[3] = false;

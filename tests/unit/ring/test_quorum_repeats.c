@@ -1,5 +1,6 @@
 /* What is repeated must be cheap: in a large cluster it would take all of a voter's time. */
 #include "base/error.h"
+#include "ring/feature_level.h"
 #include "ring/quorum/quorum_internal.h"
 
 #include <check.h>
@@ -15,6 +16,7 @@ static struct node_id id_of(size_t i)
 static struct quorum *start(size_t self)
 {
     struct view *view = view_create();
+    view->level = FEATURE_LEVEL;
     view->epoch = 5;
     view->copies = 2;
     view->cluster_id = id_of(100);
@@ -32,7 +34,8 @@ static struct quorum *start(size_t self)
         view->voters[view->voter_count++] = id_of(i);
     }
     ck_assert_int_eq(view_seal(view), TORC_OK);
-    const struct quorum_options options = {.self = id_of(self), .incarnation = 10, .seed = 1};
+    const struct quorum_options options = {
+        .self = id_of(self), .incarnation = 10, .level = FEATURE_LEVEL, .seed = 1};
     struct quorum *quorum = quorum_create(&options, view, (struct bytes){NULL, 0}, START_MS);
     view_release(view);
     return quorum;

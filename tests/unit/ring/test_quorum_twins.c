@@ -4,6 +4,7 @@
  */
 #include "base/error.h"
 #include "base/prng.h"
+#include "ring/feature_level.h"
 #include "ring/quorum/quorum.h"
 #include "tests/unit/ring/support/quorum_disk.h"
 
@@ -47,7 +48,7 @@ static struct view *make_view(void)
 {
     struct view *view = view_create();
     view->epoch = EPOCH;
-    view->level = 1;
+    view->level = FEATURE_LEVEL;
     view->copies = 2;
     view->cluster_id = (struct node_id){{100}};
     view->lease_ms = 1000;
@@ -72,7 +73,8 @@ static void net_init(struct net *net, uint64_t seed, uint32_t vote_wait_ms)
     prng_init(&net->prng, seed);
     struct view *view = make_view();
     struct buf votes = {0};
-    struct quorum_options options = {.self = id_of(TWIN_1), .incarnation = 10, .level = 1};
+    struct quorum_options options = {
+        .self = id_of(TWIN_1), .incarnation = 10, .level = FEATURE_LEVEL};
     struct quorum *stopped = quorum_create(&options, view, (struct bytes){NULL, 0}, 0);
     quorum_encode(stopped, &votes);
     quorum_destroy(stopped);
@@ -85,7 +87,7 @@ static void net_init(struct net *net, uint64_t seed, uint32_t vote_wait_ms)
         net->quorums[i] = quorum_create(
             &options, view, twin ? buf_bytes(&votes) : (struct bytes){NULL, 0}, net->now_ms);
         if (twin) {
-            net->twins[i] = (struct member_fact){.node = view->nodes[0], .level = 1};
+            net->twins[i] = (struct member_fact){.node = view->nodes[0], .level = FEATURE_LEVEL};
             net->twins[i].node.incarnation = options.incarnation;
         }
     }

@@ -10,7 +10,6 @@ static void rig_in_change(struct rig *rig, struct prng *prng, size_t copies, siz
     rig_init(rig, 7);
     size_t down = (size_t)prng_below(prng, 7);
     CHANGE_VIEW(rig, {
-        view->level = 1;
         view->copies = (uint8_t)copies;
         view->changing = true;
         view->nodes[6].weight_current = 0;
@@ -125,7 +124,6 @@ START_TEST(the_newest_copy_is_not_forgotten)
     struct rig rig;
     rig_init(&rig, 4);
     CHANGE_VIEW(&rig, {
-        view->level = 1;
         view->changing = true;
         view->nodes[3].weight_target *= 2;
         view->nodes[0].status = NODE_DOWN;
@@ -160,9 +158,7 @@ START_TEST(no_slot_moves_to_fewer_copies)
 {
     struct rig rig;
     rig_init(&rig, 5);
-    CHANGE_VIEW(&rig, view->level = 1);
     add_fact(&rig, 6, 10, WEIGHT_UNIT);
-    rig.facts[0].level = 1;
     next_of(&rig);
     CHANGE_VIEW(&rig, {
         view->nodes[5].status = NODE_DOWN; /* the one that joins */

@@ -15,6 +15,7 @@ static struct node_id id_of(uint8_t number)
 static struct view *make_view(uint8_t count, unsigned zones)
 {
     struct view *view = view_create();
+    view->level = FEATURE_LEVEL;
     for (uint8_t i = 1; i <= count; i++) {
         struct view_node node = {.id = id_of(i), .host = "host", .status = NODE_UP};
         node.bus_port = i;

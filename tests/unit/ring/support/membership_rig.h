@@ -3,6 +3,7 @@
 #define TORC_TESTS_MEMBERSHIP_RIG_H
 
 #include "base/error.h"
+#include "ring/feature_level.h"
 #include "ring/membership/membership.h"
 #include <check.h>
 #include <inttypes.h>
@@ -58,6 +59,7 @@ static inline void rig_init(struct rig *rig, size_t count)
     memset(rig, 0, sizeof(*rig));
     rig->view = view_create();
     rig->view->epoch = 10;
+    rig->view->level = FEATURE_LEVEL;
     rig->view->copies = 2;
     rig->view->settled_epoch = 3;
     for (size_t i = 1; i <= count; i++) {
@@ -121,6 +123,7 @@ static inline void expect_nothing(const struct rig *rig)
 static inline void add_fact(struct rig *rig, size_t number, uint64_t incarnation, uint32_t weight)
 {
     struct member_fact *fact = &rig->facts[rig->input.fact_count++];
+    fact->level = FEATURE_LEVEL;
     fact->node = node_of(number);
     fact->node.incarnation = incarnation;
     fact->node.weight_asked = weight;

@@ -3,6 +3,7 @@
 #define TORC_TESTS_UNIT_RING_SUPPORT_QUORUM_NET_H
 
 #include "base/error.h"
+#include "ring/feature_level.h"
 #include "ring/quorum/quorum.h"
 #include "ring/quorum/quorum_message.h"
 
@@ -49,6 +50,7 @@ static inline struct view *make_view(size_t count, size_t voters)
 {
     struct view *view = view_create();
     view->epoch = 5;
+    view->level = FEATURE_LEVEL;
     view->copies = 2;
     view->cluster_id = id_of(100);
     view->lease_ms = LEASE;
@@ -84,6 +86,8 @@ static inline void net_init(struct net *net, size_t count, size_t voters)
     struct view *view = make_view(count, voters);
     for (size_t i = 0; i < count; i++) {
         start(net, i, view, 10);
+        net->facts[net->fact_count++] =
+            (struct member_fact){.node = view->nodes[i], .level = FEATURE_LEVEL};
     }
     view_release(view);
 }
