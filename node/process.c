@@ -12,6 +12,7 @@
 #include "node/control/control.h"
 #include "node/control/membership/join_cluster.h"
 #include "node/control/slots/view_install.h"
+#include "node/control/views/level_floor.h"
 #include "node/control/views/settings_driver.h"
 #include "node/core/helpers.h"
 #include "node/core/node.h"
@@ -65,10 +66,6 @@
 #include <unistd.h>
 
 enum exit_code { EXIT_RUNTIME_FAILURE = 1, EXIT_BAD_USAGE = 2 };
-
-/* A result of the steps of a start, beside the negative TORC_E... codes. It leads to
- * EXIT_BAD_USAGE, after which systemd does not try again. */
-enum { BUS_CLOSED_TO_JOIN = 1 };
 
 static int create_parts(struct node *node)
 {
@@ -234,6 +231,10 @@ static int identify(struct node *node, struct node_state *state)
     } else if (result != TORC_OK) {
         return result;
     }
+    result = level_floor_check_files(node, state->view);
+    if (result != TORC_OK) {
+        return result;
+    }
     /* Write the new incarnation now: otherwise, after a crash, the next run would look like this
      * one. */
     result = next_incarnation(node, &state->incarnation);
@@ -264,7 +265,7 @@ static int read_credentials(struct node *node, const struct node_state *state)
     return TORC_OK;
 }
 
-/* BUS_CLOSED_TO_JOIN, logged. */
+/* STOP_BAD_USAGE, logged. */
 static int check_bus(const struct node *node)
 {
     if (!bus_guard_is_closed(node->credentials)) {
@@ -279,7 +280,7 @@ static int check_bus(const struct node *node)
               "and change all keys. " BUS_CURES ". --protected-mode no is enough only without "
               "passwords, users and required certificates",
               node->bind.main);
-    return BUS_CLOSED_TO_JOIN;
+    return STOP_BAD_USAGE;
 }
 
 /* Reads the cluster secret, the certificates and the cluster's settings. */
@@ -463,7 +464,7 @@ static void *watch_signals(void *context)
 static bool may_resume(struct node *node, const struct view *view)
 {
     struct control *control = node->control;
-    if (view == NULL || view->outline || control->lone.state != LONE_NO ||
+    if (view == NULL || control->lone.state != LONE_NO ||
         removal_is_remembered(&control->removal, view)) {
         return true; /* the nodes of --join decide which cluster it is */
     }
@@ -490,6 +491,7 @@ static int check_node(struct node *node)
     int result = state_file_check(node->config.state_dir, &node->log, &state);
     result = result == TORC_ENOTFOUND ? TORC_OK : result;
     node->id = state.id;
+    result = result == TORC_OK ? level_floor_check_files(node, state.view) : result;
     result = result == TORC_OK ? persistence_open(node->persistence) : result;
     result = result == TORC_OK ? flash_folder_check(&node->config, &node->log) : result;
     result = result == TORC_OK ? read_settings_and_credentials(node, &state) : result;
@@ -497,6 +499,7 @@ static int check_node(struct node *node)
         result = TORC_EINVAL;
     }
     if (result == TORC_OK) {
+        level_floor_warn(node, state.view);
         warn_of_data_folder(node, state.view);
         puts("A node can start with these options and files.");
     }
@@ -706,7 +709,7 @@ static int run_once(struct node *node, const struct process_setup *setup, enum s
     destroy_parts(node);
     session_registry_deinit(&node->sessions);
     log_flush(&node->log, LOG_LAST_WAIT_MS);
-    if (result == BUS_CLOSED_TO_JOIN) {
+    if (result == STOP_BAD_USAGE) {
         return EXIT_BAD_USAGE;
     }
     return result == TORC_OK ? 0 : EXIT_RUNTIME_FAILURE;

@@ -5,6 +5,7 @@
 #include "client/ring/verbs/join_wait.h"
 #include "client/ring/verbs/verb.h"
 #include "client/secure/url.h"
+#include "ring/feature_level.h"
 #include "torc/torc.h"
 
 #include <stdio.h>
@@ -116,6 +117,13 @@ static enum exit_code connect_session(struct session *session)
     if (!session_read_view(session)) {
         return session_refuse(EXIT_UNREACHABLE,
                               "cannot read the ring from %s: this is no Torc node", seeds);
+    }
+    if (level_is_below_floor(session->view->level)) {
+        return session_refuse(EXIT_REFUSED,
+                              "the cluster runs at feature level %u, and this release needs level "
+                              "%d: finish the upgrade to %s first, with the torc-ring of %s",
+                              session->view->level, FEATURE_LEVEL_OLDEST, OLDEST_RELEASE,
+                              OLDEST_RELEASE);
     }
     /* The operator may have forgotten which cluster this shell was set up for. */
     if (options->seeds_from_environment && ring_options_may_change(options)) {

@@ -189,8 +189,7 @@ static void catch_up(struct control *control)
     pthread_mutex_lock(&node->gossip_lock);
     for (size_t i = 0; node->gossip != NULL && i < gossip_member_count(node->gossip); i++) {
         const struct gossip_member *member = gossip_member_at(node->gossip, i);
-        /* Choose at random: a member that is too old for the cluster has only an outline of the
-         * view. */
+        /* Choose at random: one member may be out of this node's reach. */
         if (member->epoch > epoch && member->status == GOSSIP_ALIVE &&
             prng_below(&control->thread.prng, ++found) == 0) {
             ahead = member->id;
@@ -553,7 +552,7 @@ static void run_loop(struct control *control)
 static int write_first_view(struct control *control, const struct node_state *remembered,
                             const struct view *view)
 {
-    if (remembered->view != NULL && !remembered->view->outline) {
+    if (remembered->view != NULL) {
         return TORC_OK;
     }
     struct node_state state = *remembered; /* borrowed */
@@ -575,6 +574,10 @@ int control_run(struct control *control, const struct node_state *remembered)
     }
     struct view *view =
         join_cluster(&control->thread, &control->lone, &control->join_report, remembered->view);
+    if (control->thread.exit_code != TORC_OK) {
+        assert(view == NULL);
+        return control->thread.exit_code;
+    }
     if (view == NULL) {
         return atomic_load(&control->thread.node->stopping) || control->lone.gave_up ? TORC_OK
                                                                                      : TORC_EIO;

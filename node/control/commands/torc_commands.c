@@ -15,6 +15,8 @@
 
 #include <string.h>
 
+#define NODE_IS_STARTING "CLUSTERDOWN the node is starting"
+
 /* TORC.VIEW [LEVEL level]: replies with the encoded view, in a form that a reader of that feature
  * level can decode. Without a level, clients get the form that every client can read, and nodes get
  * the full view. TORC.VIEW EPOCH: replies with the view's epoch alone. */
@@ -35,7 +37,8 @@ void torc_view_command(struct call *call)
         reply_error(call->reply, "ERR the level is out of range");
         return;
     }
-    if (strcmp(call->session->name, NAME_OF_NODE) == 0 && bus_guard_is_closed(node->credentials)) {
+    const bool is_joining_node = strcmp(call->session->name, NAME_OF_NODE) == 0;
+    if (is_joining_node && bus_guard_is_closed(node->credentials)) {
         /* With the view, the other node would count itself a member, and wait in vain. */
         reply_error(call->reply, "DENIED " BUS_IS_CLOSED ". " BUS_CURES);
         return;
@@ -52,8 +55,14 @@ void torc_view_command(struct call *call)
         /* Only a new node may say that it has no cluster: see bootstrap.h. */
         reply_error(call->reply, "%s",
                     lone->state == LONE_WAITS          ? lone->reply
-                    : node->control->remembers_cluster ? "CLUSTERDOWN the node is starting"
+                    : node->control->remembers_cluster ? NODE_IS_STARTING
                                                        : CALL_NOT_JOINED);
+        return;
+    }
+    if (is_joining_node && level_is_below_floor(view->level)) {
+        /* The level is about to rise, but this view would make the other node exit. */
+        reply_error(call->reply, NODE_IS_STARTING);
+        view_release(view);
         return;
     }
     if (only_epoch) {

@@ -23,10 +23,9 @@ struct gossip_driver {
     struct control_thread *thread;
     struct quorum_driver *quorum_driver;
     struct second_cluster_driver *second_cluster;
-    int udp_fd;          /* also receives the datagrams of the quorum */
-    uint16_t meta_level; /* the cluster's level for which this node's meta was written */
-    uint16_t level_max;  /* --feature-level-max, for the meta */
-    bool wants_no_slots; /* see gossip_driver_ask_for_no_slots */
+    int udp_fd;             /* also receives the datagrams of the quorum */
+    uint16_t offered_level; /* for the meta */
+    bool wants_no_slots;    /* see gossip_driver_ask_for_no_slots */
     bool meta_is_outdated;
     char shown_zone[SHOWN_ZONE_SIZE]; /* for the meta */
     struct own_address own;

@@ -16,6 +16,7 @@
 #include "node/commands/call.h"
 #include "node/config/persist_names.h"
 #include "node/control/thread/control_thread.h"
+#include "node/control/views/level_floor.h"
 #include "node/control/views/settings_driver.h"
 #include "node/control/views/settings_file.h"
 #include "node/core/node.h"
@@ -152,7 +153,7 @@ void lone_node_examine(struct lone_node *lone, const struct node_state *remember
     assert(lone->state == LONE_NO);
     const struct node *node = lone->thread->node;
     const struct view *view = remembered->view;
-    if (node->config.join[0] == '\0' || view == NULL || view->outline || !view_is_lone(view) ||
+    if (node->config.join[0] == '\0' || view == NULL || !view_is_lone(view) ||
         view_find(view, &node->id) < 0 ||
         quorum_has_voted_for_others(buf_bytes(&remembered->quorum))) {
         return;
@@ -181,7 +182,7 @@ bool lone_node_is_outdated(const struct lone_node *lone, const struct view *reme
     return lone->state == LONE_WAITS && lone->is_fresh && config->bootstrap &&
            (strcmp(remembered->cluster_name, config->cluster_name) != 0 ||
             remembered->copies != atomic_load(&config->copies) ||
-            !level_supports((uint16_t)atomic_load(&config->feature_level_max), remembered->level) ||
+            !level_supports(level_floor_own_max(lone->thread->node), remembered->level) ||
             remembered->lease_ms != config->lease_ms ||
             remembered->databases != atomic_load(&config->databases) ||
             remembered->keeps_older != atomic_load(&config->keeps_older));

@@ -20,6 +20,10 @@ struct node;
 struct quorum;
 struct resolver;
 
+/* A result of a node's run, beside the negative TORC_E... codes. Another start would fail too, so
+ * the process exits with 2, after which systemd does not try again. */
+enum { STOP_BAD_USAGE = 1 };
+
 struct control_thread {
     /* constant */
     struct node *node;

@@ -64,6 +64,11 @@ static int decode_state(struct bytes input, struct node_state *state)
             decoded = NULL;
             result = TORC_EVERSION;
         }
+        if (result == TORC_OK && decoded->outline) {
+            /* A node of level 0 has stored this in a later cluster. It must join again. */
+            view_release(decoded);
+            decoded = NULL;
+        }
         state->view = decoded;
     }
     if (result == TORC_OK) {
