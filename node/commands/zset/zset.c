@@ -82,7 +82,7 @@ void zset_reply_large(struct call *call, const struct zset_large *set, enum zset
     }
 }
 
-void zset_reply_stored(struct call *call, struct zset_large *set)
+void zset_reply_stored(struct call *call, struct zset_large *set, enum zset_effect effect)
 {
     struct bytes key = call->argv[1];
     size_t count = zset_large_count(set);
@@ -98,6 +98,10 @@ void zset_reply_stored(struct call *call, struct zset_large *set)
     }
     if (!zset_change_ok(call, error)) {
         zset_large_destroy(set);
+        return;
+    }
+    if (effect == ZSET_EFFECT_VALUE) {
+        reply_stored_value(call, key, count);
         return;
     }
     keyspace_touch(call->keys, zset);

@@ -37,9 +37,12 @@ void zset_reply_entries(struct call *call, const struct object *zset, size_t ran
 /* The same for a whole result. */
 void zset_reply_large(struct call *call, const struct zset_large *set, enum zset_reply how);
 
+/* What the replicas get for a stored result. */
+enum zset_effect { ZSET_EFFECT_COMMAND, ZSET_EFFECT_VALUE };
+
 /* Sorts a result, stores it under the first key, replies with the number of entries, and tells the
  * replicas. An empty result deletes the key. Takes the result over. */
-void zset_reply_stored(struct call *call, struct zset_large *set);
+void zset_reply_stored(struct call *call, struct zset_large *set, enum zset_effect effect);
 
 enum zset_range_kind { ZSET_BY_RANK, ZSET_BY_SCORE, ZSET_BY_MEMBER };
 

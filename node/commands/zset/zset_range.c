@@ -194,7 +194,7 @@ void zrangestore_command(struct call *call)
     struct zset_large *result = zset_large_create();
     int error = result == NULL ? TORC_ENOMEM : gather_span(zset, span, result);
     if (zset_change_ok(call, error)) {
-        zset_reply_stored(call, result);
+        zset_reply_stored(call, result, ZSET_EFFECT_COMMAND);
     } else {
         zset_large_destroy(result);
     }

@@ -590,8 +590,10 @@ START_TEST(an_intersection_reaches_replicas_of_0_8)
     run("ZINTERSTORE d 2 a b WEIGHTS 1 0");
     EXPECT_ENTRIES("d", "m 0 n 2");
     h.applying = false;
-    EXPECT_EFFECT(&h, "ZINTERSTORE a 2 a b WEIGHTS 5 0", ":2\r\n",
-                  "ZINTERSTORE a 2 a b WEIGHTS 5 0 | ZADD a 0.5 m");
+    EXPECT_EFFECT(&h, "ZINTERSTORE d 2 a b WEIGHTS 5 1", ":2\r\n",
+                  "ZINTERSTORE d 2 a b WEIGHTS 5 1");
+    ck_assert_str_eq(harness_run(&h, "ZINTERSTORE a 2 a b WEIGHTS 5 0"), ":2\r\n");
+    ck_assert(bytes_begin_with(bytes_of(harness_effects(&h)), BYTES_LITERAL("RESTORE a 0 ")));
     EXPECT_ENTRIES("a", "m 0.5 n 10");
 }
 END_TEST
