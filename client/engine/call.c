@@ -101,6 +101,7 @@ void call_clear_result(struct call *call)
     free(call->text);
     call->text = NULL;
     call->error = TORC_OK;
+    call->timed_out_unsent = false;
 }
 
 void call_set_error(struct call *call, int error, const struct endpoint *endpoint,
@@ -119,6 +120,12 @@ void call_set_error(struct call *call, int error, const struct endpoint *endpoin
     }
     (void)snprintf(call->text, TEXT_SIZE_MAX, "%.270s: %.*s: %s", where,
                    name.size < NAME_SHOWN_MAX ? (int)name.size : NAME_SHOWN_MAX, name.data, reason);
+}
+
+void call_set_unsent_timeout(struct call *call, const struct endpoint *endpoint, const char *reason)
+{
+    call_set_error(call, TORC_ETIMEOUT, endpoint, reason);
+    call->timed_out_unsent = true;
 }
 
 /* True for a refusal that the node may give without having looked for the request ID, or without
@@ -160,10 +167,7 @@ static bool says_unexecuted(const struct call *call)
         reply_action_read(&action, call->reply, "");
         return action.kind != REPLY_RETURN && action.kind != REPLY_MAYBE_EXECUTED;
     }
-    if (call->error == TORC_ETIMEOUT) { /* the last attempt may not have been sent */
-        return call->text != NULL && strstr(call->text, "not executed") != NULL;
-    }
-    return call->error == TORC_ECONNECT || call->error == TORC_ERESOLVE ||
+    return call->timed_out_unsent || call->error == TORC_ECONNECT || call->error == TORC_ERESOLVE ||
            call->error == TORC_EUNAVAILABLE || call->error == TORC_EAGAIN;
 }
 

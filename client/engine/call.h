@@ -80,18 +80,19 @@ struct call {
     bool retried;
     bool redirected; /* the last attempt was answered with MOVED or ASK */
     bool completed;
-    bool in_engine;      /* the engine has a reference */
-    bool has_id;         /* it is sent with a request ID: see idempotent_writes.h */
-    bool id_refused;     /* the node has no room for its ID */
-    bool maybe_executed; /* by an attempt that was not answered */
-    bool admitted;       /* read_order.h has let it through; a read has tickets now */
-    bool is_awaited;     /* later calls of other slots wait for it: see group_order.h */
-    bool counts_as_load; /* in group_order.load_count */
-    bool misrouted;      /* a node has said that the keys are not in route.slot */
-    bool at_client_port; /* slot_order.h counts it as on a connection to that port */
-    bool has_moved;      /* it has been on a spare connection: see spare_reads.h */
-    uint16_t parts_left; /* nodes that have yet to answer it: see fan_out.h */
-    uint16_t true_slot;  /* if misrouted: their slot; REQUEST_NO_SLOT = several */
+    bool in_engine;        /* the engine has a reference */
+    bool has_id;           /* it is sent with a request ID: see idempotent_writes.h */
+    bool id_refused;       /* the node has no room for its ID */
+    bool maybe_executed;   /* by an attempt that was not answered */
+    bool timed_out_unsent; /* its error is that of call_set_unsent_timeout */
+    bool admitted;         /* read_order.h has let it through; a read has tickets now */
+    bool is_awaited;       /* later calls of other slots wait for it: see group_order.h */
+    bool counts_as_load;   /* in group_order.load_count */
+    bool misrouted;        /* a node has said that the keys are not in route.slot */
+    bool at_client_port;   /* slot_order.h counts it as on a connection to that port */
+    bool has_moved;        /* it has been on a spare connection: see spare_reads.h */
+    uint16_t parts_left;   /* nodes that have yet to answer it: see fan_out.h */
+    uint16_t true_slot;    /* if misrouted: their slot; REQUEST_NO_SLOT = several */
     struct read_ticket tickets[READ_TICKETS];
 
     /* The request ID travels in a prefix, which is sent in place of the request's first
@@ -216,6 +217,9 @@ struct bytes call_command_name(const struct call *call);
  * earlier error or reply. `endpoint` may be NULL. */
 void call_set_error(struct call *call, int error, const struct endpoint *endpoint,
                     const char *reason);
+/* As call_set_error with TORC_ETIMEOUT, for an attempt that was never sent. */
+void call_set_unsent_timeout(struct call *call, const struct endpoint *endpoint,
+                             const char *reason);
 /* Clears error, text and reply of the last attempt. */
 void call_clear_result(struct call *call);
 

@@ -21,6 +21,7 @@ static void part_completed(struct torc *handle, struct call *part)
     if (part->error != TORC_OK) {
         call_clear_result(whole);
         whole->error = part->error;
+        whole->timed_out_unsent = part->timed_out_unsent;
         whole->text = part->text;
         part->text = NULL;
     } else if (whole->error == TORC_OK) {

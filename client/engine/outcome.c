@@ -483,9 +483,9 @@ static void expire_queued(struct torc *handle, struct call *call)
     const bool connecting = connection->state != CONNECTION_OPEN;
     remove_from_connection(connection, &connection->queue, call);
     if (!was_refused(call)) {
-        call_set_error(call, TORC_ETIMEOUT, &connection->node->endpoint,
-                       connecting ? "timed out while connecting"
-                                  : "not sent in time; it was not executed");
+        call_set_unsent_timeout(call, &connection->node->endpoint,
+                                connecting ? "timed out while connecting"
+                                           : "not sent in time; it was not executed");
     }
     finish(handle, call, SLOT_ORDER_NOT_EXECUTED);
 }
@@ -553,22 +553,22 @@ void outcome_timed_out(struct torc *handle, struct call *call, uint64_t now_ms)
     case CALL_BEHIND_MOVE:
         call_list_remove(&handle->group_order.waiting, call);
         call->place = CALL_NOWHERE;
-        call_set_error(
-            call, TORC_ETIMEOUT, NULL,
+        call_set_unsent_timeout(
+            call, NULL,
             "not executed: an earlier command on a key that has moved was not answered yet");
         engine_complete(handle, call);
         break;
     case CALL_BEHIND_READ:
         read_order_remove(handle, call);
-        call_set_error(call, TORC_ETIMEOUT, NULL,
-                       "not executed: an earlier read of its slot was not answered yet");
+        call_set_unsent_timeout(call, NULL,
+                                "not executed: an earlier read of its slot was not answered yet");
         engine_complete(handle, call);
         break;
     case CALL_HELD:
         slot_order_remove(handle, call);
         if (call->error == TORC_OK && call->reply == NULL) {
-            call_set_error(call, TORC_ETIMEOUT, NULL,
-                           "not executed: an earlier command of its slot was still being retried");
+            call_set_unsent_timeout(
+                call, NULL, "not executed: an earlier command of its slot was still being retried");
         }
         engine_complete(handle, call);
         expire_holder(handle, slot, now_ms);

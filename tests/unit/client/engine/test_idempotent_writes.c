@@ -343,7 +343,7 @@ START_TEST(a_retry_that_was_never_sent_is_not_called_unexecuted)
     ck_assert_ptr_nonnull(call);
     call->has_id = true;
     if (_i == 0) {
-        call_set_error(call, TORC_ETIMEOUT, NULL, "not sent in time; it was not executed");
+        call_set_unsent_timeout(call, NULL, "timed out while connecting");
     } else {
         call_set_error(call, TORC_ETLS, NULL, "the certificate has expired");
     }
