@@ -172,6 +172,11 @@ static bool refuse(struct call *call)
     const struct output_limit *limit =
         &worker_node(call->worker)->config.output_limits[OUTPUT_PUBSUB];
     const uint64_t most = atomic_load_explicit(&limit->hard_bytes, memory_order_relaxed);
+    struct out_of_service *stop = &worker_node(call->worker)->out_of_service;
+    if (out_of_service_is_active(stop)) {
+        reply_error(call->reply, "%s", out_of_service_error(stop).text);
+        return true;
+    }
     if (call->argv[1].size > CHANNEL_SIZE_MAX) {
         reply_error(call->reply, CHANNEL_TOO_LONG, CHANNEL_SIZE_MAX);
         return true;

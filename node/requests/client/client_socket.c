@@ -314,8 +314,25 @@ static uint32_t count_given_up(const struct request *list)
     return count;
 }
 
+/* Subscribers and blocked clients send nothing, so no error would tell them that they wait in
+ * vain. */
+static void close_waiting_clients(struct worker *worker)
+{
+    struct connection *next;
+    for (struct connection *at = worker->connections; at != NULL; at = next) {
+        next = at->next;
+        if (session_is_subscribed(&at->session) ||
+            (at->blocked != NULL && at->blocked->blocked != NULL)) {
+            connection_close(at);
+        }
+    }
+}
+
 void connections_tick(struct worker *worker, uint64_t now_ms)
 {
+    if (out_of_service_is_active(&worker->node->out_of_service)) {
+        close_waiting_clients(worker);
+    }
     seek_resets(worker->waits.others, now_ms);
     seek_resets(worker->waits.held, now_ms);
     worker->overload.given_up =

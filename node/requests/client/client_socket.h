@@ -22,7 +22,8 @@ void connection_close(struct connection *connection);
 /* Ends the wait of a blocking command if CLIENT UNBLOCK has asked for that. False if it has not. */
 bool connection_end_waiting(struct connection *connection);
 /* A socket that is not being read reports no reset, nor a failed TCP keepalive. So this asks the
- * sockets of the clients that have waited long, and abandons the reads of those that are gone. */
+ * sockets of the clients that have waited long, and abandons the reads of those that are gone.
+ * A node that is out of service also disconnects its subscribers and blocked clients. */
 void connections_tick(struct worker *worker, uint64_t now_ms);
 /* Takes over the clients that other workers have given to this one: see client_move.h. */
 void connections_collect_moved(struct worker *worker);

@@ -2,6 +2,7 @@
 
 tests/unit/ring/test_second_cluster.c has the times."""
 
+import contextlib
 import secrets
 import shutil
 import socket
@@ -12,7 +13,7 @@ import pytest
 from released import NEW, each_of, of_levels
 from ring_tool import address, run_at
 from secure_cluster import http_get, security, write_secrets
-from torc_cluster import Cluster, Node, wait_until
+from torc_cluster import Cluster, Node, encode, parse_info, wait_until
 
 pytestmark = pytest.mark.failover
 
@@ -174,6 +175,30 @@ def test_it_keeps_its_keys_and_its_operator_can_log_in(new_cluster, mode):
     node.start()
     wait_until(lambda: node.client().mget(KEYS) == list(KEYS.values()), 30)
     ping_until(node, lambda: STOPPED in str(node.ask("GET", "key")))
+
+
+def test_no_client_waits_there_for_what_the_real_cluster_gets(new_cluster):
+    """Subscribers and consumers of queues connect again at once, and so before the node stops."""
+    node = new_cluster(1, ["--threads", 2])[0]
+    waits = [("BLPOP", "queue", 0), ("BLPOP", "a", "b", 0), ("XREAD", "BLOCK", 0, "STREAMS", "stream", "$")]
+    with contextlib.ExitStack() as stack:
+        operator, subscriber, *consumers = (stack.enter_context(node.raw()) for _ in range(2 + len(waits)))
+        subscriber.command("SUBSCRIBE", "news")
+        for consumer, command in zip(consumers, waits):
+            consumer.send(encode(*command))
+        wait_until(lambda: parse_info(node.ask("INFO", "clients"))["blocked_clients"] == str(len(waits)))
+        ping_until(node, lambda: STOPPED in node.log())
+        for client in (subscriber, *consumers):
+            with pytest.raises((EOFError, ConnectionError)):
+                client.reply()
+        assert operator.command("PING") == b"PONG"
+
+
+def test_commands_for_messages_name_the_cures_too(new_cluster):
+    node = new_cluster(1, ["--threads", 1])[0]
+    ping_until(node, lambda: STOPPED in node.log())
+    for command in ("PUBLISH news text", "SPUBLISH news text", "SUBSCRIBE news", "PSUBSCRIBE *"):
+        assert STOPPED in str(node.ask(*command.split()))
 
 
 def test_only_gossip_under_its_own_secret_stops_it(new_cluster, tmp_path):
