@@ -1,9 +1,8 @@
 #!/usr/bin/python3
-"""Where transactions over slots stop scaling, and what merging and the cures gain.
+"""Where transactions over slots stop scaling, and what the cures gain.
 
 Such transactions wait for each other if they write the same key, or if they
-share a connection. The round trip between nodes then sets their rate. A cluster
-that is held at feature level 7 shows what they do without merging.
+share a connection. The round trip between nodes then sets their rate.
 
 Torc has three nodes with two copies. Each transaction is a MULTI that writes two
 keys. For the first two tables each node has a network namespace, so this needs
@@ -12,7 +11,7 @@ first table 32 transactions are under way at a time. The second has the time unt
 ten transactions are answered, at a round trip so long that the CPU does not count.
 
 The other tables are on loopback. The last one has one client of a single node under
-callgrind: in a cluster, the count varies by more than merging adds.
+callgrind: in a cluster, the count varies too much.
 """
 
 import contextlib
@@ -29,7 +28,6 @@ from servers import Target, netns, torc_cluster
 
 NODES = 3
 UNDER_WAY = 32
-COLUMNS: dict[str, servers.Words] = {"without merging": ["--feature-level-max", 7], "Torc": []}
 
 
 def multi(*texts: str) -> list[str]:
@@ -60,28 +58,26 @@ CROWD_LABEL = "2 000 clients on one hot key"
 INSTRUCTIONS_LABEL = "instructions of a `MULTI` without a conflict"
 
 
-def start_apart(stack: contextlib.ExitStack, round_trip_ms: float) -> dict[str, Target]:
+def start_apart(stack: contextlib.ExitStack, round_trip_ms: float) -> Target:
     network = stack.enter_context(netns.Network(NODES + 1))
     network.among(range(NODES), delay_ms=round_trip_ms / 2)
-    targets = {}
-    for name, words in COLUMNS.items():
-        cluster = netns.NetCluster(network, [*servers.cluster_options(), *words])
-        cluster.count = NODES
-        targets[name] = servers.cluster_target(stack.enter_context(cluster))
-        targets[name].namespace = network.namespaces[-1]
-    return targets
+    cluster = netns.NetCluster(network, servers.cluster_options())
+    cluster.count = NODES
+    target = servers.cluster_target(stack.enter_context(cluster))
+    target.namespace = network.namespaces[-1]
+    return target
 
 
 def measure_rates(options: harness.Options, report: Report, stack: contextlib.ExitStack) -> None:
-    def rate(target: Target, texts: list[str], connections: int) -> float:
+    def rate(texts: list[str], connections: int) -> float:
         figures = target.bench(*servers.commands(*texts), "--clients", connections,
                                "--pipeline", UNDER_WAY // connections, "--seconds", options.seconds)
         return float(figures["operations_per_second"])
 
-    targets = start_apart(stack, options.round_trip_ms)
-    report.table(f"transactions a second, round trip of {options.round_trip_ms} ms", targets)
+    target = start_apart(stack, options.round_trip_ms)
+    report.table(f"transactions a second, round trip of {options.round_trip_ms} ms", ["Torc"])
     for label in filter(report.wants, LOADS):
-        runs = {name: functools.partial(rate, target, *LOADS[label]) for name, target in targets.items()}
+        runs = {"Torc": functools.partial(rate, *LOADS[label])}
         report.medians(label, harness.take_turns(options.rounds, runs))
 
 
@@ -109,7 +105,7 @@ def burst_seconds(connections: list[torc_cluster.Raw], second_key: str, first: i
 
 
 def measure_bursts(options: harness.Options, report: Report, stack: contextlib.ExitStack) -> None:
-    def round_trips(target: Target, count: int, second_key: str) -> float:
+    def round_trips(count: int, second_key: str) -> float:
         """The mean of all nodes. A node takes a whole pipeline only once it knows the client's replies."""
         seconds = []
         for address in target.addresses:
@@ -121,33 +117,28 @@ def measure_bursts(options: harness.Options, report: Report, stack: contextlib.E
         return 1000 * statistics.mean(seconds) / LONG_ROUND_TRIP_MS
 
     numbers = iter(range(BURST, 10**9, BURST))
-    targets = start_apart(stack, LONG_ROUND_TRIP_MS)
-    report.table("round trips of ten transactions", targets)
+    target = start_apart(stack, LONG_ROUND_TRIP_MS)
+    report.table("round trips of ten transactions", ["Torc"])
     for label in filter(report.wants, BURSTS):
-        runs = {name: functools.partial(round_trips, target, *BURSTS[label])
-                for name, target in targets.items()}
+        runs = {"Torc": functools.partial(round_trips, *BURSTS[label])}
         report.medians(label, harness.take_turns(options.rounds, runs))
 
 
 def measure_crowd(options: harness.Options, report: Report, stack: contextlib.ExitStack) -> None:
-    def rate(name: str) -> float:
-        """Without merging, some clients may get no reply in time."""
-        figures = targets[name].bench(*servers.commands(*HOT_KEY), "--clients", 50 if options.quick else 2000,
-                                      "--seconds", 2 * options.seconds, may_fail=name != "Torc")
+    def rate() -> float:
+        figures = target.bench(*servers.commands(*HOT_KEY), "--clients", 50 if options.quick else 2000,
+                               "--seconds", 2 * options.seconds)
         return float(figures["operations_per_second"])
 
     torc_cluster.raise_file_limit()
-    targets = {}
-    for name, words in COLUMNS.items():
-        cluster = stack.enter_context(torc_cluster.Cluster(NODES, [*servers.cluster_options(), *words]))
-        targets[name] = servers.cluster_target(cluster)
-    report.table("transactions a second, on loopback", targets)
-    runs = {name: functools.partial(rate, name) for name in targets}
-    report.medians(CROWD_LABEL, harness.take_turns(options.rounds, runs))
+    cluster = stack.enter_context(torc_cluster.Cluster(NODES, servers.cluster_options()))
+    target = servers.cluster_target(cluster)
+    report.table("transactions a second, on loopback", ["Torc"])
+    report.medians(CROWD_LABEL, harness.take_turns(options.rounds, {"Torc": rate}))
 
 
 def measure_instructions(options: harness.Options, report: Report, stack: contextlib.ExitStack) -> None:
-    def instructions(node: servers.Server) -> float:
+    def instructions() -> float:
         """Not by torc-bench, whose INFO would count too."""
         count = 10 if options.quick else 500
         with node.connect() as raw:
@@ -159,15 +150,11 @@ def measure_instructions(options: harness.Options, report: Report, stack: contex
         return int(re.findall(r"^totals: (\d+)", newest.read_text(), re.MULTILINE)[0]) / count
 
     program = (*queues.callgrind("on_before_sleep"), torc_cluster.NODE)
-    runs = {}
-    for name, words in COLUMNS.items():
-        node = stack.enter_context(
-            servers.start_torc(*queues.PATIENT, *words, cores=servers.ALL_CORES, program=program))
-        torc_cluster.wait_until(lambda: node.command("SET", "ready", 1), 120, "the node serves")
-        instructions(node)  # creates the keys
-        runs[name] = functools.partial(instructions, node)
-    report.table("at a single node", runs)
-    report.medians(INSTRUCTIONS_LABEL, harness.take_turns(options.rounds, runs))
+    node = stack.enter_context(servers.start_torc(*queues.PATIENT, cores=servers.ALL_CORES, program=program))
+    torc_cluster.wait_until(lambda: node.command("SET", "ready", 1), 120, "the node serves")
+    instructions()  # creates the keys
+    report.table("at a single node", ["Torc"])
+    report.medians(INSTRUCTIONS_LABEL, harness.take_turns(options.rounds, {"Torc": instructions}))
 
 
 def measure(options: harness.Options, report: Report, _: contextlib.ExitStack) -> None:

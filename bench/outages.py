@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""What a start of all nodes costs after a power cut, beside release 0.7.0.
+"""What a start of all nodes costs after a power cut.
 
 The nodes have one worker each, two copies, --persist always, and values of 10 KB.
 All are killed at one moment. One node then has no data files, and a link of
@@ -26,7 +26,6 @@ import functools
 import os
 import pathlib
 import shutil
-import subprocess
 import tempfile
 import time
 import unittest.mock
@@ -37,7 +36,6 @@ import servers
 from report import Report
 from servers import netns, torc_cluster
 
-RELEASE, RELEASE_COMMIT = "0.7.0", "eb87c736193048c7392b5b6f4516eb0bc7a804cf"
 MB = 10**6
 VALUE = 10_000 * b"v"
 BATCH_KEYS = 100
@@ -56,9 +54,9 @@ Rows = dict[tuple[str, str], float]  # by label and unit
 class Cluster(netns.NetCluster):
     """One node for each of `zones`."""
 
-    def __init__(self, network: netns.Network, program: pathlib.Path, zones: Sequence[str]) -> None:
+    def __init__(self, network: netns.Network, zones: Sequence[str]) -> None:
         super().__init__(network, [*servers.cluster_options(), "--persist", "always", "--memory", MEMORY])
-        self.program, self.zones = program, zones
+        self.zones = zones
         self.log_starts: dict[Node, int] = {}
 
     def start_next(self, *arguments: object) -> Node:
@@ -128,8 +126,8 @@ def wait_until(condition: Callable[[], object], what: str) -> None:
 
 
 @contextlib.contextmanager
-def running(program: pathlib.Path, zones: Sequence[str] = "abc") -> Iterator[Cluster]:
-    with netns.FastNetwork(len(zones)) as network, Cluster(network, program, zones) as cluster:
+def running(zones: Sequence[str] = "abc") -> Iterator[Cluster]:
+    with netns.FastNetwork(len(zones)) as network, Cluster(network, zones) as cluster:
         try:
             yield cluster
         finally:
@@ -148,8 +146,8 @@ def narrow_link_bytes(node: Node) -> int:
     return int(devices.partition("tun0:")[2].split()[0])
 
 
-def served(options: harness.Options, program: pathlib.Path) -> Rows:
-    with running(program) as cluster:
+def served(options: harness.Options) -> Rows:
+    with running() as cluster:
         *others, unlucky = cluster.nodes
         keys = cluster.fill(options.megabytes)
         cluster.cut_power()
@@ -169,8 +167,8 @@ def served(options: harness.Options, program: pathlib.Path) -> Rows:
             ("the first against the second", ""): seconds / orderly_seconds}
 
 
-def peak(options: harness.Options, program: pathlib.Path) -> Rows:
-    with running(program) as cluster:
+def peak(options: harness.Options) -> Rows:
+    with running() as cluster:
         unlucky = cluster[2]
         cluster.fill(options.megabytes)
         limit = int(options.megabytes * MB * 2 / 3 * MEMORY_SHARE)  # it has two thirds of the keys
@@ -184,9 +182,9 @@ def peak(options: harness.Options, program: pathlib.Path) -> Rows:
                 100 * unlucky.resident_bytes(peak=True) / limit}
 
 
-def travels(options: harness.Options, program: pathlib.Path) -> Rows:
+def travels(options: harness.Options) -> Rows:
     """The late nodes are in the zone of the node without files. So every slot has a copy without them."""
-    with running(program, "abccc") as cluster:
+    with running("abccc") as cluster:
         unlucky, late = cluster[2], cluster.nodes[3:]
         primaries = cluster.primaries()
         tag = torc_cluster.key_for(lambda slot: primaries[slot] is unlucky)
@@ -228,13 +226,13 @@ def cut_power_under_writes(cluster: Cluster, tag: str, keys: int, hang_file: str
         cluster.cut_power()
 
 
-def fetch_last_writes(options: harness.Options, program: pathlib.Path, zones: str) -> tuple[float, float]:
+def fetch_last_writes(options: harness.Options, zones: str) -> tuple[float, float]:
     """Returns the share of the slot that travels, and the seconds until all slots are served.
     The nodes after the third start late."""
     shim = torc_cluster.BUILD / "tests" / "programs" / "libhanging-disk.so"
     with (tempfile.TemporaryDirectory() as folder,
           unittest.mock.patch.dict(os.environ, LD_PRELOAD=str(shim), TORC_TEST_HANG_FILE=f"{folder}/hang"),
-          running(program, zones) as cluster):
+          running(zones) as cluster):
         primary, first, late = cluster[2], cluster.nodes[:3], cluster.nodes[3:]
         primaries = cluster.primaries()
         tag = torc_cluster.key_for(lambda slot: primaries[slot] is primary)
@@ -257,19 +255,19 @@ def fetch_last_writes(options: harness.Options, program: pathlib.Path, zones: st
         return share(), seconds
 
 
-def busy(options: harness.Options, program: pathlib.Path) -> Rows:
-    share, seconds = fetch_last_writes(options, program, "abc")
+def busy(options: harness.Options) -> Rows:
+    share, seconds = fetch_last_writes(options, "abc")
     return {("a power cut under writes: share of a busy slot that travels", ""): share,
             ("after that power cut, from the load until all slots are served", "s"): seconds}
 
 
-def late(options: harness.Options, program: pathlib.Path) -> Rows:
-    share, _ = fetch_last_writes(options, program, "abccc")
+def late(options: harness.Options) -> Rows:
+    share, _ = fetch_last_writes(options, "abccc")
     return {("a power cut under writes, and two nodes come late: share that travels", ""): share}
 
 
-def evicts(options: harness.Options, program: pathlib.Path) -> Rows:
-    with running(program) as cluster:
+def evicts(options: harness.Options) -> Rows:
+    with running() as cluster:
         keys = cluster.fill(options.slot_megabytes, "{large}")
         primary, replica = cluster.primary("large"), replica_of(cluster, "large")
         used = int(torc_cluster.parse_info(replica.ask("INFO", "memory"))["used_memory"])
@@ -288,23 +286,14 @@ def evicts(options: harness.Options, program: pathlib.Path) -> Rows:
             ("after that load, until all slots are served", "s"): seconds}
 
 
-def released_node() -> pathlib.Path:
-    subprocess.run([servers.ROOT / "tools" / "build_released.sh", RELEASE_COMMIT], stdin=subprocess.DEVNULL,
-                   stdout=subprocess.DEVNULL, check=True)
-    return servers.ROOT / "build-released" / RELEASE_COMMIT / "node" / "torc-node"
-
-
 def measure(options: harness.Options, report: Report, _: contextlib.ExitStack) -> None:
-    programs = {RELEASE: released_node(), "Torc": torc_cluster.NODE}
-    report.table("a start of all nodes", programs)
+    report.table("a start of all nodes", ["Torc"])
     for play in (served, peak, travels, busy, late, evicts):
         if not report.wants(play.__name__):
             continue
-        seen = harness.take_turns(options.rounds, {name: functools.partial(play, options, program)
-                                                   for name, program in programs.items()})
-        for label, unit in seen[RELEASE][0]:
-            report.medians(label, {name: [rows[label, unit] for rows in rounds]
-                                   for name, rounds in seen.items()}, unit)
+        seen = harness.take_turns(options.rounds, {"Torc": functools.partial(play, options)})["Torc"]
+        for label, unit in seen[0]:
+            report.medians(label, {"Torc": [rows[label, unit] for rows in seen]}, unit)
 
 
 if __name__ == "__main__":

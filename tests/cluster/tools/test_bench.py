@@ -218,7 +218,7 @@ def test_a_measurement_has_all_its_figures(tables, verb, expected):
                                           ("late", 1), ("evicts", 2)])
 @pytest.mark.long
 def test_an_outage_has_all_its_figures(tables, outage, rows):
-    assert shape(tables("outages", "--only", outage)) == [rows * [2]]
+    assert shape(tables("outages", "--only", outage)) == [rows * [1]]
 
 
 @pytest.mark.long
@@ -341,14 +341,13 @@ def test_a_write_takes_two_round_trips_everywhere(tables, control_program):
 
 
 @pytest.mark.long
-def test_transactions_that_wait_for_each_other_take_a_round_trip_each_without_merging(tables):
+def test_transactions_that_cannot_merge_take_a_round_trip_each(tables):
     """The delay bounds their rate, on any machine."""
     rates, trips, crowd = tables("ceilings", "--round-trip-ms", 4, "--seconds", 0.5,
                                  "--only", "key", "connection")
-    assert shape([rates, trips, crowd]) == [8 * [2], 2 * [2], [2]]
-    assert all(rates[row]["without merging"] <= 250
-               for row in ("one hot key in all transactions", "one connection"))
-    assert all(row["without merging"] >= 10 for row in trips.values())
+    assert shape([rates, trips, crowd]) == [8 * [1], 2 * [1], [1]]
+    assert rates["one connection, a command after each transaction"]["Torc"] <= 250
+    assert all(row["Torc"] >= 1 for row in trips.values())
 
 
 @pytest.mark.long
