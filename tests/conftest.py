@@ -18,7 +18,7 @@ pytest.register_assert_rewrite(
 import gate  # noqa: E402 (found by the line above)
 import torc_cluster  # noqa: E402
 from comparison import NODE_ARGUMENTS, Comparison  # noqa: E402
-from released import NEW, released  # noqa: E402
+from released import LAST_RELEASE, released  # noqa: E402
 from seeds import SEED  # noqa: E402
 
 
@@ -81,6 +81,8 @@ def add_tier_marks(items):
             item.add_marker("quick")
         if not gate.has(item):
             item.add_marker("nightly")
+        if "old" in getattr(item, "fixturenames", ()):
+            item.add_marker("last_release")
 
 
 @pytest.hookimpl(tryfirst=True)  # before -m looks at the marks
@@ -187,9 +189,10 @@ def new_cluster():
 
 
 @pytest.fixture
-def old(request):
-    """The programs of a release: see released.each_of."""
-    return NEW if request.param == NEW.name else released(request.param)
+def old():
+    """The programs of the last release. Tests get them in no other way, so that `./dev test` knows when to
+    build them."""
+    return released(LAST_RELEASE)
 
 
 @pytest.fixture

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# Builds the programs of released commits from this repository's history, for the upgrade test. They lie under
+# Builds the programs of a released commit from this repository's history, for the upgrade tests. They lie under
 # build-released/COMMIT as they would in a build folder, and are built once.
 #
-# usage: build_released.sh [COMMIT...]       without one: all of tools/released_commits.txt
+# usage: build_released.sh [COMMIT]       without one: the last of tools/released_commits.txt
 set -euo pipefail
 cd "$(dirname "$(readlink -f "$0")")/.."
 
@@ -59,14 +59,10 @@ build() {
     rm -rf "$work"
 }
 
-if [ $# -eq 0 ]; then
-    mapfile -t commits < <(grep -v '^#' tools/released_commits.txt)
-    set -- "${commits[@]}"
-fi
+[ $# -le 1 ] || die "usage: build_released.sh [COMMIT]"
+commit=${1:-$(tail -n 1 tools/released_commits.txt)}
+! is_built "$commit" || exit 0
 mkdir -p build-released
 exec {lock}>build-released/lock
-for commit; do
-    ! is_built "$commit" || continue
-    flock "$lock" # two tests at one time may both need the programs
-    build "$commit"
-done
+flock "$lock" # two tests at one time may both need the programs
+build "$commit"

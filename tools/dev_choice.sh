@@ -74,17 +74,13 @@ need_for_files() {
 
 # prepare_pytests LISTING: builds what its tests run.
 prepare_pytests() {
-    local commits options=${TORC_TEST_OPTIONS:-} targets=("${PYTEST_TARGETS[@]}")
+    local options=${TORC_TEST_OPTIONS:-} targets=("${PYTEST_TARGETS[@]}")
     ! grep -q '\[go[]-]' "$1" || need_packages "${PACKAGES_GO[@]}"
     ! grep -qF 'test_the_examples_of[docs/connect.md]' "$1" ||
         need_packages "${PACKAGES_PROGRAMS[@]}" "${PACKAGES_GO[@]}"
     ! grep -qF 'test_the_examples_of[docs/internals/proof.md]' "$1" || targets+=(sim_real)
     build "$CHOSEN_PRESET" "${targets[@]}"
-    mapfile -t commits < <(field run 4 "$1")
-    if [ ${#commits[@]} -gt 0 ]; then
-        need_packages "${PACKAGES_RELEASED[@]}"
-        tools/build_released.sh "${commits[@]}"
-    fi
+    [ -z "$(field run 4 "$1")" ] || build_last_release
     if [ "$CHOSEN_PRESET" = debug ]; then
         allow_for_asan
         TORC_TEST_OPTIONS+=" $options"

@@ -21,7 +21,7 @@ PACKAGES_RCLONE=(rclone fuse3)
 PACKAGES_SLOW=("${PACKAGES_GATE[@]}" "${PACKAGES_IMPORTED[@]}" "${PACKAGES_BROWSER[@]}" fio
     "${PACKAGES_FILE_SYSTEMS[@]}" "${PACKAGES_RCLONE[@]}" "${PACKAGES_DOCS[@]}")
 PACKAGES_GO=(golang-go golang-github-{gomodule-redigo,fzambia-sentinel,mna-redisc,bradfitz-gomemcache}-dev)
-PACKAGES_RELEASED=(liblua5.1-0-dev) # released commits need these to build, whatever this one needs
+PACKAGES_RELEASED=(liblua5.1-0-dev) # the last release needs these to build, whatever this one needs
 PACKAGES_DEPLOY=("${PACKAGES_DEB[@]}" python3-jsonschema docker-compose systemd zsh fish)
 
 PYTEST_FOLDERS=(tests/clients tests/deploy tests/cluster)

@@ -7,12 +7,11 @@
 # tests/cluster/tools/test_parts.py checks that no test is lost, and that none runs twice.
 
 # Each has a function part_NAME below.
-PARTS=(gate nodes failover data-failover upgrades old-upgrades clients packages simulations scenarios variants
+PARTS=(gate nodes failover data-failover upgrades clients packages simulations scenarios variants
     asan-units asan-simulations asan-nodes asan-threads tsan-nodes tsan-threads)
 
 # Folders whose tests of failover have a part of their own.
 DATA_FOLDERS=(tests/cluster/{compression,export,flash,memory,persistence,replicas,tenants})
-RECENT_RELEASES=3 # in the part `upgrades`
 SCENARIO_SHARDS='^sim/real_scripted_[0-9]+$'
 
 # Folders of tests/unit whose code deals with threads, sockets and slots.
@@ -53,15 +52,6 @@ unthreaded() {
     printf '%s\n' "$@" | grep -vFf <(printf '%s/\n' "${THREADED_FOLDERS[@]}"; cluster_files "$THREADED_FILES")
 }
 
-releases() {
-    grep -v '^#' tools/released_commits.txt
-}
-
-# of_releases COMMIT...: for pytest's -k, the tests that run the programs of these releases.
-of_releases() {
-    printf '%.12s\n' "$@" | paste -sd ' ' | sed 's/ / or /g'
-}
-
 # The unit tests in which TSan can find a race, as ROOM/test_NAME|... The sandbox's thread only gives it a stack.
 threaded_units() {
     local others
@@ -88,7 +78,7 @@ part_gate() {
     build_quietly 'the programs' build_programs release
     build_quietly 'the simulators' build_tests release -L 'quick|gate' -R '^sim/'
     build_quietly 'the unit tests' build release
-    build_quietly 'the last release' tools/build_released.sh "$(releases | tail -n 1)"
+    build_quietly 'the last release' tools/build_released.sh
     wait $installer
     when_idle sim run_simulations -R '^sim/' -L 'quick|gate'
 
@@ -111,44 +101,32 @@ prepare_nodes() {
     FAILOVER_JOBS=$((CORES < 8 ? CORES : 8))
 }
 
-# Some of the gate's tests run it.
 build_last_release() {
     need_packages "${PACKAGES_RELEASED[@]}"
-    tools/build_released.sh "$(releases | tail -n 1)"
+    tools/build_released.sh
 }
 
 part_nodes() {
     prepare_nodes "${PACKAGES_SLOW[@]}"
-    build_last_release
-    run_steady nodes release nightly -k "not ($(of_releases $(releases)))" tests/cluster
+    run_steady nodes release 'nightly and not last_release' tests/cluster
     run_with_many_workers 'not (quick or promise)'
 }
 
 part_failover() {
     prepare_nodes "${PACKAGES_SLOW[@]}"
-    run_failover failover release nightly -k "not ($(of_releases $(releases)))" tests/cluster \
-        "${DATA_FOLDERS[@]/#/--ignore=}"
+    run_failover failover release 'nightly and not last_release' tests/cluster "${DATA_FOLDERS[@]/#/--ignore=}"
 }
 
 part_data_failover() {
     prepare_nodes "${PACKAGES_SLOW[@]}"
-    run_failover failover release nightly -k "not ($(of_releases $(releases)))" "${DATA_FOLDERS[@]}"
-}
-
-# run_upgrades COMMIT...
-run_upgrades() {
-    prepare_nodes "${PACKAGES_SLOW[@]}" "${PACKAGES_RELEASED[@]}"
-    tools/build_released.sh "$@"
-    run_steady nodes release nightly -k "$(of_releases "$@")" tests/cluster
-    run_failover failover release nightly -k "$(of_releases "$@")" tests/cluster
+    run_failover failover release 'nightly and not last_release' "${DATA_FOLDERS[@]}"
 }
 
 part_upgrades() {
-    run_upgrades $(releases | tail -n $RECENT_RELEASES)
-}
-
-part_old_upgrades() {
-    run_upgrades $(releases | head -n -$RECENT_RELEASES)
+    prepare_nodes "${PACKAGES_SLOW[@]}"
+    build_last_release
+    run_steady nodes release 'nightly and last_release' tests/cluster
+    run_failover failover release 'nightly and last_release' tests/cluster
 }
 
 part_clients() {
@@ -254,14 +232,12 @@ run_threaded_features() {
 }
 
 # run_sanitized_libtorc SANITIZER PRESET: only the programs that use libtorc have the sanitizer, not the nodes.
-# Earlier releases are left out: each would cost a build.
 run_sanitized_libtorc() {
     need_for_nodes "${PACKAGES_GATE[@]}"
     build_programs release
     build "$2" tests/programs/all client/examples/all
     TORC_CLIENT_BUILD=$ROOT/$(build_dir "$2") JOBS=$FAILOVER_JOBS \
-        stage "libtorc-$1" run_pytest release "${SANITIZED_LIBTORC[@]}" \
-        -k "not ($(of_releases $(releases | head -n -1)))"
+        stage "libtorc-$1" run_pytest release "${SANITIZED_LIBTORC[@]}"
 }
 
 part_asan_nodes() {
@@ -290,7 +266,6 @@ part_asan_threads() {
 
 part_tsan_nodes() {
     prepare_tsan
-    build_last_release
     run_steady nodes-tsan tsan quick $(unthreaded $(cluster_files "$SANITIZED_FEATURES")) \
         -k 'not every_pair_of_kinds and not a_huge_name' # long work of one thread: minutes under TSan
     TORC_TEST_OPTIONS='--threads 16 --proxy-timeout-ms 60000'

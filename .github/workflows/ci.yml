@@ -28,7 +28,7 @@ jobs:
           git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v7
         with:
-          fetch-depth: 0 # the upgrade tests build released commits
+          fetch-depth: 0 # the upgrade tests build the last release
           persist-credentials: false
       # Debian 12 has Node.js 18, and the client libraries need 20.19.
       - uses: actions/setup-node@v6

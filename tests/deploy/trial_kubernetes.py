@@ -11,7 +11,7 @@ import pytest
 
 from debian_folders import LONG_S, NATIVE, TRIALS, buildah, image
 from deployment import DEPLOY, run
-from released import COMMITS, released
+from released import LAST_RELEASE, released
 from ring_tool import RING
 from torc_cluster import ROOT
 
@@ -64,7 +64,7 @@ def has_any_restarted():
 
 def released_image():
     """The programs of the last release, in the new image."""
-    programs = released(COMMITS[-1])
+    programs = released(LAST_RELEASE)
     container = buildah("from", "--pull-never", image(NATIVE))
     buildah("copy", container, programs.node, programs.ring, "/usr/bin/")
     buildah("commit", "--rm", container, "localhost/torc:released")
@@ -388,7 +388,7 @@ def test_a_container_ends_with_its_node(release):
 
 def test_no_acknowledged_write_is_lost_from_the_last_release_to_a_lost_machine(release, tmp_path):
     """It is the last test, because the machine stays lost."""
-    run("sh", "-c", f"git -C '{ROOT}' archive {COMMITS[-1]} deploy/helm | tar -x -C '{tmp_path}'")
+    run("sh", "-c", f"git -C '{ROOT}' archive {LAST_RELEASE} deploy/helm | tar -x -C '{tmp_path}'")
     release.install("image.tag=old", "persist=everysec", chart=tmp_path / "deploy/helm/torc")
     with checking_writers() as end_phase:
         release.upgrade("image.tag=new")

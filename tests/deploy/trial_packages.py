@@ -9,7 +9,7 @@ import pytest
 
 from debian_folders import ENVIRONMENT, NATIVE, RELEASES, TRIALS, build, child_of, copy_of_bare, run_in
 from deployment import commands_in, run
-from released import COMMITS
+from released import LAST_RELEASE
 from torc_cluster import BUILD, ROOT, wait_until
 
 INSTALL = "apt-get install -y --no-install-recommends"
@@ -32,8 +32,8 @@ def make_packages(release, root):
     tree = root / "old/tree"
     run("sed", "-i", "s/^Version: .*/Version: 0.0.1/", tree / "DEBIAN/control")
     if release == NATIVE:
-        run(ROOT / "tools/build_released.sh", COMMITS[-1], limit=1800)
-        shutil.copy(ROOT / "build-released" / COMMITS[-1] / "node/torc-node", tree / "usr/bin")
+        run(ROOT / "tools/build_released.sh", limit=1800)
+        shutil.copy(ROOT / "build-released" / LAST_RELEASE / "node/torc-node", tree / "usr/bin")
     run("dpkg-deb", "-Znone", "--build", tree, root / "old")
 
 

@@ -5,7 +5,7 @@ import hashlib
 import pytest
 
 from recovery import fast_arguments
-from released import NEW, each_of, from_level
+from released import NEW
 from torc_cluster import pairs, wait_until
 from users import LockedCluster, add_user, code, set_user, try_login
 
@@ -162,9 +162,8 @@ def test_what_another_node_has_imported_is_not_new(files):
         assert users(cluster[2]) == "added admin by-command default"
 
 
-@each_of(from_level(5))
 @pytest.mark.upgrade
-def test_the_digest_of_a_release_means_unchanged(files, old):
+def test_the_hashes_of_a_release_mean_unchanged(files, old):
     with files.cluster(ADMIN, programs=old) as cluster:
         node = cluster[0]
         rotate(node)
@@ -181,7 +180,6 @@ def test_the_digest_of_a_release_means_unchanged(files, old):
         assert users(node) == "added admin default"
 
 
-@each_of(from_level(5))
 def test_the_acl_file_may_change_with_the_upgrade(files, old):
     with files.cluster(ADMIN + NOPASS, programs=old) as cluster:
         rotate(cluster[0])
@@ -191,7 +189,6 @@ def test_the_acl_file_may_change_with_the_upgrade(files, old):
         assert users(cluster[0]) == "added admin default"
 
 
-@each_of(from_level(5))
 def test_the_password_may_change_with_the_upgrade(files, old):
     with files.cluster(ADMIN, programs=old) as cluster:
         add_user(cluster[0], "by-command")
@@ -201,14 +198,12 @@ def test_the_password_may_change_with_the_upgrade(files, old):
         assert users(cluster[0]) == "admin by-command default"
 
 
-@each_of(from_level(5))
 def test_the_acl_file_may_go_with_the_upgrade(files, old):
     with files.cluster(ADMIN, programs=old) as cluster:
         node = cluster[0]
         rotate(node)
         restart_without(node, "--aclfile")
-        # The file's hash cannot be recovered from the single digest of level 5.
-        hashes = digest(b"first") + digest(ADMIN.encode() if old.level >= 6 else b"")
+        hashes = digest(b"first") + digest(ADMIN.encode())
         wait_until(lambda: hashes in (node.state_dir / "settings.state").read_bytes())
         expect_passwords(node, "second")
         files.password.write_text("third")

@@ -8,7 +8,6 @@ import pytest
 
 from netns import NetCluster, Network
 from recovery import fast_arguments
-from released import FIRST, NEW, each_of
 from secure_cluster import Keys, TlsCluster, write_secrets
 from torc_cluster import REPLICA_PORT, Node, Raw, encode, free_port_base, parse_info, run_node, wait_until
 from users import (EVERYTHING, LockedCluster, add_user, anonymous, code, error, http_get, login, set_user,
@@ -336,19 +335,3 @@ def test_a_required_certificate_passes_protected_mode(outside, tmp_path):
         with Raw(cluster[0].tls_port, host=outside) as client:
             client.socket = cluster.context.wrap_socket(client.socket, server_hostname="127.0.0.1")
             assert client.command("PING") == b"PONG"
-
-
-@pytest.mark.failover
-@each_of(FIRST)
-def test_a_cluster_of_a_release_serves_on_and_gets_users_after_its_upgrade(outside, old):
-    with LockedCluster(2, ["--bind", "0.0.0.0", *fast_arguments()], [], program=old.node) as cluster:
-        for node in cluster.nodes:
-            node.program = NEW.node
-            restart(cluster, node)
-            assert ask_from(outside, node, "PING") == b"PONG"
-            node.wait_for_log("an older release founded the cluster")
-            if node is cluster[0]:
-                assert "all nodes of the cluster run this release" in error(node.ask("ACL", "SETUSER", "app"))
-        wait_until(lambda: cluster[0].ask("ACL", "SETUSER", "app") == b"OK")
-        restart(cluster, cluster[1])
-        assert ask_from(outside, cluster[1], "ACL", "USERS") == [b"app", b"default"]

@@ -9,7 +9,6 @@ from selenium.webdriver import ActionChains, Keys
 from browser import Browser
 from http_port import fetch, repeat, scrape
 from persisted import kill_all, persisting, start, wait_ready
-from released import FIRST, NEW, each_of
 from ring_tool import address, well
 from starved import starved, wait_probed
 from torc_cluster import encode, parse_info, slot_of, wait_until
@@ -196,8 +195,9 @@ def test_the_mode_of_persistence_and_the_parts_of_memory_are_shown(new_cluster, 
     browser.wait_for("#persistence", "Persistence: everysec, on disk as of")
 
 
+@pytest.mark.failover
 def test_pins_and_which_are_idle(new_cluster, browser):
-    cluster = new_cluster(3, ["--feature-level-max", 7])  # at this level a drain makes a pin idle
+    cluster = new_cluster(3, ["--copies", 1])  # a node with the only copy gives up its weight when it stops
     browser.show(cluster[0])
     browser.wait_for("#health", "Healthy")
     assert not browser.one("#pinned-slots").is_displayed()
@@ -206,7 +206,7 @@ def test_pins_and_which_are_idle(new_cluster, browser):
     browser.wait_for("#pins", f"Slot {slot_of('k')} {address(node)}")
     browser.one("#key").send_keys("k")
     browser.wait_for("#owners", "which is pinned")
-    well(cluster, "drain", address(node), "--yes", "--watch")
+    assert node.terminate() == 0
     browser.wait_for("#pins", "idle: one of its nodes has no weight")
     browser.wait_for("#owners", "whose pin is idle")
 
@@ -343,20 +343,6 @@ def test_a_slow_node_is_named(new_cluster, browser):
         browser.wait_for(row(cluster[2]), "aside")
         browser.wait_for("#warnings", f"({address(cluster[2])}) is slow: 2 nodes waited")
         browser.wait_for("#warnings", "torc-ring links")
-
-
-@each_of(FIRST)
-def test_a_node_of_the_first_release_is_shown_as_such(new_cluster, browser, old):
-    cluster = new_cluster(1, room=2, program=old.node)
-    cluster.program = NEW.node
-    new = cluster.add()
-    cluster.wait_formed()
-    browser.show(new)
-    browser.wait_for(row(cluster[0]), "older release")
-    browser.wait_for(row(cluster[0]), "MiB")
-    browser.wait_for("#warnings", "older release")
-    assert "only on the direct port" in str(new.ask("HOTKEYS", "START", "METRICS", 1, "CPU"))
-    assert "invalid message" not in cluster[0].log()
 
 
 @pytest.mark.failover

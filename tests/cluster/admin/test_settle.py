@@ -6,7 +6,7 @@ import pytest
 
 from long_scripts import BUSY_SCRIPT
 from placement import keys_at_each_node, led_by
-from released import COMMITS, NEW, each_of
+from released import NEW
 from secure_cluster import Keys, TlsCluster
 from torc_cluster import BUILD, JITTER, Cluster, Node, encode, slot_of, wait_until
 from tracking_client import ALL, resp3
@@ -134,7 +134,6 @@ def test_with_tls_a_password_and_data_files(tmp_path):
 
 
 @pytest.mark.failover
-@each_of(COMMITS)
 def test_beside_nodes_that_are_old_frozen_or_dead(new_cluster, old):
     cluster = new_cluster(1, ["--lease-ms", 2000], program=old.node)
     cluster.program = NEW.node

@@ -1,5 +1,5 @@
-"""The inputs of ordinary_inputs.py, sent to Valkey and to 0.3.0, which has no limit on working memory. This
-checks the replies in that table. Give this file to pytest, with -s to see the counts.
+"""The inputs of ordinary_inputs.py, sent to Valkey. This checks the replies in that table. Give this file
+to pytest, with -s to see the counts.
 
 TORC_VALKEY may name a valkey-server. Otherwise one is fetched.
 """
@@ -11,16 +11,13 @@ import pytest
 
 from input_tables import name_of
 from ordinary_inputs import INPUTS
-from ordinary_requests import MEMORY, POLICIES, WRONG, FullServer
+from ordinary_requests import POLICIES, WRONG, FullServer
 from other_servers import server_program
-from released import each_of, of_levels
 from torc_cluster import running_server
 
 # Valkey has no SSUBSCRIBE in MULTI, and the others only in cluster mode, which has no commands over slots.
 REFUSED_BY_VALKEY = {"ssubscribe", "clusterscan", "cluster|countkeysinslot", "cluster|getkeysinslot",
                      "cluster|slot-stats"}
-
-each_policy = pytest.mark.parametrize("policy", POLICIES)
 
 
 def differences(port, policy):
@@ -37,14 +34,7 @@ def differences(port, policy):
     return {name_of(outcome.given, server.table) for outcome in wrong}
 
 
-@each_policy
+@pytest.mark.parametrize("policy", POLICIES)
 def test_valkey(policy):
     with running_server(os.environ.get("TORC_VALKEY") or server_program("valkey", "9.1")) as port:
         assert differences(port, policy) <= REFUSED_BY_VALKEY
-
-
-@each_policy
-@each_of(of_levels(3))
-def test_the_release(new_cluster, old, policy):
-    node = new_cluster(1, ["--memory", MEMORY, "--threads", 1], program=old.node)[0]
-    assert not differences(node.port, policy)

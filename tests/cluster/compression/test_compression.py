@@ -12,7 +12,6 @@ from differential import Wire
 from http_port import scrape
 from memory_peak import assert_within, send, send_well
 from persisted import is_ready, kill_all, ok, persisting, start, wait_ready
-from released import NEW, each_of, of_levels
 from ring_tool import well
 from torc_cluster import USUAL_OVERHEAD, encode, parse_info, wait_until
 
@@ -259,17 +258,6 @@ def test_status_and_the_dashboard_say_what_it_would_gain(new_cluster):
         browser.wait_for("#tile-memory", "compressed to")
     assert "advice" not in well(cluster, "status")
     assert 0.7 < node.ask("DBSIZE") / plain_keys / (percent / 100) < 1.3
-
-
-@each_of(of_levels(2))
-@pytest.mark.failover
-def test_it_waits_for_the_last_node(new_cluster, old):
-    cluster = new_cluster(2, program=old.node)
-    cluster[0].terminate(30)
-    cluster[0].program = NEW.node
-    cluster[0].start().wait_answers()
-    cluster.wait_formed()
-    assert "once all nodes" in str(cluster[0].ask("CONFIG", "SET", "compress", "auto"))
 
 
 @pytest.mark.failover

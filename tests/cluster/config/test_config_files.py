@@ -6,9 +6,8 @@ import shlex
 import subprocess
 
 from other_servers import ask, serving
-from released import NEW, each_of, of_levels
 from secure_cluster import write_secrets
-from torc_cluster import BUILD, Cluster, Raw, free_port_base, pairs, run_node, running_server, wait_until
+from torc_cluster import BUILD, Raw, free_port_base, pairs, run_node, running_server, wait_until
 from users import LockedCluster, add_user, code, error, login, set_user, try_login
 
 
@@ -171,23 +170,3 @@ def test_a_pattern_narrows_the_channels_that_only_the_default_gave(new_cluster, 
         set_user(node, "app", "reset", rule)
         assert "Try 'resetchannels'" in error(node.ask("ACL", "SETUSER", "app", "&a"))
     assert "Try 'resetchannels'" in error(node.ask("ACL", "SETUSER", "default", "&a"))
-
-
-@each_of(of_levels(4))
-def test_a_release_without_the_values_of_redis_8_follows_them(old):
-    with Cluster(1, ["--threads", 1], room=2, program=old.node) as cluster:
-        cluster.program = NEW.node
-        new = cluster.add("--acl-pubsub-default", "allchannels")
-        cluster.wait_formed()
-        wait_users_can_change(new)
-        assert new.ask("CONFIG", "SET", "maxmemory-policy", "volatile-lrm", "notify-keyspace-events", "EgoS",
-                       "acl-pubsub-default", "resetchannels", "min-slaves-max-lag", 0) == b"OK"
-        cluster.settle()
-        assert "CONFIG SET maxmemory-policy: Torc uses volatile-lru" in new.log()
-        assert "CONFIG SET min-slaves-max-lag has no effect: repeat it" in new.log()
-        assert get(new, "acl-pubsub-default", "min-replicas-max-lag") == ["allchannels", "10"]
-        add_user(new, "app", "+@all")
-        for node in cluster.nodes:
-            assert get(node, "maxmemory-policy", "notify-keyspace-events") == ["volatile-lru", "gE"]
-            with login(node, "app") as app:
-                assert app.command("PUBLISH", "news", "x") == 0

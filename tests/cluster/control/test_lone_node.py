@@ -5,7 +5,6 @@ import socket
 
 import pytest
 
-from released import FIRST, each_of, of_levels
 from ring_tool import UNREACHABLE, address, run_at, well
 from torc_cluster import PATIENCE, Cluster, Node, listening_socket, parse_info, wait_until
 
@@ -173,8 +172,7 @@ def test_it_joins_a_single_node_that_forbids_info(empty, has_user):
     joins(installed(empty, has_user), seed)
 
 
-@each_of(FIRST)
-def test_it_joins_a_single_node_of_the_first_release(empty, old):
+def test_it_joins_a_single_node_of_the_last_release(empty, old):
     node, seed = installed(empty), new_node(empty)
     seed.program = old.node
     serves(seed.start())
@@ -250,15 +248,3 @@ def test_the_reply_of_another_server_adds_no_field(empty):
 
         node.wait_answers()
         wait_until(quotes_the_reply)
-
-
-@each_of(of_levels(6))
-def test_the_tool_explains_the_rank_of_an_older_node(empty, old):
-    node = new_node(empty)
-    node.program = old.node
-    node.start().wait_answers()
-    wait_until(lambda: node.ask("DEL", "key") == 0, 20)
-    node.terminate()
-    start(node, [0, 1], "--bootstrap", "yes").wait_answers()
-    err = explanation(node)
-    assert "is alone, with the rank" in err and "Its log names those that do not answer" in err

@@ -6,10 +6,8 @@ from filling import fill, numbered
 from node_figures import counter
 from persisted import ok, setting
 from recovery import fast_arguments, status
-from released import each_of, of_levels
 from ring_tool import run
 from torc_cluster import wait_until
-from upgrade_steps import upgrade
 
 KEYS = numbered("key:", 300)
 
@@ -42,29 +40,3 @@ def test_the_value_of_the_cluster_overrules_the_options(new_cluster):
 
     cluster[2].start().wait_answers()
     wait_until(lambda: setting(cluster[2], "replace-after") == "2", 30)
-
-
-def test_the_present_value_is_accepted_below_level_8_and_binds_no_other_node(new_cluster):
-    cluster = new_cluster(1, ["--feature-level-max", 7, "--replace-after", 700])
-    cluster.add("--replace-after", 800)
-    cluster.wait_formed()
-    ok(cluster[0], "CONFIG", "SET", "replace-after", 700)
-    assert "once all nodes" in str(cluster[1].ask("CONFIG", "SET", "replace-after", 700))
-    for node in cluster.nodes:
-        ok(node, "CONFIG", "SET", "feature-level-max", 8)
-    wait_until(lambda: all(counter(node, "torc_feature_level") == 8 for node in cluster.nodes))
-    assert [setting(node, "replace-after") for node in cluster.nodes] == ["700", "800"]
-
-
-@pytest.mark.failover
-@pytest.mark.upgrade
-@each_of(of_levels(7))
-def test_it_is_refused_until_the_last_node_is_upgraded(new_cluster, old):
-    cluster = new_cluster(2, [*fast_arguments(lease_ms=2000), "--replace-after", 600], program=old.node)
-    upgrade(cluster, cluster[0])
-    assert "once all nodes" in str(cluster[0].ask("CONFIG", "SET", "replace-after", 86400))
-    assert [setting(node, "replace-after") for node in cluster.nodes] == ["600"] * 2
-    upgrade(cluster, cluster[1])
-    ok(cluster[0], "CONFIG", "SET", "replace-after", 86400)
-    assert [setting(node, "replace-after") for node in cluster.nodes] == ["86400"] * 2
-    old.run_ring(cluster[0], "status")

@@ -8,10 +8,10 @@ import subprocess
 
 import pytest
 
-from everything import DATABASES, FUNCTIONS, GROUPS, INDEXES, add_groups, ask, contents, fill
+from everything import FUNCTIONS, GROUPS, INDEXES, add_groups, contents, fill
 from persisted import (arguments, data_files, kill_all, ok, persisting, probe, start, start_all, stop_all,
                        wait_ready)
-from released import NEW, each_of, from_level
+from released import NEW
 from ring_tool import address, run, run_at
 from torc_cluster import BUILD, PATIENCE, ROOT, wait_until
 
@@ -387,21 +387,23 @@ def test_a_backup_is_restored(new_cluster, section, tmp_path):
     assert contents(cluster[0]) == written and ok(cluster[0], "FCALL", "answer", 0) == 42
 
 
-@each_of([NEW.name, *from_level(3)])
-def test_more_databases_or_an_older_release(new_cluster, section, old):
+def move_to_a_cluster_with_more_databases(new_cluster, section, programs):
     cluster, written = filled(new_cluster, 1, None, room=2)
     page = section("Change what the founder has set", cluster)
     page.sees(cluster.add("--databases", 32))
     cluster.wait_formed()
-    if old.level == 3:  # that release has no vectors of 16 bits
-        with cluster[0].raw() as raw:
-            for database in DATABASES:
-                ask(raw, f"SELECT {database}", "FT.DROPINDEX books")
-        written = contents(cluster[0])
-    new = new_cluster(3, ["--databases", 32], program=old.node)
+    new = new_cluster(3, ["--databases", 32], program=programs.node)
     page.machines["10.0.1.1"] = new[0]
     page.step()
     assert contents(new[0]) == written and ok(new[0], "SELECT", 31) == b"OK"
+
+
+def test_more_databases(new_cluster, section):
+    move_to_a_cluster_with_more_databases(new_cluster, section, NEW)
+
+
+def test_the_same_steps_lead_to_the_last_release(new_cluster, section, old):
+    move_to_a_cluster_with_more_databases(new_cluster, section, old)
 
 
 def test_a_clock_is_wrong(new_cluster, section):

@@ -10,7 +10,7 @@ import struct
 
 import pytest
 
-from released import NEW, each_of, of_levels
+from released import NEW
 from ring_tool import address, run_at
 from secure_cluster import http_get, security, write_secrets
 from torc_cluster import Cluster, Node, encode, parse_info, wait_until
@@ -107,7 +107,6 @@ def test_a_member_that_has_left_in_order_is_looked_for_too(new_cluster):
     wait_stopped(cluster[0].start())
 
 
-@each_of(of_levels(8))
 def test_members_of_the_last_release_run_beside_it(new_cluster, old):
     cluster = new_cluster(2, ["--threads", 1], program=old.node)
     cluster.program = NEW.node

@@ -11,7 +11,7 @@ import pytest
 from data_samples import BACKUP_FOLDER
 from everything import FLAGS, GROUPS, INDEXES, ask, contents, fill
 from persisted import ok
-from released import LEVELS, each_of, from_level, of_levels
+from released import LEVELS, from_level
 from released_tenants import expect_tenants
 from ring_tool import BAD_SOURCE, PROBLEM, REFUSED, UNFINISHED, USAGE, WELL, address, run, run_at, well
 from server_dumps import LATER_MS
@@ -263,7 +263,6 @@ def test_an_odd_definition_is_left_out_and_is_no_command(one, tmp_path):
     assert ok(one[0], "TORC.GROUP", "LIST") == ok(one[0], "FT._LIST") == []
 
 
-@each_of(from_level(3))
 def test_the_released_tool_reads_a_new_export(backup, one, tmp_path, old):
     old.run_ring(backup[3][0], "export", tmp_path / "by-old.rdb", "--replace")
     old.run_ring(one[0], "import", tmp_path / "by-old.rdb", "--flush", "--yes")
@@ -279,26 +278,6 @@ def test_the_backup_of_a_release_is_restored(one, commit):
     assert contents(one[0]) == ast.literal_eval((BACKUP_FOLDER / f"{commit[:12]}.txt").read_text())
     if LEVELS[commit] >= 5:
         expect_tenants(one[0])
-
-
-@each_of(of_levels(2, 3))
-def test_an_export_of_a_release_says_what_it_lacks(old, new_cluster, one, tmp_path):
-    cluster = new_cluster(1, program=old.node)
-    ok(cluster[0], *(("ITEM.SET", "item", "text", "F7") if old.level >= 3 else ("SET", "item", "text")))
-    lacks = "key groups, indexes and aliases are not in the file"
-    wait_until(lambda: lacks in run(cluster, "export", tmp_path / "old.rdb")[1], 30)
-    code, out, err = run(one, "import", tmp_path / "old.rdb")
-    assert code == WELL and lacks in out and ok(one[0], "GET", "item") == b"text"
-    assert ("warning: 1 memcached items are plain strings" in err) == (old.level >= 3)
-
-
-@each_of(of_levels(2))
-def test_a_cluster_without_search_and_items_names_what_it_cannot_take(old, backup, new_cluster):
-    cluster = new_cluster(1, program=old.node)
-    wait_until(lambda: cluster[0].ask("FUNCTION", "FLUSH") == b"OK")
-    code, out, err = run(cluster, "import", backup[0])
-    assert code == PROBLEM and "left out: the index 'docs'" in out and "memcached's flags" in out, err
-    assert ok(cluster[0], "GET", "item:4") == b"\0text" and len(ok(cluster[0], "TORC.GROUP", "LIST")) == 2
 
 
 # ---- files of other servers, made by hand from their formats ----

@@ -15,7 +15,6 @@ from input_tables import in_multi
 from memory_peak import LIMIT, MIB, send, send_well
 from node_figures import counter
 from recovery import fast_arguments, wait_recovered
-from released import COMMITS, each_of
 from seeds import generator, random_bytes
 from torc_cluster import NODE, USUAL_OVERHEAD, free_port_base, run_node, wait_until
 from upgrade_steps import upgrade
@@ -201,7 +200,6 @@ def test_nodes_with_and_without_flash_take_over_from_each_other(new_cluster):
 
 @pytest.mark.long
 @pytest.mark.failover
-@each_of(COMMITS)
 def test_a_rolling_upgrade_to_nodes_with_flash(new_cluster, old):
     cluster = new_cluster(3, fast_arguments(lease_ms=3000), program=old.node)
     values = values_of(300, 2000)

@@ -15,10 +15,9 @@ from memcached_wire import Memcached, found, storing
 from memory_peak import LIMIT, send, send_well
 from persisted import start_all
 from recovery import wait_recovered
-from released import NEW, each_of, from_level, of_levels
+from released import NEW, from_level
 from seeds import random_bytes
 from torc_cluster import MEMCACHED_PORT, USUAL_OVERHEAD, parse_info, slot_of, wait_until
-from upgrade_steps import upgrade
 
 pytestmark = pytest.mark.failover
 
@@ -269,18 +268,6 @@ def test_loading_ends_below_a_lowered_memory_limit(new_cluster):
 
 
 @pytest.mark.long
-@each_of(of_levels(5))
-def test_nothing_is_kept_beside_an_older_release(new_cluster, old):
-    cluster = new_cluster(3, [*OPTIONS, "--memory", "256mb", *flash_options()], program=old.node)
-    fill(cluster[0], KEYS, value_of)
-    upgrade(cluster, cluster[1])
-    move_out(cluster)
-    stop(cluster[1])
-    assert files(cluster[1]) == {}
-
-
-@pytest.mark.long
-@each_of(from_level(6))
 def test_the_file_is_kept_at_every_step_of_an_upgrade(new_cluster, old):
     """Each version compares its file with the keys of the other version."""
     cluster = new_cluster(3, [*OPTIONS, "--memory", "256mb", *flash_options()], program=old.node)

@@ -13,7 +13,6 @@ import ring_tool
 from key_groups import LIMIT, change, contents, wait_steady
 from libtorc import Shell, seeds_of
 from persisted import contents as saved_contents, fill, kill_all, ok, persisting, start_all
-from released import each_of, of_levels
 from torc_cluster import SENTINEL_PORT, Raw, parse_info, slot_of, wait_until
 
 SLOT = slot_of("main")
@@ -112,13 +111,12 @@ def test_libtorc_goes_straight_to_the_primary(new_cluster):
         wait_until(goes_straight)
 
 
-@each_of(of_levels(2))
-def test_the_programs_of_a_release_work_without_seeing_the_group(new_cluster, old):
+def test_the_programs_of_a_release_work_with_the_group(new_cluster, old):
     cluster = new_cluster(3)
     make(cluster, "ADD", "jobs", "PREFIXES", "q:")
     make(cluster, "ADD", "main", "REST")
     listed = json.loads(old.run_ring(cluster[0], "group", "list", "--json"))["groups"]
-    assert [group["name"] for group in listed] == ["jobs"]
+    assert [group["name"] for group in listed] == ["jobs", "main"]
     cluster[0].client().mset({f"key{i}": i for i in range(100)})
     assert old.run_ring(cluster[0], "check").endswith("\nAll is well.\n")
     # The import writes through libtorc, and the comparison reads through it.

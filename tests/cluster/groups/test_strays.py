@@ -6,10 +6,8 @@ import shutil
 import pytest
 
 from persisted import data_files, info, kill_all, ok, persisting, start, start_all, stop_all, wait_ready
-from released import each_of, of_levels
 from ring_tool import WELL, run
 from torc_cluster import Raw, running_server, wait_until
-from upgrade_steps import upgrade
 
 pytestmark = pytest.mark.failover
 
@@ -122,26 +120,3 @@ def test_an_older_copy_of_the_data_folder(new_cluster, tmp_path, with_manifest):
     else:
         accept_loss(cluster, cluster[0])
     assert set(readable(cluster)) == (set() if with_manifest else KEYS)
-
-
-@each_of(of_levels(4))
-def test_an_upgrade_deletes_the_strays_that_a_release_has_left(new_cluster, old):
-    """Clients may have deleted these keys since, so they must not come back."""
-    cluster = persisting(new_cluster, 2, "everysec", "--copies", 2, program=old.node)
-    lose_changes(cluster, ADD, NEXT)
-    ok(cluster[0], "SET", "p:2", "new")
-    assert ok(cluster[0], "DBSIZE") == len(KEYS) + 1
-    upgrade(cluster, cluster[1])  # one new node is enough
-    wait_until(lambda: cluster[0].ask("DBSIZE") == 1, 30, "the strays are deleted")
-    ok(cluster[0], "TORC.GROUP", *REMOVE)
-    assert [readable(cluster, database) for database in DATABASES] == [{b"p:2": b"new"}, {}]
-
-
-@each_of(of_levels(4))
-def test_beside_a_node_that_cannot_gather_the_strays_are_only_deleted(new_cluster, old):
-    cluster = persisting(new_cluster, 2, "everysec", "--copies", 1, program=old.node)
-    upgrade(cluster, cluster[1])
-    lose_changes(cluster, ADD, NEXT)
-    wait_until(lambda: cluster[0].ask("DBSIZE") == 0, 30, "the strays are deleted")
-    assert readable(cluster) == {}
-    assert "keys return to salvaged slots" not in cluster[1].log()

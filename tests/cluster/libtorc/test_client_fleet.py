@@ -12,7 +12,6 @@ import pytest
 import seeds
 from libtorc import ENOTFOUND, PROGRAMS, pause, seeds_of
 from libtorc_driver import EIO
-from released import each_of, from_level
 from torc_cluster import PATIENCE, ROOT, wait_until
 
 pytestmark = pytest.mark.failover
@@ -154,7 +153,6 @@ def test_a_fleet_keeps_its_promises(new_cluster, tmp_path):
     run_fleet(new_cluster, tmp_path, 4, [PROGRAMS / "client-fleet"] * 2)
 
 
-@each_of(from_level(6))
 def test_a_fleet_of_fifty_keeps_them_beside_a_released_library(new_cluster, tmp_path, old):
     program = tmp_path / "old-fleet"
     subprocess.run(["cc", f"-I{ROOT}/client/include", f"{ROOT}/tests/programs/client_fleet.c", old.library,

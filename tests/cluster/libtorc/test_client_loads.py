@@ -180,14 +180,14 @@ def begin_load(thread, relay):
     wait_until(lambda: relay.is_answered() and is_waiting())
 
 
-@pytest.mark.parametrize("old", [(0, "old"), (ENOTFOUND,)], ids=["row", "no-row"])
+@pytest.mark.parametrize("earlier", [(0, "old"), (ENOTFOUND,)], ids=["row", "no-row"])
 @pytest.mark.parametrize("first_lease_ms", [LEASE, NO_LEASE], ids=["leased", "plain"])
-def test_a_read_after_an_invalidation_takes_no_older_load(relay, driver, first_lease_ms, old):
+def test_a_read_after_an_invalidation_takes_no_older_load(relay, driver, first_lease_ms, earlier):
     with threads_of_a_process(relay, 2) as (first, later):
         assert first.command(*load(first_lease_ms)) == CALLED
         driver.command(".invalidate", "k")
         begin_load(later, relay)
-        first.attempt(".return", *old)
+        first.attempt(".return", *earlier)
         assert later.reply() == CALLED
         assert later.command(".return", 0, "new") == b"new"
 

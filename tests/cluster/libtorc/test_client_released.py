@@ -1,4 +1,4 @@
-"""A program that was built with the libtorc of 0.6.0, or of a later release, runs with this one."""
+"""A program that was built with the libtorc of the last release runs with this one."""
 
 import os
 import re
@@ -7,7 +7,7 @@ import subprocess
 import pytest
 
 from libtorc import LIBRARY, seeds_of
-from released import each_of, from_level
+from released import LAST_RELEASE
 from torc_cluster import ROOT
 
 
@@ -41,9 +41,8 @@ def facts_of(header):
         yield from re.findall(r"TORC_\w+", body)
 
 
-@pytest.mark.parametrize("commit", from_level(6), ids=lambda commit: commit[:12])
-def test_released_structs_constants_and_functions_are_unchanged(commit, tmp_path):
-    source = unpack(commit, tmp_path)
+def test_released_structs_constants_and_functions_are_unchanged(tmp_path):
+    source = unpack(LAST_RELEASE, tmp_path)
     header = run("cc", "-E", "-P", *includes(source), source / "client/include/torc/torc.h")
     facts = list(facts_of(header))
     functions = re.findall(r'^(?:__attribute__\(\(visibility|typedef \w+ \*?torc_)[^;]*;', header,
@@ -62,7 +61,6 @@ def test_released_structs_constants_and_functions_are_unchanged(commit, tmp_path
 
 
 @pytest.mark.long
-@each_of(from_level(6))
 def test_programs_linked_with_the_released_library_print_the_same_with_this_one(cluster, old, tmp_path):
     source, program = unpack(old.commit, tmp_path), tmp_path / "program"
     examples = ("quickstart", "futures", "async_libev", "blocking", "from_hiredis", "get_or_load", "hashes")

@@ -9,7 +9,6 @@ import pytest
 from libtorc import ETIMEOUT, EXAMPLES, PROGRAMS, seeds_of
 from libtorc_driver import CALLED, FORMS, Driver, code_of
 from recovery import epoch, fast_arguments, wait_recovered
-from released import each_of, of_levels
 from torc_cluster import PATIENCE, encode, wait_until
 
 APPEND = "return redis.call('append', KEYS[1], ARGV[1])"
@@ -73,14 +72,6 @@ def test_each_function_works_before_and_after_a_fork(cluster, database, options)
     with cluster[0].raw() as raw:
         raw.command("SELECT", database)
         assert raw.command("KEYS", "*") == [b"a"]
-
-
-@each_of(of_levels(5))
-def test_an_older_node_gets_scripts_without_an_id(new_cluster, old):
-    node = new_cluster(1, program=old.node)[0]
-    with Driver(node.port) as driver:
-        check_order(driver, "pipeline")
-    assert b"cmdstat_torc.once" not in node.ask("INFO", "commandstats"), "it counts only refusals"
 
 
 @pytest.mark.parametrize("options", [(), ("replica",)], ids=["primary", "replica"])

@@ -15,7 +15,6 @@ from long_scripts import BUSY_SCRIPT
 from memcached_wire import Memcached, found, packet, storing
 from netns import Network
 from recovery import fast_arguments
-from released import each_of, from_level, of_levels
 from ring_tool import well
 from secure_cluster import Keys, TlsCluster
 from seeds import random_bytes
@@ -213,7 +212,6 @@ def test_a_delayed_flush_empties_each_slot_once(new_cluster):
 
 
 @pytest.mark.failover
-@each_of(from_level(3))
 @pytest.mark.upgrade
 def test_a_delayed_flush_empties_the_slots_of_a_release(new_cluster, old):
     cluster = new_cluster(2, [*OPTIONS, *fast_arguments(lease_ms=2000)], program=old.node)
@@ -545,27 +543,6 @@ def test_without_a_majority_the_reason_is_a_server_error(new_cluster):
         assert binary.call(wire.GET, b"key").status == 0x86
         binary.send(wire.packet(wire.GETQ, b"key"))  # a quiet get that fails is a miss
         assert binary.call(wire.NOOP).opcode == wire.NOOP
-
-
-@pytest.mark.failover
-@each_of(of_levels(2))
-def test_the_port_serves_once_all_nodes_are_upgraded(new_cluster, old):
-    cluster = new_cluster(3, fast_arguments(lease_ms=2000), program=old.node)
-    for node in cluster.nodes:
-        node.arguments += ["--memcached-port", node.memcached_port]
-        upgrade(cluster, node)
-        if node is cluster[0]:
-            with connect(node) as client:
-                for request in [*(storing(key, key) for key in KEYS), *(f"get {key}" for key in KEYS),
-                                f"get {' '.join(KEYS)}", f"gets {' '.join(KEYS)}", "mg key N9", "incr key 1",
-                                "flush_all", "flush_all 9"]:
-                    reply = client.ask(request)
-                    assert reply.startswith(b"SERVER_ERROR") and b"release" in reply, request
-            with connect(node) as client:
-                assert {client.call(wire.GET, key).status for key in KEYS} == {0x84}
-    with connect(cluster[0]) as client:
-        wait_until(lambda: client.ask("flush_all") == b"OK")
-        add_items(client)
 
 
 # ---- what an operator sees ----

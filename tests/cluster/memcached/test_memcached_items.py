@@ -10,10 +10,9 @@ import pytest
 from memcached_wire import GET, Memcached, packet, storing
 from persisted import MODES, kill_all, ok, persisting, start_all
 from recovery import fast_arguments
-from released import each_of, of_levels
 from ring_tool import well
-from torc_cluster import (MEMCACHED_PORT, NODE, Cluster, Raw, encode, key_for, run_node, running_server,
-                          slot_of, wait_until)
+from torc_cluster import (MEMCACHED_PORT, Cluster, Raw, encode, key_for, run_node, running_server, slot_of,
+                          wait_until)
 from tracking_client import resp3, wait_told
 from users import add_user, code, login
 
@@ -336,17 +335,3 @@ def test_a_restart_from_files(new_cluster, mode, tmp_path):
     assert [key for key, item in items.items() if fetch(other[0], key).flags != item.flags] == []
     start_all(cluster)
     expect_unchanged(cluster[1], items)
-
-
-@failover
-@each_of(of_levels(0, 1, 2))
-def test_items_are_refused_until_all_nodes_know_them(new_cluster, old):
-    cluster = new_cluster(1, program=old.node)
-    cluster.program = NODE
-    node = cluster.add(*PORT)
-    cluster.wait_formed()
-    for number in range(8):
-        for request in (storing(f"key:{number}", "text"), f"gets key:{number}", f"mg key:{number} N9"):
-            reply = ask(node, request)
-            assert reply.startswith(b"SERVER_ERROR") and b"release" in reply, reply
-    assert ok(node, "DBSIZE") == 0

@@ -61,12 +61,6 @@ def test_keys_under_one_tag_are_not_evicted_beside_free_memory(new_cluster):
     assert evicted(cluster) == 0
 
 
-def test_a_cluster_that_may_go_back_to_an_older_release_does_not_borrow(new_cluster):
-    cluster = pinned(new_cluster, "--feature-level-max", 6)
-    fill(cluster[0], keys("{hot}", 0.8), VALUE)
-    assert held(cluster[0]) == pytest.approx(0.5, abs=0.05)
-
-
 def test_borrowed_memory_is_given_back_when_the_copies_grow(new_cluster):
     cluster = pinned(new_cluster, count=2)
     borrower = cluster.primary("hot")

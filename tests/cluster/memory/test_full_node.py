@@ -10,7 +10,6 @@ from memory_limit import MEGABYTE, all_replies, writes
 from memory_peak import send, send_well
 from node_figures import counter
 from recovery import fast_arguments
-from released import each_of, of_levels
 from torc_cluster import key_for, slot_of, wait_until
 from upgrade_steps import upgrade
 
@@ -148,7 +147,6 @@ def test_many_readers_of_other_nodes_wait_for_each_other(new_cluster):
 
 @pytest.mark.failover
 @pytest.mark.long
-@each_of(of_levels(4))
 def test_without_eviction_a_full_cluster_keeps_its_keys_and_takes_writes_after_an_upgrade(new_cluster, old):
     cluster = new_cluster(3, [*fast_arguments(3000), "--memory", MEMORY, "--eviction", "none"],
                           program=old.node)

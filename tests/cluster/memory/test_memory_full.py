@@ -11,8 +11,7 @@ import re
 import pytest
 
 from differential import Wire, is_error
-from released import each_of, of_levels
-from torc_cluster import NODE, Cluster, encode, key_for, running_server, slot_of, wait_until
+from torc_cluster import Cluster, encode, key_for, running_server, slot_of, wait_until
 
 OOM = b"-OOM command not allowed when used memory > 'maxmemory'."
 LIMIT = "4mb"
@@ -301,14 +300,3 @@ def test_queues_drain_if_a_kept_group_fills_its_node(new_cluster):
     crowded = cluster.primary("jobs")
     other = next(node for node in cluster.nodes if node is not crowded)
     check_draining(other, key_of(cluster, other), "job:done", full([crowded], "job:probe"))
-
-
-@each_of(of_levels(2))
-def test_queues_drain_into_a_full_node_of_an_older_release(new_cluster, old):
-    cluster = new_cluster(1, [*ARGUMENTS, "--copies", 1], room=2, program=old.node)
-    cluster.program = NODE
-    first, new = cluster[0], cluster.add()
-    cluster.wait_formed()
-    add_ballast(new)
-    target = key_of(cluster, first, "target")
-    check_draining(new, key_of(cluster, new), target, full([first], "{%s}probe" % target))

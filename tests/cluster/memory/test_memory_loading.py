@@ -9,7 +9,7 @@ import pytest
 from filling import fill, numbered
 from memory_peak import LIMIT, MIB, assert_within, peak, send, send_well
 from persisted import MODES, is_ready, kill_all, ok, persisting, start, stop_all
-from released import NEW, each_of, from_level
+from released import NEW
 from ring_tool import run
 from torc_cluster import BUILD, parse_info, slot_of, wait_until
 
@@ -256,7 +256,6 @@ def test_a_replica_loads_the_values_that_took_it_past_its_limit(new_cluster, pol
     assert "loading them beyond --memory" in replica.log()
 
 
-@each_of(from_level(2))
 @pytest.mark.upgrade
 def test_a_full_node_of_a_release_loads_all_its_keys(new_cluster, old):
     check_full_node(new_cluster, old, 3000)

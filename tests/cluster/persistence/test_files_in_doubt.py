@@ -8,7 +8,7 @@ import pytest
 
 from filling import fill, numbered
 from persisted import info, is_ready, kill_all, ok, persisting, start, start_all, wait_ready
-from released import NEW, each_of, of_levels
+from released import NEW
 from ring_tool import address, run_at
 from torc_cluster import PATIENCE, slot_of, wait_until
 
@@ -134,7 +134,6 @@ def test_sound_files_wait_for_no_late_node(new_cluster):
     assert ok(cluster[0], "DBSIZE") == len(NEW_KEYS)
 
 
-@each_of(of_levels(8))
 def test_an_older_copy_waits_beside_nodes_that_know_no_doubt(new_cluster, tmp_path, old):
     cluster = persisting(new_cluster, 3, "always", program=old.node)
     late_id = node_id(cluster[2])

@@ -1,16 +1,13 @@
 """After a restart of all nodes, a node that cannot load its slots gives way to the nodes that can.
 The simulator checks the times: tests/sim/real/power_cuts.h."""
 
-import json
 import shutil
-import subprocess
 
 import pytest
 
 from filling import fill, numbered
-from persisted import is_ready, kill_all, ok, persisting, start, start_all, wait_ready
-from released import each_of, of_levels
-from torc_cluster import BUILD, PATIENCE, SLOT_COUNT, wait_until
+from persisted import is_ready, kill_all, ok, persisting, start, wait_ready
+from torc_cluster import BUILD, SLOT_COUNT, wait_until
 
 pytestmark = pytest.mark.failover
 
@@ -54,20 +51,3 @@ def test_the_other_nodes_serve_before_it_is_refilled(new_cluster):
     finish_refill(cluster)
     cluster[0].kill_process()
     wait_until(lambda: cluster[2].ask("DBSIZE") == len(KEYS), 30, "its copies have all keys")
-
-
-@each_of(of_levels(7))
-def test_a_released_tool_reads_the_view_that_marks_it(new_cluster, old):
-    cluster = restart_with_a_full_disk(new_cluster)
-    done = subprocess.run([old.ring, "-s", f"127.0.0.1:{cluster[0].port}", "status", "--json"],
-                          capture_output=True, timeout=20 * PATIENCE, check=False)
-    assert sorted(row["status"] for row in json.loads(done.stdout)["nodes"]) == ["syncing", "up", "up"]
-    finish_refill(cluster)
-
-
-def test_no_node_gives_way_while_the_level_is_held(new_cluster):
-    cluster = persisting(new_cluster, 3, "always", "--feature-level-max", 7)
-    lose_the_last_nodes_files(cluster)
-    start_all(cluster)
-    assert ok(cluster[2], "DBSIZE") == len(KEYS)
-    assert GIVES_WAY not in cluster[2].log()

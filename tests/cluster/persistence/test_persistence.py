@@ -3,9 +3,7 @@ full disks, test_persistence_commands.py the commands, and test_persistence_powe
 
 import pytest
 
-from persisted import (MODES, Bank, arguments, contents, data_files, fill, kill_all, ok, persisting,
-                       setting, start, start_all, stop_all, is_ready)
-from released import NEW, each_of, of_levels
+from persisted import MODES, Bank, contents, fill, kill_all, ok, persisting, start, start_all, stop_all
 from ring_tool import well
 from torc_cluster import encode, wait_until
 
@@ -171,26 +169,3 @@ def test_a_smaller_memory_evicts_after_loading(new_cluster):
     wait_until(lambda: node.client().info("memory")["used_memory"] < 64 * 2**20)
     keys = node.client().keys()
     assert 0 < len(keys) < 800 and node.client().get(keys[0]) in (value, None)
-
-
-@pytest.mark.failover
-@each_of(of_levels(0, 1))
-def test_it_begins_when_the_last_node_is_upgraded(new_cluster, old):
-    cluster = new_cluster(2, arguments(None), program=old.node)
-    keys = {f"key:{number}": str(number).encode() for number in range(200)}
-    cluster[0].client().mset(keys)
-    for node in cluster.nodes:
-        cluster.wait_copied(keys)
-        assert node.terminate() == 0
-        node.program = NEW.node
-        node.arguments += ["--persist", "everysec"]
-        start([node])
-        wait_until(lambda: is_ready(node), 30)
-        if node is cluster[0]:
-            assert "all nodes" in str(node.ask("CONFIG", "SET", "persist", "always"))
-            assert setting(node, "persist") == "off" and data_files(node) == []
-    wait_until(lambda: setting(cluster[0], "persist") == "everysec")
-    ok(cluster[0], "SAVE")
-    kill_all(cluster)
-    start_all(cluster)
-    assert cluster[1].client().mget(keys) == list(keys.values())

@@ -3,7 +3,7 @@
 import pytest
 
 from persisted import arguments, ok, persisting, setting, start, start_all, stop_all
-from released import NEW, each_of, of_levels
+from released import NEW
 from torc_cluster import run_node, wait_until
 
 KEYS = {number: number for number in range(100)}
@@ -105,7 +105,6 @@ def test_beside_flash_the_command_is_refused_and_a_file_warns(new_cluster, appen
 
 
 @pytest.mark.failover
-@each_of(of_levels(8))
 def test_the_first_upgraded_node_with_the_line_turns_all_disks_on(new_cluster, appends, old):
     cluster = new_cluster(3, arguments(None, *appends), program=old.node)
     cluster[0].client().mset(KEYS)

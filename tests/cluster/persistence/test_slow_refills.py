@@ -9,7 +9,6 @@ import pytest
 from filling import fill, numbered
 from persisted import info, is_ready, kill_all, ok, persisting, probe, start, start_all
 from recovery import epoch, wait_recovered
-from released import NEW, each_of, of_levels
 from seeds import random_bytes
 from torc_cluster import BUILD, slot_of, wait_until
 
@@ -40,9 +39,9 @@ def figure(node, name):
     return int(info(node).get(name, 0))
 
 
-def filled(new_cluster, *options, tags=TAGS, **more):
+def filled(new_cluster, *options, tags=TAGS):
     """Each of the three nodes has all keys."""
-    cluster = persisting(new_cluster, 3, "everysec", "--copies", 3, *options, **more)
+    cluster = persisting(new_cluster, 3, "everysec", "--copies", 3, *options)
     keys = [f"{{{number % tags}}}{number}" for number in range(KEY_COUNT)]
     for first in range(0, KEY_COUNT, 1000):  # or the writes could outrun the real disk
         fill(cluster[0], keys[first:first + 1000], VALUE)
@@ -85,14 +84,6 @@ def expect_paced_refill(cluster, node):
                          ids=["many_slots", "one_slot", "limited_memory"])
 def test_a_refill_waits_for_the_disk(new_cluster, tags, options):
     cluster = filled(new_cluster, *options, tags=tags)
-    restart(cluster[2], SLOW)
-    expect_paced_refill(cluster, cluster[2])
-
-
-@each_of(of_levels(6))
-def test_an_older_node_refills_at_the_pace_of_the_disk(new_cluster, old):
-    cluster = filled(new_cluster, tags=2, program=old.node)
-    cluster[2].program = NEW.node
     restart(cluster[2], SLOW)
     expect_paced_refill(cluster, cluster[2])
 
@@ -199,18 +190,3 @@ def test_a_node_that_starts_hears_whose_files_are_behind(new_cluster):
     start([cluster[1]])
     wait_until(lambda: probe(cluster[1], "/safe-to-stop") == behind(cluster[2]), 30)
     free_disk(cluster[2])
-
-
-@each_of(of_levels(6))
-def test_the_files_of_an_older_node_count_too(new_cluster, old):
-    cluster = persisting(new_cluster, 3, "everysec", program=old.node)
-    cluster[0].program = NEW.node
-    assert cluster[0].terminate(60) == 0
-    start([cluster[0]])
-    wait_until(lambda: probe(cluster[0], "/safe-to-stop")[0] == 200, 30)
-    limit_disk(cluster[2], FULL)
-    fill(cluster[0], numbered("key:", 100))
-    unnamed = (503, "the files of some node are behind: see torc-ring status\n")
-    wait_until(lambda: probe(cluster[0], "/safe-to-stop") == unnamed, 30)
-    free_disk(cluster[2])
-    wait_until(lambda: probe(cluster[0], "/safe-to-stop")[0] == 200, 60)

@@ -14,10 +14,8 @@ from filling import SMALL, fill, numbered
 from forced_flash import flash_metric, flash_options, force, wait_absent
 from memory_peak import LIMIT, send, send_well
 from recovery import epoch, wait_recovered
-from released import each_of, of_levels
 from seeds import generator
 from torc_cluster import USUAL_OVERHEAD, parse_info, wait_until
-from upgrade_steps import upgrade
 
 pytestmark = pytest.mark.failover
 
@@ -202,20 +200,4 @@ def test_copies_are_equal_after_a_return_beside_writes(new_cluster):
     for writer in writers:
         writer.result()
     assert cost["keys_unchanged"] > 0 and "do not add up" not in cluster[2].log()
-    ring_tool.well(cluster, "check")
-
-
-@each_of(of_levels(5))
-def test_refills_are_whole_until_the_last_node_is_upgraded(new_cluster, old):
-    cluster = new_cluster(3, OPTIONS, program=old.node)
-    fill(cluster[0], KEYS)
-    upgrade(cluster, cluster[0])
-    with away(cluster) as cost:
-        pass
-    assert cost["keys_sent"] >= len(KEYS)
-    upgrade(cluster, cluster[1])
-    upgrade(cluster, cluster[2])
-    with away(cluster) as cost:
-        changed = change_some(cluster[0])
-    assert cost["keys_sent"] <= 1.2 * changed
     ring_tool.well(cluster, "check")

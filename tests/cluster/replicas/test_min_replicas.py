@@ -7,7 +7,7 @@ import pytest
 import ring_tool
 from multi_exec import exchange
 from persisted import probe
-from released import each_of, from_level
+from pins import id_of, tag_without_pins
 from ring_tool import address, run, well
 from torc_cluster import key_for, parse_info, wait_until
 
@@ -53,28 +53,31 @@ def set_rate(cluster, rate):
         assert node.ask("CONFIG", "SET", "migration-rate", rate) == b"OK"
 
 
-def expect_refusal(cluster, old, *words):
+def expect_refusal(cluster, *words):
     code, _, err = run(cluster, *words, "--yes")
     assert code == ring_tool.REFUSED and "--min-replicas-to-write 1, all writes" in err, err
-    # The node refuses it too: the torc-ring of 0.4.0 sends it unchecked.
-    with pytest.raises(AssertionError, match="all writes would be refused"):
-        old.run_ring(cluster[0], *words, "--yes")
 
 
-@each_of(from_level(4))
-def test_no_change_of_the_ring_takes_the_last_replica_away(new_cluster, old):
+def expect_the_node_refuses(node, *words):
+    """torc-ring does not even send such a change."""
+    assert "all writes would be refused" in str(node.ask("TORC.RING", *words))
+
+
+def test_no_change_of_the_ring_takes_the_last_replica_away(new_cluster):
     cluster = new_cluster(2, ["--threads", 1, "--copies", 1])
     set_rate(cluster, "10kb")
     cluster[0].client().mset({f"key:{i}": "x" * 1500 for i in range(400)})
     well(cluster, "copies", 2, "--yes")
     assert cluster[0].ask("CONFIG", "SET", "min-replicas-to-write", 1) == b"OK"
     assert parse_info(cluster[0].ask("INFO", "torc"))["changing"] == "1"
-    expect_refusal(cluster, old, "cancel")
+    expect_refusal(cluster, "cancel")
+    expect_the_node_refuses(cluster[0], "CANCEL", tag_without_pins(cluster[0], copies=(1, 2)))
 
     set_rate(cluster, 0)
     cluster.wait_formed()
-    for verb in "drain", "remove":
-        expect_refusal(cluster, old, verb, address(cluster[1]))
+    for verb, weight in ("drain", 0), ("remove", "REMOVE"):
+        expect_refusal(cluster, verb, address(cluster[1]))
+        expect_the_node_refuses(cluster[0], "CHANGE", tag_without_pins(cluster[0]), id_of(cluster[1]), weight)
     cluster[1].signal(signal.SIGRTMIN + 2)
     wait_until(lambda: "--min-replicas-to-write needs it" in probe(cluster[1], "/safe-to-stop")[1])
     assert cluster[0].ask("SET", "key", "value") == b"OK"

@@ -11,7 +11,6 @@ import redis
 
 from libtorc_driver import Driver
 from recovery import epoch, fast_arguments, wait_recovered
-from released import NEW, each_of, from_level
 from torc_cluster import Cluster, encode, key_for, slot_of, wait_until
 
 # Long enough that a node that is stopped for a moment is not taken for down meanwhile.
@@ -111,11 +110,6 @@ def lax(clusters):
 @pytest.fixture
 def strict(clusters):
     return clusters("in-sync")
-
-
-@pytest.fixture
-def level_6(clusters):
-    return clusters("in-sync", "--feature-level-max", 6)
 
 
 @pytest.fixture
@@ -268,9 +262,8 @@ def test_the_wait_shows_at_both_nodes_and_ends_with_its_client(lax):
             assert node.ask("CONFIG", "SET", "proxy-timeout-ms", LONG_MS) == b"OK"
 
 
-def beside_one_lax_node(cluster, program=NEW.node):
+def beside_one_lax_node(cluster):
     """Adds a third node, with --acks primary, and returns the nodes of a key that it leads."""
-    cluster.program = program
     added = cluster.add("--acks", "primary")
     cluster.wait_formed()
     primaries = cluster.primaries()
@@ -286,20 +279,6 @@ def test_the_acks_of_the_primary_count(new_cluster):
             assert raw.command("EVAL", COUNT, 0) == 0
         assert raw.command("WAIT", 1, LONG_MS) == 1
         assert raw.command("WAITAOF", 1, 1, LONG_MS) == [1, 1]
-
-
-@each_of(from_level(6))
-def test_beside_an_older_node_only_writes_that_waited_for_replicas_count(new_cluster, old):
-    cluster = new_cluster(1, [*fast_arguments(), "--feature-level-max", 6], program=old.node)
-    cluster.program = NEW.node
-    new = cluster.add()
-    key = beside_one_lax_node(cluster, old.node).key
-    primaries = cluster.primaries()
-    with new.raw() as raw:
-        for node in (cluster[0], new):
-            own = key_for(lambda slot: primaries[slot] is node)
-            assert requests(raw, ("SET", own, 1), ("WAIT", 2, 0)) == 1
-        assert requests(raw, ("SET", key, 1), ("WAIT", 1, 0)) == 0
 
 
 @pytest.mark.failover
@@ -404,9 +383,8 @@ def counting(three):
     return three
 
 
-@pytest.mark.parametrize("mode", ["strict", "level_6"])
-def test_a_script_counts_the_replicas_until_it_writes(request, mode):
-    three = counting(request.getfixturevalue(mode))
+def test_a_script_counts_the_replicas_until_it_writes(strict):
+    three = counting(strict)
     library = f"#!lua name=wait\nredis.register_function('around', function(KEYS) {COUNT_AROUND_WRITE} end)"
     assert three.primary.ask("FUNCTION", "LOAD", "REPLACE", library) == b"wait"
     for node in three.cluster.nodes:
@@ -478,20 +456,21 @@ def test_a_script_counts_beside_an_unanswered_write_of_another_client(strict, no
         assert (writer.reply(), raw.reply()) == (b"OK", 1)
 
 
-def test_a_transaction_counts_the_replicas_at_level_6(level_6):
-    for node in counting(level_6).cluster.nodes:
+def test_a_transaction_counts_the_replicas(strict):
+    for node in counting(strict).cluster.nodes:
         with node.raw() as raw:
-            for keys in key_lists(level_6):
+            for keys in key_lists(strict):
                 writes = [("SET", key, 1) for key in keys[1:]]
                 for words in (("WAIT", 1, 0), ("WAIT", 0, 0), ("WAIT", 2, 1)):
                     assert requests(raw, ("MULTI",), *writes, words, ("EXEC",))[-1] == 1
 
 
-def test_a_transaction_at_level_6_does_not_block_for_a_stopped_primary(level_6):
-    with level_6.other.raw(limit=LONG_MS / 2000) as raw:
-        assert raw.command("SET", level_6.key, 1) == b"OK"
-        with Stopped(level_6.primary):
-            assert requests(raw, ("MULTI",), ("WAIT", 1, 0), ("PING",), ("EXEC",)) == [0, b"PONG"]
+def test_a_transaction_does_not_block_for_a_stopped_primary(strict):
+    """The primary has replied to the write only after its replica had it."""
+    with counting(strict).other.raw(limit=LONG_MS / 2000) as raw:
+        assert raw.command("SET", strict.key, 1) == b"OK"
+        with Stopped(strict.primary):
+            assert requests(raw, ("MULTI",), ("WAIT", 1, 0), ("PING",), ("EXEC",)) == [1, b"PONG"]
         assert requests(raw, ("MULTI",), ("WAIT", 1, 0), ("EXEC",)) == [1]
 
 

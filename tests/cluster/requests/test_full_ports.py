@@ -6,10 +6,9 @@ import ssl
 
 import pytest
 
-import released
 import ring_tool
 from secure_cluster import Keys, TlsCluster, connect
-from torc_cluster import NODE, Cluster, Node, Raw, encode, parse_info, wait_until
+from torc_cluster import Cluster, Node, Raw, encode, parse_info, wait_until
 from users import add_user, code
 
 LIMIT = 4
@@ -18,7 +17,6 @@ CANDIDATES_MAX = 16  # of a worker
 HELLO = ("HELLO", 2, "SETNAME", "torc-ring")
 REFUSAL = b"-ERR max number of clients reached\r\n"
 FULL = f"refuses new clients: it has reached --clients-max {LIMIT}"
-LAST_WITHOUT_RESERVE = released.of_levels(7)
 
 
 @pytest.fixture(scope="module")
@@ -252,30 +250,10 @@ def test_silent_clients_leave_descriptors_free(stack):
     assert "cannot accept more connections" not in node.log()
 
 
-# ---- beside a release that reserves no places ----
+# ---- beside the last release ----
 
 
-@released.each_of(LAST_WITHOUT_RESERVE)
-@pytest.mark.parametrize("has_secret", [False, True], ids=["plain", "secret"])
-def test_a_new_node_waits_for_a_full_old_one_and_says_why(old, new_cluster, keys, stack, has_secret):
-    cluster = new_cluster(1, ["--secret-file", keys.secret] if has_secret else [], program=old.node)
-    raw = fill(cluster[0], stack)
-    cluster.program = NODE
-    joiner = cluster.start_next()
-    joiner.wait_for_log("it has reached its --clients-max")
-    refused = figure(raw, "rejected_connections")
-    wait_until(lambda: figure(raw, "rejected_connections") > refused, what="it tries again")
-    exit_code, _, err = ring_tool.run(cluster, "status")
-    assert exit_code == ring_tool.UNREACHABLE and "max number of clients" in err, err
-    assert raw.command("CONFIG", "SET", "clients-max", 100) == b"OK"
-    cluster.wait_formed()
-    fill(cluster[0], stack)
-    out = ring_tool.run_at(ring_tool.address(joiner), "status")[1]
-    assert "It has reached its --clients-max" in " ".join(out.split()), out
-
-
-@released.each_of(LAST_WITHOUT_RESERVE)
-def test_an_old_node_with_the_secret_joins_a_full_new_one(old, new_cluster, keys, stack):
+def test_a_released_node_with_the_secret_joins_a_full_new_one(old, new_cluster, keys, stack):
     cluster = new_cluster(1, ["--secret-file", keys.secret, "--feature-level-max", old.level])
     raw = fill(cluster[0], stack)
     cluster.program = old.node

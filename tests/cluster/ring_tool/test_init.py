@@ -10,7 +10,6 @@ import subprocess
 
 import pytest
 
-from released import each_of, from_level, of_levels
 from ring_tool import PROBLEM, RING, USAGE, WELL
 from torc_cluster import PATIENCE, free_port_base
 
@@ -354,7 +353,6 @@ def test_what_it_prints_fits_80_columns(made):
 
 
 @pytest.mark.upgrade
-@each_of(from_level(6))
 def test_the_folder_of_a_release_takes_every_option(tmp_path, old):
     folder = tmp_path / "c"
     init("c", *HOSTS, ring=old.ring)
@@ -367,15 +365,6 @@ def test_the_folder_of_a_release_takes_every_option(tmp_path, old):
         assert names_of(folder / host) == {host, "lb"}
         assert config(folder / host).keys() == config(folder / HOSTS[0]).keys()
     assert is_client("shop")
-
-
-@pytest.mark.upgrade
-@each_of(of_levels(6))
-def test_a_machine_of_a_release_may_be_named_clients(tmp_path, old):
-    init("c", "clients", ring=old.ring)
-    init("c", "--renew")
-    assert openssl("verify -purpose sslserver -CAfile c/ca.crt c/clients/node.crt")
-    assert "belongs to a machine" in init("c", "--client", "shop", code=USAGE)
 
 
 REFUSALS = {

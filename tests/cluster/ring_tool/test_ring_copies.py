@@ -12,12 +12,11 @@ from history import History, endpoints
 from node_figures import counter
 from persisted import kill_all, ok, persisting, start_all
 from recovery import epoch, status, wait_recovered
-from released import NEW, each_of, of_levels
+from released import NEW
 from replica_port import OPTIONS, wait_listed
 from ring_tool import REFUSED, USAGE, address, run, well
 from torc_cluster import USUAL_OVERHEAD, slot_of, wait_until
 from upgrade_clients import Clients
-from upgrade_steps import upgrade
 
 KEYS = {f"key:{i}": f"{i:05d}" * 300 for i in range(400)}
 SEED = 7
@@ -171,13 +170,9 @@ def test_a_change_goes_on_after_a_kill_of_all_nodes(new_cluster):
 
 
 @pytest.mark.failover
-@each_of(of_levels(0, 1, 2, 3))
-def test_it_waits_for_the_upgrade_and_released_clients_follow(new_cluster, old):
-    cluster = new_cluster(3, ["--copies", 2, "--threads", 2], program=old.node)
+def test_released_clients_follow(new_cluster, old):
+    cluster = new_cluster(3, ["--copies", 2, "--threads", 2])
     cluster[0].client().mset(KEYS)
-    for node in cluster.nodes:
-        expect_refusal(cluster, 3, "older release")
-        upgrade(cluster, node)
     with Clients(cluster, old, SEED) as clients:
         set_rate(cluster, "10kb")
         for canceller in old, None:

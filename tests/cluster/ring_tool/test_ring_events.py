@@ -7,7 +7,6 @@ import tarfile
 
 import pytest
 
-from released import NEW, each_of, of_levels
 from ring_tool import REFUSED, USAGE, WELL, address, run, well
 from torc_cluster import PATIENCE, SLOT_COUNT, encode, wait_until
 
@@ -191,21 +190,3 @@ def test_a_user_of_some_keys_gets_no_events_log_or_metrics(new_cluster):
             assert "not allowed" in str(cluster[0].ask("EVAL", f"return redis.call('INFO', '{section}')", 0))
     code, out, err = run(cluster, "events", "--user", "ann", "--password", "word")
     assert (code, out) == (REFUSED, "") and "%R~*" in err
-
-
-@each_of(of_levels(4))
-def test_an_older_node_is_named_with_what_it_cannot_give(new_cluster, old, tmp_path):
-    cluster = new_cluster(1, ["--metrics-prefixes", "hush:"], room=2, program=old.node)
-    code, out, _ = run(cluster, "events")
-    assert code == REFUSED and f"{address(cluster[0])} runs a release before 0.5.0" in out
-    cluster.program = NEW.node
-    cluster.add()
-    cluster.wait_formed()
-    out = well(cluster, "events")
-    assert "this node starts" in out and "runs a release before 0.5.0" in out
-    out = well(cluster, "report", tmp_path / "report.tar.gz")
-    assert all(f"{address(cluster[0])} gives no {part}: a release before" in out
-               for part in ("log", "metrics"))
-    files = files_of(tmp_path / "report.tar.gz")
-    assert "torc_version:0.4.0" in files[f"{short_id(cluster[0])}/info.txt"]
-    assert "hush" not in "".join(files.values())

@@ -5,7 +5,7 @@ import pytest
 from filling import fill, numbered
 from node_figures import counter
 from persisted import ok
-from pins import id_of, owners_of, pinned, propose
+from pins import id_of, owners_of, pinned, tag_without_pins
 from recovery import status
 from ring_tool import NOT_BEGUN, address, run, well
 from torc_cluster import USUAL_OVERHEAD, parse_info, slot_of, wait_until
@@ -257,18 +257,26 @@ def test_without_eviction_only_a_primary_of_a_key_group_is_held_to_its_share(new
 
 @pytest.mark.long
 def test_a_change_that_stalls_names_its_slot(new_cluster):
-    """Below level 8 the voters take the slot as average, and so they begin."""
-    cluster = start(new_cluster, 2, "--copies", 1, "--eviction", "none", "--feature-level-max", 7)
-    ok(cluster[0], "CONFIG", "SET", "maxmemory", "128mb")
+    """The slot fits when the change begins. The target's memory is lowered before the source can send."""
+    cluster = start(new_cluster, 2, "--copies", 1, "--eviction", "none")
+    target, source = cluster.nodes  # the first is the only voter
+    too_many = keys_for(target, 130)
+    for node in cluster.nodes:
+        ok(node, "CONFIG", "SET", "maxmemory", "128mb")
     owners = owners_of(cluster)
-    tag = next(names_where(lambda slot: owners[slot] == [cluster[0]]))
-    keys = fill_large_slot(cluster, tag, f"{{{tag}}}", keys_for(cluster[1], 130))
-    assert propose(cluster[0], [(slot_of(tag), [cluster[1]])]) == b"OK"
+    tag = next(names_where(lambda slot: owners[slot] == [source]))
+    keys = fill_large_slot(cluster, tag, f"{{{tag}}}", too_many)
+    proposal = "TORC.RING", "PIN", tag_without_pins(target), slot_of(tag), id_of(target)
+    source.pause()
+    ok(target, *proposal)
+    wait_until(lambda: counter(target, "changing"), what="the change begins")
+    ok(target, "CONFIG", "SET", "maxmemory", "48mb")
+    source.resume()
 
     found = wait_until(lambda: finding(cluster, "no-memory-for-copies"), 60)
     assert found["text"].endswith(f"the ring change stalls at slot {slot_of(tag)}")
     assert "torc-ring cancel" in found["step"] and "Add a node" not in found["step"]
-    ok(cluster[1], "CONFIG", "SET", "maxmemory", "128mb")
-    wait_until(lambda: not status(cluster[0])["changing"], 60)
-    assert owners_of(cluster)[slot_of(tag)] == [cluster[1]]
+    ok(target, "CONFIG", "SET", "maxmemory", "128mb")
+    wait_until(lambda: not status(target)["changing"], 60)
+    assert owners_of(cluster)[slot_of(tag)] == [target]
     expect_all_keys(cluster, keys)

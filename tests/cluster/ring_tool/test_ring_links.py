@@ -9,8 +9,7 @@ import pytest
 import redis
 
 from http_port import fetch, scrape
-from released import NEW, each_of, of_levels
-from ring_tool import PROBLEM, REFUSED, WELL, address, run, well
+from ring_tool import PROBLEM, WELL, address, run, well
 from starved import starved, wait_probed
 from torc_cluster import wait_until
 
@@ -35,18 +34,6 @@ def test_each_node_reports_its_links(cluster):
                    for name in ("delay", "usual_delay", "large_delay", "disk_delay"))
 
     wait_until(has_metrics, 20)
-
-
-@each_of(of_levels(4))
-def test_no_node_probes_beside_an_older_release(new_cluster, old):
-    cluster = new_cluster(1, room=2, program=old.node)
-    cluster.program = NEW.node
-    cluster.add()
-    cluster.wait_formed()
-    code, out, _ = run(cluster, "links")
-    assert code == REFUSED
-    assert f"{address(cluster[0])} runs an older release" in out
-    assert f"{address(cluster[1])} does not probe until all nodes are upgraded" in out
 
 
 def wait_logged(nodes, level, slow, pattern):

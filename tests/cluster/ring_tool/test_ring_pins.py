@@ -15,7 +15,6 @@ from node_figures import counter
 from persisted import kill_all, ok, persisting, start_all
 from pins import id_of, owners_of, pin_elsewhere, pinned, propose, tag_without_pins
 from recovery import epoch, status, wait_recovered
-from released import each_of, from_level, of_levels
 from ring_tool import NOT_BEGUN, REFUSED, USAGE, address, begin, end, run, well
 from torc_cluster import USUAL_OVERHEAD, key_for, pairs, slot_of, wait_until
 from zones import in_zones
@@ -332,15 +331,7 @@ def test_pins_outlast_a_restart_of_all_nodes(new_cluster):
     assert list(map(int, cluster[1].client().mget(keys))) == list(range(1, 65))
 
 
-def test_pins_wait_for_level_7(new_cluster):
-    cluster = new_cluster(2, [*ONE_WORKER, "--feature-level-max", 6])
-    replica = owners_of(cluster)[0][1]
-    expect_refusal(cluster, REFUSED, "pins need feature level 7", "move", "slot", 0, address(replica))
-    assert "all nodes" in str(propose(cluster[0], [(0, cluster.nodes)]))
-
-
 @pytest.mark.upgrade
-@each_of(of_levels(7))
 def test_released_nodes_take_a_move_with_all_owners(new_cluster, old):
     cluster = new_cluster(3, ONE_WORKER, program=old.node)
     keys, slot = numbered("{cart}", 100), slot_of("cart")
@@ -379,7 +370,6 @@ def use_released_libtorc(cluster, old, keys):
 
 
 @pytest.mark.upgrade
-@each_of(from_level(6))
 def test_released_programs_work_with_64_pins(new_cluster, old, tmp_path):
     cluster = new_cluster(4, [*ONE_WORKER, "--replica-reads", "yes"])
     ok(cluster[0], "TORC.GROUP", "ADD", "jobs", "PREFIXES", "q:")
@@ -395,18 +385,14 @@ def test_released_programs_work_with_64_pins(new_cluster, old, tmp_path):
     check_counters(counters, cluster[0].client().get)
     assert not any(unknown or refused for _, _, unknown, refused in counters)
     use_released_libtorc(cluster, old, keys)
-    if old.level >= 7:
-        old.run_ring(cluster[0], "check")
-    else:
-        with pytest.raises(AssertionError, match="64 slots are led by other nodes than the view says"):
-            old.run_ring(cluster[0], "check")
+    old.run_ring(cluster[0], "check")
 
     values = cluster[0].client().mget(keys)
     old.run_ring(cluster[0], "export", tmp_path / "all.rdb")
     old.run_ring(cluster[0], "import", tmp_path / "all.rdb", "--flush", "--yes")
     assert cluster[1].client().mget(keys) == values
 
-    # It cancels a change of pins, also if it cannot see them.
+    # It cancels a change of pins.
     fill(cluster[0], numbered("q:large:", 2000))
     before = pinned(cluster[0])
     set_rate(cluster, "10kb")

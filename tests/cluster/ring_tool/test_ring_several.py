@@ -6,7 +6,6 @@ import pytest
 
 from filling import fill, numbered
 from node_figures import counter
-from released import NEW, each_of, of_levels
 from ring_tool import REFUSED, address, run, well
 from torc_cluster import wait_until
 
@@ -18,9 +17,8 @@ def keys_sent(cluster):
 
 
 @pytest.mark.long
-@each_of([*of_levels(5), NEW.name])
-def test_data_moves_once(new_cluster, old):
-    cluster = new_cluster(2, ["--threads", 1], room=4, program=old.node)
+def test_data_moves_once(new_cluster):
+    cluster = new_cluster(2, ["--threads", 1], room=4)
     first = [address(node) for node in cluster.nodes]
     added = [address(cluster.add("--auto-rebalance", "no")) for _ in range(2)]
     cluster.wait_formed()

@@ -6,9 +6,8 @@ import struct
 import pytest
 
 from recovery import fast_arguments
-from released import each_of, from_level, of_levels
 from search_requests import found, pipeline
-from torc_cluster import key_for, pairs, wait_until
+from torc_cluster import key_for, pairs
 from upgrade_steps import upgrade
 
 
@@ -164,7 +163,6 @@ def expect_each_hit_once(node, count):
 
 
 @pytest.mark.failover
-@each_of(of_levels(3))
 def test_no_search_fails_or_repeats_a_hit_during_an_upgrade(new_cluster, old):
     cluster = new_cluster(3, fast_arguments(lease_ms=2000), program=old.node)
     table, schema = cluster.primaries(), "SCHEMA text TEXT tag TAG SORTABLE n NUMERIC"
@@ -175,23 +173,18 @@ def test_no_search_fails_or_repeats_a_hit_during_an_upgrade(new_cluster, old):
         ["JSON.SET", "document", "$", '{"city": "Bern"}'], "FT.ALTER paths SCHEMA ADD $a[*] TAG".split(),
         *(["HSET", key, "text", TEXT, "tag", r"lab\42", "n", n] for n, key in enumerate(keys))])
     assert not any(isinstance(reply, Exception) for reply in replies), replies
-    newer = [["FT.AGGREGATE", "own", "*", *steps.split()]
-             for steps in ("GROUPBY 0 REDUCE COUNT_DISTINCT 1 @n", "APPLY upper(@tag)")]
-    for node in cluster.nodes[:-1]:
+    aggregations = [["FT.AGGREGATE", "own", "*", *steps.split()]
+                    for steps in ("GROUPBY 0 REDUCE COUNT_DISTINCT 1 @n", "APPLY upper(@tag)")]
+    for node in cluster.nodes:
         upgrade(cluster, node)
         for asked in cluster.nodes:
             expect_each_hit_once(asked, len(keys))
-        assert all("once all nodes" in str(reply) for reply in pipeline(node, newer))
-    upgrade(cluster, cluster.nodes[-1])
-    for node in cluster.nodes:
-        wait_until(lambda: all(isinstance(reply, list) for reply in pipeline(node, newer)))
-        expect_each_hit_once(node, len(keys))
-        assert found(node, "blue—shoes -4711", "own") == sorted(keys)
-        assert found(node, "@city:{bern}", "paths") == ["document"]
+            assert all(isinstance(reply, list) for reply in pipeline(asked, aggregations))
+            assert found(asked, "blue—shoes -4711", "own") == sorted(keys)
+            assert found(asked, "@city:{bern}", "paths") == ["document"]
 
 
 @pytest.mark.failover
-@each_of(from_level(4))
 @pytest.mark.upgrade
 def test_all_nodes_make_the_same_groups_of_arrays_during_an_upgrade(new_cluster, old):
     cluster = new_cluster(2, fast_arguments(lease_ms=2000), program=old.node)
@@ -200,6 +193,6 @@ def test_all_nodes_make_the_same_groups_of_arrays_during_an_upgrade(new_cluster,
     assert pipeline(cluster[0], ["FT.CREATE arrays ON JSON SCHEMA $.n[*] AS n NUMERIC".split(),
                                  *(["JSON.SET", key, "$", '{"n": [1, 2]}'] for key in keys)]) == [b"OK"] * 3
     command = "FT.AGGREGATE arrays * GROUPBY 1 @n REDUCE COUNT 0 AS count DIALECT 3".split()
-    for node, group in zip(cluster.nodes, [b"1" if old.level < 5 else b"[1,2]", b"[1,2]"]):
+    for node in cluster.nodes:
         upgrade(cluster, node)
-        assert [asked.ask(*command) for asked in cluster.nodes] == [[1, [b"n", group, b"count", b"2"]]] * 2
+        assert [asked.ask(*command) for asked in cluster.nodes] == [[1, [b"n", b"[1,2]", b"count", b"2"]]] * 2

@@ -8,10 +8,8 @@ import pytest
 from filling import fill, numbered
 from memory_limit import expect_peaks_of_searches
 from persisted import ok, start_all, stop_all
-from released import NEW, each_of, of_levels
 from search_requests import MEGABYTE, figures, found, pipeline
 from torc_cluster import encode, pairs, wait_until
-from upgrade_steps import wait_upgraded
 
 MEMORY = 64 * MEGABYTE
 CACHED = 2000
@@ -63,25 +61,6 @@ def test_indexes_and_libraries_leave_room_for_the_administrator(new_cluster):
     ok(node, "CONFIG", "SET", "slowlog-max-len", 77)
     ok(node, "FT.DROPINDEX", "240-0")
     ok(node, "FT.CREATE", "again", *stop_words(240))
-
-
-@pytest.mark.failover
-@each_of(of_levels(3))
-def test_definitions_above_their_share_load_and_can_be_dropped(new_cluster, old):
-    cluster = new_cluster(1, program=old.node)
-    node = cluster[0]
-    for i in range(20):
-        ok(node, "FT.CREATE", i, *stop_words(240))
-    stop_all(cluster)
-    node.program = NEW.node
-    start_all(cluster)
-    wait_upgraded(cluster)
-    ok(node, "HSET", "doc:1", "t", "word")
-    assert found(node, "word", 19) == ["doc:1"]
-    ok(node, "FT.DROPINDEX", 0)
-    ok(node, "CONFIG", "SET", "slowlog-max-len", 77)
-    assert str(ask(node, "FT.CREATE", "small", *stop_words(0))) == NO_SHARE
-    assert len(ok(node, "FT._LIST")) == 19
 
 
 @pytest.mark.failover  # which keeps the watchdog

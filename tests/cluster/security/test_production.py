@@ -15,7 +15,6 @@ import pytest
 import redis
 
 from installed_machines import TORC_ID, machines
-from released import each_of, from_level, of_levels
 from torc_cluster import ROOT, Raw, parse_info, wait_until
 
 INDENTED = re.compile(r"(?<=\n\n)(?: {4}.*\n)+")
@@ -181,7 +180,7 @@ def start(site, init=INIT):
 
 
 def init_of(release):
-    """The page's command, with the options that every release has."""
+    """The page's command, without the option that the last release lacks."""
     return INIT.replace("torc-ring", str(release.ring)).replace(" --hide-cluster", "")
 
 
@@ -775,7 +774,6 @@ def test_the_page_with_all_suggested_options(tmp_path):
 
 @pytest.mark.failover
 @pytest.mark.upgrade
-@each_of(from_level(6))
 def test_the_folder_that_a_release_has_written_works(tmp_path, old):
     """Only init is that of the release. Its folder is no stored sample, because certificates expire."""
     with empty_site(tmp_path, 4) as site:
@@ -789,29 +787,6 @@ def test_the_folder_that_a_release_has_written_works(tmp_path, old):
         reach_all_by_that_name(site)
         site.twice(ROTATE)
         retire(site, site.hosts[0])
-
-
-@pytest.mark.failover
-@each_of(of_levels(6))
-def test_an_old_folder_gets_sentinel_and_client_certificates(tmp_path, old):
-    """As upgrade.md says."""
-    with empty_site(tmp_path) as site:
-        start(site, init_of(old))
-        site.edit("s/^#sentinel-port/sentinel-port/")
-        site.twice(CHANGE)
-        cache = client_of_the_page(site)
-        with site.machines.operator:
-            assert cache.dbsize() == len(KEYS)
-        cache.connection_pool.disconnect()
-
-        site.shell("torc-ring init mycluster --client operator; files=$PWD/mycluster/clients/operator\n"
-                   "echo export TORC_TLS_CERT=$files.crt TORC_TLS_KEY=$files.key >>mycluster/env")
-        options = re.search(r"`(--tls-cert /etc.*?)`", read_page("upgrade.md"))[1]
-        site.shell(f"""sed -i 's|"$| {options}"|' */etc/torc/backup.env""")
-        site.edit("$a tls-clients required")
-        site.client = "operator"
-        site.twice(CHANGE)
-        site.shell(BACK_UP + CHECK_BACKUPS)
 
 
 def test_the_examples_of_the_manual_take_their_server_from_the_environment():

@@ -10,9 +10,9 @@ import threading
 import pytest
 from bus_frames import REFUSED, WELCOME, bus_hello, bus_ping
 from forwarder import Forwarder
-from released import COMMITS, NEW, each_of
+from released import NEW
 from secure_cluster import security, write_secrets
-from torc_cluster import PATIENCE, Cluster, Node, Raw, parse_info, wait_until
+from torc_cluster import PATIENCE, Cluster, Node, Raw, wait_until
 from upgrade_steps import wait_upgraded
 
 OLD, NEXT = "the secret of last year", "the secret of this year"
@@ -124,7 +124,6 @@ def writing(node):
 
 
 @pytest.mark.failover
-@each_of(COMMITS)
 def test_a_released_cluster_gets_a_secret_and_then_another_without_a_stop(new_cluster, tmp_path, old):
     cluster = new_cluster(3, program=old.node)
     paths = [write_secrets(tmp_path / f"secret-{node.index}", OLD) for node in cluster.nodes]

@@ -7,14 +7,11 @@ import json
 import pytest
 
 from other_servers import replica_of, sentinel_of, serving
-from recovery import fast_arguments
-from released import each_of, of_levels
 from replica_port import OPTIONS, ask, listed_ports, wait_listed
 from secure_cluster import Keys, TlsCluster, connect, http_get
 from sentinel_port import fields, master_of
-from torc_cluster import (SENTINEL_PORT, Cluster, Raw, encode, free_port_base, key_for, parse_info, slot_of,
-                          wait_until)
-from upgrade_steps import transaction, upgrade
+from torc_cluster import Cluster, Raw, encode, free_port_base, key_for, parse_info, slot_of, wait_until
+from upgrade_steps import transaction
 
 READONLY = "READONLY You can't write against a read only replica."
 SET_KEY = "return redis.call('SET', KEYS[1], 1)"
@@ -265,23 +262,3 @@ def test_clients_hear_of_a_replica_that_goes_and_comes(new_cluster):
         node.start()
         await_event(b"+slave")
         wait_listed(cluster)
-
-
-@pytest.mark.failover
-@each_of(of_levels(2))
-def test_the_ports_are_listed_once_all_nodes_are_upgraded(new_cluster, old):
-    cluster = new_cluster(3, [*fast_arguments(lease_ms=2000), "--sentinel-port", SENTINEL_PORT],
-                          program=old.node)
-    keys = key_of_each(cluster, "kept")
-    assert cluster[0].ask("MSET", *(word for key in keys for word in (key, 1))) == b"OK"
-    for node in cluster.nodes:
-        node.arguments += ["--replica-port", node.replica_port]
-        upgrade(cluster, node)
-        assert ask(node.replica_port, "MGET", *keys) == [b"1"] * 3
-        assert str(ask(node.replica_port, "DEL", *keys)) == READONLY
-        if node is not cluster.nodes[-1]:
-            assert "until all nodes" in str(ask(node.replica_port, "EVAL", SET_KEY, 1, keys[-1]))
-            assert listed_ports(node) == []
-    wait_listed(cluster)
-    assert str(ask(cluster[0].replica_port, "EVAL", SET_KEY, 1, keys[-1])).startswith(READONLY)
-    assert old.run_ring(cluster[0], "status")

@@ -3,8 +3,6 @@
 import fnmatch
 import pathlib
 
-from released import COMMITS
-
 TESTS = pathlib.Path(__file__).parents[2]
 RULES = [line.split() for line in (TESTS / "gate.txt").read_text().splitlines() if line[:1] in ("+", "-")]
 FILES_LEFT_OUT = [name for _, name in RULES if not name.startswith("@")]
@@ -33,10 +31,7 @@ def marks_of(item):
 
 
 def kinds_of(item):
-    kinds = {mark.name for mark in marks_of(item)}
-    if parameter(item, "old") in COMMITS[:-1]:
-        kinds.add("earlier_release")
-    return kinds
+    return {mark.name for mark in marks_of(item)}
 
 
 def has(item):

@@ -5,8 +5,8 @@
 
 Each line of the output is one of these, with tabs:
 
-    run   TEST  steady|failover  [COMMIT]     a test to run, and the release whose programs it needs
-    slow  PATH                                a test that matches, but is left out, and its file
+    run   TEST  steady|failover  [old]     a test to run; `old` if it needs the programs of the last release
+    slow  PATH                             a test that matches, but is left out, and its file
 """
 
 import argparse
@@ -19,7 +19,6 @@ import sys
 import pytest
 
 import gate
-from released import COMMITS
 from torc_cluster import ROOT
 
 
@@ -57,9 +56,9 @@ class Listing:
     def fields_of(self, item):
         if self.only_quick and not is_in_quick_tier(item):
             return ["slow", str(item.path.relative_to(ROOT))]
-        old = gate.parameter(item, "old")
+        old = "old" if item.get_closest_marker("last_release") else ""
         kind = "failover" if item.get_closest_marker("failover") else "steady"
-        return ["run", f"tests/{item.nodeid}", kind, old if old in COMMITS else ""]
+        return ["run", f"tests/{item.nodeid}", kind, old]
 
 
 def main():

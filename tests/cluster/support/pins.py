@@ -13,8 +13,9 @@ def id_of(node):
     return node.ask("CLUSTER", "MYID").decode()
 
 
-def tag_without_pins(node):
-    """The tag of a ring that is not changing, as a released torc-ring computes it."""
+def tag_without_pins(node, copies=()):
+    """The tag of a ring that has no pins, and whose weights are not changing. While the number of copies
+    changes, `copies` is the number before and after."""
     xxh3 = ctypes.CDLL("libxxhash.so.0").XXH3_64bits_withSeed
     xxh3.restype = ctypes.c_uint64
     tag = 0
@@ -22,6 +23,8 @@ def tag_without_pins(node):
         weight = round(1000 * member["weight"])
         seen = bytes.fromhex(member["id"]) + struct.pack("=III", weight, weight, 0)
         tag = xxh3(seen, ctypes.c_size_t(len(seen)), ctypes.c_uint64(tag))
+    if copies:
+        tag = xxh3(bytes(copies), ctypes.c_size_t(len(copies)), ctypes.c_uint64(tag)) | 1
     return f"{tag:016x}"
 
 

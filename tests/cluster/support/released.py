@@ -1,28 +1,21 @@
-"""The programs of released commits, for clusters whose nodes are of different versions.
+"""The programs of released commits. tools/build_released.sh builds them, and tools/released_commits.txt
+lists the commits.
 
-tools/build_released.sh builds them; tools/released_commits.txt lists the commits."""
+Tests run only the last release, which they get from the fixture `old`. Of earlier releases they open stored
+files, which data_samples.py has made."""
 
 import subprocess
-
-import pytest
 
 from torc_cluster import BUILD, NODE, PATIENCE, ROOT
 
 COMMITS = [line for line in (ROOT / "tools" / "released_commits.txt").read_text().split("\n")
            if line and not line.startswith("#")]
 LEVELS = dict(zip(COMMITS, range(9), strict=True))  # the feature level of each
-
-
-def of_levels(*levels):
-    return [commit for commit in COMMITS if LEVELS[commit] in levels]
+LAST_RELEASE = COMMITS[-1]
 
 
 def from_level(lowest):
     return [commit for commit in COMMITS if LEVELS[commit] >= lowest]
-
-
-# The first release has no transactions, scripts, messages or settings of the whole cluster.
-FIRST, LATER = of_levels(0), from_level(1)
 
 
 class Programs:
@@ -66,9 +59,3 @@ def released(commit):
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
     assert done.returncode == 0, done.stdout
     return Programs("released", ROOT / "build-released" / commit, LEVELS[commit], commit)
-
-
-def each_of(commits):
-    """Runs a test for each of the commits; its fixture `old` is the programs of one. Tests get released
-    programs in no other way, so that the gate knows which of them need an earlier release than the last."""
-    return pytest.mark.parametrize("old", commits, indirect=True, ids=lambda commit: commit[:12])

@@ -14,8 +14,7 @@ def transaction(raw, *commands):
 
 
 def level(node):
-    """0 of a node of the first release, which does not know of levels."""
-    return int(parse_info(node.ask("INFO", "torc")).get("torc_feature_level", 0))
+    return int(parse_info(node.ask("INFO", "torc"))["torc_feature_level"])
 
 
 def wait_level(cluster, above=0):

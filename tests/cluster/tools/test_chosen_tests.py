@@ -9,7 +9,6 @@ from types import SimpleNamespace
 import pytest
 
 from checkout import PASSED, Checkout
-from released import from_level
 from torc_cluster import BUILD, ROOT
 
 RECORDERS = f"""
@@ -17,7 +16,7 @@ note() {{ printf '%s\\n' "${{@:2}}" >>"$NOTES/$1"; }}
 run() {{ note runs "$*"; say '{PASSED}' >"$RESULTS/${{STAGES[-1]}}.xml"; }}
 need_packages() {{ note installs "$@"; }}
 need_node_modules() {{ note installs node_modules; }}
-tools/build_released.sh() {{ note releases "$@"; }}
+tools/build_released.sh() {{ note releases "${{1:-last}}"; }}
 build() {{ [ "$2" = help ] || note builds "${{@:2}}"; }}
 build_dir() {{ say build; }}
 usual_preset() {{ say quick; }}
@@ -97,10 +96,10 @@ def test_a_simulator_runs_what_the_gate_has_and_names_the_rest(dry_run):
     assert "\n./dev test tests/sim/sim_cluster.c::cluster_0\n" in done.text
 
 
-def test_a_file_in_python_gets_its_releases_and_runs_failovers_apart(dry_run):
+def test_a_file_in_python_gets_the_last_release_and_runs_failovers_apart(dry_run):
     path = "tests/cluster/upgrade/test_held_level.py"
     done = dry_run(path)
-    assert (done.builds, sorted(done.releases)) == (PROGRAMS_OF_PYTEST, sorted(from_level(4)))
+    assert (done.builds, done.releases) == (PROGRAMS_OF_PYTEST, ["last"])
     assert done.runs == [f"pytest quick {STEADY} {path}", f"pytest quick {FAILOVER} {path}"]
     path += "::test_a_node_that_has_missed_the_rise_returns"
     done = dry_run(path)

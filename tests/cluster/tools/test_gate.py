@@ -37,7 +37,7 @@ def test_the_gate_upgrades_from_the_last_release_and_opens_the_files_of_all(test
         names = " ".join(test.name for test in in_gate(tests, kind) if name in test.name)
         return [commit for commit in COMMITS if commit[:12] in names]
 
-    assert releases("upgrade", "replaced_one_by_one") == COMMITS[-1:]
+    assert any("replaced_one_by_one" in test.name for test in in_gate(tests, "last_release"))
     assert releases("sample", "state_file") == COMMITS
     assert releases("sample", "files_of_a_release_are_opened") == from_level(2)
     assert releases("sample", "backup") == from_level(4)

@@ -15,7 +15,6 @@ from _pytest.mark import deselect_by_keyword, deselect_by_mark
 
 import gate
 from checkout import Checkout
-from released import COMMITS
 from torc_cluster import BUILD, ROOT
 
 RECORDERS = r"""
@@ -27,7 +26,7 @@ record() {
 }
 run_pytest() { record pytest "$@"; }
 run_ctest() { record ctest "$@"; }
-tools/build_released.sh() { printf '%s\n' "${@/#/${RESULTS##*/} }" >>"$NOTES/releases"; }
+tools/build_released.sh() { say "${RESULTS##*/} ${1:-last}" >>"$NOTES/releases"; }
 totals() { :; }
 digest() { say same; }
 """
@@ -103,10 +102,10 @@ class StandIn(pytest.Item):
 def stand_ins(session, path):
     """Tests of each kind, for a file that is not collected: it may import what is not installed."""
     module = pytest.Module.from_parent(session, path=path)
-    releases = ["new", *(commit[:12] for commit in COMMITS)] if "cluster" in path.parts else ["new"]
-    for marks, release in itertools.product([["nightly"], ["nightly", "failover"]], releases):
-        test = StandIn.from_parent(module, name=f"test[{len(marks)}-{release}]")
-        for mark in ("long", *marks):
+    releases = [[], ["last_release"]] if "cluster" in path.parts else [[]]
+    for number, (failover, release) in enumerate(itertools.product([[], ["failover"]], releases)):
+        test = StandIn.from_parent(module, name=f"test[{number}]")
+        for mark in ("long", "nightly", *failover, *release):
             test.add_marker(mark)
         yield test
 
@@ -119,12 +118,11 @@ def test_each_python_test_runs_once(plan, tests, request):
                [test.nodeid for test in tests], [ORDINARY])
 
 
-def test_a_part_builds_just_the_releases_that_its_tests_run(notes, plan, tests):
+def test_a_part_builds_the_last_release_if_its_tests_run_it(notes, plan, tests):
     """Otherwise a test builds the release itself, beside tests that need the cores."""
-    commits = {test.nodeid: gate.parameter(test, "old") for test in tests}
-    upgrades = [test for test in tests if commits[test.nodeid] in COMMITS]
-    needed = {f"{stage.part} {commits[name]}" for stage in plan if stage.runner == "pytest"
-              for name in chosen_by_pytest(stage.arguments, upgrades)}
+    upgrades = [test for test in tests if test.get_closest_marker("last_release")]
+    needed = {f"{stage.part} last" for stage in plan
+              if stage.runner == "pytest" and chosen_by_pytest(stage.arguments, upgrades)}
     assert set(notes["releases"]) == needed
 
 

@@ -15,20 +15,11 @@ BOTH_WAYS = pytest.mark.parametrize("home, other", [(AHEAD, RIGHT), (RIGHT, AHEA
 REFUSED = "the clocks of two nodes differ"
 
 
-def shifted(*options):
-    with ShiftedCluster(2, ["--threads", 1, *options], steady=True) as cluster:
-        cluster[AHEAD].set_ahead(SKEW)
-        yield cluster
-
-
 @pytest.fixture(scope="module")
 def nodes():
-    yield from shifted()
-
-
-@pytest.fixture
-def held_back():
-    yield from shifted("--feature-level-max", 6)
+    with ShiftedCluster(2, ["--threads", 1], steady=True) as cluster:
+        cluster[AHEAD].set_ahead(SKEW)
+        yield cluster
 
 
 @contextlib.contextmanager
@@ -129,10 +120,3 @@ def test_a_long_expiry_excuses_no_other_use_of_the_time(nodes, home, other):
     counter, key = keys_at(nodes, f"ttl:{home}", home, other)
     with far_ahead(nodes):
         assert REFUSED in str(transact(nodes, ("INCR", counter), ("SET", key, 1, "EX", 3600), ("TTL", key)))
-
-
-def test_below_level_7_only_a_node_that_is_behind_allows_the_difference(held_back):
-    ahead, right = keys_at(held_back, "held", AHEAD, RIGHT)
-    held_back[AHEAD].set_ahead(FAR)
-    assert transact(held_back, ("INCR", ahead), ("SET", right, 1, "EX", 3600)) == [1, b"OK"]
-    assert REFUSED in str(transact(held_back, ("INCR", right), ("SET", ahead, 1, "EX", 3600)))

@@ -445,11 +445,3 @@ def test_advice_on_key_groups_comes_from_single_members(new_cluster):
 
     assert wait_until(advice, 60) <= {"mail mail:", "video video:"}
     assert counter(nodes[0], "transactions_merged") > 0
-
-
-def test_nothing_merges_below_level_8(new_cluster):
-    nodes = new_cluster(3, ["--threads", 1, "--feature-level-max", 7])
-    with nodes[0].raw() as raw:
-        raw.send(count_up(1) * 100)
-        assert [result(raw) for _ in range(100)] == [[number] * 2 for number in range(1, 101)]
-    assert counter(nodes[0], "transactions_merged") == 0

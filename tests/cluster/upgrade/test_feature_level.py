@@ -3,7 +3,7 @@
 import pytest
 
 from recovery import fast_arguments
-from released import COMMITS, NEW, each_of
+from released import NEW
 from torc_cluster import PATIENCE, Node
 from upgrade_steps import level, wait_level
 
@@ -25,7 +25,6 @@ def expect_end(node, complaint):
     assert complaint in node.log()
 
 
-@each_of(COMMITS[-1:])
 def test_the_cluster_has_the_new_level_once_the_last_node_is_upgraded(new_cluster, old):
     cluster = new_cluster(3, fast_arguments(), program=old.node)
     for node in cluster.nodes:
@@ -34,7 +33,6 @@ def test_the_cluster_has_the_new_level_once_the_last_node_is_upgraded(new_cluste
     assert wait_level(cluster, above=NEW.level - 1) == NEW.level
 
 
-@each_of(COMMITS[-1:])
 def test_a_node_of_a_lower_level_says_why_it_cannot_join(new_cluster, old):
     cluster = new_cluster(1, fast_arguments(), room=2)
     late = Node(cluster, 1, cluster.base + 1, [*cluster.arguments, *cluster.join_words()])
@@ -46,7 +44,6 @@ def test_a_node_of_a_lower_level_says_why_it_cannot_join(new_cluster, old):
     cluster.wait_formed()
 
 
-@each_of(COMMITS[-1:])
 def test_a_released_node_does_not_open_the_state_of_a_higher_level(new_cluster, old):
     cluster = new_cluster(3, fast_arguments())
     level_before = wait_level(cluster)

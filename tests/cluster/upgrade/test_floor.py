@@ -8,11 +8,11 @@ import subprocess
 import pytest
 
 from persisted import contents, fill, kill_all, ok, persisting, start, start_all, stop_all, wait_ready
-from released import COMMITS, NEW, each_of
+from released import NEW
 from torc_cluster import PATIENCE, run_node, wait_until
 from upgrade_steps import level, wait_level
 
-pytestmark = [pytest.mark.failover, each_of(COMMITS[-1:])]
+pytestmark = pytest.mark.failover
 
 OPTION = "--feature-level-max"
 FLOOR = NEW.level - 1

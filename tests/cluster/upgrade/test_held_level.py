@@ -5,7 +5,7 @@ import pytest
 import everything
 from persisted import kill_all, ok, persisting, setting, start, start_all, stop_all, wait_ready
 from recovery import fast_arguments, status
-from released import NEW, each_of, from_level
+from released import NEW
 from released_settings import LEVEL_6_SETTINGS, set_level_6_settings
 from released_tenants import expect_tenants, set_tenants
 from torc_cluster import FLASH_DIR, parse_info, wait_until
@@ -52,26 +52,20 @@ def use_everything(cluster):
         assert transaction(raw, *(("INCR", f"key:{i}") for i in range(8))) == list(range(1, 9))
     ok(node, "EVAL", "for i = 8, 15 do redis.call('INCR', 'key:' .. i) end", 0)
     ok(node, "CONFIG", "SET", "timeout", 777, "compress", "auto", "eviction", "lfu")
-    has_level_6 = level(node) >= 6
-    for name, value in LEVEL_6_SETTINGS.items():
-        reply = node.ask("CONFIG", "SET", name, value)
-        assert reply == b"OK" if has_level_6 else "all nodes" in str(reply)
+    set_level_6_settings(node)
     ok(node, "ACL", "SETUSER", "saved", "on", ">word", "~key:*", "+@read")
-    ok(node, "ACL", "SAVE")
     ok(node, "ACL", "SETUSER", "settler", "on", ">word", "~*", "+get", "(+debug|settle)")
-    reply = node.ask("ACL", "SAVE")
-    assert reply == b"OK" if has_level_6 else "older releases cannot read" in str(reply)
+    ok(node, "ACL", "SAVE")
 
 
 def state(node):
     expect_tenants(node)
-    names = ["timeout", "compress", *(LEVEL_6_SETTINGS if level(node) >= 6 else ["eviction"])]
+    names = ["timeout", "compress", *LEVEL_6_SETTINGS]
     options = [setting(node, name) for name in names]
     return ok(node, "DBSIZE"), everything.contents(node), ok(node, "ACL", "LIST"), options
 
 
 @pytest.mark.failover
-@each_of(from_level(5))
 @pytest.mark.parametrize("end_all", [None, stop_all, kill_all], ids=["one_by_one", "stopped", "killed"])
 def test_a_held_upgrade_is_taken_back(new_cluster, old, tmp_path, end_all):
     users = tmp_path / "users.acl"
@@ -100,7 +94,6 @@ def test_a_held_upgrade_is_taken_back(new_cluster, old, tmp_path, end_all):
 
 
 @pytest.mark.failover
-@each_of(from_level(5))
 def test_values_on_flash_survive_the_way_back(new_cluster, old):
     flash = ["--memory", "64mb", "--flash-dir", FLASH_DIR, "--flash-size", "256mb"]
     cluster = new_cluster(3, [*fast_arguments(lease_ms=2000), *flash, OPTION, old.level])
@@ -111,12 +104,11 @@ def test_values_on_flash_survive_the_way_back(new_cluster, old):
         assert int(parse_info(node.ask("INFO", "flash"))["flash_values"]) > 0
     count = ok(cluster[0], "DBSIZE")
     restart(cluster.nodes, old)
-    assert {"using the flash file" in node.log() for node in cluster.nodes} == {old.level >= 6}
+    assert all("using the flash file" in node.log() for node in cluster.nodes)
     assert sum(cluster[0].client().get(key) == value for key, value in values.items()) == count
 
 
 @pytest.mark.failover
-@each_of(from_level(4))
 def test_a_held_upgrade_is_finished(new_cluster, old):
     cluster = new_cluster(3, fast_arguments(lease_ms=2000), program=old.node)
     ok(cluster[0], "MSET", *(word for i in range(500) for word in (f"old:{i}", i)))
@@ -129,7 +121,6 @@ def test_a_held_upgrade_is_finished(new_cluster, old):
     set_level_6_settings(cluster[0])
 
 
-@each_of(from_level(4))
 def test_a_lone_node_goes_back_with_its_files(new_cluster, old):
     cluster = persisting(new_cluster, 1, "everysec", OPTION, old.level)
     everything.fill(cluster[0])
@@ -138,17 +129,14 @@ def test_a_lone_node_goes_back_with_its_files(new_cluster, old):
     assert everything.contents(cluster[0]) == written
 
 
-@pytest.mark.parametrize("held", range(5, NEW.level))
-def test_a_new_cluster_is_held_until_config_set_and_never_falls(new_cluster, held):
-    cluster = new_cluster(2, [OPTION, held, "--threads", 1])
-    assert f"feature level is held at {held}" in " ".join(NEW.run_ring(cluster[0], "status").split())
-    assert [row["feature_level_max"] for row in status(cluster[0])["nodes"]] == [held, held]
+def test_a_new_cluster_is_held_until_config_set_and_never_falls(new_cluster):
+    cluster = new_cluster(2, [OPTION, LAST, "--threads", 1])
+    assert f"feature level is held at {LAST}" in " ".join(NEW.run_ring(cluster[0], "status").split())
+    assert [row["feature_level_max"] for row in status(cluster[0])["nodes"]] == [LAST, LAST]
     assert "whole number" in str(cluster[0].ask("CONFIG", "SET", "feature-level-max", NEW.level + 1))
-    for name, value in LEVEL_6_SETTINGS.items():
-        reply = cluster[0].ask("CONFIG", "SET", name, value)
-        assert reply == b"OK" if held >= 6 else OPTION in str(reply)
+    set_level_6_settings(cluster[0])
     for node in cluster.nodes:
-        assert level(node) == held
+        assert level(node) == LAST
         ok(node, "CONFIG", "SET", "feature-level-max", NEW.level)
     wait_level(cluster, above=LAST)
     late = cluster.add()
@@ -175,8 +163,7 @@ def test_a_node_that_has_missed_the_rise_returns(new_cluster):
 
 
 @pytest.mark.failover
-@each_of(from_level(5))
-def test_an_older_node_gets_no_unit_that_it_cannot_read(new_cluster, old):
+def test_a_released_node_gets_no_unit_that_it_cannot_read(new_cluster, old):
     cluster = new_cluster(1, program=old.node)
     cluster.program = NEW.node
     node = cluster.add()

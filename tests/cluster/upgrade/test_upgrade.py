@@ -1,13 +1,14 @@
-"""The nodes, the tools and libtorc of this build work together with those of every released commit,
-so that a cluster can be upgraded one node at a time. tools/released_commits.txt lists the commits.
-test_upgrade_features.py has what the first release lacks.
+"""The nodes, the tools and libtorc of this build work together with those of the last release, so that a
+cluster can be upgraded one node at a time. test_upgrade_features.py tries each feature at every step.
 
-TORC_SOAK_SECONDS=N makes the random faults go on for N seconds; TORC_SEED=N repeats the choice:
+TORC_SOAK_SECONDS=N makes the random faults go on for N seconds, in a rolling upgrade at each step.
+TORC_SEED=N repeats the choice:
 
     TORC_SOAK_SECONDS=600 /usr/bin/python3 -m pytest -q tests/cluster/upgrade/test_upgrade.py -k random
 """
 
 import functools
+import itertools
 import json
 import shutil
 import subprocess
@@ -22,7 +23,7 @@ from random_lists import ListCommands
 from random_sets import SetCommands
 from random_zsets import SortedSetCommands
 from recovery import epoch, fast_arguments, wait_recovered
-from released import COMMITS, FIRST, LATER, NEW, each_of
+from released import NEW
 from ring_tool import address
 from seeds import SEED, generator
 from torc_cluster import PATIENCE, ROOT, encode, key_for, slot_of, wait_until
@@ -31,6 +32,7 @@ from upgrade_clients import EXIT_SECONDS, Clients, explained
 from waiters import Waiters, all_waiting
 
 ROUNDS = 9  # of random faults
+ROUNDS_PER_STEP = 2  # of a rolling upgrade
 COMMANDS = 150  # random ones of each type, for each pair of a primary and a replica
 # A node that has restarted gets its lease within this time, which must grow with the leases.
 PATIENT = ["--proxy-timeout-ms", int(5000 * PATIENCE)]
@@ -69,7 +71,6 @@ def expect_tools_work(programs, node, folder):
 
 
 @pytest.mark.failover
-@each_of(COMMITS)
 @pytest.mark.upgrade
 def test_nodes_are_replaced_one_by_one_under_load(new_cluster, old, tmp_path):
     """No acknowledged write is lost, and clients only lose their connections to the node that stops.
@@ -107,7 +108,6 @@ def tags_by_holders(cluster):
             for slot in json.loads(shown)}
 
 
-@each_of(COMMITS)
 def test_every_change_is_copied_to_the_other_version(mixed, old):
     """After random commands for values of every type, between all primaries and replicas, both versions
     of `torc-ring check` find equal copies."""
@@ -164,7 +164,6 @@ def expect_scan_goes_on_elsewhere(mixed, first):
     first.client().delete(*one_slot)
 
 
-@each_of(COMMITS)
 def test_a_node_answers_for_nodes_of_the_other_version(mixed):
     """Every client port takes commands for the keys of each other node, and for those of all nodes."""
     table = mixed.primaries()
@@ -183,7 +182,6 @@ def test_a_node_answers_for_nodes_of_the_other_version(mixed):
         assert client.dbsize() == client.exists(*names) == 200
 
 
-@each_of(LATER)
 def test_clients_wait_for_many_keys_at_either_version(mixed):
     keys = [f"many:{number}" for number in range(30)]
     slots = len({slot_of(key) for key in keys})
@@ -203,7 +201,6 @@ def test_clients_wait_for_many_keys_at_either_version(mixed):
 
 
 @pytest.mark.failover
-@each_of(COMMITS)
 def test_either_version_takes_over_from_the_other(mixed):
     """A new node is killed, then a released one: replicas take over, and no acknowledged write is lost."""
     history = History(endpoints(mixed), SEED)
@@ -220,7 +217,6 @@ def test_either_version_takes_over_from_the_other(mixed):
 
 
 @pytest.mark.failover
-@each_of(COMMITS)
 def test_slots_move_between_versions(mixed, old):
     """Each version of torc-ring drains a node of the other version and gives it its share back."""
     history = History(endpoints(mixed), SEED, stay=True)
@@ -237,32 +233,7 @@ def test_slots_move_between_versions(mixed, old):
     assert history.errors == []
 
 
-def timeouts(nodes):
-    return [node.ask("CONFIG", "GET", "timeout")[1] for node in nodes]
-
-
 @pytest.mark.failover
-@each_of(FIRST)
-def test_options_become_those_of_the_cluster_once_all_nodes_are_new(mixed):
-    """Until then CONFIG SET changes one node, as released. What it has changed at the node that leads then
-    holds everywhere."""
-    first, second, last = mixed.nodes
-    for node in (first, last):
-        assert node.terminate(EXIT_SECONDS) == 0
-        node.program = NEW.node
-        if node is last:
-            assert second.ask("CONFIG", "SET", "timeout", 77) == b"OK"
-            assert timeouts([first, second]) == [b"0", b"77"]
-            assert first.ask("CONFIG", "SET", "timeout", 78) == b"OK"
-        node.start().wait_answers()
-        wait_recovered(mixed)
-    wait_until(lambda: timeouts(mixed.nodes) in ([b"77"] * 3, [b"78"] * 3), 20, "all have the value of one")
-    assert last.ask("CONFIG", "SET", "timeout", 79) == b"OK"
-    assert timeouts(mixed.nodes) == [b"79"] * 3
-
-
-@pytest.mark.failover
-@each_of(COMMITS)
 def test_a_node_may_go_back_to_the_released_version(mixed, old):
     with Clients(mixed, old, SEED) as clients:
         clients.wait_recovered()
@@ -300,7 +271,6 @@ class MixedRounds(Rounds):
 
 
 @pytest.mark.failover
-@each_of(COMMITS)
 def test_random_faults_in_a_mixed_cluster_lose_nothing(mixed, old):
     history = History(endpoints(mixed), SEED)
     with history:
@@ -309,6 +279,30 @@ def test_random_faults_in_a_mixed_cluster_lose_nothing(mixed, old):
         MixedRounds(mixed, history, [old, NEW]).run(ROUNDS)
     wait_recovered(mixed)
     history.check()
+
+
+@pytest.mark.failover
+def test_random_faults_in_a_rolling_upgrade_and_on_the_way_back_lose_nothing(new_cluster, old):
+    """The level is held, so the way back stays open after the last node is upgraded."""
+    arguments = [*fast_arguments(), *PATIENT, "--feature-level-max", old.level]
+    cluster = new_cluster(3, arguments, program=old.node)
+    fill_big(cluster[0].client())
+    written = big_contents(cluster[0].client())
+    history = History(endpoints(cluster), SEED)
+    rounds = Rounds(cluster, history, SEED)
+    with history, explained(cluster):
+        history.wait_progress()
+        wait_recovered(cluster, history.keys())
+        for programs, node in itertools.product((NEW, old), cluster.nodes):
+            before = epoch(cluster, node)
+            assert node.terminate(EXIT_SECONDS) == 0
+            node.program = programs.node
+            node.start().wait_answers()
+            wait_recovered(cluster, history.keys(), after=before)
+            rounds.run(ROUNDS_PER_STEP)
+            assert big_contents(node.client()) == written
+    history.check()
+    assert old.run_ring(cluster[0], "check").endswith("\nAll is well.\n")
 
 
 def test_a_shallow_clone_is_told_what_is_missing(tmp_path):

@@ -1,16 +1,17 @@
-"""Lists and small hashes become dense at level 8: they store integers as numbers, and chunks fit their
-content. Not earlier, since a node reserves for a refill what the sender stores."""
+"""Lists and small hashes are dense: they store integers as numbers, and chunks fit their content. Both
+versions must store them alike, since a node reserves for a refill what the sender stores."""
 
 import pytest
 
 from memory_peak import LIMIT, assert_within, send, send_well
 from persisted import kill_all, ok, persisting, start_all
 from recovery import epoch, fast_arguments, wait_recovered
-from released import NEW, each_of, of_levels
+from released import NEW
 from torc_cluster import parse_info, slot_of, wait_until
-from upgrade_steps import level, upgrade, wait_level
+from upgrade_steps import level, upgrade
 
 IDS = range(2**62, 2**62 + 800)
+DIGITS = len(str(IDS[0]))
 TAG = "{feeds}"
 
 
@@ -31,30 +32,28 @@ def dumps(node, keys):
     return [ok(node, "DUMP", key) for key in keys]
 
 
-def assert_dense(node, keys, text_sizes):
-    assert all(size < 0.7 * text_size for size, text_size in zip(sizes(node, keys), text_sizes, strict=True))
+def assert_dense(node, keys):
+    ids, texts, pairs = sizes(node, keys)
+    assert ids < 0.7 * len(IDS) * DIGITS
+    assert texts < 1.15 * 100 * 100
+    assert pairs < 0.7 * 200 * DIGITS
 
 
 @pytest.mark.failover
 @pytest.mark.upgrade
-def test_containers_become_dense_with_the_level_and_are_loaded_so(new_cluster):
-    cluster = persisting(new_cluster, 1, "always", "--feature-level-max", 7)
+def test_the_containers_of_a_release_are_loaded_dense(new_cluster, old):
+    cluster = persisting(new_cluster, 1, "always", program=old.node)
     node = cluster[0]
-    old = write_containers(node, "old")
-    text_sizes, contents = sizes(node, old), dumps(node, old)
+    saved = write_containers(node, "saved")
+    contents = dumps(node, saved)
     ok(node, "SAVE")
-
-    ok(node, "CONFIG", "SET", "feature-level-max", NEW.level)
-    wait_level(cluster, above=7)
-    new = write_containers(node, "new")  # only the log has these
-    assert_dense(node, new, text_sizes)
-    assert dumps(node, new) == contents
+    logged = write_containers(node, "logged")
 
     kill_all(cluster)
-    node.arguments[node.arguments.index("--feature-level-max") + 1] = NEW.level
+    node.program = NEW.node
     start_all(cluster)
-    for keys in old, new:
-        assert_dense(node, keys, text_sizes)
+    for keys in saved, logged, write_containers(node, "new"):
+        assert_dense(node, keys)
         assert dumps(node, keys) == contents
 
 
@@ -84,7 +83,6 @@ def refill(cluster, node):
 
 
 @pytest.mark.failover
-@each_of(of_levels(7))
 def test_a_large_slot_is_refilled_in_a_full_cluster_of_both_releases(new_cluster, old):
     arguments = [*fast_arguments(lease_ms=2000), "--memory", LIMIT, "--eviction", "volatile-lru"]
     cluster = new_cluster(3, arguments, program=old.node)
@@ -106,19 +104,16 @@ def test_a_large_slot_is_refilled_in_a_full_cluster_of_both_releases(new_cluster
             assert_within(node)
 
     fill_with_containers(cluster)
-    text_size = sizes(primary, [f"{TAG}:long"])
+    released_size = sizes(primary, [f"{TAG}:long"])
     for node in primary, third:
         upgrade(cluster, node)
     refill(cluster, replica)  # by a new node, into an old one
     assert level(primary) == old.level
-    assert sizes(primary, [f"{TAG}:long"])[0] > 0.9 * text_size[0]
     check()
 
-    # The replica may be refilled before the level rises, or after. So one of the next two checks
-    # compares numbers with text.
     upgrade(cluster, replica)
     fill_with_containers(cluster)
     check()
     refill(cluster, primary)
-    assert_dense(primary, [f"{TAG}:long"], text_size)
+    assert sizes(primary, [f"{TAG}:long"]) == pytest.approx(released_size, rel=0.1)
     check()

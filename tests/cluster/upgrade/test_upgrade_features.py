@@ -3,7 +3,6 @@ upgrade, between any two nodes. So do persistence, key groups, tenants and pins.
 faults and tools."""
 
 import itertools
-import subprocess
 
 import pytest
 
@@ -13,12 +12,12 @@ from node_figures import counter
 from persisted import MODES, Bank, contents, data_files, fill, kill_all, ok, persisting, setting, start_all
 from pins import owners_of, pin_elsewhere, pinned
 from recovery import epoch, fast_arguments, wait_recovered
-from released import LATER, NEW, each_of, from_level
+from released import NEW
 from released_settings import LEVEL_6_SETTINGS, expect_level_6_settings, set_level_6_settings
 from released_tenants import MEGABYTE, expect_tenants, listed, set_tenants
 from ring_tool import address
 from server_dumps import recorded, value_of
-from torc_cluster import MEMCACHED_PORT, PATIENCE, encode, key_for, slot_of, wait_until
+from torc_cluster import MEMCACHED_PORT, encode, key_for, slot_of, wait_until
 from tracking_client import resp3
 from upgrade_clients import EXIT_SECONDS, explained
 from upgrade_steps import transaction, upgrade
@@ -47,7 +46,6 @@ def expect_transactions_and_scripts(node, keys):
 
 
 def expect_watch(node, other, keys):
-    """The other client writes with a plain command: the only write that WATCH sees in every release."""
     with node.raw() as watcher, other.raw() as writer:
         for changed in (*keys, None):
             assert watcher.command("MSET", *(word for key in keys for word in (key, 0))) == b"OK"
@@ -85,7 +83,7 @@ def expect_invalidations(node, other, keys):
 
 
 def expect_new_dumps(node, key):
-    """A new primary takes them, whatever the release of its replica."""
+    """A primary takes them, whatever the version of its replica."""
     with node.raw() as raw:
         for server, name, dump, value in recorded():
             if (server, name) in {("redis-8.8", "stream"), ("valkey-9.1", "timed hash")}:
@@ -99,8 +97,7 @@ def expect_features(cluster):
     with explained(cluster):
         for node in cluster.nodes:
             expect_transactions_and_scripts(node, keys)
-            if node.program == NEW.node:
-                expect_new_dumps(node, keys[node.index])
+            expect_new_dumps(node, keys[node.index])
         for node, other in itertools.permutations(cluster.nodes, 2):
             expect_watch(node, other, keys)
             expect_messages(node, other, keys)
@@ -112,17 +109,7 @@ def timeouts(cluster):
     return [int(node.ask("CONFIG", "GET", "timeout")[1]) for node in cluster.nodes]
 
 
-def expect_level_2_is_refused(cluster, node):
-    assert "once all nodes" in str(node.ask("ACL", "SETUSER", "tenant", "db=1"))
-    assert node.ask("ACL", "SETUSER", "tenant", "on", "alldbs") == b"OK"
-    assert all(b"user tenant on" in b"".join(each.ask("ACL", "LIST")) for each in cluster.nodes)
-    assert "variable 'server'" in str(node.ask("FUNCTION", "LOAD", LIBRARY_OF_VALKEY))
-    assert "not allowed from script" in str(node.ask("EVAL", "return redis.call('dbsize')", 0))
-    with node.raw() as raw:
-        assert "EXECABORT" in str(transaction(raw, ("DBSIZE",)))
-
-
-def expect_level_2_works(cluster):
+def expect_database_rules_and_keyless_commands(cluster):
     count = cluster[0].ask("DBSIZE")
     for node in cluster.nodes:
         assert node.ask("ACL", "SETUSER", "tenant", "db=1") == b"OK"
@@ -132,20 +119,18 @@ def expect_level_2_works(cluster):
             assert transaction(raw, ("DBSIZE",)) == [count]
 
 
-def expect_bloom_filters(node, allowed):
-    reply = node.ask("BF.ADD", "filter", node.index)
-    assert reply == 1 if allowed else "all nodes" in str(reply)
-    assert bool(node.ask("MODULE", "LIST")) == allowed
+def expect_bloom_filters(node):
+    assert node.ask("BF.ADD", "filter", node.index) == 1
+    assert ok(node, "MODULE", "LIST")
 
 
-def expect_search(node, allowed):
+def expect_index_commands(node):
     for words in (("FT.CREATE", "index", "PREFIX", 1, "indexed:", "SCHEMA", "a", "TAG"), ("FT._LIST",),
                   ("FT.INFO", "index"), ("FT.DROPINDEX", "index", "DD")):
-        reply = node.ask(*words)
-        assert not isinstance(reply, Exception) if allowed else "once all nodes" in str(reply), reply
+        ok(node, *words)
 
 
-def expect_level_3_streams(cluster, node, allowed):
+def expect_streams_and_polygons(cluster, node):
     """At a node of this release, with a key that it leads, and with keys that other nodes lead."""
     table = cluster.primaries()
     dumps = [dump for _, name, dump, _ in recorded() if name in ("released stream", "idempotent stream")]
@@ -154,46 +139,34 @@ def expect_level_3_streams(cluster, node, allowed):
     with node.raw() as raw:
         for key in (*keys, *many):
             raw.attempt("XGROUP", "CREATE", key, "g", 0, "MKSTREAM")
-        for key, owner in zip(keys, cluster.nodes):
+        for key in keys:
             claim = ("XREADGROUP", "GROUP", "g", "c", "CLAIM", 1, "BLOCK", 1, "STREAMS")
             for words in (("XADD", key, "IDMP", "p", "a", "*", "f", "v"), ("XCFGSET", key, "IDMP-MAXSIZE", 5),
                           ("XNACK", key, "g", "FAIL", "IDS", 1, 1), (*claim, key, ">"),
                           (*claim, *many, *">" * len(many)),
                           ("GEOSEARCH", f"{{{key}}}geo", "BYPOLYGON", 3, 0, 0, 1, 0, 0, 1),
                           *(("RESTORE", f"{{{key}}}new", 0, dump, "REPLACE") for dump in dumps)):
-                reply = raw.attempt(*words)
-                if allowed:
-                    assert not isinstance(reply, Exception), words
-                elif owner.program == NEW.node and len(words) < len(many) * 2:
-                    assert "once all nodes" in str(reply), words
-                elif words[0] != "RESTORE":  # level 2 translates released entries
-                    assert isinstance(reply, Exception), words
+                assert not isinstance(raw.attempt(*words), Exception), words
 
 
-def expect_documents(node, allowed):
+def expect_documents(node):
     keys = [f"document:{i}" for i in range(8)]
     for key in keys:
-        reply = node.ask("JSON.SET", key, "$", "[1]")
-        assert reply == b"OK" if allowed else "all nodes" in str(reply), reply
-    # An older node that coordinates the transaction, or leads one of its slots, refuses in its own words.
-    reply = node.ask("JSON.MSET", *(word for key in keys for word in (key, "$", "[2]")))
-    assert reply == b"OK" if allowed else "all nodes" in str(reply) or "does not know" in str(reply), reply
-    assert node.ask("EXISTS", *keys) == (8 if allowed else 0)
+        assert node.ask("JSON.SET", key, "$", "[1]") == b"OK"
+    assert node.ask("JSON.MSET", *(word for key in keys for word in (key, "$", "[2]"))) == b"OK"
+    assert node.ask("EXISTS", *keys) == 8
 
 
-def expect_short_floats(node, allowed):
+def expect_short_floats(node):
     field = ("v", "VECTOR", "FLAT", 6, "DIM", 2, "DISTANCE_METRIC", "L2", "TYPE")
     ok(node, "FT.CREATE", "plain", "PREFIX", 1, "vector:", "SCHEMA", "tag", "TAG")
-    for words in (("FT.ALTER", "plain", "SCHEMA", "ADD", *field, "BFLOAT16"),
-                  ("FT.CREATE", "short", "PREFIX", 1, "vector:", "SCHEMA", *field, "FLOAT16")):
-        reply = node.ask(*words)
-        assert reply == b"OK" if allowed else "once all nodes" in str(reply), reply
-    for name in ("plain", "short") if allowed else ("plain",):
+    ok(node, "FT.ALTER", "plain", "SCHEMA", "ADD", *field, "BFLOAT16")
+    ok(node, "FT.CREATE", "short", "PREFIX", 1, "vector:", "SCHEMA", *field, "FLOAT16")
+    for name in ("plain", "short"):
         ok(node, "FT.DROPINDEX", name)
 
 
-def expect_scan_pages(cluster, node, are_large):
-    """Beside an older node, a new one visited 4 096 keys for each page of ten, mostly in vain."""
+def expect_large_scan_pages(cluster, node):
     table = cluster.primaries()
     tag = key_for(lambda slot: table[slot] is node)
     keys = [f"{{{tag}}}{number}" for number in range(200)]
@@ -201,22 +174,20 @@ def expect_scan_pages(cluster, node, are_large):
         assert raw.command("SELECT", 7) == b"OK"
         assert raw.command("MSET", *(word for key in keys for word in (key, 1))) == b"OK"
         cursor = raw.command("EVAL", "return redis.call('SCAN', 0, 'MATCH', '*absent')[1]", 0)
-        assert (cursor == b"0") == are_large
+        assert cursor == b"0"
         assert raw.command("DEL", *keys) == len(keys)
 
 
-def expect_level_3_settings(node, allowed):
+def expect_options_and_rest_group(node):
     for name, value in (("cluster-commands", "yes"), ("direct-port-events", "own"),
                         ("stream-idmp-maxsize", 50)):
-        reply = node.ask("CONFIG", "SET", name, value)
-        assert reply == b"OK" if allowed else "once all nodes" in str(reply)
+        assert node.ask("CONFIG", "SET", name, value) == b"OK"
     with node.raw(limit=60) as raw:
-        reply = raw.attempt("TORC.GROUP", "ADD", "main", "REST")
-        assert reply == b"OK" if allowed else "all nodes" in str(reply)
-        assert not allowed or raw.command("TORC.GROUP", "REMOVE", "main") == b"OK"
+        assert raw.command("TORC.GROUP", "ADD", "main", "REST") == b"OK"
+        assert raw.command("TORC.GROUP", "REMOVE", "main") == b"OK"
 
 
-def expect_level_3_works(cluster, step):
+def expect_all_read_what_each_writes(cluster, step):
     """Each node writes documents, filters and items to the slots of all nodes, and every node reads them."""
     table = cluster.primaries()
     pairs = [(node, key_for(lambda slot: table[slot] is owner, prefix=f"shared:{step}:{node.index}:"))
@@ -233,9 +204,8 @@ def expect_level_3_works(cluster, step):
         rows = ok(node, "FT.AGGREGATE", "shared", "*", "GROUPBY", 0, "REDUCE", "SUM", 1, "@n", "AS", "sum")
         assert rows == [1, [b"sum", b"%d" % ((step + 1) * sum(range(len(pairs))))]]
         with Memcached(node.memcached_port) as client:
-            if node.program == NEW.node:
-                assert client.ask("config get cluster").startswith(b"CONFIG cluster 0 ")
-                assert b"|%d" % node.memcached_port in client.until(b"END\r\n")
+            assert client.ask("config get cluster").startswith(b"CONFIG cluster 0 ")
+            assert b"|%d" % node.memcached_port in client.until(b"END\r\n")
             for number, (_, key) in enumerate(pairs):
                 assert ok(node, "BF.MEXISTS", f"filter:{{{key}}}", "in", "out") == [1, 0]
                 assert client.ask(f"mg item:{{{key}}} f") == b"HD f%d" % number
@@ -260,9 +230,8 @@ def expect_tenants_work(cluster, step):
                    30, "the node has added up the sizes of all nodes")
 
 
-def expect_level_6_works(cluster, step):
-    """Each node changes options for all nodes, and applies a script once at the primary of any slot."""
-    table = cluster.primaries()
+def expect_policies_are_shared(cluster):
+    """Each node changes them for all nodes."""
     before = {name: setting(cluster[0], name) for name in LEVEL_6_SETTINGS}
     for node in cluster.nodes:
         set_level_6_settings(node)
@@ -271,6 +240,11 @@ def expect_level_6_works(cluster, step):
             expect_level_6_settings(other)
         for name, value in before.items():
             ok(node, "CONFIG", "SET", name, value)
+
+
+def expect_scripts_apply_once(cluster, step):
+    """Through any node, at the primary of any slot."""
+    table = cluster.primaries()
     for owner in cluster.nodes:
         key = key_for(lambda slot: table[slot] is owner, prefix=f"once:{step}:")
         writer = Writer()
@@ -320,74 +294,58 @@ def expect_merging(node):
         wait_until(has_merged, 30, "transactions are merged")
 
 
-def expect_level_8_works(cluster, step):
-    """Each node merges transactions, and changes replace-after for all nodes."""
+def expect_replace_after_is_shared(cluster, step):
+    """Each node changes it for all nodes."""
     for seconds, node in enumerate(cluster.nodes, 1000 * (step + 1)):
-        expect_merging(node)
         ok(node, "CONFIG", "SET", "replace-after", seconds)
         assert [setting(each, "replace-after") for each in cluster.nodes] == [str(seconds)] * 3
 
 
-@each_of(LATER)
 @pytest.mark.upgrade
 def test_features_work_between_any_two_nodes_at_every_step(new_cluster, old):
-    port = ["--memcached-port", MEMCACHED_PORT] if old.level >= 3 else []
-    cluster = new_cluster(3, fast_arguments(lease_ms=2000) + port, program=old.node)
+    arguments = [*fast_arguments(lease_ms=2000), "--memcached-port", MEMCACHED_PORT]
+    cluster = new_cluster(3, arguments, program=old.node)
     assert cluster[0].ask("FUNCTION", "LOAD", LIBRARY) == b"kept"
-    if old.level >= 3:
-        ok(cluster[0], "FT.CREATE", "shared", "ON", "JSON", "PREFIX", 1, "shared:", "SCHEMA",
-           "$.n", "AS", "n", "NUMERIC", "$.text", "AS", "text", "TEXT")
-    if old.level >= 5:
-        set_tenants(cluster[0])
+    ok(cluster[0], "FT.CREATE", "shared", "ON", "JSON", "PREFIX", 1, "shared:", "SCHEMA",
+       "$.n", "AS", "n", "NUMERIC", "$.text", "AS", "text", "TEXT")
+    set_tenants(cluster[0])
     for node in cluster.nodes:
         upgrade(cluster, node)
-        if old.level >= 8:
-            expect_level_8_works(cluster, node.index)
-        if old.level >= 7:
-            expect_pins_work(cluster, old, node.index)
-            expect_wait_asks_peers(cluster)
-        if old.level >= 6 or node is cluster.nodes[-1]:
-            expect_level_6_works(cluster, node.index)
-        if old.level >= 5:
-            expect_tenants_work(cluster, node.index)
-        if old.level >= 3:
-            expect_level_3_works(cluster, node.index)
-            expect_short_floats(node, old.level >= 4 or node is cluster.nodes[-1])
-            expect_scan_pages(cluster, node, old.level >= 5 or node is cluster.nodes[-1])
+        for each in cluster.nodes:
+            expect_merging(each)
+        expect_replace_after_is_shared(cluster, node.index)
+        expect_pins_work(cluster, old, node.index)
+        expect_wait_asks_peers(cluster)
+        expect_policies_are_shared(cluster)
+        expect_scripts_apply_once(cluster, node.index)
+        expect_tenants_work(cluster, node.index)
+        expect_all_read_what_each_writes(cluster, node.index)
+        expect_short_floats(node)
+        expect_large_scan_pages(cluster, node)
         expect_features(cluster)
-        allowed = old.level >= 3 or node is cluster.nodes[-1]
-        expect_level_3_settings(node, allowed)
-        expect_bloom_filters(node, allowed)
-        expect_search(node, allowed)
-        expect_level_3_streams(cluster, node, allowed)
-        expect_documents(node, allowed)
-        if old.level >= 2:
-            expect_level_2_works(cluster)
-        elif node is not cluster.nodes[-1]:
-            expect_level_2_is_refused(cluster, node)
+        expect_options_and_rest_group(node)
+        expect_bloom_filters(node)
+        expect_index_commands(node)
+        expect_streams_and_polygons(cluster, node)
+        expect_documents(node)
+        expect_database_rules_and_keyless_commands(cluster)
         for value, asked in enumerate(cluster.nodes, 1000 * (node.index + 1)):
             assert asked.ask("CONFIG", "SET", "timeout", value) == b"OK"
             assert timeouts(cluster) == [value] * 3
 
 
-@each_of(from_level(2))
 def test_either_version_exports_at_every_step(new_cluster, old, tmp_path):
     cluster = new_cluster(2, fast_arguments(lease_ms=2000), program=old.node)
     ok(cluster[0], "MSET", *(word for i in range(20) for word in (f"key:{i}", i)))
     path = tmp_path / "all.rdb"
     for node in cluster.nodes:
         upgrade(cluster, node)
-        has_level_3 = old.level >= 3 or node is cluster.nodes[-1]
         for programs in (old, NEW):
             programs.run_ring(node, "export", path, "--replace")
-            assert path.read_bytes().startswith(b"REDIS0008" if has_level_3 else b"REDIS0012")
+            assert path.read_bytes().startswith(b"REDIS0008")
             assert path.read_bytes().count(b"key:") == 20
-        with cluster[0].raw() as raw:
-            raw.attempt("REPLCONF", "capa", "eof", "rdb-only", 1, "rdb-for", "redis-7.0")
-            assert has_level_3 or "needs all nodes to run this release" in str(raw.attempt("SYNC"))
 
 
-@each_of(LATER)
 @pytest.mark.parametrize("back", [False, True], ids=["forward", "back"])
 def test_either_version_reads_the_files_of_the_other(new_cluster, old, back):
     """All nodes stop at once, so the settings can come from nowhere but their files. One node remains a
@@ -423,25 +381,20 @@ def expect_group(cluster, name, keys):
         assert ok(node, "MGET", *keys) == [key.encode() for key in keys]
 
 
-@each_of(from_level(2))
-def test_all_nodes_stop_in_turn_while_older_releases_vote(new_cluster, old):
-    """The releases differ in when the voters shrink. Either view may be decided."""
+def test_all_nodes_stop_in_turn_while_both_versions_vote(new_cluster, old):
     cluster = persisting(new_cluster, 3, "everysec", "--copies", 2, program=old.node)
     fill(cluster[0], large=False)
     written = contents(cluster[0])
     for node in cluster.nodes[:2]:
         upgrade(cluster, node)
-        refusal = str(node.ask("TORC.RECOVER", "KEEP-OLDER", "0" * 40))
-        assert ("0.4.0 or later" in refusal) == (old.level < 4)
         for order in (cluster.nodes, cluster.nodes[::-1]):
             assert [each.terminate(EXIT_SECONDS) for each in order] == [0, 0, 0]
             start_all(cluster)
             assert contents(node) == written
 
 
-@each_of(from_level(2))
 @pytest.mark.parametrize("mode", MODES)
-@pytest.mark.upgrade(cases=["always-*"])
+@pytest.mark.upgrade(cases=["always"])
 def test_persistence_and_key_groups_work_at_every_step(new_cluster, old, mode):
     """After each node's upgrade, keys move into a new group, and all nodes crash during transactions. Nodes
     of both versions then recover to one moment, from files that both have written."""
@@ -450,42 +403,30 @@ def test_persistence_and_key_groups_work_at_every_step(new_cluster, old, mode):
     fill(cluster[0], large=False)
     cluster[0].client().mset({key: key for keys in groups.values() for key in keys})
     ok(cluster[0], "TORC.GROUP", "ADD", "group0", "KEEP", "PREFIXES", "step0:")
-    if old.level >= 5:
-        set_tenants(cluster[0])
-    if old.level >= 6:
-        set_level_6_settings(cluster[0])
-    pins = pin_elsewhere(cluster, [slot_of("group0")]) if old.level >= 7 else {}
+    set_tenants(cluster[0])
+    set_level_6_settings(cluster[0])
+    pins = pin_elsewhere(cluster, [slot_of("group0")])
     written = contents(cluster[0])
     bank = Bank(cluster)
     for step, node in enumerate(cluster.nodes, 1):
         upgrade(cluster, node)
         ok(node, "TORC.GROUP", "ADD", f"group{step}", "PREFIXES", f"step{step}:")
-        if old.level < 5 and step < 3:
-            assert "all nodes" in str(node.ask("TORC.TENANT", "SET", "a", "DB", 0))
         bank.open()
         bank.wait_transfers(30)
         saved = bank.acknowledged()
         ok(node, "SAVE")
         bank.wait_transfers(30)
         kill_all(cluster)
-        # An older release must be able to read the files until the last node has the new one.
+        # The last release must be able to read the files, so they have its version.
         newest = max(data[8] for path in data_files(node) if len(data := path.read_bytes()) > 8)
-        assert newest == (2 if step == 3 or old.level >= 3 else 1)
+        assert newest == 2
         start_all(cluster)
         bank.check(None if mode == "always" else saved)
         assert written.items() <= contents(node).items()
-        if old.level >= 5:
-            for each in cluster.nodes:
-                expect_tenants(each)
-        if old.level >= 6:
-            for each in cluster.nodes:
-                expect_level_6_settings(each)
+        for each in cluster.nodes:
+            expect_tenants(each)
+            expect_level_6_settings(each)
         assert list(pinned(node)) == list(pins)
         for name in list(groups)[:step + 1]:
             expect_group(cluster, name, groups[name])
     assert old.run_ring(cluster[0], "check").endswith("\nAll is well.\n")
-    if old.level < 3:
-        kill_all(cluster)
-        checked = subprocess.run([old.node, "--check-data", cluster[0].state_dir], capture_output=True,
-                                 text=True, timeout=10 * PATIENCE, check=False)
-        assert checked.returncode != 0 and "was written by a later version" in checked.stdout

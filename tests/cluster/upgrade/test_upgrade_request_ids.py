@@ -1,12 +1,11 @@
-"""A new node forgets the request IDs that were settled in other slots. An older node that it refills must
-still refuse their delayed duplicates, and so must a new node that the older one refills in turn."""
+"""A node forgets the request IDs that were settled in other slots. A released node that it refills must
+still refuse their delayed duplicates, and so must a new node that the released one refills in turn."""
 
 import pytest
 import redis
 
 from libtorc import Writer
 from recovery import epoch, fast_arguments, wait_recovered
-from released import each_of, from_level
 from torc_cluster import wait_until
 
 pytestmark = pytest.mark.failover
@@ -22,9 +21,8 @@ def restart(cluster, node, program):
     wait_until(lambda: cluster.primaries() == primaries, 15, "it leads its slots again")
 
 
-@each_of(from_level(6))
 @pytest.mark.upgrade
-def test_duplicates_are_refused_beside_an_older_node(new_cluster, old):
+def test_duplicates_are_refused_beside_a_released_node(new_cluster, old):
     cluster = new_cluster(3, fast_arguments(lease_ms=1000) + ["--feature-level-max", old.level])
     new = cluster[0].program
     keys = [f"sum:{number}" for number in range(30)]

@@ -4,7 +4,7 @@ leads the slot, and logs must load as they were written."""
 import pytest
 
 from persisted import kill_all, ok, persisting, start_all
-from released import NEW, each_of, from_level
+from released import NEW
 from torc_cluster import key_for
 from upgrade_steps import upgrade
 
@@ -30,7 +30,6 @@ def results(node, tag):
     return ok(node, "ZSCORE", f"{tag}both", "m"), ok(node, "XPENDING", f"{tag}s", "g")[0]
 
 
-@each_of(from_level(8))
 @pytest.mark.upgrade
 def test_corrected_writes_are_the_same_in_all_copies_and_logs(new_cluster, old):
     cluster = persisting(new_cluster, 2, "always", "--copies", 2, program=old.node)

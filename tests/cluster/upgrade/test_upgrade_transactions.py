@@ -1,5 +1,5 @@
-"""A node of level 7 would take the head of a transaction's last step for malformed. And it does not know the
-steps that leave a large input in its slot."""
+"""The last steps of large transactions, and the steps that leave a large input in its slot, work between
+nodes of both versions."""
 
 import itertools
 
@@ -8,10 +8,9 @@ import pytest
 from multi_exec import exchange, transaction
 from placement import keys_at_each_node
 from recovery import fast_arguments
-from released import each_of, from_level
 from seeds import random_bytes
 from torc_cluster import key_for
-from upgrade_steps import upgrade, wait_upgraded
+from upgrade_steps import upgrade
 
 pytestmark = pytest.mark.failover
 
@@ -36,7 +35,6 @@ def combine_between_all_nodes(cluster, keys):
                                   ("ZCARD", result)]) == [2, 2, 3, 3]
 
 
-@each_of(from_level(7))
 def test_large_transactions_and_large_inputs_work_at_every_stage(new_cluster, old):
     cluster = new_cluster(3, fast_arguments(lease_ms=2000), program=old.node)
     tags = keys_at_each_node(cluster, "tag")
@@ -47,5 +45,3 @@ def test_large_transactions_and_large_inputs_work_at_every_stage(new_cluster, ol
         upgrade(cluster, node)
         commit_at_each_node(cluster, node.index)
         combine_between_all_nodes(cluster, tags)
-    wait_upgraded(cluster)
-    combine_between_all_nodes(cluster, tags)

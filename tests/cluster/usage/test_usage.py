@@ -10,7 +10,6 @@ import uuid
 import pytest
 
 from http_port import fetch, scrape
-from released import each_of, of_levels
 from ring_tool import REFUSED, address, run, well
 from torc_cluster import BENCH, PATIENCE, Cluster, Node, encode, parse_info, run_node, wait_until
 from users import code, login, set_user
@@ -271,13 +270,3 @@ def test_prefixes_need_the_right_to_read_all_keys(new_cluster):
 def test_a_wrong_list_of_prefixes_is_refused(names):
     status, err = run_node("--metrics-prefixes", names)
     assert status != 0 and "up to 16 different prefixes" in err
-
-
-@pytest.mark.slow
-@each_of(of_levels(3))
-def test_an_older_node_is_named(new_cluster, old):
-    cluster = new_cluster(1, program=old.node)
-    wait_until(lambda: run(cluster, "slots", "key")[0] == 0)
-    for verb in ("prefixes", "curve"):
-        status, out, err = run(cluster, verb)
-        assert (status, out) == (REFUSED, "") and f"{address(cluster[0])} runs an older release" in err

@@ -12,9 +12,8 @@ import pytest
 
 from first_process import FirstProcessCluster
 from persisted import ok, setting
-from released import each_of, of_levels
 from secure_cluster import write_secrets
-from torc_cluster import NODE, Cluster, parse_info, random_keys, wait_until
+from torc_cluster import Cluster, parse_info, random_keys, wait_until
 
 ARGUMENTS = ["--lease-ms", 60000, "--stuck-after-ms", -1, "--proxy-timeout-ms", 20000, "--threads", 1]
 KEYS = random_keys(60, 1)
@@ -25,8 +24,8 @@ def long_lease():
     """Makes clusters. In the end it kills their nodes, because an orderly stop may take a lease."""
     made = []
 
-    def make(count=3, *arguments, kind=Cluster, program=NODE):
-        made.append(kind(count, [*ARGUMENTS, *arguments], program=program, steady=False).__enter__())
+    def make(count=3, *arguments, kind=Cluster):
+        made.append(kind(count, [*ARGUMENTS, *arguments], steady=False).__enter__())
         return made[-1]
 
     yield make
@@ -121,18 +120,6 @@ def test_the_watcher_stays_apart_from_the_node(long_lease):
     assert increment_all(node) == {1} and cluster.formed() and not has_ended(watcher)
     node.kill_process()
     assert increment_all(cluster[0]) == {2}
-
-
-@each_of(of_levels(2))
-def test_beside_an_older_release_the_watcher_is_silent(long_lease, old):
-    cluster = long_lease(2, program=old.node)
-    cluster.program = NODE
-    node = cluster.add()
-    cluster.wait_formed()
-    watcher = watcher_of(node)
-    node.kill_process()
-    wait_until(lambda: has_ended(watcher))
-    assert [cluster.info(other)["cluster_nodes_down"] for other in cluster.running()] == ["0", "0"]
 
 
 def test_a_node_goes_on_without_its_watcher(long_lease):
