@@ -17,8 +17,8 @@ struct node;
 struct search;
 struct worker;
 
-/* False after it has replied that the cluster's feature level has no search, or that this node
- * lacks the cluster's settings. Every command of search begins with this check. */
+/* False after it has replied that this node has not joined, or lacks the cluster's settings. Every
+ * command of search begins with this check. */
 bool catalog_is_ready(struct call *call) TORC_MUST_USE;
 
 /* Finds an index by its name or an alias. Call catalog_release for *out. 0, TORC_ENOTFOUND,

@@ -137,8 +137,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct analyzer *analyzer = analyzer_create();
     struct aggregate_plan plan;
     struct buf error = {0};
-    const int status =
-        aggregate_plan_init(&plan, schema, analyzer, argv, argc, QUERY_RULES_CURRENT, NULL, &error);
+    const int status = aggregate_plan_init(&plan, schema, analyzer, argv, argc, NULL, &error);
     assert(status == 0 || status == TORC_EINVAL);
     assert((status == 0) == (buf_size(&error) == 0));
     if (status == 0) {

@@ -116,8 +116,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     const size_t argc = split(input, argv, 3);
     struct search_options options;
     struct buf error = {0};
-    const int status = search_options_parse(&options, schema, analyzer, argv, argc,
-                                            QUERY_RULES_CURRENT, NULL, &error);
+    const int status = search_options_parse(&options, schema, analyzer, argv, argc, NULL, &error);
     free(text);
     assert(status == (buf_size(&error) > 0 ? TORC_EINVAL : 0));
     assert(buf_size(&error) <= ERROR_SIZE_MAX);

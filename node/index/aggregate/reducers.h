@@ -24,7 +24,7 @@ enum reducer_kind {
     REDUCE_MIN,
     REDUCE_MAX,
     REDUCE_AVG,
-    REDUCE_TOLIST, /* the last one that release 0.3.0 has */
+    REDUCE_TOLIST,
     REDUCE_COUNT_DISTINCT,
     REDUCE_STDDEV,
     REDUCE_QUANTILE,

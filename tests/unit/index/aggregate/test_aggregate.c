@@ -46,10 +46,9 @@ static struct setting {
     int protocol;
     size_t bytes_max;
     struct meter meter;
-    struct prng *prng;  /* chooses the parts; NULL: one part */
-    int key_count;      /* of made-up keys; 0: the keys above */
-    size_t allocations; /* that succeed */
-    enum query_rules rules;
+    struct prng *prng;            /* chooses the parts; NULL: one part */
+    int key_count;                /* of made-up keys; 0: the keys above */
+    size_t allocations;           /* that succeed */
     const char *const *documents; /* if the schema is for JSON */
     int document_count;
 } setting;
@@ -60,9 +59,8 @@ static void set_up(void)
                        "v VECTOR FLAT 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2");
     analyzer = analyzer_create();
     store = store_create();
-    setting = (struct setting){
-        2,         AGGREGATE_BYTES_MAX, METER_UNLIMITED, NULL, 0, SIZE_MAX, QUERY_RULES_CURRENT,
-        documents, COUNT(documents)};
+    setting = (struct setting){2,        AGGREGATE_BYTES_MAX, METER_UNLIMITED, NULL, 0,
+                               SIZE_MAX, documents,           COUNT(documents)};
 }
 
 static void tear_down(void)
@@ -132,8 +130,7 @@ static int run(const char *arguments)
     struct aggregate_plan plan;
     buf_reset(&out, 0);
     allocations_left = setting.allocations;
-    int status = aggregate_plan_init(&plan, schema, analyzer, line.argv, line.argc, setting.rules,
-                                     NULL, &out);
+    int status = aggregate_plan_init(&plan, schema, analyzer, line.argv, line.argc, NULL, &out);
     status = status == 0 ? run_plan(&plan) : status;
     allocations_left = SIZE_MAX;
     aggregate_plan_deinit(&plan);
@@ -270,18 +267,6 @@ START_TEST(sorting_keeps_ten_rows_unless_told_otherwise)
 }
 END_TEST
 
-START_TEST(an_upgrade_keeps_the_steps_of_the_older_nodes)
-{
-    setting.rules = QUERY_RULES_0_3;
-    expect_reply("* LIMIT 0 2 SORTBY 1 @n", "[5 [n 1.5] [n 3]]");
-    expect_reply("* SORTBY 1 @n FILTER abs(@n)!=2 LIMIT 0 1", "[4 [n 1.5]]");
-    expect_error("* GROUPBY 0 REDUCE COUNT_DISTINCT 1 n", "reducer can be used once all nodes");
-    expect_error("* FILTER lower(@t)", "function can be used once all nodes");
-    setting.key_count = 30;
-    expect_reply("* SORTBY 1 n GROUPBY 0 REDUCE COUNT 0 AS c", "[1 [c 30]]");
-}
-END_TEST
-
 START_TEST(replies_in_resp3)
 {
     setting.protocol = 3;
@@ -353,14 +338,6 @@ START_TEST(dialect_3_has_all_matches_of_a_path)
         expect_reply(command, replies_of_arrays[_i][1 + round % 2]);
         setting.prng = &prng;
     }
-}
-END_TEST
-
-START_TEST(an_upgrade_keeps_the_values_of_the_older_nodes)
-{
-    use_arrays();
-    setting.rules = QUERY_RULES_0_4;
-    expect_reply("* GROUPBY 1 @n DIALECT 3", "[4 [n 0] [n 9] [n 10] [n nil]]");
 }
 END_TEST
 
@@ -657,11 +634,9 @@ int main(void)
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_add_loop_test(tcase, replies_on_one_node_and_on_several, 0, COUNT(replies));
     tcase_add_test(tcase, sorting_keeps_ten_rows_unless_told_otherwise);
-    tcase_add_test(tcase, an_upgrade_keeps_the_steps_of_the_older_nodes);
     tcase_add_test(tcase, replies_in_resp3);
     tcase_add_test(tcase, loads_json);
     tcase_add_loop_test(tcase, dialect_3_has_all_matches_of_a_path, 0, COUNT(replies_of_arrays));
-    tcase_add_test(tcase, an_upgrade_keeps_the_values_of_the_older_nodes);
     tcase_add_test(tcase, matches_survive_any_failed_allocation);
     tcase_add_test(tcase, matches_from_a_peer_must_begin_with_a_number_or_a_text);
     tcase_add_loop_test(tcase, evaluates, 0, COUNT(expressions));

@@ -147,8 +147,7 @@ static const char *parse(const char *text, const char *rest)
     const size_t argc = split(rest, argv, 3);
     buf_reset(&out, SIZE_MAX);
     search_options_deinit(&options);
-    const int status = search_options_parse(&options, schema, analyzer, argv, argc,
-                                            QUERY_RULES_CURRENT, NULL, &out);
+    const int status = search_options_parse(&options, schema, analyzer, argv, argc, NULL, &out);
     ck_assert_int_eq(status, buf_size(&out) > 0 ? TORC_EINVAL : 0);
     if (status == 0) {
         describe(options.query.root);

@@ -37,8 +37,7 @@ START_TEST(folding_changes_only_the_case)
 {
     struct buf folded = {0};
     analyzer_fold(bytes_of("Émile Maße ﬁ ガス 서울 ΣΟΦΟΣ, Å\\\xff"), &folded);
-    analyzer_fold_as_0_3(bytes_of(" Émile Maße ς\xff"), &folded);
-    assert_text(buf_bytes(&folded), "émile maße ﬁ ガス 서울 σοφοσ, å\\\xff émile masse σ\xff");
+    assert_text(buf_bytes(&folded), "émile maße ﬁ ガス 서울 σοφοσ, å\\\xff");
     buf_deinit(&folded);
 }
 END_TEST
