@@ -137,7 +137,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static struct store *store; /* creating one takes far longer than an input */
     store = store != NULL ? store : store_create();
-    store_set_dense(store, true);
     struct keyspace *keys = store_keyspace(store, 0);
     const struct object *object = store_input(keys, (struct bytes){(const char *)data, size});
     if (object != NULL) {

@@ -25,7 +25,6 @@ static struct keyspace *the_keys(void)
     if (store == NULL) {
         store = store_create();
         assert(store != NULL);
-        store_set_dense(store, true);
     }
     return store_keyspace(store, 0);
 }

@@ -172,7 +172,6 @@ static void check_round_trip(struct keyspace *keys, struct bytes key)
     struct buf dump = {0};
     object_dump(object, &dump);
     assert(!dump.failed);
-    store_set_dense(the_store(), false); /* so numbers are compared with their text */
     int result = keyspace_restore(keys, copy_key, key_hash(copy_key), buf_bytes(&dump), 0);
     assert(result == 0);
     struct object *copy = keyspace_find(keys, copy_key, key_hash(copy_key));
@@ -193,7 +192,6 @@ static void restore(struct bytes dump)
 {
     struct keyspace *keys = store_keyspace(the_store(), 0);
     struct bytes key = BYTES_LITERAL("key");
-    store_set_dense(the_store(), true);
     int result = keyspace_restore(keys, key, key_hash(key), dump, 77);
     if (result == 0) {
         check_round_trip(keys, key);

@@ -3,12 +3,12 @@
 /* "-9223372036854775808" has 20 bytes, and its number 8. */
 #define SAVED_MAX (INTEGER_TEXT_SIZE_MAX - sizeof(int64_t))
 
-struct element element_of(struct bytes text, bool may_be_number)
+struct element element_of(struct bytes text)
 {
     struct element element = {.text = text};
     int64_t number;
     /* Every longer integer is shorter as a number. */
-    if (may_be_number && text.size > 1 && integer_parse(text, &number)) {
+    if (text.size > 1 && integer_parse(text, &number)) {
         element.number_size = object_pack_integer(number, element.number);
     }
     return element;

@@ -1,7 +1,7 @@
 /*
  * The elements of lists and of small hashes. They lie in runs like those of packed.h, but an
- * element that is the canonical text of an integer may be stored as a number. One run may have the
- * same text in both forms. This format never leaves memory. Internal to the store.
+ * element that is the canonical text of an integer is stored as a number, if that is shorter. So
+ * each text has one form. This format never leaves memory. Internal to the store.
  *
  *      text of up to 245 bytes      [size]        bytes             [size]
  *      a number of 1 to 8 bytes     [245 + size]  two's complement  [245 + size]
@@ -28,13 +28,8 @@ struct element {
     size_t number_size;           /* 0: it is written as text */
 };
 
-/* The element is a number if `may_be_number`, and if that is shorter than its text. */
-struct element element_of(struct bytes text, bool may_be_number);
-/* An element to look for: it matches the text in both forms. */
-static inline struct element element_wanted(struct bytes text)
-{
-    return element_of(text, true);
-}
+/* The element is a number if that is shorter than its text. */
+struct element element_of(struct bytes text);
 
 /* Bytes that the element takes in a run. */
 static inline size_t element_size(const struct element *element)
@@ -100,7 +95,7 @@ static inline bool element_matches_short(const char *at, const struct element *w
            object_bytes_same(at + 1, wanted->number, wanted->number_size);
 }
 
-/* True if the element at `at` has the text of `wanted`, which comes from element_wanted. */
+/* True if the element at `at` has the text of `wanted`. */
 static inline bool element_matches(const char *at, const struct element *wanted)
 {
     if ((unsigned char)*at != PACKED_LONG) {
@@ -114,8 +109,7 @@ static inline bool element_matches(const char *at, const struct element *wanted)
 /* ---- sizes as text ---- */
 
 /* The *text size* of an element is what CONTAINER_SIZE_MAX counts: packed_entry_size of its text.
- * It is the same at every node, however that node stores the element. This is the sum for the
- * elements from `from` up to `to`. */
+ * This is the sum for the elements from `from` up to `to`. */
 size_t elements_text_size(const char *from, const char *to);
 
 /* The bytes by which numbers have shortened the elements from `from` up to `to`. */

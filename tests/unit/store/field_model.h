@@ -291,8 +291,6 @@ static inline void field_world_step(struct field_world *world, bool growing)
     uint32_t number = (uint32_t)field_draw(world, world->universe);
     size_t choice = field_draw(world, 1000);
     world->step++;
-    /* Text and numbers take turns, so that a small hash has both. */
-    store_set_dense(keyspace_store(world->keys), world->step / 70 % 3 != 0);
     if (choice < 3) {
         do_make_fields_over(world);
     } else if (choice < 20) {

@@ -379,7 +379,6 @@ static inline void do_make_over(struct list_world *world)
 static inline void list_world_step(struct list_world *world, bool growing)
 {
     world->step++;
-    store_set_dense(keyspace_store(world->keys), (world->seed + world->step / 70) % 3 != 0);
     size_t choice = list_draw(world, growing ? 16 : 24);
     if (world->count == 0 || (choice < 8 && world->count < MODEL_COUNT_MAX - 8)) {
         do_push(world);

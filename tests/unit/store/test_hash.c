@@ -140,16 +140,13 @@ static struct bytes id_of(unsigned number)
     return (struct bytes){text, (size_t)snprintf(text, sizeof(text), "1%018u", number)};
 }
 
-START_TEST(only_a_dense_store_has_numbers)
+START_TEST(integers_are_stored_as_numbers)
 {
-    const bool is_dense = _i == 1;
-    store_set_dense(store, is_dense);
     for (unsigned i = 0; i < 100; i++) {
         ck_assert(set(id_of(i), bytes_of("1700000000000")));
     }
     const size_t text_size = 100 * (21 + 15);
-    ck_assert(is_dense ? object_memory(hash_object()) <= 2048
-                       : object_memory(hash_object()) > text_size);
+    ck_assert_uint_le(object_memory(hash_object()), 2048);
     ck_assert_uint_ge(object_members_memory(hash_object(), 100, 100), text_size);
     ck_assert_uint_ge(object_weight(hash_object()), text_size);
     ck_assert_uint_ge(object_measure_text_memory(hash_object()), text_size);
@@ -157,14 +154,13 @@ START_TEST(only_a_dense_store_has_numbers)
 }
 END_TEST
 
-START_TEST(a_name_is_found_in_both_forms)
+START_TEST(names_that_are_numbers_are_found)
 {
-    ck_assert(set(bytes_of("1000"), bytes_of("was text")));
-    store_set_dense(store, true);
+    ck_assert(set(bytes_of("1000"), bytes_of("text")));
     ck_assert(set(bytes_of("2000"), bytes_of("-300")));
     ck_assert(set(bytes_of("01000"), bytes_of("007")));
     ck_assert(set(bytes_of("\xd0\x07"), bytes_of("the bytes of 2000")));
-    ck_assert_str_eq(get("1000"), "was text");
+    ck_assert_str_eq(get("1000"), "text");
     ck_assert(!set(bytes_of("1000"), bytes_of("70000")));
     ck_assert(!set(bytes_of("2000"), bytes_of("-0"))); /* in place: it takes as many bytes */
     ck_assert_uint_eq(hash_count(hash_object()), 4);
@@ -193,7 +189,6 @@ static void expect_id_and_time(void *context, struct bytes field, struct bytes v
 START_TEST(numbers_may_expire)
 {
     const unsigned count = _i == 0 ? 512 : 239 + (unsigned)_i;
-    store_set_dense(store, true);
     for (unsigned i = 0; i < count; i++) {
         const struct hash_field field = {id_of(i), bytes_of("1700000000000"), 5};
         bool added;
@@ -316,8 +311,8 @@ int main(void)
     tcase_add_test(tests, fields_have_values);
     tcase_add_test(tests, many_fields_make_it_large);
     tcase_add_test(tests, long_ones_make_it_large);
-    tcase_add_loop_test(tests, only_a_dense_store_has_numbers, 0, 2);
-    tcase_add_test(tests, a_name_is_found_in_both_forms);
+    tcase_add_test(tests, integers_are_stored_as_numbers);
+    tcase_add_test(tests, names_that_are_numbers_are_found);
     tcase_add_loop_test(tests, numbers_may_expire, 0, 9);
     tcase_add_test(tests, of_another_type);
     tcase_add_test(tests, dumps_that_are_none);

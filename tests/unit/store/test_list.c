@@ -296,36 +296,25 @@ static void push_ids(const char *key, enum list_end end, size_t count)
     }
 }
 
-/* An older node must not be told of sizes that it cannot match. */
-START_TEST(only_a_dense_store_has_numbers_and_fitted_chunks)
+START_TEST(integers_are_numbers_and_chunks_fit_their_content)
 {
-    push_ids("old ids", LIST_TAIL, 800);
-    make_large("old texts", 100, 100);
-    store_set_dense(store, true);
     push_ids("ids", LIST_TAIL, 800);
     make_large("texts", 100, 100);
-    ck_assert_uint_gt(object_memory(find_text(keys, "old ids")), 800 * (ID_TEXT_SIZE + 2));
-    ck_assert_uint_gt(object_memory(find_text(keys, "old texts")), 2 * CHUNK_SIZE);
     ck_assert_uint_lt(object_memory(find_text(keys, "ids")), 800 * 11);
     ck_assert_uint_lt(object_memory(find_text(keys, "texts")), 100 * 112);
-    ck_assert_str_eq(object_encoding_name(find_text(keys, "old ids")), "quicklist");
     ck_assert_str_eq(object_encoding_name(find_text(keys, "ids")), "listpack");
 
-    struct buf old = {0}, new = {0};
-    object_dump(find_text(keys, "old ids"), &old);
-    object_dump(find_text(keys, "ids"), &new);
-    ck_assert(bytes_equal(buf_bytes(&old), buf_bytes(&new)));
-    ck_assert_int_eq(keyspace_restore(keys, name, hash, buf_bytes(&old), 0), 0);
+    struct buf dump = {0};
+    object_dump(find_text(keys, "ids"), &dump);
+    ck_assert_int_eq(keyspace_restore(keys, name, hash, buf_bytes(&dump), 0), 0);
     ck_assert_uint_lt(object_memory(find_text(keys, "texts")), 800 * 11);
-    buf_deinit(&old);
-    buf_deinit(&new);
+    buf_deinit(&dump);
 }
 END_TEST
 
 /* A feed: its oldest run shrinks as its newest one grows. */
 START_TEST(a_capped_list_keeps_fitting_its_content)
 {
-    store_set_dense(store, true);
     push_ids("l", LIST_HEAD, 1000);
     size_t sum = 0;
     for (size_t i = 0; i < 5000; i++) {
@@ -339,7 +328,6 @@ END_TEST
 
 START_TEST(replies_and_pieces_are_sized_by_text)
 {
-    store_set_dense(store, true);
     static const size_t counts[] = {10, 800, 30000};
     push_ids("l", LIST_TAIL, counts[_i]);
     const struct object *list = find_text(keys, "l");
@@ -350,11 +338,10 @@ START_TEST(replies_and_pieces_are_sized_by_text)
 }
 END_TEST
 
-/* A replica that stores the list as text must accept every write, and every dump. */
+/* A dump has the values as text, and every dump must be accepted. */
 START_TEST(the_limit_of_a_list_counts_text)
 {
 #ifdef TORC_TINY_LIMITS /* else it takes half a gigabyte to get there */
-    store_set_dense(store, true);
     const size_t each = packed_entry_size(ID_TEXT_SIZE);
     const struct bytes id = bytes_of("1234567890123456789");
     char *text = calloc(1, CONTAINER_SIZE_MAX);
@@ -529,7 +516,7 @@ int main(void)
     tcase_add_test(tests, sparse_runs_are_joined);
     tcase_add_test(tests, long_values_have_blocks_of_their_own);
     tcase_add_test(tests, too_large_a_list_is_refused);
-    tcase_add_test(tests, only_a_dense_store_has_numbers_and_fitted_chunks);
+    tcase_add_test(tests, integers_are_numbers_and_chunks_fit_their_content);
     tcase_add_test(tests, a_capped_list_keeps_fitting_its_content);
     tcase_add_loop_test(tests, replies_and_pieces_are_sized_by_text, 0, 3);
     tcase_add_loop_test(tests, the_limit_of_a_list_counts_text, 0, 2);

@@ -6,7 +6,7 @@ static_assert(SMALL_MEMBER_SIZE_MAX <= ELEMENT_SHORT_MAX, "no name or value is a
 
 bool small_hash_find(const struct packed *run, struct bytes name, struct small_field *out)
 {
-    const struct element wanted = element_wanted(name);
+    const struct element wanted = element_of(name);
     const uint32_t count = run->count / 2;
     const char *at = run->data;
     for (uint32_t index = 0; index < count; index++) {
@@ -31,9 +31,9 @@ struct pair {
     struct element name, value;
 };
 
-static struct pair pair_of(const struct hash_field *field, bool is_dense)
+static struct pair pair_of(const struct hash_field *field)
 {
-    return (struct pair){element_of(field->name, is_dense), element_of(field->value, is_dense)};
+    return (struct pair){element_of(field->name), element_of(field->value)};
 }
 
 static size_t pair_size(const struct pair *pair)
@@ -49,12 +49,11 @@ static char *write_pair(char *at, const struct pair *pair)
 int small_hash_create(struct keyspace *keys, struct bytes key, uint64_t hash, uint64_t expire_at_ms,
                       const struct hash_field *fields, uint32_t count)
 {
-    const bool is_dense = keyspace_is_dense(keys); /* once: another thread may set it */
     struct field_times times;
     size_t size = 0;
     times.count = count;
     for (uint32_t i = 0; i < count; i++) {
-        const struct pair pair = pair_of(&fields[i], is_dense);
+        const struct pair pair = pair_of(&fields[i]);
         size += pair_size(&pair);
         times.expire_at_ms[i] = fields[i].expire_at_ms;
     }
@@ -66,7 +65,7 @@ int small_hash_create(struct keyspace *keys, struct bytes key, uint64_t hash, ui
     }
     char *at = run.data;
     for (uint32_t i = 0; i < count; i++) {
-        const struct pair pair = pair_of(&fields[i], is_dense);
+        const struct pair pair = pair_of(&fields[i]);
         at = write_pair(at, &pair);
     }
     if (run.capacity > size) {
@@ -125,14 +124,13 @@ int small_hash_put(struct keyspace *keys, struct place place, const struct small
     const bool keeps = field->expire_at_ms == FIELD_EXPIRY_KEEP;
     const bool sets_no_time = keeps || field->expire_at_ms == 0;
     const bool added = where->at == where->end;
-    const bool is_dense = keyspace_is_dense(keys);
-    const struct element value = element_of(field->value, is_dense);
+    const struct element value = element_of(field->value);
     if (element_size(&value) == where->end - where->value_at &&
         (field_times_exist(&run) ? keeps : sets_no_time)) {
         element_write(run.data + where->value_at, &value);
         return 0;
     }
-    const struct pair pair = {element_of(field->name, is_dense), value};
+    const struct pair pair = {element_of(field->name), value};
     if (!field_times_exist(&run) && sets_no_time) {
         return splice(keys, place, where, &pair, NULL);
     }

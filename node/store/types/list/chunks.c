@@ -27,11 +27,11 @@ static void give(struct chunks *chunks, void *block)
     store_release(block);
 }
 
-struct chunks *chunks_create(bool is_fitted)
+struct chunks *chunks_create(void)
 {
     struct chunks *chunks = store_allocate(sizeof(*chunks));
     if (chunks != NULL) {
-        *chunks = (struct chunks){.memory = store_allocated_size(chunks), .is_fitted = is_fitted};
+        *chunks = (struct chunks){.memory = store_allocated_size(chunks)};
     }
     return chunks;
 }
@@ -139,7 +139,7 @@ static void index_close(struct chunks *chunks, size_t chunk, size_t count)
 static size_t growth_step(const struct chunks *chunks)
 {
     const size_t size = chunks->size > CHUNK_SIZE ? chunks->size : CHUNK_SIZE;
-    return chunks->is_fitted ? size / PACKED_GROWTH_SHARE : CHUNK_SIZE;
+    return size / PACKED_GROWTH_SHARE;
 }
 
 /* The size of block to ask for, if a run of `used` bytes must grow by `more`. */
@@ -397,7 +397,7 @@ int chunks_append_run(struct chunks *chunks, const struct packed *run)
 
 struct chunks *chunks_clone(const struct chunks *chunks)
 {
-    struct chunks *clone = chunks_create(chunks->is_fitted);
+    struct chunks *clone = chunks_create();
     if (clone == NULL || index_move(clone, chunks->length + 2) != 0) {
         goto err_clone;
     }

@@ -10,10 +10,10 @@
  *                           ▼    ▼
  *                       values  values                                see element.h
  *
- * No run is empty. A value that is longer than CHUNK_SIZE has a block of its own. In a *fitted*
- * list the other blocks grow and shrink with their runs, by the allocator's size classes. The
- * longer the list, the larger the steps: from 128 KiB on, a new block has CHUNK_SIZE at once. In a
- * list that is not fitted it always has. A block shrinks to its run when the next one is begun.
+ * No run is empty. A value that is longer than CHUNK_SIZE has a block of its own. The other blocks
+ * grow and shrink with their runs, by the allocator's size classes. The longer the list, the larger
+ * the steps: from 128 KiB on, a new block has CHUNK_SIZE at once. A block shrinks to its run when
+ * the next one is begun.
  */
 #ifndef TORC_NODE_STORE_TYPES_LIST_CHUNKS_H
 #define TORC_NODE_STORE_TYPES_LIST_CHUNKS_H
@@ -39,7 +39,6 @@ struct chunks {
     size_t text_size;    /* of all values */
     size_t memory;       /* bytes allocated, with this struct */
     uint32_t largest;    /* see struct container_type */
-    bool is_fitted;      /* constant */
     struct chunk *index; /* has `capacity` places; NULL if that is 0 */
     size_t capacity;
     size_t first;  /* the first place in use */
@@ -58,7 +57,7 @@ static inline struct packed *chunks_at(const struct chunks *chunks, size_t chunk
 }
 
 /* An empty list. NULL if there is no memory. */
-struct chunks *chunks_create(bool is_fitted);
+struct chunks *chunks_create(void);
 void chunks_destroy(struct chunks *chunks);                            /* NULL is allowed */
 bool chunks_free_some(struct chunks *chunks, struct freeing *freeing); /* see freeing.h */
 struct chunks *chunks_clone(const struct chunks *chunks);              /* NULL without memory */

@@ -19,17 +19,12 @@ struct insertion {
     size_t count;
     size_t text_size; /* see element.h */
     bool reverse;
-    bool is_dense; /* see store_set_dense */
 };
 
-static struct insertion insertion_of(const struct keyspace *keys, size_t index,
-                                     const struct bytes *values, size_t count, bool reverse)
+static struct insertion insertion_of(size_t index, const struct bytes *values, size_t count,
+                                     bool reverse)
 {
-    struct insertion what = {.index = index,
-                             .values = values,
-                             .count = count,
-                             .reverse = reverse,
-                             .is_dense = keyspace_is_dense(keys)};
+    struct insertion what = {.index = index, .values = values, .count = count, .reverse = reverse};
     for (size_t i = 0; i < count; i++) {
         what.text_size += packed_entry_size(values[i].size);
     }
@@ -45,7 +40,7 @@ static bool write_values(const struct insertion *what, char *out, size_t room, s
     *size = 0;
     for (size_t i = 0; i < what->count; i++) {
         const struct element value =
-            element_of(what->values[what->reverse ? what->count - 1 - i : i], what->is_dense);
+            element_of(what->values[what->reverse ? what->count - 1 - i : i]);
         if (element_size(&value) > room - *size) {
             return false;
         }
@@ -81,7 +76,7 @@ static int large_insert(struct chunks *chunks, const struct insertion *what)
 {
     for (size_t i = 0; i < what->count; i++) {
         size_t index = what->reverse ? what->index : what->index + i;
-        const struct element value = element_of(what->values[i], what->is_dense);
+        const struct element value = element_of(what->values[i]);
         int result = chunks_insert(chunks, index, &value);
         if (result != 0) {
             chunks_remove(chunks, what->index, i);
@@ -92,10 +87,10 @@ static int large_insert(struct chunks *chunks, const struct insertion *what)
 }
 
 /* The large form of a small list; NULL without memory. */
-static struct chunks *enlarge(const struct keyspace *keys, const struct object *list)
+static struct chunks *enlarge(const struct object *list)
 {
     struct packed run = small_run(list);
-    struct chunks *chunks = chunks_create(keyspace_is_dense(keys));
+    struct chunks *chunks = chunks_create();
     if (chunks != NULL && chunks_append_run(chunks, &run) != 0) {
         chunks_destroy(chunks);
         return NULL;
@@ -219,7 +214,7 @@ bool list_next(struct list_cursor *cursor, struct number_scratch *scratch, struc
 
 bool list_find(struct list_cursor *cursor, struct bytes wanted, size_t passed_max, size_t *passed)
 {
-    const struct element element = element_wanted(wanted);
+    const struct element element = element_of(wanted);
     while (*passed < passed_max && has_next(cursor)) {
         ++*passed;
         if (element_matches(pass_value(cursor), &element)) {
@@ -244,7 +239,7 @@ static int create(struct keyspace *keys, struct bytes key, uint64_t hash,
         }
         return result;
     }
-    struct chunks *chunks = chunks_create(what->is_dense);
+    struct chunks *chunks = chunks_create();
     if (chunks == NULL) {
         return TORC_ENOMEM;
     }
@@ -277,7 +272,7 @@ static int insert_values(struct keyspace *keys, struct place place, const struct
     if (write_values(what, written, sizeof(written) - small_run(list).capacity, &size)) {
         return small_insert(keys, place, what, (struct bytes){written, size});
     }
-    struct chunks *chunks = enlarge(keys, list);
+    struct chunks *chunks = enlarge(list);
     if (chunks == NULL) {
         return TORC_ENOMEM;
     }
@@ -301,7 +296,7 @@ int keyspace_list_push(struct keyspace *keys, struct bytes key, uint64_t hash, e
         return TORC_ETYPE;
     }
     size_t index = list == NULL || end == LIST_HEAD ? 0 : list_count(list);
-    struct insertion what = insertion_of(keys, index, values, count, end == LIST_HEAD);
+    struct insertion what = insertion_of(index, values, count, end == LIST_HEAD);
     if (what.text_size > CONTAINER_SIZE_MAX) {
         return TORC_ETOOBIG;
     }
@@ -332,7 +327,7 @@ int keyspace_list_insert(struct keyspace *keys, struct bytes key, uint64_t hash,
 {
     struct place place = list_place(keys, key, hash);
     assert(index <= list_count(place_object(place)));
-    struct insertion what = insertion_of(keys, index, &value, 1, false);
+    struct insertion what = insertion_of(index, &value, 1, false);
     keyspace_will_change(keys, key, hash);
     const bool noted =
         keyspace_is_journaled(keys) && journal_list_insert(keys, key, hash, index, 1);
@@ -370,7 +365,7 @@ static int small_replace(struct keyspace *keys, struct place place, size_t index
 static int replace_enlarged(struct keyspace *keys, struct place place, size_t index,
                             const struct element *value)
 {
-    struct chunks *chunks = enlarge(keys, place_object(place));
+    struct chunks *chunks = enlarge(place_object(place));
     if (chunks == NULL) {
         return TORC_ENOMEM;
     }
@@ -415,7 +410,7 @@ int keyspace_list_replace(struct keyspace *keys, struct bytes key, uint64_t hash
     if (text_size > old_text_size && !has_room_for(list, text_size - old_text_size)) {
         return TORC_ETOOBIG;
     }
-    const struct element element = element_of(value, keyspace_is_dense(keys));
+    const struct element element = element_of(value);
     if (object_is_outside(list)) {
         return replace_in_chunks(keys, place, index, &element);
     }
@@ -473,7 +468,7 @@ size_t keyspace_list_remove_equal(struct keyspace *keys, struct bytes key, uint6
     }
     struct place place = list_place(keys, key, hash);
     const struct object *list = place_object(place);
-    const struct element wanted = element_wanted(value);
+    const struct element wanted = element_of(value);
     size_t removed;
     bool large = object_is_outside(list);
     if (large) {

@@ -36,7 +36,7 @@ void list_dump_values(const struct bytes *values, size_t count, struct buf *out)
 
 /* Walks through all values. *size is what they take in a run, or at least more than a small list
  * holds. 0 or TORC_ECORRUPT. */
-static int measure(struct reader payload, uint32_t count, bool is_dense, size_t *size)
+static int measure(struct reader payload, uint32_t count, size_t *size)
 {
     size_t text_size = 0;
     *size = 0;
@@ -47,7 +47,7 @@ static int measure(struct reader payload, uint32_t count, bool is_dense, size_t 
         const struct bytes text = dump_read_value(&payload);
         text_size += packed_entry_size(text.size);
         if (*size <= LIST_SMALL_SIZE_MAX) {
-            const struct element value = element_of(text, is_dense);
+            const struct element value = element_of(text);
             *size += element_size(&value);
         }
     }
@@ -58,14 +58,13 @@ static int measure(struct reader payload, uint32_t count, bool is_dense, size_t 
 static int restore_large(struct keyspace *keys, struct bytes key, uint64_t hash,
                          struct reader *payload, uint32_t count, uint64_t expire_at_ms)
 {
-    const bool is_dense = keyspace_is_dense(keys);
-    struct chunks *chunks = chunks_create(is_dense);
+    struct chunks *chunks = chunks_create();
     if (chunks == NULL) {
         return TORC_ENOMEM;
     }
     int result = 0;
     for (uint32_t i = 0; i < count && result == 0; i++) {
-        const struct element value = element_of(dump_read_value(payload), is_dense);
+        const struct element value = element_of(dump_read_value(payload));
         result = chunks_insert(chunks, i, &value);
     }
     if (result == 0) {
@@ -80,10 +79,9 @@ static int restore_large(struct keyspace *keys, struct bytes key, uint64_t hash,
 static int list_restore(struct keyspace *keys, struct bytes key, uint64_t hash,
                         struct reader *payload, uint64_t expire_at_ms)
 {
-    const bool is_dense = keyspace_is_dense(keys); /* once: another thread may set it */
     size_t size;
     uint32_t count = read_u32(payload);
-    int result = measure(*payload, count, is_dense, &size);
+    int result = measure(*payload, count, &size);
     if (result != 0) {
         return result;
     }
@@ -93,7 +91,7 @@ static int list_restore(struct keyspace *keys, struct bytes key, uint64_t hash,
     char *run;
     result = small_put(keys, OBJECT_LIST, key, hash, expire_at_ms, count, size, &run);
     for (uint32_t i = 0; i < count && result == 0; i++) {
-        const struct element value = element_of(dump_read_value(payload), is_dense);
+        const struct element value = element_of(dump_read_value(payload));
         run = element_write(run, &value);
     }
     return result;

@@ -65,20 +65,18 @@ void harness_init(struct harness *harness)
     harness->session = calloc(1, sizeof(*harness->session));
     ck_assert(harness->store != NULL && harness->commands != NULL && harness->node != NULL &&
               worker != NULL && harness->slots != NULL && harness->session != NULL);
-    store_set_dense(harness->store, true);
     for (size_t i = 0; i < SLOT_COUNT; i++) {
         copy_init(&harness->slots[i].copy, (uint16_t)i);
         harness->slots[i].copy.role = COPY_PRIMARY;
         harness->slots[i].copy.stage = COPY_SERVING;
         harness->slots[i].copy.complete = true;
-        harness->slots[i].copy.level = FEATURE_LEVEL;
         atomic_store(&harness->slots[i].keys, store_keyspace(harness->store, (uint16_t)i));
     }
     harness->node->slots = harness->slots;
     harness->node->listeners = no_listeners;
     worker->worker.node = harness->node;
     atomic_store(&harness->node->config.databases, DATABASES_DEFAULT);
-    atomic_store(&harness->node->feature_level, 1);
+    atomic_store(&harness->node->feature_level, FEATURE_LEVEL);
     worker->harness = harness;
     harness->worker = &worker->worker;
 }
