@@ -25,5 +25,5 @@ void replicaof_command(struct call *call)
 
 void module_list_command(struct call *call)
 {
-    modules_reply(call->reply, node_feature_level(worker_node(call->worker)));
+    modules_reply(call->reply);
 }

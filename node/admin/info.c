@@ -373,7 +373,8 @@ static void write_cpu(struct buf *out, struct node *node, const struct call *cal
 static void write_modules(struct buf *out, struct node *node, const struct call *call)
 {
     (void)call;
-    modules_write_info(out, node_feature_level(node));
+    (void)node;
+    modules_write_info(out);
 }
 
 static void write_cluster(struct buf *out, struct node *node, const struct call *call)

@@ -11,9 +11,8 @@
 
 struct reply_writer;
 
-/* `level` is the cluster's feature level: a module is shown only once its type can be used. */
-void modules_reply(struct reply_writer *reply, uint16_t level); /* for MODULE LIST and HELLO */
-void modules_write_info(struct buf *out, uint16_t level);
+void modules_reply(struct reply_writer *reply); /* for MODULE LIST and HELLO */
+void modules_write_info(struct buf *out);
 
 /* True if Redis has the command in the module with this name. */
 bool module_has_command(struct bytes name, const struct command *command);

@@ -164,7 +164,7 @@ static void reply_hello(struct call *call)
         reply_bulk_text(reply, call->session->is_replica ? "replica" : "master");
     }
     reply_bulk_text(reply, "modules");
-    modules_reply(reply, node_feature_level(worker_node(call->worker)));
+    modules_reply(reply);
     if (has_zone) {
         reply_bulk_text(reply, "availability_zone");
         reply_bulk_text(reply, zone);

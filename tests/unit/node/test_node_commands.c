@@ -69,10 +69,11 @@ START_TEST(test_hello)
            "-WRONGPASS invalid username-password pair or user is disabled.\r\n");
     ck_assert_int_eq(fixture->sessions[0].protocol, 2); /* no failure changed anything */
     ck_assert_str_eq(fixture->sessions[0].name, "");
-    EXPECT("HELLO", "*16\r\n$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n$5\r\n7.4.0\r\n"
-                    "$5\r\nproto\r\n:2\r\n$2\r\nid\r\n:11\r\n$4\r\nmode\r\n$10\r\nstandalone\r\n"
-                    "$4\r\nrole\r\n$6\r\nmaster\r\n$7\r\nmodules\r\n*0\r\n"
-                    "$12\r\ntorc_version\r\n$5\r\n0.9.0\r\n");
+    expect_part(fixture, "HELLO",
+                "*16\r\n$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n$5\r\n7.4.0\r\n"
+                "$5\r\nproto\r\n:2\r\n$2\r\nid\r\n:11\r\n$4\r\nmode\r\n$10\r\nstandalone\r\n"
+                "$4\r\nrole\r\n$6\r\nmaster\r\n$7\r\nmodules\r\n*3\r\n");
+    expect_part(fixture, "HELLO", "$12\r\ntorc_version\r\n$5\r\n0.9.0\r\n");
     expect_part(fixture, "HELLO 3 AUTH default secret SETNAME me", "%8\r\n");
     ck_assert_int_eq(fixture->sessions[0].protocol, 3);
     ck_assert_int_eq(atomic_load(&fixture->sessions[0].protocol_shown), 3);

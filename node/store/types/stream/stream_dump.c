@@ -82,7 +82,7 @@ void stream_dump(const struct object *object, struct buf *out)
     stream_write(object_stream(object), out);
 }
 
-/* The type must match the content, because RESTORE checks the cluster's level by the type. */
+/* The type must match the content, so that each stream has only one dump. */
 static int restore(struct keyspace *keys, struct bytes key, uint64_t hash, struct reader *payload,
                    uint64_t expire_at_ms, bool is_extended)
 {

@@ -281,7 +281,7 @@ static int read_producers(struct reader *in, struct stream *stream)
     }
     producers->added = rdb_read_length(in);
     producers->duplicates = rdb_read_length(in);
-    /* Redis writes this part for every stream. Most streams stay plain, which older nodes read. */
+    /* Redis writes this part for every stream. Most streams do not need it. */
     if (!rdb_needs_producers(producers)) {
         producers_destroy(producers);
         stream->producers = NULL;

@@ -13,13 +13,6 @@
 
 static struct harness h;
 
-static void set_level(uint16_t level)
-{
-    for (size_t i = 0; i < SLOT_COUNT; i++) {
-        h.slots[i].copy.level = level;
-    }
-}
-
 static void setup(void)
 {
     harness_init(&h);
@@ -264,26 +257,6 @@ START_TEST(damaged_and_foreign_chunks_are_refused)
 }
 END_TEST
 
-START_TEST(no_filter_is_created_while_older_nodes_run)
-{
-    static const char refusal[] =
-        "-ERR Bloom filters can be used once all nodes of the cluster run this release\r\n";
-    struct chunk chunks[CHUNKS_MAX];
-    struct buf dump = {0};
-    ASK("BF.ADD f a", ":1\r\n");
-    harness_run(&h, "DUMP f");
-    copy_bulk(&dump);
-    const size_t count = scan(chunks);
-    set_level(2);
-    EXPECT(&h, "BF.ADD g a", refusal);
-    EXPECT(&h, "BF.RESERVE g 0.1 1", refusal);
-    ck_assert_str_eq(load("g", &chunks[0]), refusal);
-    ck_assert_str_eq(send_data("RESTORE", "g", "0", &dump), refusal);
-    chunks_deinit(chunks, count);
-    buf_deinit(&dump);
-}
-END_TEST
-
 /* ---- a model: the set of items that each filter was given ---- */
 
 #define MODEL_KEYS 3
@@ -395,7 +368,6 @@ int main(void)
     tcase_add_test(tests, a_filter_comes_back_whole);
     tcase_add_test(tests, chunks_of_a_growing_filter_have_its_earlier_items);
     tcase_add_test(tests, damaged_and_foreign_chunks_are_refused);
-    tcase_add_test(tests, no_filter_is_created_while_older_nodes_run);
     tcase_add_test(tests, random_commands_agree_with_a_model);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);

@@ -248,19 +248,6 @@ START_TEST(a_result_that_memory_could_never_hold_is_refused)
 END_TEST
 #endif
 
-START_TEST(no_document_is_created_while_older_nodes_run)
-{
-    static const char *const requests[] = {"JSON.SET k $ 1", "JSON.MERGE k $ 1", "JSON.MSET k $ 1"};
-    for (size_t i = 0; i < SLOT_COUNT; i++) {
-        h.slots[i].copy.level = 2;
-    }
-    for (size_t i = 0; i < sizeof(requests) / sizeof(*requests); i++) {
-        EXPECT(&h, requests[i],
-               "-ERR JSON can be used once all nodes of the cluster run this release\r\n");
-    }
-}
-END_TEST
-
 int main(void)
 {
     Suite *suite = suite_create("commands/json");
@@ -277,7 +264,6 @@ int main(void)
     tcase_add_test(tests, a_result_that_would_be_huge_is_refused);
     tcase_add_test(tests, a_result_that_memory_could_never_hold_is_refused);
 #endif
-    tcase_add_test(tests, no_document_is_created_while_older_nodes_run);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);

@@ -7,17 +7,9 @@
 
 static struct harness h;
 
-static void set_level(uint16_t level)
-{
-    for (size_t i = 0; i < SLOT_COUNT; i++) {
-        h.slots[i].copy.level = level;
-    }
-}
-
 static void setup(void)
 {
     harness_init(&h);
-    set_level(0);
 }
 
 static void teardown(void)
@@ -37,6 +29,15 @@ static struct bytes reply_copy(struct buf *copy)
     return buf_bytes(copy);
 }
 
+/* The key's value in Torc's own format. */
+static struct bytes dump_portable(const char *key, struct buf *out)
+{
+    const struct bytes name = bytes_of(key);
+    struct keyspace *keys = store_keyspace(h.store, 0);
+    object_dump(keyspace_find(keys, name, key_hash(name)), out);
+    return buf_bytes(out);
+}
+
 static const char *restore(const char *key, const char *ttl, struct bytes dump, const char *first,
                            const char *second)
 {
@@ -51,8 +52,7 @@ START_TEST(restored_is_what_was_dumped)
     struct buf copy = {0};
     EXPECT(&h, "DUMP a", R_NULL);
     EXPECT_EFFECT(&h, "SET a hello", R_OK, "SET a hello");
-    harness_run(&h, "DUMP a");
-    struct bytes dump = reply_copy(&copy);
+    struct bytes dump = dump_portable("a", &copy);
     ck_assert_str_eq(restore("b", "0", dump, "", ""), R_OK);
     struct buf effect = {0};
     buf_append_text(&effect, "RESTORE b 0 ");
@@ -75,15 +75,13 @@ START_TEST(restored_is_what_was_dumped)
 }
 END_TEST
 
-/* Clients get Redis's format once every node takes it, and replicas the portable one. */
+/* Clients get Redis's format, and replicas the portable one. */
 START_TEST(dumps_are_those_of_redis)
 {
     struct buf portable = {0};
     struct buf rdb = {0};
     EXPECT_EFFECT(&h, "SET a hello", R_OK, "SET a hello");
-    harness_run(&h, "DUMP a");
-    reply_copy(&portable);
-    set_level(1);
+    dump_portable("a", &portable);
     harness_run(&h, "DUMP a");
     struct bytes dump = reply_copy(&rdb);
     ck_assert_uint_eq(dump.size, 17);
@@ -99,21 +97,6 @@ START_TEST(dumps_are_those_of_redis)
         "-ERR Bad data format: Torc has no modules, and so no values of type unknown\r\n");
     buf_deinit(&rdb);
     buf_deinit(&portable);
-}
-END_TEST
-
-START_TEST(a_stream_waits_for_all_nodes)
-{
-    struct buf dump = {0};
-    set_level(1);
-    harness_run(&h, "XADD s 1-1 field value");
-    harness_run(&h, "DUMP s");
-    reply_copy(&dump);
-    ck_assert_str_eq(restore("t", "0", buf_bytes(&dump), "", ""), R_OK);
-    set_level(0);
-    ck_assert_str_eq(restore("u", "0", buf_bytes(&dump), "", ""),
-                     "-ERR streams can be used once all nodes of the cluster run this release\r\n");
-    buf_deinit(&dump);
 }
 END_TEST
 
@@ -214,7 +197,6 @@ int main(void)
     tcase_add_checked_fixture(tests, setup, teardown);
     tcase_add_test(tests, restored_is_what_was_dumped);
     tcase_add_test(tests, dumps_are_those_of_redis);
-    tcase_add_test(tests, a_stream_waits_for_all_nodes);
     tcase_add_test(tests, what_is_over_at_once_only_replaces);
     tcase_add_test(tests, an_expired_key_is_not_busy);
     tcase_add_test(tests, damaged_dumps_are_refused);

@@ -80,18 +80,6 @@ START_TEST(what_a_stream_remembers)
 }
 END_TEST
 
-START_TEST(released_nodes_do_not_know_them)
-{
-    const char *refusal =
-        "-ERR streams can be used once all nodes of the cluster run this release\r\n";
-    for (size_t i = 0; i < SLOT_COUNT; i++) {
-        h.slots[i].copy.level = 0;
-    }
-    EXPECT_EFFECT(&h, "XADD s * f v", refusal, "");
-    EXPECT_EFFECT(&h, "EXISTS s", ":0\r\n", "");
-}
-END_TEST
-
 int main(void)
 {
     Suite *suite = suite_create("commands/stream");
@@ -101,7 +89,6 @@ int main(void)
     tcase_add_test(tests, the_last_id_of_all);
     tcase_add_test(tests, trims_are_told_by_id);
     tcase_add_test(tests, what_a_stream_remembers);
-    tcase_add_test(tests, released_nodes_do_not_know_them);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);
