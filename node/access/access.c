@@ -215,20 +215,16 @@ void access_follow(struct node *node, const struct access_cluster_state *cluster
 {
     struct access *access = node->access;
     const struct settings *settings =
-        cluster->shared && cluster->settings != NULL && cluster->settings->number.reign != 0
-            ? cluster->settings
-            : NULL;
-    const bool awaits_import =
-        cluster->shared && user_options_follow(&access->options, node, settings, cluster);
-    if (!cluster->shared) {
-        atomic_store(&access->founded_unprotected, true);
-    } else if (settings != NULL && settings != access->followed) {
+        cluster->settings != NULL && cluster->settings->number.reign != 0 ? cluster->settings
+                                                                          : NULL;
+    const bool awaits_import = user_options_follow(&access->options, node, settings, cluster);
+    if (settings != NULL && settings != access->followed) {
         follow_settings(node, settings);
     }
     atomic_store(&node->credentials->needs_login, !user_is_open(access->policy->default_user));
     /* The secret has let this node join without a password, so the cluster may well have one. */
-    const bool joined_by_secret = cluster->shared && cluster->settings != NULL &&
-                                  settings == NULL && node->config.secret_file[0] != '\0';
+    const bool joined_by_secret =
+        cluster->settings != NULL && settings == NULL && node->config.secret_file[0] != '\0';
     atomic_store(&access->expects_users, awaits_import || joined_by_secret);
     atomic_store(&access->behind, !cluster->current || awaits_import ||
                                       (settings != NULL && settings != access->followed));

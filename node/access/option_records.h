@@ -3,8 +3,8 @@
  * and those that the cluster imported last. From these records a node learns which of its options
  * are new. An option that is not new must undo nothing: it may have a password that was revoked.
  *
- * A record has the hashes of both options. Below FEATURE_OPTION_HASHES it has one digest of the two
- * hashes, which does not always tell which option has changed. Any thread.
+ * A record has the hashes of both options. One that was stored below level 6 has one digest of the
+ * two hashes, which does not always tell which option has changed. Any thread.
  */
 #ifndef TORC_NODE_ACCESS_OPTION_RECORDS_H
 #define TORC_NODE_ACCESS_OPTION_RECORDS_H

@@ -10,8 +10,7 @@
     "Adding a pattern after the * pattern (or the 'all" kind "' flag) is not valid and does not "  \
     "have any effect. Try 'reset" kind "' to start with an empty list of " list
 
-/* Stored rules say this for channels_by_default, and "&*" otherwise. Older releases read both as
- * all channels, and store only "&*". */
+/* Stored rules say this for channels_by_default, and "&*" otherwise. */
 #define STORED_DEFAULT_CHANNELS "allchannels"
 
 static const char unknown_name[] = "Unknown command or category name in ACL";
@@ -287,7 +286,7 @@ void selector_describe(const struct selector *selector, bool stored, struct buf 
         buf_append_text(out, selector->all_channels ? "" : " resetchannels");
         selector_describe_channels(selector, out);
     }
-    /* "alldbs" is left out: neither Redis nor an older node could read it. */
+    /* "alldbs" is left out: Redis could not read it. */
     if (selector->databases.limited && selector->databases.count == 0) {
         buf_append_text(out, " resetdbs");
     }

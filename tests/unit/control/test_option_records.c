@@ -42,7 +42,7 @@ START_TEST(records_of_replaced_nodes_go_when_there_are_very_many)
     node->access->options.given = true;
     struct settings *settings = settings_with(strangers);
     (void)user_options_follow(&node->access->options, node, settings,
-                              &(struct access_cluster_state){.shared = true, .current = true});
+                              &(struct access_cluster_state){.current = true});
 
     char *mail = (char *)mailbox_take(&node->shared_changes);
     ck_assert_ptr_nonnull(mail);
