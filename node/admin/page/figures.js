@@ -20,7 +20,7 @@ export function parseFigures(text) {
     epoch: Number(preamble.epoch),
     periodMs: Number(preamble.period_ms),
     servedBy: preamble.served_by,
-    diagnosis: JSON.parse(preamble.diagnosis ?? '{"findings": [], "states": {}}'), // an older node behind the same address
+    diagnosis: JSON.parse(preamble.diagnosis),
     byNode,
   };
 }
@@ -81,10 +81,9 @@ function percentiles(all, quantiles) {
   });
 }
 
-// A node of an older release does not tell its workers apart, so their mean stands in.
 function busiestWorker(figures) {
   const rates = Object.values(figures.itemRates('busy_usec_by_worker'));
-  return Math.max(figures.rate('total_workers_busy_usec') / figures.value('threads'), ...rates) / 1e6;
+  return Math.max(0, ...rates) / 1e6;
 }
 
 // [cause, keys per second] for each cause for which keys are being evicted, the most frequent first.

@@ -85,12 +85,12 @@ const NODE_COLUMNS = [
 
 function nodeRow(node, selected) {
   const now = summarize([node]);
-  const { torc_version: version, torc_feature_level: level, uptime_in_seconds: uptime } = node.figures.now;
+  const { torc_version: version, uptime_in_seconds: uptime } = node.figures.now;
   return html('tr', { class: `${node.color} ${selected ? 'selected' : ''}`, 'data-address': node.address },
     html('th', { scope: 'row' },
       html('button', { type: 'button', 'data-node': node.id, 'aria-pressed': selected }, nodeName(node)),
       small(node.id.slice(0, 8), node.zone, node.voter && 'voter', node.weight !== 1 && `weight ${node.weight}`),
-      small(version, version && !level && 'older release', uptime && `started ${format.seconds(Number(uptime))} ago`)),
+      small(version, uptime && `started ${format.seconds(Number(uptime))} ago`)),
     NODE_COLUMNS.map(([label, cell]) => html('td', { 'data-label': label }, cell(node, now))));
 }
 

@@ -49,7 +49,6 @@ function picture(points, today) {
 export function curve(nodes) {
   const all = fresh(nodes);
   if (all.length === 0) return note('No node has reported.');
-  if (!all.every((figures) => figures.now.curve_reads)) return note('A node runs an older release, which has no curve.');
   const limited = all.filter((figures) => figures.value('curve_memory') > 0);
   if (limited.length === 0) return note('Without --memory no key is evicted, so there is no curve.');
   const reads = sum(all, (figures) => figures.value('curve_reads'));
@@ -100,7 +99,6 @@ function rowsOf(figures) {
 export function prefixes(nodes) {
   const all = fresh(nodes);
   if (all.length === 0) return note('No node has reported.');
-  if (!all.every((figures) => figures.now.curve_reads)) return note('A node runs an older release, which knows no prefixes.');
   if (!all.every((figures) => figures.now.prefixes)) return note('Counting keys…');
   const rows = [...Map.groupBy(all.flatMap(rowsOf), ({ name }) => name)].map(([name, parts]) => total(name, parts));
   if (rows.length === 0) return note('No keys.');
