@@ -32,7 +32,7 @@ struct figures {
     struct weighted_mean ttl_ms[DATABASES_MAX];
 };
 
-/* A mean of 0 is unknown. Nodes before release 0.5.0 always report that. */
+/* A mean of 0 is unknown. */
 static void add_mean(struct weighted_mean *all, double mean, uint64_t weight)
 {
     if (mean > 0) {

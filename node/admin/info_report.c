@@ -1,5 +1,5 @@
 /* What `torc-ring events` and `torc-ring report` ask a node for. A client gets each of these
- * sections only if it asks for it alone. Older releases answer with an empty string. */
+ * sections only if it asks for it alone. */
 #include "node/access/login.h"
 #include "node/access/permit.h"
 #include "node/admin/info_commands.h"

@@ -100,7 +100,7 @@ static void report_instances(struct report *report, enum instance_role role, con
     for (size_t i = 0; !report->only_down && i < report->after->node_count; i++) {
         const struct view_node *is = &report->after->nodes[i];
         const struct view_node *was = find_node(report->before, &is->id);
-        /* After an upgrade, a node's replica ports enter the view while the node is up. */
+        /* A node's replica ports may enter the view when the node is up already. */
         const bool was_listed = instance_is_usable(was) &&
                                 (role != INSTANCE_REPLICA || view_node_has_replica_port(was));
         if (instance_is_usable(is) && !was_listed &&
