@@ -201,7 +201,7 @@ struct copy {
     uint64_t restored_epoch;
     bool is_current; /* of a node that is not up: it has every acknowledged write, see above */
     /* Persistence is on, and the slot's primary is not up yet. If it is behind, its fetch is a
-     * compared refill: see copy_compare.h. Level 8. */
+     * compared refill: see copy_compare.h. */
     bool in_recovery;
 };
 

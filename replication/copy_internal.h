@@ -52,10 +52,6 @@ void copy_open_again(struct copy *copy);
 /* COPY_HELD if a transaction has locked the slot, else COPY_SERVING. */
 uint8_t copy_serving_stage(const struct copy *copy);
 
-/* Below level 7, the reply of a refill outcome that only says that its id is settled. An older node
- * keeps it as any other reply, and gives it to a delayed duplicate. */
-#define SETTLED_REPLY BYTES_LITERAL("-UNCERTAIN old\r\n")
-
 /* Records the outcome of a write; creates *outcomes if it is NULL. Without memory it stops the
  * process, because a retried write would be applied twice. */
 void copy_note_outcome(struct outcomes **outcomes, const struct copy_host *host,
@@ -138,8 +134,8 @@ enum copy_verdict copy_receive_refill_offer(const struct copy *copy, const struc
 enum copy_verdict copy_receive_cells(const struct copy *copy, const struct copy_host *host,
                                      const struct op *op);
 
-/* The node's cut counter (cut.h), but at least the epoch: older releases expect the epoch in an
- * effect's `view_epoch`. */
+/* The node's cut counter (cut.h), but at least the epoch: an effect's `view_epoch` is never below
+ * the epoch of its view. */
 static inline uint64_t copy_count(const struct copy *copy, const struct copy_host *host)
 {
     const uint64_t count = host->cuts == NULL ? 0 : cuts_now(host->cuts);

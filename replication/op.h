@@ -36,13 +36,13 @@ enum op_kind {
     OP_REFILL_PIECE = 8,   /* payload: as OP_REFILL_KEY, with a piece of the value as its dump */
     OP_REFILL_EFFECT = 9,  /* payload: a command on a key whose pieces have come or are coming */
     OP_CHECK = 10,         /* payload: run and range; the receiver compares, and changes nothing */
-    OP_PART = 11,          /* payload: a part of a large operation, see OP_PART_SIZE; level 1 */
-    OP_REFILL_STEP = 12,   /* payload: a stored OP_STEP_PREPARE or OP_STEP_DECIDE; level 1 */
-    OP_CATCH_UP = 13,      /* payload: the outline of the sender's history; level 2 */
-    OP_READS = 14, /* allows or forbids the receiver to serve reads: see copy_reads.h; level 2 */
-    /* Payload: packed keys, see op_pack_key. epoch: how many; sequence: their database. Level 3. */
+    OP_PART = 11,          /* payload: a part of a large operation, see OP_PART_SIZE */
+    OP_REFILL_STEP = 12,   /* payload: a stored OP_STEP_PREPARE or OP_STEP_DECIDE */
+    OP_CATCH_UP = 13,      /* payload: the outline of the sender's history */
+    OP_READS = 14,         /* allows or forbids the receiver to serve reads: see copy_reads.h */
+    /* Payload: packed keys, see op_pack_key. epoch: how many; sequence: their database. */
     OP_REFILL_KEYS = 15,
-    /* The questions of a compared refill: see copy_compare.h. Level 6. */
+    /* The questions of a compared refill: see copy_compare.h. */
     OP_REFILL_OFFER = 16,   /* epoch, sequence: the sender's position */
     OP_REFILL_COMPARE = 17, /* see cells_encode */
     /* only in data files */
@@ -54,7 +54,7 @@ enum op_kind {
 
 enum op_flag {
     /* OP_REFILL_END without a begin: the receiver's copy is equal already. OP_REFILL_BEGIN: the
-     * refill is compared, and the payload of its end is the number of keys, as a u64; level 6. */
+     * refill is compared, and the payload of its end is the number of keys, as a u64. */
     OP_FLAG_KEEP = 1,
     OP_FLAG_CONFIRM = 2, /* OP_REFILL_END: also acts as an OP_CONFIRM */
     /* OP_REFILL_PIECE: the receiver drops earlier pieces of the key. OP_PART: the first part;
@@ -62,10 +62,10 @@ enum op_flag {
     OP_FLAG_FIRST = 8,
     OP_FLAG_LAST = 16, /* OP_PART: the last part; the operation takes effect at this position */
     OP_FLAG_ONCE = 4,  /* OP_EFFECT: the payload begins with an outcome, as in OP_REFILL_OUTCOME */
-    /* OP_EFFECT: a transaction step comes first in the payload; level 1. */
+    /* OP_EFFECT: a transaction step comes first in the payload. */
     OP_FLAG_TRANSACTION = 32,
-    OP_FLAG_MISSED = 64, /* OP_EFFECT: resent from the history; no reply waits for it; level 2 */
-    /* OP_EFFECT, OP_READS: the receiver may serve reads, as of `epoch` and `sequence`; level 2. */
+    OP_FLAG_MISSED = 64, /* OP_EFFECT: resent from the history; no reply waits for it */
+    /* OP_EFFECT, OP_READS: the receiver may serve reads, as of `epoch` and `sequence`. */
     OP_FLAG_READABLE = 128,
 };
 

@@ -27,10 +27,10 @@ void key_rules_deinit(struct keep_rules *rules)
 }
 
 int key_rules_add_group(struct keep_rules *rules, const struct group_proposal *proposal,
-                        uint16_t level, char why[GROUPS_WHY_SIZE])
+                        char why[GROUPS_WHY_SIZE])
 {
     const struct key_groups *next = NULL;
-    const int result = key_groups_begin(rules->groups, proposal, level, &next, why);
+    const int result = key_groups_begin(rules->groups, proposal, &next, why);
     if (result != TORC_OK) {
         return result;
     }

@@ -20,7 +20,7 @@ int key_rules_ask(struct keep_rules *rules, struct link *link) TORC_MUST_USE;
 /* These two return 0, TORC_ENOMEM, or another error if the nodes would refuse the definition. After
  * TORC_EINVAL, `why` has the reason. */
 int key_rules_add_group(struct keep_rules *rules, const struct group_proposal *proposal,
-                        uint16_t level, char why[GROUPS_WHY_SIZE]) TORC_MUST_USE;
+                        char why[GROUPS_WHY_SIZE]) TORC_MUST_USE;
 int key_rules_set_tenant(struct keep_rules *rules, const struct tenant *tenant, unsigned databases,
                          char why[TENANTS_WHY_SIZE]) TORC_MUST_USE;
 

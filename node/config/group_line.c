@@ -1,7 +1,6 @@
 #include "node/config/group_line.h"
 
 #include "base/error.h"
-#include "ring/feature_level.h"
 
 #include <stdio.h>
 
@@ -42,7 +41,7 @@ bool group_line_read(struct group_line *out, struct bytes text, char why[GROUPS_
     out->typed.count = proposal->prefix_count;
     typed_prefixes_read(&out->read, &out->typed);
     const struct key_groups *groups = NULL;
-    const int result = key_groups_begin(NULL, proposal, FEATURE_LEVEL, &groups, why);
+    const int result = key_groups_begin(NULL, proposal, &groups, why);
     key_groups_release(groups);
     return result != TORC_EINVAL;
 }

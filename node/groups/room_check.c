@@ -174,8 +174,7 @@ static void ask_nodes(struct room_check *self)
     struct bytes words[HEAD_WORDS + GROUP_PREFIXES_MAX] = {
         BYTES_LITERAL("torc.group"), BYTES_LITERAL("size"), bytes_of(group->name)};
     const size_t count =
-        HEAD_WORDS +
-        key_groups_list_measured(worker->groups.now, worker->view->level, words + HEAD_WORDS);
+        HEAD_WORDS + key_groups_list_measured(worker->groups.now, words + HEAD_WORDS);
     struct recipients all = {.node = node, .view = view_retain(worker->view), .scope = TO_ALL_UP};
     while (!self->failed && recipients_next(&all)) {
         const bool gets_keys = view_gets_moving_keys(all.view, worker->groups.now,

@@ -50,7 +50,7 @@ void advice_count(struct advice *advice, const struct node_info *info);
  * other advice would not end that, and one node could take all keys and all requests. */
 void advice_consider_rest(struct advice *advice, const struct view *view);
 /* How many keys would fit with --compress auto, in percent of now. 0 = it is not worth advising. */
-uint64_t advice_compression_percent(const struct advice *advice, const struct view *view);
+uint64_t advice_compression_percent(const struct advice *advice);
 /* The node that an advised command names: one that is up, if there is any. */
 const struct view_node *advice_node_to_ask(const struct view *view);
 /* Appends "torc-ring -s ADDRESS" for that node; with rediss:// if it has only TLS ports. */

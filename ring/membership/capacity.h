@@ -20,7 +20,7 @@ struct capacity {
     bool holds_moved_slots;     /* it needs the memory of moved slots; only a new view frees it */
     bool files_are_needed;      /* its files have moved slots that no newer durable cut covers */
 
-    bool has_sizes;        /* the next two fields are reported: FEATURE_LARGE_SLOTS */
+    bool has_sizes;        /* the node has reported, so the next two fields count */
     uint64_t stored_bytes; /* in all slots that the node stores, evictable or not */
     struct large_slots large;
 };

@@ -48,8 +48,7 @@ struct estimate *estimate_create(const struct view *view, const struct member_st
                                  const struct view *next);
 void estimate_destroy(struct estimate *estimate); /* NULL is allowed */
 
-/* The report of the slot by a node that holds it; NULL = it is not large. Below FEATURE_LARGE_SLOTS
- * no slot is. */
+/* The report of the slot by a node that holds it; NULL = it is not large. */
 const struct large_slot *estimate_find_large(const struct estimate *estimate, uint16_t slot);
 /* What the slot takes at that node. A slot that no node holds begins empty. */
 struct slot_size estimate_slot_size(const struct estimate *estimate, uint16_t slot, size_t node);

@@ -25,11 +25,11 @@ struct ring_proposal_node {
 struct ring_proposal {
     uint64_t tag;   /* view_ring_tag of the view that the proposal is for; 0 = no proposal */
     bool cancel;    /* turn back the change under way; `count` is 0 then */
-    uint8_t copies; /* of each slot; 0 = as before. Needs FEATURE_COPIES_CHANGE */
+    uint8_t copies; /* of each slot; 0 = as before */
     size_t count;
     struct ring_proposal_node *nodes; /* owned */
     /* Owned; all pins of the target ring. NULL = as before. A proposal with pins changes nothing
-     * else. Needs FEATURE_PINS. */
+     * else. */
     struct pins *pins;
 };
 
@@ -53,7 +53,6 @@ bool ring_proposal_is_fulfilled(const struct ring_proposal *proposal, const stru
  *      TORC_EAGAIN      a ring change is under way
  *      TORC_ENOTFOUND   there is no change to turn back, or a node is not in the view
  *      TORC_EEXIST      the change is being turned back already
- *      TORC_EVERSION    some node's release cannot change the number of copies
  *      TORC_ECONNECT    the proposal names several nodes, and one of them is down
  *      TORC_ETOOBIG     there would be more copies than nodes to hold them, because the proposal
  *                       adds copies, or drains several nodes

@@ -225,12 +225,10 @@ static void install(struct quorum *quorum, const struct view *view)
     quorum->lease_at_ms = quorum->now_ms;
 }
 
-/* True of no view as well. An outline does not say the level; nodes of level 0 know nothing of
- * either, and take it for the view. */
+/* True of no view as well. An outline lacks some of the view, and does not say the level. */
 static bool is_readable(const struct view *view, uint16_t level)
 {
-    return view == NULL || (level_supports(level, view->level) &&
-                            (!view->outline || !level_has(level, FEATURE_FULL_VIEW)));
+    return view == NULL || (level_supports(level, view->level) && !view->outline);
 }
 
 bool quorum_offer(struct quorum *quorum, const struct view *view, uint64_t now_ms)
@@ -433,7 +431,7 @@ int quorum_propose(struct quorum *quorum, const struct quorum_proposal *proposal
 
 static void handle_persistence_proposal(struct quorum *quorum, const struct quorum_wire *wire)
 {
-    if (wire->epoch == quorum->view->epoch && level_has(quorum->view->level, FEATURE_PERSISTENCE)) {
+    if (wire->epoch == quorum->view->epoch) {
         quorum->asked_persistence = wire->persistence;
     }
 }
@@ -441,7 +439,6 @@ static void handle_persistence_proposal(struct quorum *quorum, const struct quor
 void quorum_propose_persistence(struct quorum *quorum, struct persistence_proposal proposal,
                                 uint64_t now_ms)
 {
-    assert(level_has(quorum->view->level, FEATURE_PERSISTENCE));
     quorum->now_ms = now_ms;
     struct quorum_wire wire = quorum_wire_begin(quorum, QUORUM_PERSISTENCE_PROPOSAL);
     wire.persistence = proposal;
@@ -451,7 +448,6 @@ void quorum_propose_persistence(struct quorum *quorum, struct persistence_propos
 
 void quorum_propose_groups(struct quorum *quorum, const struct key_groups *next, uint64_t now_ms)
 {
-    assert(level_has(quorum->view->level, FEATURE_KEY_GROUPS));
     quorum->now_ms = now_ms;
     struct quorum_wire wire = quorum_wire_begin(quorum, QUORUM_PROPOSAL);
     wire.groups = next; /* borrowed */
@@ -647,11 +643,11 @@ struct durable {
     struct view *view; /* owned; NULL = none */
 };
 
-/* A node that went back to a release of level 0 takes an outline for the view, and may vote for
- * what would follow it. No later release votes for that, or takes what comes of it. */
-static void drop_vote_for_outline(struct durable *durable, uint16_t level)
+/* A node of 0.1.0 in a later cluster took an outline for the view, and may have stored a vote for
+ * its successor. No such view was ever decided. */
+static void drop_vote_for_outline(struct durable *durable)
 {
-    if (durable->view != NULL && durable->view->outline && level_has(level, FEATURE_FULL_VIEW)) {
+    if (durable->view != NULL && durable->view->outline) {
         view_release(durable->view);
         durable->view = NULL;
         durable->accepted = (struct ballot){0};
@@ -682,7 +678,7 @@ static int decode_durable(struct bytes input, uint16_t level, struct durable *ou
     if (result == TORC_OK && (out->view != NULL) != (out->accepted.number > 0)) {
         result = TORC_ECORRUPT;
     }
-    drop_vote_for_outline(out, level);
+    drop_vote_for_outline(out);
     if (result == TORC_OK && !is_readable(out->view, level)) {
         result = TORC_EVERSION;
     }

@@ -140,8 +140,8 @@ struct quorum_run {
     struct node_id cluster, node;
     uint64_t incarnation;
 };
-/* Appends the farewell that a watcher sends to the voters when the run has ended. It needs
- * FEATURE_WATCHER. Out of memory shows in out->failed. */
+/* Appends the farewell that a watcher sends to the voters when the run has ended. Out of memory
+ * shows in out->failed. */
 void quorum_encode_end(const struct quorum_run *run, struct buf *out);
 /* True if a watcher has just reported the end of a node that the view still counts on. Clients then
  * wait for the next view, so the caller should call quorum_tick and quorum_consider at once. */

@@ -31,7 +31,7 @@ enum quorum_kind {
     QUORUM_VIEW = 4, /* a decided view */
     QUORUM_REPORT = 5,
     QUORUM_PROPOSAL = 6,
-    QUORUM_PERSISTENCE_PROPOSAL = 7, /* level 2 */
+    QUORUM_PERSISTENCE_PROPOSAL = 7,
 };
 
 /* A message with the fields of all kinds; fields that its kind does not have are zero. */
@@ -54,13 +54,13 @@ struct quorum_wire {
      * that are down and that it hears. */
     size_t silent_count;
     struct node_id silent[QUORUM_SILENT_MAX];
-    bool has_capacity; /* request, with FEATURE_CAPACITY */
+    bool has_capacity; /* request, unless it is a watcher's farewell */
     struct capacity capacity;
-    size_t finding_count; /* request, with FEATURE_PROBES */
+    size_t finding_count; /* request */
     struct probe_finding findings[QUORUM_FINDINGS_MAX];
     struct set_aside_policy policy; /* likewise: see set_aside_replicas_needed */
-    bool leave_is_overdue;          /* request, with FEATURE_OVERDUE_LEAVE */
-    bool lacks_slots;               /* request, with FEATURE_LACKED_SLOTS */
+    bool leave_is_overdue;          /* request */
+    bool lacks_slots;               /* request */
 
     struct agreement_message agreement; /* its view is retained by the decoder */
     const struct view *view;            /* retained by the decoder */
@@ -70,7 +70,7 @@ struct quorum_wire {
     uint8_t ready[SLOT_COUNT / 8];
     size_t slow_count;
     struct node_id slow[QUORUM_SLOW_MAX];
-    size_t certain_count; /* with FEATURE_PROBES: see quorum_report */
+    size_t certain_count; /* see quorum_report */
 
     /* proposal; an id of zeros = none */
     struct node_id prefer;

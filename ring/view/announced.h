@@ -1,21 +1,20 @@
 /*
  * Copies what a node has announced of itself, such as its address and ports, into its entry in a
- * view. A view holds only the ports that its feature level can express. Pure.
+ * view. Pure.
  */
 #ifndef TORC_RING_ANNOUNCED_H
 #define TORC_RING_ANNOUNCED_H
 
 #include "ring/view/view.h"
 
-/* For a node that joins, or has restarted. `level` is always the view's level. */
-void announced_copy(struct view_node *entry, const struct view_node *announced, uint16_t level);
-/* For a view whose level rises. */
-void announced_copy_tls_ports(struct view_node *entry, const struct view_node *announced,
-                              uint16_t level);
-/* A node announces its replica ports and its address for clients only once it knows that the
- * cluster's level allows them, so they may arrive in the middle of its run. They never change
- * afterwards: an announcement without them is outdated. True if the entry has gained any. */
-bool announced_add_late(struct view_node *entry, const struct view_node *announced, uint16_t level);
+/* For a node that joins, or has restarted. */
+void announced_copy(struct view_node *entry, const struct view_node *announced);
+/* For a view that rises to the floor. */
+void announced_copy_tls_ports(struct view_node *entry, const struct view_node *announced);
+/* A node of 0.8.0 announces its replica ports and its address for clients only once it has a view,
+ * so they may arrive in the middle of its run. They never change afterwards: an announcement
+ * without them is outdated. True if the entry has gained any. */
+bool announced_add_late(struct view_node *entry, const struct view_node *announced);
 /* A node without a share in either ring gets the zone that it announces. True if that is new. */
 bool announced_follow_zone(struct view_node *entry, const struct view_node *announced);
 /* Zones decide where replicas are placed, but only a ring change moves keys. So nodes that have

@@ -13,7 +13,7 @@
  *
  * A failure in MEASURE leads straight to STEADY. A failure in DRAIN or COPY leads to SWITCH, but
  * the keys keep their old slots. If a slot may come back from files that still have the deleted
- * copies, CLEAN is repeated. Below FEATURE_GROUP_CHECKS, the removal of a group begins with DRAIN.
+ * copies, CLEAN is repeated.
  */
 #ifndef TORC_RING_KEY_GROUPS_H
 #define TORC_RING_KEY_GROUPS_H
@@ -44,12 +44,11 @@ enum key_groups_step {
 /* Why the last change was undone. */
 enum key_groups_failure {
     GROUPS_NO_FAILURE,
-    GROUPS_NO_OWNER,  /* a slot had no owner that was up */
-    GROUPS_NO_MEMORY, /* a node ran out of memory for the keys */
-    GROUPS_NO_DRAIN,  /* requests under way did not end */
-    GROUPS_NO_COPY,   /* a slot did not answer, or refused a key */
-    GROUPS_NO_ROOM,   /* the keys would not fit an owner of their new slots */
-    /* with FEATURE_GROUP_CHECKS */
+    GROUPS_NO_OWNER,    /* a slot had no owner that was up */
+    GROUPS_NO_MEMORY,   /* a node ran out of memory for the keys */
+    GROUPS_NO_DRAIN,    /* requests under way did not end */
+    GROUPS_NO_COPY,     /* a slot did not answer, or refused a key */
+    GROUPS_NO_ROOM,     /* the keys would not fit an owner of their new slots */
     GROUPS_NO_DISK,     /* the keys could not be saved in time */
     GROUPS_NO_REPLICAS, /* --min-replicas-to-write refuses writes */
     GROUPS_PAUSED,      /* CLIENT PAUSE holds writes */
@@ -198,15 +197,15 @@ struct group_size {
     uint64_t evictable;   /* of `bytes`: these may be evicted before a removal */
 };
 #define GROUP_SIZE_FIELDS 4
-#define GROUP_REMOVAL_SIZE_FIELDS 5 /* without prefixes, at level 7: the group is to be removed */
+#define GROUP_REMOVAL_SIZE_FIELDS 5 /* without prefixes: the group is to be removed */
 #define GROUP_ROOM_UNLIMITED INT64_MAX
 /* The bytes that a group's primary evicts before the removal, so that the rest fits. `all` has the
  * sums of all nodes, and the least room of those that get keys. 0 if the keys fit, or if eviction
  * cannot make them fit. */
 uint64_t group_bytes_to_evict(const struct group_size *all);
-/* The words after the group's name in TORC.GROUP SIZE, for the change that `groups` have begun at
- * that feature level. Returns their number. They borrow from `groups`. */
-size_t key_groups_list_measured(const struct key_groups *groups, uint16_t level,
+/* The words after the group's name in TORC.GROUP SIZE, for the change that `groups` have begun.
+ * Returns their number. They borrow from `groups`. */
+size_t key_groups_list_measured(const struct key_groups *groups,
                                 struct bytes out[GROUP_PREFIXES_MAX]);
 /* Lists the prefixes whose keys are moving, and returns their number. They borrow from `groups`.
  * The rest is an empty text. */
@@ -215,12 +214,10 @@ size_t key_groups_list_moving(const struct key_groups *groups,
 
 /* True if the groups are already as the proposal asks. */
 bool key_groups_grant(const struct key_groups *groups, const struct group_proposal *proposal);
-/* Begins the change in a cluster of this feature level. 0, TORC_ENOMEM, TORC_EAGAIN (another is
- * under way), TORC_EEXIST (the proposal is granted already), or TORC_EINVAL: then `why` has a
- * sentence for the operator. */
+/* Begins the change. 0, TORC_ENOMEM, TORC_EAGAIN (another is under way), TORC_EEXIST (the proposal
+ * is granted already), or TORC_EINVAL: then `why` has a sentence for the operator. */
 int key_groups_begin(const struct key_groups *groups, const struct group_proposal *proposal,
-                     uint16_t level, const struct key_groups **out,
-                     char why[GROUPS_WHY_SIZE]) TORC_MUST_USE;
+                     const struct key_groups **out, char why[GROUPS_WHY_SIZE]) TORC_MUST_USE;
 /* Returns the groups at the next step. After GROUPS_STEADY, that is the same groups without the
  * marks `unsaved`, or if there are none, without the marks `recent`. A `failure`, allowed before
  * GROUPS_SWITCH, undoes the change. NULL without memory. */
@@ -232,8 +229,6 @@ const struct key_groups *key_groups_end_unsaved(const struct key_groups *groups)
  * without memory. */
 const struct key_groups *key_groups_clean_again(const struct key_groups *groups);
 
-/* The failure, or the nearest failure that this feature level has. */
-enum key_groups_failure key_groups_failure_at(enum key_groups_failure failure, uint16_t level);
 /* True if this feature level has all that the groups use. */
 bool key_groups_are_known_at(const struct key_groups *groups, uint16_t level);
 

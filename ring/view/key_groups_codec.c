@@ -35,7 +35,8 @@ static uint8_t flags_at(const struct group_prefix *prefix, uint16_t level)
     return is_known && flags != FLAG_KEEP ? flags : 0;
 }
 
-enum key_groups_failure key_groups_failure_at(enum key_groups_failure failure, uint16_t level)
+/* The failure, or the nearest failure that a reader of this level knows. */
+static enum key_groups_failure failure_at(enum key_groups_failure failure, uint16_t level)
 {
     return failure <= GROUPS_NO_ROOM || level_has(level, FEATURE_GROUP_CHECKS) ? failure
                                                                                : GROUPS_NO_COPY;
@@ -50,7 +51,7 @@ static enum key_groups_step step_at(const struct key_groups *groups, uint16_t le
 
 bool key_groups_are_known_at(const struct key_groups *groups, uint16_t level)
 {
-    const enum key_groups_failure failure = key_groups_failure_at(groups->failure, level);
+    const enum key_groups_failure failure = failure_at(groups->failure, level);
     const enum key_groups_step step = step_at(groups, level);
     bool suit =
         level_has(level, FEATURE_KEY_GROUPS) && failure == groups->failure && step == groups->step;
@@ -73,7 +74,7 @@ void key_groups_write(const struct key_groups *groups, uint16_t level, struct bu
     write_u64(out, groups->version);
     write_u32(out, groups->switches);
     write_u8(out, (uint8_t)(moves ? step_at(groups, level) : GROUPS_STEADY));
-    write_u8(out, (uint8_t)key_groups_failure_at(groups->failure, level));
+    write_u8(out, (uint8_t)failure_at(groups->failure, level));
     write_u8(out, (uint8_t)count);
     for (size_t i = 0; i < groups->count; i++) {
         const struct group_prefix *prefix = &groups->prefixes[i];

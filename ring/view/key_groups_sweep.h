@@ -1,7 +1,6 @@
 /*
  * A *stray* is a key that lies in another slot than the one in which the groups place it. A slot
- * has strays if it has gone back to a state from before a change of the groups. Pure; needs
- * FEATURE_KEEP_OLDER_ONCE.
+ * has strays if it has gone back to a state from before a change of the groups. Pure.
  *
  * A *sweep* is the step GROUPS_CLEAN for all slots and all keys: it deletes every stray. It needs
  * no history of the groups. The groups mark a sweep by a prefix of the group "*", a name that no
@@ -12,7 +11,6 @@
  * which only the mark is moving, with the failure GROUPS_NO_OWNER. Nodes hold all their clients'
  * keys, slots refuse them, and the salvaged slots get their strays. The step is repeated without
  * the failure, so that all slots take keys again before any node releases its clients.
- * Gathering needs FEATURE_GATHERING.
  *
  *      STEADY, MEASURE or CLEAN ─► SWITCH (gathering) ─► SWITCH ─► CLEAN (the sweep) ─► STEADY
  */

@@ -50,8 +50,8 @@ enum persistence_proposal_kind {
     PROPOSE_RECOVERY,       /* recover to the cut `value` */
     PROPOSE_RECOVERY_AGAIN, /* all nodes lost their memory again during a recovery */
     PROPOSE_RECOVERY_ON,    /* likewise, but each slot served since then has a whole copy */
-    PROPOSE_KEEP_OLDER,     /* give up view.nodes[value]: see absent_keep_older. Level 4 */
-    PROPOSE_LAST_COPY_LOST, /* set view.keeps_older to `value`: see absent_changes_rule. Level 6 */
+    PROPOSE_KEEP_OLDER,     /* give up view.nodes[value]: see absent_keep_older */
+    PROPOSE_LAST_COPY_LOST, /* set view.keeps_older to `value`: see absent_changes_rule */
 };
 
 /* A proposed change of struct persistence. It is valid only under the view in which it was made. */

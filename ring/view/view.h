@@ -61,13 +61,13 @@ struct view_node {
     uint16_t direct_port;
     uint16_t http_port;
     uint16_t bus_port; /* TCP and UDP */
-    /* Both 0 = no TLS, or a view of level 0. A node without plain ports has its TLS ports in
+    /* Both 0 = no TLS. A node without plain ports has its TLS ports in
      * client_port and direct_port as well, so host:client_port names every node. */
     uint16_t tls_port;
     uint16_t tls_direct_port;
-    uint16_t replica_port;     /* without TLS; 0 = none, or a view below level 3 */
+    uint16_t replica_port;     /* without TLS; 0 = none */
     uint16_t tls_replica_port; /* likewise, with TLS */
-    /* Clients are sent here in place of `host`; "" = none, or a view below level 3. */
+    /* Clients are sent here in place of `host`; "" = none. */
     char client_ip[IP_TEXT_SIZE_MAX + 1];
     char zone[ZONE_SIZE_MAX + 1];
     enum node_status status;
@@ -329,6 +329,8 @@ bool view_has_last_copy(const struct view *view, size_t node);
 /* True if every slot has an owner that is up. */
 bool view_serves_all_slots(const struct view *view);
 
+/* True if the encoding of the view's level can express the view. Sealing checks that. */
+bool view_suits_its_level(const struct view *view);
 /* Appends the encoding (docs/internals/protocol.md, "View") in the form of the view's level. Out of
  * memory shows in out->failed. */
 void view_encode(const struct view *view, struct buf *out);

@@ -150,6 +150,29 @@ static void write_node(const struct view_node *node, uint16_t level, bool changi
     }
 }
 
+static bool node_suits_level(const struct view_node *node, uint16_t level)
+{
+    return (!node->left_out || level_has(level, FEATURE_LEFT_OUT_NODES)) &&
+           (!node->lacks_slots || level_has(level, FEATURE_LACKED_SLOTS)) &&
+           (node->tls_port == 0 || level_has(level, FEATURE_TLS_PORTS)) &&
+           (!view_node_has_replica_port(node) || level_has(level, FEATURE_REPLICA_PORTS)) &&
+           (node->client_ip[0] == '\0' || level_has(level, FEATURE_CLIENT_IP)) &&
+           (node->trouble.kind == TROUBLE_NONE || level_has(level, FEATURE_PROBES));
+}
+
+bool view_suits_its_level(const struct view *view)
+{
+    const uint16_t level = view->level;
+    bool suits = (!view->outline || !level_has(level, FEATURE_FULL_VIEW)) &&
+                 (!view->keeps_older || level_has(level, FEATURE_KEEPS_OLDER)) &&
+                 (view->copies_target == 0 || level_has(level, FEATURE_COPIES_CHANGE)) &&
+                 (!view_has_pins(view) || level_has(level, FEATURE_PINS));
+    for (size_t i = 0; i < view->node_count && suits; i++) {
+        suits = node_suits_level(&view->nodes[i], level);
+    }
+    return suits;
+}
+
 void view_encode(const struct view *view, struct buf *out)
 {
     view_encode_for(view, view->level, out);

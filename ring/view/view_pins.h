@@ -27,7 +27,7 @@ static inline bool view_pins_is_moving(const struct view *view, const struct pin
 const char *view_pins_why_idle(enum pin_state state);
 
 /* True if the change of this view, which need not be sealed, leaves the weights and the number of
- * copies alone, also the weights of nodes that are down. Never below FEATURE_PINS_ALONE. */
+ * copies alone, also the weights of nodes that are down. */
 bool view_pins_change_alone(const struct view *view);
 /* Lists the nodes that are down or given up, and without which the slot cannot move to the owners
  * of `pin`: some of those, or else its present owners if no node leads it. A NULL `pin` stands for

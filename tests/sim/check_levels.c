@@ -10,9 +10,6 @@ void check_level(struct cluster *cluster, const struct sim_node *node, const str
     if (view->level > node->level) {
         cluster_fail(cluster, "levels: node %u cannot read epoch %llu", node->index,
                      (unsigned long long)view->epoch);
-    } else if (view->outline && node->level > 0) {
-        cluster_fail(cluster, "levels: node %u takes an outline for epoch %llu", node->index,
-                     (unsigned long long)view->epoch);
     }
 }
 
@@ -25,7 +22,7 @@ static bool must_read(const struct view *view, const struct view_node *node)
 void check_level_of_members(struct cluster *cluster, const struct view *view)
 {
     const struct view *before = cluster->views[view->epoch - 1];
-    if (view->outline || (before != NULL && view->level < before->level)) {
+    if (before != NULL && view->level < before->level) {
         cluster_fail(cluster, "levels: that of the cluster falls at epoch %llu",
                      (unsigned long long)view->epoch);
     }

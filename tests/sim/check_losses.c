@@ -1,5 +1,4 @@
 /* Which slots may have lost what was acknowledged: those all of whose in-sync copies are gone. */
-#include "ring/feature_level.h"
 #include "tests/sim/check_history.h"
 #include "tests/sim/cluster_node.h"
 
@@ -138,7 +137,7 @@ static bool two_nodes_stay(struct cluster *cluster, const struct view *view,
         const struct sim_node *node = sim_find(cluster, &view->nodes[i].id);
         staying += node != NULL && node != but && node->state == SIM_RUNNING && !node->leaving;
     }
-    return staying >= 2 || view->node_count < 3 || !level_has(view->level, FEATURE_THIRD_VOTER);
+    return staying >= 2 || view->node_count < 3;
 }
 
 bool check_bears_loss(struct cluster *cluster, const struct sim_node *node)

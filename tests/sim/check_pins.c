@@ -1,7 +1,6 @@
 /* With --pins: every node computes the same owners from a view, whichever view it had before. A
  * ring change keeps the surviving owners of each pin, and a change of pins takes no share. This
  * also counts what happens to pinned nodes, so that a run can prove that it has met those cases. */
-#include "ring/feature_level.h"
 #include "ring/view/view_pins.h"
 #include "tests/sim/check_history.h"
 #include "tests/sim/cluster_node.h"
@@ -65,7 +64,7 @@ static void check_rewritten_pin(struct cluster *cluster, const struct view *view
 static void check_beginning(struct cluster *cluster, const struct view *before,
                             const struct view *view)
 {
-    const bool repairs = level_has(before->level, FEATURE_PIN_REPAIR) && view_weights_differ(view);
+    const bool repairs = view_weights_differ(view);
     for (size_t i = 0; i < view->pins_current.count && repairs; i++) {
         const struct pin *pin = &view->pins_current.items[i];
         if (view_pins_state(before, pin) == PIN_APPLIES) {
@@ -107,8 +106,7 @@ static bool begins_change(const struct view *before, const struct view *view)
 static void check_step(struct cluster *cluster, const struct view *before, const struct view *view)
 {
     count_fates(&cluster->seen.pins, before, view);
-    if (before->changing && level_has(before->level, FEATURE_PINS_ALONE) &&
-        !view_weights_differ(before)) {
+    if (before->changing && !view_weights_differ(before)) {
         check_change_of_pins(cluster, before, view);
     } else if (begins_change(before, view)) {
         check_beginning(cluster, before, view);

@@ -1,5 +1,4 @@
 /* Every epoch has one view, and the epochs of a node only grow. */
-#include "ring/feature_level.h"
 #include "tests/sim/check_history.h"
 #include "tests/sim/cluster_node.h"
 
@@ -37,7 +36,7 @@ static void describe_view(struct cluster *cluster, const struct sim_node *by,
 static bool same_view(const struct view *known, const struct view *view)
 {
     struct buf encoded[2] = {{0}, {0}};
-    view_encode_for(known, view->level, &encoded[0]); /* it may be an outline */
+    view_encode(known, &encoded[0]);
     view_encode(view, &encoded[1]);
     bool same = bytes_equal(buf_bytes(&encoded[0]), buf_bytes(&encoded[1]));
     buf_deinit(&encoded[0]);
@@ -66,8 +65,7 @@ static void check_copy_counts(struct cluster *cluster, const struct view *before
                               const struct view *view)
 {
     size_t possible = copies_possible(view);
-    for (uint16_t slot = 0; slot < SLOT_COUNT && level_has(before->level, FEATURE_LEFT_OUT_NODES);
-         slot++) {
+    for (uint16_t slot = 0; slot < SLOT_COUNT; slot++) {
         uint16_t owners[COPIES_MAX];
         size_t had = 0;
         size_t count = view_owners(before, slot, owners);

@@ -4,7 +4,6 @@
 
 #include "base/codec.h"
 #include "base/error.h"
-#include "ring/feature_level.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -156,8 +155,6 @@ void sim_write_first(struct sim_node *node, const struct view *view)
     buf_reset(&node->disk.durable, SIZE_MAX);
     view_encode(view, &node->disk.view);
     node->level = sim_choose_release(node);
-    buf_reset(&node->disk.view, SIZE_MAX);
-    view_encode_for(view, node->level, &node->disk.view);
 }
 
 static void start_gossip(struct sim_node *node)
@@ -223,16 +220,12 @@ static void schedule_tick(struct sim_node *node)
                                          .number = node->run});
 }
 
-/* What the disk remembers. An outline is of no use to later releases: they join again. */
+/* What the disk remembers. */
 static struct view *first_view(struct sim_node *node)
 {
     struct view *view = NULL;
     if (view_decode(&view, buf_bytes(&node->disk.view), NULL) != TORC_OK) {
         abort();
-    }
-    if (view->outline && level_has(node->level, FEATURE_FULL_VIEW)) {
-        view_release(view);
-        view = cluster_seed_view(node->cluster);
     }
     return view;
 }
@@ -295,7 +288,7 @@ static void report_death(const struct sim_node *node)
     const struct quorum_run run = {view->cluster_id, node->id, node->incarnation};
     struct buf farewell = {0};
     quorum_encode_end(&run, &farewell);
-    for (size_t i = 0; i < view->voter_count && level_has(view->level, FEATURE_WATCHER); i++) {
+    for (size_t i = 0; i < view->voter_count; i++) {
         const struct sim_node *voter = sim_find(cluster, &view->voters[i]);
         const struct packet head = {.from = node->index, .to = voter->index, .kind = PACKET_QUORUM};
         /* Some voters get no farewell, and others get several. */

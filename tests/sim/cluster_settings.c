@@ -12,8 +12,8 @@ void sim_settings_start(struct sim_node *node)
 {
     const struct cluster *cluster = node->cluster;
     struct settings *remembered = NULL;
-    if (cluster->settings == NULL || !level_has(node->level, FEATURE_SHARED_SETTINGS)) {
-        return; /* a release that knows nothing of them */
+    if (cluster->settings == NULL) {
+        return;
     }
     if (buf_size(&node->disk.settings) > 0 &&
         settings_decode(&remembered, buf_bytes(&node->disk.settings)) != TORC_OK) {
@@ -51,8 +51,7 @@ void sim_settings_install(struct sim_node *node)
 {
     if (node->settings != NULL) {
         settings_agreement_install(node->settings, node->view,
-                                   level_has(node->view->level, FEATURE_SHARED_SETTINGS),
-                                   sim_now_ms(node));
+                                   !level_is_below_floor(node->view->level), sim_now_ms(node));
     }
 }
 

@@ -4,7 +4,6 @@
  * operator does only what a voter's shortage advises. So the cluster heals only if each change that
  * is held back has its reason, and a cure that works.
  */
-#include "ring/feature_level.h"
 #include "ring/membership/ring_proposal.h"
 #include "tests/sim/cluster_node.h"
 
@@ -98,7 +97,7 @@ void cluster_sizes_follow_advice(struct cluster *cluster)
 /* A node that syncs may have reported under an older view, or not at all. */
 static bool reports_are_exact(const struct view *view)
 {
-    bool exact = level_has(view->level, FEATURE_LARGE_SLOTS);
+    bool exact = true;
     for (size_t i = 0; i < view->node_count; i++) {
         exact = exact && view->nodes[i].status != NODE_SYNCING;
     }

@@ -23,22 +23,15 @@ void cluster_upgrade_draw(struct cluster *cluster)
     cluster->setup.back_share = prng_unit(&cluster->upgrade_prng) < 0.5 ? 0.1 : 0.7;
 }
 
-/* A release cannot open what was written at a higher level. But a new node of level 0 can join:
- * what it gets is an outline. */
+/* A release cannot open what was written at a higher level. */
 static bool can_start(const struct sim_node *node, uint16_t level)
 {
     struct view *view = NULL;
     if (view_decode(&view, buf_bytes(&node->disk.view), NULL) != TORC_OK) {
         abort();
     }
-    if (view->outline && level_has(level, FEATURE_FULL_VIEW)) { /* it will join again */
-        view_release(view);
-        view = cluster_seed_view(node->cluster);
-    }
-    bool joins = node->disk.incarnation == 0;
-    bool can =
-        (level_supports(level, view->level) || (joins && !level_has(level, FEATURE_FULL_VIEW))) &&
-        quorum_check_durable(buf_bytes(&node->disk.durable), level) == TORC_OK;
+    const bool can = level_supports(level, view->level) &&
+                     quorum_check_durable(buf_bytes(&node->disk.durable), level) == TORC_OK;
     view_release(view);
     return can;
 }
@@ -88,8 +81,7 @@ struct view *cluster_seed_view(const struct cluster *cluster)
     struct view *remembered = NULL;
     for (size_t i = 0; i < cluster->node_count; i++) {
         const struct sim_node *node = cluster->nodes[i];
-        if (node->view != NULL && !node->view->outline &&
-            (newest == NULL || node->view->epoch > newest->epoch)) {
+        if (node->view != NULL && (newest == NULL || node->view->epoch > newest->epoch)) {
             newest = node->view;
         }
     }
@@ -102,7 +94,7 @@ struct view *cluster_seed_view(const struct cluster *cluster)
         if (view_decode(&view, buf_bytes(&node->disk.view), NULL) != TORC_OK) {
             abort();
         }
-        bool better = !view->outline && (remembered == NULL || view->epoch > remembered->epoch);
+        bool better = remembered == NULL || view->epoch > remembered->epoch;
         view_release(better ? remembered : view);
         remembered = better ? view : remembered;
     }

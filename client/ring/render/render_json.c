@@ -131,7 +131,7 @@ json_t *render_status_json(const struct summary *summary, const struct pin_conte
                              imbalance_json(&summary->imbalance), "nodes", nodes, "warnings",
                              warnings_json(&summary->findings));
     more = json_parts_join(more, json_pack("{s:o}", "findings", findings_json(summary)));
-    const uint64_t percent = advice_compression_percent(&summary->advice, view);
+    const uint64_t percent = advice_compression_percent(&summary->advice);
     more = json_parts_join(more, json_pack("{s:o, s:o}", "advice", advice_json(summary),
                                            "keys_percent_if_compressed",
                                            json_parts_count(percent > 0 ? percent : INFO_UNKNOWN)));

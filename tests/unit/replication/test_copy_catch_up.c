@@ -1,7 +1,6 @@
 #include "replication/copy_catch_up.h"
 
 #include "replication/copy_sink.h"
-#include "ring/feature_level.h"
 #include "tests/unit/replication/support/fake_cluster.h"
 
 #include <check.h>
@@ -26,7 +25,6 @@ static const struct copy_host *host_of(uint16_t node)
 static void change(uint16_t node, enum node_status status)
 {
     struct view *next = fake_next(view);
-    next->level = feature_levels[FEATURE_CATCH_UP];
     if (status != NODE_SYNCING) {
         next->nodes[node].last_up = status == NODE_DOWN ? view->epoch : 0;
     }
@@ -292,17 +290,6 @@ START_TEST(the_history_is_long_only_while_it_is_needed)
 }
 END_TEST
 
-START_TEST(older_releases_get_no_offer)
-{
-    copy_of(0)->level = feature_levels[FEATURE_CATCH_UP] - 1;
-    copy_limit_history(copy_of(0), ample);
-    ck_assert(!copy_of(0)->has_history);
-    miss_writes();
-    fake_join(&cluster, 0, slot);
-    expect_sent(0, 2, "BKNC");
-}
-END_TEST
-
 int main(void)
 {
     Suite *suite = suite_create("copy_catch_up");
@@ -322,7 +309,6 @@ int main(void)
     tcase_add_test(tests, missed_effects_of_a_deposed_primary_are_skipped);
     tcase_add_test(tests, a_learner_that_falls_behind_is_not_refilled);
     tcase_add_test(tests, the_history_is_long_only_while_it_is_needed);
-    tcase_add_test(tests, older_releases_get_no_offer);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);

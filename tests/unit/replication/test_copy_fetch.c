@@ -1,6 +1,5 @@
 /* A new primary that is behind fetches the slot from another node. */
 #include "replication/copy_compare.h"
-#include "ring/feature_level.h"
 #include "tests/unit/replication/support/fake_cluster.h"
 
 #include <check.h>
@@ -168,9 +167,8 @@ static void teardown(void)
 struct restart {
     enum node_status status;
     uint8_t mode; /* enum persist_mode */
-    uint16_t level;
 };
-static const struct restart recovery = {NODE_SYNCING, PERSIST_EVERYSEC, FEATURE_LEVEL};
+static const struct restart recovery = {NODE_SYNCING, PERSIST_EVERYSEC};
 
 static void install(struct restart restart, bool demoted)
 {
@@ -179,7 +177,6 @@ static void install(struct restart restart, bool demoted)
         next->nodes[i].status = restart.status;
         next->nodes[i].last_up = restart.status == NODE_UP ? 0 : 5;
     }
-    next->level = restart.level;
     if (restart.mode != PERSIST_OFF) {
         next->persistence =
             (struct persistence){.mode = restart.mode, .mode_epoch = 1, .on_epoch = 1};
@@ -246,9 +243,8 @@ START_TEST(in_a_recovery_only_the_differences_travel)
 END_TEST
 
 static const struct restart without_comparison[] = {
-    {NODE_UP, PERSIST_EVERYSEC, FEATURE_LEVEL},
-    {NODE_SYNCING, PERSIST_OFF, FEATURE_LEVEL},
-    {NODE_SYNCING, PERSIST_EVERYSEC, 7},
+    {NODE_UP, PERSIST_EVERYSEC},
+    {NODE_SYNCING, PERSIST_OFF},
 };
 
 START_TEST(any_other_fetch_needs_no_round_trip)

@@ -217,13 +217,11 @@ START_TEST(a_refill_replaces_what_was_there)
 }
 END_TEST
 
-/* _i: the cluster's level. */
 START_TEST(a_refill_brings_what_was_settled_in_other_slots)
 {
     const struct request_id later = {.origin = ORIGIN, .id = 8, .settled = 8};
     struct outcomes *other_slot = NULL;
     begin_serving();
-    copy_at(0)->level = (uint16_t)_i;
     fake_break_stream(&cluster, 0, 1);
     write_once(5, "a1", ":1\r\n");
     ck_assert_int_eq(
@@ -466,7 +464,7 @@ int main(void)
     tcase_add_test(tcase, a_refill_brings_them);
     tcase_add_test(tcase, one_made_during_a_refill_is_in_it);
     tcase_add_test(tcase, a_refill_replaces_what_was_there);
-    tcase_add_loop_test(tcase, a_refill_brings_what_was_settled_in_other_slots, 6, 8);
+    tcase_add_test(tcase, a_refill_brings_what_was_settled_in_other_slots);
     tcase_add_test(tcase, half_a_refill_changes_nothing);
     tcase_add_test(tcase, a_keep_keeps_them);
     tcase_add_test(tcase, a_new_primary_has_what_the_old_one_made);

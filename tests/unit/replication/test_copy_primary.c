@@ -539,7 +539,7 @@ START_TEST(the_whole_is_sent_by_who_does_not_lead)
     char kinds[64];
     fake_kinds(&cluster, 1, 2, kinds);
     ck_assert_str_eq(kinds, "BKKN");
-    const struct op *end = &cluster.streams[1][2]->ops[3].op;
+    const struct op *end = &cluster.streams[1][2]->ops[2].op;
     ck_assert_uint_eq(end->sequence, 2);
     ck_assert_uint_eq(end->epoch, 5);
     ck_assert_uint_eq(end->flags, 0);

@@ -1,5 +1,4 @@
 #include "replication/copy_reads.h"
-#include "ring/feature_level.h"
 #include "tests/unit/replication/support/fake_cluster.h"
 
 #include <check.h>
@@ -34,12 +33,10 @@ static void install_everywhere(struct view *next)
     fake_join(&cluster, 0, slot);
 }
 
-static void begin(uint8_t copies, uint16_t level)
+static void begin(uint8_t copies)
 {
     view = fake_lead(&cluster, copies, &slot);
-    struct view *next = fake_next(view);
-    next->level = level;
-    install_everywhere(next);
+    install_everywhere(fake_next(view));
     copy_share_reads(copy_at(0), &cluster.nodes[0]->host);
 }
 
@@ -61,19 +58,19 @@ static void allow(uint16_t peer)
     copy_allow_reads(copy_at(0), &cluster.nodes[0]->host, peer);
 }
 
-START_TEST(the_only_replica_reads_what_it_has_applied_from_level_two_on)
+START_TEST(the_only_replica_reads_what_it_has_applied)
 {
-    begin(2, (uint16_t)_i);
+    begin(2);
     ck_assert(!copy_at(1)->readable);
     write_everywhere();
-    ck_assert_int_eq(copy_at(1)->readable, _i == feature_levels[FEATURE_REPLICA_READS]);
+    ck_assert(copy_at(1)->readable);
     ck_assert(!copy_may_allow_reads(copy_at(0), 1));
 }
 END_TEST
 
 START_TEST(one_of_two_replicas_reads_when_it_is_told_that_both_have_all)
 {
-    begin(3, feature_levels[FEATURE_REPLICA_READS]);
+    begin(3);
     fake_write(&cluster, 0, slot, 'a', '1');
     ck_assert(fake_deliver(&cluster, 0, 1));
     allow(1);
@@ -90,7 +87,7 @@ END_TEST
 
 START_TEST(what_the_primary_has_said_ends_with_its_reign)
 {
-    begin(3, feature_levels[FEATURE_REPLICA_READS]);
+    begin(3);
     allow(1);
     fake_deliver_all(&cluster);
     allow(2);
@@ -112,7 +109,7 @@ END_TEST
 /* The slot leaves node 1. With _i, node 0 hands it over in the same view, and acts. */
 START_TEST(a_former_owner_is_awaited_until_it_reads_no_more)
 {
-    begin(2, feature_levels[FEATURE_REPLICA_READS]);
+    begin(2);
     write_everywhere();
     struct view *next = fake_next(view);
     next->changing = true;
@@ -136,7 +133,7 @@ END_TEST
 
 START_TEST(after_a_recall_no_replica_reads_until_one_asks_again)
 {
-    begin(2, feature_levels[FEATURE_REPLICA_READS]);
+    begin(2);
     const struct copy_host *host = &cluster.nodes[0]->host;
     write_everywhere();
     ck_assert(!copy_recall_reads(copy_at(0), host) && copy_at(1)->readable);
@@ -157,7 +154,7 @@ int main(void)
     TCase *tcase = tcase_create("copy_reads");
     tcase_set_timeout(tcase, 60);
     tcase_add_checked_fixture(tcase, NULL, teardown);
-    tcase_add_loop_test(tcase, the_only_replica_reads_what_it_has_applied_from_level_two_on, 1, 3);
+    tcase_add_test(tcase, the_only_replica_reads_what_it_has_applied);
     tcase_add_test(tcase, one_of_two_replicas_reads_when_it_is_told_that_both_have_all);
     tcase_add_test(tcase, what_the_primary_has_said_ends_with_its_reign);
     tcase_add_loop_test(tcase, a_former_owner_is_awaited_until_it_reads_no_more, 0, 2);

@@ -1,6 +1,5 @@
 #include "base/error.h"
 #include "replication/takeover.h"
-#include "ring/feature_level.h"
 #include "tests/unit/replication/support/fake_cluster.h"
 
 #include <check.h>
@@ -571,7 +570,7 @@ static uint64_t log_nothing(void *context, const struct op *op, bool is_checkpoi
 }
 
 /* All nodes restart, and node 0 is to fetch the slot from node 1. Returns their view. */
-static struct view *restart_with_a_shorter_copy(uint16_t level)
+static struct view *restart_with_a_shorter_copy(void)
 {
     run(7);
     fake_write(&cluster, 0, slot, 'a', '1');
@@ -585,7 +584,6 @@ static struct view *restart_with_a_shorter_copy(uint16_t level)
     }
     next->persistence =
         (struct persistence){.mode = PERSIST_EVERYSEC, .mode_epoch = 1, .on_epoch = 1};
-    next->level = level;
     fake_seal(next);
     for (uint16_t i = 0; i < 3; i++) {
         begin(i, next, true);
@@ -600,7 +598,7 @@ static struct view *restart_with_a_shorter_copy(uint16_t level)
  * their files. That must not limit the rate of a peer that sends. */
 START_TEST(the_next_part_of_a_copy_is_requested_at_once)
 {
-    struct view *next = restart_with_a_shorter_copy(FEATURE_LEVEL);
+    struct view *next = restart_with_a_shorter_copy();
     ck_assert(!takeover_is_fetching(takeovers[0]));
 
     busy = fake_copy(&cluster, 1, slot); /* the peer answers as it does when its stream is full */
@@ -621,12 +619,11 @@ END_TEST
 
 START_TEST(a_fetch_in_a_recovery_waits_for_the_log)
 {
-    const bool compares = _i != 0;
-    struct view *next = restart_with_a_shorter_copy(compares ? FEATURE_LEVEL : 7);
+    struct view *next = restart_with_a_shorter_copy();
     takeover_note_log(takeovers[0], true);
-    ck_assert(ask(0, 1) == !compares);
+    ck_assert(!ask(0, 1));
     takeover_note_log(takeovers[0], false);
-    ck_assert(ask(0, 1) == compares);
+    ck_assert(ask(0, 1));
     fake_deliver_all(&cluster);
     ck_assert_int_eq(fake_copy(&cluster, 0, slot)->stage, COPY_JOINING);
     view_release(next);
@@ -636,10 +633,9 @@ END_TEST
 /* ---- current copies ---- */
 
 /* The next view has the node with that status, and without its data. */
-static void lose(uint16_t node, enum node_status status, uint16_t level)
+static void lose(uint16_t node, enum node_status status)
 {
     struct view *next = fake_next(view);
-    next->level = level;
     if (next->nodes[node].status == NODE_UP) {
         next->nodes[node].last_up = view->epoch;
     }
@@ -651,25 +647,22 @@ static void lose(uint16_t node, enum node_status status, uint16_t level)
 }
 
 static const struct {
-    uint16_t source; /* node 0 is the new primary in any case */
-    uint16_t level;
+    uint16_t source;                  /* node 0 is the new primary in any case */
     bool has_view_between, misses_it; /* in which the source is still up */
     char value;                       /* in the end */
 } lost_sources[] = {
-    {.source = 0, .level = 6, .value = '1'},
-    {.source = 1, .level = 6, .value = '1'},
-    {.source = 1, .level = 5},
-    {.source = 1, .level = 6, .has_view_between = true},
-    {.source = 0, .level = 6, .has_view_between = true, .misses_it = true},
+    {.source = 0, .value = '1'},
+    {.source = 1, .value = '1'},
+    {.source = 1, .has_view_between = true},
+    {.source = 0, .has_view_between = true, .misses_it = true},
 };
 
 START_TEST(a_confirmed_copy_counts_if_nobody_can_have_served_since)
 {
     const uint16_t source = lost_sources[_i].source;
     const uint16_t receiver = (uint16_t)(1 - source);
-    const uint16_t level = lost_sources[_i].level;
     run(7);
-    lose(receiver, NODE_SYNCING, level);
+    lose(receiver, NODE_SYNCING);
     for (uint16_t i = 0; i < 3; i++) {
         begin(i, view, i == receiver);
     }
@@ -678,12 +671,12 @@ START_TEST(a_confirmed_copy_counts_if_nobody_can_have_served_since)
     fake_deliver_all(&cluster);
     ck_assert(fake_copy(&cluster, receiver, slot)->confirmed);
     if (lost_sources[_i].has_view_between) {
-        lose(receiver, NODE_SYNCING, level);
+        lose(receiver, NODE_SYNCING);
         if (!lost_sources[_i].misses_it) {
             begin(receiver, view, false);
         }
     }
-    lose(source, NODE_SYNCING, level);
+    lose(source, NODE_SYNCING);
     for (uint16_t i = 0; i < 3; i++) {
         begin(i, view, i == source || (i == receiver && lost_sources[_i].misses_it));
     }
@@ -717,7 +710,7 @@ int main(void)
     tcase_add_test(tcase, strange_requests_are_refused);
     tcase_add_test(tcase, the_syncing_primary_takes_what_another_holder_has);
     tcase_add_test(tcase, the_next_part_of_a_copy_is_requested_at_once);
-    tcase_add_loop_test(tcase, a_fetch_in_a_recovery_waits_for_the_log, 0, 2);
+    tcase_add_test(tcase, a_fetch_in_a_recovery_waits_for_the_log);
     tcase_add_loop_test(tcase, a_confirmed_copy_counts_if_nobody_can_have_served_since, 0,
                         sizeof(lost_sources) / sizeof(lost_sources[0]));
     suite_add_tcase(suite, tcase);

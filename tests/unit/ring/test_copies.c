@@ -137,7 +137,6 @@ START_TEST(proposals_that_are_refused)
 {
     ck_assert_int_eq(check(make_view(LEVEL, 2), 4), TORC_OK);
     ck_assert_int_eq(check(make_view(LEVEL, 2), 2), TORC_ESTALE); /* a late one that was granted */
-    ck_assert_int_eq(check(make_view(LEVEL - 1, 2), 3), TORC_EVERSION);
     ck_assert_int_eq(check(with_two_nodes_down(make_view(LEVEL, 2)), 3), TORC_ETOOBIG);
     ck_assert_int_eq(check(with_two_nodes_down(make_view(LEVEL, 4)), 3), TORC_OK);
 }

@@ -21,8 +21,7 @@ static void expect_refusal(const struct key_groups *groups, const char *text, in
     struct worded_proposal proposal;
     const struct key_groups *next = NULL;
     char why[GROUPS_WHY_SIZE] = "";
-    ck_assert_int_eq(
-        key_groups_begin(groups, proposal_of(&proposal, text), FEATURE_LEVEL, &next, why), error);
+    ck_assert_int_eq(key_groups_begin(groups, proposal_of(&proposal, text), &next, why), error);
     ck_assert_ptr_null(next);
     ck_assert_msg(strstr(why, part) != NULL, "%s", why);
 }
@@ -344,23 +343,13 @@ END_TEST
 START_TEST(older_levels_know_nothing_of_the_rest)
 {
     const uint16_t old = feature_levels[FEATURE_KEY_GROUPS];
-    struct worded_proposal proposal;
-    const struct key_groups *groups = NULL;
-    char why[GROUPS_WHY_SIZE];
-    ck_assert_int_eq(key_groups_begin(NULL, proposal_of(&proposal, "all*"), old, &groups, why),
-                     TORC_EINVAL);
-    ck_assert_ptr_nonnull(strstr(why, "needs feature level 3, and the cluster has 2"));
-    groups =
+    const struct key_groups *groups =
         groups_at(groups_begun(groups_changed(NULL, "jobs q:"), "all*"), (enum key_groups_step)_i);
     ck_assert(!key_groups_are_known_at(groups, old));
     const struct key_groups *read = read_at(groups, old);
     ck_assert(read->step == GROUPS_STEADY);
     ck_assert_uint_eq(slot_in(read, "q:1"), own_slot("jobs"));
     ck_assert_uint_eq(slot_in(read, "other"), own_slot("other"));
-    key_groups_release(groups);
-    /* Their nodes would measure a removal as an addition. */
-    ck_assert_int_eq(key_groups_begin(read, proposal_of(&proposal, "jobs"), old, &groups, why), 0);
-    ck_assert(groups->step == GROUPS_DRAIN);
     key_groups_release(groups);
     key_groups_release(read);
 }

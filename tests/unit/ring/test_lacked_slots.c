@@ -24,7 +24,6 @@ static void set_up(void)
     first = owners[0];
     second = owners[1];
     CHANGE_VIEW(&rig, {
-        view->level = FEATURE_LEVEL;
         view->persistence =
             ((struct persistence){.mode = PERSIST_ALWAYS, .mode_epoch = 2, .on_epoch = 2});
         for (size_t i = 0; i < NODES; i++) {
@@ -90,7 +89,6 @@ START_TEST(a_restart_ends_the_mark)
     next_of(&rig);
     report_lack(first); /* by the run before */
     add_fact(&rig, first + 1u, 11, WEIGHT_UNIT);
-    rig.facts[0].level = FEATURE_LEVEL;
     ck_assert_uint_eq(primary_in(next_of(&rig)), first);
     ck_assert(!rig.view->nodes[first].lacks_slots);
 }

@@ -208,7 +208,6 @@ START_TEST(a_new_node_reports_before_it_gets_a_large_slot)
     add_fact(&rig, 5, 10, _i == 0 ? WEIGHT_UNIT : 2 * WEIGHT_UNIT);
     strcpy(rig.facts[0].node.host, "host");
     rig.facts[0].node.bus_port = rig.view->nodes[1].bus_port;
-    rig.facts[0].level = FEATURE_LEVEL;
     rig.facts[0].waits = _i == 1;
     ck_assert(!next_of(&rig)->changing);
     carry_out();

@@ -111,7 +111,6 @@ START_TEST(a_slot_without_an_owner_makes_unsaved_deletions_be_repeated)
     const struct key_groups *groups = groups_unsaved(NULL, "jobs q:");
     rig_init(&rig, 5);
     CHANGE_VIEW(&rig, {
-        view->level = FEATURE_LEVEL;
         view->groups = _i == 0 ? groups : groups_begun(groups, "mail m:");
         view->nodes[3].status = view->nodes[4].status = NODE_DOWN;
         view->nodes[3].last_up = view->nodes[4].last_up = view->epoch - 1;
@@ -145,7 +144,6 @@ static const struct key_groups *give_up(struct rig *rig, const struct key_groups
 {
     rig_init(rig, 5);
     CHANGE_VIEW(rig, {
-        view->level = FEATURE_LEVEL;
         view->groups = groups;
         view->keeps_older = always_older;
         view->nodes[3].status = view->nodes[4].status = NODE_DOWN;
@@ -219,7 +217,6 @@ static void bring_back_two(struct rig *rig, const struct key_groups *groups)
 {
     rig_init(rig, 5);
     CHANGE_VIEW(rig, {
-        view->level = FEATURE_LEVEL;
         view->groups = groups;
         view->nodes[3].status = view->nodes[4].status = NODE_SYNCING;
         view->nodes[3].last_up = view->nodes[4].last_up = view->epoch - 1;

@@ -1,5 +1,4 @@
 /* Nodes that leave in an orderly way just when the voters come to count on them. */
-#include "ring/feature_level.h"
 #include "ring/membership/leavers.h"
 #include "ring/membership/voters.h"
 #include "ring/view/waits.h"
@@ -71,7 +70,7 @@ START_TEST(a_leaver_that_gives_way_with_last_copies_still_waits_for_the_bad_node
 {
     struct rig rig;
     rig_init(&rig, 4);
-    CHANGE_VIEW(&rig, (view->level = FEATURE_LEVEL, view->nodes[0].trouble.kind = TROUBLE_SLOW));
+    CHANGE_VIEW(&rig, (view->nodes[0].trouble.kind = TROUBLE_SLOW));
     CHANGE_VIEW(&rig, (view->nodes[1].leaving = true, view->nodes[1].status = NODE_SYNCING,
                        view->nodes[1].last_up = 9));
     ck_assert(!leavers_wait_for_bad_node(rig.view, 1)); /* the bad node has its copies */
@@ -99,8 +98,7 @@ START_TEST(with_persistence_a_death_waits_for_news_of_the_other_nodes)
     enum { HEARD_SINCE, SILENT, DIED_TOO };
     struct rig rig;
     rig_init(&rig, 5);
-    CHANGE_VIEW(&rig, (view->level = FEATURE_LEVEL,
-                       view->persistence = (struct persistence){
+    CHANGE_VIEW(&rig, (view->persistence = (struct persistence){
                            .mode = PERSIST_ALWAYS, .mode_epoch = 2, .on_epoch = 2}));
     for (size_t i = 2; i < 5; i++) {
         rig.states[i].heard_ms = 1000;
@@ -130,7 +128,7 @@ START_TEST(with_persistence_a_node_that_could_not_be_drained_is_not_replaced)
     struct rig rig;
     rig_init(&rig, 4);
     CHANGE_VIEW(&rig, (view->nodes[3].status = NODE_DOWN, view->nodes[3].last_up = 5,
-                       view->nodes[3].weight_asked = 0, view->level = FEATURE_LEVEL));
+                       view->nodes[3].weight_asked = 0));
     CHANGE_VIEW(&rig, (view->persistence = (struct persistence){
                            .mode = PERSIST_ALWAYS, .mode_epoch = 2, .on_epoch = 2}));
     rig.input.replace_after_ms = rig.states[3].down_ms = 5000;
@@ -200,7 +198,6 @@ static void rig_persisting(struct rig *rig, size_t count, uint8_t copies)
 {
     rig_init(rig, count);
     CHANGE_VIEW(rig, {
-        view->level = FEATURE_LEVEL;
         view->copies = copies;
         view->persistence =
             ((struct persistence){.mode = PERSIST_EVERYSEC, .mode_epoch = 2, .on_epoch = 2});

@@ -695,7 +695,6 @@ static void start_with_two_syncing(struct net *net)
     *net = (struct net){.count = 4, .now_ms = 100000, .lazy[3] = true};
     struct view *before = make_view(4, 1);
     struct view *view = view_clone(before);
-    view->level = FEATURE_LEVEL;
     view->persistence =
         (struct persistence){.mode = PERSIST_EVERYSEC, .mode_epoch = 2, .on_epoch = 2};
     view->nodes[2].status = view->nodes[3].status = NODE_SYNCING;

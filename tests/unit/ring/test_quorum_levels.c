@@ -1,5 +1,7 @@
 /* A voter takes no view that its software cannot read, whoever sends it and in whatever message. */
+#include "base/codec.h"
 #include "base/error.h"
+#include "ring/feature_level.h"
 #include "ring/quorum/quorum.h"
 #include "ring/quorum/quorum_message.h"
 #include "tests/unit/ring/support/quorum_disk.h"
@@ -138,19 +140,22 @@ END_TEST
 START_TEST(a_vote_for_an_outline_is_forgotten)
 {
     struct view *views[2] = {make_view(5, 1), make_view(6, 1)};
-    struct view *outlines[2] = {outline_of(views[0]), outline_of(views[1])};
-    struct quorum_options options = {.self = self, .incarnation = 1, .seed = 1};
+    struct view *outline = outline_of(views[1]);
+    struct buf vote = {0};
     struct buf durable = {0};
     struct buf again = {0};
-    struct quorum *old = quorum_create(&options, outlines[0], (struct bytes){NULL, 0}, NOW_MS);
-    ck_assert_int_eq(accept(old, outlines[1]), TORC_OK);
-    ck_assert(quorum_must_write(old));
-    quorum_encode(old, &durable);
-    quorum_destroy(old);
-    ck_assert_int_eq(quorum_check_durable(buf_bytes(&durable), 0), TORC_OK);
-    ck_assert_int_eq(quorum_check_durable(buf_bytes(&durable), 1), TORC_OK);
+    view_encode(outline, &vote);
+    write_u8(&durable, 1);
+    write_u64(&durable, 6);
+    for (size_t i = 0; i < 2; i++) { /* the promised ballot, and the accepted one */
+        write_u64(&durable, 1);
+        buf_append(&durable, other.bytes, NODE_ID_SIZE);
+    }
+    write_bytes32(&durable, buf_bytes(&vote));
+    ck_assert_int_eq(quorum_check_durable(buf_bytes(&durable), FEATURE_LEVEL), TORC_OK);
 
-    options.level = 1;
+    const struct quorum_options options = {
+        .self = self, .incarnation = 1, .seed = 1, .level = FEATURE_LEVEL};
     struct quorum *quorum = quorum_create(&options, views[0], buf_bytes(&durable), NOW_MS);
     ck_assert_ptr_nonnull(quorum);
     quorum_encode(quorum, &again); /* up to the accepted ballot, that is the promise */
@@ -159,10 +164,10 @@ START_TEST(a_vote_for_an_outline_is_forgotten)
     buf_deinit(&again);
     buf_deinit(&durable);
     quorum_destroy(quorum);
-    for (size_t i = 0; i < 2; i++) {
-        view_release(outlines[i]);
-        view_release(views[i]);
-    }
+    buf_deinit(&vote);
+    view_release(outline);
+    view_release(views[0]);
+    view_release(views[1]);
 }
 END_TEST
 

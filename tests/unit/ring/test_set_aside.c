@@ -16,7 +16,6 @@ static void begin_with(struct net *net, size_t count, uint8_t copies, uint64_t r
     *net = (struct net){.count = count, .now_ms = 100000};
     struct view *old = make_view(count, count >= 3 ? 3 : 1);
     struct view *view = view_clone(old);
-    view->level = FEATURE_LEVEL;
     view->copies = copies;
     ck_assert_int_eq(view_seal(view), 0);
     for (size_t i = 0; i < count; i++) {
@@ -414,7 +413,6 @@ START_TEST(an_excluded_node_gets_a_vote_that_no_healthy_node_can_take)
     struct view *old = make_view(has_removal ? 4 : 3, has_removal ? 3 : 1);
     struct view *view = view_clone(old);
     struct view_node *excluded = &view->nodes[view->node_count - 1];
-    view->level = FEATURE_LEVEL;
     excluded->status = NODE_DOWN;
     excluded->trouble = (struct trouble){.kind = TROUBLE_SLOW, .set_aside = true};
     if (has_removal) {

@@ -271,10 +271,6 @@ START_TEST(a_single_voter_stays_where_three_would_be_worse)
     view = make_two_with_one_voter(3);
     view->nodes[2].status = NODE_UP; /* it is still leaving */
     expect_voters(view, 1u << 1);
-
-    view = make_two_with_one_voter(3);
-    view->level = feature_levels[FEATURE_THIRD_VOTER] - 1;
-    expect_voters(view, 1u << 1);
 }
 END_TEST
 
@@ -302,7 +298,6 @@ START_TEST(choices_come_to_rest)
     prng_init(&prng, 1);
     for (unsigned round = 0; round < 3000; round++) {
         struct view *view = make_view((uint8_t)(1 + prng_below(&prng, 12)), 0);
-        view->level = round % 2 == 0 ? FEATURE_LEVEL : 0;
         for (int change = 0; change < 4; change++) {
             for (size_t i = 0; i < view->node_count; i++) {
                 struct view_node *node = &view->nodes[i];

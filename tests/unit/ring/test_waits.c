@@ -1,5 +1,4 @@
 /* Which nodes a cluster waits for. */
-#include "ring/feature_level.h"
 #include "ring/membership/absent.h"
 #include "ring/view/waits.h"
 #include "tests/unit/ring/support/membership_rig.h"
@@ -154,7 +153,7 @@ START_TEST(no_slot_begins_empty_if_an_older_copy_is_kept)
 {
     struct rig rig;
     rig_init(&rig, 3);
-    CHANGE_VIEW(&rig, (view->level = FEATURE_LEVEL, view->keeps_older = true));
+    CHANGE_VIEW(&rig, (view->keeps_older = true));
     ck_assert_uint_eq(emptied_by(&rig, 1, NODE_DOWN, false, false), 0);
     ck_assert_uint_eq(emptied_by(&rig, 2, NODE_SYNCING, true, false), 0);
     rig_deinit(&rig);
@@ -192,9 +191,6 @@ START_TEST(last_copy_lost_may_change_until_a_last_copy_is_lost)
     const struct persistence_proposal empty = {PROPOSE_LAST_COPY_LOST, false};
     struct rig rig;
     rig_init(&rig, 3);
-    CHANGE_VIEW(&rig, view->level = 5);
-    ck_assert(!absent_changes_rule(rig.view, &older));
-    CHANGE_VIEW(&rig, view->level = FEATURE_LEVEL);
     ck_assert(!absent_changes_rule(rig.view, &empty));
     (void)emptied_by(&rig, 1, NODE_SYNCING, false, false);
     (void)emptied_by(&rig, 2, NODE_DOWN, false, false);

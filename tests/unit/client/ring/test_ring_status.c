@@ -646,7 +646,7 @@ START_TEST(key_groups_are_shown_while_they_change)
     const struct group_proposal proposal = {BYTES_LITERAL("jobs"), prefixes, 2, true, false};
     char why[GROUPS_WHY_SIZE];
     begin(made_view(3, 3, 2, 0));
-    ck_assert_int_eq(key_groups_begin(NULL, &proposal, FEATURE_LEVEL, &view->groups, why), 0);
+    ck_assert_int_eq(key_groups_begin(NULL, &proposal, &view->groups, why), 0);
     const struct group_plan plan = {
         .view = view,
         .proposal = &proposal,

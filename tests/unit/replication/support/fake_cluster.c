@@ -1,4 +1,5 @@
 #include "tests/unit/replication/support/fake_cluster.h"
+#include "ring/feature_level.h"
 
 #include "base/error.h"
 #include "replication/copy_sink.h"
@@ -361,6 +362,7 @@ void fake_cluster_deinit(struct fake_cluster *cluster)
 struct view *fake_view(size_t count, uint8_t copies, uint64_t epoch)
 {
     struct view *view = view_create();
+    view->level = FEATURE_LEVEL;
     view->epoch = epoch;
     view->copies = copies;
     for (size_t i = 0; i < count; i++) {
@@ -578,10 +580,14 @@ void fake_kinds(const struct fake_cluster *cluster, uint16_t from, uint16_t to, 
 {
     const struct replica_stream *stream = cluster->streams[from][to];
     size_t count = stream == NULL ? 0 : stream->count;
-    ck_assert_uint_lt(count, 64);
+    size_t size = 0;
     for (size_t i = 0; i < count; i++) {
         const struct op *op = &stream->ops[i].op;
-        out[i] = "MEBKNDCOPT=??UR"[(op->flags & OP_FLAG_MISSED) != 0 ? 0 : op->kind];
+        /* A pack shows as its keys. */
+        for (uint64_t left = op->kind == OP_REFILL_KEYS ? op->epoch : 1; left > 0; left--) {
+            ck_assert_uint_lt(size, 63);
+            out[size++] = "MEBKNDCOPT=??URK"[(op->flags & OP_FLAG_MISSED) != 0 ? 0 : op->kind];
+        }
     }
-    out[count] = '\0';
+    out[size] = '\0';
 }

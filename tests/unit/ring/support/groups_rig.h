@@ -41,8 +41,7 @@ static inline const struct key_groups *groups_begun(const struct key_groups *gro
     struct worded_proposal proposal;
     const struct key_groups *next = NULL;
     char why[GROUPS_WHY_SIZE] = "";
-    ck_assert_msg(key_groups_begin(groups, proposal_of(&proposal, text), FEATURE_LEVEL, &next,
-                                   why) == TORC_OK,
+    ck_assert_msg(key_groups_begin(groups, proposal_of(&proposal, text), &next, why) == TORC_OK,
                   "%s: %s", text, why);
     key_groups_release(groups);
     return next;

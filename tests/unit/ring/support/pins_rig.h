@@ -11,7 +11,6 @@ static inline void begin(size_t count, const char *zones)
 {
     rig_init(&rig, count);
     CHANGE_VIEW(&rig, {
-        view->level = FEATURE_LEVEL;
         for (size_t i = 0; zones[i] != '\0'; i++) {
             view->nodes[i].zone[0] = zones[i];
         }
