@@ -61,7 +61,7 @@ static bool is_any_overdue(const struct membership_input *input)
 {
     bool found = false;
     for (size_t i = 0; i < input->view->node_count && !found; i++) {
-        found = input->states[i].leave_is_overdue && leaves_with_last_copies(input->view, i);
+        found = input->states[i].report.leave_is_overdue && leaves_with_last_copies(input->view, i);
     }
     return found;
 }

@@ -13,7 +13,7 @@
 #define TORC_RING_MEMBERSHIP_H
 
 #include "base/attributes.h"
-#include "ring/membership/capacity.h"
+#include "ring/membership/node_report.h"
 #include "ring/membership/ring_proposal.h"
 #include "ring/membership/set_aside.h"
 #include "ring/view/view.h"
@@ -36,23 +36,18 @@ struct member_state {
     uint64_t first_heard_ms, heard_ms; /* when it first and last heard that incarnation */
     bool heard;                        /* it hears the node now, at that incarnation */
     bool late;                         /* but its last requests for a lease are missing */
-    bool silent;           /* a majority of voters has not heard the view's incarnation of the node
-                              for a lease; or that incarnation is known to be gone */
-    bool has_ended;        /* that incarnation is known to be gone */
-    bool accused;          /* the node holds up writes, and the voter no longer supports it */
-    bool leaving;          /* the node wants to leave */
-    bool leave_is_overdue; /* and has waited for its --leave-timeout: see leavers.h */
-    bool lacks_slots;      /* the node cannot load all slots that it holds */
-    uint64_t complete_epoch; /* newest view that the node has carried out: it serves the slots that
-                                it leads, and follows the others that it owns */
-    uint64_t down_ms;        /* for how long it has been down */
-    uint64_t left_epoch;     /* the view's incarnation has left in an orderly way, and this is the
-                                newest view that it knew; 0 = it has not */
+    bool silent;         /* a majority of voters has not heard the view's incarnation of the node
+                            for a lease; or that incarnation is known to be gone */
+    bool has_ended;      /* that incarnation is known to be gone */
+    bool accused;        /* the node holds up writes, and the voter no longer supports it */
+    uint64_t down_ms;    /* for how long it has been down */
+    uint64_t left_epoch; /* the view's incarnation has left in an orderly way, and this is the
+                            newest view that it knew; 0 = it has not */
     uint64_t died_ms; /* when a watcher reported the end of the view's incarnation; 0 = none has, or
                          long ago */
-    const uint8_t *ready; /* bitmap of slots that it leads and that may move, as reported under
-                             the present epoch; NULL = none */
-    struct capacity capacity;
+    const uint8_t *ready;      /* bitmap of slots that it leads and that may move, as reported under
+                                  the present epoch; NULL = none */
+    struct node_report report; /* of the view's incarnation */
     struct member_health health;
 };
 

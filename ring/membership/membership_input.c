@@ -48,7 +48,7 @@ bool membership_is_settled(const struct membership_input *input)
 {
     for (size_t i = 0; i < input->view->node_count; i++) {
         if (input->view->nodes[i].status == NODE_UP &&
-            input->states[i].complete_epoch != input->view->epoch) {
+            input->states[i].report.complete_epoch != input->view->epoch) {
             return false;
         }
     }

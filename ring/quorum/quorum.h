@@ -59,7 +59,7 @@ struct quorum_message {
 
 /* What this node tells the voters about how it carries out the present view. */
 struct quorum_report {
-    uint64_t complete_epoch;    /* of the newest view that this node has carried out */
+    struct node_report node;
     const uint8_t *ready;       /* SLOT_COUNT / 8 bytes; NULL = none: see member_state */
     const struct node_id *slow; /* replicas that hold up writes */
     size_t slow_count;
@@ -67,10 +67,6 @@ struct quorum_report {
         certain_count; /* so many of them come first, for a disk or for memory: no witness needed */
     const struct probe_finding *findings;
     size_t finding_count;
-    bool leaving;          /* the node wants to leave */
-    bool leave_is_overdue; /* see ring/membership/leavers.h */
-    bool lacks_slots;      /* the node cannot load all slots that it holds */
-    struct capacity capacity;
 };
 
 /* NULL without memory. `view`: the first, or the remembered one; retained. `durable`: what

@@ -49,9 +49,7 @@ struct quorum {
     const struct view *proposal; /* retained; NULL = none */
 
     /* What this node reports: see struct quorum_report. */
-    uint64_t complete_epoch;
-    bool leaving, leave_is_overdue, lacks_slots;
-    struct capacity capacity;
+    struct node_report report;
     bool left; /* quorum_leave was called */
     bool has_ready;
     uint8_t ready[SLOT_COUNT / 8];

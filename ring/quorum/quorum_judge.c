@@ -153,11 +153,7 @@ static struct member_state judge(struct quorum *quorum, const struct view_node *
     }
     state.down_ms = peer->down_since_ms == 0 ? 0 : quorum->now_ms - peer->down_since_ms;
     if (peer->incarnation == node->incarnation) {
-        state.leaving = peer->leaving;
-        state.leave_is_overdue = peer->leave_is_overdue;
-        state.lacks_slots = peer->lacks_slots;
-        state.capacity = peer->capacity;
-        state.complete_epoch = peer->complete_epoch;
+        state.report = peer->report;
         state.ready = peer->report_epoch == quorum->view->epoch ? peer->ready : NULL;
     }
     return state;
@@ -223,7 +219,7 @@ static bool has_unsynced_peer(const struct view *view, const struct member_state
     for (size_t i = 0; i < view->node_count && !found; i++) {
         found = view->nodes[i].status == NODE_SYNCING && view->nodes[i].last_up == node->last_up &&
                 !view->nodes[i].lacks_slots && states[i].heard &&
-                states[i].complete_epoch != view->epoch;
+                states[i].report.complete_epoch != view->epoch;
     }
     return found;
 }
@@ -237,7 +233,8 @@ static void hold_synced_back(struct quorum *quorum, struct member_state *states)
     for (size_t i = 0; i < view->node_count && persistence_is_on(&view->persistence); i++) {
         const struct view_node *node = &view->nodes[i];
         if (node->status != NODE_SYNCING || node->last_up == 0 ||
-            states[i].complete_epoch != view->epoch || !has_unsynced_peer(view, states, node)) {
+            states[i].report.complete_epoch != view->epoch ||
+            !has_unsynced_peer(view, states, node)) {
             continue;
         }
         if (node->last_up > quorum->synced_last_up) {
@@ -245,7 +242,7 @@ static void hold_synced_back(struct quorum *quorum, struct member_state *states)
             quorum->synced_since_ms = quorum->now_ms;
         }
         if (quorum->now_ms < quorum->synced_since_ms + SYNCED_WAIT_MS) {
-            states[i].complete_epoch = 0;
+            states[i].report.complete_epoch = 0;
         }
     }
 }
@@ -378,10 +375,11 @@ static bool changes_persistence(const struct quorum *quorum)
 uint64_t quorum_calm_until_ms(const struct quorum *quorum)
 {
     const struct view *view = quorum->view;
-    bool calm = !view->changing && quorum->complete_epoch == view->epoch && !quorum->leaving &&
-                quorum->slow_count == 0 && quorum->now_ms >= quorum->reports_until_ms &&
-                quorum->proposal_until_ms == 0 && quorum->pending_since_ms == 0 &&
-                key_groups_step(view->groups) == GROUPS_STEADY && !changes_persistence(quorum) &&
+    bool calm = !view->changing && quorum->report.complete_epoch == view->epoch &&
+                !quorum->report.leaving && quorum->slow_count == 0 &&
+                quorum->now_ms >= quorum->reports_until_ms && quorum->proposal_until_ms == 0 &&
+                quorum->pending_since_ms == 0 && key_groups_step(view->groups) == GROUPS_STEADY &&
+                !changes_persistence(quorum) &&
                 key_groups_version(asked_groups(quorum)) <= key_groups_version(view->groups) &&
                 quorum->agreement.accepted_view == NULL &&
                 agreement_is_idle(&quorum->agreement, quorum->now_ms) &&

@@ -153,10 +153,10 @@ static void read_findings(struct reader *reader, struct quorum_wire *wire)
 static void write_policy(struct buf *out, const struct quorum_wire *wire)
 {
     const unsigned byte = (wire->policy.only_reports ? POLICY_ONLY_REPORTS : 0) |
-                          (wire->lacks_slots ? POLICY_LACKS_SLOTS : 0) |
-                          (wire->leave_is_overdue ? POLICY_LEAVE_IS_OVERDUE : 0) |
+                          (wire->report.lacks_slots ? POLICY_LACKS_SLOTS : 0) |
+                          (wire->report.leave_is_overdue ? POLICY_LEAVE_IS_OVERDUE : 0) |
                           wire->policy.min_replicas;
-    if (byte != 0 || wire->capacity.has_sizes) {
+    if (byte != 0 || wire->report.capacity.has_sizes) {
         write_u8(out, (uint8_t)byte);
     }
 }
@@ -165,9 +165,9 @@ static void read_policy(struct reader *reader, struct quorum_wire *wire)
 {
     if (reader_left(reader) > 0) {
         const uint8_t byte = read_u8(reader);
-        wire->lacks_slots = (byte & POLICY_LACKS_SLOTS) != 0;
+        wire->report.lacks_slots = (byte & POLICY_LACKS_SLOTS) != 0;
         wire->policy.only_reports = (byte & POLICY_ONLY_REPORTS) != 0;
-        wire->leave_is_overdue = (byte & POLICY_LEAVE_IS_OVERDUE) != 0;
+        wire->report.leave_is_overdue = (byte & POLICY_LEAVE_IS_OVERDUE) != 0;
         wire->policy.min_replicas = byte & POLICY_REPLICAS;
         reader->failed =
             (byte == 0 && reader_left(reader) == 0) || wire->policy.min_replicas > COPIES_MAX;
@@ -185,35 +185,36 @@ static void write_sizes(struct buf *out, const struct capacity *capacity)
 static void read_sizes(struct reader *reader, struct quorum_wire *wire)
 {
     if (wire->has_capacity && reader_left(reader) > 0) {
-        wire->capacity.has_sizes = true;
-        wire->capacity.stored_bytes = read_u64(reader);
-        large_slots_read(reader, &wire->capacity.large);
+        wire->report.capacity.has_sizes = true;
+        wire->report.capacity.stored_bytes = read_u64(reader);
+        large_slots_read(reader, &wire->report.capacity.large);
     }
 }
 
 static void write_lease(struct buf *out, const struct quorum_wire *wire)
 {
-    const bool holds_moved_slots = wire->has_capacity && wire->capacity.holds_moved_slots;
+    const bool holds_moved_slots = wire->has_capacity && wire->report.capacity.holds_moved_slots;
     write_u64(out, wire->asked_ms);
     write_u64(out, wire->requester);
     write_u8(out,
-             (uint8_t)((wire->leaving ? FLAG_LEAVING : 0) | (wire->farewell ? FLAG_FAREWELL : 0) |
-                       (wire->granted ? FLAG_GRANTED : 0) | (wire->answered ? FLAG_ANSWERED : 0) |
+             (uint8_t)((wire->report.leaving ? FLAG_LEAVING : 0) |
+                       (wire->farewell ? FLAG_FAREWELL : 0) | (wire->granted ? FLAG_GRANTED : 0) |
+                       (wire->answered ? FLAG_ANSWERED : 0) |
                        (wire->has_capacity ? FLAG_CAPACITY : 0) |
                        (holds_moved_slots ? FLAG_HOLDS_MOVED_SLOTS : 0) |
-                       (wire->capacity.files_are_needed ? FLAG_FILES_ARE_NEEDED : 0) |
+                       (wire->report.capacity.files_are_needed ? FLAG_FILES_ARE_NEEDED : 0) |
                        (wire->finding_count > 0 ? FLAG_FINDINGS : 0)));
-    write_u64(out, wire->complete_epoch);
+    write_u64(out, wire->report.complete_epoch);
     write_ids(out, wire->silent, wire->silent_count);
     if (wire->has_capacity) {
-        write_u64(out, wire->capacity.unevictable_bytes);
-        write_u64(out, wire->capacity.bytes_max);
+        write_u64(out, wire->report.capacity.unevictable_bytes);
+        write_u64(out, wire->report.capacity.bytes_max);
     }
     if (wire->finding_count > 0) {
         write_findings(out, wire);
     }
     write_policy(out, wire);
-    write_sizes(out, &wire->capacity);
+    write_sizes(out, &wire->report.capacity);
 }
 
 static int read_lease(struct reader *reader, struct quorum_wire *wire)
@@ -221,18 +222,18 @@ static int read_lease(struct reader *reader, struct quorum_wire *wire)
     wire->asked_ms = read_u64(reader);
     wire->requester = read_u64(reader);
     const uint8_t flags = read_u8(reader);
-    wire->leaving = (flags & FLAG_LEAVING) != 0;
+    wire->report.leaving = (flags & FLAG_LEAVING) != 0;
     wire->farewell = (flags & FLAG_FAREWELL) != 0;
     wire->granted = (flags & FLAG_GRANTED) != 0;
     wire->answered = (flags & FLAG_ANSWERED) != 0;
     wire->has_capacity = (flags & FLAG_CAPACITY) != 0;
-    wire->capacity.holds_moved_slots = (flags & FLAG_HOLDS_MOVED_SLOTS) != 0;
-    wire->capacity.files_are_needed = (flags & FLAG_FILES_ARE_NEEDED) != 0;
-    wire->complete_epoch = read_u64(reader);
+    wire->report.capacity.holds_moved_slots = (flags & FLAG_HOLDS_MOVED_SLOTS) != 0;
+    wire->report.capacity.files_are_needed = (flags & FLAG_FILES_ARE_NEEDED) != 0;
+    wire->report.complete_epoch = read_u64(reader);
     wire->silent_count = read_ids(reader, wire->silent, QUORUM_SILENT_MAX);
     if (wire->has_capacity) {
-        wire->capacity.unevictable_bytes = read_u64(reader);
-        wire->capacity.bytes_max = read_u64(reader);
+        wire->report.capacity.unevictable_bytes = read_u64(reader);
+        wire->report.capacity.bytes_max = read_u64(reader);
     }
     if ((flags & FLAG_FINDINGS) != 0) {
         read_findings(reader, wire);

@@ -8,7 +8,7 @@
 #include "base/attributes.h"
 #include "base/buf.h"
 #include "base/bytes.h"
-#include "ring/membership/capacity.h"
+#include "ring/membership/node_report.h"
 #include "ring/membership/probes.h"
 #include "ring/membership/ring_proposal.h"
 #include "ring/membership/set_aside.h"
@@ -43,24 +43,20 @@ struct quorum_wire {
     uint64_t epoch;       /* of the newest view it knows */
 
     /* lease request and answer */
-    uint64_t asked_ms;       /* by the clock of the node that asks; the answer repeats it */
-    uint64_t requester;      /* answer: incarnation of the node that asked */
-    bool answered;           /* request: the receiver has answered within the last lease */
-    bool leaving;            /* request: the sender wants to leave */
-    bool farewell;           /* request: the sender serves nothing any more */
-    bool granted;            /* answer */
-    uint64_t complete_epoch; /* request: the newest view that the sender has carried out */
+    uint64_t asked_ms;  /* by the clock of the node that asks; the answer repeats it */
+    uint64_t requester; /* answer: incarnation of the node that asked */
+    bool answered;      /* request: the receiver has answered within the last lease */
+    bool farewell;      /* request: the sender serves nothing any more */
+    bool granted;       /* answer */
     /* Request of a voter: nodes that are not down and that it has not heard for a lease, then nodes
      * that are down and that it hears. */
     size_t silent_count;
     struct node_id silent[QUORUM_SILENT_MAX];
-    bool has_capacity; /* request, unless it is a watcher's farewell */
-    struct capacity capacity;
-    size_t finding_count; /* request */
+    bool has_capacity;         /* request, unless it is a watcher's farewell */
+    struct node_report report; /* request */
+    size_t finding_count;      /* request */
     struct probe_finding findings[QUORUM_FINDINGS_MAX];
     struct set_aside_policy policy; /* likewise: see set_aside_replicas_needed */
-    bool leave_is_overdue;          /* request */
-    bool lacks_slots;               /* request */
 
     struct agreement_message agreement; /* its view is retained by the decoder */
     const struct view *view;            /* retained by the decoder */

@@ -22,17 +22,13 @@ struct strikes {
 struct quorum_peer {
     struct node_id id;
     uint64_t incarnation;
-    uint64_t latest_run;     /* the highest incarnation that a message of it had: see is_outlived */
-    uint64_t complete_epoch; /* the newest view that it has carried out */
-    bool leaving;            /* it wants to leave */
-    bool leave_is_overdue;
-    bool lacks_slots;
-    struct capacity capacity;
+    uint64_t latest_run;    /* the highest incarnation that a message of it had: see is_outlived */
     uint64_t down_since_ms; /* when this node first saw it down; 0 = it is not down */
     struct strikes strikes;
     uint64_t unwell_ms, heard_by_most_ms; /* when this voter last found it so */
 
     /* from its last lease request: see quorum_wire */
+    struct node_report report;
     uint64_t silent_ms; /* when it came; 0 = never */
     uint64_t silent_epoch;
     size_t silent_count;
@@ -41,7 +37,7 @@ struct quorum_peer {
     struct probe_finding findings[QUORUM_FINDINGS_MAX];
     struct set_aside_policy policy;
 
-    /* from its last report */
+    /* from its last QUORUM_REPORT */
     uint64_t report_ms; /* when it came; 0 = never */
     uint64_t report_epoch;
     uint8_t *ready; /* bitmap of slots that may move; owned; NULL = none */

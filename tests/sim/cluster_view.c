@@ -264,13 +264,12 @@ void sim_report(struct sim_node *node)
         check_compare(node);
     }
     look_at_moves(node, ready, &any_ready);
-    struct quorum_report report = {.complete_epoch = complete,
+    struct quorum_report report = {.node = {.complete_epoch = complete, .leaving = node->leaving},
                                    .ready = any_ready ? ready : NULL,
                                    .slow = slow,
-                                   .slow_count = list_slow(node, slow),
-                                   .leaving = node->leaving};
+                                   .slow_count = list_slow(node, slow)};
     if (node->cluster->has_sizes) {
-        report.capacity = cluster_sizes_report(node);
+        report.node.capacity = cluster_sizes_report(node);
     }
     if (quorum_set_report(node->quorum, &report) != TORC_OK) {
         abort();

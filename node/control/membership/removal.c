@@ -74,10 +74,11 @@ static void read_capacities(struct node *node, const struct view *view, struct m
     for (size_t i = 0; i < view->node_count; i++) {
         const struct gossip_member *member = gossip_find(node->gossip, &view->nodes[i].id);
         const uint64_t bytes = member == NULL ? 0 : member->load.memory_bytes;
-        states[i].capacity = (struct capacity){.unevictable_bytes = bytes,
-                                               .bytes_max = own.bytes_max / 100 * ROOM_PERCENT,
-                                               .has_sizes = member != NULL,
-                                               .stored_bytes = bytes};
+        states[i].report.capacity =
+            (struct capacity){.unevictable_bytes = bytes,
+                              .bytes_max = own.bytes_max / 100 * ROOM_PERCENT,
+                              .has_sizes = member != NULL,
+                              .stored_bytes = bytes};
     }
     pthread_mutex_unlock(&node->gossip_lock);
     for (size_t i = 0; i < own.large.count; i++) {
@@ -85,7 +86,7 @@ static void read_capacities(struct node *node, const struct view *view, struct m
     }
     const int self = view_find(view, &node->id);
     assert(self >= 0);
-    states[self].capacity.large = own.large;
+    states[self].report.capacity.large = own.large;
 }
 
 /* The voters let a ring change evict keys. With persistence that is for an operator to decide, so

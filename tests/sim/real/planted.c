@@ -865,7 +865,7 @@ REPLACE(struct view *, membership_next, const struct membership_input *input)
                        input->view->copies_target != 0;
          i++) {
         states[i].ready = memset(all_slots, 0xff, sizeof(all_slots));
-        states[i].complete_epoch = input->view->epoch;
+        states[i].report.complete_epoch = input->view->epoch;
     }
     return __real_membership_next(input);
 }

@@ -109,14 +109,14 @@ START_TEST(test_complete)
     ck_assert_uint_eq(control->report.complete_epoch, 0);
     ck_assert_uint_gt(atomic_load(&fake->node.unserved_slots), 0);
     ck_assert(told(QUORUM_LEASE_REQUEST, &wire));
-    ck_assert_uint_eq(wire.complete_epoch, 0);
+    ck_assert_uint_eq(wire.report.complete_epoch, 0);
     fake_node_settle(fake);
     update_after(LOOK_MS);
     ck_assert_uint_eq(control->report.complete_epoch, 5);
     ck_assert(!atomic_load(&control->readiness.ready)); /* three should vote, and one does */
     ck_assert_uint_eq(atomic_load(&fake->node.unserved_slots), 0);
     ck_assert(told(QUORUM_LEASE_REQUEST, &wire)); /* at once */
-    ck_assert_uint_eq(wire.complete_epoch, 5);
+    ck_assert_uint_eq(wire.report.complete_epoch, 5);
 }
 END_TEST
 
@@ -170,11 +170,11 @@ START_TEST(test_leaving)
     begin(&all_up);
     update();
     ck_assert(told(QUORUM_LEASE_REQUEST, &wire));
-    ck_assert(!wire.leaving);
+    ck_assert(!wire.report.leaving);
     atomic_store(&fake->node.leaving, true);
     update_after(1);
     ck_assert(told(QUORUM_LEASE_REQUEST, &wire));
-    ck_assert(wire.leaving);
+    ck_assert(wire.report.leaving);
 }
 END_TEST
 

@@ -64,9 +64,9 @@ START_TEST(what_a_leaving_node_holds_alone_goes_to_nodes_that_are_up)
 {
     struct rig rig;
     rig_with_one_down(&rig, 4);
-    rig.states[0].leaving = true;
+    rig.states[0].report.leaving = true;
     next_of(&rig);
-    rig.states[0].leaving = true;
+    rig.states[0].report.leaving = true;
     const struct view *next = next_of(&rig);
     ck_assert(next->changing);
     ck_assert_uint_eq(next->nodes[0].weight_target, 0);

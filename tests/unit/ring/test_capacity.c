@@ -13,11 +13,11 @@ static void report(unsigned percent)
     for (uint32_t slot = 0; slot < SLOT_COUNT; slot++) {
         uint16_t owners[COPIES_MAX];
         for (size_t i = view_owners(rig.view, (uint16_t)slot, owners); i > 0; i--) {
-            rig.states[owners[i - 1]].capacity.unevictable_bytes += SLOT_BYTES;
+            rig.states[owners[i - 1]].report.capacity.unevictable_bytes += SLOT_BYTES;
         }
     }
     for (size_t i = 0; i < rig.view->node_count; i++) {
-        struct capacity *capacity = &rig.states[i].capacity;
+        struct capacity *capacity = &rig.states[i].report.capacity;
         capacity->bytes_max = capacity->unevictable_bytes * percent / 100;
     }
     shortage = (struct shortage){0};
@@ -55,7 +55,7 @@ START_TEST(keys_that_may_be_evicted_hold_nothing_back)
     forget_the_fourth();
     report(100);
     for (size_t i = 0; i < rig.view->node_count; i++) {
-        rig.states[i].capacity.unevictable_bytes /= 2;
+        rig.states[i].report.capacity.unevictable_bytes /= 2;
     }
     ck_assert(next_of(&rig)->changing);
 }
@@ -127,7 +127,7 @@ START_TEST(a_node_gets_a_view_to_drop_slots_that_have_moved)
     next_of(&rig);
     const uint64_t epoch = next_of(&rig)->epoch; /* slots that stay where they are have moved */
     expect_nothing(&rig);
-    rig.states[0].capacity.holds_moved_slots = true;
+    rig.states[0].report.capacity.holds_moved_slots = true;
     ck_assert_uint_eq(next_of(&rig)->settled_epoch, epoch);
     expect_nothing(&rig);
 }

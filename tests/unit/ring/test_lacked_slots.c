@@ -10,9 +10,9 @@ static uint16_t first, second; /* the nodes of SLOT, in the order of the ring */
 
 static void report_lack(size_t node)
 {
-    rig.states[node].lacks_slots = true;
+    rig.states[node].report.lacks_slots = true;
     for (size_t i = 0; i < NODES; i++) {
-        rig.states[i].complete_epoch = 0;
+        rig.states[i].report.complete_epoch = 0;
     }
 }
 
@@ -74,10 +74,10 @@ START_TEST(the_mark_stays_until_the_node_is_up)
 {
     report_lack(first);
     next_of(&rig);
-    rig.states[first].complete_epoch = 0;
+    rig.states[first].report.complete_epoch = 0;
     ck_assert(next_of(&rig)->nodes[first].lacks_slots);
     ck_assert_int_eq(rig.view->nodes[second].status, NODE_UP);
-    rig.states[first].lacks_slots = true; /* it learns only later that it is up */
+    rig.states[first].report.lacks_slots = true; /* it learns only later that it is up */
     ck_assert(!next_of(&rig)->nodes[first].lacks_slots);
     ck_assert_int_eq(rig.view->nodes[first].status, NODE_UP);
 }

@@ -37,7 +37,7 @@ static void keep(uint16_t slot, uint64_t megabytes)
 static void report(void)
 {
     for (size_t node = 0; node < rig.view->node_count; node++) {
-        struct capacity *capacity = &rig.states[node].capacity;
+        struct capacity *capacity = &rig.states[node].report.capacity;
         *capacity = (struct capacity){.bytes_max = sizes.rooms[node],
                                       .has_sizes = true,
                                       .stored_bytes = sizes.evictable[node]};
@@ -174,7 +174,7 @@ START_TEST(refused_pins_keep_their_shortage_beside_a_replacement_that_is_held_ba
     rig.input.ring = &proposal;
     expect_nothing(&rig);
     ck_assert(node_id_equal(&shortage.node, &rig.view->nodes[3].id));
-    rig.states[3].capacity.bytes_max = 100 * MB; /* a new estimate would see this */
+    rig.states[3].report.capacity.bytes_max = 100 * MB; /* a new estimate would see this */
     expect_nothing(&rig);
     rig.input.ring = NULL;
     expect_nothing(&rig);
@@ -308,7 +308,7 @@ START_TEST(a_shortage_is_remembered_by_the_ring_before_the_rewrite)
     sizes.rooms[1] = sizes.rooms[2] = 30 * MB;
     forget(3);
     expect_held_back();
-    rig.states[1].capacity.bytes_max = 100 * MB;
+    rig.states[1].report.capacity.bytes_max = 100 * MB;
     expect_nothing(&rig);
     sizes.rooms[1] = 100 * MB;
     carry_out();

@@ -65,11 +65,11 @@ START_TEST(one_that_has_caught_up_is_up)
     rig_init(&rig, 3);
     CHANGE_VIEW(&rig, (view->nodes[1].status = NODE_SYNCING, view->nodes[1].last_up = 4,
                        view->nodes[1].lost = true));
-    rig.states[1].complete_epoch = 9; /* of an earlier view: not this one */
+    rig.states[1].report.complete_epoch = 9; /* of an earlier view: not this one */
     expect_nothing(&rig);
-    rig.states[1].complete_epoch = 11;
+    rig.states[1].report.complete_epoch = 11;
     expect_nothing(&rig);
-    rig.states[1].complete_epoch = 10;
+    rig.states[1].report.complete_epoch = 10;
     rig.states[1].heard = false;
     expect_nothing(&rig);
     rig.states[1].heard = true;
@@ -91,7 +91,7 @@ START_TEST(one_that_holds_up_writes_has_to_catch_up)
     ck_assert_int_eq((int)next->nodes[1].status, NODE_SYNCING);
     ck_assert_uint_eq(next->nodes[1].last_up, 10);
     ck_assert(!next->nodes[1].preferred);
-    rig.states[1].complete_epoch = 10;
+    rig.states[1].report.complete_epoch = 10;
     expect_nothing(&rig); /* it is catching up, and in nobody's way */
     rig.states[1].accused = true;
     next = next_of(&rig); /* it is waited for where it had caught up */
@@ -165,7 +165,7 @@ START_TEST(several_things_at_once)
     rig.states[0].silent = true;
     rig.states[2].heard = true;
     rig.states[3].accused = true;
-    rig.states[4].leaving = true;
+    rig.states[4].report.leaving = true;
     struct node_id sixth = id_of(6);
     rig.input.prefer = &sixth;
     const struct view *next = next_of(&rig);
@@ -187,11 +187,11 @@ START_TEST(settled_is_what_everybody_that_is_up_has_carried_out)
     rig_init(&rig, 4);
     rig.states[3].silent = true;
     ck_assert_uint_eq(next_of(&rig)->settled_epoch, 10);
-    rig.states[0].leaving = true;
-    rig.states[1].complete_epoch = 10; /* behind: now is 11 */
+    rig.states[0].report.leaving = true;
+    rig.states[1].report.complete_epoch = 10; /* behind: now is 11 */
     ck_assert_uint_eq(next_of(&rig)->settled_epoch, 10);
-    rig.states[1].leaving = true;
-    rig.states[3].complete_epoch = 3; /* it is down, and does not count */
+    rig.states[1].report.leaving = true;
+    rig.states[3].report.complete_epoch = 3; /* it is down, and does not count */
     ck_assert_uint_eq(next_of(&rig)->settled_epoch, 12);
     rig_deinit(&rig);
 }
@@ -214,7 +214,7 @@ START_TEST(preference_goes_to_one_node_that_is_up)
     ck_assert(next->nodes[2].preferred);
     ck_assert(!next->nodes[1].preferred);
     CHANGE_VIEW(&rig, (view->nodes[1].status = NODE_SYNCING, view->nodes[1].last_up = 3));
-    rig.states[1].complete_epoch = 0;
+    rig.states[1].report.complete_epoch = 0;
     rig.input.prefer = &second;
     expect_nothing(&rig); /* not up */
     CHANGE_VIEW(&rig, (view->nodes[1].status = NODE_UP, view->nodes[1].last_up = 0,
@@ -234,9 +234,9 @@ START_TEST(another_weight_begins_a_change_once_the_view_is_settled)
     rig_init(&rig, 3);
     CHANGE_VIEW(&rig, view->nodes[0].preferred = true);
     add_fact(&rig, 2, 10, 3 * WEIGHT_UNIT);
-    rig.states[2].complete_epoch = 9;
+    rig.states[2].report.complete_epoch = 9;
     expect_nothing(&rig);
-    rig.states[2].complete_epoch = 10;
+    rig.states[2].report.complete_epoch = 10;
     const struct view *next = next_of(&rig);
     ck_assert(next->changing);
     ck_assert_uint_eq(next->nodes[1].weight_target, 3 * WEIGHT_UNIT);
@@ -295,9 +295,9 @@ START_TEST(slots_move_when_their_primary_says_so)
     ready_all(&rig);
     next = next_of(&rig);
     ck_assert(next->changing); /* all have moved; it ends once everybody knows */
-    rig.states[2].complete_epoch = next->epoch - 1;
+    rig.states[2].report.complete_epoch = next->epoch - 1;
     expect_nothing(&rig);
-    rig.states[2].complete_epoch = next->epoch;
+    rig.states[2].report.complete_epoch = next->epoch;
     next = next_of(&rig);
     ck_assert(!next->changing);
     ck_assert_uint_eq(next->nodes[2].weight_current, WEIGHT_UNIT);
@@ -426,15 +426,15 @@ START_TEST(a_leaving_node_leads_no_more_and_is_replaced_where_it_is_alone)
 {
     struct rig rig;
     rig_init(&rig, 3);
-    rig.states[0].leaving = true;
+    rig.states[0].report.leaving = true;
     const struct view *next = next_of(&rig);
     ck_assert(next->nodes[0].leaving);
     ck_assert(!next->changing);
-    rig.states[0].leaving = true;
+    rig.states[0].report.leaving = true;
     expect_nothing(&rig); /* others have all it has */
 
     CHANGE_VIEW(&rig, (view->nodes[1].status = NODE_DOWN, view->nodes[1].last_up = 5));
-    rig.states[0].leaving = true;
+    rig.states[0].report.leaving = true;
     next = next_of(&rig);
     ck_assert(next->changing);
     ck_assert_uint_eq(next->nodes[0].weight_target, 0);
@@ -443,9 +443,9 @@ START_TEST(a_leaving_node_leads_no_more_and_is_replaced_where_it_is_alone)
     rig_deinit(&rig);
 
     rig_init(&rig, 1); /* with nobody to take its place it just leaves */
-    rig.states[0].leaving = true;
+    rig.states[0].report.leaving = true;
     next_of(&rig);
-    rig.states[0].leaving = true;
+    rig.states[0].report.leaving = true;
     expect_nothing(&rig);
     rig_deinit(&rig);
 }
@@ -460,10 +460,10 @@ static void shake(struct rig *rig, struct prng *prng)
         state->silent = prng_below(prng, 4) == 0;
         state->heard = prng_below(prng, 3) != 0;
         state->accused = prng_below(prng, 6) == 0;
-        state->leaving = prng_below(prng, 8) == 0;
+        state->report.leaving = prng_below(prng, 8) == 0;
         state->incarnation += prng_below(prng, 8) == 0;
         state->down_ms = prng_below(prng, 2) * 10000;
-        state->complete_epoch -= prng_below(prng, 3) == 0;
+        state->report.complete_epoch -= prng_below(prng, 3) == 0;
     }
 }
 

@@ -56,9 +56,9 @@ START_TEST(steps_end_when_all_have_carried_them_out_or_on_a_proposal)
     expect_nothing(&rig);
     (void)grant(&rig, key_groups_next(rig.view->groups, GROUPS_NO_FAILURE));
     for (enum key_groups_step step = GROUPS_COPY; step <= GROUPS_CLEAN; step += 2) {
-        rig.states[2].complete_epoch--;
+        rig.states[2].report.complete_epoch--;
         expect_nothing(&rig);
-        rig.states[2].complete_epoch++;
+        rig.states[2].report.complete_epoch++;
         ck_assert(next_of(&rig)->groups->step == step);
         expect_nothing(&rig);
         (void)grant(&rig, key_groups_next(rig.view->groups, GROUPS_NO_FAILURE));
@@ -76,7 +76,7 @@ START_TEST(a_proposal_waits_for_all_nodes_and_counts_once)
     const struct key_groups *proposal = groups_begun(NULL, "jobs q:");
     rig_init(&rig, 3);
     rig.input.groups = proposal;
-    rig.states[1].complete_epoch--;
+    rig.states[1].report.complete_epoch--;
     expect_nothing(&rig);
     CHANGE_VIEW(&rig, view->groups = groups_changed(NULL, "mail m:"));
     expect_nothing(&rig); /* it was made for other groups */
@@ -221,7 +221,7 @@ static void bring_back_two(struct rig *rig, const struct key_groups *groups)
         view->nodes[3].status = view->nodes[4].status = NODE_SYNCING;
         view->nodes[3].last_up = view->nodes[4].last_up = view->epoch - 1;
     });
-    rig->states[3].complete_epoch = rig->states[4].complete_epoch = 0;
+    rig->states[3].report.complete_epoch = rig->states[4].report.complete_epoch = 0;
 }
 
 START_TEST(gathering_holds_all_keys_until_the_slots_are_back_and_all_nodes_are_done)
@@ -233,7 +233,7 @@ START_TEST(gathering_holds_all_keys_until_the_slots_are_back_and_all_nodes_are_d
     bring_back_two(&rig,
                    groups_at(groups_begun(NULL, "jobs q:"), _i ? GROUPS_CLEAN : GROUPS_STEADY));
     const uint32_t switches = rig.view->groups->switches;
-    rig.states[0].complete_epoch--; /* a sweep does not wait for a settled view */
+    rig.states[0].report.complete_epoch--; /* a sweep does not wait for a settled view */
     const struct key_groups *groups =
         grant(&rig, key_groups_gather_and_sweep(rig.view->groups))->groups;
     ck_assert(key_groups_are_gathering(groups) && key_groups_hold_keys(groups));
@@ -241,14 +241,14 @@ START_TEST(gathering_holds_all_keys_until_the_slots_are_back_and_all_nodes_are_d
     ck_assert(!key_groups_move_key(groups, (struct bytes){routing_key, sizeof(routing_key)}));
     expect_readable(groups, FEATURE_LEVEL, true);
 
-    rig.states[3].complete_epoch = rig.states[4].complete_epoch = 0;
+    rig.states[3].report.complete_epoch = rig.states[4].report.complete_epoch = 0;
     expect_nothing(&rig);
-    rig.states[3].complete_epoch = rig.states[4].complete_epoch = rig.view->epoch;
+    rig.states[3].report.complete_epoch = rig.states[4].report.complete_epoch = rig.view->epoch;
     ck_assert(key_groups_are_gathering(next_of(&rig)->groups));
     ck_assert(view_serves_all_slots(rig.view));
-    rig.states[3].complete_epoch--;
+    rig.states[3].report.complete_epoch--;
     expect_nothing(&rig);
-    rig.states[3].complete_epoch++;
+    rig.states[3].report.complete_epoch++;
     groups = next_of(&rig)->groups; /* slots take keys again while clients still wait */
     ck_assert(!key_groups_are_gathering(groups) && key_groups_hold_keys(groups));
     ck_assert(key_groups_move_key(groups, key));
@@ -265,7 +265,8 @@ static void run(struct quorum *nodes[2], uint64_t *now_ms, uint64_t length_ms)
 {
     for (const uint64_t end_ms = *now_ms + length_ms; *now_ms < end_ms; *now_ms += STEP_MS) {
         for (size_t i = 0; i < 2; i++) {
-            const struct quorum_report report = {.complete_epoch = quorum_view(nodes[i])->epoch};
+            const struct quorum_report report = {.node.complete_epoch =
+                                                     quorum_view(nodes[i])->epoch};
             ck_assert_int_eq(quorum_set_report(nodes[i], &report), TORC_OK);
             quorum_tick(nodes[i], *now_ms);
             quorum_consider(nodes[i], NULL, 0, *now_ms);

@@ -207,7 +207,7 @@ static void rig_persisting(struct rig *rig, size_t count, uint8_t copies)
 /* False if the cluster stops with that node. */
 static bool stop_in_order(struct rig *rig, size_t index)
 {
-    rig->states[index].leaving = true;
+    rig->states[index].report.leaving = true;
     if (voters_stop_with_leavers(next_of(rig))) {
         return false;
     }

@@ -29,11 +29,11 @@ START_TEST(the_level_rises_in_a_view_of_its_own)
 {
     struct rig rig;
     begin(&rig, OLD, NEW);
-    rig.states[5].leaving = true; /* this first */
+    rig.states[5].report.leaving = true; /* this first */
     ck_assert_uint_eq(next_of(&rig)->level, OLD);
-    rig.states[0].complete_epoch = 3; /* somebody is still taking over */
+    rig.states[0].report.complete_epoch = 3; /* somebody is still taking over */
     expect_nothing(&rig);
-    rig.states[0].complete_epoch = rig.view->epoch;
+    rig.states[0].report.complete_epoch = rig.view->epoch;
 
     struct view *before = view_retain(rig.view);
     const struct view *next = next_of(&rig);
@@ -201,7 +201,7 @@ static void restart_all(struct rig *rig)
 {
     for (size_t i = 0; i < MEMBERS; i++) {
         rig->facts[i].node.incarnation = rig->states[i].incarnation = 11;
-        rig->states[i].complete_epoch = 0;
+        rig->states[i].report.complete_epoch = 0;
     }
 }
 

@@ -126,7 +126,7 @@ START_TEST(a_view_takes_two_writes_and_ends_no_other_lease)
     for (size_t i = 0; i < 2; i++) {
         net.write_ms[i] = (_i >> i & 1) != 0 ? 2 * LEASE : 0;
     }
-    net.reports[3].leaving = true; /* so that the voters stay the same */
+    net.reports[3].node.leaving = true; /* so that the voters stay the same */
     net.dead[2] = true;
     quorum_leave(net.nodes[2], net.now_ms);
     collect(&net, 2);
@@ -440,12 +440,12 @@ START_TEST(a_proposal_that_waited_gives_the_vote_to_no_dead_node)
     const bool dies = _i == 1;
     struct net net;
     net_init(&net, 3, 3);
-    net.reports[1].leaving = true;
+    net.reports[1].node.leaving = true;
     run(&net, 2 * LEASE);
     ck_assert(view_of(&net, 0)->nodes[1].leaving);
     net.cut[0][1] = net.cut[1][0] = true;
     net.dead[2] = dies;
-    net.reports[0].leaving = true;
+    net.reports[0].node.leaving = true;
     run(&net, LEASE / 2);
     net.cut[0][1] = net.cut[1][0] = false;
     run(&net, LEASE / 4);
@@ -727,10 +727,52 @@ START_TEST(no_node_waits_for_one_that_lacks_slots)
     start_with_two_syncing(&net);
     run(&net, 500);
     ck_assert_int_eq(status_of(&net, 0, 2), NODE_SYNCING);
-    net.reports[3].lacks_slots = true;
+    net.reports[3].node.lacks_slots = true;
     run_until_status(&net, 0, 2, NODE_UP, 200);
     ck_assert_int_eq(status_of(&net, 0, 3), NODE_SYNCING);
     ck_assert(view_of(&net, 0)->nodes[3].lacks_slots);
+    net_deinit(&net);
+}
+END_TEST
+
+/* The lease requests of 0.8.0, from their flags on. */
+static const struct {
+    struct node_report report;
+    const char *hex;
+} released_requests[] = {
+    {{0}, "1000000000000000000000000000000000000000000000000000"},
+    {{.complete_epoch = 4, .leaving = true},
+     "1104000000000000000000000000000000000000000000000000"},
+    {{.leave_is_overdue = true}, "100000000000000000000000000000000000000000000000000040"},
+    {{.lacks_slots = true}, "100000000000000000000000000000000000000000000000000020"},
+    {{.capacity = {.unevictable_bytes = 0x11, .bytes_max = 0x22, .holds_moved_slots = true}},
+     "3000000000000000000011000000000000002200000000000000"},
+    {{.capacity = {.files_are_needed = true,
+                   .has_sizes = true,
+                   .stored_bytes = 0x33,
+                   .large = {.count = 1, .items = {{.slot = 7, .is_kept = true, .bytes = 0x44}}}}},
+     "500000000000000000000000000000000000000000000000000000330000000000000001070001440000000000000"
+     "0"},
+};
+
+START_TEST(a_report_has_the_bytes_of_the_last_release)
+{
+    struct net net;
+    net_init(&net, 2, 1);
+    const struct quorum_report report = {.node = released_requests[_i].report};
+    ck_assert_int_eq(quorum_set_report(net.nodes[1], &report), TORC_OK);
+    quorum_tick(net.nodes[1], net.now_ms);
+    struct quorum_message message;
+    ck_assert(quorum_take(net.nodes[1], &message));
+
+    struct buf hex = {0};
+    for (size_t i = BODY_AT + 2 * sizeof(uint64_t); i < buf_size(&message.bytes); i++) {
+        buf_append_format(&hex, "%02x", (unsigned char)buf_head(&message.bytes)[i]);
+    }
+    buf_append(&hex, "", 1);
+    ck_assert_str_eq(buf_head(&hex), released_requests[_i].hex);
+    buf_deinit(&hex);
+    buf_deinit(&message.bytes);
     net_deinit(&net);
 }
 END_TEST
@@ -743,6 +785,8 @@ int main(void)
     tcase_add_test(tcase, everybody_gets_and_keeps_a_lease);
     tcase_add_loop_test(tcase, nodes_with_files_wait_briefly_to_come_up_together, 0, 2);
     tcase_add_test(tcase, no_node_waits_for_one_that_lacks_slots);
+    tcase_add_loop_test(tcase, a_report_has_the_bytes_of_the_last_release, 0,
+                        sizeof(released_requests) / sizeof(released_requests[0]));
     tcase_add_test(tcase, a_majority_of_voters_is_enough_for_a_lease_and_less_is_not);
     tcase_add_test(tcase, a_silent_node_goes_down_after_one_lease_and_not_before);
     tcase_add_test(tcase, the_calm_ends_long_before_a_lease_does);

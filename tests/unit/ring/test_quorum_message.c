@@ -96,11 +96,11 @@ START_TEST(lease_requests_and_answers)
         struct quorum_wire back;
         wire.asked_ms = 123456789;
         wire.requester = 987;
-        wire.leaving = (flags & 1) != 0;
+        wire.report.leaving = (flags & 1) != 0;
         wire.farewell = (flags & 2) != 0;
         wire.granted = (flags & 4) != 0;
         wire.answered = (flags & 8) != 0;
-        wire.complete_epoch = 19;
+        wire.report.complete_epoch = 19;
         wire.silent_count = flags == 15 ? QUORUM_SILENT_MAX : flags;
         for (size_t i = 0; i < wire.silent_count; i++) {
             wire.silent[i] = id_of(i + 1);
@@ -108,11 +108,11 @@ START_TEST(lease_requests_and_answers)
         round_trip(&wire, &back);
         ck_assert_uint_eq(back.asked_ms, wire.asked_ms);
         ck_assert_uint_eq(back.requester, wire.requester);
-        ck_assert_int_eq(back.leaving, wire.leaving);
+        ck_assert_int_eq(back.report.leaving, wire.report.leaving);
         ck_assert_int_eq(back.farewell, wire.farewell);
         ck_assert_int_eq(back.granted, wire.granted);
         ck_assert_int_eq(back.answered, wire.answered);
-        ck_assert_uint_eq(back.complete_epoch, 19);
+        ck_assert_uint_eq(back.report.complete_epoch, 19);
         ck_assert_uint_eq(back.silent_count, wire.silent_count);
         for (size_t i = 0; i < wire.silent_count; i++) {
             ck_assert(node_id_equal(&back.silent[i], &wire.silent[i]));
@@ -131,13 +131,14 @@ START_TEST(a_lease_request_may_report_memory)
     struct quorum_wire back;
     ck_assert_int_eq(decode_patched(&wire, AT_BODY + 16, 32), TORC_ECORRUPT); /* half a report */
     wire.has_capacity = true;
-    wire.capacity = (struct capacity){.unevictable_bytes = UINT64_C(5) << 32,
-                                      .bytes_max = UINT64_C(7) << 32,
-                                      .holds_moved_slots = true};
+    wire.report.capacity = (struct capacity){.unevictable_bytes = UINT64_C(5) << 32,
+                                             .bytes_max = UINT64_C(7) << 32,
+                                             .holds_moved_slots = true};
     round_trip(&wire, &back);
-    ck_assert_uint_eq(back.capacity.unevictable_bytes, wire.capacity.unevictable_bytes);
-    ck_assert_uint_eq(back.capacity.bytes_max, wire.capacity.bytes_max);
-    ck_assert(back.capacity.holds_moved_slots);
+    ck_assert_uint_eq(back.report.capacity.unevictable_bytes,
+                      wire.report.capacity.unevictable_bytes);
+    ck_assert_uint_eq(back.report.capacity.bytes_max, wire.report.capacity.bytes_max);
+    ck_assert(back.report.capacity.holds_moved_slots);
 }
 END_TEST
 
@@ -187,11 +188,11 @@ START_TEST(the_largest_lease_request_fits_a_sealed_datagram)
     struct quorum_wire wire = with_findings(QUORUM_FINDINGS_MAX);
     wire.silent_count = QUORUM_SILENT_MAX;
     wire.policy.min_replicas = (uint8_t)_i;
-    wire.has_capacity = wire.capacity.has_sizes = true;
-    wire.capacity.stored_bytes = UINT64_C(9) << 32;
+    wire.has_capacity = wire.report.capacity.has_sizes = true;
+    wire.report.capacity.stored_bytes = UINT64_C(9) << 32;
     for (uint16_t i = 0; i < LARGE_SLOTS_MAX; i++) {
         large_slots_add(
-            &wire.capacity.large,
+            &wire.report.capacity.large,
             (struct large_slot){.slot = i, .is_kept = i % 2, .bytes = (uint64_t)i << 32});
     }
     struct buf buf = {0};
@@ -200,9 +201,9 @@ START_TEST(the_largest_lease_request_fits_a_sealed_datagram)
     ck_assert_uint_le(buf_size(&buf), PAYLOAD_SIZE_MAX);
     ck_assert_int_eq(decode(buf_bytes(&buf), buf_size(&buf), &back), TORC_OK);
     ck_assert_uint_eq(back.policy.min_replicas, wire.policy.min_replicas);
-    ck_assert_uint_eq(back.capacity.stored_bytes, wire.capacity.stored_bytes);
+    ck_assert_uint_eq(back.report.capacity.stored_bytes, wire.report.capacity.stored_bytes);
     for (uint16_t i = 0; i < LARGE_SLOTS_MAX; i++) {
-        const struct large_slot *large = large_slots_find(&back.capacity.large, i);
+        const struct large_slot *large = large_slots_find(&back.report.capacity.large, i);
         ck_assert(large->is_kept == i % 2 && large->bytes == (uint64_t)i << 32);
     }
     const size_t last = buf_size(&buf) - SLOT_SIZE;
@@ -241,11 +242,11 @@ START_TEST(a_lease_request_may_have_a_policy)
         struct quorum_wire wire = with_findings(i);
         struct quorum_wire back;
         wire.policy = policies[i];
-        wire.leave_is_overdue = i >= 2;
-        wire.lacks_slots = i % 2 == 1;
+        wire.report.leave_is_overdue = i >= 2;
+        wire.report.lacks_slots = i % 2 == 1;
         check_last_byte(&wire, &back, COPIES_MAX + 1);
-        ck_assert(back.leave_is_overdue == wire.leave_is_overdue);
-        ck_assert(back.lacks_slots == wire.lacks_slots);
+        ck_assert(back.report.leave_is_overdue == wire.report.leave_is_overdue);
+        ck_assert(back.report.lacks_slots == wire.report.lacks_slots);
         ck_assert(back.policy.only_reports == wire.policy.only_reports);
         ck_assert_uint_eq(back.policy.min_replicas, wire.policy.min_replicas);
     }

@@ -157,7 +157,7 @@ static void step(struct net *net)
         send_all(net, flight.to);
     }
     for (enum process i = TWIN_1; i < PROCESSES; i++) {
-        struct quorum_report report = {.complete_epoch = quorum_view(net->quorums[i])->epoch};
+        struct quorum_report report = {.node.complete_epoch = quorum_view(net->quorums[i])->epoch};
         ck_assert_int_eq(quorum_set_report(net->quorums[i], &report), TORC_OK);
         quorum_tick(net->quorums[i], net->now_ms);
         const struct member_fact *fact = &net->twins[i == TWIN_1 || i == VOTER_2 ? 0 : 1];

@@ -350,7 +350,7 @@ START_TEST(another_node_that_leaves_or_fails_lets_the_slow_node_back)
     run_until_status(&net, 1, BAD, NODE_DOWN, 4 * LEASE);
     run(&net, LEASE);
     net.lazy[BAD] = true;
-    net.reports[2].leaving = _i == 0;
+    net.reports[2].node.leaving = _i == 0;
     net.dead[2] = _i == 1;
     const uint64_t epoch = view_of(&net, 1)->epoch;
     run(&net, 3 * LEASE);
@@ -370,15 +370,15 @@ START_TEST(an_overdue_leaver_bypasses_the_slow_node_if_the_kept_keys_fit)
     struct net net;
     begin(&net, 3);
     for (size_t i = 0; i < net.count; i++) {
-        net.reports[i].capacity = (struct capacity){.unevictable_bytes = 100000000,
-                                                    .bytes_max = fits ? 200000000 : 110000000};
+        net.reports[i].node.capacity = (struct capacity){.unevictable_bytes = 100000000,
+                                                         .bytes_max = fits ? 200000000 : 110000000};
     }
     all_find(&net, WAITED_FOR);
     run_until_status(&net, 1, BAD, NODE_DOWN, 4 * LEASE);
     net.lazy[BAD] = true;
-    net.reports[2].leaving = true;
+    net.reports[2].node.leaving = true;
     run_until_status(&net, 1, BAD, NODE_SYNCING, LEASE);
-    net.reports[2].leave_is_overdue = true;
+    net.reports[2].node.leave_is_overdue = true;
     run(&net, LEASE);
     const uint64_t epoch = view_of(&net, 1)->epoch;
     run(&net, 3 * LEASE);

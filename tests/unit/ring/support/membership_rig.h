@@ -46,7 +46,7 @@ static inline void refresh(struct rig *rig)
     for (size_t i = 0; i < view->node_count; i++) {
         rig->states[i] = (struct member_state){.incarnation = view->nodes[i].incarnation,
                                                .heard = view->nodes[i].status != NODE_DOWN,
-                                               .complete_epoch = view->epoch};
+                                               .report.complete_epoch = view->epoch};
     }
     rig->input.view = view;
     rig->input.states = rig->states;

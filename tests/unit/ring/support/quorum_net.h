@@ -174,7 +174,7 @@ static inline void step(struct net *net)
             continue;
         }
         if (!net->lazy[i]) {
-            net->reports[i].complete_epoch = view_of(net, i)->epoch;
+            net->reports[i].node.complete_epoch = view_of(net, i)->epoch;
         }
         ck_assert_int_eq(quorum_set_report(net->nodes[i], &net->reports[i]), TORC_OK);
         quorum_tick(net->nodes[i], net->now_ms);
