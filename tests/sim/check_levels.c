@@ -1,5 +1,5 @@
 /* Feature levels: nobody has a view that it cannot read, nor is a member of the cluster without
- * being able to; the level never falls, and rises in the end. */
+ * being able to; the level never falls, and rises in the end; nobody is up below the floor. */
 #include "ring/feature_level.h"
 #include "tests/sim/cluster_node.h"
 
@@ -29,7 +29,14 @@ void check_level_of_members(struct cluster *cluster, const struct view *view)
     for (size_t i = 0; i < view->node_count; i++) {
         const struct view_node *member = &view->nodes[i];
         const struct sim_node *node = sim_find(cluster, &member->id);
-        if (must_read(view, member) && sim_level_of_run(node, member->incarnation) < view->level) {
+        const uint16_t level = sim_level_of_run(node, member->incarnation);
+        if (level_is_below_floor(level)) {
+            continue; /* that run wrote the old files, and has ended */
+        }
+        if (level_is_below_floor(view->level)) {
+            cluster_fail(cluster, "levels: epoch %llu is below the floor, and admits node %u",
+                         (unsigned long long)view->epoch, node->index);
+        } else if (must_read(view, member) && level < view->level) {
             cluster_fail(cluster, "levels: epoch %llu has level %u, which node %u cannot read",
                          (unsigned long long)view->epoch, view->level, node->index);
         }

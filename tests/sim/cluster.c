@@ -151,10 +151,10 @@ static struct view *first_view(struct cluster *cluster)
     }
     node_id_generate(&view->cluster_id, &cluster->network.prng);
     snprintf(view->cluster_name, sizeof(view->cluster_name), "sim");
-    view->level = cluster->setup.upgrading ? FEATURE_LEVEL_OLDEST : FEATURE_LEVEL;
+    view->level = cluster->setup.first_level;
     view->copies = (uint8_t)cluster->setup.copies;
     view->lease_ms = cluster->setup.lease_ms;
-    view->keeps_older = cluster->setup.keeps_older;
+    view->keeps_older = cluster->setup.keeps_older && level_has(view->level, FEATURE_KEEPS_OLDER);
     for (size_t i = 0; i < cluster->node_count; i++) {
         struct view_node node = {.id = cluster->nodes[i]->id,
                                  .incarnation = 1,
@@ -214,7 +214,11 @@ struct cluster *cluster_create(uint64_t seed, enum variant variant,
     }
     struct view *view = first_view(cluster);
     for (unsigned i = 0; i < cluster->setup.nodes; i++) {
-        sim_write_first(cluster->nodes[i], view);
+        if (level_is_below_floor(view->level)) {
+            sim_write_old_files(cluster->nodes[i], view);
+        } else {
+            sim_write_first(cluster->nodes[i], view);
+        }
         sim_start(cluster->nodes[i]);
     }
     view_release(view);

@@ -98,6 +98,10 @@ struct cluster_setup {
     bool upgrading;        /* nodes run different releases, */
     double old_share;      /* so many of them an old one at the beginning, */
     double back_share;     /* and so many again when they start anew */
+    uint16_t
+        first_level; /* of the first view; below the floor, it is from an older release's files */
+    bool stopped_in_turn; /* then: the first node stopped before the others, and stored an older
+                             view */
 };
 
 enum cluster_client_state { CLIENT_IDLE, CLIENT_WAITING };

@@ -175,6 +175,8 @@ struct sim_node *sim_find(struct cluster *cluster, const struct node_id *id);
 
 /* cluster_upgrade.c: releases */
 uint16_t sim_choose_release(struct sim_node *node);
+/* As sim_write_first, but an older release has run under that view, and has stopped. */
+void sim_write_old_files(struct sim_node *node, const struct view *first);
 uint16_t sim_level_of_run(const struct sim_node *node, uint64_t incarnation);
 void sim_write_meta(const struct sim_node *node, struct buf *out);
 bool sim_read_meta(struct bytes meta, struct member_fact *fact);

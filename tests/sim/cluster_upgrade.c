@@ -1,7 +1,7 @@
 /*
  * Releases: in some runs each node begins with the newest or with an older one, and gets the newest
  * when it starts again; now and then somebody goes back. What an older release does is what today's
- * code does at its level.
+ * code does at its level. Some of these runs begin with the stored views of a still older release.
  */
 #include "base/codec.h"
 #include "base/error.h"
@@ -12,6 +12,7 @@
 
 #define UPGRADE_CHANCE 0.6 /* at a start */
 #define OLD_JOINER_CHANCE 0.5
+#define OLD_FILES_CHANCE 0.3
 
 /* The same whatever else is drawn, so that other runs stay as they are. */
 void cluster_upgrade_draw(struct cluster *cluster)
@@ -21,6 +22,33 @@ void cluster_upgrade_draw(struct cluster *cluster)
     /* With few the level rises soon, and the old ones come later. */
     cluster->setup.old_share = prng_unit(&cluster->upgrade_prng) < 0.5 ? 0.1 : 0.5;
     cluster->setup.back_share = prng_unit(&cluster->upgrade_prng) < 0.5 ? 0.1 : 0.7;
+    cluster->setup.first_level = cluster->setup.upgrading ? FEATURE_LEVEL_OLDEST : FEATURE_LEVEL;
+    if (cluster->setup.upgrading && prng_unit(&cluster->upgrade_prng) < OLD_FILES_CHANCE) {
+        cluster->setup.first_level =
+            (uint16_t)prng_below(&cluster->upgrade_prng, FEATURE_LEVEL_OLDEST);
+        cluster->setup.stopped_in_turn = prng_unit(&cluster->upgrade_prng) < 0.5;
+    }
+}
+
+void sim_write_old_files(struct sim_node *node, const struct view *first)
+{
+    struct view *view = view_clone(first);
+    if (view == NULL) {
+        abort();
+    }
+    const struct cluster *cluster = node->cluster;
+    if (cluster->setup.stopped_in_turn && node->index > 0) {
+        struct view_node *stopped = &view->nodes[view_find(view, &cluster->nodes[0]->id)];
+        stopped->status = NODE_DOWN;
+        stopped->last_up = view->epoch++;
+    }
+    if (view_seal(view) != TORC_OK) {
+        abort();
+    }
+    sim_write_first(node, view);
+    node->disk.incarnation = 1;
+    node->levels[1] = view->level;
+    view_release(view);
 }
 
 /* A release cannot open what was written at a higher level. */
