@@ -24,8 +24,7 @@ struct io_call;
 #define FRAME_HEADER_SIZE 16
 #define FRAME_NO_SLOT UINT16_MAX
 
-/* A request's id includes the number of its client, below CLIENT_NUMBERS, at this shift. The
- * receiver may rely on that only with FEATURE_CLIENT_IN_ID. */
+/* A request's id includes the number of its client, below CLIENT_NUMBERS, at this shift. */
 #define FRAME_CLIENT_SHIFT 20
 
 enum frame_kind {
@@ -36,10 +35,10 @@ enum frame_kind {
     FRAME_RESPONSE = 5,   /* payload: if executed, the reply, RESP */
     FRAME_CANCEL = 6,     /* end the blocking command, long read or waiting write with this id */
     FRAME_INVALIDATE = 7, /* a tracked key has changed; without a slot: any key may have */
-    FRAME_WORKING = 8,    /* the request with this id takes long, and will be answered; level 1 */
-    FRAME_PART = 9,       /* payload: a part of the large frame with this id; level 1 */
-    FRAME_TAKEN = 10,     /* the receiver has read one more part; level 1 */
-    FRAME_BUNDLE = 11,    /* requests for several slots: see struct bundle_table; level 2 */
+    FRAME_WORKING = 8,    /* the request with this id takes long, and will be answered */
+    FRAME_PART = 9,       /* payload: a part of the large frame with this id */
+    FRAME_TAKEN = 10,     /* the receiver has read one more part */
+    FRAME_BUNDLE = 11,    /* requests for several slots: see struct bundle_table */
 };
 
 enum frame_flag {
@@ -47,10 +46,10 @@ enum frame_flag {
     FRAME_FLAG_NAMED = 2,    /* request: the payload begins with a request ID, see outcomes.h */
     FRAME_FLAG_WAIT = 4,     /* blocking command: the payload begins with its wait_terms */
     FRAME_FLAG_TRACKED = 16, /* read: track the keys, see remote_reads.h */
-    FRAME_FLAG_WRITER = 32,  /* write: the payload has the client's id; level 1 */
-    FRAME_FLAG_KEYS = 64,    /* request: the payload has its key_terms; level 1 */
-    FRAME_FLAG_EPOCH = 128,  /* part of a command on all keys: the payload has the epoch; level 2 */
-    FRAME_FLAG_DIRECT = 128, /* batch or script, which has a slot: from the direct port; level 2 */
+    FRAME_FLAG_WRITER = 32,  /* write: the payload has the client's id */
+    FRAME_FLAG_KEYS = 64,    /* request: the payload has its key_terms */
+    FRAME_FLAG_EPOCH = 128,  /* part of a command on all keys: the payload has the epoch */
+    FRAME_FLAG_DIRECT = 128, /* batch or script, which has a slot: from the direct port */
     FRAME_FLAG_FIRST = 8,    /* request: the sender has no other in flight for this slot */
 };
 
@@ -58,7 +57,7 @@ enum frame_flag {
  * part without payload means that the sender has abandoned the frame. */
 enum frame_part_flag { FRAME_PART_FIRST = 1, FRAME_PART_LAST = 2 };
 
-/* In the flags of a FRAME_WORKING: if nobody waits for the reply, send FRAME_CANCEL; level 4. */
+/* In the flags of a FRAME_WORKING: if nobody waits for the reply, send FRAME_CANCEL. */
 #define FRAME_MAY_CANCEL 1
 
 /* Status of a response, in the flags of its frame. */
@@ -67,11 +66,11 @@ enum response_status {
     RESPONSE_NOT_OWNER = 1, /* not executed: another node leads the slot; look at the view again */
     RESPONSE_UNCERTAIN = 2, /* may have been executed; a write with a request ID may be retried */
     RESPONSE_NOTED = 4,     /* executed, and the keys that were read are tracked */
-    RESPONSE_CROSSED = 5,   /* executed; a script has used keys of several slots; level 1 */
+    RESPONSE_CROSSED = 5,   /* executed; a script has used keys of several slots */
     RESPONSE_NOTHING = 3,   /* a blocking command has timed out; not executed */
 };
 
-/* Added to the status: the keys that were read follow the reply, see read_keys.h; level 2. */
+/* Added to the status: the keys that were read follow the reply, see read_keys.h. */
 #define RESPONSE_WITH_READS 0x80
 
 enum bus_purpose { BUS_REQUESTS = 1, BUS_STREAM = 2, BUS_TRUNK = 3, BUS_PROBES = 4 };
@@ -125,17 +124,16 @@ void frame_number_encode(struct buf *out, uint64_t number);
 /* Removes the number from the front of a payload. 0 or TORC_ECORRUPT. */
 int frame_number_decode(struct bytes *payload, uint64_t *out) TORC_MUST_USE;
 
-/* The field of FRAME_FLAG_KEYS: options for a request's keys, sent only if one is not zero. All but
- * the database need FEATURE_KEY_TERMS. */
+/* The field of FRAME_FLAG_KEYS: options for a request's keys, sent only if one is not zero. */
 struct key_terms {
     uint16_t database;
     bool no_touch;
     uint64_t groups_version;   /* of the key groups by which all its keys were routed; or 0 */
     uint64_t repeat_epoch;     /* see request_repeat_epoch */
-    uint16_t switches_seen;    /* see key_check_switches_seen; needs FEATURE_SWITCHES_SEEN */
-    uint16_t may_wait_ms;      /* of a read, which is then refused; needs FEATURE_READS_COME_BACK */
-    bool asks_replica;         /* a read that a replica may answer; needs FEATURE_ZONE_READS */
-    struct bytes client_label; /* see client_label.h; borrowed; needs FEATURE_CLIENT_LABELS */
+    uint16_t switches_seen;    /* see key_check_switches_seen */
+    uint16_t may_wait_ms;      /* of a read, which is then refused */
+    bool asks_replica;         /* a read that a replica may answer */
+    struct bytes client_label; /* see client_label.h; borrowed */
 };
 #define KEY_TERMS_WAIT_MS_MAX 0x7fff
 static inline bool key_terms_are_usual(const struct key_terms *terms)
@@ -208,7 +206,7 @@ enum ack_kind {
     ACK_SKIPPED = 2,
     ACK_UP_TO_FULL = 3,
     ACK_REFUSED = 4, /* refuses a refill or catch-up; carries the slot instead of a position */
-    ACK_ANSWER = 5,  /* a struct op_answer, in ACK_ANSWER_SIZE bytes; level 6 */
+    ACK_ANSWER = 5,  /* a struct op_answer, in ACK_ANSWER_SIZE bytes */
 };
 void ack_encode(struct buf *out, enum ack_kind kind, uint64_t position);
 /* 0, TORC_EAGAIN, TORC_ECORRUPT. Reads ACK_SIZE bytes. */

@@ -2,7 +2,7 @@
  * Sends large frames in parts, round-robin, so that other frames need not wait behind them. Only a
  * few parts are in flight at a time, because bytes in the kernel's buffers delay other frames too.
  * A frame's first part is small, and no part follows it until the receiver has room for the frame.
- * Only for peers with FEATURE_PARTS. See FRAME_PART.
+ * See FRAME_PART.
  */
 #ifndef TORC_NODE_BUS_OUTGOING_H
 #define TORC_NODE_BUS_OUTGOING_H

@@ -48,8 +48,7 @@ static void put_header(struct trunk *trunk, uint32_t id, enum trunk_kind kind, s
     transport_want_send(trunk->wire);
 }
 
-/* Sends the counter of `cuts` if it has risen. It stays 0 below level 2, so no older node ever
- * gets this frame. */
+/* Sends the counter of `cuts` if it has risen. */
 static void put_count(struct trunk *trunk)
 {
     const uint64_t count = trunk->cuts == NULL ? 0 : cuts_now(trunk->cuts);

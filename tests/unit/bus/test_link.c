@@ -132,7 +132,8 @@ START_TEST(test_deadlines)
 END_TEST
 
 #ifndef TORC_TINY_LIMITS /* the sockets would take all that fits one frame */
-/* The time of a large request, and of what is behind it, counts from when bytes last moved. */
+/* The time of a request that the socket has not taken yet counts from when bytes last moved. The
+ * bulk stands before the command, because a large command would be sent in parts. */
 START_TEST(test_a_large_request)
 {
     enum { SIZE = 64 << 20, LIMIT = 1000, PART = 8 << 20 };
@@ -145,9 +146,9 @@ START_TEST(test_a_large_request)
     peer_responds(fixture, begin(fixture, &first), 0, "");
     TURN_UNTIL(fixture, first.done == 1);
     char *command = calloc(1, SIZE);
-    ck_assert_int_eq(
-        link_send(&fixture->link, &large.request, 1, 0, none, (struct bytes){command, SIZE}),
-        TORC_OK);
+    ck_assert_int_eq(link_send(&fixture->link, &large.request, 1, 0, (struct bytes){command, SIZE},
+                               BYTES_LITERAL("large")),
+                     TORC_OK);
     ck_assert_int_eq(link_send(&fixture->link, &small.request, 1, 0, none, BYTES_LITERAL("small")),
                      TORC_OK);
     transports_send(&fixture->transports);
@@ -556,7 +557,6 @@ static unsigned seconds_until_given_up(struct silence silence)
     }
     ((struct view *)fixture->node.view)->lease_ms = silence.lease_ms;
     fixture->peer->incarnation = 5;
-    fixture->node.feature_level = FEATURE_LEVEL;
     fixture->trunks.accept = has_trunks ? accept_no_channel : NULL;
     if (silence.peer == UNREACHABLE) { /* a listener with a full queue drops further attempts */
         struct gossip_address address;

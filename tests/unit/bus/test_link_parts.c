@@ -30,7 +30,6 @@ START_TEST(test_large_requests_hold_nobody_up)
     char *command = calloc(1, size);
     peer_responds(fixture, begin(fixture, &small), 0, "");
     TURN_UNTIL(fixture, small.done == 1);
-    atomic_store(&fixture->node.feature_level, 1);
     ck_assert_int_eq(link_send(&fixture->link, &large.request, 5, 0, BYTES_LITERAL("name"),
                                (struct bytes){command, size}),
                      TORC_OK);

@@ -19,7 +19,6 @@ static struct crossing connect_both(uint8_t id)
 {
     struct fixture *fixture = setup();
     fixture->node.id.bytes[0] = id;
-    fixture->node.feature_level = FEATURE_LEVEL;
     fixture->trunks.accept = accept_no_channel;
     struct gossip_address address;
     ck_assert(peer_address(fixture->peer, &address));

@@ -133,7 +133,6 @@ END_TEST
 START_TEST(a_node_gives_credit_even_if_all_its_slots_fit)
 {
     begin_join();
-    atomic_store(&fake->node.feature_level, FEATURE_LEVEL);
     room_request_tick(worker, 1, INT64_MAX);
     ck_assert_uint_eq(fake->node.memory_watch.credit_at_ms, 0);
     fake->node.ledger.slots.awaited = 1;

@@ -10,6 +10,9 @@
 
 /* ---- clients come first ---- */
 
+/* Of a slot that takes many rounds, but does not ask its member for room first. */
+#define LARGE_KEYS 300
+
 START_TEST(while_clients_ask_a_round_is_short_and_then_it_rests)
 {
     begin(2, NODE_UP, NODE_SYNCING);
@@ -60,7 +63,7 @@ START_TEST(a_move_that_has_begun_goes_on_like_a_missing_copy)
 {
     begin_move();
     const uint16_t slot = next_lacking(0, 2);
-    fill(slot, _i == 0 ? 120 : 1000); /* the size does not matter */
+    fill(slot, _i == 0 ? 120 : LARGE_KEYS); /* the size does not matter */
     ck_assert_uint_ge(step_asked(), ROUND_BYTES_WITH_CLIENTS);
     ck_assert(is_in(&refills->urgent, slot));
     set_resting(RISK_LOW, true);
@@ -84,7 +87,7 @@ START_TEST(a_large_slot_that_is_not_served_does_not_rest)
 {
     begin(2, NODE_UP, NODE_SYNCING);
     const uint16_t slot = next_lacking(0, 2);
-    fill(slot, 1000);
+    fill(slot, LARGE_KEYS);
     copy_of(slot)->stage = COPY_JOINING;
     copy_of(slot)->members[0].owner = true;
     set_resting(RISK_HIGH, true);
