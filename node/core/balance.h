@@ -43,7 +43,7 @@ struct balance_round {
     unsigned loads[WORKERS_MAX]; /* each worker's CPU time, in thousandths of the round */
     struct width asked;          /* the most that a peer has asked for; 0 = nothing */
     struct width fixed;          /* use so many, whatever the load; 0 = by the load */
-    bool needs_all;              /* the loads or the peers' needs are unknown */
+    bool needs_all;              /* the loads are unknown */
     bool refills;                /* slots are being sent whole */
 };
 

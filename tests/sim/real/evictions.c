@@ -367,7 +367,10 @@ struct key_limits __real_budget_key_limits(const struct budget *budget);
 REPLACE(struct key_limits, budget_key_limits, const struct budget *budget)
 {
     struct budget seen = *budget;
-    seen.may_borrow = budget->may_borrow && !is_planted(NEVER_BORROWS);
+    if (is_planted(NEVER_BORROWS)) {
+        seen.slots.unevictable_primary =
+            budget->limit; /* keys that fill the share borrow nothing */
+    }
     return __real_budget_key_limits(&seen);
 }
 
@@ -395,8 +398,7 @@ static bool another_was_full(const struct watched *own)
  * are, so keys that have come since then, or are arriving, may be kept too. */
 static bool is_held_to_share(const struct watched *own)
 {
-    const struct node *node = host_self()->node;
-    return was_reached(&own->kept) || !node_may_use(node, FEATURE_BORROWING);
+    return was_reached(&own->kept);
 }
 
 static bool cause_holds(const struct object *victim, const struct tenant *tenant)

@@ -362,6 +362,9 @@ START_TEST(keys_may_move_before_the_slots_are_counted)
     ck_assert(fake_node_install(fake, &described));
     atomic_store(&fake->node.config.eviction, EVICTION_LRU);
     set_limit(node_memory(&fake->node) * 3 / 2);
+    /* Keys that cannot be evicted borrow no memory. */
+    fake->node.ledger.slots.unevictable_primary = node_primary_memory(&fake->node);
+    ledger_review(&fake->node);
     const struct ledger *ledger = &fake->node.ledger;
     ck_assert_int_gt(node_primary_memory(&fake->node),
                      ledger->primary_max); /* half of the memory is for copies */
