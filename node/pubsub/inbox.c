@@ -12,6 +12,8 @@
 
 #include <stdlib.h>
 
+#define HEAD_ARGUMENTS 5 /* of torc.messages, before the first message */
+
 /* The last batch from one worker of another node. */
 struct last_batch {
     uint64_t run; /* of the node's process */
@@ -53,14 +55,14 @@ void inbox_forget(struct pubsub *pubsub, size_t peer)
 }
 
 /* Lock held. */
-static void deliver_batch(struct call *call, size_t first, struct last_batch *last)
+static void deliver_batch(struct call *call, struct last_batch *last)
 {
-    const size_t count = (call->argc - first) / 3;
+    const size_t count = (call->argc - HEAD_ARGUMENTS) / 3;
     struct reply_writer writer = {.out = &last->answer, .protocol = 2};
     buf_reset(&last->answer, 0);
     reply_array(&writer, count);
     for (size_t i = 0; i < count; i++) {
-        const struct bytes *parts = call->argv + first + 3 * i;
+        const struct bytes *parts = call->argv + HEAD_ARGUMENTS + 3 * i;
         const bool is_shard = bytes_equal(parts[0], BYTES_LITERAL("2"));
         const bool is_event = bytes_equal(parts[0], BYTES_LITERAL(OUTBOX_KIND_EVENT));
         const struct message message = {.kind = is_shard ? LISTEN_SHARD : LISTEN_CHANNEL,
@@ -72,19 +74,17 @@ static void deliver_batch(struct call *call, size_t first, struct last_batch *la
     }
 }
 
-/* torc.messages RUN WORKER NUMBER [EPOCH] [KIND CHANNEL PAYLOAD]...: a batch from that worker of
+/* torc.messages RUN WORKER NUMBER EPOCH [KIND CHANNEL PAYLOAD]...: a batch from that worker of
  * another node. The answer has the number of receivers of each message. */
 void torc_messages_command(struct call *call)
 {
     struct node *node = worker_node(call->worker);
     const struct bus_connection *bus =
         (const void *)((const char *)call->session - offsetof(struct bus_connection, session));
-    const bool has_epoch = call->argc % 3 == 2;
-    uint64_t run, worker, number;
-    uint64_t epoch = UINT64_MAX;
+    uint64_t run, worker, number, epoch;
     if (!parse_uint64(call->argv[1], &run) || !parse_uint64(call->argv[2], &worker) ||
         !parse_uint64(call->argv[3], &number) || worker >= WORKERS_MAX ||
-        (has_epoch ? !parse_uint64(call->argv[4], &epoch) : call->argc % 3 != 1)) {
+        !parse_uint64(call->argv[4], &epoch) || (call->argc - HEAD_ARGUMENTS) % 3 != 0) {
         call_reply_syntax_error(call);
         return;
     }
@@ -107,7 +107,7 @@ void torc_messages_command(struct call *call)
         if (last->run != run || last->number != number) {
             last->run = run;
             last->number = number;
-            deliver_batch(call, has_epoch ? 5 : 4, last);
+            deliver_batch(call, last);
         }
         buf_append(call->reply->out, buf_head(&last->answer), buf_size(&last->answer));
     }
