@@ -348,7 +348,7 @@ enum hold_result copy_hold(struct copy *copy, const struct copy_host *host,
         result = grant(copy, host, &claim) ? HOLD_GRANTED : HOLD_REFUSED;
         out->number = claim.number;
         copy->stage = COPY_HELD;
-    } else if (!is_refused && !is_queued && !(request->queues && add_claim(copy, &claim))) {
+    } else if (!is_refused && !is_queued && !add_claim(copy, &claim)) {
         result = HOLD_REFUSED;
     }
     copy_open_again(copy);

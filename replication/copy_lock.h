@@ -43,7 +43,6 @@ struct lock_request {
     struct transaction_age age;
     enum lock_mode mode;
     bool follows;   /* has inherited its age from the previous transaction in its home slot */
-    bool queues;    /* if it must wait, keep a place in the queue until granted or released */
     bool is_queued; /* this is a retry: it is refused if its place in the queue is gone */
     bool has_voted; /* its other slots have voted, so waiting for a transaction could deadlock */
     bool gives_way; /* let ordinary commands that wait for the slot go first */

@@ -178,8 +178,6 @@ void full_ports_take(struct worker *worker, const struct arrival *arrival)
     worker->candidate_count++;
     if (!serves_own_clients(arrival->kind)) {
         refuse(candidate);
-    } else if (arrival->tunnel != NULL && arrival->tunnel->kind == TUNNEL_SECRET) {
-        admit_if_place_is_free(candidate); /* it is a node; up to 0.7.0, nodes give no name */
     } else {
         const size_t count_max =
             file_limit_leaves(arrival->fd, FILES_FREE_MIN) ? CANDIDATES_MAX : 1;

@@ -37,8 +37,8 @@ bool reply_says_unexecuted(struct bytes reply);
 /* The outcome to record for a write: its reply, and the messages that it published, which the
  * client's node may not have received. The result may point into `storage`, which the caller
  * frees. `request_id` may be NULL. */
-struct bytes outcome_of_write(const struct node *node, const struct request_id *request_id,
-                              struct bytes reply, struct bytes messages, struct buf *storage);
+struct bytes outcome_of_write(const struct request_id *request_id, struct bytes reply,
+                              struct bytes messages, struct buf *storage);
 
 static inline struct bytes call_reply_from(const struct call *call, size_t before)
 {

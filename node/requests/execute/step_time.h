@@ -37,9 +37,6 @@ static inline uint64_t step_time_exact_until_us(const struct transaction_clock *
  * node's clock. Keys must not expire by such a time. */
 static inline uint64_t step_time_us(const struct worker *worker, uint64_t clock_us)
 {
-    if (clock_us == 0) {
-        return worker->now_wall_us;
-    }
     if (clock_us <= worker->now_wall_us + CLOCK_SKEW_US_MAX) {
         return clock_us;
     }

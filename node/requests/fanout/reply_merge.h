@@ -20,7 +20,7 @@ struct part_replies {
     const struct reply_merge *merge;
     struct buf *items; /* by part; an empty one stands for "out of memory" */
     size_t count;
-    size_t own; /* this node's part, or 0. Its error is preferred: other nodes may be older */
+    size_t own; /* this node's part, or 0. Its error is preferred: others may run another release */
     const uint32_t *part_of; /* merge_by_key: by key, the part that has its reply */
     size_t key_count;
     size_t begun_parts, merged_keys; /* by reply_merge_ahead */

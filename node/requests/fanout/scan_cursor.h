@@ -47,8 +47,7 @@ static inline bool scan_place_fits(uint64_t place)
     return place % ((uint64_t)1 << SCAN_PLACE_CUT_BITS) == 0;
 }
 
-/* A place that does not fit is rounded down: some keys come twice, none is missed. Only nodes of
- * release 0.1 stop at such places, and only with hundreds of millions of keys in one slot. */
+/* A place that does not fit is rounded down: some keys come twice, none is missed. */
 static inline uint64_t scan_cursor_encode(struct scan_position position)
 {
     assert(scan_position_is_valid(position));
@@ -59,16 +58,12 @@ static inline uint64_t scan_cursor_encode(struct scan_position position)
     return place == 0 ? position.slot : place << (SLOT_BITS + 1) | SCAN_WITHIN_SLOT | position.slot;
 }
 
-/* Also reads the cursors of release 0.1, which clients may hold during an upgrade: they have the
- * whole place above the slot, and bit 14 of them, its lowest, is 0. Accepts any number. A cursor
- * that no node has given may lead to a place that cannot exist; then the scan goes on with the next
- * slot. */
+/* Accepts any number. A cursor that no node has given may lead to a place that cannot exist; then
+ * the scan goes on with the next slot. */
 static inline struct scan_position scan_cursor_decode(uint64_t cursor)
 {
-    struct scan_position position = {cursor >> SLOT_BITS, (uint32_t)(cursor % SLOT_COUNT)};
-    if (cursor >> SCAN_CURSOR_BITS == 0 && (cursor & SCAN_WITHIN_SLOT) != 0) {
-        position.place = cursor >> (SLOT_BITS + 1) << SCAN_PLACE_CUT_BITS;
-    }
+    struct scan_position position = {cursor >> (SLOT_BITS + 1) << SCAN_PLACE_CUT_BITS,
+                                     (uint32_t)(cursor % SLOT_COUNT)};
     if (!scan_position_is_valid(position)) {
         position.place = 0;
         position.slot++;

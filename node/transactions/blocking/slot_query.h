@@ -8,8 +8,8 @@
  *              └───────────► slot request: an ordinary request, which waits for or follows its slot
  *
  * A slot gets a request of its own if it is the only slot queried at its node, has no primary, or
- * cannot be served at once. Without FEATURE_NODE_REQUESTS all remote slots do. A node request
- * returns as outdated when one of its slots moves or is flushed; its slots are then regrouped.
+ * cannot be served at once. A node request returns as outdated when one of its slots moves or is
+ * flushed; its slots are then regrouped.
  *
  * A blocking query ends at the first reply. That reply is only a hint, because the replicas may not
  * have the data yet. Other queries wait for acknowledgements and the lease, as a client's reply

@@ -5,10 +5,10 @@
  * and need the lease. A slot with a pending keyspace event votes as if it had written, so that it
  * learns the decision.
  *
- * Early vote requests travel with the last steps, or below FEATURE_NODE_STEPS right behind them. If
- * only one request is under way, its slots vote as for torc.txn.prepare. If the steps write, all
- * other slots vote as for torc.txn.prepare.early; otherwise they vote afterwards. The slots of this
- * node that have only read vote afterwards too: that costs no round trip, and replicates nothing.
+ * Early vote requests travel with the last steps, or right behind a step that goes alone. If only
+ * one request is under way, its slots vote as for torc.txn.prepare. If the steps write, all other
+ * slots vote as for torc.txn.prepare.early; otherwise they vote afterwards. The slots of this node
+ * that have only read vote afterwards too: that costs no round trip, and replicates nothing.
  *
  * A transaction that has asked for votes must not wait for a lock: no older transaction can take a
  * prepared slot from it, so waiting could deadlock. The one exception is a wait for a finished
@@ -177,9 +177,8 @@ void decision_make(struct coordinator *self, struct worker *thread)
     ballot_prepared(&self->ballot, prepared);
     struct buf storage = {0};
     const struct request_id *request_id = execution_of(self).request_id;
-    const struct bytes outcome =
-        outcome_of_write(thread->node, request_id, buf_bytes(plan_reply(self->plan)),
-                         buf_bytes(plan_messages(self->plan)), &storage);
+    const struct bytes outcome = outcome_of_write(request_id, buf_bytes(plan_reply(self->plan)),
+                                                  buf_bytes(plan_messages(self->plan)), &storage);
     const struct decision decision = {.prepared = buf_bytes(prepared),
                                       .request_id = request_id,
                                       .reply = outcome,

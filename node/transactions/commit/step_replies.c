@@ -177,9 +177,7 @@ static void take_reply_of_slot(struct coordinator *self, struct step *step)
     (void)element_number(reply, &reply);
     const int64_t hold = element_number(reply, &body);
     buf_consume(&step->reply, buf_size(&step->reply) - body.size);
-    if (self->head.clock_us != 0) {
-        take_times(self, &step->reply);
-    }
+    take_times(self, &step->reply);
     if (!falls_back(self, buf_bytes(&step->reply))) {
         count_reply(self, step, body.size);
     }

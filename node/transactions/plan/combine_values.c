@@ -236,7 +236,7 @@ static int ask(const struct combined_values *values, const struct worker *worker
         } else if (values->leaves_inputs) {
             result = large_inputs_add_fetch(plan, node, keys, put_keys(head, keys), only_small);
         } else {
-            result = add_probe(plan, node, scratch_dump_name(worker), head->key);
+            result = add_probe(plan, node, SCRATCH_DUMP_NAME, head->key);
             result = result != TORC_OK ? result : add_probe(plan, node, "pexpiretime", head->key);
         }
     }
@@ -425,7 +425,7 @@ static int write_from_scratch(const struct values_request *request, struct plan 
                               struct named_key *named)
 {
     const struct scratch *scratch = &request->scratch;
-    const struct bytes argv[] = {bytes_of(scratch_dump_name(scratch->worker)), named->key};
+    const struct bytes argv[] = {bytes_of(SCRATCH_DUMP_NAME), named->key};
     struct buf dump = {0};
     uint64_t expire_at_ms;
     scratch_ask(scratch, argv, 2, &dump);

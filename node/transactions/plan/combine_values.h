@@ -13,8 +13,8 @@
  *      are large in several slots       fetch the small ones; fetch the large ones, except in the
  *                                       slot that has most; execute in that slot
  *
- * The last three need TRAIT_COMBINES and FEATURE_LARGE_INPUTS: see large_inputs.h. Without them,
- * and after plan_fall_back_to_copies, every input counts as small.
+ * The last three need TRAIT_COMBINES: see large_inputs.h. Without it, and after
+ * plan_fall_back_to_copies, every input counts as small.
  */
 #ifndef TORC_NODE_TRANSACTIONS_PLAN_COMBINE_VALUES_H
 #define TORC_NODE_TRANSACTIONS_PLAN_COMBINE_VALUES_H

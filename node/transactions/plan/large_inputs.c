@@ -265,7 +265,7 @@ static void reply_stored(struct call *call, const struct scratch *scratch,
         reply_null(call->reply);
         return;
     }
-    const struct bytes argv[] = {bytes_of(scratch_dump_name(call->worker)),
+    const struct bytes argv[] = {bytes_of(SCRATCH_DUMP_NAME),
                                  {inner->result_key, inner->result_key_size}};
     scratch_ask(scratch, argv, 2, call->reply->out);
 }

@@ -18,25 +18,25 @@ struct transaction_head {
     struct transaction_age age;
     uint16_t slot; /* to which the request is addressed */
     uint64_t hold; /* the number of the lock (see copy_hold); 0 = lock the slot first */
-    /* Wall clock. Both are 0 without FEATURE_ONE_CLOCK, where each step takes its node's clock. */
-    uint64_t clock_us;   /* at which the commands are executed */
-    uint64_t latest_us;  /* the maximum of clock_us and the clocks of the slots locked so far */
-    enum lock_mode mode; /* LOCK_EXCLUSIVE without FEATURE_LOCK_QUEUES */
+    /* Wall clock. A head in which both are 0, such as that of torc.txn.find, ends before them. */
+    uint64_t clock_us;  /* at which the commands are executed */
+    uint64_t latest_us; /* the maximum of clock_us and the clocks of the slots locked so far */
+    enum lock_mode mode;
     bool recalls;   /* the slot's replicas must stop serving reads before the lock is granted */
     bool may_free;  /* for prepare: no replica serves reads in any slot of the transaction */
-    bool is_last;   /* for a step: no other follows at this clock. Needs FEATURE_LAST_STEPS */
-    bool is_merged; /* for a step: it may be refused, see hidden_values.h. Needs FEATURE_MERGING */
+    bool is_last;   /* for a step: no other follows at this clock */
+    bool is_merged; /* for a step: it may be refused, see hidden_values.h */
 };
 
 /* torc.txn.find replies this instead of TRANSACTION_RUNNING if the transaction is making progress.
- * Needs FEATURE_LOCK_QUEUES. */
+ */
 #define TRANSACTION_ADVANCING 4
 
-/* The times that a step appends to its reply, if its head has a clock. */
+/* The times that a step appends to its reply. */
 struct step_times {
     uint64_t slot_us; /* the slot's clock when the step locked it; 0 = it was locked already */
     uint64_t same_until_us;   /* see transaction_clock */
-    uint64_t shortest_ttl_ms; /* likewise; anything but 0 needs FEATURE_STEP_TTL */
+    uint64_t shortest_ttl_ms; /* likewise */
 };
 
 /* A value of `slot_us`: the slot's replicas serve reads, so the time of its last use is unknown. */

@@ -53,7 +53,7 @@ void scratch_ask(const struct scratch *scratch, const struct bytes *argv, size_t
 bool scratch_restore(const struct scratch *scratch, struct bytes key, struct bytes dump,
                      int64_t expire_at_ms, struct buf *error) TORC_MUST_USE;
 /* The command that serializes a value for another key. */
-const char *scratch_dump_name(const struct worker *worker);
+#define SCRATCH_DUMP_NAME "torc.dump"
 /* Empties the keyspace, and frees the big values that commands have replaced or deleted there. */
 void scratch_clear(struct worker *worker, struct keyspace *keys);
 void scratch_destroy(struct worker *worker);

@@ -1,8 +1,8 @@
 /*
  * Writes the result of a command on several slots back to its keys, with RESTORE or DEL in a step
- * of the transaction. With FEATURE_WRITE_BACK the step names the original command, so that the
- * slot's primary raises the keyspace event of that command. docs/internals/protocol.md,
- * "Transactions over slots", has the formats.
+ * of the transaction. The step names the original command, so that the slot's primary raises the
+ * keyspace event of that command. docs/internals/protocol.md, "Transactions over slots", has the
+ * formats.
  */
 #ifndef TORC_NODE_TRANSACTIONS_PLAN_WRITE_BACK_H
 #define TORC_NODE_TRANSACTIONS_PLAN_WRITE_BACK_H

@@ -94,18 +94,6 @@ def test_what_a_node_was_started_with_counts_until_the_cluster_has_a_setting(new
         assert node.log().count(told.format(own)) == 1, node.log()
 
 
-def test_a_node_that_looks_for_its_cluster_blames_no_older_release(new_cluster):
-    cluster = new_cluster(1, room=2)
-    cluster[0].pause()
-    joining = cluster.add("--proxy-timeout-ms", 500)  # for so long it holds clients
-    replies = [joining.ask("SELECT", 1), joining.ask("CLIENT", "TRACKING", "ON", "BCAST")]
-    with joining.raw() as raw:
-        assert raw.command("MULTI") == b"OK"
-        replies.append(raw.attempt("PING"))
-    assert [str(reply) for reply in replies] == ["CLUSTERDOWN the node has not joined a cluster yet"] * 3
-    cluster[0].resume()
-
-
 @pytest.mark.failover
 def test_a_node_that_has_just_started_lets_clients_wait(new_cluster):
     cluster = new_cluster(1, ["--proxy-timeout-ms", 60000], room=2)

@@ -266,9 +266,6 @@ void once_set_up_settled_elsewhere(void)
                                  .copies = 2,
                                  .threads = 2,
                                  .persist = chance(0.5) ? PERSIST_ALWAYS : PERSIST_OFF};
-    if (chance(0.3)) {
-        APPEND(scenario.options, "--feature-level-max 6 ");
-    }
 }
 
 void once_settled_elsewhere(struct client *client)

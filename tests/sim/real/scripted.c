@@ -327,7 +327,6 @@ const struct script scripts[] = {
      zone_reads_leave_a_silent_replica},
     {"wait-with-acks-primary", wait_counts_set_up_acks_primary, wait_counts_through_failovers},
     {"wait-with-acks-in-sync", wait_counts_set_up_acks_in_sync, wait_counts_through_failovers},
-    {"wait-at-level-6", wait_counts_set_up_level_6, wait_counts_through_failovers},
     {"copies-under-faults", copies_set_up_faults, NULL},
     {"pins-under-faults", pinning_set_up_faults, NULL},
     {"outages-with-pins", outages_set_up_pins, outages_play},

@@ -27,7 +27,7 @@ struct change {
 };
 
 static struct {
-    bool has_level_6, has_acks_primary;
+    bool has_acks_primary;
     unsigned last_key;
     unsigned ends;      /* of processes */
     unsigned restarts;  /* after them, once the cluster is whole again */
@@ -143,7 +143,7 @@ static bool write_by_script(struct client *client, struct change changes[2])
 
 static bool write_by_transaction(struct client *client, struct change changes[2])
 {
-    const size_t count = run.has_level_6 ? 1 : draw(1, 2); /* see docs/upgrade.md */
+    const size_t count = draw(1, 2);
     changes[1] = count == 2 ? new_key() : changes[1];
     client_queue(client, "MULTI");
     for (size_t i = 0; i < count; i++) {
@@ -262,7 +262,7 @@ static int64_t write_then_ask(struct client *client, struct change changes[2])
     if (!asks_otherwise(0.3)) {
         return ask_plainly(client);
     }
-    return run.has_level_6 || chance(0.5) ? ask_in_transaction(client) : ask_in_script(client);
+    return chance(0.5) ? ask_in_transaction(client) : ask_in_script(client);
 }
 
 /* The script's WAIT is executed before the write is answered. */
@@ -292,9 +292,8 @@ static void write_and_wait(struct client *client)
 {
     const unsigned restarts = run.restarts;
     struct change changes[2] = {new_key()};
-    const int64_t count = !run.has_level_6 && asks_otherwise(0.1)
-                              ? ask_behind_write(client, changes[0].key)
-                              : write_then_ask(client, changes);
+    const int64_t count = asks_otherwise(0.1) ? ask_behind_write(client, changes[0].key)
+                                              : write_then_ask(client, changes);
     for (size_t i = 0; count > 0 && i < 2; i++) {
         if (changes[i].key[0] != '\0') {
             check_copies(&changes[i], count, run.ends - restarts);
@@ -359,13 +358,6 @@ void wait_counts_set_up_acks_primary(void)
     wait_counts_set_up_acks_in_sync();
     APPEND(scenario.options, "--acks primary ");
     run.has_acks_primary = true;
-}
-
-void wait_counts_set_up_level_6(void)
-{
-    wait_counts_set_up_acks_in_sync();
-    APPEND(scenario.options, "--feature-level-max 6 ");
-    run.has_level_6 = true;
 }
 
 void wait_counts_through_failovers(struct client *client)

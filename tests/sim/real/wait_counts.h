@@ -5,7 +5,6 @@
 #include "tests/sim/real/client.h"
 
 void wait_counts_set_up_acks_primary(void);
-void wait_counts_set_up_level_6(void);
 void wait_counts_set_up_acks_in_sync(void);
 /* Clients write in all ways and send WAIT, while links are slow, and one node after the other dies,
  * is cut off, stops or takes slots over. So many copies as WAIT says must have the writes at once,

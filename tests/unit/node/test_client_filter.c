@@ -122,37 +122,12 @@ START_TEST(test_errors)
 }
 END_TEST
 
-START_TEST(test_newer_filters_wait_for_older_nodes)
-{
-    static const char *const older[] = {
-        "CLIENT LIST", "CLIENT LIST ID 1 2", "CLIENT LIST TYPE pubsub",
-        "CLIENT KILL ID 1 USER default ADDR a LADDR b MAXAGE 1 SKIPME no"};
-    static const char *const newer[] = {"CLIENT LIST USER default", "CLIENT LIST ID 1 TYPE normal",
-                                        "CLIENT LIST SKIPME no",    "CLIENT KILL ID 1 2",
-                                        "CLIENT KILL NAME a",       "CLIENT KILL NOT-USER default"};
-    struct fixture *fixture = fixture_create();
-    atomic_store(&fixture->node.epoch, 1);
-    atomic_store(&fixture->node.feature_level, 1);
-    for (size_t i = 0; i < COUNT(older); i++) {
-        ck_assert_int_ne(ask(fixture, older[i])[0], '-');
-    }
-    for (size_t i = 0; i < COUNT(newer); i++) {
-        expect_part(fixture, newer[i], "once all nodes of the cluster run this release");
-        fixture->sessions[0].access = ACCESS_DIRECT;
-        ck_assert_int_ne(ask(fixture, newer[i])[0], '-');
-        fixture->sessions[0].access = ACCESS_ANY;
-    }
-    fixture_destroy(fixture);
-}
-END_TEST
-
 int main(void)
 {
     Suite *suite = suite_create("client_filter");
     TCase *tests = tcase_create("client_filter");
     tcase_add_loop_test(tests, test_matches, 0, (int)COUNT(matches));
     tcase_add_loop_test(tests, test_errors, 0, (int)COUNT(errors));
-    tcase_add_test(tests, test_newer_filters_wait_for_older_nodes);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);

@@ -36,9 +36,6 @@ START_TEST(test_select)
     const struct session *session = &fixture->sessions[0];
     EXPECT("SELECT 1", "-" CALL_NOT_JOINED "\r\n");
     atomic_store(&fixture->node.epoch, 1);
-    EXPECT("SELECT 1", "-ERR databases other than 0 can be used once all nodes of the cluster run "
-                       "this release\r\n");
-    atomic_store(&fixture->node.feature_level, 1);
     EXPECT("SELECT 15", "+OK\r\n");
     EXPECT("SELECT 16", "-ERR DB index is out of range\r\n");
     EXPECT("SELECT -1", "-ERR DB index is out of range\r\n");

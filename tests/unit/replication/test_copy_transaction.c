@@ -57,11 +57,13 @@ static uint64_t hold(const struct transaction_name *name, const struct transacti
     return grant.number;
 }
 
-static void expect_refused(const struct transaction_name *name, const struct transaction_age *age)
+/* The transaction leaves the queue again. */
+static void expect_to_wait(const struct transaction_name *name, const struct transaction_age *age)
 {
     struct lock_request request = {.name = *name, .age = *age};
     struct lock_grant grant;
-    ck_assert_int_eq(copy_hold(copy_at(0), host_at(0), &request, &grant), HOLD_REFUSED);
+    ck_assert_int_eq(copy_hold(copy_at(0), host_at(0), &request, &grant), HOLD_WAITS);
+    copy_release(copy_at(0), host_at(0), name);
 }
 
 /* A transaction that is `age` old, and has a home slot of its own. */
@@ -69,8 +71,7 @@ static struct lock_request aged(uint16_t age, enum lock_mode mode)
 {
     return (struct lock_request){.name = {.run = 9, .number = age, .home = (uint16_t)(slot + age)},
                                  .age = {.count = age},
-                                 .mode = mode,
-                                 .queues = true};
+                                 .mode = mode};
 }
 
 static enum hold_result ask(struct lock_request *request)
@@ -157,7 +158,7 @@ START_TEST(a_slot_that_votes_early_waits_even_if_it_was_only_read)
     ck_assert_int_eq(copy_prepare(copy_at(0), host_at(0), &first, 0, true), VOTE_NO);
     ck_assert_int_eq(copy_prepare(copy_at(0), host_at(0), &second, 0, true), VOTE_PREPARED);
     ck_assert(!copy_serves(copy_at(0)));
-    expect_refused(&first, &old);
+    expect_to_wait(&first, &old);
     ck_assert(copy_settle(copy_at(0), host_at(0), &second, _i == 0));
     expect_open('1');
 }
@@ -171,11 +172,11 @@ START_TEST(an_older_transaction_takes_the_slot)
     ck_assert_int_eq(value(0), '1'); /* undone */
     ck_assert(!copy_is_held(copy_at(0), &second, lost));
     ck_assert_int_eq(copy_prepare(copy_at(0), host_at(0), &second, lost, false), VOTE_NO);
-    expect_refused(&second, &young);
+    expect_to_wait(&second, &young);
     execute("a2");
     ck_assert_int_eq(copy_prepare(copy_at(0), host_at(0), &first, taken, false), VOTE_PREPARED);
     const struct transaction_age oldest = {.count = 1};
-    expect_refused(&second, &oldest);
+    expect_to_wait(&second, &oldest);
     ck_assert(copy_settle(copy_at(0), host_at(0), &first, true));
     expect_open('2');
 }
@@ -211,7 +212,7 @@ START_TEST(a_fixed_hold_stays)
 {
     const uint64_t kept = hold(&second, &young);
     ck_assert(copy_fix_hold(copy_at(0), &second, kept));
-    expect_refused(&first, &old);
+    expect_to_wait(&first, &old);
     copy_release(copy_at(0), host_at(0), &second);
     ck_assert(!copy_fix_hold(copy_at(0), &second, kept));
     expect_open('1');

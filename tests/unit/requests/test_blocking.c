@@ -204,7 +204,8 @@ END_TEST
 START_TEST(test_very_many_held_requests_keep_their_order)
 {
     lead(NODE_DOWN);
-    slot()->copy.stage = COPY_HELD; /* as by a transaction */
+    bus->reported_ms = UINT64_MAX / 2; /* no FRAME_WORKING, however long the loop takes */
+    slot()->copy.stage = COPY_HELD;    /* as by a transaction */
     for (unsigned i = 0; i <= UINT16_MAX; i++) {
         push("a");
     }

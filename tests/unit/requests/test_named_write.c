@@ -214,12 +214,10 @@ START_TEST(test_one_effect_goes_to_the_members)
 }
 END_TEST
 
-/* Executed again, it would come after the DEL. Older nodes do not know such outcomes. */
+/* Executed again, it would come after the DEL. */
 START_TEST(test_what_changed_nothing_is_kept)
 {
-    const bool is_kept = _i == 2;
     lead(NODE_DOWN);
-    atomic_store(&fake->node.feature_level, (uint16_t)_i);
     ask(1, 1, "SET", "text");
     expect(RESPONSE_DONE, "+OK\r\n");
     ask(2, 1, "SETNX", "other");
@@ -227,10 +225,10 @@ START_TEST(test_what_changed_nothing_is_kept)
     ask(3, 1, "DEL", NULL);
     expect(RESPONSE_DONE, ":1\r\n");
     ask(2, 1, "SETNX", "other");
-    expect(RESPONSE_DONE, is_kept ? ":0\r\n" : ":1\r\n");
+    expect(RESPONSE_DONE, ":0\r\n");
     ask(3, 1, "DEL", NULL);
     expect(RESPONSE_DONE, ":1\r\n");
-    ck_assert_str_eq(value(), is_kept ? "" : "other");
+    ck_assert_str_eq(value(), "");
 }
 END_TEST
 
@@ -238,7 +236,6 @@ START_TEST(test_members_hear_of_what_changed_nothing)
 {
     struct op op;
     lead(NODE_UP);
-    atomic_store(&fake->node.feature_level, 2);
     ask(1, 1, "DEL", NULL);
     expect(RESPONSE_DONE, ":0\r\n"); /* without waiting for them */
     ck_assert(fake_next_op(fake_stream(fake, 1), &op));
@@ -262,7 +259,6 @@ START_TEST(test_a_read_does_not_pass_a_write_that_changed_nothing)
 {
     const bool is_refused = _i == 1;
     lead(NODE_UP);
-    atomic_store(&fake->node.feature_level, FEATURE_LEVEL);
     char tag[8];
     strcpy(tag, key);
     snprintf(key, sizeof(key), "{%s}busy", tag);
@@ -288,7 +284,6 @@ END_TEST
 START_TEST(test_a_read_does_not_pass_a_refusal)
 {
     lead(NODE_UP);
-    atomic_store(&fake->node.feature_level, FEATURE_LEVEL);
     atomic_store(&fake->node.config.min_replicas, FAKE_NODES);
     atomic_store(&fake->node.config.min_replicas_lag_s, 10);
     ask(1, 1, "SET", "text");
@@ -304,7 +299,6 @@ END_TEST
 START_TEST(test_a_refused_write_of_a_node_stays_refused)
 {
     lead(NODE_UP);
-    atomic_store(&fake->node.feature_level, 2);
     struct replica_stream *stream = fake_stream(fake, 1);
     atomic_store(&stream->backlog_size, STREAM_BACKLOG_SIZE_MAX + 1);
     ask(1, 1, "SET", "text");
@@ -320,7 +314,6 @@ START_TEST(test_long_reply_of_what_changed_nothing)
     char text[OUTCOME_REPLY_SIZE_MAX + 1] = "";
     memset(text, 'x', OUTCOME_REPLY_SIZE_MAX);
     lead(NODE_DOWN);
-    atomic_store(&fake->node.feature_level, 2);
     ask(1, 1, "SET", text);
     expect(RESPONSE_DONE, "+OK\r\n");
     for (uint64_t i = 0; i < 4; i++) {
@@ -592,7 +585,9 @@ START_TEST(test_sent_again_in_order)
         struct frame frame;
         size_t consumed = 0;
         ck_assert_int_eq(frame_decode(buf_bytes(&link->out), &frame, &consumed), TORC_OK);
-        ck_assert_uint_eq(frame.flags, FRAME_FLAG_NAMED | (i == 0 ? FRAME_FLAG_FIRST : 0));
+        const unsigned repeated = i < 3 ? FRAME_FLAG_KEYS : 0; /* for its repeat_epoch */
+        ck_assert_uint_eq(frame.flags,
+                          FRAME_FLAG_NAMED | repeated | (i == 0 ? FRAME_FLAG_FIRST : 0));
         buf_consume(&link->out, consumed);
     }
     const struct link_request *sent = link->first;
@@ -696,7 +691,7 @@ int main(void)
     tcase_add_test(tests, test_asked_twice_is_made_once);
     tcase_add_test(tests, test_a_refusal_for_a_full_disk_is_remembered);
     tcase_add_test(tests, test_one_effect_goes_to_the_members);
-    tcase_add_loop_test(tests, test_what_changed_nothing_is_kept, 0, 3);
+    tcase_add_test(tests, test_what_changed_nothing_is_kept);
     tcase_add_test(tests, test_members_hear_of_what_changed_nothing);
     tcase_add_loop_test(tests, test_a_read_does_not_pass_a_write_that_changed_nothing, 0, 2);
     tcase_add_test(tests, test_a_read_does_not_pass_a_refusal);

@@ -42,19 +42,6 @@ START_TEST(places_without_room_are_rounded_down)
 }
 END_TEST
 
-/* A client may hold one from a node of release 0.1: the place above the slot. */
-START_TEST(cursors_of_release_0_1_lead_to_their_place)
-{
-    const uint64_t places[] = {0, 1 << 12, 77 << 12, UINT64_C(1) << 38,
-                               UINT64_C(0xfffffffff) << 12};
-    for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++) {
-        struct scan_position position = scan_cursor_decode(places[i] << 14 | 9000);
-        ck_assert_uint_eq(position.slot, 9000);
-        ck_assert_uint_eq(position.place, places[i]);
-    }
-}
-END_TEST
-
 START_TEST(unknown_cursors_skip_the_slot)
 {
     struct scan_position position = scan_cursor_decode(UINT64_MAX);
@@ -84,7 +71,6 @@ int main(void)
     tcase_add_test(tests, zero_is_start_and_end);
     tcase_add_test(tests, cursors_come_back_also_from_a_double);
     tcase_add_test(tests, places_without_room_are_rounded_down);
-    tcase_add_test(tests, cursors_of_release_0_1_lead_to_their_place);
     tcase_add_test(tests, unknown_cursors_skip_the_slot);
     tcase_add_test(tests, order_is_slot_then_place);
     suite_add_tcase(suite, tests);

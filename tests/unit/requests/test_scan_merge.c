@@ -194,7 +194,6 @@ START_TEST(test_request)
         {{"SCAN", "0"}, 2, "torc.scan 0 0 10"},
         {{"SCAN", "7", "count", "3"}, 4, "torc.scan 7 0 3"},
         {{"SCAN", "49159"}, 2, "torc.scan 7 1024 10"},
-        {{"SCAN", "67108871"}, 2, "torc.scan 7 4096 10"}, /* of release 0.1 */
         {{"SCAN", "0", "MATCH", "a*", "TYPE", "string", "COUNT", "5"},
          8,
          "torc.scan 0 0 5 MATCH a* TYPE string"},

@@ -53,7 +53,7 @@ static void setup(void)
     ck_assert(fake_node_install(fake, &view));
     fake_node_settle(fake);
     worker_follow_view(worker);
-    atomic_store(&fake->node.feature_level, 1);
+    atomic_store(&fake->node.feature_level, FEATURE_LEVEL);
     atomic_store(&fake->node.config.proxy_timeout_ms, FAKE_LONG_MS);
     find_key(own_key, true);
     find_key(remote_key, false);
@@ -145,7 +145,6 @@ START_TEST(a_queued_transaction_looks_again_if_the_released_slot_was_busy)
     struct slot *home = slot_of(own_key);
     struct lock_request older = {.name = {.run = 1, .number = 1}};
     uint64_t hold;
-    atomic_store(&fake->node.feature_level, FEATURE_LEVEL);
     worker_begin(worker);
     ck_assert_int_eq(slot_lock_for(worker, home, &older, &hold), HOLD_GRANTED);
     begin_transaction();
