@@ -36,7 +36,7 @@
 #ifdef TORC_TINY_LIMITS
 #define REQUEST_BULK_SIZE_MAX (64u * 1024)
 #define REQUEST_ARGUMENTS_MAX 256
-#define REQUEST_ARGUMENTS_LEVEL_0 256
+#define LIBTORC_ARGUMENTS_MAX 256
 #define REQUEST_INLINE_SIZE_MAX 1024
 #define REQUEST_LARGE (80u * 1024)
 #define CONNECTION_BATCH_MAX 2
@@ -57,8 +57,8 @@
 #define REQUEST_BULK_SIZE_MAX (512u * 1024 * 1024) /* proto-max-bulk-len of Redis */
 /* The multibulk length limit of Redis 7. The size of a request bounds its arguments long before. */
 #define REQUEST_ARGUMENTS_MAX 0x7fffffff
-/* The argument limit of nodes at feature level 0: they close a connection that sends more. */
-#define REQUEST_ARGUMENTS_LEVEL_0 (1024 * 1024)
+/* Of a request that libtorc sends: the multibulk length limit of Redis 6. */
+#define LIBTORC_ARGUMENTS_MAX (1024 * 1024)
 #define REQUEST_INLINE_SIZE_MAX (64u * 1024) /* inline request limit of Redis */
 /* A request of so many bytes takes a millisecond and more: see requests/machine/long_command.h. */
 #define REQUEST_LARGE (512u * 1024)
@@ -155,7 +155,7 @@ static_assert(SLOT_COUNT % 8 == 0, "the moved bitmap is whole bytes");
 static_assert(NODES_MAX <= 0xffff - 1, "placement tables hold node indexes in 16 bits");
 static_assert(REQUEST_INLINE_SIZE_MAX < REQUEST_BULK_SIZE_MAX,
               "inline requests are the small ones");
-static_assert(REQUEST_ARGUMENTS_LEVEL_0 <= REQUEST_ARGUMENTS_MAX, "limits only rise");
+static_assert(LIBTORC_ARGUMENTS_MAX <= REQUEST_ARGUMENTS_MAX, "a node takes what libtorc sends");
 
 /* Keys of one WATCH, and of a command that waits in several slots. A worker spends about a
  * microsecond on each, and serves nobody else meanwhile. */

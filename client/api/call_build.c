@@ -23,7 +23,7 @@ static int refuse_call(const struct torc *handle, int error, const struct bytes 
     case TORC_ETOOBIG:
         return last_error_set(handle, error, "%s: over a limit: %u bytes an argument, %u arguments",
                               name, (unsigned)REQUEST_BULK_SIZE_MAX,
-                              (unsigned)REQUEST_ARGUMENTS_LEVEL_0);
+                              (unsigned)LIBTORC_ARGUMENTS_MAX);
     case TORC_EINVAL:
         return last_error_set(handle, error, "%s: %s", name,
                               argc == 0 || argv[0].size == 0 ? "there is no command name"
@@ -129,7 +129,7 @@ int call_build_argv(struct torc *handle, struct call **out, const struct torc_ca
         return last_error_set(handle, TORC_EINVAL, "there are no arguments");
     }
     /* Check argc before allocating memory for it. */
-    if ((size_t)argc > REQUEST_ARGUMENTS_LEVEL_0) {
+    if ((size_t)argc > LIBTORC_ARGUMENTS_MAX) {
         return refuse_call(handle, TORC_ETOOBIG, NULL, 0);
     }
     for (int i = 0; i < argc; i++) {

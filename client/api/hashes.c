@@ -14,9 +14,9 @@
 static int open_command(struct torc *handle, struct arguments *out, const char *name,
                         struct torc_bytes key, size_t more)
 {
-    if (more > REQUEST_ARGUMENTS_LEVEL_0 - 2) {
+    if (more > LIBTORC_ARGUMENTS_MAX - 2) {
         return last_error_set(handle, TORC_ETOOBIG, "%s: more than %u arguments", name,
-                              (unsigned)REQUEST_ARGUMENTS_LEVEL_0);
+                              (unsigned)LIBTORC_ARGUMENTS_MAX);
     }
     if (arguments_resize(out, 2 + more) != TORC_OK) {
         return last_error_plain(handle, TORC_ENOMEM);

@@ -103,9 +103,9 @@ static int add_group(struct multi_key *command, size_t first, size_t end)
     struct torc *handle = command->handle;
     const size_t each = command->pairs ? 2 : 1;
     size_t argc = 1;
-    if (end - first > (REQUEST_ARGUMENTS_LEVEL_0 - 1) / each) {
+    if (end - first > (LIBTORC_ARGUMENTS_MAX - 1) / each) {
         return last_error_set(handle, TORC_ETOOBIG, "%s: more than %u arguments for one slot",
-                              command->name, (unsigned)REQUEST_ARGUMENTS_LEVEL_0);
+                              command->name, (unsigned)LIBTORC_ARGUMENTS_MAX);
     }
     if (arguments_resize(&command->arguments, 1 + each * (end - first)) != TORC_OK) {
         return last_error_plain(handle, TORC_ENOMEM);

@@ -82,7 +82,7 @@ redisReply *torc_script_run(struct torc *handle, const struct torc_script *scrip
     char count[24];
     ON_EXIT(arguments_deinit) struct arguments words = {0};
     redisReply *reply = NULL;
-    if (key_count > REQUEST_ARGUMENTS_LEVEL_0 || argument_count > REQUEST_ARGUMENTS_LEVEL_0) {
+    if (key_count > LIBTORC_ARGUMENTS_MAX || argument_count > LIBTORC_ARGUMENTS_MAX) {
         (void)helper_fail(handle, TORC_ETOOBIG, "EVALSHA");
     } else if (arguments_resize(&words, KEYS_AT + key_count + argument_count) != TORC_OK) {
         (void)last_error_plain(handle, TORC_ENOMEM);

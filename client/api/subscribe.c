@@ -251,9 +251,9 @@ static int check(struct torc *handle, const struct torc_subscribe_options *optio
         return last_error_set(handle, TORC_EINVAL, "to: %d is no enum torc_subscribe_to",
                               (int)options->to);
     }
-    if (options->count == 0 || options->count >= REQUEST_ARGUMENTS_LEVEL_0) {
+    if (options->count == 0 || options->count >= LIBTORC_ARGUMENTS_MAX) {
         return last_error_set(handle, TORC_EINVAL, "count: %zu is not accepted; accepted: 1 to %u",
-                              options->count, (unsigned)REQUEST_ARGUMENTS_LEVEL_0 - 1);
+                              options->count, (unsigned)LIBTORC_ARGUMENTS_MAX - 1);
     }
     *slot = REQUEST_NO_SLOT;
     for (size_t i = 0; i < options->count; i++) {

@@ -114,7 +114,7 @@ static int attempt_until_unchanged(struct watch *watch)
 
 static int build_command(struct arguments *out, const struct torc_bytes *keys, size_t count)
 {
-    if (count >= REQUEST_ARGUMENTS_LEVEL_0) {
+    if (count >= LIBTORC_ARGUMENTS_MAX) {
         return TORC_ETOOBIG;
     }
     if (arguments_resize(out, 1 + count) != TORC_OK) {

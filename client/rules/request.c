@@ -36,7 +36,7 @@ int request_check(const struct bytes *argv, size_t argc)
     if (argc == 0 || argv[0].size == 0) {
         return TORC_EINVAL;
     }
-    if (argc > REQUEST_ARGUMENTS_LEVEL_0) {
+    if (argc > LIBTORC_ARGUMENTS_MAX) {
         return TORC_ETOOBIG;
     }
     for (size_t i = 0; i < argc; i++) {
@@ -181,7 +181,7 @@ int request_take(struct arguments *out, struct bytes *rest)
     if (!take_number(&encoded, '*', &count)) {
         return TORC_ECORRUPT;
     }
-    if (count > REQUEST_ARGUMENTS_LEVEL_0) {
+    if (count > LIBTORC_ARGUMENTS_MAX) {
         return TORC_ETOOBIG;
     }
     int result = arguments_resize(out, count);

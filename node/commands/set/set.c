@@ -16,7 +16,7 @@
 /* Members in one effect: a request with more arguments than a client may send is none. */
 #define EFFECT_MEMBERS_MAX 200
 
-static_assert(EFFECT_MEMBERS_MAX + 2 <= REQUEST_ARGUMENTS_LEVEL_0, "any replica takes it");
+static_assert(EFFECT_MEMBERS_MAX + 2 <= REQUEST_ARGUMENTS_MAX, "any replica takes it");
 
 const struct member_source set_source = {
     .count = set_count, .scan = set_scan, .random = set_random};

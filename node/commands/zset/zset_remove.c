@@ -13,7 +13,7 @@
 
 #define EFFECT_MEMBERS_MAX 128 /* of one ZREM: what a page holds */
 
-static_assert(2 + EFFECT_MEMBERS_MAX <= REQUEST_ARGUMENTS_LEVEL_0, "any replica takes it");
+static_assert(2 + EFFECT_MEMBERS_MAX <= REQUEST_ARGUMENTS_MAX, "any replica takes it");
 
 void zrem_command(struct call *call)
 {

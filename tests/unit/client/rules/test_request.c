@@ -115,7 +115,7 @@ START_TEST(splits_nothing_but_requests)
                       texts[i]);
     }
     char large[32];
-    (void)snprintf(large, sizeof(large), "*%u\r\n", REQUEST_ARGUMENTS_LEVEL_0 + 1u);
+    (void)snprintf(large, sizeof(large), "*%u\r\n", LIBTORC_ARGUMENTS_MAX + 1u);
     ck_assert_int_eq(request_split(&arguments, bytes_of(large)), TORC_ETOOBIG);
     arguments_deinit(&arguments);
 }
@@ -130,7 +130,7 @@ START_TEST(checks)
     ck_assert_int_eq(request_check(argv, 0), TORC_EINVAL);
     ck_assert_int_eq(request_check(&none, 1), TORC_EINVAL);
     ck_assert_int_eq(request_check(argv, 2), TORC_ETOOBIG);
-    ck_assert_int_eq(request_check(argv, (size_t)REQUEST_ARGUMENTS_LEVEL_0 + 1), TORC_ETOOBIG);
+    ck_assert_int_eq(request_check(argv, (size_t)LIBTORC_ARGUMENTS_MAX + 1), TORC_ETOOBIG);
 }
 END_TEST
 
