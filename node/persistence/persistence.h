@@ -124,7 +124,7 @@ bool persistence_excuses(const struct persistence_driver *driver, const struct n
  * since; NULL = none. Borrowed until the next view. */
 const struct slot_set *persistence_salvaged(const struct persistence_driver *driver);
 /* True from when a recovery finds that this node cannot load all slots that it holds, until that
- * recovery ends. Only with FEATURE_LACKED_SLOTS. */
+ * recovery ends. */
 bool persistence_lacks_slots(const struct persistence_driver *driver);
 /* True if no cut has become durable since slots last moved, so the node must not be removed. */
 bool persistence_files_are_needed(const struct persistence_driver *driver);
@@ -144,12 +144,11 @@ void persistence_discard(struct persistence_driver *driver);
 
 /* Any thread. */
 void persistence_status(struct node *node, struct persistence_status *out);
-/* Any thread. True if that node, which may be this one, says that its files are behind. Other nodes
- * say so only with FEATURE_FILES_BEHIND. */
+/* Any thread. True if that node, which may be this one, says that its files are behind. */
 bool persistence_is_behind(struct node *node, const struct node_id *id);
 /* Any thread. A number that changes while the writer or the loader gets on; 0 = neither is busy. */
 uint64_t persistence_progress(struct node *node);
-/* Any thread, with FEATURE_PERSISTENCE. Changes the cluster's mode, and gives the reply when the
+/* Any thread. Changes the cluster's mode, and gives the reply when the
  * new promise holds. */
 void persistence_set_mode(struct node *node, enum persist_mode mode, struct async_reply *reply);
 /* Likewise, but a higher mode stays. The caller may have seen an outdated mode. */
@@ -158,7 +157,7 @@ void persistence_raise_mode(struct node *node, enum persist_mode mode, struct as
  */
 bool persistence_check_flash(const struct node *node, const struct view *view,
                              enum persist_mode mode, struct reply_writer *writer);
-/* For a handler, with FEATURE_LAST_COPY_CHANGE. Changes view.keeps_older, and replies when all
+/* For a handler. Changes view.keeps_older, and replies when all
  * nodes that are not down have that view. It works without persistence too. */
 void persistence_set_keeps_older(struct call *call, bool keeps_older);
 

@@ -64,7 +64,6 @@ static void enqueue(struct disk_log *log, struct disk_batch *batch)
 {
     batch->next = NULL;
     batch->segment = log->segment;
-    batch->version = log->is_packed ? SEGMENT_PACKED : SEGMENT_PLAIN;
     *(log->last == NULL ? &log->first : &log->last->next) = batch;
     log->last = batch;
     log->end = batch->end = log->position;
@@ -150,12 +149,6 @@ void disk_log_open(struct disk_log *log, uint32_t segment)
     log->claim_segment = 0;
 }
 
-void disk_log_allow_packing(struct disk_log *log)
-{
-    log->segment += !log->is_packed && disk_log_is_open(log);
-    log->is_packed = true;
-}
-
 void disk_log_close(struct disk_log *log)
 {
     if (disk_log_is_open(log)) {
@@ -209,9 +202,6 @@ static bool follow(struct disk_log *log, const struct op *op, enum disk_cause ca
     if (chain->refill_opening != log->opening) {
         assert(!goes_on || cause == DISK_CHECKPOINT); /* no chain begins during a refill */
         return false;
-    }
-    if (op->kind == OP_REFILL_KEYS) {
-        disk_log_allow_packing(log);
     }
     if (op->kind == OP_REFILL_END) {
         const bool is_same = goes_on && cause == DISK_CHECKPOINT;

@@ -29,7 +29,6 @@
 struct disk_batch {
     struct disk_batch *next;
     uint32_t segment;
-    uint8_t version;  /* of that segment: enum segment_version */
     uint8_t kind;     /* enum batch_kind */
     uint64_t end;     /* the position after its last operation */
     struct buf bytes; /* they begin with room for the header */
@@ -56,7 +55,6 @@ struct disk_log {
     enum disk_log_state state;
     uint32_t opening; /* how often the log has been opened */
     uint32_t segment; /* for the next batch */
-    bool is_packed;   /* that segment, and each later one, is SEGMENT_PACKED */
     uint64_t position;
     uint64_t effect_bytes;  /* of all effects that were ever queued */
     uint64_t highest_count; /* of all operations that were ever queued */
@@ -79,9 +77,6 @@ void disk_log_deinit(struct disk_log *log);
 
 /* The log must not be open. Its next batch goes to `segment`. */
 void disk_log_open(struct disk_log *log, uint32_t segment);
-/* In any state. Later batches go to segments of the version SEGMENT_PACKED. The first packed
- * operation has the same effect, so no older segment ever gets one. */
-void disk_log_allow_packing(struct disk_log *log);
 /* Closes the log if it is open. The queue stays. */
 void disk_log_close(struct disk_log *log);
 /* In any state. Drops the queue. */

@@ -184,14 +184,14 @@ static int remove_stray(struct writer *writer)
     return TORC_OK;
 }
 
-static int begin_segment(struct writer *writer, enum segment_version version)
+static int begin_segment(struct writer *writer)
 {
     if (writer->stray != 0 && remove_stray(writer) != TORC_OK) {
         return TORC_EIO;
     }
     struct manifest next = writer->draft.manifest;
     const struct segment_header header = {writer->following.cluster_id, writer->node->id,
-                                          next.on_epoch, ++next.last, version};
+                                          next.on_epoch, ++next.last, SEGMENT_PACKED};
     char path[SEGMENT_PATH_SIZE];
     int fd = -1;
     segment_path(writer_folder(writer), header.number, path);
@@ -250,7 +250,7 @@ int writer_write_batch(struct writer *writer, struct disk_batch *batch)
 {
     struct open_segment *open = &writer->open;
     while (writer->draft.manifest.last < batch->segment) {
-        if (begin_segment(writer, batch->version) != TORC_OK) {
+        if (begin_segment(writer) != TORC_OK) {
             return TORC_EIO;
         }
     }

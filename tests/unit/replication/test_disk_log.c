@@ -95,20 +95,6 @@ START_TEST(of_encoded_effects_only_those_with_a_chain_are_taken)
 }
 END_TEST
 
-START_TEST(packed_keys_never_go_into_a_plain_segment)
-{
-    ck_assert(add(OP_REFILL_BEGIN, 1, DISK_CHANGE));
-    ck_assert(disk->last->segment == 1 && disk->last->version == SEGMENT_PLAIN);
-    ck_assert(add(OP_REFILL_KEYS, 1, DISK_CHANGE));
-    ck_assert(add(OP_REFILL_KEYS, 1, DISK_CHANGE));
-    disk_log_allow_packing(disk);
-    ck_assert(add(OP_REFILL_END, 1, DISK_CHANGE));
-    ck_assert_ptr_eq(disk->first->next, disk->last);
-    ck_assert(disk->last->segment == 2 && disk->last->version == SEGMENT_PACKED);
-    ck_assert_uint_eq(disk_log_needs(disk, 5), 1);
-}
-END_TEST
-
 START_TEST(chains_end_when_the_log_closes)
 {
     add_whole(1, DISK_CHECKPOINT);
@@ -241,7 +227,6 @@ int main(void)
     tcase_add_checked_fixture(tests, set_up, tear_down);
     tcase_add_test(tests, effects_are_taken_only_after_a_whole_copy);
     tcase_add_test(tests, of_encoded_effects_only_those_with_a_chain_are_taken);
-    tcase_add_test(tests, packed_keys_never_go_into_a_plain_segment);
     tcase_add_test(tests, chains_end_when_the_log_closes);
     tcase_add_test(tests, a_checkpoint_keeps_earlier_cuts_and_a_refill_does_not);
     tcase_add_test(tests, an_effect_that_comes_late_ends_earlier_cuts);
