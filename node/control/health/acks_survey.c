@@ -12,7 +12,7 @@
 
 #define AGAIN_MS 250
 
-/* Takes a reply to INFO, the command with which every release tells its --acks. */
+/* Takes a reply to INFO, which has the peer's --acks. */
 static void on_info(void *context, struct bytes info)
 {
     const struct acks_survey *survey = context;

@@ -53,7 +53,7 @@ static void judge(struct clock_watch *watch)
     }
 }
 
-/* Takes a reply to INFO, the command with which every release tells its time. */
+/* Takes a reply to INFO, which has the peer's time. */
 static void on_time(void *context, struct bytes info)
 {
     struct clock_watch *watch = context;

@@ -30,13 +30,6 @@ static uint64_t read_number(struct bytes info, const char *name)
     return parse_uint64(info_text_find(info, name), &number) ? number : 0;
 }
 
-/* Older releases report only the port on which they listen, not an announced port. */
-static uint16_t read_port(struct bytes info, const char *announced, const char *own)
-{
-    uint64_t port = read_number(info, announced);
-    return (uint16_t)(port != 0 ? port : read_number(info, own));
-}
-
 /* What a node says about itself in INFO. */
 struct seed_info {
     struct node_id id;
@@ -52,7 +45,7 @@ static bool read_seed_info(const struct member_search *search, const redisReply 
                            struct seed_info *out)
 {
     struct node_id cluster_id;
-    if (reply->type != REDIS_REPLY_STRING || strstr(reply->str, "\ncluster_id:\r") != NULL) {
+    if (reply->type != REDIS_REPLY_STRING) {
         return false;
     }
     const struct bytes info = {reply->str, reply->len};
@@ -61,12 +54,10 @@ static bool read_seed_info(const struct member_search *search, const redisReply 
     const struct bytes host = info_text_find(info, "announce");
     snprintf(out->host, sizeof(out->host), "%.*s", (int)host.size, host.size == 0 ? "" : host.data);
     out->incarnation = read_number(info, "incarnation");
-    out->client_port = read_port(info, "announce_port", "port");
-    out->bus_port = read_port(info, "announce_bus_port", "bus_port");
-    /* Older releases do not name their cluster. Gossip refuses them if they belong to another
-     * cluster. */
-    bool ours = node_id_parse(&cluster_id, cluster) != TORC_OK ||
-                node_id_equal(&cluster_id, &quorum_view(search->thread->quorum)->cluster_id);
+    out->client_port = (uint16_t)read_number(info, "announce_port");
+    out->bus_port = (uint16_t)read_number(info, "announce_bus_port");
+    const bool ours = node_id_parse(&cluster_id, cluster) == TORC_OK &&
+                      node_id_equal(&cluster_id, &quorum_view(search->thread->quorum)->cluster_id);
     return ours && node_id_parse(&out->id, id) == TORC_OK && out->bus_port != 0 &&
            out->host[0] != '\0';
 }

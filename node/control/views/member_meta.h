@@ -8,8 +8,6 @@
  *
  * where host, zone, software and the address are a u16 length and the bytes. Released nodes refuse
  * further fields, so the Sentinel port and the TLS ports travel at the end of the software text.
- * The replica ports must be 0 until the cluster has FEATURE_REPLICA_PORTS, and the address empty
- * until it has FEATURE_CLIENT_IP.
  */
 #ifndef TORC_NODE_CONTROL_VIEWS_MEMBER_META_H
 #define TORC_NODE_CONTROL_VIEWS_MEMBER_META_H
@@ -38,10 +36,10 @@ struct member_meta {
     uint16_t replica_port;        /* 0 = none */
     uint16_t tls_replica_port;    /* 0 = none */
     char zone[ZONE_SIZE_MAX + 1]; /* "" = none */
-    bool zone_is_only_shown;      /* it is availability-zone; needs FEATURE_SHOWN_ZONES */
-    bool has_flash;               /* needs FEATURE_FLASH */
-    uint32_t weight;              /* thousandths; as its operator has asked */
-    bool waits;                   /* --auto-rebalance no: the node gets slots only on request */
+    bool zone_is_only_shown;      /* it is availability-zone */
+    bool has_flash;
+    uint32_t weight; /* thousandths; as its operator has asked */
+    bool waits;      /* --auto-rebalance no: the node gets slots only on request */
     char software[MEMBER_SOFTWARE_SIZE_MAX + 1]; /* see feature_level_write */
 };
 

@@ -3,7 +3,7 @@
  * copies before it brings back a slot that has no owner up. If it finds a stray, it comes up only
  * under a view that has a sweep. So it does not matter how the slot has gone back in time.
  *
- * Each run of a node searches at least once, for strays that an earlier release has left. A node
+ * Each run of a node searches at least once, for strays in files of an earlier release. A node
  * with salvaged slots asks for gathering too, and has applied the view only when it has gathered.
  * Control thread.
  */

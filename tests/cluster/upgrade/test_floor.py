@@ -43,7 +43,8 @@ def install(node, programs, held=False):
 
 
 def files(node, but=None):
-    return {path: path.read_bytes() for path in node.state_dir.rglob("*") if path.is_file() and path.name != but}
+    paths = [path for path in node.state_dir.rglob("*") if path.is_file() and path.name != but]
+    return {path: path.read_bytes() for path in paths}
 
 
 def expect_refusal(node, complaint=REFUSAL, log_start=0):
