@@ -89,8 +89,5 @@ int discovery_ask_for_topology(struct torc *handle, struct node *node, uint64_t 
  */
 int discovery_read_topology(const struct torc *handle, struct call *call,
                             struct topology **out) TORC_MUST_USE;
-/* True if the answer was an outline, which lacks something, and the node was asked for the rest. */
-bool discovery_ask_for_rest(struct torc *handle, const struct call *call,
-                            const struct topology *topology);
 
 #endif

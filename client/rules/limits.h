@@ -30,8 +30,7 @@
 #define REFRESH_URGENT_MS 100   /* longest random delay of the first request ... */
 #define REFRESH_SPREAD_MS 1000  /* ... and if MOVED has named the new owner already */
 #define VIEW_CHECK_MS 2000      /* a busy handle asks for the epoch after one to two of these */
-#define VIEW_CHECK_REFUSED_MS 60000 /* ... and of an older release, which has no key groups */
-#define REFRESH_NODES_MAX 8         /* nodes asked in one refresh, besides the seeds */
+#define REFRESH_NODES_MAX 8     /* nodes asked in one refresh, besides the seeds */
 #define VIEW_WATCH_MS 400       /* between questions while a call waits; it adds to a failover */
 #define VIEW_WATCH_SLOW_MS 5000 /* ... without epochs; Valkey Cluster fails over after 15 s */
 #define VIEW_WATCH_NODE_COUNT 3 /* that take turns; each costs a connection */
