@@ -127,7 +127,6 @@ static bool is_map(const redisReply *reply)
     return reply != NULL && reply->type == REDIS_REPLY_ARRAY && reply_field(reply, "run") != NULL;
 }
 
-/* Nodes before 0.4.0 have no such list. */
 static void read_busy(struct audit *audit, const redisReply *slots)
 {
     for (size_t i = 0; slots != NULL && slots->type == REDIS_REPLY_ARRAY && i < slots->elements;

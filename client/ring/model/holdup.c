@@ -5,8 +5,7 @@
 
 #include <stdio.h>
 
-/* What keeps a node from having carried out the view, or NULL. Older nodes do not say whether they
- * have. */
+/* What keeps a node from having carried out the view, or NULL. */
 static const char *obstacle(const struct summary *summary, size_t index)
 {
     const struct node_info *info = &summary->nodes[index].info;

@@ -42,9 +42,9 @@ static double used_bytes(const struct node_info *info)
     return (double)info->memory_bytes + (double)info_or_zero(info->flash_bytes);
 }
 
-/* Nodes use more than their slots report: for search indexes, for eviction's bookkeeping, and in
- * 0.5.0 for values on flash. That is divided among the keys. The node with the least counts, since
- * the others may still have slots that have just moved away. */
+/* Nodes use more than their slots report: for search indexes, and for eviction's bookkeeping. That
+ * is divided among the keys. The node with the least counts, since the others may still have slots
+ * that have just moved away. */
 static double unreported_per_key(const struct summary *summary, const struct held *nodes)
 {
     double least = INFINITY;

@@ -51,7 +51,7 @@ static inline struct prefix_kind *prefix_list_at(const struct prefix_list *list,
 }
 
 void prefix_sums_add(struct prefix_sums *sums, const struct prefix_sums *more);
-/* False: the text is no such reply, as that of an older release. */
+/* False: the text is no such reply. */
 bool prefix_list_read(struct prefix_list *list, struct bytes text);
 /* Call it after the last reply. Leaves each prefix once, that with the most bytes first. */
 void prefix_list_finish(struct prefix_list *list);

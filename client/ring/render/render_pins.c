@@ -152,13 +152,6 @@ void render_pin_warnings(struct buf *out, const struct proposal *proposal, const
 {
     const struct view *now = proposal->view;
     const struct view *next = proposal->next;
-    if (!view_has_pins(now) && view_has_pins(next)) {
-        buf_append_format(
-            out,
-            "%s upgrade torc-ring and libtorc everywhere before the first pin.\n"
-            "         Those before 0.7.0 work, but see no pins: see docs/upgrade.md\n",
-            warning);
-    }
     struct fate deleted = {0};
     struct fate rewritten = {0};
     struct fate idle[PIN_LOSES_ZONE + 1] = {0}; /* by state */

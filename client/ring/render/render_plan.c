@@ -266,7 +266,7 @@ static void render_memory_warning(struct buf *out, const struct proposal *propos
         buf_append_format(out, "%s keys will be evicted: about %.0f%% of all data\n", warning,
                           ceil(100 * fullness->bytes_evicted / fullness->bytes));
     }
-    /* The voters know only the largest slots of each node, and none below level 8. */
+    /* The voters know only the largest slots of each node. */
     for (size_t i = 0; i < proposal->view->node_count; i++) {
         const struct node_fullness *node = &fullness->nodes[i];
         if (node->room > 0 && node->after > fmax(node->room, ceil(node->before))) {

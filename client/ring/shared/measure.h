@@ -24,7 +24,7 @@ struct slot_measure {
     bool is_busy; /* a long command held it, so it is not known */
     uint64_t keys;
     uint64_t bytes;       /* in memory */
-    uint64_t flash_bytes; /* of values that are only on flash; 0.5.0 does not report them */
+    uint64_t flash_bytes; /* of values that are only on flash */
     uint64_t commands;    /* at its primary, since that node started */
     double ops;           /* a second, at its primary; by measure_set_ops */
 
@@ -49,12 +49,12 @@ struct measure {
 };
 
 /* Adds a node's reply. If two nodes report the same slot, the later reply counts. After an error or
- * a malformed reply the node's slots stay unknown; older nodes lack the command. */
+ * a malformed reply the node's slots stay unknown. */
 void measure_read(struct measure *measure, const redisReply *reply);
 /* The same for a reply about one slot. */
 struct slot_measure measure_read_one(const redisReply *reply);
 /* After all calls of measure_read: adds the reply of view->nodes[node] to ORDERBY replica-commands.
- * Nodes before 0.7.0 refuse that, and their reads stay unknown. */
+ */
 void measure_read_replica(struct measure *measure, const redisReply *reply, const struct view *view,
                           size_t node);
 

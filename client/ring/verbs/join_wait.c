@@ -158,7 +158,7 @@ void join_wait_explain(struct torc *handle, const char *why, struct buf *out)
     if (find_problems(handle, search) == TORC_OK && search->has_report) {
         write_findings(search, out);
     } else {
-        /* The node is older than 0.7.0, or the user may not send INFO. */
+        /* The user may not send INFO. */
         buf_append_format(out,
                           "%s\nThe node waits for the nodes of its --join. Its log names those "
                           "that do not answer.\n" CURE,

@@ -171,8 +171,8 @@ static int take_page(struct deletion *deletion)
     return result;
 }
 
-/* Has a node record an event. The deletion does not depend on that: an older node refuses it, and
- * the user may lack the permission. */
+/* Has a node record an event. The deletion does not depend on that: the user may lack the
+ * permission. */
 static void report(struct deletion *deletion, const char *option, uint64_t number)
 {
     char digits[DECIMAL_SIZE];

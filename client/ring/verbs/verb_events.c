@@ -19,15 +19,13 @@ int gathered_events_init(struct gathered_events *out, struct session *session)
         const struct view_node *node = &view->nodes[i];
         const redisReply *reply = out->answers.replies[i];
         const bool refuses = reply != NULL && reply->type == REDIS_REPLY_ERROR;
-        if (reply != NULL && !refuses && reply_bytes(reply).size > 0) {
+        if (reply != NULL && !refuses) {
             out->list_count++;
             result = events_add(&out->events, node, reply_bytes(reply));
         } else {
             buf_append_format(&out->gaps, "%s %s%.100s\n", naming_address(node).text,
                               reply == NULL ? "does not answer, so its own events are missing"
-                              : refuses     ? "refuses to give its events: "
-                                            : "runs a release before 0.5.0, which keeps no "
-                                              "events. Read its log instead",
+                                            : "refuses to give its events: ",
                               refuses ? reply->str : "");
         }
     }

@@ -168,11 +168,7 @@ static int begin(struct download *download)
     link_put_words(link, "REPLCONF capa eof rdb-only 1 rdb-for ?",
                    bytes_of(download->request->reader));
     int result = link_next(link, &reply);
-    if (result == TORC_OK && reply_is_error(reply, "ERR 'replconf' is not supported")) {
-        result =
-            job_fail(download->job, TORC_EREPLY,
-                     "%s is too old: an export needs all nodes to run this release", link->name);
-    } else if (result == TORC_OK && reply->type == REDIS_REPLY_ERROR) {
+    if (result == TORC_OK && reply->type == REDIS_REPLY_ERROR) {
         result = link_fail_reply(link, "REPLCONF", reply);
     }
     torc_reply_free(reply);
@@ -319,7 +315,7 @@ static void show_result(struct transfer *transfer, const struct download *downlo
                  "; to save the users, put the lines of ACL LIST into a file for --aclfile\n");
 }
 
-/* For the metric of the last backup. Older nodes refuse it. */
+/* For the metric of the last backup. */
 static void tell_saved(struct session *session)
 {
     const struct bytes argv[] = {BYTES_LITERAL("REPLCONF"), BYTES_LITERAL("rdb-saved"),

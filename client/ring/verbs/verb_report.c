@@ -122,9 +122,7 @@ static void add_answer(struct report *report, const struct part *part, const str
     struct buf content = {0};
     const char *why = reply == NULL                      ? "it does not answer"
                       : reply->type == REDIS_REPLY_ERROR ? reply->str
-                      : reply->elements == 0 && reply_bytes(reply).size == 0
-                          ? "a release before 0.5.0 cannot give that"
-                          : NULL;
+                                                         : NULL;
     if (why != NULL) {
         buf_append_format(&report->gaps, "%s gives no %s: %.100s\n", naming_address(node).text,
                           part->name, why);

@@ -42,10 +42,8 @@ static enum exit_code ask(struct session *session, struct survey *survey)
             (void)session_refuse(EXIT_PROBLEM, "%s is left out: %.200s", address,
                                  reply == NULL ? "it does not answer" : reply->str);
         } else if (wanted[i] && !survey->read(survey->sum, reply_bytes(reply))) {
-            code = session_refuse(EXIT_REFUSED,
-                                  "%s: %s runs an older release, which lacks this; "
-                                  "upgrade it first",
-                                  survey->verb, address);
+            code = session_refuse(EXIT_PROBLEM, "%s: cannot read the reply of %s", survey->verb,
+                                  address);
         } else {
             answered += wanted[i];
         }
@@ -78,7 +76,7 @@ static int print_prefixes(const struct session *session, struct prefix_list *lis
     }
     struct buf text = {0};
     const struct bytes inside = prefix_name_bytes(&list->inside);
-    if (!bytes_equal(inside, asked)) { /* it was too long, or an older node has replaced its ids */
+    if (!bytes_equal(inside, asked)) { /* it was too long */
         buf_append_text(&text, "This is the inside of ");
         (void)cells_name(&text, inside, session->look);
         buf_append_text(&text, "\n\n");

@@ -64,8 +64,8 @@ def test_slots_move_under_load_and_come_back(new_cluster):
     fill(cluster[0], numbered("q:", 100))
     with History(endpoints(cluster), SEED, writers=2, keys=4, suffix="{cart}") as history:
         history.wait_progress()
-        assert "upgrade torc-ring and libtorc" in change(cluster, "move", "key", "a{cart}", address(stranger))
-        assert "upgrade" not in change(cluster, "move", "key", "q:1", address(before[jobs][1]))
+        change(cluster, "move", "key", "a{cart}", address(stranger))
+        change(cluster, "move", "key", "q:1", address(before[jobs][1]))
         assert owners_of(cluster) == before | {jobs: before[jobs][::-1], cart: [stranger, before[cart][1]]}
         assert "nothing to do" in well(cluster, "move", "group", "jobs", address(before[jobs][1]), "--yes")
 
@@ -172,6 +172,8 @@ def test_refusals(new_cluster):
     wait_until(lambda: (now := status(node))["pins"] and not now["changing"])
     cluster.settle()
     assert "ring has changed" in str(propose(node, []))  # only who knows the pins may replace them
+    refusal = node.ask("TORC.RING", "CHANGE", tag_without_pins(node), id_of(node), "REMOVE")
+    assert "with the torc-ring of this release" in str(refusal)
     expect_refusal(cluster, REFUSED, "has 64 pins", "move", "slot", 64, address(owners_of(cluster)[64][1]))
     change(cluster, "move", "slot", 63, address(cluster[3]))
     assert owners_of(cluster)[63] == [cluster[3], cluster[0]]

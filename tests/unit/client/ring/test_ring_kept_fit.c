@@ -22,12 +22,12 @@ static struct kept_fit fit;
 static struct buf text;
 
 /* A node for each letter, which is its zone; '-' = none. There are two copies. */
-static void begin_at_level(const char *zones, uint16_t level)
+static void begin(const char *zones)
 {
     struct view *made = made_view(3, (unsigned)strlen(zones), 2, 0);
     view = view_clone(made);
     view_release(made);
-    view->level = level;
+    view->level = FEATURE_LEVEL;
     for (size_t i = 0; i < view->node_count; i++) {
         view->nodes[i].zone[0] = zones[i] == '-' ? '\0' : zones[i];
         rooms[i] = (struct node_room){.bytes = ROOM};
@@ -35,11 +35,6 @@ static void begin_at_level(const char *zones, uint16_t level)
     ck_assert_int_eq(view_seal(view), TORC_OK);
     rules = (struct keep_rules){.policy = EVICT_ANY};
     memset(&demands, 0, sizeof(demands));
-}
-
-static void begin(const char *zones)
-{
-    begin_at_level(zones, FEATURE_LEVEL);
 }
 
 static void end(void)
@@ -143,17 +138,6 @@ START_TEST(only_a_large_node_takes_a_large_slot)
 }
 END_TEST
 
-START_TEST(no_move_is_named_below_the_level_of_pins)
-{
-    begin_at_level("---", feature_levels[FEATURE_PINS] - 1);
-    keep(0, 1, 40);
-    keep(0, 2, 30);
-    ck_assert(!fits());
-    ck_assert_uint_eq(fit.moves.count, 0);
-    end();
-}
-END_TEST
-
 START_TEST(primary_slots_borrow_with_flash_or_without_eviction)
 {
     begin("---");
@@ -180,7 +164,6 @@ int main(void)
     tcase_add_test(tests, a_replica_needs_room_too);
     tcase_add_test(tests, the_moves_keep_the_zones);
     tcase_add_test(tests, only_a_large_node_takes_a_large_slot);
-    tcase_add_test(tests, no_move_is_named_below_the_level_of_pins);
     tcase_add_test(tests, primary_slots_borrow_with_flash_or_without_eviction);
     Suite *suite = suite_create("client/ring_kept_fit");
     suite_add_tcase(suite, tests);

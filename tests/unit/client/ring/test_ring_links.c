@@ -78,14 +78,11 @@ END_TEST
 
 START_TEST(names_the_nodes_that_have_measured_nothing)
 {
-    texts[0] = BYTES_LITERAL("");
-    texts[1] = BYTES_LITERAL("# Links\r\nprobing:0\r\n");
+    texts[0] = texts[1] = BYTES_LITERAL("# Links\r\nprobing:1\r\n");
     ck_assert(!has_problem());
     texts[2] = (struct bytes){NULL, 0};
     ck_assert(has_problem());
     ck_assert_str_eq(render(), "No node has measured a link.\n\n"
-                               "note: n1:7001 runs an older release, which does not probe\n"
-                               "note: n2:7002 does not probe until all nodes are upgraded\n"
                                "note: n3:7003 does not answer\n"
                                "note: n5:7005 is down\n");
 }

@@ -197,7 +197,6 @@ START_TEST(a_slot_that_goes_back_loses_its_pin)
     shown_expect(plan(), "nothing to do");
     ck_assert_int_eq(move(slot, 1), TORC_OK);
     shown_expect(plan(), "  from n1:7001 n2:7002\n  to   n2:7002 n1:7001\n");
-    shown_expect(plan(), "upgrade torc-ring and libtorc");
     carry_out();
     ck_assert_int_eq(move(slot, 1), TORC_OK);
     shown_expect(plan(), "nothing to do");

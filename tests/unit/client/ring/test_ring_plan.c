@@ -2,7 +2,6 @@
 #include "client/ring/model/proposal.h"
 #include "client/ring/render/render_json.h"
 #include "client/ring/render/render_plan.h"
-#include "ring/feature_level.h"
 #include "ring/membership/capacity.h"
 #include "tests/unit/client/support/made.h"
 #include "tests/unit/client/support/shown.h"
@@ -453,15 +452,9 @@ START_TEST(what_can_move_to_flash_is_evicted_only_from_a_full_file)
 END_TEST
 
 /* The slot's next primary has room for all its slots, but leads more than its share. */
-START_TEST(a_large_slot_is_evicted_only_where_nodes_cannot_borrow)
+START_TEST(a_large_slot_borrows_the_memory_of_its_node)
 {
-    const bool borrows = _i == 1;
-    struct view *plain = made_view(3, 5, 2, 0);
-    struct view *made = view_clone(plain);
-    view_release(plain);
-    made->level = (uint8_t)(feature_levels[FEATURE_BORROWING] - (borrows ? 0 : 1));
-    ck_assert_int_eq(view_seal(made), TORC_OK);
-    begin(made);
+    begin(made_view(3, 5, 2, 0));
     uint16_t slot = 0;
     for (uint16_t owners[COPIES_MAX]; view_owners(view, slot, owners) > 0 && owners[0] != 1;) {
         slot++;
@@ -470,7 +463,7 @@ START_TEST(a_large_slot_is_evicted_only_where_nodes_cannot_borrow)
     for (size_t i = 0; i < view->node_count; i++) {
         info_read(&summary.nodes[i].info, BYTES_LITERAL("used_memory:0\nmaxmemory:20000000000\n"));
     }
-    ck_assert((part_evicted_by_a_drain() == 0) == borrows);
+    ck_assert(part_evicted_by_a_drain() == 0);
     end();
 }
 END_TEST
@@ -578,7 +571,7 @@ int main(void)
     tcase_add_test(tests, several_nodes_are_checked_as_a_whole);
     tcase_add_test(tests, evictions_are_foretold);
     tcase_add_test(tests, what_can_move_to_flash_is_evicted_only_from_a_full_file);
-    tcase_add_loop_test(tests, a_large_slot_is_evicted_only_where_nodes_cannot_borrow, 0, 2);
+    tcase_add_test(tests, a_large_slot_borrows_the_memory_of_its_node);
     tcase_add_test(tests, a_zone_that_becomes_too_light_is_warned_of);
     tcase_add_test(tests, weights_follow_the_limits_as_far_as_the_data_fits);
     tcase_add_test(tests, a_full_node_gets_no_more_though_it_holds_the_least);
