@@ -1,13 +1,16 @@
 """Passwords: every port, limits before a login, options, and nodes that join, restart or were cut off."""
 
 import hashlib
+import shutil
 import socket
 import stat
 
 import pytest
 
+from data_samples import STATE_FOLDER
 from netns import NetCluster, Network
 from recovery import fast_arguments
+from released import COMMITS
 from secure_cluster import Keys, TlsCluster, write_secrets
 from torc_cluster import REPLICA_PORT, Node, Raw, encode, free_port_base, parse_info, run_node, wait_until
 from users import (EVERYTHING, LockedCluster, add_user, anonymous, code, error, http_get, login, set_user,
@@ -326,6 +329,21 @@ def test_the_secret_admits_nodes_but_no_clients(outside, tmp_path):
         late.wait_for_log("options does not count")
         assert ask_from(outside, late, "AUTH", "pw") == b"OK"
         assert code(ask_from(outside, late, "AUTH", "outdated")) == "WRONGPASS"
+
+
+@pytest.mark.failover
+@pytest.mark.sample
+def test_a_cluster_of_the_first_release_gets_no_protected_mode(outside):
+    """That release had no settings file, and served clients from elsewhere."""
+    with LockedCluster(1, ["--bind", "0.0.0.0", "--cluster-name", "kept"], []) as cluster:
+        node = cluster[0]
+        assert node.terminate() == 0
+        shutil.copyfile(STATE_FOLDER / f"{COMMITS[0][:12]}.state", node.state_dir / "node.state")
+        (node.state_dir / "settings.state").unlink()
+        for _ in range(2):  # the second start has the settings that the first has written
+            node.start().wait_answers()
+            wait_until(lambda: ask_from(outside, node, "SET", "key", "value") == b"OK")
+            assert node.terminate() == 0
 
 
 def test_a_required_certificate_passes_protected_mode(outside, tmp_path):
