@@ -775,7 +775,7 @@ def test_the_page_with_all_suggested_options(tmp_path):
 @pytest.mark.failover
 @pytest.mark.upgrade
 def test_the_folder_that_a_release_has_written_works(tmp_path, old):
-    """Only init is that of the release. Its folder is no stored sample, because certificates expire."""
+    """Only init is that of the release."""
     with empty_site(tmp_path, 4) as site:
         start(site, init_of(old))
         assert site.shell(COPY).count("is left alone") == 3

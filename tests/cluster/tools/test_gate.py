@@ -40,5 +40,7 @@ def test_the_gate_upgrades_from_the_last_release_and_opens_the_files_of_all(test
     assert any("replaced_one_by_one" in test.name for test in in_gate(tests, "last_release"))
     assert releases("sample", "state_file") == COMMITS
     assert releases("sample", "files_of_a_release_are_opened") == from_level(2)
+    assert releases("sample", "stored_cluster_of_three") == COMMITS
+    assert releases("sample", "init_folder") == from_level(6)
     assert releases("sample", "backup") == from_level(4)
     assert releases("sample", "flash_file") == from_level(6)
