@@ -8,6 +8,7 @@
 #include "tests/sim/real/healing.h"
 #include "tests/sim/real/journals.h"
 #include "tests/sim/real/network.h"
+#include "tests/sim/real/older_files.h"
 #include "tests/sim/real/outage_steps.h"
 #include "tests/sim/real/pinning.h"
 
@@ -20,7 +21,7 @@
 #define DAMAGE_PATIENCE (4 * SECOND)
 
 static struct {
-    bool changes_mode, has_damage, has_shrunk;
+    bool changes_mode, has_damage, has_shrunk, has_older_files;
     uint64_t calm_since; /* NEVER = a fault is under way */
     uint64_t disk_ill_until[NODE_HOSTS];
     bool is_stopping[NODE_HOSTS];
@@ -368,6 +369,27 @@ void outages_heal(struct client *client)
 
 /* ---- the run ---- */
 
+static void await_troubles(struct fiber *troubles[TROUBLES_MAX])
+{
+    for (size_t i = 0; i < TROUBLES_MAX; i++) {
+        if (troubles[i] != NULL) {
+            fiber_join(troubles[i]);
+            troubles[i] = NULL;
+        }
+    }
+}
+
+/* All nodes end, and then start from the files of an older release. */
+static void start_from_older_files(void)
+{
+    end_nodes(true);
+    for (unsigned i = 0; i < scenario.node_count; i++) {
+        outages_crash(host_at(i), POWER_FAILS);
+    }
+    older_files_lower_level();
+    outages_start_nodes();
+}
+
 static void play_round(struct client *client)
 {
     struct fiber *troubles[TROUBLES_MAX] = {0};
@@ -385,17 +407,17 @@ static void play_round(struct client *client)
         pinning_propose(scenario_any_host());
         fiber_sleep(draw(0, chance(0.5) ? 50 * MS : LEASE));
     }
-    for (unsigned i = 0; i == 0 || (i < 3 && chance(0.3)); i++) {
+    if (outages.has_older_files) {
+        await_troubles(troubles);
+        start_from_older_files();
+    }
+    for (unsigned i = outages.has_older_files ? 1 : 0; i == 0 || (i < 3 && chance(0.3)); i++) {
         fiber_sleep(i == 0 ? 0 : draw(0, 3 * LEASE)); /* into the recovery */
         end_nodes(chance(0.8));
         damage_a_file();
         outages_start_nodes();
     }
-    for (size_t i = 0; i < TROUBLES_MAX; i++) {
-        if (troubles[i] != NULL) {
-            fiber_join(troubles[i]);
-        }
-    }
+    await_troubles(troubles);
     outages_heal(client);
     journals_check(client);
 }
@@ -439,6 +461,13 @@ void outages_set_up_pins(void)
     outages_set_up();
     scenario.node_count = (unsigned)draw(3, 4);
     scenario.changes_pins = true;
+}
+
+void outages_set_up_older_files(void)
+{
+    outages_set_up();
+    scenario.has_groups = false; /* lower levels cannot express all of their steps */
+    outages.has_older_files = true;
 }
 
 void outages_set_up_changing_modes(void)

@@ -11,7 +11,8 @@
 void outages_set_up(void);
 void outages_set_up_one_node(void); /* with --persist always, and damage */
 void outages_set_up_changing_modes(void);
-void outages_set_up_pins(void); /* the pins also change just before an outage */
+void outages_set_up_pins(void);        /* the pins also change just before an outage */
+void outages_set_up_older_files(void); /* see older_files.h */
 void outages_play(struct client *client);
 
 void outages_set_up_three_nodes(void);

@@ -31,6 +31,7 @@
 #include "replication/copy_transaction.h"
 #include "replication/outcome_pool.h"
 #include "replication/sender_set.h"
+#include "ring/feature_level.h"
 #include "ring/membership/membership.h"
 #include "ring/quorum/lease.h"
 #include "ring/quorum/quorum.h"
@@ -205,6 +206,7 @@ const struct planted_fault planted_faults[] = {
     [NEVER_BORROWS] = {"never-borrows", "one-slot-fills-its-node"},
     [SLOTS_ALIKE] = {"slots-alike", "keys-in-use-beside-a-large-slot"},
     [OWN_SLOT_SEARCHED] = {"own-slot-searched", "victims-in-one-slot"},
+    [FLOOR_IGNORED] = {"floor-ignored", "outages-with-older-files"},
     [FAULTS] = {NULL, NULL}};
 
 static const struct planted_fault *planted;
@@ -854,6 +856,21 @@ REPLACE(bool, supports_note_death, struct supports *supports, const struct node_
 }
 
 struct view *__real_membership_next(const struct membership_input *input);
+
+/* Decides as if the view were at the floor, and leaves its level as it is. */
+static struct view *next_at_the_old_level(const struct membership_input *input)
+{
+    struct view *view = (struct view *)(uintptr_t)input->view;
+    const uint16_t level = view->level;
+    view->level = FEATURE_LEVEL_OLDEST;
+    struct view *next = __real_membership_next(input);
+    view->level = level;
+    if (next != NULL) {
+        next->level = level;
+    }
+    return next;
+}
+
 REPLACE(struct view *, membership_next, const struct membership_input *input)
 {
     struct member_state *states = (struct member_state *)(uintptr_t)input->states;
@@ -866,6 +883,9 @@ REPLACE(struct view *, membership_next, const struct membership_input *input)
          i++) {
         states[i].ready = memset(all_slots, 0xff, sizeof(all_slots));
         states[i].report.complete_epoch = input->view->epoch;
+    }
+    if (is_planted(FLOOR_IGNORED) && level_is_below_floor(input->view->level)) {
+        return next_at_the_old_level(input);
     }
     return __real_membership_next(input);
 }

@@ -1,6 +1,7 @@
 #include "tests/sim/real/scenario.h"
 
 #include "node/core/node.h"
+#include "ring/feature_level.h"
 #include "tests/sim/real/balancing.h"
 #include "tests/sim/real/compression.h"
 #include "tests/sim/real/copies.h"
@@ -24,7 +25,6 @@
 #define CLIENTS_MAX 60
 #define STEPS_MAX 400 /* of a client; the histories have room for so many */
 #define STOP_LIMIT (10 * SECOND)
-#define RELEASED_LEVEL 8
 
 struct scenario scenario;
 
@@ -55,7 +55,7 @@ void scenario_choose_level(void)
 {
     /* Not by the last digit alone, which chooses the machines and the visitors. */
     if ((world_seed() + world_seed() / 10) % 10 == 0) {
-        APPEND(scenario.options, "--feature-level-max %d ", RELEASED_LEVEL);
+        APPEND(scenario.options, "--feature-level-max %d ", FEATURE_LEVEL_OLDEST);
     }
 }
 

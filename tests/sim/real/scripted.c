@@ -377,6 +377,7 @@ const struct script scripts[] = {
     {"fetch-to-a-hanging-disk", fetches_set_up_logs, fetches_to_a_hanging_disk},
     {"outages", outages_set_up, outages_play},
     {"outages-of-one-node", outages_set_up_one_node, outages_play},
+    {"outages-with-older-files", outages_set_up_older_files, outages_play},
     {"outages-and-modes", outages_set_up_changing_modes, outages_play},
     {"outage-after-a-late-cut", outages_set_up_three_nodes, outages_after_a_late_cut},
     {"outage-after-a-partial-save", outages_set_up_three_nodes, outages_after_a_partial_save},

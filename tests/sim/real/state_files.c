@@ -79,6 +79,18 @@ void state_files_lose_power(const struct host *host)
     }
 }
 
+struct buf *state_files_content(const struct host *host, const char *name)
+{
+    assert(host->is_off);
+    for (struct file *file = host->files; file != NULL; file = file->next) {
+        const char *slash = strrchr(file->path, '/');
+        if (slash != NULL && strcmp(slash + 1, name) == 0 && file->cached != NULL) {
+            return &file->cached->content;
+        }
+    }
+    return NULL;
+}
+
 void state_files_hang(const struct host *host, uint64_t time)
 {
     trace("fault: the state directory of %s hangs for %.0f ms", host->name, (double)time / MS);
