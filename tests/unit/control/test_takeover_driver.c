@@ -205,11 +205,11 @@ START_TEST(test_send)
         ck_assert_int_eq(send_status(), DONE);
         ck_assert(fake_next_op(stream, &op));
         ck_assert_uint_eq(op.kind, OP_REFILL_BEGIN);
+        ck_assert(fake_next_op(stream, &op));
+        ck_assert_uint_eq(op.kind, OP_REFILL_KEYS);
+        ck_assert_uint_eq(op.slot, SLOT);
         for (size_t j = 0; j < 2; j++) {
-            ck_assert(fake_next_op(stream, &op));
-            ck_assert_uint_eq(op.kind, OP_REFILL_KEY);
-            ck_assert_uint_eq(op.slot, SLOT);
-            ck_assert_int_eq(op_decode_refill_key(op.payload, &key, &expire_at_ms, &dump), TORC_OK);
+            ck_assert_int_eq(op_unpack_key(&op.payload, &key, &expire_at_ms, &dump), TORC_OK);
             ck_assert_int_eq(keyspace_restore(received, key, key_hash(key), dump, expire_at_ms),
                              TORC_OK);
         }

@@ -7,6 +7,7 @@
 #include "node/control/slots/takeover_driver.h"
 #include "node/persistence/persistence.h"
 #include "replication/copy_sink.h"
+#include "ring/feature_level.h"
 #include "ring/quorum/quorum.h"
 #include "ring/quorum/quorum_message.h"
 #include "tests/unit/node/support/fake_node.h"
@@ -30,7 +31,8 @@ static uint64_t now_ms;
 static void begin(const struct fake_view *described)
 {
     struct view *view = fake_view_create(described);
-    struct quorum_options options = {.self = fake_id(FAKE_SELF), .incarnation = 1, .seed = 1};
+    struct quorum_options options = {
+        .self = fake_id(FAKE_SELF), .incarnation = 1, .level = FEATURE_LEVEL, .seed = 1};
     ck_assert(fake_node_install(fake, described));
     control->thread.quorum = quorum_create(&options, view, (struct bytes){NULL, 0}, now_ms);
     ck_assert_ptr_nonnull(control->thread.quorum);

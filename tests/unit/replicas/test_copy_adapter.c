@@ -515,6 +515,11 @@ START_TEST(test_refill_of_a_member)
         } else if (op.kind == OP_REFILL_END) {
             ck_assert_uint_eq(op.sequence, slot->copy.sequence);
         }
+        while (op.kind == OP_REFILL_KEYS && op.payload.size > 0) {
+            ck_assert_int_eq(op_unpack_key(&op.payload, &key, &expire_at_ms, &dump), TORC_OK);
+            ck_assert_int_eq(keyspace_restore(received, key, key_hash(key), dump, expire_at_ms),
+                             TORC_OK);
+        }
     }
     ck_assert_uint_eq(begun, 1);
     ck_assert_uint_eq(ended, 1);
@@ -533,7 +538,7 @@ static enum copy_verdict receive_pack(struct op op, uint64_t key_count)
 }
 
 /* The node receives its own refill. */
-START_TEST(test_small_keys_are_packed_from_level_3_on)
+START_TEST(test_small_keys_are_packed)
 {
     static char large[3000];
     struct buf sent = {0};
@@ -542,7 +547,6 @@ START_TEST(test_small_keys_are_packed_from_level_3_on)
     size_t packs = 0;
     size_t singles = 0;
     lead();
-    slot->copy.level = (uint16_t)_i;
     memset(large, 'x', sizeof(large) - 1);
     fake_set(fake, SLOT, "large", large, 0);
     for (unsigned i = 0; i < 4 * KEYS; i++) {
@@ -560,8 +564,8 @@ START_TEST(test_small_keys_are_packed_from_level_3_on)
             op_encode(&sent, &op);
         }
     }
-    ck_assert_uint_eq(packs, _i == 3 ? 4 : 0);
-    ck_assert_uint_eq(singles, _i == 3 ? 1 : 4 * KEYS + 1);
+    ck_assert_uint_eq(packs, 4);
+    ck_assert_uint_eq(singles, 1);
 
     follow();
     ck_assert_int_eq(receive(OP_REFILL_BEGIN, 0, (struct bytes){NULL, 0}), COPY_APPLIED);
@@ -655,7 +659,7 @@ int main(void)
     tcase_add_test(tests, test_several_effects_on_a_stream_do_not_restart_pieces);
     tcase_add_test(tests, test_effects_that_no_primary_sends);
     tcase_add_test(tests, test_refill);
-    tcase_add_loop_test(tests, test_small_keys_are_packed_from_level_3_on, 2, 4);
+    tcase_add_test(tests, test_small_keys_are_packed);
     tcase_add_test(tests, test_bits_change_during_a_refill);
     tcase_add_test(tests, test_refill_that_begins_anew_or_ends_early);
     tcase_add_test(tests, test_refill_with_damaged_keys);

@@ -7,7 +7,6 @@
 #include "tests/unit/node/support/refill_fixture.h"
 
 #include "node/replicas/copy_adapter.h"
-#include "ring/feature_level.h"
 
 #include <check.h>
 
@@ -27,7 +26,6 @@ static uint16_t next_served(unsigned slot)
     while (!copy_serves(copy_of(slot))) {
         slot++;
     }
-    copy_of(slot)->level = feature_levels[FEATURE_CATCH_UP];
     return (uint16_t)slot;
 }
 

@@ -386,7 +386,7 @@ START_TEST(says_what_it_would_cost_to_forget_a_node)
     struct view *made = view_clone(whole);
     view_release(whole);
     made->epoch = 9;
-    made->level = feature_levels[_i ? FEATURE_KEEP_OLDER_ONCE : FEATURE_PERSISTENCE];
+    made->level = FEATURE_LEVEL;
     made->persistence = (struct persistence){.mode = PERSIST_EVERYSEC, .on_epoch = 2};
     made->nodes[0].status = NODE_SYNCING;
     made->nodes[2].status = NODE_DOWN;
@@ -399,7 +399,7 @@ START_TEST(says_what_it_would_cost_to_forget_a_node)
     (void)snprintf(line, sizeof(line), "of node 03ab0000, %u slots would begin empty\n",
                    summary.slots_without_owner);
     shown_expect(shown, line);
-    shown_expect(shown, _i ? "TORC.RECOVER KEEP-OLDER 03ab0000" : "export the files");
+    shown_expect(shown, "TORC.RECOVER KEEP-OLDER 03ab0000");
     ck_assert_ptr_null(strstr(shown, "wait for node 01ab0000")); /* which is intact */
     ck_assert_ptr_null(strstr(shown, "its share is"));
     ck_assert_ptr_null(strstr(shown, "if all"));
@@ -804,7 +804,7 @@ int main(void)
     tcase_add_test(tests, warns_of_disks_and_of_old_files);
     tcase_add_loop_test(tests, says_when_too_few_voters_can_write_to_decide_a_view, 0, 2);
     tcase_add_test(tests, warns_of_state_directories_and_of_file_systems_that_cannot_sync);
-    tcase_add_loop_test(tests, says_what_it_would_cost_to_forget_a_node, 0, 2);
+    tcase_add_test(tests, says_what_it_would_cost_to_forget_a_node);
     tcase_add_loop_test(tests, advises_on_several_nodes_that_are_down, 0, 2);
     tcase_add_test(tests, warns_of_leases_versions_and_clocks);
     tcase_add_test(tests, warns_of_bytes_only_where_there_are_many);

@@ -16,6 +16,7 @@
 #include "node/transactions/batch/only_reads.h"
 #include "node/transactions/commit/coordinator.h"
 #include "replication/outcome_pool.h"
+#include "ring/feature_level.h"
 
 #include <check.h>
 #include <stdlib.h>
@@ -182,6 +183,7 @@ struct view *fake_view_create(const struct fake_view *described)
 {
     struct view *view = view_create();
     ck_assert_ptr_nonnull(view);
+    view->level = FEATURE_LEVEL;
     view->epoch = described->epoch;
     view->copies = described->copies == 0 ? 2 : described->copies;
     view->lease_ms = FAKE_LEASE_MS;

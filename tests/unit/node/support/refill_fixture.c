@@ -183,7 +183,7 @@ struct told told(size_t index, unsigned slot)
     while (fake_next_op(fake_stream(fake, index), &op)) {
         if (slot == ANY_SLOT || op.slot == slot) {
             count.begins += op.kind == OP_REFILL_BEGIN;
-            count.keys += op.kind == OP_REFILL_KEY;
+            count.keys += (unsigned)op_key_count(&op);
             count.ends += op.kind == OP_REFILL_END;
             count.confirms += op.kind == OP_CONFIRM;
         }
