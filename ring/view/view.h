@@ -253,8 +253,6 @@ bool view_is_like(const struct view *a, const struct view *b);
 uint64_t view_ring_tag(const struct view *view);
 /* The tag as tools below level 7 compute it, which get no pins. */
 uint64_t view_tag_without_pins(const struct view *view);
-/* The tag as tools below level 4 compute it, which also know of only one number of copies. */
-uint64_t view_weights_tag(const struct view *view);
 bool view_slot_moved(const struct view *view, uint16_t slot);
 void view_set_slot_moved(struct view *view, uint16_t slot); /* before sealing */
 
@@ -330,7 +328,7 @@ bool view_has_last_copy(const struct view *view, size_t node);
 bool view_serves_all_slots(const struct view *view);
 
 /* True if the encoding of the view's level can express the view. Sealing checks that. */
-bool view_suits_its_level(const struct view *view);
+bool view_is_encodable(const struct view *view);
 /* Appends the encoding (docs/internals/protocol.md, "View") in the form of the view's level. Out of
  * memory shows in out->failed. */
 void view_encode(const struct view *view, struct buf *out);

@@ -160,7 +160,7 @@ static bool node_suits_level(const struct view_node *node, uint16_t level)
            (node->trouble.kind == TROUBLE_NONE || level_has(level, FEATURE_PROBES));
 }
 
-bool view_suits_its_level(const struct view *view)
+bool view_is_encodable(const struct view *view)
 {
     const uint16_t level = view->level;
     bool suits = (!view->outline || !level_has(level, FEATURE_FULL_VIEW)) &&

@@ -1,7 +1,6 @@
 #include "tests/sim/cluster_settings.h"
 
 #include "base/error.h"
-#include "ring/feature_level.h"
 
 #include <stdlib.h>
 
@@ -50,8 +49,7 @@ void sim_settings_end(struct sim_node *node)
 void sim_settings_install(struct sim_node *node)
 {
     if (node->settings != NULL) {
-        settings_agreement_install(node->settings, node->view,
-                                   !level_is_below_floor(node->view->level), sim_now_ms(node));
+        settings_agreement_install(node->settings, node->view, true, sim_now_ms(node));
     }
 }
 

@@ -90,7 +90,6 @@ START_TEST(older_readers_get_the_smaller_number_and_the_same_primaries)
     struct view *older = as_read_by(view, LEVEL - 1);
     expect_owners(same, changes[_i][0], changes[_i][1]);
     expect_owners(older, view_least_copies(view), view_least_copies(view));
-    ck_assert_uint_eq(view_ring_tag(older), view_weights_tag(view));
     for (uint16_t slot = 0; slot < SLOT_COUNT; slot++) {
         uint16_t real[COPIES_MAX];
         uint16_t seen[COPIES_MAX];
