@@ -98,7 +98,7 @@ bool settings_agreement_must_write(const struct settings_agreement *agreement)
 
 bool settings_agreement_is_current(const struct settings_agreement *agreement)
 {
-    return agreement->view != NULL && (!agreement->shared || agreement->current);
+    return agreement->view != NULL && agreement->current;
 }
 
 int settings_agreement_set_first(struct settings_agreement *agreement,
@@ -227,7 +227,7 @@ static bool stays_listed(const struct settings_agreement *agreement, const struc
 }
 
 void settings_agreement_install(struct settings_agreement *agreement, const struct view *view,
-                                bool shared, uint64_t now_ms)
+                                uint64_t now_ms)
 {
     const struct view *before = agreement->view;
     bool listed = is_listed(agreement, view);
@@ -237,13 +237,9 @@ void settings_agreement_install(struct settings_agreement *agreement, const stru
         agreement->is_witness = false;
         agreement->listed_epoch = view->epoch;
     }
-    /* Without settings in common a node cannot miss a change. */
-    agreement->current = agreement->current || (listed && !shared);
     agreement->listed = listed;
-    const bool begins =
-        before == NULL ? view->epoch == 1 : !agreement->shared && view->epoch == before->epoch + 1;
-    agreement->is_witness = listed && shared && (begins || agreement->is_witness);
-    agreement->shared = shared;
+    const bool begins = before == NULL && view->epoch == 1;
+    agreement->is_witness = listed && (begins || agreement->is_witness);
     agreement->view = view_retain(view);
     agreement->ask_at_ms = 0;
     settings_lead_install(agreement, before);
@@ -276,7 +272,7 @@ int settings_agreement_receive(struct settings_agreement *agreement, struct byte
     }
     if (wire.cluster_tag != agreement->cluster_tag) {
         result = TORC_EINVAL;
-    } else if (agreement->shared) { /* else the view that says so is on its way */
+    } else if (agreement->view != NULL) {
         handle(agreement, &wire);
         settings_lead_step(agreement);
     }
@@ -291,10 +287,8 @@ void settings_agreement_tick(struct settings_agreement *agreement, bool connecte
     if (agreement->view == NULL) {
         return;
     }
-    if (agreement->shared) {
-        ask_for_offer(agreement);
-        agreement->lead.next = 0; /* some messages may be due again */
-    }
+    ask_for_offer(agreement);
+    agreement->lead.next = 0; /* some messages may be due again */
     settings_requests_step(agreement);
     settings_lead_step(agreement);
 }

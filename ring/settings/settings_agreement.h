@@ -54,10 +54,9 @@ struct settings_agreement *settings_agreement_create(const struct settings_optio
                                                      const struct settings *remembered);
 void settings_agreement_destroy(struct settings_agreement *agreement);
 
-/* The node has installed a view. `shared`: the view's feature level has cluster-wide settings.
- * Without them the agreement sends nothing and waits for nobody. */
+/* The node has installed a view. */
 void settings_agreement_install(struct settings_agreement *agreement, const struct view *view,
-                                bool shared, uint64_t now_ms);
+                                uint64_t now_ms);
 /* Sets the content of the cluster's first set, should this node be the leader that makes it. The
  * edits are copied. Errors as of settings_change. */
 int settings_agreement_set_first(struct settings_agreement *agreement,
@@ -74,7 +73,7 @@ bool settings_agreement_take(struct settings_agreement *agreement, struct settin
 
 /* Asks the leader for a change. settings_agreement_outcome has the answer under *id by `until_ms`.
  * `after`: the change rests on this set, and is made only if it is the newest; zero = on none.
- * TORC_ENOMEM; TORC_EAGAIN: the cluster has no settings in common yet; TORC_EINVAL, TORC_ETOOBIG:
+ * TORC_ENOMEM; TORC_EAGAIN: the node has no view yet; TORC_EINVAL, TORC_ETOOBIG:
  * see settings_change. */
 int settings_agreement_request(struct settings_agreement *agreement,
                                const struct setting_edit *edits, size_t count,

@@ -84,7 +84,6 @@ struct settings_agreement {
     uint64_t last_id; /* of requests */
     uint64_t now_ms;  /* of the last call */
     bool connected;
-    bool shared;
     bool is_witness;         /* listed without a break since the first view with settings */
     const struct view *view; /* retained; NULL before the first */
 

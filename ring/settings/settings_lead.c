@@ -129,8 +129,8 @@ void settings_lead_install(struct settings_agreement *agreement, const struct vi
     struct settings_lead *lead = &agreement->lead;
     const struct view *view = agreement->view;
     const struct view_node *leader = settings_leader(view);
-    bool leads = agreement->shared && agreement->listed && leader != NULL &&
-                 node_id_equal(&leader->id, &agreement->options.self);
+    bool leads =
+        agreement->listed && leader != NULL && node_id_equal(&leader->id, &agreement->options.self);
     /* If this node missed a view, another node may have led in it. */
     bool goes_on = lead->reign != 0 && before != NULL && view->epoch == before->epoch + 1;
     if (!leads || !goes_on) {

@@ -19,7 +19,7 @@ int settings_agreement_request(struct settings_agreement *agreement,
                                struct settings_number after, uint64_t until_ms, uint64_t *id)
 {
     struct settings *tried = NULL;
-    if (!agreement->shared) {
+    if (agreement->view == NULL) {
         return TORC_EAGAIN;
     }
     /* Refuse at once what cannot work. The leader decides, by the set that it has then. */

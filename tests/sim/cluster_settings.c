@@ -49,7 +49,7 @@ void sim_settings_end(struct sim_node *node)
 void sim_settings_install(struct sim_node *node)
 {
     if (node->settings != NULL) {
-        settings_agreement_install(node->settings, node->view, true, sim_now_ms(node));
+        settings_agreement_install(node->settings, node->view, sim_now_ms(node));
     }
 }
 

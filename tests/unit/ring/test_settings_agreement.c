@@ -26,7 +26,6 @@ struct net {
     bool lost[NODES_USED];
     bool replaced[NODES_USED]; /* a ring change gives its share to others */
     uint64_t epoch;
-    bool shared;
     struct {
         size_t from, to;
         struct buf bytes;
@@ -69,7 +68,7 @@ static struct view *make_view(const struct net *net)
 static void install_at(struct net *net, size_t i)
 {
     struct view *view = make_view(net);
-    settings_agreement_install(net->nodes[i], view, net->shared, net->now_ms);
+    settings_agreement_install(net->nodes[i], view, net->now_ms);
     view_release(view);
 }
 
@@ -100,7 +99,7 @@ static void stop(struct net *net, size_t i)
 
 static void net_init(struct net *net, size_t count)
 {
-    *net = (struct net){.count = count, .epoch = 4, .shared = true, .now_ms = 100000};
+    *net = (struct net){.count = count, .epoch = 4, .now_ms = 100000};
     for (size_t i = 0; i < count; i++) {
         net->statuses[i] = NODE_UP;
         start(net, i);
@@ -395,7 +394,7 @@ END_TEST
 /* A node that has founded a cluster, and changed a setting. */
 static void found(struct net *net)
 {
-    *net = (struct net){.count = 1, .shared = true, .now_ms = 100000, .statuses = {NODE_UP}};
+    *net = (struct net){.count = 1, .now_ms = 100000, .statuses = {NODE_UP}};
     start(net, 0);
     install(net);
     uint64_t id = ask_for(net, 0, "a", "1");
@@ -433,7 +432,6 @@ START_TEST(the_first_settings_wait_for_no_node_that_a_ring_change_replaces)
 {
     struct net net = {.count = 4,
                       .epoch = 4,
-                      .shared = true,
                       .now_ms = 100000,
                       .statuses = {NODE_UP, NODE_UP, NODE_UP, NODE_DOWN},
                       .lost = {[3] = true}};
@@ -456,7 +454,7 @@ END_TEST
 START_TEST(a_leader_that_was_there_from_the_start_waits_for_no_node_that_is_down)
 {
     const bool was_down = _i == 1;
-    struct net net = {.count = 3, .shared = true, .now_ms = 100000};
+    struct net net = {.count = 3, .now_ms = 100000};
     for (size_t i = 0; i < 3; i++) {
         net.statuses[i] = NODE_UP;
         start(&net, i);
@@ -581,11 +579,10 @@ START_TEST(a_large_set_is_sent_to_each_node_once)
 }
 END_TEST
 
-START_TEST(while_nothing_is_shared_nothing_is_sent)
+START_TEST(the_first_set_has_what_the_leader_had)
 {
     struct net net;
     struct setting_edit edit = {.name = bytes_of("a"), .value = bytes_of("mine")};
-    uint64_t id = 0;
     net_init(&net, 3);
     for (size_t i = 0; i < 3; i++) {
         stop(&net, i);
@@ -593,24 +590,11 @@ START_TEST(while_nothing_is_shared_nothing_is_sent)
         net.disks[i] = NULL;
         start(&net, i);
     }
-    net.shared = false;
-    install(&net);
-    net.bytes_sent = 0;
-    run(&net, 500);
-    ck_assert_uint_eq(net.bytes_sent, 0);
-    ck_assert(settings_agreement_is_current(net.nodes[1]));
-    ck_assert_int_eq(
-        settings_agreement_request(net.nodes[1], &edit, 1, anything, net.now_ms + LIMIT_MS, &id),
-        TORC_EAGAIN);
-    /* From some view on they are: with what the leader had, and nobody stops serving for it. */
+    /* Nobody has a set yet, as after a start from the files of the first release. */
     ck_assert_int_eq(settings_agreement_set_first(net.nodes[0], &edit, 1), TORC_OK);
     edit.value = bytes_of("another's");
     ck_assert_int_eq(settings_agreement_set_first(net.nodes[1], &edit, 1), TORC_OK);
-    net.shared = true;
-    stop(&net, 2); /* who is down has nothing that would have to be waited for */
-    net.statuses[2] = NODE_DOWN;
     install(&net);
-    ck_assert(settings_agreement_is_current(net.nodes[1]));
     run(&net, 100);
     assert_everywhere(&net, "a", "mine");
     net_deinit(&net);
@@ -693,7 +677,7 @@ int main(void)
     tcase_add_test(tcase, what_does_not_fit_is_refused_by_whoever_knows);
     tcase_add_test(tcase, of_changes_that_rest_on_one_set_one_is_made);
     tcase_add_test(tcase, a_large_set_is_sent_to_each_node_once);
-    tcase_add_test(tcase, while_nothing_is_shared_nothing_is_sent);
+    tcase_add_test(tcase, the_first_set_has_what_the_leader_had);
     tcase_add_test(tcase, strange_messages_change_nothing);
     tcase_add_test(tcase, the_leader_is_a_voter_that_is_up_and_stays);
     suite_add_tcase(suite, tcase);
