@@ -1,4 +1,5 @@
-"""Lint refuses every comparison of feature levels outside ring/feature_level.[ch]."""
+"""Lint refuses every comparison of feature levels outside ring/feature_level.[ch], and every guard at or
+below the floor."""
 import sys
 from pathlib import Path
 
@@ -10,6 +11,14 @@ sys.path.insert(0, str(ROOT / "tools"))
 import check_levels  # noqa: E402
 
 pytestmark = pytest.mark.quick
+
+HEADER = """#define FEATURE_LEVEL 12
+#define FEATURE_LEVEL_OLDEST 11
+    [FEATURE_OLD] = 2,
+    [FEATURE_LAST] = 11,
+    [FEATURE_LAST_AND_NEW] = 12,
+    return level >= needed;
+"""
 
 
 @pytest.mark.parametrize("code", [
@@ -47,17 +56,45 @@ def test_it_is_refused(code):
     "write_u8(out, view->level >> 8);",
     "/* only if level >= 2 */",
     'say("level < %u", view->level);',
-    "if (argc > REQUEST_ARGUMENTS_LEVEL_0) {",
+    "if (argc > ARGUMENTS_AT_LEVEL_0) {",
 ])
 def test_it_is_allowed(code):
     assert check_levels.findings(code) == []
 
 
+@pytest.mark.parametrize("code", [
+    "if (node_may_use(node, FEATURE_OLD)) {",
+    "return level_has(view->level, FEATURE_LAST);",
+    '{"get", 2, .level = 11},',
+    '{"get", 2, /* a reason */ .level = 1},',
+    "{.level = 0},",
+])
+def test_a_guard_at_or_below_the_floor_is_refused(code):
+    found = check_levels.Floor(HEADER).findings(f"/* two\n * lines */\n{code}\n")
+    assert [number for number, _ in found] == [3]
+
+
+@pytest.mark.parametrize("code", [
+    "if (node_may_use(node, FEATURE_LAST_AND_NEW)) {",
+    '{"get", 2, .level = 12},',
+    "{.level = FEATURE_LEVEL_OLDEST},",
+    "outline.level = 0;",
+    "/* FEATURE_OLD */",
+])
+def test_a_guard_above_the_floor_is_allowed(code):
+    assert check_levels.Floor(HEADER).findings(code) == []
+
+
 def test_which_files_are_checked(tmp_path):
-    for name, code in {"ring/feature_level.h": "return level >= needed;",
+    old_guard = "return level_has(view->level, FEATURE_OLD);"
+    for name, code in {"ring/feature_level.h": HEADER,
+                       "ring/view/view.c": old_guard,
+                       "ring/view/view_codec.c": old_guard + "\n{.level = 3},",
+                       "node/bus/rpc_codec.c": old_guard,
                        "node/store/tree.c": "while (level > 0) {}\nif (copy->level > 0) {}",
                        "node/bus/room/link.c": "while (level > 0) {}"}.items():
-        (tmp_path / name).parent.mkdir(parents=True)
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text(code)
     assert [line.split(": ")[0] for line in check_levels.wrong_lines(tmp_path)] == [
-        "node/bus/room/link.c:1", "node/store/tree.c:2"]
+        "node/bus/room/link.c:1", "node/bus/rpc_codec.c:1", "node/store/tree.c:2", "ring/view/view.c:1",
+        "ring/view/view_codec.c:2"]
