@@ -167,7 +167,6 @@ struct copy {
     uint16_t primary;   /* the primary in the view; COPY_PEER_NONE = this node, or none */
     uint16_t source;    /* peer whose operations may change this copy */
     uint16_t index;     /* of the slot; constant */
-    uint16_t level;     /* the view's feature level: see ring/feature_level.h */
     bool is_from_files; /* with `restored_epoch`: recovery could load this copy again */
     bool is_compared;   /* with `receiving`: the refill keeps old keys: see copy_compare.h */
     uint32_t disk_stage; /* for the host: where the last effect may still wait for the log */

@@ -270,7 +270,7 @@ REPLACE(const struct key_groups *, key_groups_sweep, const struct key_groups *gr
     return is_planted(OLDER_UNSWEPT) ? key_groups_retain(groups) : __real_key_groups_sweep(groups);
 }
 
-/* The search for strays would make up for UNSAVED_UNMARKED, but older nodes do not search. */
+/* The search for strays would make up for UNSAVED_UNMARKED, so that fault ends it too. */
 static bool seeks_strays(void)
 {
     return !is_planted(STRAYS_UNSOUGHT) && !is_planted(UNSAVED_UNMARKED);
