@@ -14,7 +14,7 @@ from history import History, endpoints
 from node_state import checksum
 from recovery import epoch, fast_arguments, wait_recovered
 from released import COMMITS, LEVELS
-from released_settings import expect_level_6_settings, expect_level_8_settings
+from released_settings import expect_policies, expect_replace_after
 from released_tenants import expect_tenants
 from torc_cluster import Cluster, free_port_base, run_node, wait_until
 
@@ -75,11 +75,11 @@ def test_a_state_file_of_a_release_opens(new_cluster, commit):
     if LEVELS[commit] >= 5:
         expect_tenants(node)
     if LEVELS[commit] >= 6:
-        expect_level_6_settings(node)
+        expect_policies(node)
     if LEVELS[commit] >= 7:
         expect_pins(node)
     if LEVELS[commit] >= 8:
-        expect_level_8_settings(node)
+        expect_replace_after(node)
 
 
 DAMAGE = {

@@ -15,7 +15,7 @@ from node_state import checksum
 from persisted import (MODES, arguments, contents, data_files, fill, info, kill_all, ok, persisting, probe,
                        setting, start, start_all, stop_all, wait_ready)
 from released import LEVELS, from_level
-from released_settings import expect_level_6_settings, expect_level_8_settings
+from released_settings import expect_policies, expect_replace_after
 from released_tenants import expect_tenants
 from ring_tool import PROBLEM, run, well
 from torc_cluster import PATIENCE, run_node, slot_of, wait_until
@@ -468,9 +468,9 @@ def test_the_files_of_a_release_are_opened(new_cluster, commit, mode, end):
     if LEVELS[commit] >= 5:
         expect_tenants(node)
     if LEVELS[commit] >= 6:
-        expect_level_6_settings(node)
+        expect_policies(node)
     if LEVELS[commit] >= 7:
         expect_pins(node)
         assert refuses_settled_write(node)
     if LEVELS[commit] >= 8:
-        expect_level_8_settings(node)
+        expect_replace_after(node)

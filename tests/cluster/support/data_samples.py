@@ -34,7 +34,7 @@ from persisted import FAR, MODES, arguments, contents, fill, kill_all, ok, start
 from pins import id_of, pinned, propose
 from recovery import fast_arguments, status
 from released import released
-from released_settings import set_level_6_settings, set_level_8_settings
+from released_settings import set_policies, set_replace_after
 from released_tenants import set_tenants
 from ring_tool import address
 from torc_cluster import MEMCACHED_PORT, Cluster, wait_until
@@ -169,12 +169,12 @@ def write_history(cluster, mode, level):
         set_tenants(node)
         ok(node, "SET", "session:1", "kept")
     if level >= 6:
-        set_level_6_settings(node)
+        set_policies(node)
     if level >= 7:
         write_pins(node)
         write_settled_sender(node)
     if level >= 8:
-        set_level_8_settings(node)
+        set_replace_after(node)
     ok(node, "RPUSH", "in pieces", *["element" * 20] * 5000)
     ok(node, "CONFIG", "SET", "persist", mode, "timeout", 777)
     ok(node, "ACL", "SETUSER", "reader", "on", ">word", "~*", "+get", "db=0")
@@ -211,7 +211,7 @@ def make_state_file(programs, name):
         if programs.level >= 5:
             set_tenants(cluster[0])
         if programs.level >= 6:
-            set_level_6_settings(cluster[0])
+            set_policies(cluster[0])
         for node in cluster.nodes[1:]:
             node.expected_to_end = True
             programs.run_ring(cluster[0], "remove", address(node), "--yes", "--watch")
@@ -220,7 +220,7 @@ def make_state_file(programs, name):
         if programs.level >= 7:
             write_pins(cluster[0])
         if programs.level >= 8:
-            set_level_8_settings(cluster[0])
+            set_replace_after(cluster[0])
         assert cluster[0].terminate() == 0
         shutil.copyfile(cluster[0].state_dir / "node.state", STATE_FOLDER / f"{name}.state")
         if programs.level >= 5:

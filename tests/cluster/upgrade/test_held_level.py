@@ -6,7 +6,7 @@ import everything
 from persisted import kill_all, ok, persisting, setting, start, start_all, stop_all, wait_ready
 from recovery import fast_arguments, status
 from released import NEW
-from released_settings import LEVEL_6_SETTINGS, set_level_6_settings
+from released_settings import POLICIES, set_policies
 from released_tenants import expect_tenants, set_tenants
 from torc_cluster import FLASH_DIR, parse_info, wait_until
 from upgrade_clients import EXIT_SECONDS
@@ -52,7 +52,7 @@ def use_everything(cluster):
         assert transaction(raw, *(("INCR", f"key:{i}") for i in range(8))) == list(range(1, 9))
     ok(node, "EVAL", "for i = 8, 15 do redis.call('INCR', 'key:' .. i) end", 0)
     ok(node, "CONFIG", "SET", "timeout", 777, "compress", "auto", "eviction", "lfu")
-    set_level_6_settings(node)
+    set_policies(node)
     ok(node, "ACL", "SETUSER", "saved", "on", ">word", "~key:*", "+@read")
     ok(node, "ACL", "SETUSER", "settler", "on", ">word", "~*", "+get", "(+debug|settle)")
     ok(node, "ACL", "SAVE")
@@ -60,7 +60,7 @@ def use_everything(cluster):
 
 def state(node):
     expect_tenants(node)
-    names = ["timeout", "compress", *LEVEL_6_SETTINGS]
+    names = ["timeout", "compress", *POLICIES]
     options = [setting(node, name) for name in names]
     return ok(node, "DBSIZE"), everything.contents(node), ok(node, "ACL", "LIST"), options
 
@@ -118,7 +118,7 @@ def test_a_held_upgrade_is_finished(new_cluster, old):
     restart(cluster.nodes[2:], NEW)
     assert wait_level(cluster, above=LAST) == NEW.level
     assert findings(cluster[0]) == {} and ok(cluster[0], "DBSIZE") == 500
-    set_level_6_settings(cluster[0])
+    set_policies(cluster[0])
 
 
 def test_a_lone_node_goes_back_with_its_files(new_cluster, old):
@@ -134,7 +134,7 @@ def test_a_new_cluster_is_held_until_config_set_and_never_falls(new_cluster):
     assert f"feature level is held at {LAST}" in " ".join(NEW.run_ring(cluster[0], "status").split())
     assert [row["feature_level_max"] for row in status(cluster[0])["nodes"]] == [LAST, LAST]
     assert "whole number" in str(cluster[0].ask("CONFIG", "SET", "feature-level-max", NEW.level + 1))
-    set_level_6_settings(cluster[0])
+    set_policies(cluster[0])
     for node in cluster.nodes:
         assert level(node) == LAST
         ok(node, "CONFIG", "SET", "feature-level-max", NEW.level)

@@ -13,7 +13,7 @@ from persisted import MODES, Bank, contents, data_files, fill, kill_all, ok, per
 from pins import owners_of, pin_elsewhere, pinned
 from recovery import epoch, fast_arguments, wait_recovered
 from released import NEW
-from released_settings import LEVEL_6_SETTINGS, expect_level_6_settings, set_level_6_settings
+from released_settings import POLICIES, expect_policies, set_policies
 from released_tenants import MEGABYTE, expect_tenants, listed, set_tenants
 from ring_tool import address
 from server_dumps import recorded, value_of
@@ -232,12 +232,12 @@ def expect_tenants_work(cluster, step):
 
 def expect_policies_are_shared(cluster):
     """Each node changes them for all nodes."""
-    before = {name: setting(cluster[0], name) for name in LEVEL_6_SETTINGS}
+    before = {name: setting(cluster[0], name) for name in POLICIES}
     for node in cluster.nodes:
-        set_level_6_settings(node)
+        set_policies(node)
         cluster.settle()
         for other in cluster.nodes:
-            expect_level_6_settings(other)
+            expect_policies(other)
         for name, value in before.items():
             ok(node, "CONFIG", "SET", name, value)
 
@@ -404,7 +404,7 @@ def test_persistence_and_key_groups_work_at_every_step(new_cluster, old, mode):
     cluster[0].client().mset({key: key for keys in groups.values() for key in keys})
     ok(cluster[0], "TORC.GROUP", "ADD", "group0", "KEEP", "PREFIXES", "step0:")
     set_tenants(cluster[0])
-    set_level_6_settings(cluster[0])
+    set_policies(cluster[0])
     pins = pin_elsewhere(cluster, [slot_of("group0")])
     written = contents(cluster[0])
     bank = Bank(cluster)
@@ -425,7 +425,7 @@ def test_persistence_and_key_groups_work_at_every_step(new_cluster, old, mode):
         assert written.items() <= contents(node).items()
         for each in cluster.nodes:
             expect_tenants(each)
-            expect_level_6_settings(each)
+            expect_policies(each)
         assert list(pinned(node)) == list(pins)
         for name in list(groups)[:step + 1]:
             expect_group(cluster, name, groups[name])
