@@ -68,6 +68,8 @@ class SampleCluster(LockedCluster):
         return self
 
     def close(self, check=True):
+        if not check:
+            print(self.log_tails())  # the block has failed, and the logs go with the folder
         try:
             super().close(check)
         finally:
