@@ -148,8 +148,7 @@ void persistence_status(struct node *node, struct persistence_status *out);
 bool persistence_is_behind(struct node *node, const struct node_id *id);
 /* Any thread. A number that changes while the writer or the loader gets on; 0 = neither is busy. */
 uint64_t persistence_progress(struct node *node);
-/* Any thread. Changes the cluster's mode, and gives the reply when the
- * new promise holds. */
+/* Any thread. Changes the cluster's mode, and gives the reply when the new promise holds. */
 void persistence_set_mode(struct node *node, enum persist_mode mode, struct async_reply *reply);
 /* Likewise, but a higher mode stays. The caller may have seen an outdated mode. */
 void persistence_raise_mode(struct node *node, enum persist_mode mode, struct async_reply *reply);
@@ -157,8 +156,8 @@ void persistence_raise_mode(struct node *node, enum persist_mode mode, struct as
  */
 bool persistence_check_flash(const struct node *node, const struct view *view,
                              enum persist_mode mode, struct reply_writer *writer);
-/* For a handler. Changes view.keeps_older, and replies when all
- * nodes that are not down have that view. It works without persistence too. */
+/* For a handler. Changes view.keeps_older, and replies when all nodes that are not down have that
+ * view. It works without persistence too. */
 void persistence_set_keeps_older(struct call *call, bool keeps_older);
 
 #endif

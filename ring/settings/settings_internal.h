@@ -84,7 +84,7 @@ struct settings_agreement {
     uint64_t last_id; /* of requests */
     uint64_t now_ms;  /* of the last call */
     bool connected;
-    bool is_witness;         /* listed without a break since the first view with settings */
+    bool is_witness;         /* listed without a break since the cluster's first view */
     const struct view *view; /* retained; NULL before the first */
 
     const struct settings *settings; /* newest here; retained */

@@ -5,7 +5,7 @@
  * sends its state. It refuses a lower reign than the highest that it has heard of. If it is new or
  * was down, it applies no view and forwards no request until it has had an offer.
  *
- * The first set is empty. After an upgrade it has the options that CONFIG SET had changed here.
+ * The first set has only what settings_agreement_set_first has given to this node.
  */
 #include "base/error.h"
 #include "base/limits.h"

@@ -61,8 +61,8 @@ struct view_node {
     uint16_t direct_port;
     uint16_t http_port;
     uint16_t bus_port; /* TCP and UDP */
-    /* Both 0 = no TLS. A node without plain ports has its TLS ports in
-     * client_port and direct_port as well, so host:client_port names every node. */
+    /* Both 0 = no TLS. A node without plain ports has its TLS ports in client_port and direct_port
+     * as well, so host:client_port names every node. */
     uint16_t tls_port;
     uint16_t tls_direct_port;
     uint16_t replica_port;     /* without TLS; 0 = none */

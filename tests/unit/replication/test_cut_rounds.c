@@ -1,6 +1,5 @@
 /* The leader of three nodes with two copies of each slot: any two nodes have all slots. */
 #include "replication/disk/cut_rounds.h"
-#include "ring/feature_level.h"
 #include "tests/unit/ring/support/membership_rig.h"
 
 static struct rig rig;

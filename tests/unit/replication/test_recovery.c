@@ -1,6 +1,5 @@
 /* Three nodes with two copies of each slot, which all were up last in the same view. */
 #include "replication/disk/recovery.h"
-#include "ring/feature_level.h"
 #include "tests/unit/ring/support/membership_rig.h"
 
 #define NODES 3
