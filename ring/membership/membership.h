@@ -28,6 +28,7 @@ struct member_fact {
     bool waits;            /* for somebody to give it that weight: see ring_proposal.h */
     uint16_t level;        /* the highest that it offers: see ring/feature_level.h */
     bool gone;             /* dead, or has left: nothing but its level counts */
+    uint64_t epoch;        /* of the newest view that it is known to have */
 };
 
 /* What the voter knows about one node of the view. */

@@ -44,13 +44,19 @@ void level_floor_warn(const struct node *node, const struct view *stored)
 bool level_floor_sees_old_member(const struct view *view, const struct member_fact *facts,
                                  size_t fact_count)
 {
+    bool has_old_member = false;
     for (size_t i = 0; i < fact_count; i++) {
-        if (!facts[i].gone && level_is_below_floor(facts[i].level) &&
-            view_find(view, &facts[i].node.id) >= 0) {
-            return true;
+        const struct member_fact *fact = &facts[i];
+        if (fact->gone) {
+            continue;
+        }
+        if (level_is_below_floor(fact->level)) {
+            has_old_member = has_old_member || view_find(view, &fact->node.id) >= 0;
+        } else if (fact->epoch > view->epoch) {
+            return false;
         }
     }
-    return false;
+    return has_old_member;
 }
 
 void level_floor_refuse(struct control_thread *thread, const struct view *view)

@@ -26,8 +26,9 @@ int level_floor_check_files(const struct node *node, const struct view *stored) 
 /* For --check-config: warns if the view of the state file is below the floor. It may be NULL. */
 void level_floor_warn(const struct node *node, const struct view *stored);
 
-/* True if gossip shows a running member of the view that offers less than the floor. `facts` as for
- * quorum_consider. */
+/* True if gossip shows a running member of the view that offers less than the floor. But false
+ * while a node that offers the floor has a newer view: the cluster may have risen without the old
+ * member. `facts` as for quorum_consider. */
 bool level_floor_sees_old_member(const struct view *view, const struct member_fact *facts,
                                  size_t fact_count);
 /* Stops the node with STOP_BAD_USAGE, because the cluster of this view runs below the floor. */
