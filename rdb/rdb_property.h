@@ -16,7 +16,7 @@
     "torc-definitions"                            /* so many follow; absent before release 0.4     \
                                                    */
 #define RDB_PROPERTY_FLAGS "torc-flags"           /* memcached's flags of the next key */
-#define RDB_PROPERTY_LOST_FLAGS "torc-lost-flags" /* see rdb_write_lost_flags */
+#define RDB_PROPERTY_LOST_FLAGS "torc-lost-flags" /* items without their flags; only read */
 #define RDB_PROPERTY_MISSING_SLOTS "torc-missing-slots"
 #define RDB_PROPERTY_MISSING_SETTINGS "torc-missing-settings" /* 1: they were not found */
 #define RDB_PROPERTY_MISSING_GROUPS "torc-missing-groups"     /* likewise */

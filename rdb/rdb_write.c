@@ -6,10 +6,7 @@
 #include "rdb/rdb_type.h"
 
 #include <assert.h>
-#include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 void rdb_write_header(struct buf *out, const struct rdb_header *header)
 {
@@ -26,30 +23,6 @@ void rdb_write_end(struct buf *out, uint64_t crc)
     const char end = (char)RDB_OPCODE_END;
     buf_append(out, &end, 1);
     write_u64(out, rdb_crc_continue(crc, (struct bytes){&end, 1}));
-}
-
-#define LOST_FLAGS_DIGITS 20 /* always, so that the property can be found from the end */
-
-void rdb_write_lost_flags(struct buf *out, uint64_t count)
-{
-    char text[LOST_FLAGS_DIGITS + 1];
-    if (count > 0) {
-        (void)snprintf(text, sizeof(text), "%0*" PRIu64, LOST_FLAGS_DIGITS, count);
-        rdb_write_property(out, RDB_PROPERTY_LOST_FLAGS, bytes_of(text));
-    }
-}
-
-uint64_t rdb_read_lost_flags(struct bytes tail)
-{
-    const size_t name_size = strlen(RDB_PROPERTY_LOST_FLAGS);
-    const size_t size = name_size + 1 + LOST_FLAGS_DIGITS + 1; /* with a length, and the end */
-    if (tail.size < size ||
-        memcmp(tail.data + tail.size - size, RDB_PROPERTY_LOST_FLAGS, name_size) != 0) {
-        return 0;
-    }
-    char text[LOST_FLAGS_DIGITS + 1] = "";
-    memcpy(text, tail.data + tail.size - 1 - LOST_FLAGS_DIGITS, LOST_FLAGS_DIGITS);
-    return strtoull(text, NULL, 10);
 }
 
 static const char *name_releases(uint16_t version)

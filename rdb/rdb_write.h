@@ -26,15 +26,6 @@ void rdb_write_header(struct buf *out, const struct rdb_header *header);
  */
 void rdb_write_end(struct buf *out, uint64_t crc);
 
-/* Nodes of release 0.3 do not save the flags of memcached's items. If `count` items have lost
- * theirs, and it is not 0, a property says so just before the end. */
-void rdb_write_lost_flags(struct buf *out, uint64_t count);
-/* That count, from the last bytes of a file without its checksum. */
-uint64_t rdb_read_lost_flags(struct bytes tail);
-#define RDB_LOST_FLAGS_TEXT /* follows the count in a message */                                   \
-    "memcached items are plain strings in the file, since a node of Torc 0.3 did not save their "  \
-    "flags"
-
 /* The servers that load a file of this version with these types, as words for a message. */
 #define RDB_READERS_SIZE 64
 void rdb_name_readers(uint16_t version, struct rdb_modules modules, char out[RDB_READERS_SIZE]);

@@ -1,7 +1,6 @@
 #include "client/import/backup.h"
 
 #include "client/import/load.h"
-#include "rdb/rdb_write.h"
 
 #include <glob.h>
 #include <inttypes.h>
@@ -67,7 +66,11 @@ static void write_gaps(const struct input *input, const struct load_facts *facts
             input->name);
     }
     if (facts->lost_flags > 0) {
-        buf_append_format(out, "warning: %" PRIu64 " " RDB_LOST_FLAGS_TEXT "\n", facts->lost_flags);
+        buf_append_format(out,
+                          "warning: %" PRIu64
+                          " memcached items are plain strings in the file, since "
+                          "a node of Torc 0.3 did not save their flags\n",
+                          facts->lost_flags);
     }
 }
 

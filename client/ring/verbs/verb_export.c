@@ -50,7 +50,6 @@ struct download {
     struct preamble preamble;
     uint64_t crc;               /* of the bytes written so far */
     struct rdb_modules modules; /* in these bytes */
-    uint64_t lost_flags;        /* see rdb_write_lost_flags */
 };
 
 /* ---- the preamble ---- */
@@ -232,10 +231,7 @@ static int receive_file(struct download *download)
         explain_end(download);
     }
     if (result == TORC_OK) {
-        const struct bytes tail = {buf_head(in),
-                                   buf_size(in) - RDB_SYNC_DELIMITER_SIZE - CHECKSUM_SIZE};
-        download->lost_flags = rdb_read_lost_flags(tail);
-        result = write_some(download, tail.size);
+        result = write_some(download, buf_size(in) - RDB_SYNC_DELIMITER_SIZE - CHECKSUM_SIZE);
     }
     if (result != TORC_OK) {
         return result;
@@ -301,9 +297,6 @@ static void show_result(struct transfer *transfer, const struct download *downlo
     } else if (version == RDB_VERSION_OF_REDIS_7_2) {
         transfer_say(transfer, "for Redis 7.0, export with --for redis-7.0: that leaves out when "
                                "each consumer of a stream last got an entry\n");
-    }
-    if (download->lost_flags > 0) {
-        transfer_say(transfer, "%" PRIu64 " " RDB_LOST_FLAGS_TEXT "\n", download->lost_flags);
     }
     if (download->preamble.is_all) {
         transfer_say(transfer, "the file has no keys\n"); /* deploy/torc-backup reads this line */
