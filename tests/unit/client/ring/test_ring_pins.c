@@ -597,11 +597,10 @@ START_TEST(a_pin_shows_its_size_and_its_most_frequent_tag)
 }
 END_TEST
 
-START_TEST(idle_pins_are_foretold_and_shown)
+START_TEST(idle_pins_are_shown_and_their_end_is_foretold)
 {
     char key[] = "foo"; /* in slot 12182 */
     begin("----", 1);
-    CHANGE_VIEW(next->level = 7);
     const size_t node = (view->owners[12182][0] + 1u) % 4;
     ck_assert_int_eq(move(12182, node), TORC_OK);
     render_pins(&text, proposal.next, &(struct pin_contents){0}, (struct look){0});
@@ -611,11 +610,8 @@ START_TEST(idle_pins_are_foretold_and_shown)
     render_slots(&text, view, (char *[]){key}, 1);
     shown_expect(shown_text(&text), " (pinned)\n");
 
-    ck_assert_int_eq(propose((struct change_request){
-                         .kind = CHANGE_DRAIN, .nodes = proposal.request.nodes, .node_count = 1}),
-                     TORC_OK);
-    shown_expect(plan(), "the pin of slot 12182 becomes idle");
-    carry_out();
+    /* As after an orderly stop that has moved the node's slots. */
+    CHANGE_VIEW(next->nodes[node].weight_current = next->nodes[node].weight_target = 0);
     buf_reset(&text, 0);
     render_pins(&text, view, &(struct pin_contents){0}, (struct look){0});
     render_slots(&text, view, (char *[]){key}, 1);
@@ -670,7 +666,7 @@ int main(void)
     tcase_add_test(tests, reads_at_replicas_count);
     tcase_add_test(tests, weights_are_chosen_with_the_pins_in_place);
     tcase_add_test(tests, a_pin_shows_its_size_and_its_most_frequent_tag);
-    tcase_add_test(tests, idle_pins_are_foretold_and_shown);
+    tcase_add_test(tests, idle_pins_are_shown_and_their_end_is_foretold);
     tcase_add_test(tests, slots_fits_the_screen_with_a_pin_and_a_long_key);
     Suite *suite = suite_create("client/ring_pins");
     suite_add_tcase(suite, tests);

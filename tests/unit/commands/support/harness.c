@@ -77,6 +77,7 @@ void harness_init(struct harness *harness)
     worker->worker.node = harness->node;
     atomic_store(&harness->node->config.databases, DATABASES_DEFAULT);
     atomic_store(&harness->node->feature_level, FEATURE_LEVEL);
+    atomic_store(&harness->node->epoch, 1);
     worker->harness = harness;
     harness->worker = &worker->worker;
 }
