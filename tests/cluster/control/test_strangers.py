@@ -12,6 +12,7 @@ NODES_MAX = 4096
 WELCOME = 2  # the kind of a frame
 NO_SLOT = 65535
 LATE_RUN = 1 << 30  # after this incarnation, those of real nodes look outdated
+LATE_EPOCH = 1 << 30  # a node drops messages of an earlier term
 
 
 def greet(node, hello, number, request=None):
@@ -30,7 +31,7 @@ def test_a_node_meets_more_ids_than_it_has_room_for(new_cluster):
     cluster = new_cluster(1, ["--threads", 1, "--lease-ms", 1000, "--log-level", "error"], room=2)
     first = cluster[0]
     for_stream, for_requests = (bus_hello(first, purpose, LATE_RUN, 0, 0) for purpose in (STREAM, REQUESTS))
-    message = encode("torc.messages", LATE_RUN, 0, 1, 0, "news", "old")
+    message = encode("torc.messages", LATE_RUN, 0, 1, LATE_EPOCH, 0, "news", "old")
     numbers = itertools.count(1)
 
     def meet():
