@@ -164,6 +164,7 @@ struct call {
     struct transaction_clock *clock; /* NULL outside of a transaction over several slots */
     /* The transaction that runs this command on all keys: see slot_visit.h. */
     const struct transaction_name *transaction;
+    uint64_t writer; /* if `keys` is NULL: see struct execution */
 };
 
 /* True if the handler has changed nothing, and must be called again later or on another thread. */

@@ -179,10 +179,8 @@ void decision_make(struct coordinator *self, struct worker *thread)
     const struct request_id *request_id = execution_of(self).request_id;
     const struct bytes outcome = outcome_of_write(request_id, buf_bytes(plan_reply(self->plan)),
                                                   buf_bytes(plan_messages(self->plan)), &storage);
-    const struct decision decision = {.prepared = buf_bytes(prepared),
-                                      .request_id = request_id,
-                                      .reply = outcome,
-                                      .writer = self->request->writer};
+    const struct decision decision = {
+        .prepared = buf_bytes(prepared), .request_id = request_id, .reply = outcome};
     const uint64_t sequence = slot->copy.sequence;
     const bool straddles =
         self->head.mode == LOCK_EXCLUSIVE && cuts_lie_between(&thread->node->cuts, self->count);

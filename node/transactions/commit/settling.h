@@ -19,8 +19,8 @@ struct worker;
 struct settling *settling_create(struct worker *worker); /* NULL without memory */
 void settling_destroy(struct settling *settling);
 /* Sends the commit to `slots` (u16 each) once `decision` has its acknowledgements and the lease:
- * only then does the decision survive a failover. `head` supplies the transaction's name and latest
- * clock. */
+ * only then does the decision survive a failover. `head` supplies the transaction's name, its
+ * latest clock and its writer. */
 void settling_commit(struct worker *worker, const struct transaction_head *head, struct bytes slots,
                      const struct answer *decision);
 /* Call it regularly: searches this worker's slots for transactions that are stuck. */

@@ -33,15 +33,14 @@ static inline bool slot_is_read_elsewhere(const struct slot *slot,
 void slot_release(struct worker *thread, struct slot *slot, const struct transaction_name *name);
 
 /* See copy_settle. On a worker, a long transaction is passed to a helper, and the result is
- * false. */
+ * false. `writer`: see struct transaction_head; 0 if it is not known. */
 bool slot_settle(struct worker *worker, struct slot *slot, const struct transaction_name *name,
-                 bool commits);
+                 bool commits, uint64_t writer);
 /* The arguments of copy_decide. */
 struct decision {
     struct bytes prepared;               /* the slots that have prepared, u16 each */
     const struct request_id *request_id; /* NULL = none */
     struct bytes reply;
-    uint64_t writer; /* see struct request */
 };
 bool slot_decide(struct worker *worker, struct slot *slot, const struct transaction_head *head,
                  const struct decision *decision);

@@ -26,6 +26,8 @@ struct transaction_head {
     bool may_free;  /* for prepare: no replica serves reads in any slot of the transaction */
     bool is_last;   /* for a step: no other follows at this clock */
     bool is_merged; /* for a step: it may be refused, see hidden_values.h */
+    /* See struct request. It is not encoded, since the frame of any request carries it. */
+    uint64_t writer;
 };
 
 /* torc.txn.find replies this instead of TRANSACTION_RUNNING if the transaction is making progress.

@@ -412,11 +412,12 @@ def test_all_changes_at_the_client_port(quick):
 
 
 @pytest.mark.parametrize("options", [["BCAST"], []], ids=["prefixes", "reads"])
-def test_own_changes_are_not_told(quick, options):
+@pytest.mark.parametrize("repeats", [1, 6], ids=["atomic MSET", "large MSET"])
+def test_own_changes_are_not_told(quick, options, repeats):
     """NOLOOP, whichever node makes the change; also for reads that are kept at another node. Nothing is read
     after a write: a read that crosses the report of a change in its slot is invalidated, whoever has written."""
     wait_recovered(quick)
-    tags = [led_by(quick, owner, f"own:{len(options)}")[0] for owner in quick.nodes]
+    tags = [led_by(quick, owner, f"own:{len(options)}:{repeats}")[0] for owner in quick.nodes]
     by_set, by_mset, by_another = ([f"{{{tag}}}{kind}" for tag in tags] for kind in range(3))
     keys = by_set + by_mset + by_another
     client = resp3(quick[0].port, "ON", "NOLOOP", *options)
@@ -425,8 +426,7 @@ def test_own_changes_are_not_told(quick, options):
         reader.ask("MGET", *keys)
     for key in by_set:
         client.ask("SET", key, 1)
-    # With so many keys it is no transaction, in which NOLOOP holds only for one slot: see reads.md.
-    client.ask("MSET", *[word for key in by_mset * 6 for word in (key, 2)])
+    client.ask("MSET", *[word for key in by_mset * repeats for word in (key, 2)])
     assert sorted(wait_told(other, *by_set, *by_mset)) == sorted(by_set + by_mset)
     for key in by_another:
         quick[1].ask("SET", key, 3)

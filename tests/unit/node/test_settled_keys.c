@@ -59,9 +59,9 @@ START_TEST(test_listeners_hear_what_counts)
     fake->node.listeners = listeners;
     atomic_store(&fake->node.listened_everywhere, 1);
 
-    ck_assert(slot_settle(&fake->worker, slot, &another, true));
+    ck_assert(slot_settle(&fake->worker, slot, &another, true, 0));
     ck_assert_uint_eq(buf_size(&heard), 0);
-    ck_assert(slot_settle(&fake->worker, slot, &prepared.name, counts));
+    ck_assert(slot_settle(&fake->worker, slot, &prepared.name, counts, 0));
     buf_append(&heard, "", 1);
     ck_assert_str_eq(buf_head(&heard), counts ? "2a 2a 1a 0b 0c " : "");
     buf_deinit(&heard);
@@ -93,10 +93,10 @@ START_TEST(test_events_leave_once_if_it_counts)
     }
 
     struct answer *queued = &worker->node->event_queue.events;
-    ck_assert(slot_settle(worker, slot, &another, true));
+    ck_assert(slot_settle(worker, slot, &another, true, 0));
     ck_assert_uint_eq(buf_size(&worker->new_events.messages) + buf_size(&queued->messages), 0);
     for (int repeated = 0; repeated < 2; repeated++) {
-        ck_assert(slot_settle(worker, slot, &prepared.name, outcomes[_i].counts));
+        ck_assert(slot_settle(worker, slot, &prepared.name, outcomes[_i].counts, 0));
     }
     ck_assert_ptr_null(slot->held_events);
     struct message message;
