@@ -4,12 +4,14 @@
 
 static_assert(SEEDS_MAX <= 64, "a set of seeds is a uint64_t");
 
-void seed_choice_init(struct seed_choice *choice, size_t count, unsigned timeout_ms)
+void seed_choice_init(struct seed_choice *choice, const struct client_options *options)
 {
-    assert(count > 0);
-    assert(count <= SEEDS_MAX);
-    *choice = (struct seed_choice){
-        .count = count, .share_ms = timeout_ms / (unsigned)count, .best_rank = SIZE_MAX};
+    assert(options->seed_count > 0);
+    assert(options->seed_count <= SEEDS_MAX);
+    *choice = (struct seed_choice){.count = options->seed_count,
+                                   .share_ms = options->timeout_ms / (unsigned)options->seed_count,
+                                   .connect_timeout_ms = options->connect_timeout_ms,
+                                   .best_rank = SIZE_MAX};
 }
 
 bool seed_choice_is_worth_asking(const struct seed_choice *choice, size_t seed)
@@ -22,8 +24,8 @@ bool seed_choice_is_worth_asking(const struct seed_choice *choice, size_t seed)
 void seed_choice_begin_attempt(struct seed_choice *choice, size_t seed, uint64_t now_ms)
 {
     assert(seed < choice->count);
-    if (choice->share_end_ms[seed] == 0) {
-        choice->share_end_ms[seed] = now_ms + choice->share_ms;
+    if (choice->asked_ms[seed] == 0) {
+        choice->asked_ms[seed] = now_ms;
     }
     choice->running[seed]++;
 }
@@ -58,6 +60,14 @@ uint64_t seed_choice_awaited(const struct seed_choice *choice)
     return awaited;
 }
 
+/* Until when the best answer waits for this seed. */
+static uint64_t end_of_wait_ms(const struct seed_choice *choice, size_t seed)
+{
+    const bool is_earlier = seed < choice->best_rank % choice->count;
+    const bool is_cut = is_earlier && choice->connect_timeout_ms < choice->share_ms;
+    return choice->asked_ms[seed] + (is_cut ? choice->connect_timeout_ms : choice->share_ms);
+}
+
 uint64_t seed_choice_due_ms(const struct seed_choice *choice, uint64_t listed)
 {
     const bool has_keys = choice->best_rank < choice->count;
@@ -67,8 +77,8 @@ uint64_t seed_choice_due_ms(const struct seed_choice *choice, uint64_t listed)
     const uint64_t awaited = seed_choice_awaited(choice) & ~listed;
     uint64_t due_ms = 0;
     for (size_t seed = 0; seed < choice->count; seed++) {
-        if ((awaited & seed_bit(seed)) != 0 && choice->share_end_ms[seed] > due_ms) {
-            due_ms = choice->share_end_ms[seed];
+        if ((awaited & seed_bit(seed)) != 0 && end_of_wait_ms(choice, seed) > due_ms) {
+            due_ms = end_of_wait_ms(choice, seed);
         }
     }
     return due_ms;

@@ -3,8 +3,9 @@
  * different clusters, or be a primary and its replica. So their order decides, not their speed.
  *
  * The *best* answer is that of the earliest seed. It wins once each seed that could give a better
- * one has failed, has had its *share* of the timeout, or is a node of the answering cluster. An
- * attempt goes on after its share, and can still win while there is no other answer.
+ * one has failed, has had its *share* of the timeout, or is a node of the answering cluster. The
+ * answer of a later seed does not wait longer than a connection may take to open. An attempt goes
+ * on after that, and can still win while there is no other answer.
  *
  * A Sentinel port has no keys, so its answer ranks behind those of all other seeds.
  *
@@ -14,6 +15,7 @@
 #define TORC_CLIENT_RULES_SEED_CHOICE_H
 
 #include "client/rules/limits.h"
+#include "client/rules/options.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -30,10 +32,11 @@ enum seed_result {
 struct seed_choice {
     size_t count;
     unsigned share_ms;
+    unsigned connect_timeout_ms;
     size_t best_rank; /* a seed's index, plus `count` for a Sentinel port; SIZE_MAX = no answer */
     bool has_unready_seed;
-    uint64_t share_end_ms[SEEDS_MAX]; /* 0 = not asked */
-    unsigned running[SEEDS_MAX];      /* attempts; a name may be asked at several addresses */
+    uint64_t asked_ms[SEEDS_MAX]; /* 0 = not asked */
+    unsigned running[SEEDS_MAX];  /* attempts; a name may be asked at several addresses */
 };
 
 static inline uint64_t seed_bit(size_t seed)
@@ -41,7 +44,7 @@ static inline uint64_t seed_bit(size_t seed)
     return UINT64_C(1) << seed;
 }
 
-void seed_choice_init(struct seed_choice *choice, size_t count, unsigned timeout_ms);
+void seed_choice_init(struct seed_choice *choice, const struct client_options *options);
 /* True if the seed could give a better answer than the best one. */
 bool seed_choice_is_worth_asking(const struct seed_choice *choice, size_t seed);
 /* The seed's share begins with its first attempt. */

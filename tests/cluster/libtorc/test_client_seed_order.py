@@ -24,12 +24,16 @@ def seeds_at(*ports):
     return ",".join(f"127.0.0.1:{port}" for port in ports)
 
 
+def patient_driver(seeds):
+    return Driver(seeds, "long_connect_timeout", timeout_ms=NEVER_MS)
+
+
 @contextlib.contextmanager
 def first_seed_answers_last(first_port, second_port):
     """A handle whose first seed was held until the second one had answered."""
     with Relay(first_port) as first, Relay(second_port) as second:
         first.hold(b"")
-        with Driver(seeds_at(first.port, second.port), timeout_ms=NEVER_MS) as driver:
+        with patient_driver(seeds_at(first.port, second.port)) as driver:
             second.wait_for(b"COMMAND")
             wait_until(second.is_answered)
             first.release()
@@ -61,7 +65,7 @@ def test_the_table_of_commands_is_that_of_the_winner(cluster):
 def test_a_waiting_answer_wins_when_the_earlier_seed_fails(cluster):
     with listening_socket() as first, Relay(cluster[0].port) as second:
         port = first.getsockname()[1]
-        with Driver(seeds_at(port, port, second.port), timeout_ms=NEVER_MS) as driver:
+        with patient_driver(seeds_at(port, port, second.port)) as driver:
             second.wait_for(b"COMMAND")
             wait_until(second.is_answered)
             first.close()
@@ -77,7 +81,7 @@ def test_an_answer_does_not_wait_for_a_frozen_node_of_its_own_cluster(new_cluste
     pause(frozen)
     try:
         for seed in seeds:
-            with Driver(f"{seed},{seeds_at(healthy.port)}", timeout_ms=NEVER_MS) as driver:
+            with patient_driver(f"{seed},{seeds_at(healthy.port)}") as driver:
                 assert driver.command("GET", key) is None
     finally:
         frozen.resume()
@@ -88,15 +92,22 @@ def test_an_answer_does_not_wait_for_a_frozen_node_of_its_redis_cluster(tmp_path
         frozen = clients[2].info("server")["process_id"]
         os.kill(frozen, signal.SIGSTOP)
         for host in ("127.0.0.1", "localhost"):
-            with Driver(f"{host}:{ports[2]},{seeds_at(ports[0])}", timeout_ms=NEVER_MS) as driver:
+            with patient_driver(f"{host}:{ports[2]},{seeds_at(ports[0])}") as driver:
                 assert driver.command("GET", "b") is None  # its slot is in the first third
+
+
+def test_an_answer_waits_for_an_unlisted_silent_seed_only_as_long_as_a_connection_may_take(cluster):
+    """A frozen replica of Valkey Cluster is such a seed: CLUSTER SLOTS leaves it out."""
+    with listening_socket() as silent:
+        with Driver(seeds_at(silent.getsockname()[1], cluster[0].port), timeout_ms=NEVER_MS) as driver:
+            assert driver.command("GET", "k") is None
 
 
 def test_a_seed_at_a_listed_port_of_another_machine_is_awaited(cluster):
     with running_server("redis-server") as port, Raw(port) as raw:
         with Relay(port, "127.0.0.2", cluster[0].port) as first, Relay(cluster[0].port) as second:
             first.hold(b"")
-            with Driver(f"127.0.0.2:{first.port},{seeds_at(second.port)}", timeout_ms=NEVER_MS) as driver:
+            with patient_driver(f"127.0.0.2:{first.port},{seeds_at(second.port)}") as driver:
                 second.wait_for(b"COMMAND")
                 wait_until(second.is_answered)
                 first.release()
@@ -107,7 +118,7 @@ def test_a_seed_at_a_listed_port_of_another_machine_is_awaited(cluster):
 def test_the_first_seed_also_wins_when_the_cluster_is_replaced(cluster, new_cluster):
     old, other = new_cluster(1), new_cluster(1)
     with Relay(old[0].port) as first, Relay(other[0].port) as second:
-        with Driver(seeds_at(first.port, second.port), "long_connect_timeout", timeout_ms=NEVER_MS) as driver:
+        with patient_driver(seeds_at(first.port, second.port)) as driver:
             driver.command("PING")
             first.target = cluster[0].port
             first.hold(b"")
@@ -161,10 +172,10 @@ def test_a_paused_cluster_is_left_only_after_each_of_its_seeds_has_had_its_time(
 
 def test_a_sentinel_port_is_used_only_if_no_other_seed_answers(new_cluster):
     node = new_cluster(1, ["--sentinel-port", SENTINEL_PORT])[0]
-    with Driver(seeds_at(node.sentinel_port, node.port), timeout_ms=NEVER_MS) as driver:
+    with patient_driver(seeds_at(node.sentinel_port, node.port)) as driver:
         assert driver.attempt("SET", "k", "value") == b"OK"
     with listening_socket() as closed:
         dead = closed.getsockname()[1]
     for ports in ([node.sentinel_port], [node.sentinel_port, dead], [dead, node.sentinel_port] * 2):
-        with Driver(seeds_at(*ports), timeout_ms=NEVER_MS) as driver:
+        with patient_driver(seeds_at(*ports)) as driver:
             assert len(driver.command("SENTINEL", "MASTERS")) == 1

@@ -31,8 +31,12 @@ static const struct round rounds[] = {
      {{SEED_ANSWERED, 49, 0}, {SEED_ANSWERED, 1, 0}}, 0, 49},
     {"the first of two clusters pauses", 5000, 2,
      {{SEED_ANSWERED, 600, 0}, {SEED_ANSWERED, 1, 0}}, 0, 600},
-    {"a silent seed has its share", 5000, 2,
-     {{SEED_FAILED, SILENT, 0}, {SEED_ANSWERED, 1, 0}}, 1, 2500},
+    {"a silent seed has its share", 1600, 2,
+     {{SEED_FAILED, SILENT, 0}, {SEED_ANSWERED, 1, 0}}, 1, 800},
+    {"a silent seed has no longer than a connection may take", 20000, 2,
+     {{SEED_FAILED, SILENT, 0}, {SEED_ANSWERED, 1, 0}}, 1, 1000},
+    {"a slow seed has the whole timeout while no other has answered", 20000, 2,
+     {{SEED_ANSWERED, 15000, 0}, {SEED_FAILED, 1, 0}}, 0, 15000},
     {"a failure ends the wait", 5000, 2,
      {{SEED_FAILED, 700, 0}, {SEED_ANSWERED, 1, 0}}, 1, 700},
     {"a seed without a view is not awaited", 5000, 2,
@@ -40,9 +44,9 @@ static const struct round rounds[] = {
     {"a silent seed of the answering cluster costs only the delay", 5000, 2,
      {{SEED_FAILED, SILENT, 0}, {SEED_ANSWERED, 1, 0x3}}, 1, 251},
     {"a share begins when its seed is asked", 6000, 3,
-     {{SEED_FAILED, SILENT, 0}, {SEED_FAILED, SILENT, 0}, {SEED_ANSWERED, 1, 0x5}}, 2, 2250},
+     {{SEED_FAILED, SILENT, 0}, {SEED_FAILED, SILENT, 0}, {SEED_ANSWERED, 1, 0x5}}, 2, 1250},
     {"an answer does not pass an earlier one that waits", 6000, 3,
-     {{SEED_FAILED, SILENT, 0}, {SEED_ANSWERED, 300, 0}, {SEED_ANSWERED, 100, 0x7}}, 1, 2000},
+     {{SEED_FAILED, SILENT, 0}, {SEED_ANSWERED, 300, 0}, {SEED_ANSWERED, 100, 0x7}}, 1, 1000},
     {"an earlier answer replaces one that waits", 6000, 3,
      {{SEED_FAILED, SILENT, 0}, {SEED_ANSWERED, 900, 0x3}, {SEED_ANSWERED, 1, 0}}, 1, 1150},
     {"distant seeds need more than their shares", 600, 6,
@@ -63,6 +67,14 @@ static const struct round rounds[] = {
 };
 /* clang-format on */
 
+static void begin(struct seed_choice *choice, size_t count, unsigned timeout_ms)
+{
+    const struct client_options options = {.seed_count = count,
+                                           .timeout_ms = timeout_ms,
+                                           .connect_timeout_ms = CONNECT_TIMEOUT_MS_DEFAULT};
+    seed_choice_init(choice, &options);
+}
+
 /* Plays a round as discovery.c does, millisecond by millisecond. Returns the winner. */
 static size_t play(const struct round *round, unsigned *after_ms)
 {
@@ -71,7 +83,7 @@ static size_t play(const struct round *round, unsigned *after_ms)
     size_t asked = 0;
     size_t best = NOBODY;
     struct seed_choice choice;
-    seed_choice_init(&choice, round->count, round->timeout_ms);
+    begin(&choice, round->count, round->timeout_ms);
     for (unsigned passed_ms = 0; passed_ms < round->timeout_ms; passed_ms++) {
         const uint64_t now_ms = START_MS + passed_ms;
         bool asks_next = passed_ms % delay_ms == 0;
@@ -108,14 +120,14 @@ END_TEST
 START_TEST(the_addresses_of_a_name_have_one_share_and_race)
 {
     struct seed_choice choice;
-    seed_choice_init(&choice, 2, 5000);
+    begin(&choice, 2, 5000);
     seed_choice_begin_attempt(&choice, 0, START_MS);
     seed_choice_begin_attempt(&choice, 1, START_MS + 250);
     ck_assert(seed_choice_end_attempt(&choice, 1, SEED_ANSWERED));
     seed_choice_begin_attempt(&choice, 0, START_MS + 500);
     seed_choice_begin_attempt(&choice, 0, START_MS + 750);
     ck_assert(!seed_choice_end_attempt(&choice, 0, SEED_FAILED));
-    ck_assert_uint_eq(seed_choice_due_ms(&choice, 0), START_MS + 2500);
+    ck_assert_uint_eq(seed_choice_due_ms(&choice, 0), START_MS + 1000);
     ck_assert(seed_choice_end_attempt(&choice, 0, SEED_ANSWERED));
     ck_assert_uint_eq(seed_choice_due_ms(&choice, 0), 0);
     ck_assert(!seed_choice_end_attempt(&choice, 0, SEED_ANSWERED));
@@ -125,7 +137,7 @@ END_TEST
 START_TEST(no_later_seed_is_asked_after_an_answer)
 {
     struct seed_choice choice;
-    seed_choice_init(&choice, SEEDS_MAX, 5000);
+    begin(&choice, SEEDS_MAX, 5000);
     for (size_t seed = 0; seed < SEEDS_MAX - 1; seed++) {
         seed_choice_begin_attempt(&choice, seed, START_MS);
     }
