@@ -26,7 +26,7 @@ SANITIZED_CLIENTS='any_key|bad_input|client|direct|lists|long_pipelines|round_tr
 SANITIZED_CLIENTS+='|merging|merging_pipelines|paused_replica|unconfirmed_replies|unwritable_state'
 SANITIZED_FAULTS='node_faults|formation|once|replication'
 SANITIZED_LIBTORC=(tests/cluster/libtorc/test_client_{differential,every_command,loads,scripts,transactions}.py
-    tests/cluster/libtorc/test_client_{databases,fork,freeze,rotation,stuck}.py
+    tests/cluster/libtorc/test_client_{databases,fork,freeze,rotation,quick_lane,planned_stops}.py
     tests/cluster/libtorc/test_client_fleet.py::test_a_fleet_keeps_its_promises)
 # Features with threads of their own, or with state that all workers share. Their steady tests of the gate run under
 # both sanitizers, and so does the long test of flash's collector.

@@ -75,6 +75,7 @@ static int build(struct torc *handle, struct call **out, const struct torc_call_
     call->read_from = options == NULL ? TORC_READ_DEFAULT : options->read_from;
     if (watch_is_running()) {
         call->read_from = TORC_READ_PRIMARY;
+        call->shuns_quick_lane = true;
     }
     call->origin = replica_reads_allowed(handle, call) || call->route.blocking
                        ? NULL
@@ -82,6 +83,7 @@ static int build(struct torc *handle, struct call **out, const struct torc_call_
     call_set_deadline(handle, call, options == NULL ? 0 : options->timeout_ms);
     if (call->route.blocking && (options == NULL || options->timeout_ms == 0)) {
         call->deadline_ms = blocking_deadline(argv, argc, call->deadline_ms);
+        call->has_time_to_block = call->deadline_ms != UINT64_MAX;
     }
     *out = call;
     return TORC_OK;

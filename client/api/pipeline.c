@@ -5,6 +5,7 @@
 #include "client/api/call_build.h"
 #include "client/api/last_error.h"
 #include "client/api/submit.h"
+#include "client/api/watch.h"
 #include "client/rules/reply.h"
 
 #include <stdlib.h>
@@ -121,6 +122,16 @@ int torc_pipeline_append_argv(struct torc_pipeline *pipeline, int argc, const ch
     return end_append(pipeline, result == TORC_OK ? append(pipeline, call) : result);
 }
 
+static bool has_write(const struct torc_pipeline *pipeline)
+{
+    for (size_t i = 0; i < pipeline->count; i++) {
+        if (!pipeline->calls[i]->route.readonly) {
+            return true;
+        }
+    }
+    return false;
+}
+
 int torc_pipeline_execute(struct torc_pipeline *pipeline)
 {
     int result = begin(pipeline);
@@ -128,12 +139,16 @@ int torc_pipeline_execute(struct torc_pipeline *pipeline)
         return result;
     }
     pipeline->executed = true;
+    /* The thread waits for the write in any case, and two lanes would cost more packets. */
+    const bool shuns_quick_lane = has_write(pipeline) || watch_is_running();
     for (size_t i = 0; i < pipeline->count; i++) {
         struct call *call = pipeline->calls[i];
+        call->shuns_quick_lane = shuns_quick_lane;
         if (i == 0) {
             call_set_deadline(pipeline->handle, call, 0);
         }
         call->deadline_ms = pipeline->calls[0]->deadline_ms;
+        call->has_time_to_block = false;
         call->origin = call->route.blocking ? NULL : (const void *)(uintptr_t)pthread_self();
     }
     return submit_all_and_wait(pipeline->handle, pipeline->calls, pipeline->count);

@@ -64,6 +64,7 @@ void call_release(struct call *call)
 void call_release_if_done(struct call *call)
 {
     if (call->completed && call->place == CALL_NOWHERE && call->pins == 0 && call->in_engine) {
+        assert(call->ticket_count == 0);
         call->in_engine = false;
         call_release(call);
     }

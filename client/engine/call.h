@@ -38,19 +38,13 @@ enum call_place {
     CALL_BEHIND_MOVE, /* waits for earlier calls whose keys have moved to its slot */
 };
 
-/* Whether a read has moved to a spare connection after it was sent: see spare_reads.h. */
-enum call_repeat {
-    REPEAT_NONE,
-    REPEAT_PENDING, /* it has, and may yet be answered quickly */
-    REPEAT_SLOW,    /* it has waited on the spare too, which has cost a token of the budget */
-};
-
-/* An entry in the table of unanswered reads: see read_order.h. */
+/* An entry in the table of unanswered calls: see read_order.h. */
 struct read_ticket {
     struct read_ticket *next, *previous;
     uint64_t token;
 };
-#define READ_TICKETS 2 /* a read has one ticket for its key, and one for its slot */
+/* A call has one for its lane. A read in the ordinary lane has two more: its key, and its slot. */
+#define READ_TICKETS 3
 
 /* Called with the lock held when the call is completed; for calls that the engine itself makes. */
 typedef void call_on_complete(struct torc *handle, struct call *call);
@@ -73,7 +67,6 @@ struct call {
     struct node *ask_target;      /* the node that ASK named, for the next attempt */
     struct retry retry;
     enum call_place place;
-    enum call_repeat repeat;
     uint16_t pins;          /* threads that send its bytes, without the lock */
     bool asking;            /* it is sent after ASKING, whose reply comes before its own */
     bool skip_asking_reply; /* that reply has not arrived */
@@ -85,14 +78,16 @@ struct call {
     bool id_refused;       /* the node has no room for its ID */
     bool maybe_executed;   /* by an attempt that was not answered */
     bool timed_out_unsent; /* its error is that of call_set_unsent_timeout */
-    bool admitted;         /* read_order.h has let it through; a read has tickets now */
+    bool admitted;         /* read_order.h has let it through */
     bool is_awaited;       /* later calls of other slots wait for it: see group_order.h */
     bool counts_as_load;   /* in group_order.load_count */
     bool misrouted;        /* a node has said that the keys are not in route.slot */
     bool at_client_port;   /* slot_order.h counts it as on a connection to that port */
-    bool has_moved;        /* it has been on a spare connection: see spare_reads.h */
-    uint16_t parts_left;   /* nodes that have yet to answer it: see fan_out.h */
-    uint16_t true_slot;    /* if misrouted: their slot; REQUEST_NO_SLOT = several */
+    bool is_quick;         /* it is in the quick lane: see quick_lane.h */
+    bool is_void;          /* ... behind a read that has left it, so its reply there is not used */
+    uint8_t ticket_count;
+    uint16_t parts_left; /* nodes that have yet to answer it: see fan_out.h */
+    uint16_t true_slot;  /* if misrouted: their slot; REQUEST_NO_SLOT = several */
     struct read_ticket tickets[READ_TICKETS];
 
     /* The request ID travels in a prefix, which is sent in place of the request's first
@@ -117,14 +112,16 @@ struct call {
     bool near_cacheable;             /* the near cache wants its reply ... */
     struct near_source *near_source; /* ... if this is set: the node that reports changes of it */
     uint32_t near_generation;
-    bool optional;        /* the program has another source: see outage.h */
-    bool ignores_breaker; /* other processes wait for it, so it tries a node that is avoided */
-    bool no_fallback;     /* the program's fallback may not answer it */
-    bool repeatable;      /* the program says that it may be executed twice */
-    bool awaits_topology; /* it has no request, and completes when the topology is known */
-    bool long_lived;      /* it belongs to a subscription or a consumer */
-    bool of_future;       /* it must go on while no thread waits for it */
-    bool routed;          /* `route` is set */
+    bool shuns_quick_lane;  /* it is made in torc_watch, or in a pipeline with a write */
+    bool has_time_to_block; /* its deadline includes the time for which it asks to block */
+    bool optional;          /* the program has another source: see outage.h */
+    bool ignores_breaker;   /* other processes wait for it, so it tries a node that is avoided */
+    bool no_fallback;       /* the program's fallback may not answer it */
+    bool repeatable;        /* the program says that it may be executed twice */
+    bool awaits_topology;   /* it has no request, and completes when the topology is known */
+    bool long_lived;        /* it belongs to a subscription or a consumer */
+    bool of_future;         /* it must go on while no thread waits for it */
+    bool routed;            /* `route` is set */
     struct request_route route;
 
     /* see transaction.h */
@@ -192,7 +189,7 @@ static inline bool call_is_ordered(const struct call *call)
 /* True if slot_order.h keeps that order. */
 static inline bool call_is_in_slot_order(const struct call *call)
 {
-    return call_is_ordered(call) && !call->has_moved;
+    return call_is_ordered(call) && !call->is_quick;
 }
 
 /* The slot that decides where the call is sent. Ordering among calls still uses route.slot. */

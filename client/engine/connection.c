@@ -1,10 +1,10 @@
 #include "client/engine/connection.h"
 
 #include "base/error.h"
-#include "base/linked_list.h"
 #include "client/engine/clock.h"
 #include "client/engine/handle.h"
 #include "client/engine/plain_socket.h"
+#include "client/engine/quick_lane.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -69,8 +69,6 @@ void connection_close(struct connection *connection)
     connection->socket_full = false;
     connection->watches_writable = false;
     connection->unparsed = false;
-    connection->repeat_count = 0;
-    connection->was_stuck = false;
     connection->sending = NULL;
     connection->watch = NULL;
 }
@@ -89,6 +87,7 @@ void connection_abandon(struct connection *connection)
         connection->replies = NULL; /* another thread was changing it */
     }
     *connection = (struct connection){.node = connection->node,
+                                      .is_quick = connection->is_quick,
                                       .fd = -1,
                                       .tls = connection->tls,
                                       .race = connection->race,
@@ -200,6 +199,22 @@ static void reload_login(struct torc *handle, const struct node *node)
     handle->login_is_stale = is_stale;
 }
 
+/* What the connection asks of its node. A seed is asked before its kind is known. */
+static struct greeting_terms choose_terms(struct torc *handle, const struct connection *connection)
+{
+    const enum node_use use = connection->node->use;
+    const struct topology *topology = handle->routing.topology;
+    if (connection->is_quick || use == NODE_TRACKED) {
+        return (struct greeting_terms){.refuses_waits = quick_lane_exists(handle)};
+    }
+    const bool may_be_torc = topology == NULL || topology->kind == TOPOLOGY_TORC;
+    if ((use == NODE_SHARED || use == NODE_DEDICATED) && may_be_torc &&
+        !handle->options.is_ring_tool) {
+        return (struct greeting_terms){.last_line_token = 1 + prng_below(&handle->prng, INT64_MAX)};
+    }
+    return (struct greeting_terms){0};
+}
+
 void connection_open(struct torc *handle, struct connection *connection)
 {
     assert(connection->state == CONNECTION_CLOSED);
@@ -210,11 +225,13 @@ void connection_open(struct torc *handle, struct connection *connection)
     connection->sent_bytes = 0;
     connection->address_count = 0;
     connection->is_passed_over = false;
+    connection->executes_no_more = false;
     connection->state = CONNECTION_RESOLVING;
     connection->connect_deadline_ms = clock_now_ms() + handle->options.connect_timeout_ms;
     connection->replies = reply_builder_create();
     if (connection->replies == NULL ||
-        greeting_init(&connection->greeting, &handle->options, connection->node->use) != TORC_OK) {
+        greeting_init(&connection->greeting, &handle->options, connection->node->use,
+                      choose_terms(handle, connection)) != TORC_OK) {
         connection_fail(connection, TORC_ENOMEM, NULL);
         return;
     }
@@ -359,35 +376,6 @@ void connection_check_idle(struct connection *connection)
     }
 }
 
-int connection_withdraw(struct connection *connection, struct call *call)
-{
-    if (call->place == CALL_QUEUED) {
-        call_list_remove(&connection->queue, call);
-        connection->node->outstanding--;
-        call->place = CALL_NOWHERE;
-        return TORC_OK;
-    }
-    assert(call->place == CALL_IN_FLIGHT);
-    assert(call->stream_end <= connection->sent_bytes);
-    struct call *placeholder = call_create_blank(0, 0);
-    if (placeholder == NULL) {
-        return TORC_ENOMEM;
-    }
-    placeholder->completed = true;
-    placeholder->in_engine = true;
-    placeholder->place = CALL_IN_FLIGHT;
-    placeholder->connection = connection;
-    placeholder->route = call->route;
-    placeholder->sequence = call->sequence;
-    placeholder->stream_end = call->stream_end;
-    placeholder->sent_ms = call->sent_ms;
-    placeholder->command_count = call->command_count;
-    LIST_INSERT(connection->in_flight.first, call, placeholder, next, previous);
-    LIST_REMOVE(connection->in_flight.first, call, next, previous);
-    call->place = CALL_NOWHERE;
-    return TORC_OK;
-}
-
 /* The bytes of one writev, and the calls that they belong to. */
 struct batch {
     struct iovec
@@ -431,6 +419,14 @@ static size_t whole_size(const struct call *call)
     return call_sent_size(call) + (call->asking ? ASKING_SIZE : 0);
 }
 
+/* A node that is stopping closes a new connection before its first command, and so without a last
+ * line. So a write waits for the greeting's reply, unless it may be executed twice. */
+static bool may_send(const struct connection *connection, const struct call *call)
+{
+    return !greeting_awaits_last_line(&connection->greeting) || call->route.readonly ||
+           call->repeatable || call->target != NULL;
+}
+
 /* Moves calls from the queue to in_flight, and adds what is to be sent. */
 static void fill_batch(struct torc *handle, struct connection *connection, struct batch *batch)
 {
@@ -453,10 +449,11 @@ static void fill_batch(struct torc *handle, struct connection *connection, struc
             const uint64_t start = call->stream_end - whole_size(call);
             skip = connection->sent_bytes > start ? (size_t)(connection->sent_bytes - start) : 0;
         } else {
-            call = call_list_take(&connection->queue);
-            if (call == NULL) {
+            call = connection->queue.first;
+            if (call == NULL || !may_send(connection, call)) {
                 return;
             }
+            call_list_remove(&connection->queue, call);
             if (call->has_id) {
                 idempotent_write_encode_prefix(handle, call);
             }
@@ -512,7 +509,7 @@ void connection_flush(struct torc *handle, struct connection *connection)
         if (connection->failed) {
             break;
         }
-        if (size < 0 && number != EAGAIN && number != EWOULDBLOCK && number != EINTR) {
+        if (size < 0 && number != EAGAIN && number != EINTR && !peer_has_closed(number)) {
             char text[CONNECTION_ERROR_SIZE];
             connection_fail(connection, explain_break(connection, number, text), text);
             break;
@@ -544,7 +541,6 @@ static int read_once(struct torc *handle, struct connection *connection, bool wa
     if (size > 0) {
         *more = (size_t)size == RECEIVE_SIZE;
         connection->unparsed = true;
-        connection->flow_size += (size_t)size;
         if (redisReaderFeed(connection->replies->reader, bytes, (size_t)size) != REDIS_OK) {
             (void)snprintf(text, CONNECTION_ERROR_SIZE, "%s", torc_strerror(TORC_ENOMEM));
             return TORC_ENOMEM;

@@ -32,6 +32,7 @@ enum connection_state {
 
 struct connection {
     struct node *node; /* to which it belongs */
+    bool is_quick;     /* it is in the node's quick lane */
     enum connection_state state;
     int fd;
     int epoll_fd;                  /* of the handle, while there is a socket */
@@ -57,17 +58,11 @@ struct connection {
     bool flushing;
     bool receiving;
     bool failed;
-    int error; /* why it has failed; 0 = closed on purpose */
+    bool executes_no_more; /* the node has said so, and has executed no unanswered call */
+    int error;             /* why it has failed; 0 = closed on purpose */
     char error_text[CONNECTION_ERROR_SIZE];
 
-    /* see spare_reads.h */
-    uint64_t round_trip_ms; /* the shortest so far; 0 = unknown */
-    uint64_t flow_ms;       /* when flow_size last reached STUCK_FLOW_SIZE */
-    size_t repeat_count;    /* reads that were sent on it and have moved, since its last reply */
-    bool was_stuck;         /* when the timers last ran */
-
     /* used by the thread that receives */
-    size_t flow_size; /* bytes that have arrived since flow_ms */
     struct reply_builder *replies;
     bool unparsed; /* the reader may hold whole replies */
 };
@@ -99,10 +94,6 @@ void connection_leave_hint(struct torc *handle, const struct connection *connect
 /* To be called before an idle connection is used again. Marks it as failed, with error 0, if the
  * node has closed it, or has sent something that is no report of changes. */
 void connection_check_idle(struct connection *connection);
-
-/* Takes a call off the connection, which must be queued or wholly sent. In that case a completed
- * call takes its place, and its reply. 0 or TORC_ENOMEM. */
-int connection_withdraw(struct connection *connection, struct call *call) TORC_MUST_USE;
 
 /* Sends the queued calls, as much as the kernel takes; releases the lock meanwhile. It may be
  * failed when this returns. Does nothing if it is not open, or if another thread is writing. */

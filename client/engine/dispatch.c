@@ -5,6 +5,7 @@
 #include "client/engine/engine.h"
 #include "client/engine/fan_out.h"
 #include "client/engine/outcome.h"
+#include "client/engine/quick_lane.h"
 #include "client/engine/replica_reads.h"
 #include "client/engine/transaction.h"
 
@@ -149,6 +150,14 @@ static struct node *find_node(struct torc *handle, struct call *call, int *error
     if (call->target != NULL) {
         return call->target;
     }
+    /* Only one connection keeps the order of quick reads, even if the slot has a new owner. */
+    const struct call *earlier = call->is_quick ? read_order_find_earlier(handle, call) : NULL;
+    if (earlier != NULL && !replica_reads_allowed(handle, call)) {
+        return earlier->connection->node;
+    }
+    if (TORC_UNLIKELY(call->near_cacheable) && !call->is_quick && quick_lane_exists(handle)) {
+        call->near_cacheable = false; /* the near cache's connections are quick too */
+    }
     struct node *node = shared_node(handle, call, error);
     if (TORC_UNLIKELY(call->near_cacheable) && node != NULL && !call->asking) {
         struct node *tracked = near_cache_route(handle, call, node);
@@ -224,11 +233,9 @@ static struct connection *choose_connection(const struct node *node, const struc
         return free_connection(node);
     }
     /* Calls of one slot use the same connection, which keeps their order. */
-    const size_t index = node->connection_count == 1 ? 0
-                         : call->route.slot == REQUEST_NO_SLOT
-                             ? (size_t)call->sequence % node->connection_count
-                             : call->route.slot % node->connection_count;
-    return node->connections[index];
+    return node_connection(node,
+                           call->route.slot == REQUEST_NO_SLOT ? call->sequence : call->route.slot,
+                           call->is_quick);
 }
 
 static void enqueue_on(struct torc *handle, struct connection *connection, struct call *call,
@@ -250,20 +257,10 @@ static void enqueue_on(struct torc *handle, struct connection *connection, struc
         call->attempt_deadline_ms = now_ms + patience_ms;
         engine_schedule(handle, call->attempt_deadline_ms);
     }
-    if (call->route.readonly) {
-        spare_reads_watch(handle, connection, now_ms);
-    }
     call_list_append(&connection->queue, call);
     connection->node->outstanding++;
     dispatch_schedule_flush(handle, connection);
     outcome_connection_failed(handle, connection);
-}
-
-void dispatch_on(struct torc *handle, struct connection *connection, struct call *call)
-{
-    const uint64_t now_ms = clock_now_ms();
-    prepare(handle, connection, now_ms);
-    enqueue_on(handle, connection, call, now_ms);
 }
 
 static void enqueue(struct torc *handle, struct node *node, struct call *call)
@@ -276,7 +273,9 @@ static void enqueue(struct torc *handle, struct node *node, struct call *call)
                         : "too many blocking commands and watches at the node");
         return;
     }
-    dispatch_on(handle, connection, call);
+    const uint64_t now_ms = clock_now_ms();
+    prepare(handle, connection, now_ms);
+    enqueue_on(handle, connection, call, now_ms);
 }
 
 /* Sends the call on the connection that its WATCH has reserved, which ends the reservation. So a
@@ -342,9 +341,6 @@ void dispatch(struct torc *handle, struct call *call)
         discovery_start(handle);
         return;
     }
-    if (TORC_UNLIKELY(call->has_moved) && read_order_delay_moved(handle, call)) {
-        return;
-    }
     /* A reply may come before the send has returned. A retry would rewrite that send's prefix. */
     if (TORC_UNLIKELY(call->pins > 0) && call->request_id != 0) {
         outcome_postpone(handle, call);
@@ -381,13 +377,15 @@ void dispatch(struct torc *handle, struct call *call)
 
 void dispatch_in_order(struct torc *handle, struct call *call)
 {
-    const bool is_routable = call->origin != NULL && call->target == NULL &&
-                             !call->awaits_topology && has_topology(handle);
-    if (is_routable && !call->routed && find_route(handle, call) != TORC_OK) {
+    if (call->target != NULL || call->awaits_topology || !has_topology(handle)) {
+        dispatch(handle, call);
+    } else if (!call->routed && find_route(handle, call) != TORC_OK) {
         engine_fail(handle, call, TORC_ENOMEM, NULL, torc_strerror(TORC_ENOMEM));
-    } else if (!is_routable ||
-               !(group_order_defer(handle, call) || read_order_defer(handle, call) ||
-                 slot_order_defer(handle, call))) {
+    } else if (call->origin == NULL) {
+        call->is_quick = quick_lane_suits(handle, call);
+        dispatch(handle, call);
+    } else if (!group_order_defer(handle, call) && !read_order_defer(handle, call) &&
+               !slot_order_defer(handle, call)) {
         dispatch(handle, call);
     }
 }

@@ -12,8 +12,6 @@ void dispatch(struct torc *handle, struct call *call);
 /* Like dispatch, but the call first waits for earlier calls: see group_order.h, read_order.h and
  * slot_order.h. */
 void dispatch_in_order(struct torc *handle, struct call *call);
-/* Queues a call that is in no list on this connection, and opens that if necessary. */
-void dispatch_on(struct torc *handle, struct connection *connection, struct call *call);
 /* Starts to open a closed connection. It may have failed afterwards. */
 void dispatch_open(struct torc *handle, struct connection *connection);
 /* The node that owns the slot. NULL: *error is TORC_ECONNECT (no owner) or TORC_ENOMEM. */

@@ -210,9 +210,6 @@ void engine_fail(struct torc *handle, struct call *call, int error, const struct
 
 static void flush_one(struct torc *handle, struct connection *connection)
 {
-    if (TORC_UNLIKELY(connection->was_stuck)) {
-        spare_reads_divert(handle, connection);
-    }
     connection_flush(handle, connection);
     outcome_connection_failed(handle, connection);
 }
@@ -270,9 +267,7 @@ void engine_flush_corked(struct torc *handle, struct call *call)
         return;
     }
     const bool alone = connection->in_flight.count == 0 && !callbacks_is_running_here(handle);
-    if (TORC_UNLIKELY(connection->was_stuck)) {
-        flush_unless_gathering(handle); /* also the spare to which the call may move */
-    } else if (alone || connection->queue.count >= CORKED_CALLS_MAX) {
+    if (alone || connection->queue.count >= CORKED_CALLS_MAX) {
         flush_one(handle, connection);
     }
 }
@@ -356,7 +351,6 @@ static void run_timers(struct torc *handle, uint64_t now_ms)
     resume_delayed(handle, now_ms);
     slot_order_run(handle, now_ms);
     advance_connections(handle);
-    spare_reads_run(handle, now_ms);
     outage_run(handle, now_ms);
     discovery_run(handle, now_ms);
     view_watch_run(handle, now_ms);
@@ -419,7 +413,6 @@ static void receive(struct torc *handle, struct connection *connection, bool wai
         if (count > 0) {
             connection->received_ms = clock_now_ms();
         }
-        spare_reads_note_arrival(handle, connection, count);
         for (size_t i = 0; i < count; i++) {
             outcome_reply_received(handle, connection, replies[i]);
         }

@@ -1,5 +1,6 @@
 #include "client/engine/greeting.h"
 
+#include "base/connection_terms.h"
 #include "base/error.h"
 #include "base/own_clients.h"
 #include "client/rules/reply.h"
@@ -14,7 +15,7 @@
 
 struct step {
     size_t argc;
-    struct bytes argv[3];
+    struct bytes argv[4];
 };
 
 static int encode(struct greeting *greeting, const struct step *steps, unsigned count)
@@ -39,15 +40,18 @@ static int encode(struct greeting *greeting, const struct step *steps, unsigned 
 }
 
 int greeting_init(struct greeting *greeting, const struct client_options *options,
-                  enum node_use use)
+                  enum node_use use, struct greeting_terms terms)
 {
     struct step steps[STEPS_MAX];
     unsigned count = 0;
     char database[16];
+    char token[24];
     *greeting = (struct greeting){.names_itself = options->is_ring_tool,
                                   .authenticates = options->password != NULL,
                                   .selects = options->database > 0 && use != NODE_TOPOLOGY &&
-                                             use != NODE_SEED};
+                                             use != NODE_SEED,
+                                  .asks_terms = terms.refuses_waits || terms.last_line_token != 0,
+                                  .terms = terms};
     if (options->password != NULL && options->user != NULL) {
         steps[count++] = (struct step){
             3, {BYTES_LITERAL("AUTH"), bytes_of(options->user), bytes_of(options->password)}};
@@ -62,8 +66,14 @@ int greeting_init(struct greeting *greeting, const struct client_options *option
         steps[count++] = (struct step){1, {BYTES_LITERAL("READONLY")}};
     } else if (use == NODE_SUBSCRIBER) {
         steps[count++] = (struct step){2, {BYTES_LITERAL("CLIENT"), BYTES_LITERAL("ID")}};
-    } else if (use == NODE_SPARE) {
-        steps[count++] = (struct step){1, {BYTES_LITERAL("PING")}};
+    } else if (terms.refuses_waits) {
+        steps[count++] =
+            (struct step){3, {BYTES_LITERAL("HELLO"), BYTES_LITERAL("2"), BYTES_LITERAL("NOWAIT")}};
+    } else if (terms.last_line_token != 0) {
+        (void)snprintf(token, sizeof(token), "%llu", (unsigned long long)terms.last_line_token);
+        steps[count++] = (struct step){4,
+                                       {BYTES_LITERAL("HELLO"), BYTES_LITERAL("2"),
+                                        BYTES_LITERAL("LASTLINE"), bytes_of(token)}};
     }
     return count == 0 && !greeting->names_itself ? TORC_OK : encode(greeting, steps, count);
 }
@@ -75,6 +85,17 @@ void greeting_deinit(struct greeting *greeting)
         free(greeting->bytes);
     }
     *greeting = (struct greeting){0};
+}
+
+bool greeting_is_last_line(const struct greeting *greeting, const redisReply *reply)
+{
+    char line[LAST_LINE_SIZE];
+    const unsigned long long token = greeting->terms.last_line_token;
+    if (token == 0) {
+        return false;
+    }
+    (void)snprintf(line, sizeof(line), LAST_LINE_FORMAT, token);
+    return reply_is_error(reply, line);
 }
 
 bool greeting_claims(struct greeting *greeting, const redisReply *reply)
@@ -103,6 +124,11 @@ enum greeting_verdict greeting_reply(struct greeting *greeting, const redisReply
     if (greeting->selects) {
         greeting->selects = false;
         return refused ? GREETING_SELECT_REFUSED : GREETING_GOES_ON;
+    }
+    if (greeting->asks_terms) {
+        greeting->asks_terms = false;
+        return refused && error_refuses_connection(reply_bytes(reply)) ? GREETING_CONNECTION_REFUSED
+                                                                       : GREETING_GOES_ON;
     }
     if (reply->type == REDIS_REPLY_INTEGER) {
         greeting->client_id = reply->integer;

@@ -18,8 +18,8 @@
  *      outcome         what a reply, a failure or a timeout means for a call
  *      replica_reads   chooses the copy of a slot that answers a read
  *      slot_order      keeps the order of one slot's calls while some are retried
- *      read_order      keeps a write behind the unanswered reads of its key
- *      spare_reads     moves reads away from a connection whose first call waits at the node
+ *      quick_lane      gives reads a connection on which the node never waits
+ *      read_order      keeps a thread's calls behind its unanswered reads
  *      group_order     keeps the order of calls on keys that change their slot
  *      idempotent_writes
  *                      attaches request IDs, so that a retried write is executed once
@@ -59,7 +59,6 @@
 #include "client/engine/own_writes.h"
 #include "client/engine/read_order.h"
 #include "client/engine/slot_order.h"
-#include "client/engine/spare_reads.h"
 #include "client/engine/view_watch.h"
 #include "client/engine/waiter.h"
 #include "client/rules/command_table.h"
@@ -147,7 +146,6 @@ struct torc {
     struct group_order group_order;
     struct read_order read_order;
     struct slot_order slot_order;
-    struct spare_reads spare_reads;
     struct idempotent_writes idempotent_writes;
     struct loading_key *loading_keys;
     struct subscription *subscriptions; /* those that have not ended */

@@ -63,8 +63,7 @@ void log_breaker(struct torc *handle, const struct node *node, const struct brea
         [NODE_SUBSCRIBER] = "subscriptions",
         [NODE_TRACKED] = "reads of the near cache",
     };
-    if (node->use == NODE_TOPOLOGY || node->use == NODE_PROBE || node->use == NODE_SEED ||
-        node->use == NODE_SPARE) {
+    if (node->use == NODE_TOPOLOGY || node->use == NODE_PROBE || node->use == NODE_SEED) {
         return; /* their calls ignore the circuit breaker */
     }
     const bool was_avoided = before->state != BREAKER_CLOSED;

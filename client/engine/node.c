@@ -16,20 +16,23 @@ static void destroy(struct node *node)
     free(node);
 }
 
-static struct node *create(const struct endpoint *endpoint, enum node_use use, size_t connections)
+static struct node *create(const struct endpoint *endpoint, enum node_use use, size_t lane_size)
 {
+    const size_t connections = use == NODE_SHARED ? 2 * lane_size : lane_size;
     struct node *node = calloc(1, sizeof(*node));
     if (node == NULL) {
         return NULL;
     }
     node->endpoint = *endpoint;
     node->use = use;
+    node->lane_size = lane_size;
     node->connections = calloc(connections, sizeof(*node->connections));
     while (node->connections != NULL && node->connection_count < connections) {
         struct connection *connection = connection_create(node);
         if (connection == NULL) {
             break;
         }
+        connection->is_quick = node->connection_count >= lane_size;
         node->connections[node->connection_count++] = connection;
     }
     if (node->connection_count < connections) {

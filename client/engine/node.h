@@ -9,7 +9,6 @@
 #include "client/engine/outage.h"
 #include "client/rules/breaker.h"
 #include "client/rules/endpoint.h"
-#include "client/rules/repeat_budget.h"
 
 #include <stddef.h>
 
@@ -18,7 +17,7 @@ struct tracking;
 
 /* What the connections are for. An endpoint may have one struct node for each use. */
 enum node_use {
-    NODE_SHARED,     /* calls of all threads, one after the other */
+    NODE_SHARED,     /* calls of all threads, one after the other, in two lanes: quick_lane.h */
     NODE_REPLICA,    /* the same, to read from it as a replica: READONLY */
     NODE_DEDICATED,  /* each for one call at a time that may wait at the server */
     NODE_SUBSCRIBER, /* each for one subscription */
@@ -26,7 +25,6 @@ enum node_use {
     NODE_PROBE,      /* for reads that show whether it serves: see outage.h */
     NODE_SEED,       /* each to ask another address of a seed's name */
     NODE_TRACKED,    /* shared; reads for the near cache, whose changes the node reports */
-    NODE_SPARE       /* shared; reads that have left a stuck connection */
 };
 
 struct node {
@@ -37,10 +35,9 @@ struct node {
     struct address_hint hint;        /* the same */
     struct connection **connections; /* owned */
     size_t connection_count;
-    size_t outstanding;           /* calls on its connections */
-    uint64_t spare_due_ms;        /* NODE_SPARE: when the next connection may be opened */
-    struct repeat_budget repeats; /* NODE_SPARE */
-    struct tracking *tracking;    /* of its endpoint; borrowed; NULL until it is needed */
+    size_t lane_size;   /* connections of a lane; those of the quick lane follow the others */
+    size_t outstanding; /* calls on its connections */
+    struct tracking *tracking; /* of its endpoint; borrowed; NULL until it is needed */
 };
 
 struct nodes {
@@ -49,14 +46,21 @@ struct nodes {
     size_t capacity;
 };
 
-/* The shared node of that endpoint; created with so many closed connections if there is none. NULL
- * without memory. */
+/* The shared node of that endpoint; created with so many closed connections in each lane if there
+ * is none. NULL without memory. */
 struct node *nodes_get(struct nodes *nodes, const struct endpoint *endpoint, size_t connections);
 /* The same for another use. */
 struct node *nodes_get_for(struct nodes *nodes, const struct endpoint *endpoint, enum node_use use,
                            size_t connections);
 /* The shared node of that endpoint. NULL: there is none. */
 struct node *nodes_find(const struct nodes *nodes, const struct endpoint *endpoint);
+/* The connection for a call of the slot. Only a shared node has a quick lane. */
+static inline struct connection *node_connection(const struct node *node, size_t slot,
+                                                 bool is_quick)
+{
+    const size_t first = is_quick && node->use == NODE_SHARED ? node->lane_size : 0;
+    return node->connections[node->lane_size == 1 ? first : first + slot % node->lane_size];
+}
 /* Destroys the nodes for which keep() is false; these must be unused. */
 typedef bool nodes_keep(const void *context, const struct node *node);
 void nodes_trim(struct nodes *nodes, nodes_keep *keep, const void *context);

@@ -75,7 +75,8 @@ static struct call *create_read(struct torc *handle, const struct call *call)
     struct call *read = call_create(exists, 2, 0);
     free(names);
     if (read != NULL) {
-        read->route = (struct request_route){.slot = call_slot(call), .readonly = true};
+        read->route = (struct request_route){
+            .slot = call_slot(call), .readonly = true, .is_plain_read = true};
         read->routed = true;
         read->read_from = TORC_READ_PRIMARY;
     }

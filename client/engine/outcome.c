@@ -4,6 +4,7 @@
 #include "client/engine/clock.h"
 #include "client/engine/dispatch.h"
 #include "client/engine/engine.h"
+#include "client/engine/quick_lane.h"
 #include "client/engine/subscription.h"
 #include "client/engine/transaction.h"
 #include "client/rules/hiredis_compat.h"
@@ -25,6 +26,10 @@ static void retry_or_finish(struct torc *handle, struct call *call)
 {
     uint64_t delay_ms;
     const uint64_t now_ms = clock_now_ms();
+    if (call->is_quick && !handle->closing) {
+        quick_lane_leave(handle, call);
+        return;
+    }
     if (handle->closing || !retry_next(&call->retry, &handle->budget, call->redirected, now_ms,
                                        call->deadline_ms, &handle->prng, &delay_ms)) {
         finish(handle, call, SLOT_ORDER_NOT_EXECUTED);
@@ -41,7 +46,7 @@ static void retry_or_finish(struct torc *handle, struct call *call)
     call->connection = NULL;
     if (delay_ms == 0) {
         dispatch(handle, call);
-    } else if (!call->has_moved || !read_order_delay_moved(handle, call)) {
+    } else {
         engine_delay(handle, call, now_ms + delay_ms);
     }
 }
@@ -52,11 +57,21 @@ static void want_view(struct torc *handle, bool urgent)
     engine_schedule(handle, refresh_due(&handle->refresh));
 }
 
+/* A node has sent a call in flight away. A blocking command begins its wait again at the next node,
+ * so the time that it has waited here must not count against its deadline. */
+static void refund_blocked_time(struct call *call)
+{
+    if (call->has_time_to_block && !call->completed) {
+        call->deadline_ms += clock_now_ms() - call->sent_ms;
+    }
+}
+
 /* Follows MOVED or ASK. */
 static void redirect(struct torc *handle, struct call *call, const struct reply_action *answer,
                      const struct connection *connection)
 {
     call->redirected = true;
+    refund_blocked_time(call);
     if (answer->kind == REPLY_ASK) {
         call->ask_target =
             nodes_get(&handle->nodes, &answer->owner, handle->options.connections_per_node);
@@ -66,11 +81,6 @@ static void redirect(struct torc *handle, struct call *call, const struct reply_
      * has the new view. A call without a slot is redirected if the table lacks its keys. */
     call->misrouted = answer->slot != call->route.slot;
     call->true_slot = answer->slot;
-    /* The slot's other calls are not on a spare connection. Only a new view fences them. */
-    if (connection->node->use == NODE_SPARE) {
-        want_view(handle, true);
-        return;
-    }
     want_view(handle, call->misrouted);
     /* Without memory the old owner is asked again, and answers MOVED again. */
     if (slot_order_fence(handle, connection, answer->slot)) {
@@ -201,19 +211,31 @@ static void remove_from_connection(struct connection *connection, struct call_li
     connection->node->outstanding--;
 }
 
-static void handle_greeting_reply(struct torc *handle, struct connection *connection,
-                                  const redisReply *reply)
+/* Takes over the error with which a node turns a new connection away. It is the reply of the first
+ * call, as it would be without a greeting. A quick read can do without this connection. */
+static void handle_refused_connection(struct torc *handle, struct connection *connection,
+                                      redisReply *refusal)
+{
+    struct call_list *list =
+        connection->in_flight.count > 0 ? &connection->in_flight : &connection->queue;
+    struct call *call = list->first;
+    connection->executes_no_more = true;
+    connection_fail(connection, connection->is_quick ? TORC_OK : TORC_ECLOSED, refusal->str);
+    if (call == NULL || call->completed || call->is_quick) {
+        torc_reply_free(refusal);
+        return;
+    }
+    remove_from_connection(connection, list, call);
+    call_clear_result(call);
+    call->reply = refusal;
+    finish(handle, call, SLOT_ORDER_NOT_EXECUTED);
+}
+
+static void handle_refused_login(struct torc *handle, struct connection *connection,
+                                 enum greeting_verdict verdict, const redisReply *reply)
 {
     char text[CONNECTION_ERROR_SIZE];
     struct reply_action action;
-    const enum greeting_verdict verdict = greeting_reply(&connection->greeting, reply);
-    if (verdict == GREETING_GOES_ON) {
-        dispatch_schedule_flush(handle, connection); /* calls may have waited for this reply */
-        if (connection->node->use == NODE_SPARE && connection->greeting.replies_due == 0) {
-            spare_reads_note_greeting(handle, connection);
-        }
-        return;
-    }
     if (verdict == GREETING_SELECT_REFUSED) {
         (void)snprintf(text, sizeof(text), "SELECT %u: %.130s", handle->options.database,
                        reply->str);
@@ -226,6 +248,23 @@ static void handle_greeting_reply(struct torc *handle, struct connection *connec
     /* A node that is still starting may accept the next connection. */
     reply_action_read(&action, reply, "");
     connection_fail(connection, action.kind == REPLY_RETRY ? TORC_ECONNECT : TORC_EREPLY, text);
+}
+
+/* Takes the reply over. */
+static void handle_greeting_reply(struct torc *handle, struct connection *connection,
+                                  redisReply *reply)
+{
+    const enum greeting_verdict verdict = greeting_reply(&connection->greeting, reply);
+    if (verdict == GREETING_CONNECTION_REFUSED) {
+        handle_refused_connection(handle, connection, reply);
+        return;
+    }
+    if (verdict == GREETING_GOES_ON) {
+        dispatch_schedule_flush(handle, connection); /* calls may have waited for this reply */
+    } else {
+        handle_refused_login(handle, connection, verdict, reply);
+    }
+    torc_reply_free(reply);
 }
 
 /* Takes a reply over that is not the call's last one. It may come before all of the call is sent.
@@ -244,11 +283,11 @@ static bool take_early_reply(struct call *call, redisReply *reply)
     return false;
 }
 
-/* A reply on a spare, or to a probe, shows that the node lives, although calls time out on its
- * stuck connection. */
+/* A reply to a probe shows that the node lives, although calls time out on its other
+ * connections. */
 static void note_answer(struct torc *handle, struct node *node)
 {
-    if (TORC_UNLIKELY(node->use == NODE_SPARE || node->use == NODE_PROBE)) {
+    if (TORC_UNLIKELY(node->use == NODE_PROBE)) {
         node = nodes_find(&handle->nodes, &node->endpoint);
         if (node == NULL) {
             return;
@@ -259,6 +298,25 @@ static void note_answer(struct torc *handle, struct node *node)
     if (TORC_UNLIKELY(before.state != BREAKER_CLOSED)) {
         log_breaker(handle, node, &before, "");
     }
+}
+
+/* When the connection is closed, its unanswered calls count as unsent. */
+static void handle_last_line(struct connection *connection)
+{
+    if (connection->in_flight.first != NULL) {
+        refund_blocked_time(connection->in_flight.first); /* such a call is alone there */
+    }
+    connection->executes_no_more = true;
+    connection_fail(connection, TORC_ECLOSED, "the node closed the connection in order");
+}
+
+/* A call that had timed out has left its connection. */
+static void release_late(struct torc *handle, struct call *call, enum slot_order_fate fate)
+{
+    read_order_completed(handle, call);
+    slot_order_returned(handle, call, fate);
+    call->connection = NULL;
+    call_release_if_done(call);
 }
 
 void outcome_reply_received(struct torc *handle, struct connection *connection, redisReply *reply)
@@ -276,7 +334,12 @@ void outcome_reply_received(struct torc *handle, struct connection *connection, 
     if (TORC_UNLIKELY(connection->greeting.replies_due > 0) &&
         greeting_claims(&connection->greeting, reply)) {
         handle_greeting_reply(handle, connection, reply);
+        return;
+    }
+    if (TORC_UNLIKELY(reply->type == REDIS_REPLY_ERROR) &&
+        greeting_is_last_line(&connection->greeting, reply)) {
         torc_reply_free(reply);
+        handle_last_line(connection);
         return;
     }
     if (call != NULL && take_early_reply(call, reply)) {
@@ -289,7 +352,10 @@ void outcome_reply_received(struct torc *handle, struct connection *connection, 
         return;
     }
     note_answer(handle, connection->node);
-    outage_note_reply(handle, connection->node, call, reply, connection->received_ms);
+    const bool is_rejected = call->is_quick && quick_lane_rejects(call, reply);
+    if (!is_rejected) {
+        outage_note_reply(handle, connection->node, call, reply, connection->received_ms);
+    }
     if (TORC_UNLIKELY(call->subscription != NULL)) {
         call = subscription_reply(handle, call->subscription, reply);
         if (call == NULL) {
@@ -299,12 +365,13 @@ void outcome_reply_received(struct torc *handle, struct connection *connection, 
     remove_from_connection(connection, &connection->in_flight, call);
     if (call->completed) {
         torc_reply_free(reply);
-        slot_order_returned(handle, call, SLOT_ORDER_EXECUTED);
-        call->connection = NULL;
-        call_release_if_done(call);
-        return;
+        release_late(handle, call, SLOT_ORDER_EXECUTED);
+    } else if (is_rejected) {
+        torc_reply_free(reply);
+        quick_lane_leave(handle, call);
+    } else {
+        handle_reply(handle, connection, call, reply);
     }
-    handle_reply(handle, connection, call, reply);
 }
 
 static bool is_failure_of_node(int error)
@@ -324,10 +391,7 @@ static void handle_lost_call(struct torc *handle, struct connection *connection,
     const bool of_node = is_failure_of_node(connection->error);
     char text[CONNECTION_ERROR_SIZE + 64];
     if (call->completed) {
-        slot_order_returned(handle, call,
-                            unsent ? SLOT_ORDER_NOT_EXECUTED : SLOT_ORDER_MAYBE_EXECUTED);
-        call->connection = NULL;
-        call_release_if_done(call);
+        release_late(handle, call, unsent ? SLOT_ORDER_NOT_EXECUTED : SLOT_ORDER_MAYBE_EXECUTED);
         return;
     }
     if (call->subscription != NULL) {
@@ -338,9 +402,11 @@ static void handle_lost_call(struct torc *handle, struct connection *connection,
     call_set_error(call, error, &connection->node->endpoint, text);
     call->redirected = false;
     call->maybe_executed = call->maybe_executed || !unsent;
-    /* A subscription that was open is retried after any error except a refusal. */
-    const bool goes_on = of_node || (call->subscription != NULL && error != TORC_EREPLY &&
-                                     subscription_was_open(call->subscription));
+    /* A subscription that was open is retried after any error except a refusal. A quick read is
+     * always retried, since the ordinary lane may still have a connection. */
+    const bool goes_on = of_node || call->is_quick ||
+                         (call->subscription != NULL && error != TORC_EREPLY &&
+                          subscription_was_open(call->subscription));
     if (goes_on && harmless && call->target == NULL) {
         retry_or_finish(handle, call);
     } else {
@@ -355,7 +421,7 @@ void outcome_connection_failed(struct torc *handle, struct connection *connectio
     }
     struct node *node = connection->node;
     const int error = connection->error;
-    const uint64_t sent = connection->sent_bytes;
+    const uint64_t sent = connection->executes_no_more ? 0 : connection->sent_bytes;
     connection_close(connection);
     if (error == TORC_ETIMEOUT || error == TORC_ECONNECT) {
         connection_leave_hint(handle, connection, true);
@@ -493,7 +559,9 @@ static void expire_queued(struct torc *handle, struct call *call)
 /* Calls stay queued until the greeting is answered, so no call in flight notices such a silence. */
 static void expire_greeting(struct torc *handle, struct connection *connection, uint64_t now_ms)
 {
-    if (connection->state == CONNECTION_OPEN && greeting_holds_calls(&connection->greeting) &&
+    const struct greeting *greeting = &connection->greeting;
+    if (connection->state == CONNECTION_OPEN &&
+        (greeting_holds_calls(greeting) || greeting_awaits_last_line(greeting)) &&
         is_silent(handle, connection, now_ms)) {
         connection_fail(connection, TORC_ETIMEOUT, "no answer in time");
         outcome_connection_failed(handle, connection);

@@ -6,14 +6,16 @@
 #include "client/engine/dispatch.h"
 #include "client/engine/engine.h"
 #include "client/engine/handle.h"
+#include "client/engine/quick_lane.h"
 
 #include <assert.h>
 #include <stdlib.h>
 
-/* Tokens stand for a key, or for one of these three. They use bits above those of a slot number. */
+/* Tokens stand for a key, or for one of these four. They use bits above those of a slot number. */
 #define ANY_KEY (UINT64_C(1) << 16)
 #define SEVERAL_KEYS (UINT64_C(2) << 16)
-#define MOVED_READ (UINT64_C(3) << 16)
+#define QUICK_LANE (UINT64_C(3) << 16)
+#define ORDINARY_LANE (UINT64_C(4) << 16)
 
 struct wait_queue {
     struct wait_queue *next, *previous; /* in its bucket */
@@ -23,7 +25,7 @@ struct wait_queue {
     bool is_due;
 };
 
-/* Hashes the call's origin and slot with `what`: a key's hash, or one of those three. A collision
+/* Hashes the call's origin and slot with `what`: a key's hash, or one of those four. A collision
  * only makes a write wait longer than necessary. */
 static uint64_t token_of(const struct call *call, uint64_t what)
 {
@@ -36,7 +38,7 @@ static size_t bucket_of(uint64_t token)
     return (size_t)(token / (UINT64_MAX / READ_ORDER_BUCKETS + 1));
 }
 
-/* ---- unanswered reads ---- */
+/* ---- unanswered calls ---- */
 
 static bool is_marked(const struct read_order *order, uint64_t token)
 {
@@ -47,15 +49,19 @@ static bool is_marked(const struct read_order *order, uint64_t token)
     return ticket != NULL;
 }
 
-static bool must_wait(const struct torc *handle, const struct call *call)
+static bool may_be_quick(const struct torc *handle, const struct call *call)
 {
-    const struct read_order *order = &handle->read_order;
-    if (order->moved_count > 0 && is_marked(order, token_of(call, MOVED_READ))) {
+    return quick_lane_suits(handle, call) &&
+           !is_marked(&handle->read_order, token_of(call, ORDINARY_LANE));
+}
+
+/* For a call that takes the ordinary lane. */
+static bool must_wait(const struct read_order *order, const struct call *call)
+{
+    if (order->quick_count > 0 && is_marked(order, token_of(call, QUICK_LANE))) {
         return true;
     }
-    /* Without request IDs, a write that may have been executed is never retried, so retries cannot
-     * reorder it with a read. It may then come here late, and must not wait for a later read. */
-    if (call->route.readonly || !handle->table.once) {
+    if (call->route.readonly) {
         return false;
     }
     return call->route.key_hash == 0 ? is_marked(order, token_of(call, ANY_KEY))
@@ -63,70 +69,69 @@ static bool must_wait(const struct torc *handle, const struct call *call)
                                            is_marked(order, token_of(call, SEVERAL_KEYS));
 }
 
-static void add_tickets(struct read_order *order, struct call *call, uint64_t what)
+static void add_ticket(struct read_order *order, struct call *call, uint64_t what)
 {
-    for (size_t i = 0; i < READ_TICKETS; i++) {
-        struct read_ticket *ticket = &call->tickets[i];
-        ticket->token = token_of(call, i == 0 ? what : ANY_KEY);
-        LIST_APPEND(order->tickets[bucket_of(ticket->token)], ticket, next, previous);
-    }
+    assert(call->ticket_count < READ_TICKETS);
+    struct read_ticket *ticket = &call->tickets[call->ticket_count++];
+    ticket->token = token_of(call, what);
+    LIST_APPEND(order->tickets[bucket_of(ticket->token)], ticket, next, previous);
 }
 
-static void remove_tickets(struct read_order *order, struct call *call)
-{
-    for (size_t i = 0; i < READ_TICKETS; i++) {
-        struct read_ticket *ticket = &call->tickets[i];
-        LIST_REMOVE(order->tickets[bucket_of(ticket->token)], ticket, next, previous);
-    }
-}
-
-static void admit(struct read_order *order, struct call *call)
+static void admit(struct read_order *order, struct call *call, bool is_quick)
 {
     call->admitted = true;
-    if (call->route.readonly) {
-        add_tickets(order, call, call->route.key_hash != 0 ? call->route.key_hash : SEVERAL_KEYS);
+    call->is_quick = is_quick;
+    order->quick_count += is_quick;
+    add_ticket(order, call, is_quick ? QUICK_LANE : ORDINARY_LANE);
+    if (call->route.readonly && !is_quick) {
+        add_ticket(order, call, call->route.key_hash != 0 ? call->route.key_hash : SEVERAL_KEYS);
+        add_ticket(order, call, ANY_KEY);
     }
 }
 
-void read_order_note_move(struct torc *handle, struct call *call)
+/* False if it has to wait. */
+static bool try_to_admit(struct torc *handle, struct call *call)
 {
-    struct read_order *order = &handle->read_order;
-    if (!call_is_in_slot_order(call)) {
-        return; /* it keeps no order, or has moved before */
+    const bool is_quick = may_be_quick(handle, call);
+    if (!is_quick && must_wait(&handle->read_order, call)) {
+        return false;
     }
-    if (call->admitted) {
-        remove_tickets(order, call);
-    }
-    call->admitted = true;
-    add_tickets(order, call, MOVED_READ);
-    order->moved_count++;
+    admit(&handle->read_order, call, is_quick);
+    return true;
 }
 
-/* The reads of one origin and slot move together, so their tickets are in their order. */
-static const struct call *find_moved_before(const struct read_order *order, const struct call *call)
+/* A quick read has one ticket, and a bucket has its tickets in the order of their admission. */
+static struct call *quick_read_of(struct read_ticket *ticket)
 {
-    const struct read_ticket *ticket = &call->tickets[0];
-    const uint64_t token = ticket->token;
-    while (ticket != order->tickets[bucket_of(token)]) {
-        ticket = ticket->previous;
-        if (ticket->token == token) {
-            return (const struct call *)(const void *)((const char *)ticket -
-                                                       offsetof(struct call, tickets));
+    return (struct call *)(void *)((char *)ticket - offsetof(struct call, tickets));
+}
+
+const struct call *read_order_find_earlier(const struct torc *handle, const struct call *call)
+{
+    assert(call->is_quick);
+    if (call->ticket_count == 0) {
+        return NULL;
+    }
+    const uint64_t token = call->tickets[0].token;
+    const struct read_ticket *first = handle->read_order.tickets[bucket_of(token)];
+    for (const struct read_ticket *at = &call->tickets[0]; at != first; at = at->previous) {
+        if (at->previous->token == token) {
+            return quick_read_of(at->previous);
         }
     }
     return NULL;
 }
 
-bool read_order_delay_moved(struct torc *handle, struct call *call)
+/* Each void read passes that on when it leaves, also to a read that was admitted meanwhile. */
+static void make_next_void(const struct call *call)
 {
-    assert(call->has_moved);
-    const struct call *earlier =
-        call_is_ordered(call) ? find_moved_before(&handle->read_order, call) : NULL;
-    if (earlier == NULL || earlier->place != CALL_DELAYED) {
-        return false;
+    struct read_ticket *ticket = call->tickets[0].next;
+    while (ticket != NULL && ticket->token != call->tickets[0].token) {
+        ticket = ticket->next;
     }
-    engine_delay(handle, call, earlier->due_ms);
-    return true;
+    if (ticket != NULL) {
+        quick_read_of(ticket)->is_void = true;
+    }
 }
 
 /* ---- wait queues ---- */
@@ -159,7 +164,6 @@ static void dequeue(struct read_order *order, struct wait_queue *queue, struct c
     set_due(order, queue, queue->calls.count > 0);
     if (queue->calls.count == 0) {
         LIST_REMOVE(order->queues[bucket_of(queue->token)], queue, next, previous);
-        order->queue_count--;
         free(queue);
     }
 }
@@ -167,13 +171,13 @@ static void dequeue(struct read_order *order, struct wait_queue *queue, struct c
 bool read_order_defer(struct torc *handle, struct call *call)
 {
     struct read_order *order = &handle->read_order;
-    const bool is_needed = handle->table.once || order->moved_count > 0 || order->queue_count > 0;
-    if (call->admitted || !call_is_ordered(call) || !is_needed) {
+    /* Without request IDs, a write that may have been executed is never retried, so retries cannot
+     * reorder it with a read. And there is no quick lane. */
+    if (call->admitted || !call_is_ordered(call) || !handle->table.once) {
         return false;
     }
     struct wait_queue *queue = find_queue(order, call);
-    if (queue == NULL && !must_wait(handle, call)) {
-        admit(order, call);
+    if (queue == NULL && try_to_admit(handle, call)) {
         return false;
     }
     if (queue == NULL) {
@@ -184,7 +188,6 @@ bool read_order_defer(struct torc *handle, struct call *call)
             return true;
         }
         queue->token = token_of(call, ANY_KEY);
-        order->queue_count++;
         LIST_APPEND(order->queues[bucket_of(queue->token)], queue, next, previous);
     }
     call->place = CALL_BEHIND_READ;
@@ -192,14 +195,20 @@ bool read_order_defer(struct torc *handle, struct call *call)
     return true;
 }
 
-void read_order_completed(struct torc *handle, struct call *call)
+static void give_up_tickets(struct torc *handle, struct call *call)
 {
     struct read_order *order = &handle->read_order;
-    if (!call->admitted || !call->route.readonly) {
-        return;
+    if (call->is_void) {
+        make_next_void(call);
     }
-    remove_tickets(order, call);
-    order->moved_count -= call->has_moved;
+    order->quick_count -= call->is_quick;
+    while (call->ticket_count > 0) {
+        struct read_ticket *ticket = &call->tickets[--call->ticket_count];
+        LIST_REMOVE(order->tickets[bucket_of(ticket->token)], ticket, next, previous);
+    }
+    if (!call->route.readonly) {
+        return; /* no call waits here for a write */
+    }
     /* Only marks the queue as due. Dispatching now could overtake earlier calls of a broken
      * connection that have not been retried yet. */
     struct wait_queue *queue = find_queue(order, call);
@@ -209,6 +218,25 @@ void read_order_completed(struct torc *handle, struct call *call)
     if (queue != NULL && call->reply == NULL) {
         engine_schedule(handle, clock_now_ms()); /* this thread may not be the one that polls */
     }
+}
+
+void read_order_completed(struct torc *handle, struct call *call)
+{
+    /* A write that has timed out on its connection may still be executed. */
+    if (call->ticket_count > 0 && (call->route.readonly || call->place != CALL_IN_FLIGHT)) {
+        give_up_tickets(handle, call);
+    }
+}
+
+void read_order_leave_quick_lane(struct torc *handle, struct call *call)
+{
+    if (call->admitted) {
+        call->is_void = true;
+        give_up_tickets(handle, call);
+        admit(&handle->read_order, call, false);
+    }
+    call->is_quick = false;
+    call->is_void = false;
 }
 
 void read_order_remove(struct torc *handle, struct call *call)
@@ -224,12 +252,11 @@ void read_order_release(struct torc *handle)
     while (order->due != NULL && !handle->closing) {
         struct wait_queue *queue = order->due;
         struct call *call = queue->calls.first;
-        if (must_wait(handle, call)) {
-            set_due(order, queue, false);
-        } else {
+        if (try_to_admit(handle, call)) {
             dequeue(order, queue, call);
-            admit(order, call);
             dispatch_in_order(handle, call);
+        } else {
+            set_due(order, queue, false);
         }
     }
 }

@@ -153,8 +153,7 @@ static bool fence_direct_port(struct torc *handle, uint16_t slot)
     }
     int error;
     const struct node *owner = dispatch_owner(handle, slot, &error);
-    return owner != NULL &&
-           slot_order_fence(handle, owner->connections[slot % owner->connection_count], slot);
+    return owner != NULL && slot_order_fence(handle, node_connection(owner, slot, false), slot);
 }
 
 bool slot_order_defer(struct torc *handle, struct call *call)
@@ -174,9 +173,6 @@ bool slot_order_defer(struct torc *handle, struct call *call)
     }
     call->place = CALL_HELD;
     call_list_insert(&held->calls, call);
-    if (call->route.readonly) {
-        spare_reads_watch(handle, NULL, clock_now_ms());
-    }
     return true;
 }
 
@@ -244,9 +240,6 @@ bool slot_order_retry(struct torc *handle, struct call *call, uint64_t delay_ms)
     call_list_insert(&held->calls, call);
     held->confirmed = false;
     held->due_ms = clock_now_ms() + delay_ms;
-    if (call->route.readonly) {
-        spare_reads_watch(handle, NULL, held->due_ms);
-    }
     if (delay_ms == 0) {
         send_next(handle, held);
     } else {

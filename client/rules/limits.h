@@ -38,15 +38,6 @@
 #define KEEPALIVE_IDLE_S 15
 #define CONNECTIONS_PER_NODE_MAX 16
 #define DEDICATED_CONNECTIONS_MAX 64 /* to one node, for commands that may wait at the server */
-#define STUCK_MS 50         /* until reads leave a connection; a busy node is rarely so late */
-#define STUCK_SPARE_MS 12   /* ... a spare one: its node is known to keep calls waiting */
-#define STUCK_ROUND_TRIPS 4 /* ... and at least so many of these, for a distant node */
-#define STUCK_FLOW_SIZE (64u * 1024) /* a connection that gets so much meanwhile is only busy */
-#define SPARES_PER_NODE 4            /* connections for reads that have left a stuck one */
-#define SPARE_IDLE_MS 10000  /* longer than a failover, so that one spare serves for all of it */
-#define REPEAT_TOKENS_MAX 8  /* slow reads that a node may get twice, after a quiet time */
-#define REPEAT_TOKEN_MS 4000 /* ... and then one in this time: 2.5 % of reads that take 100 ms */
-#define REPEAT_DEBT_MS 60000 /* the longest pause for repeats beyond the budget */
 #define NEAR_BYTES_MIN (64u * 1024)
 #define NEAR_STALE_MS_DEFAULT 2000
 #define NEAR_STALE_MS_MIN 100

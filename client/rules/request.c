@@ -234,6 +234,7 @@ struct request_route request_route(const struct command_table *table,
      * whose `$` would then mean a later entry. */
     route.needs_client_port =
         row->has_hidden_keys || row->names_database || (route.blocking && route.readonly);
+    route.is_plain_read = row->readonly && !row->blocking && !route.needs_client_port;
     if (groups != NULL && strcmp(row->name, "spublish") == 0) {
         groups = NULL; /* a channel has a slot, but is no key */
     }

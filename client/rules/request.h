@@ -22,6 +22,7 @@ struct request_route {
     uint16_t slot; /* of all its keys; REQUEST_NO_SLOT: any node serves it, at its client port */
     bool readonly; /* it may be executed twice */
     bool blocking; /* it may wait at the server: see blocking.h */
+    bool is_plain_read;     /* it only reads the keys that it names, and no form of it blocks */
     bool crosses_slots;     /* it has no slot because its keys are in several */
     bool needs_client_port; /* Torc's direct port would not serve it fully */
     bool takes_id;          /* Torc accepts a request ID for it */

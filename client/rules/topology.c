@@ -66,7 +66,7 @@ int topology_of_view(struct topology **out, const struct view *view, bool tls)
         endpoint_set(&node->direct, view_node_client_host(from), view_node_direct_port(from, tls));
         endpoint_set(&node->any, view_node_client_host(from), view_node_client_port(from, tls));
         memcpy(node->zone, from->zone, sizeof(node->zone));
-        node->serves_any = from->status == NODE_UP && !from->trouble.set_aside;
+        node->serves_any = from->status == NODE_UP && !from->trouble.set_aside && !from->removing;
         node->is_down = from->status == NODE_DOWN;
     }
     for (uint16_t slot = 0; slot < SLOT_COUNT; slot++) {

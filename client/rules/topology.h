@@ -30,7 +30,7 @@ struct topology_node {
     struct endpoint direct; /* for commands on its slots */
     struct endpoint any;    /* for those without keys, or with keys in several slots */
     char zone[ZONE_SIZE_MAX + 1];
-    bool serves_any; /* it is up, a primary, and not set aside */
+    bool serves_any; /* it is up, a primary, not set aside, and not being removed */
     bool is_down;    /* by the view of a Torc cluster */
 };
 

@@ -59,7 +59,11 @@ static int socket_result(BIO *bio, ssize_t size, int direction)
 static int socket_write(BIO *bio, const char *data, int size)
 {
     const struct client_tls *tls = BIO_get_data(bio);
-    return socket_result(bio, send(tls->fd, data, (size_t)size, MSG_NOSIGNAL), BIO_FLAGS_WRITE);
+    const ssize_t sent = send(tls->fd, data, (size_t)size, MSG_NOSIGNAL);
+    if (sent < 0 && tls->accepted && peer_has_closed(errno)) {
+        errno = EAGAIN; /* after a failure, OpenSSL could not read the last replies */
+    }
+    return socket_result(bio, sent, BIO_FLAGS_WRITE);
 }
 
 static int socket_read(BIO *bio, char *out, int size)

@@ -10,6 +10,7 @@
 #include "base/bytes.h"
 #include "torc/torc.h"
 
+#include <errno.h>
 #include <stdbool.h>
 #include <sys/socket.h>
 #include <sys/types.h>
@@ -47,8 +48,16 @@ enum handshake { HANDSHAKE_DONE, HANDSHAKE_READS, HANDSHAKE_WRITES, HANDSHAKE_FA
 /* Call it again when the socket is ready for what it returns. */
 enum handshake client_tls_handshake(struct client_tls *tls) TORC_MUST_USE;
 
+/* True if this errno of a send means that the server has closed the connection. Its last replies
+ * may still be unread, and whoever reads them finds the end too. */
+static inline bool peer_has_closed(int number)
+{
+    return number == EPIPE || number == ECONNRESET;
+}
+
 /* As sendmsg(2) and recv(2), which they are if `tls` is NULL. After a short send, the next one must
- * offer at least the same bytes again; the server cannot read any of them until then. */
+ * offer at least the same bytes again; the server cannot read any of them until then. With TLS, a
+ * send to a server that has closed the connection gives EAGAIN. */
 ssize_t client_tls_send(struct client_tls *tls, int fd, const struct msghdr *message);
 static inline ssize_t client_tls_send_bytes(struct client_tls *tls, int fd, struct bytes bytes)
 {

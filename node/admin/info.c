@@ -568,24 +568,26 @@ static void write_torc(struct buf *out, struct node *node, const struct call *ca
                       config->acks == ACKS_PRIMARY ? "primary" : "in-sync", config->lease_ms,
                       (unsigned long long)lease_left_ms(node),
                       (unsigned long long)atomic_load(&node->control->watchdog.times_stuck));
-    buf_append_format(
-        out,
-        "commands_proxied:%llu\r\n"
-        "commands_from_peers:%llu\r\n"
-        "replica_reads:%llu\r\n"
-        "shared_reads:0\r\n"
-        "moved_replies:%llu\r\n"
-        "protocol_errors:%llu\r\n"
-        "effects_sent:%llu\r\n"
-        "effects_applied:%llu\r\n"
-        "effects_refused:%llu\r\n"
-        "check_ranges_sent:%llu\r\n"
-        "check_ranges_compared:%llu\r\n"
-        "check_ranges_differing:%llu\r\n",
-        STAT(node, commands_proxied), STAT(node, commands_from_peers), STAT(node, replica_reads),
-        STAT(node, moved_replies), STAT(node, protocol_errors), STAT(node, effects_sent),
-        STAT(node, effects_applied), STAT(node, effects_refused), STAT(node, check_ranges_sent),
-        STAT(node, check_ranges_compared), STAT(node, check_ranges_differing));
+    buf_append_format(out,
+                      "commands_proxied:%llu\r\n"
+                      "commands_from_peers:%llu\r\n"
+                      "replica_reads:%llu\r\n"
+                      "shared_reads:0\r\n"
+                      "moved_replies:%llu\r\n"
+                      "wouldwait_replies:%llu\r\n"
+                      "protocol_errors:%llu\r\n"
+                      "effects_sent:%llu\r\n"
+                      "effects_applied:%llu\r\n"
+                      "effects_refused:%llu\r\n"
+                      "check_ranges_sent:%llu\r\n"
+                      "check_ranges_compared:%llu\r\n"
+                      "check_ranges_differing:%llu\r\n",
+                      STAT(node, commands_proxied), STAT(node, commands_from_peers),
+                      STAT(node, replica_reads), STAT(node, moved_replies),
+                      STAT(node, wouldwait_replies), STAT(node, protocol_errors),
+                      STAT(node, effects_sent), STAT(node, effects_applied),
+                      STAT(node, effects_refused), STAT(node, check_ranges_sent),
+                      STAT(node, check_ranges_compared), STAT(node, check_ranges_differing));
     buf_append_format(out, "commands_from_peers_per_sec:%u\r\n",
                       atomic_load(&node->peer_operations_per_second));
     buf_append_format(out,

@@ -138,6 +138,8 @@ const struct plain_metric plain_metrics[] = {
     {"shared_reads", "torc_shared_reads_total", COUNTER,
      "Always 0: each forwarded read has a request of its own."},
     {"moved_replies", "torc_moved_replies_total", COUNTER, "Redirects on the direct port."},
+    {"wouldwait_replies", "torc_wouldwait_replies_total", COUNTER,
+     "Reads that libtorc was told to send again on its other connection."},
     {"protocol_errors", "torc_protocol_errors_total", COUNTER, "Malformed requests."},
     {"reads_repeated", "torc_reads_repeated_total", COUNTER,
      "Calls of MGET and EXISTS that were repeated as transactions."},

@@ -430,11 +430,11 @@ int main(int argc, char **argv)
         assert(index < sizeof(cases) / sizeof(cases[0]));
     }
     cases[index].run();
-    expect(REDIS_REPLY_NIL, torc_command(torc, "GET absent"));
-    /* The test looks at the nodes while the handles are open. */
+    /* The test looks at the nodes while the handles are open, and releases what it has held. */
     (void)puts("ok");
     (void)fflush(stdout);
     (void)getchar();
+    expect(REDIS_REPLY_NIL, torc_command(torc, "GET absent"));
     torc_pipeline_destroy(pipeline);
     torc_close(control);
     torc_close(torc);

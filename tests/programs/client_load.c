@@ -4,12 +4,16 @@
  * each counter: its key, how many increments were acknowledged, and of how many it is not known
  * whether they were made.
  *
- *      client-load SEEDS THREADS
+ *      client-load SEEDS THREADS [unnamed]
+ *
+ * With `unnamed`, it uses the calls that have no request ID: transactions over slots, torc_watch
+ * and PUBLISH. Each call that fails is then printed to standard error.
  */
 #include "torc/torc.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -100,6 +104,55 @@ static void ask_with_pipeline(struct worker *worker, struct torc_pipeline *pipel
     torc_pipeline_reset(pipeline);
 }
 
+static void report(struct torc *torc, const redisReply *reply)
+{
+    if (reply == NULL || reply->type == REDIS_REPLY_ERROR) {
+        fprintf(stderr, "%s\n", reply == NULL ? torc_error(torc) : reply->str);
+    }
+}
+
+static int append_increments(struct torc *torc, struct torc_pipeline *pipeline, void *context)
+{
+    const struct counter *pair = context;
+    (void)torc;
+    const int error = torc_pipeline_append(pipeline, "INCR %s", pair[0].key);
+    return error != 0 ? error : torc_pipeline_append(pipeline, "INCR %s", pair[1].key);
+}
+
+static void ask_with_transaction(struct torc *torc, struct torc_pipeline *pipeline,
+                                 struct counter pair[2], bool watches)
+{
+    const struct torc_bytes keys[] = {torc_text(pair[0].key), torc_text(pair[1].key)};
+    int error = watches ? torc_watch(pipeline, keys, 2, append_increments, pair)
+                        : append_increments(torc, pipeline, pair);
+    if (error == 0 && !watches) {
+        error = torc_pipeline_execute_atomic(pipeline);
+    }
+    for (size_t i = 0; i < 2; i++) {
+        note(&pair[i], error, torc_pipeline_reply(pipeline, i));
+    }
+    report(torc, error == 0 ? torc_pipeline_reply(pipeline, 0) : NULL);
+    torc_pipeline_reset(pipeline);
+}
+
+static void *work_unnamed(void *context)
+{
+    struct worker *worker = context;
+    struct torc_pipeline *pipeline;
+    if (torc_pipeline_create(worker->torc, &pipeline) != 0) {
+        abort();
+    }
+    for (unsigned turn = 0; !stop; turn++) {
+        ask_with_transaction(worker->torc, pipeline, &worker->counters[2 * turn % KEYS],
+                             turn % 3 == 0);
+        redisReply *reply = torc_command(worker->torc, "PUBLISH load %u", turn);
+        report(worker->torc, reply);
+        torc_reply_free(reply);
+    }
+    torc_pipeline_destroy(pipeline);
+    return NULL;
+}
+
 static void *work(void *context)
 {
     struct worker *worker = context;
@@ -133,7 +186,7 @@ int main(int argc, char **argv)
     static struct worker workers[THREADS_MAX];
     const unsigned threads = argc > 2 ? (unsigned)atoi(argv[2]) : 0;
     if (threads < 1 || threads > THREADS_MAX) {
-        fprintf(stderr, "usage: client-load SEEDS THREADS\n");
+        fprintf(stderr, "usage: client-load SEEDS THREADS [unnamed]\n");
         return 2;
     }
     const struct torc_options options = {.seeds = argv[1], .timeout_ms = 15000};
@@ -149,7 +202,8 @@ int main(int argc, char **argv)
             snprintf(workers[i].counters[key].key, sizeof(workers[i].counters[key].key),
                      "load:%u:%u", i, key);
         }
-        if (pthread_create(&workers[i].thread, NULL, work, &workers[i]) != 0) {
+        if (pthread_create(&workers[i].thread, NULL, argc > 3 ? work_unnamed : work, &workers[i]) !=
+            0) {
             return 1;
         }
     }

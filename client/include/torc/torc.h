@@ -2,14 +2,13 @@
  * libtorc: the C client of a Torc cluster, of Redis and Valkey Cluster, and of a plain server. It
  * learns from any node who owns which key, and talks to that node directly.
  *
- * One handle (struct torc) serves any number of threads at the same time. They share one connection
- * to each node; what they ask at the same time travels together. A pipeline or a future is for one
- * thread at a time. No function aborts, prints, or raises a signal; nothing is global, but each
- * thread's last error and the list of handles.
+ * One handle (struct torc) serves any number of threads at the same time. They share the
+ * connections to each node; what they ask at the same time travels together. A pipeline or a future
+ * is for one thread at a time. No function aborts, prints, or raises a signal; nothing is global,
+ * but each thread's last error and the list of handles.
  *
- * If a call waits at a node, other threads' reads move to a few spare connections. A read that was
- * sent is then executed twice, and a small budget bounds how many slow reads are. When spares or
- * budget are used up, reads wait behind that call. See docs/client.md.
+ * On Torc, reads have a second connection, on which the node never waits. So a call that waits at a
+ * node holds up no read of another key. See docs/client.md.
  *
  * After fork(), the child may use the handle: it gets connections and request IDs of its own.
  * Unanswered commands, subscriptions and consumers stay with the parent. A child with an event loop
@@ -134,7 +133,7 @@ struct torc_options {
     int timeout_ms;         /* for one call as a whole, retries included; default 5000 */
     int attempt_timeout_ms; /* without an answer for so long a connection is given up, and what may
                                be repeated is tried again; default: timeout_ms */
-    int connections_per_node; /* default 1, at most 16 */
+    int connections_per_node; /* default 1, at most 16; on Torc, as many again for reads */
     int outstanding_max;  /* commands on their way; more are refused with TORC_EOVERLOAD. Default
                              65536 */
     int breaker_failures; /* in a row, after which a node is left alone for a while; default 5 */

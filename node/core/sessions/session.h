@@ -99,11 +99,13 @@ struct session {
     /* worker that owns it */
     int protocol; /* 2 or 3 */
     enum session_reply_mode reply_mode;
-    bool close_after_reply; /* after QUIT or a protocol error: see session_end */
-    bool halted;            /* execute none of its input: it is closing or blocked */
-    uint8_t pipeline_order; /* enum pipeline_order: see session_order_is_strict */
-    bool anonymous;         /* it has yet to log in, and may send only a little */
-    bool counts_nodes;      /* it has sent CLUSTER NODES, so DBSIZE is per node: dispatch.c */
+    bool close_after_reply;   /* after QUIT or a protocol error: see session_end */
+    bool halted;              /* execute none of its input: it is closing or blocked */
+    uint8_t pipeline_order;   /* enum pipeline_order: see session_order_is_strict */
+    bool anonymous;           /* it has yet to log in, and may send only a little */
+    bool counts_nodes;        /* it has sent CLUSTER NODES, so DBSIZE is per node: dispatch.c */
+    bool refuses_waits;       /* HELLO NOWAIT: see requests/client/quick_read.h */
+    uint64_t last_line_token; /* of HELLO LASTLINE; 0 = it gets no last line */
     struct session_writes writes;
     struct login *login;             /* see access/login.h; NULL for other nodes */
     struct monitor *monitor;         /* see observe/monitor.c; NULL = not a monitor */

@@ -29,7 +29,7 @@ struct worker_stats {
     _Atomic uint64_t evicted_queues;             /* lists and streams without an expiry */
     _Atomic uint64_t compressed, not_compressed; /* values that did shrink, and that did not */
     _Atomic uint64_t expanded, compress_ns, expand_ns;
-    _Atomic uint64_t error_replies, protocol_errors, moved_replies;
+    _Atomic uint64_t error_replies, protocol_errors, moved_replies, wouldwait_replies;
     _Atomic uint64_t replica_reads;
     _Atomic uint64_t commands_to_other_zones, bytes_to_other_zones;
     _Atomic uint64_t transactions_committed, transactions_restarted; /* over several slots */

@@ -158,7 +158,8 @@ static struct link *crowded_link(const struct connection *connection,
 {
     const struct worker *worker = connection->worker;
     if (!worker->has_full_link || connection->session.access != ACCESS_ANY ||
-        !is_for_other_node(worker, prepared->command, prepared->slot)) {
+        !is_for_other_node(worker, prepared->command, prepared->slot) ||
+        connection_is_quick_for(connection, prepared->command)) {
         return NULL;
     }
     struct link *link = worker->links->by_peer[worker_known_primary(worker, prepared->slot)];

@@ -1,5 +1,6 @@
 #include "node/requests/client/client_socket.h"
 
+#include "base/connection_terms.h"
 #include "base/error.h"
 #include "base/linked_list.h"
 #include "node/core/hooks/session_filter.h"
@@ -446,6 +447,18 @@ static bool unread_has_changed(const struct connection *connection)
     return buf_size(&connection->out) != counted && (counted > 0 || !cork_holds(connection));
 }
 
+/* For a connection that executes nothing more. Once all that it has begun is answered, tells the
+ * client that its other commands were not executed. */
+static void send_last_line(struct connection *connection)
+{
+    struct session *session = &connection->session;
+    if (session->last_line_token != 0 && connection->first == NULL && !connection->gone) {
+        buf_append_format(&connection->out, "-" LAST_LINE_FORMAT "\r\n",
+                          (unsigned long long)session->last_line_token);
+        session->last_line_token = 0;
+    }
+}
+
 static bool on_sent(void *context, ssize_t size)
 {
     struct connection *connection = context;
@@ -464,6 +477,9 @@ static bool on_sent(void *context, ssize_t size)
             return false;
         }
         buf_consume(out, buf_size(out));
+    }
+    if (TORC_UNLIKELY(connection->session.close_after_reply)) {
+        send_last_line(connection);
     }
     cork_note_sent(connection);
     if (no_memory || is_finished(connection) ||

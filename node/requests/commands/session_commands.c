@@ -127,6 +127,8 @@ void reset_command(struct call *call)
     session->no_touch = false;
     session->pipeline_order = ORDER_DEFAULT;
     session->counts_nodes = false;
+    session->refuses_waits = false;
+    session->last_line_token = 0;
     session->moving = MOVING_OFF;
     session->wants_debugger = false;
     session->readonly = false;
@@ -187,6 +189,7 @@ bool hello_read(struct call *call, struct hello *hello)
     *hello = (struct hello){.protocol = (int)protocol};
     for (size_t i = 2; i < call->argc; i++) {
         size_t left = call->argc - 1 - i;
+        int64_t token = 0;
         if (call_argument_is(call, i, "auth") && left >= 2) {
             hello->user_index = i + 1;
             i += 2;
@@ -198,6 +201,12 @@ bool hello_read(struct call *call, struct hello *hello)
             hello->has_name = true;
             memcpy(hello->name, name.data, name.size);
             hello->name[name.size] = '\0';
+            i += 1;
+        } else if (call_argument_is(call, i, "nowait")) {
+            hello->refuses_waits = true;
+        } else if (call_argument_is(call, i, "lastline") && left >= 1 &&
+                   parse_int64(call->argv[i + 1], &token) && token > 0) {
+            hello->last_line_token = (uint64_t)token;
             i += 1;
         } else {
             reply_error(call->reply, "ERR Syntax error in HELLO option '%.*s'",
@@ -212,6 +221,12 @@ void hello_apply(struct call *call, const struct hello *hello)
 {
     if (hello->has_name) {
         put_name(call, bytes_of(hello->name));
+    }
+    if (hello->refuses_waits) {
+        call->session->refuses_waits = true;
+    }
+    if (hello->last_line_token != 0) {
+        call->session->last_line_token = hello->last_line_token;
     }
     set_protocol(call, hello->protocol);
     reply_hello(call);

@@ -23,16 +23,18 @@ bool connection_text_is_plain(struct bytes text);
  * the session. */
 void client_describe(struct buf *out, struct session *session, uint64_t now_ms);
 
-/* HELLO [protocol [AUTH user password] [SETNAME name]] */
+/* HELLO [protocol [AUTH user password] [SETNAME name] [NOWAIT] [LASTLINE token]] */
 struct hello {
     int protocol;
     size_t user_index; /* index of the argument after AUTH; 0 = none */
     bool has_name;
     char name[SESSION_NAME_SIZE_MAX + 1];
+    bool refuses_waits;       /* for these two, see base/connection_terms.h */
+    uint64_t last_line_token; /* 0 = none */
 };
 /* Changes nothing. False: an error was replied. */
 bool hello_read(struct call *call, struct hello *hello) TORC_MUST_USE;
-/* After the login: sets protocol and name, and replies. */
+/* After the login: sets what the client has asked for, and replies. */
 void hello_apply(struct call *call, const struct hello *hello);
 
 #endif

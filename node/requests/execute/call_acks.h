@@ -43,10 +43,9 @@ static inline void collect_acks_of_keys(const struct slot *slot, const struct ca
  * without deleting it. */
 static inline __attribute__((always_inline)) void
 call_collect_acks(const struct slot *slot, const struct execution *execution,
-                  const struct call *call)
+                  const struct call *call, struct ack_set *acks)
 {
     const unsigned flags = execution->command->flags;
-    struct ack_set *acks = &execution->answer->acks;
     if (call->changes > 0 || (flags & (COMMAND_READONLY | OTHER_KEYS)) != COMMAND_READONLY ||
         TORC_UNLIKELY(call->paused || execution->request_id != NULL)) {
         const bool needs_all = TORC_LIKELY(call->worker->node->config.acks != ACKS_PRIMARY) ||
@@ -57,6 +56,20 @@ call_collect_acks(const struct slot *slot, const struct execution *execution,
     } else if (!slot_is_acknowledged(slot)) {
         collect_acks_of_keys(slot, call, acks);
     }
+}
+
+/* True if the call's reply could not be sent yet. */
+static __attribute__((noinline)) bool
+call_lacks_acks(const struct slot *slot, const struct execution *execution, const struct call *call)
+{
+    struct ack_set acks = {0};
+    call_collect_acks(slot, execution, call, &acks);
+    if (acks.count == 0) {
+        return false;
+    }
+    const bool lacks = ack_set_state(&acks, 0) != ACKS_DONE;
+    ack_set_deinit(&acks);
+    return lacks;
 }
 
 /* For a write with a request ID that has changed nothing. Its reply waits for the whole slot, but a

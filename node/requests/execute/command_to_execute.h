@@ -51,6 +51,7 @@ struct execution {
     bool deferred;          /* see order.h */
     bool no_touch;          /* CLIENT NO-TOUCH; the client may be on another node */
     bool follows_write;     /* a script or EXEC behind an unanswered write of its client */
+    bool refuses_waits;     /* its reply must not wait for replicas: see client/quick_read.h */
     bool merges;            /* see struct place */
     uint8_t attempt;        /* enum call_attempt */
 };

@@ -30,7 +30,7 @@ enum executed {
     EXECUTE_OVER_SLOTS, /* a script uses keys of other slots: see transactions/commit/coordinator.h
                          */
 };
-/* If the result is not EXECUTED, nothing was done. */
+/* If the result is not EXECUTED, nothing was done, except that expired keys may be gone. */
 enum executed execute_in_slot(struct worker *worker,
                               const struct execution *execution) TORC_MUST_USE;
 /* Decides where a large request has to be executed, without parsing it. Never returns EXECUTED. */

@@ -306,9 +306,16 @@ static bool end_empty(struct request *request)
  * taken a value, so a retry must not reply that nothing came. */
 static bool end_unblocked(struct request *request)
 {
-    return request_repeat_epoch(request) != 0 && request->blocked->reason != UNBLOCK_SILENTLY
-               ? fail_uncertain(request, UNANSWERED)
-               : end_empty(request);
+    if (request_repeat_epoch(request) == 0) {
+        return end_empty(request);
+    }
+    if (request->blocked->reason != UNBLOCK_SILENTLY) {
+        return fail_uncertain(request, UNANSWERED);
+    }
+    if (request->connection != NULL) { /* its last line would say that nothing was taken */
+        request->connection->session.last_line_token = 0;
+    }
+    return end_empty(request);
 }
 
 /* ---- STATE_READY: who executes it ---- */

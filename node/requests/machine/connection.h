@@ -10,6 +10,7 @@
 
 #include "base/buf.h"
 #include "base/chains.h"
+#include "node/commands/command.h"
 #include "node/core/ledger.h"
 #include "node/core/sessions/session.h"
 #include "node/core/worker.h"
@@ -175,6 +176,14 @@ void connection_show_blocked(struct connection *connection);
 enum session_blocking connection_unblock(struct connection *connection);
 /* Moves the large request out of the input, instead of copying it. */
 void connection_take_request(struct connection *connection, struct buf *out);
+/* True if the command must be answered at once, if only with a refusal: see
+ * requests/client/quick_read.h. `command` may be NULL. */
+static inline bool connection_is_quick_for(const struct connection *connection,
+                                           const struct command *command)
+{
+    return TORC_UNLIKELY(connection->session.refuses_waits) && command != NULL &&
+           command->first_key > 0 && command_is_plain_read(command);
+}
 /* Counts bytes that were sent to the client. */
 void connection_count_sent(struct connection *connection, size_t size);
 /* Has the worker send the output before it sleeps, and resume reading if the client may go on. */

@@ -49,8 +49,8 @@ def peer(serve):
 def after_request(reply, close=False):
     """Says `reply` to every request."""
     def serve(connection):
-        while connection.recv(65536):
-            connection.sendall(reply)
+        while data := connection.recv(65536):
+            connection.sendall(reply * (1 + data.count(b"HELLO")))  # that comes with the first request
             if close:
                 connection.shutdown(socket.SHUT_RDWR)
                 return
@@ -248,7 +248,7 @@ def test_a_timeout_names_what_the_seed_has_said_last():
     def answer_once(connection):
         connection.recv(65536)
         time.sleep(0.2 * PATIENCE)  # so the call's time ends before that of the second question
-        connection.sendall(b"-CLUSTERDOWN not joined\r\n")
+        connection.sendall(b"-ERR unknown command 'HELLO'\r\n-CLUSTERDOWN not joined\r\n")
 
     with peer(answer_once) as address, Shell(address, timeout_ms=2000, connected=False) as shell:
         assert error_code(shell.connect_error) == ETIMEOUT

@@ -1,5 +1,6 @@
 """Programs that use libtorc, driven from a test."""
 
+import contextlib
 import os
 import pathlib
 import re
@@ -18,7 +19,6 @@ MADE_UP_NAMES = os.environ | {"LD_PRELOAD": str(BUILD / "tests" / "programs" / "
 EINVAL, ENOTFOUND, EEXIST, ETIMEOUT, ECLOSED = -2, -6, -7, -9, -10
 
 NEAR = (1_000_000, 2000)
-SPARES, REPEAT_TOKENS, REPEAT_TOKEN_S = 4, 8, 4  # as in client/rules/limits.h
 
 LOAD = PROGRAMS / "client-load"
 
@@ -98,6 +98,15 @@ def pause(node):
                            for task in tasks.iterdir()), what="the node has stopped")
 
 
+@contextlib.contextmanager
+def frozen(node):
+    pause(node)
+    try:
+        yield
+    finally:
+        node.resume()
+
+
 class Near(Shell):
     """A shell with a near cache."""
 
@@ -122,9 +131,10 @@ class Near(Shell):
 
 
 class Load:
-    def __init__(self, seeds, threads=6, program=LOAD):
-        self.process = subprocess.Popen([program, seeds, str(threads)], stdin=subprocess.PIPE,
-                                        stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+    def __init__(self, seeds, threads=6, program=LOAD, kind=(), environment=None):
+        self.process = subprocess.Popen([program, seeds, str(threads), *kind], env=environment,
+                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
+                                        text=True)
 
     def wait_progress(self, read):
         """Until the first thread has counted on with each of its keys. `read` gets a key's value."""

@@ -65,7 +65,15 @@ static const char *answer(const char *text, size_t *size)
          "*3\r\n$3\r\n0-0\r\n*0\r\n*0\r\n"},
         {"*2\r\n$5\r\nHELLO\r\n$1\r\n3\r\n", "%1\r\n$5\r\nproto\r\n:3\r\n"},
         {"*3\r\n$6\r\nCLIENT\r\n$8\r\nTRACKING\r\n$2\r\nON\r\n", "+OK\r\n"},
+        {"*3\r\n$5\r\nHELLO\r\n$1\r\n2\r\n$6\r\nNOWAIT\r\n", "*0\r\n"},
     };
+    int token_end = 0;
+    (void)sscanf(text, "*4\r\n$5\r\nHELLO\r\n$1\r\n2\r\n$8\r\nLASTLINE\r\n$%*[0-9]\r\n%*[0-9]%n",
+                 &token_end);
+    if (token_end > 0 && strncmp(text + token_end, "\r\n", 2) == 0) {
+        *size = (size_t)token_end + 2;
+        return "*0\r\n";
+    }
     for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++) {
         *size = strlen(known[i].request);
         if (strncmp(text, known[i].request, *size) == 0) {

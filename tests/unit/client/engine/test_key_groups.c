@@ -65,7 +65,9 @@ static bool answer(struct fake *fake, unsigned connection, const struct argument
         usleep(1000);
     }
     pthread_mutex_lock(&cluster.lock);
-    if (fake_said(arguments, 0, "command")) {
+    if (fake_is_asked_for_terms(arguments)) {
+        buf_append_text(out, "+OK\r\n");
+    } else if (fake_said(arguments, 0, "command")) {
         buf_append_text(out, "*3\r\n" ROW("incr", "1") ROW("spublish", "1") ROW("del", "-1"));
     } else if (fake_said(arguments, 1, "epoch")) {
         buf_append_format(out, ":%u\r\n", (unsigned)cluster.shown->epoch);

@@ -23,12 +23,20 @@ bool fake_said(const struct arguments *arguments, size_t index, const char *lowe
     return index < arguments->count && bytes_equal_nocase(arguments->items[index], lower);
 }
 
+bool fake_is_asked_for_terms(const struct arguments *arguments)
+{
+    return fake_said(arguments, 0, "hello") &&
+           (fake_said(arguments, 2, "nowait") || fake_said(arguments, 2, "lastline"));
+}
+
 #define ROW(name, flag, first)                                                                     \
     "*6\r\n" name "\r\n:-2\r\n*1\r\n+" flag "\r\n:" first "\r\n:" first "\r\n:1\r\n"
 
 bool fake_introduce(const struct arguments *arguments, const unsigned *ports, struct buf *out)
 {
-    if (fake_said(arguments, 0, "torc.view")) {
+    if (fake_is_asked_for_terms(arguments)) {
+        buf_append_text(out, "-ERR Syntax error in HELLO option\r\n");
+    } else if (fake_said(arguments, 0, "torc.view")) {
         buf_append_text(out, "-ERR unknown command 'TORC.VIEW'\r\n");
     } else if (fake_said(arguments, 0, "cluster") && ports == NULL) {
         buf_append_text(out, "-ERR This instance has cluster support disabled\r\n");

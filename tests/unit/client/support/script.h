@@ -24,7 +24,7 @@ struct script {
     unsigned close_every; /* INCR: the connection is closed, before or after */
     bool breaks;          /* every connection is closed at its first command */
     unsigned broken;      /* connections that were closed so */
-    bool holds_back;      /* no command is answered meanwhile, not even the greeting of a spare */
+    bool holds_back;      /* no command is answered meanwhile */
     unsigned held_back;   /* GET that came meanwhile */
     _Atomic(bool) silent;
     _Atomic(unsigned) silent_below; /* connections of smaller numbers are not answered */
