@@ -65,6 +65,7 @@ struct call {
     uint64_t due_ms;              /* DELAYED; if set before it is submitted, it begins so */
     uint64_t sequence;            /* the order in which calls were submitted */
     struct node *ask_target;      /* the node that ASK named, for the next attempt */
+    size_t replica_turn;          /* see replica_reads.c; 0 = it has none yet */
     struct retry retry;
     enum call_place place;
     uint16_t pins;          /* threads that send its bytes, without the lock */

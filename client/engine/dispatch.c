@@ -370,6 +370,8 @@ void dispatch(struct torc *handle, struct call *call)
                !call->ignores_breaker &&
                !breaker_allows(&node->breaker, clock_now_ms(), handle->options.breaker_open_ms)) {
         outcome_breaker_open(handle, call, node);
+    } else if (call->is_quick && quick_lane_is_paused(handle, node, call)) {
+        quick_lane_leave(handle, call);
     } else {
         enqueue(handle, node, call);
     }

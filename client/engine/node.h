@@ -35,8 +35,9 @@ struct node {
     struct address_hint hint;        /* the same */
     struct connection **connections; /* owned */
     size_t connection_count;
-    size_t lane_size;   /* connections of a lane; those of the quick lane follow the others */
-    size_t outstanding; /* calls on its connections */
+    size_t lane_size;      /* connections of a lane; those of the quick lane follow the others */
+    uint64_t quick_due_ms; /* until then its quick lane is not tried; 0 = no pause */
+    size_t outstanding;    /* calls on its connections */
     struct tracking *tracking; /* of its endpoint; borrowed; NULL until it is needed */
 };
 

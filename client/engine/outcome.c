@@ -27,6 +27,7 @@ static void retry_or_finish(struct torc *handle, struct call *call)
     uint64_t delay_ms;
     const uint64_t now_ms = clock_now_ms();
     if (call->is_quick && !handle->closing) {
+        call->retried = true; /* so it does not ask the same replica again */
         quick_lane_leave(handle, call);
         return;
     }
@@ -304,7 +305,7 @@ static void note_answer(struct torc *handle, struct node *node)
 static void handle_last_line(struct connection *connection)
 {
     if (connection->in_flight.first != NULL) {
-        refund_blocked_time(connection->in_flight.first); /* such a call is alone there */
+        refund_blocked_time(connection->in_flight.first); /* a blocked call is the only one */
     }
     connection->executes_no_more = true;
     connection_fail(connection, TORC_ECLOSED, "the node closed the connection in order");
@@ -428,6 +429,10 @@ void outcome_connection_failed(struct torc *handle, struct connection *connectio
     }
     if (node->use == NODE_TRACKED) {
         near_cache_connection_lost(handle, node);
+    }
+    /* The node is full, or refuses the login. Otherwise each read would connect again. */
+    if (connection->is_quick && (connection->executes_no_more || !is_failure_of_node(error))) {
+        node->quick_due_ms = clock_now_ms() + QUICK_LANE_PAUSE_MS;
     }
     /* After TORC_ETLS its calls fail at once, but the address may belong to another server now. */
     if (error == TORC_ETLS || (error != TORC_OK && is_failure_of_node(error))) {

@@ -1,6 +1,7 @@
 #include "client/engine/quick_lane.h"
 
 #include "base/connection_terms.h"
+#include "client/engine/clock.h"
 #include "client/engine/dispatch.h"
 #include "client/engine/handle.h"
 #include "client/rules/reply.h"
@@ -29,6 +30,13 @@ bool quick_lane_suits(const struct torc *handle, const struct call *call)
            quick_lane_exists(handle);
 }
 
+bool quick_lane_is_paused(const struct torc *handle, const struct node *node,
+                          const struct call *call)
+{
+    return TORC_UNLIKELY(node->quick_due_ms != 0) && clock_now_ms() < node->quick_due_ms &&
+           read_order_find_earlier(handle, call) == NULL;
+}
+
 bool quick_lane_rejects(const struct call *call, const redisReply *reply)
 {
     assert(call->is_quick);
@@ -44,7 +52,6 @@ void quick_lane_leave(struct torc *handle, struct call *call)
 {
     assert(call->is_quick);
     call->connection = NULL;
-    call->retried = true; /* so it goes to the primary */
     read_order_leave_quick_lane(handle, call);
     if (!slot_order_defer(handle, call)) {
         dispatch(handle, call);

@@ -22,6 +22,9 @@
 bool quick_lane_exists(const struct torc *handle);
 /* True if a new call may take the quick lane, as far as other calls of its thread allow. */
 bool quick_lane_suits(const struct torc *handle, const struct call *call);
+/* True if the node has just turned a quick connection away, and the read need not try again. */
+bool quick_lane_is_paused(const struct torc *handle, const struct node *node,
+                          const struct call *call);
 /* True if this reply to a quick read is not its result. */
 bool quick_lane_rejects(const struct call *call, const redisReply *reply);
 /* Sends a quick read again, in the ordinary lane. It must be in no list. */

@@ -68,7 +68,7 @@ static struct candidates collect(struct torc *handle, enum torc_read_from from,
     return candidates;
 }
 
-struct node *replica_reads_choose(struct torc *handle, const struct call *call)
+struct node *replica_reads_choose(struct torc *handle, struct call *call)
 {
     const enum torc_read_from from =
         call->read_from == TORC_READ_DEFAULT ? handle->options.read_from : call->read_from;
@@ -93,7 +93,12 @@ struct node *replica_reads_choose(struct torc *handle, const struct call *call)
     if (candidates.count == 0) {
         return NULL;
     }
-    const size_t turn = handle->next_replica++;
+    /* A read keeps its turn when it leaves the quick lane: a replica begins to answer in-sync reads
+     * only after it has forwarded one. */
+    if (call->replica_turn == 0) {
+        call->replica_turn = ++handle->next_replica;
+    }
+    const size_t turn = call->replica_turn - 1;
     struct node *best = node_at(handle, from, set, candidates.places[turn % candidates.count]);
     for (size_t i = 1; i < candidates.count && from == TORC_READ_LEAST_OUTSTANDING; i++) {
         struct node *node =

@@ -11,6 +11,6 @@
  * no order among others. Works without the lock too. */
 bool replica_reads_allowed(const struct torc *handle, const struct call *call);
 /* The node for the first attempt of such a call. NULL: the primary, as for all other calls. */
-struct node *replica_reads_choose(struct torc *handle, const struct call *call);
+struct node *replica_reads_choose(struct torc *handle, struct call *call);
 
 #endif

@@ -38,6 +38,7 @@
 #define KEEPALIVE_IDLE_S 15
 #define CONNECTIONS_PER_NODE_MAX 16
 #define DEDICATED_CONNECTIONS_MAX 64 /* to one node, for commands that may wait at the server */
+#define QUICK_LANE_PAUSE_MS 1000     /* after a node has turned a quick connection away */
 #define NEAR_BYTES_MIN (64u * 1024)
 #define NEAR_STALE_MS_DEFAULT 2000
 #define NEAR_STALE_MS_MIN 100

@@ -34,20 +34,30 @@ static bool check_rules(struct login *login, const struct invocation *request, b
     return false;
 }
 
+static bool is_limited(const struct login *login, const struct command *command)
+{
+    return (login->limit != NULL || login->policy->prefix_limits.count > 0) &&
+           !command_has(command, TRAIT_UNLIMITED);
+}
+
+static struct token_charge charge_for(const struct login *login, const struct invocation *request)
+{
+    return (struct token_charge){.worker = login->worker->index,
+                                 .policy = login->policy,
+                                 .own = login->limit,
+                                 .request = request,
+                                 .now_ns = clock_monotonic_ns()};
+}
+
 static bool check_limits(struct login *login, const struct invocation *request,
                          struct reply_writer *writer)
 {
     struct access *access = login->worker->node->access;
-    if ((login->limit == NULL && login->policy->prefix_limits.count == 0) ||
-        command_has(request->command, TRAIT_UNLIMITED)) {
+    if (!is_limited(login, request->command)) {
         return true;
     }
     uint64_t wait_ns = 0;
-    const struct token_charge charge = {.worker = login->worker->index,
-                                        .policy = login->policy,
-                                        .own = login->limit,
-                                        .request = request,
-                                        .now_ns = clock_monotonic_ns()};
+    const struct token_charge charge = charge_for(login, request);
     const struct limit *limit = token_caches_charge(&access->tokens, &charge, &wait_ns);
     if (limit != NULL) {
         reply_error(
@@ -140,6 +150,19 @@ static enum filtered before(struct connection *connection, const struct prepared
     return passes ? FILTER_PASS : FILTER_ANSWERED;
 }
 
+/* The read is charged when it comes again. */
+static void sent_back(struct session *session, const struct prepared *prepared)
+{
+    struct login *login = session->login;
+    if ((atomic_load(&session->modes) & SESSION_CHECKED) != 0 &&
+        is_limited(login, prepared->command)) {
+        const struct invocation request = {prepared->command, prepared->argv,
+                                           prepared->request.count, next_database(session)};
+        const struct token_charge charge = charge_for(login, &request);
+        token_caches_refund(&login->worker->node->access->tokens, &charge);
+    }
+}
+
 bool access_changed_in_multi(const struct session *session)
 {
     return login_restricted_user(session) != NULL && session->login->user_changed;
@@ -204,5 +227,6 @@ const struct session_filter access_filter = {.began = login_begin,
                                              .moved = login_move,
                                              .before = before,
                                              .forbids = forbids,
+                                             .sent_back = sent_back,
                                              .review = review,
                                              .ended = ended};

@@ -100,14 +100,29 @@ static void give_back(struct token_caches *caches, const struct token_charge *ch
     spin_unlock(lock);
 }
 
+/* Returns how many limits apply. */
+static size_t find_due(const struct token_charge *charge, struct limit *due[PREFIX_LIMITS_MAX + 1])
+{
+    assert(charge->worker < WORKERS_MAX);
+    const size_t own_count = charge->own != NULL;
+    due[0] = charge->own;
+    return own_count + policy_find_prefix_limits(charge->policy, charge->request, due + own_count);
+}
+
+void token_caches_refund(struct token_caches *caches, const struct token_charge *charge)
+{
+    struct limit *due[PREFIX_LIMITS_MAX + 1];
+    const size_t count = find_due(charge, due);
+    for (size_t i = 0; i < count; i++) {
+        give_back(caches, charge, due[i]);
+    }
+}
+
 struct limit *token_caches_charge(struct token_caches *caches, const struct token_charge *charge,
                                   uint64_t *wait_ns)
 {
-    assert(charge->worker < WORKERS_MAX);
     struct limit *due[PREFIX_LIMITS_MAX + 1];
-    due[0] = charge->own;
-    size_t count = charge->own != NULL;
-    count += policy_find_prefix_limits(charge->policy, charge->request, due + count);
+    const size_t count = find_due(charge, due);
     for (size_t i = 0; i < count; i++) {
         *wait_ns = take(caches, charge, due[i]);
         if (*wait_ns > 0) {

@@ -41,6 +41,8 @@ struct token_charge {
  * *wait_ns. */
 struct limit *token_caches_charge(struct token_caches *caches, const struct token_charge *charge,
                                   uint64_t *wait_ns);
+/* Undoes a charge that has succeeded. */
+void token_caches_refund(struct token_caches *caches, const struct token_charge *charge);
 /* Returns unused tokens, and counts refusals. `workers`: their bits; UINT64_MAX = all. */
 void token_caches_flush(struct token_caches *caches, uint64_t workers);
 

@@ -8,7 +8,7 @@
  * but each thread's last error and the list of handles.
  *
  * On Torc, reads have a second connection, on which the node never waits. So a call that waits at a
- * node holds up no read of another key. See docs/client.md.
+ * node holds up no read that the node can answer at once. See docs/client.md.
  *
  * After fork(), the child may use the handle: it gets connections and request IDs of its own.
  * Unanswered commands, subscriptions and consumers stay with the parent. A child with an event loop

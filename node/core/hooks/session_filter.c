@@ -23,6 +23,16 @@ void filters_refused(const struct node *node, struct session *session,
     }
 }
 
+void filters_sent_back(const struct node *node, struct session *session,
+                       const struct prepared *prepared)
+{
+    for (const struct session_filter *const *at = node->filters; *at != NULL; at++) {
+        if ((*at)->sent_back != NULL) {
+            (*at)->sent_back(session, prepared);
+        }
+    }
+}
+
 enum filtered filters_before(const struct node *node, struct connection *connection,
                              const struct prepared *prepared, struct reply_writer *writer,
                              struct rewrite **rewrite)

@@ -57,6 +57,8 @@ struct session_filter {
                                struct reply_writer *writer);
     /* A request was refused, by a filter or otherwise. `command` is NULL if it is not known. */
     void (*refused)(struct session *session, const struct command *command);
+    /* A read that `before` has passed got WOULDWAIT, so its client will send it again. */
+    void (*sent_back)(struct session *session, const struct prepared *prepared);
     /* The client's permissions may have changed. False: close the connection. */
     bool (*review)(struct connection *connection);
     /* The session ends, or is reset (RESET). */
@@ -73,6 +75,8 @@ bool filters_forbid(const struct node *node, const struct session *session,
                     const struct command *command, const struct bytes *head, size_t count);
 void filters_refused(const struct node *node, struct session *session,
                      const struct command *command);
+void filters_sent_back(const struct node *node, struct session *session,
+                       const struct prepared *prepared);
 void filters_began(struct worker *worker, struct session *session);
 void filters_moved(struct worker *worker, struct session *session);
 bool filters_review(const struct node *node, struct connection *connection);

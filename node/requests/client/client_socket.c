@@ -448,11 +448,13 @@ static bool unread_has_changed(const struct connection *connection)
 }
 
 /* For a connection that executes nothing more. Once all that it has begun is answered, tells the
- * client that its other commands were not executed. */
+ * client that its other commands were not executed. That would be wrong if replies are off, as
+ * SHUTDOWN turns them. */
 static void send_last_line(struct connection *connection)
 {
     struct session *session = &connection->session;
-    if (session->last_line_token != 0 && connection->first == NULL && !connection->gone) {
+    if (session->last_line_token != 0 && session->reply_mode == REPLY_ON &&
+        connection->first == NULL && !connection->gone) {
         buf_append_format(&connection->out, "-" LAST_LINE_FORMAT "\r\n",
                           (unsigned long long)session->last_line_token);
         session->last_line_token = 0;

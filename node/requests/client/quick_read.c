@@ -1,6 +1,7 @@
 #include "node/requests/client/quick_read.h"
 
 #include "base/connection_terms.h"
+#include "node/core/hooks/session_filter.h"
 #include "node/core/worker.h"
 #include "node/requests/machine/admit.h"
 #include "node/requests/machine/connection.h"
@@ -32,9 +33,10 @@ enum executed quick_read_execute(struct connection *connection, struct execution
     return execute_at_once(worker, execution, connection->first == NULL);
 }
 
-void quick_read_refuse(struct connection *connection)
+void quick_read_refuse(struct connection *connection, const struct execution *execution)
 {
     struct worker *worker = connection->worker;
     buf_append_text(&worker->reply_buffer.bytes, "-" WOULD_WAIT_ERROR "\r\n");
+    filters_sent_back(worker->node, &connection->session, execution->sent);
     stat_add(&worker->stats.wouldwait_replies, 1);
 }

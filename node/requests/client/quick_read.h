@@ -20,6 +20,6 @@ struct connection;
 enum executed quick_read_execute(struct connection *connection,
                                  struct execution *execution) TORC_MUST_USE;
 /* Replies WOULDWAIT. That is part of the protocol, so it counts as no error. */
-void quick_read_refuse(struct connection *connection);
+void quick_read_refuse(struct connection *connection, const struct execution *execution);
 
 #endif

@@ -2,8 +2,8 @@
 
 import pytest
 
-from libtorc import Load, check_counters, seeds_of
-from libtorc_driver import Driver
+from libtorc import ECLOSED, Load, check_counters, seeds_of
+from libtorc_driver import Driver, code_of
 from placement import led_by
 from ring_tool import address, well
 from secure_cluster import Keys, TlsCluster
@@ -68,3 +68,14 @@ def test_a_blocked_command_waits_its_time_again_at_the_next_node(new_cluster):
         assert cluster[0].ask("BLPOP", "nothing", 2.5 * PATIENCE) is None
         assert node.terminate(60) == 0
         assert process.reply() is None
+
+
+@pytest.mark.recovery
+def test_shutdown_stops_one_node(new_cluster):
+    """It has no reply, so a last line would make libtorc send it to the next node."""
+    cluster = new_cluster(3)
+    with Driver(seeds_of(cluster)) as process:
+        assert code_of(process.attempt("SHUTDOWN")) == ECLOSED
+        wait_until(lambda: sum(node.alive() for node in cluster.nodes) == 2, 60)
+        next(node for node in cluster.nodes if not node.alive()).expected_to_end = True
+        assert process.command("SET", "k", "value") == b"OK"

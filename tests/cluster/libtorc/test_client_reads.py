@@ -3,8 +3,9 @@
 import pytest
 import redis
 
-from libtorc import Shell, error_code, pause, seeds_of
+from libtorc import Near, Shell, error_code, pause, seeds_of
 from other_servers import redis_servers
+from placement import led_by
 from torc_cluster import key_for, parse_info, slot_of, wait_until
 
 PRIMARY, REPLICA, NEAREST, LEAST, ROBIN, IN_SYNC = 1, 2, 3, 4, 5, 6
@@ -64,6 +65,16 @@ def test_reads_go_where_they_are_told_to(new_cluster):
     with Shell(seeds_of(cluster), zone="elsewhere") as shell:
         assert spread(shell, pair, key, NEAREST) == [READS, 0]
         wait_until(lambda: spread(shell, pair, key, IN_SYNC) == [READS // 2, READS // 2])
+
+
+def test_in_sync_reads_of_the_quick_lane_are_answered_by_a_replica(new_cluster):
+    cluster = new_cluster(2, ["--replica-reads", "yes"])
+    key = led_by(cluster, cluster[0])
+    with Near(seeds_of(cluster)) as shell:
+        assert shell.ask(f"SET {key} value") == "OK"
+        shell.wait_for_hits(key)  # the near cache's thread makes the handle a shared one
+        wait_until(lambda: spread(shell, cluster.nodes, key, IN_SYNC) == [READS // 2, READS // 2])
+    assert int(parse_info(cluster[1].ask("INFO", "torc"))["wouldwait_replies"]) > 0
 
 
 @pytest.mark.failover

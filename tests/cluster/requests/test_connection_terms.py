@@ -93,6 +93,15 @@ def test_the_event_of_a_key_that_a_refused_read_has_expired_waits_for_the_replic
         assert quick.command("GET", key) is None
 
 
+def test_a_refused_read_costs_no_token_of_a_rate_limit(new_cluster):
+    node = new_cluster(1)[0]
+    assert node.ask("TORC.LIMIT", "SET", "PREFIX", "hot:", 1, "BURST", 3) == b"OK"
+    with asking(node, "NOWAIT") as quick:
+        assert {str(quick.attempt("MGET", "hot:1", "hot:2")) for _ in range(50)} == {REFUSED}
+        assert quick.command("GET", "hot:1") is None
+        assert any(str(quick.attempt("GET", "hot:1")).startswith("LIMITED") for _ in range(50))
+
+
 def test_the_terms_need_no_permission(new_cluster):
     node = new_cluster(1)[0]
     assert node.ask("ACL", "SETUSER", "nobody", "on", ">secret", "-@all") == b"OK"

@@ -454,7 +454,7 @@ START_TEST(a_node_that_may_be_back_is_tried_by_one_command)
         ck_assert_int_eq(torc_wait(futures[0], 1, &reply), TORC_EAGAIN);
     }
     expect_few_tries(count_of(&script.held_back), back_ms);
-    /* That one waits behind the first, but is not sent again on a spare connection. */
+    /* That one waits behind the first, and is not sent again. */
     ck_assert_int_eq(torc_wait(futures[0], OPEN_MS / 3, &reply), TORC_EAGAIN);
     expect_few_tries(count_of(&script.held_back) - 1, alone_ms);
     for (unsigned i = 0; i < WAITING; i++) {

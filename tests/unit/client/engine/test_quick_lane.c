@@ -2,6 +2,7 @@
 #include "base/connection_terms.h"
 #include "base/own_clients.h"
 #include "base/prng.h"
+#include "client/engine/clock.h"
 #include "client/engine/handle.h"
 #include "ring/feature_level.h"
 #include "tests/unit/client/support/fake.h"
@@ -302,10 +303,13 @@ END_TEST
 START_TEST(reads_are_served_if_the_quick_connection_is_turned_away)
 {
     struct torc *torc = begin(false);
+    const uint64_t began_ms = clock_now_ms();
     LOCKED(cluster.is_full = true);
     for (long long i = 1; i <= 20; i++) {
         ck_assert_int_eq(await(torc, torc_submit(torc, "GET " KEY)), i);
     }
+    ck_assert_uint_le(cluster.nodes[node_of_key()].connections,
+                      2 + (clock_now_ms() - began_ms) / QUICK_LANE_PAUSE_MS);
     end(torc);
 }
 END_TEST

@@ -43,6 +43,7 @@ static void tear_down(void)
 /* The place among the owners, 0 is the primary, that the next reading goes to. */
 static uint16_t next_place(void)
 {
+    call->replica_turn = 0; /* it stands for a new call */
     const struct node *node = replica_reads_choose(&handle, call);
     uint16_t place = 0;
     while (node != NULL &&
