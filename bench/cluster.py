@@ -77,14 +77,6 @@ def start_cluster(stack: contextlib.ExitStack, program: str, *arguments: object)
                   ["--mode", "direct"])
 
 
-def start_replicated(stack: contextlib.ExitStack, program: str) -> Target:
-    primary = stack.enter_context(servers.start_release(program, cores=servers.ALL_CORES))
-    replica = stack.enter_context(servers.start_release(program, "--replicaof", *primary.addresses[0],
-                                                        cores=servers.ALL_CORES))
-    servers.wait_replicates(replica)
-    return Target([primary.process, replica.process], primary.addresses)
-
-
 def start_nodes(stack: contextlib.ExitStack, *arguments: object) -> Target:
     return servers.cluster_target(stack.enter_context(
         torc_cluster.Cluster(PRIMARIES, [*servers.cluster_options(), *arguments])))
@@ -116,7 +108,7 @@ def measure_transactions(options: harness.Options, report: Report, stack: contex
                                   "--pipeline", CLIENTS // connections,
                                   "--keys", min(keys, options.keys), "--seconds", options.seconds)["cpu_us"])
 
-    targets = {name: start_replicated(stack, program) for name, program in options.releases.items()}
+    targets = {name: servers.start_replicated(stack, program) for name, program in options.releases.items()}
     targets["Torc, client port"] = start_nodes(stack)
     for target in targets.values():
         target.fill(min(options.keys, max(keys for _, keys, _ in TRANSACTIONS.values())))
@@ -136,7 +128,7 @@ def measure_scan(options: harness.Options, report: Report, stack: contextlib.Exi
         assert deleted == FLUSHED_KEYS, f"the script has deleted {deleted} keys"
         return 1e3 * (time.monotonic() - began)
 
-    targets = {name: start_replicated(stack, program) for name, program in options.releases.items()}
+    targets = {name: servers.start_replicated(stack, program) for name, program in options.releases.items()}
     targets["Torc"] = start_nodes(stack)
     targets["in a group for the rest"] = grouped = start_nodes(stack)
     grouped.command("TORC.GROUP", "ADD", "main", "REST")

@@ -20,9 +20,8 @@ from pathlib import Path
 import harness
 import servers
 from report import Report
-from servers import Figures, torc_cluster
+from servers import RING, Figures, torc_cluster
 
-RING = torc_cluster.BUILD / "client" / "torc-ring"
 MB = 10**6
 PROBE_PAUSE_S = 0.005
 QUANTILES = {"p50": "p50_us", "p99": "p99_us", "p99.9": "p999_us"}

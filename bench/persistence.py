@@ -39,17 +39,8 @@ def start_release(program: str, mode: str) -> Server:
 def start_torc(mode: str, threads: int = 1) -> Server:
     server = servers.start_torc("--persist", mode, "--data-dir", "data", "--threads", threads,
                                 cores=servers.ALL_CORES)
-    wait_serves(server)
+    servers.wait_serves(server)
     return server
-
-
-def wait_serves(server: Server) -> None:
-    deadline = time.monotonic() + servers.LIMIT_SECONDS
-    with server.connect() as raw:
-        while isinstance(reply := raw.attempt("GET", "key"), Exception):
-            if time.monotonic() > deadline:
-                raise servers.Failed(f"a server still answers: {reply}")
-            time.sleep(0.005)
 
 
 def wait_checkpoint_ends(server: Server, after: int = -1) -> None:
@@ -165,7 +156,7 @@ def restart(options: harness.Options, start: Start) -> Rows:
             server.process.wait(servers.LIMIT_SECONDS)
             began = time.monotonic()
             server.start()
-            wait_serves(server)
+            servers.wait_serves(server)
             if server.command("DBSIZE") != keys:
                 raise servers.Failed("keys are missing after a restart")
             rows[f"from start to serving {rounded(keys, 1)} keys", "s"] = time.monotonic() - began

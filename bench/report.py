@@ -40,9 +40,9 @@ class Report:
 
     def row(self, label: str, figures: Mapping[str, float], unit: str = "") -> None:
         """A column without a figure stays empty."""
-        self._add(label, figures,
-                  {column: f"{rounded(value) if isinstance(value, float) else value} {unit}".rstrip()
-                   for column, value in figures.items()})
+        self.add(label, figures,
+                 {column: f"{rounded(value) if isinstance(value, float) else value} {unit}".rstrip()
+                  for column, value in figures.items()})
 
     def medians(self, label: str, rounds: Mapping[str, Sequence[float]], unit: str = "") -> None:
         self.row(label, {column: statistics.median(seen) for column, seen in rounds.items()}, unit)
@@ -53,9 +53,10 @@ class Report:
         cells = {column: ratio_text(statistics.median(a / b if b else 0 for a, b in zip(seen, base)))
                  for column, seen in rounds.items()}
         cells[self.columns[0]] = f"1 ({rounded(statistics.median(base), 2)} {unit})" if unit else "1"
-        self._add(label, {column: statistics.median(seen) for column, seen in rounds.items()}, cells)
+        self.add(label, {column: statistics.median(seen) for column, seen in rounds.items()}, cells)
 
-    def _add(self, label: str, figures: Mapping[str, float], cells: Mapping[str, str]) -> None:
+    def add(self, label: str, figures: Mapping[str, float], cells: Mapping[str, str]) -> None:
+        """A row whose cells the caller has formatted."""
         if self.title not in self.figures:
             print()
             print_cells([self.title, *self.columns])

@@ -36,6 +36,8 @@ VALUE_SIZE = 64
 LIMIT_SECONDS = 600  # for whatever takes as long as the data is large
 WRONG_DATA = 4  # the exit status of torc-bench --check after a lost write or a stale read
 LEAD_SECONDS = 0.3  # for which a load runs before the event beside it begins
+REST_SECONDS = 1  # after which a server counts as one that never rests
+RING = torc_cluster.BUILD / "client" / "torc-ring"
 
 Words = Sequence[object]
 Process = subprocess.Popen[Any]
@@ -64,6 +66,11 @@ def name_of(program: str) -> str:
     return f"{match[1]} {match[2]}"
 
 
+def memcached_name() -> str:
+    """As in "memcached 1.6.18"."""
+    return subprocess.check_output(["memcached", "--version"], text=True).strip()
+
+
 def machine() -> str:
     system = os.uname()
     node = os.path.relpath(torc_cluster.NODE, ROOT)
@@ -85,6 +92,15 @@ def cpu_ns(process: Process) -> int:
     return total
 
 
+def is_running(process: Process) -> bool:
+    """Whether one of its threads has a core, or waits for one."""
+    for task in pathlib.Path(f"/proc/{process.pid}/task").iterdir():
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # the thread has just ended
+            if b") R " in (task / "stat").read_bytes():
+                return True
+    return False
+
+
 def commands(*texts: str) -> list[str]:
     """The options by which torc-bench sends these as one operation."""
     return [word for text in texts for word in ("--command", text)]
@@ -102,6 +118,13 @@ class Target:
 
     def cpu_ns(self) -> int:
         return sum(map(cpu_ns, self.processes))
+
+    def cpu_ns_at_rest(self) -> int:
+        """For short measurements: the kernel's count for a thread lags until that thread sleeps."""
+        deadline = time.monotonic() + REST_SECONDS
+        while any(map(is_running, self.processes)) and time.monotonic() < deadline:
+            time.sleep(0.0002)
+        return self.cpu_ns()
 
     def resident_bytes(self) -> int:
         pages = (pathlib.Path(f"/proc/{each.pid}/statm").read_text().split()[1] for each in self.processes)
@@ -297,9 +320,26 @@ def start_each(stack: contextlib.ExitStack, releases: dict[str, str],
     return started | {"Torc": stack.enter_context(start_torc(cores=cores))}
 
 
+def wait_serves(server: Server) -> None:
+    deadline = time.monotonic() + LIMIT_SECONDS
+    with server.connect() as raw:
+        while isinstance(reply := raw.attempt("GET", "key"), Exception):
+            if time.monotonic() > deadline:
+                raise Failed(f"a server still answers: {reply}")
+            time.sleep(0.005)
+
+
 def wait_replicates(replica: Target) -> None:
     torc_cluster.wait_until(lambda: replica.info("replication").get("master_link_status") == "up", 30,
                             "the replica has its primary's data")
+
+
+def start_replicated(stack: contextlib.ExitStack, program: str) -> Target:
+    primary = stack.enter_context(start_release(program, cores=ALL_CORES))
+    replica = stack.enter_context(start_release(program, "--replicaof", *primary.addresses[0],
+                                                cores=ALL_CORES))
+    wait_replicates(replica)
+    return Target([primary.process, replica.process], primary.addresses)
 
 
 def form_cluster(primaries: Sequence[Target], replicas: Sequence[Target]) -> None:

@@ -5,6 +5,7 @@ import importlib
 import json
 import lzma
 import os
+import statistics
 import subprocess
 import sys
 
@@ -169,6 +170,43 @@ def tables(tmp_path):
 def shape(tables):
     """For each table, how many figures above 0 each row has."""
     return [[sum(value > 0 for value in row.values()) for row in rows.values()] for rows in tables]
+
+
+@pytest.mark.parametrize("stage, least", [("one node", 150), ("three nodes", 60), ("with a disk", 20),
+                                          ("with TLS", 10), ("the memcached port", 10)])
+@pytest.mark.long
+def test_the_survey_has_its_means_and_then_the_worst_rows(tables, control_program, stage, least):
+    means, rows = tables("survey", f"^{stage}", "--server", control_program)
+    ratios = [row["ratio"] for row in rows.values()]
+    behind = [label for label, row in rows.items() if row["ratio"] > 1.25]
+    assert len(ratios) >= least and ratios == sorted(ratios, reverse=True)
+    assert means == {stage: {
+        "rows": len(ratios), "geometric mean": pytest.approx(statistics.geometric_mean(ratios)),
+        "at most 0.5": sum(ratio <= 0.5 for ratio in ratios), "above 1.25": len(behind),
+        "of those, over slots or on all keys": sum(label.endswith(("slots)", "keys)")) for label in behind)}}
+
+
+@pytest.mark.long
+def test_the_survey_compares_a_baseline_with_the_same_peer(tables, control_program):
+    means, rows = tables("survey", "one node: GET$", "--server", control_program, "--baseline", NODE)
+    peer, torc, baseline, *ratios = rows["GET"].values()
+    assert ratios == pytest.approx([torc / peer, baseline / peer])
+    assert [row["geometric mean"] for row in means.values()] == pytest.approx(ratios)
+
+
+@pytest.mark.parametrize("change, said", [("DEL key:100007; RPUSH key:100007 a", "WRONGTYPE"),
+                                          ("DEL key:100007", "fewer lines")])
+def test_the_survey_times_no_error_and_no_miss(cluster, monkeypatch, change, said):
+    monkeypatch.syspath_prepend(ROOT / "bench")
+    loads, rows = map(importlib.import_module, ("survey_load", "survey_rows"))
+    row = rows.Row("", "GET key:#", "SET key:# <64>")
+    with loads.Load(row, loads.Endpoint([(cluster[0].host, cluster[0].port)])) as load:
+        assert load.prepare() == 2 * row.shape.numbers and load.run() == row.shape.numbers
+        load.ask(change)
+        if said == "fewer lines":
+            load.clients[7 % row.shape.clients].socket.settimeout(0.1)
+        with pytest.raises(loads.WrongReply, match=said):
+            load.run()
 
 
 @pytest.mark.long
@@ -398,6 +436,9 @@ def test_an_import_is_measured(tables, control_program):
 @pytest.mark.parametrize("words, said", [
     (["node", "--peer", "other=redis-server"], "is not NAME=PORT:COMMAND"),
     (["node", "--server", "true"], "'true' is no valkey-server or redis-server"),
+    (["survey", "("], "is no regular expression"),
+    (["survey", "--server", "redis-server", "no such row"], "matches no row"),
+    (["survey", "--baseline", "missing"], "'missing' is no program"),
     (["memory", "--server", "redis-server", "--only", "none"], "--only: no row"),
     (["cluster", "--seconds", "nan"], "not a number of seconds"),
     (["failover", "--nodes", 2], "3 or more"),
