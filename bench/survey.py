@@ -30,13 +30,14 @@ import shutil
 import statistics
 import subprocess
 import sys
+import time
 from collections.abc import Callable
 
 import harness
 import servers
 from report import Report, ratio_text, rounded
 from servers import Server, Target, torc_cluster
-from survey_load import MEMCACHED, Endpoint, Load, WrongReply
+from survey_load import MEMCACHED, RESP, SILENCE_SECONDS, Endpoint, Load, WrongReply
 from survey_rows import IMPORT, LONG_SCRIPT, MEMCACHED_ROWS, MODULES, ROWS, SHORT_SCRIPT, Row, Tag
 
 from secure_cluster import Keys  # found through servers
@@ -45,6 +46,7 @@ TORC, BASELINE = "Torc", "baseline"
 RATIO_COLUMNS = {TORC: "ratio", BASELINE: "baseline's ratio"}
 MARKS = {Tag.OVER_SLOTS: "over slots", Tag.ALL_KEYS: "on all keys"}
 FAR_AHEAD, BEHIND = 0.5, 1.25
+FREEING_POLL_SECONDS = 0.04  # rare enough that the questions add little CPU
 
 
 @dataclasses.dataclass
@@ -154,11 +156,34 @@ def label_of(row: Row) -> str:
     return row.label + "".join(f" ({mark})" for mark in marks_of(row))
 
 
-def cpu_us(target: Target, work: Callable[[], int]) -> float:
+def is_freeing(side: Side) -> bool:
+    """Servers free a large value after the reply, and Torc does that on a timer."""
+    return side.endpoint.protocol is RESP and any(
+        Target([], [address]).info("memory")["lazyfree_pending_objects"] != "0"
+        for address in side.target.addresses)
+
+
+def wait_freed(side: Side) -> bool:
+    """Returns whether there was anything to wait for."""
+    had_work = False
+    deadline = time.monotonic() + SILENCE_SECONDS
+    while is_freeing(side):
+        if time.monotonic() > deadline:
+            raise servers.Failed("a server never ends freeing its deleted values")
+        had_work = True
+        time.sleep(FREEING_POLL_SECONDS)
+    return had_work
+
+
+def cpu_us(side: Side, work: Callable[[], int]) -> float:
     """For one of the operations that `work` counts. What the servers do after their replies is included."""
-    before = target.cpu_ns_at_rest()
+    wait_freed(side)
+    before = side.target.cpu_ns_at_rest()
     operations = work()
-    return (target.cpu_ns_at_rest() - before) / 1e3 / operations
+    after = side.target.cpu_ns_at_rest()
+    if wait_freed(side):
+        after = side.target.cpu_ns_at_rest()
+    return (after - before) / 1e3 / operations
 
 
 def take_turns(options: harness.Options, sides: Sides, one_round: Callable[[str], float]) -> Rounds:
@@ -168,7 +193,7 @@ def take_turns(options: harness.Options, sides: Sides, one_round: Callable[[str]
 def measure_commands(options: harness.Options, row: Row, sides: Sides) -> Rounds:
     def one_round(name: str) -> float:
         loads[name].renew()
-        return cpu_us(sides[name].target, functools.partial(loads[name].run, options.seconds))
+        return cpu_us(sides[name], functools.partial(loads[name].run, options.seconds))
 
     with contextlib.ExitStack() as stack:
         loads = {name: stack.enter_context(Load(row, side.endpoint)) for name, side in sides.items()}
@@ -196,7 +221,7 @@ def measure_import(options: harness.Options, sides: Sides) -> Rounds:
     def one_round(name: str) -> float:
         target = sides[name].target
         target.command("FLUSHALL", "SYNC")
-        figure = cpu_us(target, functools.partial(load_file, name))
+        figure = cpu_us(sides[name], functools.partial(load_file, name))
         if target.command("DBSIZE") != IMPORT.shape.numbers:
             raise WrongReply(f"keys are missing in {name}")
         return figure

@@ -47,7 +47,7 @@ def value_of(name: str) -> bytes:
 
 
 def encode_resp(words: list[str], dump: bytes) -> bytes:
-    values = [dump if word == "<dump>" else value_of(word[1:-1]) if word[0] == "<" else word.encode()
+    values = [word.encode() if word[0] != "<" else dump if word.startswith("<dump:") else value_of(word[1:-1])
               for word in words]
     return b"*%d\r\n" % len(values) + b"".join(b"$%d\r\n%s\r\n" % (len(value), value) for value in values)
 
@@ -163,23 +163,20 @@ class Load(contextlib.ExitStack):
     def ask(self, text: str) -> bytes:
         return self.control.ask(encode(text, self.endpoint.protocol))
 
-    def write_keys(self) -> bytes:
-        """Deletes all keys, and sends the setup. Returns the last replies."""
-        replies = self.ask(self.endpoint.protocol.flush)
+    def write_keys(self) -> None:
+        """Deletes all keys, and sends the setup."""
+        self.ask(self.endpoint.protocol.flush)
         for has_number, commands in itertools.groupby(self.row.setup.split(";"), lambda text: "#" in text):
             requests = encode(";".join(commands), self.endpoint.protocol)
-            replies = self.control.ask(numbered(requests, range(self.row.shape.numbers if has_number else 1)))
-        return replies
+            self.control.ask(numbered(requests, range(self.row.shape.numbers if has_number else 1)))
 
     def prepare(self) -> int:
         """Sends each operation once. Returns the number of lines in all replies, unless that varies."""
         row = self.row
         for name in re.findall(r"<sha:(.+?)>", row.operation):
             self.ask(f"SCRIPT LOAD <{name}>")
-        replies = self.write_keys()
-        dump = replies[:-len(CRLF)].partition(CRLF)[2] if "<dump>" in row.operation else b""
-        self.turns = self._encode_turns(self._whole_scan() if "<cursor>" in row.operation else row.operation,
-                                        dump)
+        self.write_keys()
+        self.turns = self._encode_turns(self._whole_scan() if "<cursor>" in row.operation else row.operation)
         self.clients = [self._connect(index) for index in range(len(self.turns[0][0]))]
         for index in range(row.listeners):
             listener = self._connect(index)
@@ -218,8 +215,12 @@ class Load(contextlib.ExitStack):
             cursor = self.ask(commands[-1]).split(CRLF)[2].decode()
         return "|".join(commands)
 
-    def _encode_turns(self, operation: str, dump: bytes) -> list[Turn]:
-        shape, protocol = self.row.shape, self.endpoint.protocol
+    def _dump(self) -> bytes:
+        key = re.search(r"<dump:(.+?)>", self.row.operation)
+        return self.ask(f"DUMP {key[1]}").removesuffix(CRLF).partition(CRLF)[2] if key else b""
+
+    def _encode_turns(self, operation: str) -> list[Turn]:
+        shape, protocol, dump = self.row.shape, self.endpoint.protocol, self._dump()
         partner = [encode(self.row.partner, protocol)] if self.row.partner else []
         steps = [[encode(text, protocol, dump), *partner] for text in operation.split("|")]
         size = shape.clients * shape.pipeline

@@ -7,7 +7,7 @@ A row has the commands of one operation, and those that first write its keys. In
     #            the number of the operation, from 100000. A command of the setup is sent for each number
     <64>, <4KB>  a value of that size
     <NAME>       a text of survey_scripts.py; <sha:NAME> is its SHA-1
-    <dump>       the server's reply to the DUMP with which the setup ends
+    <dump:KEY>   the server's DUMP of that key
     <cursor>     the command is repeated with each cursor of a whole scan
 
 An operation must leave its keys as it has found them, or have the tag CONSUMES.
@@ -243,7 +243,7 @@ STREAMS = [
         shape=MEDIUM),
 ]
 
-TWICE = Shape(clients=1, pipeline=2, numbers=2)
+FOUR_TIMES = Shape(clients=1, pipeline=4, numbers=4)
 
 KEYS = [
     Row("`EXISTS`", "EXISTS key:#", STRING, COMMON),
@@ -251,16 +251,14 @@ KEYS = [
     Row("`EXPIRE`", "EXPIRE key:# 3600", STRING, COMMON | THREE | DISK),
     Row("`SET`, `UNLINK`", "SET key:# <64>; UNLINK key:#", "", COMMON),
     Row("`SET`, `RENAME`", "SET {#}:draft <64>; RENAME {#}:draft {#}:page"),
-    Row("`DEL` of a hash of 20 000", "DEL hash:#", "HSET hash:# " + FIELDS, CONSUMES, TWICE),
-    Row("`DEL` of a sorted set of 20 000", "DEL zset:#", "ZADD zset:# " + SCORES, CONSUMES, TWICE),
+    Row("`DEL` of a hash of 20 000", "DEL hash:#", "HSET hash:# " + FIELDS, CONSUMES, FOUR_TIMES),
+    Row("`DEL` of a sorted set of 20 000", "DEL zset:#", "ZADD zset:# " + SCORES, CONSUMES, FOUR_TIMES),
     Row("`COPY` of a hash of 20 000", "COPY hash {hash}:copy REPLACE", LARGE_HASH, shape=HEAVY),
     Row("`DUMP` of a hash of 12", "DUMP hash:#", HASH, VARIES),
     Row("`DUMP` of a sorted set of 20 000", "DUMP zset", LARGE_ZSET, VARIES, HEAVY),
-    Row("`RESTORE` of a hash of 12", "RESTORE hash:# 0 <dump> REPLACE", HASH + "; DUMP hash:100000"),
-    Row("`RESTORE` of a hash of 20 000", "RESTORE hash 0 <dump> REPLACE", LARGE_HASH + "; DUMP hash",
-        shape=HEAVY),
-    Row("`RESTORE` of a sorted set of 20 000", "RESTORE zset 0 <dump> REPLACE", LARGE_ZSET + "; DUMP zset",
-        shape=HEAVY),
+    Row("`RESTORE` of a hash of 12", "RESTORE hash:# 0 <dump:hash:100000> REPLACE", HASH),
+    Row("`RESTORE` of a hash of 20 000", "RESTORE hash 0 <dump:hash> REPLACE", LARGE_HASH, shape=HEAVY),
+    Row("`RESTORE` of a sorted set of 20 000", "RESTORE zset 0 <dump:zset> REPLACE", LARGE_ZSET, shape=HEAVY),
     Row("`MEMORY USAGE`, `OBJECT ENCODING`", "MEMORY USAGE hash:#; OBJECT ENCODING hash:#", HASH),
 ]
 
