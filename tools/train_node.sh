@@ -1,12 +1,14 @@
 #!/usr/bin/env bash
 # Runs the load whose profile optimizes torc-node: see optimize_node.sh. It uses the programs in PATH.
 #
-# The load stands for an application, not for a benchmark: mixed sizes, types and expiries on a full cluster, with
-# pipelines and without. It counts operations, not seconds, so that a slow machine records much the same profile.
+# The first part stands for an application: mixed sizes, types and expiries on a full cluster, with pipelines and
+# without. The second has the common rows of `./dev bench survey`. Both count operations, not seconds, so that a slow
+# machine records much the same profile.
 set -euo pipefail
 
+tools=$(dirname "$(readlink -f "$0")")
 # shellcheck source=tools/three_nodes.sh
-source "$(dirname "$(readlink -f "$0")")/three_nodes.sh"
+source "$tools/three_nodes.sh"
 
 ONE_SLOT=(
     --weight 40 --command 'GET __key__'
@@ -68,6 +70,7 @@ load --mode direct --clients 20 --pipeline 3 --requests 30000 "${ONE_SLOT[@]}"
 load --clients 6 --pipeline 24 --requests 80000 "${ONE_SLOT[@]}"
 load --clients 40 --requests 40000 "${ONE_SLOT[@]}" "${SEVERAL_SLOTS[@]}"
 ring check >"$work/check.log"
+python3 -B "$tools/../bench/survey_training.py" "$port" $((port + 1)) $((port + 2)) &>"$work/survey.log"
 
 # A node writes its profile when it exits.
 kill -TERM "${pids[@]}"
