@@ -7,11 +7,9 @@ have one thread, and share the cores with torc-bench: 32 clients, keys of 10
 bytes, values of 64. At the direct port, clients send each key to its owner, as
 they do in the other clusters. At the client port, each client knows one node.
 
-The other clusters refuse a transaction over slots, so those rows compare with
-one server and its replica. They have 64 clients.
-
-The third table has the time of a script that loops over SCAN, and deletes 50 of
-100 000 keys. WordPress flushes a group of keys in that way.
+The second table has transactions over slots that contend for their keys. The
+other clusters refuse them, so those rows compare with one server and its
+replica. They have 64 clients.
 
 The last table has the share of reads that a replica answers with replica-reads.
 Each node has one client, and 50 000 keys are chosen by Zipf's law with 0.99. A
@@ -20,8 +18,6 @@ node is the replica of a third of the keys, so a third is the most.
 
 import contextlib
 import functools
-import hashlib
-import time
 
 import harness
 import servers
@@ -36,30 +32,13 @@ LOADS = {  # SET:GET, and the pipeline
     "only `GET`, pipeline 16": ("0:1", 16),
     "only `SET`, pipeline 16": ("1:0", 16),
 }
-FOUR_KEYS = 2 * ["SET __key__ __value__", "GET __key__"]
-WRITE_THREE = """for i = 1, 3 do redis.call('SET', KEYS[i], ARGV[1]) end
-return redis.call('GET', KEYS[4])"""
 CLIENTS = 64
-TRANSACTIONS = {  # the commands, at most so many keys, and the connections that the clients share
-    "`MULTI` over four random keys": (["MULTI", *FOUR_KEYS, "EXEC"], 100_000, CLIENTS),
-    "a script that writes three of four random keys": (
-        [f"EVALSHA {hashlib.sha1(WRITE_THREE.encode()).hexdigest()} 4{4 * ' __key__'} __value__"], 100_000,
-        CLIENTS),
-    "`MULTI` over four of 100 hot keys": (["MULTI", *FOUR_KEYS, "EXEC"], 100, CLIENTS),
+TRANSACTIONS = {  # the commands, and at most so many keys
+    "`MULTI` over four of 100 hot keys": (
+        ["MULTI", *2 * ["SET __key__ __value__", "GET __key__"], "EXEC"], 100),
     "`MULTI` over a random key and one hot key": (
-        ["MULTI", "SET __key__ __value__", "INCR hot", "EXEC"], 100_000, CLIENTS),
-    "`MULTI` over two random keys, all on one connection": (
-        ["MULTI", "SET __key__ __value__", "INCR count:__same__", "EXEC"], 100_000, 1),
-    "`MULTI` that reads 60 random keys": (["MULTI", *60 * ["GET __key__"], "EXEC"], 100_000, CLIENTS),
+        ["MULTI", "SET __key__ __value__", "INCR hot", "EXEC"], 100_000),
 }
-SCAN_LABEL, SCANNED_KEYS, FLUSHED_KEYS = "a loop over `SCAN`", 100_000, 50
-FLUSH_GROUP = """local cursor, deleted = 0, 0
-repeat
-    local page = redis.call('SCAN', cursor, 'MATCH', ARGV[1])
-    cursor = tonumber(page[1])
-    for _, key in ipairs(page[2]) do deleted = deleted + redis.call('DEL', key) end
-until cursor == 0
-return deleted"""
 WRITES_BESIDE_READS: dict[str, servers.Words] = {
     "beside 10 % `SET`": [],
     "beside 10 % `SET EX`": ["--ttl", 3600],
@@ -103,40 +82,19 @@ def measure_commands(options: harness.Options, report: Report, stack: contextlib
 
 
 def measure_transactions(options: harness.Options, report: Report, stack: contextlib.ExitStack) -> None:
-    def cpu_us(target: Target, texts: list[str], keys: int, connections: int) -> float:
-        return float(target.bench(*servers.commands(*texts), "--clients", connections,
-                                  "--pipeline", CLIENTS // connections,
+    def cpu_us(target: Target, texts: list[str], keys: int) -> float:
+        return float(target.bench(*servers.commands(*texts), "--clients", CLIENTS, "--pipeline", 1,
                                   "--keys", min(keys, options.keys), "--seconds", options.seconds)["cpu_us"])
 
     targets = {name: servers.start_replicated(stack, program) for name, program in options.releases.items()}
     targets["Torc, client port"] = start_nodes(stack)
     for target in targets.values():
-        target.fill(min(options.keys, max(keys for _, keys, _ in TRANSACTIONS.values())))
-        target.command("SCRIPT", "LOAD", WRITE_THREE)
+        target.fill(min(options.keys, max(keys for _, keys in TRANSACTIONS.values())))
     report.table("CPU per transaction, beside one server with a replica", targets)
     for label in filter(report.wants, TRANSACTIONS):
         runs = {name: functools.partial(cpu_us, target, *TRANSACTIONS[label])
                 for name, target in targets.items()}
         report.ratios(label, harness.take_turns(options.rounds, runs), "µs")
-
-
-def measure_scan(options: harness.Options, report: Report, stack: contextlib.ExitStack) -> None:
-    def flush_ms(target: Target) -> float:
-        target.command("MSET", *[word for number in range(FLUSHED_KEYS) for word in (f"posts:{number}", 1)])
-        began = time.monotonic()
-        deleted = target.command("EVAL", FLUSH_GROUP, 0, "posts:*")
-        assert deleted == FLUSHED_KEYS, f"the script has deleted {deleted} keys"
-        return 1e3 * (time.monotonic() - began)
-
-    targets = {name: servers.start_replicated(stack, program) for name, program in options.releases.items()}
-    targets["Torc"] = start_nodes(stack)
-    targets["in a group for the rest"] = grouped = start_nodes(stack)
-    grouped.command("TORC.GROUP", "ADD", "main", "REST")
-    for target in targets.values():
-        target.fill(min(options.keys, SCANNED_KEYS))
-    report.table("time of a script", targets)
-    runs = {name: functools.partial(flush_ms, target) for name, target in targets.items()}
-    report.ratios(SCAN_LABEL, harness.take_turns(options.rounds, runs), "ms")
 
 
 def measure_replica_reads(options: harness.Options, report: Report, stack: contextlib.ExitStack) -> None:
@@ -161,7 +119,7 @@ def measure_replica_reads(options: harness.Options, report: Report, stack: conte
 
 def measure(options: harness.Options, report: Report, _: contextlib.ExitStack) -> None:
     for labels, table in ((list(LOADS), measure_commands), (list(TRANSACTIONS), measure_transactions),
-                          ([SCAN_LABEL], measure_scan), (list(WRITES_BESIDE_READS), measure_replica_reads)):
+                          (list(WRITES_BESIDE_READS), measure_replica_reads)):
         if any(map(report.wants, labels)):
             with contextlib.ExitStack() as stack:
                 table(options, report, stack)

@@ -14,6 +14,7 @@ import redis  # type: ignore[import]
 
 import servers
 from report import Report
+from survey_load import WrongReply
 
 Options = argparse.Namespace
 Result = TypeVar("Result")
@@ -98,5 +99,5 @@ class Benchmark(argparse.ArgumentParser):
             if options.json:
                 report.write_json(options.json, vars(options))
         except (servers.Failed, servers.netns.CannotMakeNetwork, AssertionError, OSError, EOFError,
-                redis.ResponseError, subprocess.SubprocessError) as error:
+                redis.ResponseError, subprocess.SubprocessError, WrongReply) as error:
             sys.exit(f"{self.prog}: {error}")

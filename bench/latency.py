@@ -9,6 +9,9 @@ the requests that take a second hop.
 
 With --round-trip-ms, the client and each server have a network namespace, and
 every packet between them is delayed. That needs root.
+
+Without it, a second table has the time of a whole pipeline in each of Torc's two
+orders. Each key has a slot of its own, except for the queue.
 """
 
 import contextlib
@@ -16,9 +19,11 @@ import dataclasses
 import functools
 import hashlib
 import statistics
+import time
 
 import harness
 import servers
+import survey_load
 from report import Report
 from servers import Target, netns, torc_cluster
 
@@ -48,6 +53,12 @@ LOADS = {  # whether it writes, and the commands
     "`MULTI` that writes 3 keys": (True, ["MULTI", *3 * ["SET __key__ __value__"], "EXEC"]),
     "script that adds a job: 4 keys": (True, [evalsha(ADD_JOB, "id job:__key__ wait events") + " __value__"]),
     "script that reads 50 keys": (False, [evalsha(READ_ALL, 50 * " __key__")]),
+}
+
+PIPELINES = {  # what is sent for each number, written as in survey_rows.py, and for how many numbers
+    "10 000 `SET`s": ("SET page:# <64>", 10_000),
+    "1 000 times `HSET job`, `LPUSH queue`": ("HSET job:# data <64>; LPUSH queue #", 1000),
+    "1 000 scripts on one key each": ("EVAL <short> 1 count:#", 1000),
 }
 
 
@@ -89,6 +100,30 @@ def mean_us(target: Target, texts: list[str], options: harness.Options) -> float
         for address in target.addresses)
 
 
+def pipeline_ms(connection: survey_load.Connection, requests: bytes) -> float:
+    began = time.monotonic()
+    connection.ask(requests)
+    return 1000 * (time.monotonic() - began)
+
+
+def measure_orders(options: harness.Options, report: Report, stack: contextlib.ExitStack,
+                   nodes: Target) -> None:
+    connections = {order: survey_load.Connection(survey_load.Endpoint(nodes.addresses))
+                   for order in ("ranked", "strict")}
+    for order, connection in connections.items():
+        stack.callback(connection.close)
+        connection.ask(torc_cluster.encode("CLIENT", "PIPELINE-ORDER", order))
+    report.table("time of a pipeline", connections)
+    for label in filter(report.wants, PIPELINES):
+        text, count = PIPELINES[label]
+        requests = survey_load.numbered(survey_load.encode(text, survey_load.RESP),
+                                        range(count // 20 if options.quick else count))
+        connections["ranked"].ask(requests)  # creates the keys, and compiles the script
+        runs = {order: functools.partial(pipeline_ms, connection, requests)
+                for order, connection in connections.items()}
+        report.ratios(label, harness.take_turns(options.rounds, runs), "ms")
+
+
 def measure(options: harness.Options, report: Report, stack: contextlib.ExitStack) -> None:
     network = new_network(stack, options)
     targets = {name: start_replicated(stack, program, network) for name, program in options.releases.items()}
@@ -114,6 +149,8 @@ def measure(options: harness.Options, report: Report, stack: contextlib.ExitStac
         if writes:
             waited = {name: seen.get(name + WAITING, seen[name]) for name in targets}
             report.ratios(label + WAITING, waited, "µs")
+    if network is None:
+        measure_orders(options, report, stack, targets["Torc"])
 
 
 if __name__ == "__main__":

@@ -1,14 +1,12 @@
 #!/usr/bin/python3
-"""The memcached port beside Debian's memcached: CPU, memory, and the loss of a server.
+"""The memcached port beside Debian's memcached: memory, and the loss of a server.
 
-Each server has one thread on core 0, and torc-bench has core 1: 32 clients that
-speak the text protocol. Keys have 10 bytes and values 64, with flags and an expiry.
+Each server has one thread. Keys have 10 bytes and values 64, with flags and an
+expiry. For the CPU, see ./dev bench survey.
 """
 
 import contextlib
-import functools
 import signal
-import subprocess
 import time
 from collections.abc import Callable, Sequence
 
@@ -19,49 +17,31 @@ import servers
 from report import Report
 from servers import Target, torc_cluster
 
-REQUESTS = {"`get`": ["--ratio", "0:1"], "`set`": ["--ratio", "1:0"],
-            "`get` of 10 keys": servers.commands("get" + 10 * " __key__")}
-LOADS = {f"{request}, {label}": [*words, "--pipeline", str(pipeline)]
-         for label, pipeline in (("no pipeline", 1), ("pipeline 16", 16))
-         for request, words in REQUESTS.items()}
 MEMORY = "a value of 64 bytes, with flags and an expiry"
 REST_SECONDS = 8  # as for `./dev bench memory`
 LOSS_KEYS = 3000
 
 
 def start_both(stack: contextlib.ExitStack) -> dict[str, Target]:
-    version = subprocess.check_output(["memcached", "--version"], text=True).strip()
     theirs = stack.enter_context(servers.Memcached())
     port = torc_cluster.free_port_base(1)
     node = stack.enter_context(servers.start_torc("--memcached-port", port))
     torc_cluster.wait_until(lambda: b"cluster_state:ok" in node.command("CLUSTER", "INFO"))
     return {name: Target(server.processes, [(servers.LOOPBACK, at)], ["--memcached"], server.runner)
-            for name, server, at in ((version, theirs, theirs.port), ("Torc", node, port))}
+            for name, server, at in ((servers.memcached_name(), theirs, theirs.port),
+                                     ("Torc", node, port))}
 
 
-def cpu_us(target: Target, keys: int, load: servers.Words, seconds: float) -> float:
-    figures = target.bench(*load, "--keys", keys, "--seconds", seconds)
-    if figures["misses"] > 0:
-        raise servers.Failed("a key is missing")
-    return float(figures["cpu_us"])
-
-
-def measure_one_server(options: harness.Options, report: Report, stack: contextlib.ExitStack) -> None:
+def measure_memory(options: harness.Options, report: Report, stack: contextlib.ExitStack) -> None:
     targets = start_both(stack)
     time.sleep(0 if options.quick else 1)
     empty = {name: target.resident_bytes() for name, target in targets.items()}
     for target in targets.values():
         target.fill(options.keys)
-    if report.wants(MEMORY):
-        time.sleep(0 if options.quick else REST_SECONDS)
-        report.table("resident bytes per key, one copy", targets)
-        report.row(MEMORY, {name: round((target.resident_bytes() - empty[name]) / options.keys)
-                            for name, target in targets.items()})
-    report.table("CPU per request, one server", targets)
-    for label in filter(report.wants, LOADS):
-        runs = {name: functools.partial(cpu_us, target, options.keys, LOADS[label], options.seconds)
-                for name, target in targets.items()}
-        report.ratios(label, harness.take_turns(options.rounds, runs), "µs")
+    time.sleep(0 if options.quick else REST_SECONDS)
+    report.table("resident bytes per key, one copy", targets)
+    report.row(MEMORY, {name: round((target.resident_bytes() - empty[name]) / options.keys)
+                        for name, target in targets.items()})
 
 
 def lose_a_server(ports: Sequence[int], victim: servers.Process, returns: Callable[[], None] | None,
@@ -107,9 +87,9 @@ def measure_loss(options: harness.Options, report: Report, label: str, returns: 
 
 
 def measure(options: harness.Options, report: Report, _: contextlib.ExitStack) -> None:
-    if any(map(report.wants, [MEMORY, *LOADS])):
+    if report.wants(MEMORY):
         with contextlib.ExitStack() as stack:
-            measure_one_server(options, report, stack)
+            measure_memory(options, report, stack)
     report.table("of all keys, when one of three servers", ["memcached", "Torc"])
     for label, returns in (("is killed: misses", False), ("hangs and returns: stale values", True)):
         if report.wants(label):
@@ -118,8 +98,6 @@ def measure(options: harness.Options, report: Report, _: contextlib.ExitStack) -
 
 if __name__ == "__main__":
     benchmark = harness.Benchmark(__doc__)
-    benchmark.rounds(11, 5)
-    benchmark.seconds(1, 0.3)
     benchmark.keys()
     benchmark.only()
     benchmark.run(measure)

@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 """Makes the pictures of the manual in docs/pictures/: ./dev bench pictures.
 
-chart.svg draws the tables at the top of docs/benchmarks.md, and measures nothing itself. dashboard.png shows
-three nodes under a load of torc-bench.
+chart.svg draws the survey's means and the tables of memory and latency of docs/benchmarks.md, and measures
+nothing itself. dashboard.png shows three nodes under a load of torc-bench.
 """
 
 import argparse
@@ -12,6 +12,7 @@ import subprocess
 from collections.abc import Iterator
 from html import escape
 
+import survey_pages
 from servers import ROOT, torc_cluster
 
 FOLDER = ROOT / "docs" / "pictures"
@@ -54,7 +55,10 @@ def tables() -> Iterator[tuple[str, list[tuple[str, float]]]]:
     """For each table its title, and for each row Torc's figure as a multiple of Valkey's.
 
     Of a range such as "0.7 to 0.8", the worse end counts."""
-    section = (ROOT / "docs" / "benchmarks.md").read_text().split(SECTION)[1].split("\n## ")[0]
+    page = (ROOT / "docs" / "benchmarks.md").read_text()
+    yield ("CPU, geometric mean of the survey",
+           [(row["stage"], float(row["geometric mean"])) for row in survey_pages.parse(page)["stage"]])
+    section = page.split(SECTION)[1].split("\n## ")[0]
     for table in re.findall(r"(?:^\|.*\n)+", section, re.MULTILINE):
         head, _, *rows = map(cells, table.splitlines())
         torc = next(place for place, name in enumerate(head) if name.startswith("Torc"))
@@ -86,7 +90,8 @@ def draw_chart() -> str:
     sheet.y += 18
     sheet.text(MARGIN, f"Dashed: {BASE}. Left of it is better. Logarithmic scale.", size=12, colour=FAINT)
     sheet.y += 16
-    sheet.text(MARGIN, "CPU is measured under the load of valkey-benchmark.", size=12, colour=FAINT)
+    sheet.text(MARGIN, "For CPU the line is the better of Valkey and Redis, or memcached at its port.",
+               size=12, colour=FAINT)
     sheet.y += 22
     for title, rows in tables():
         sheet.y += 6

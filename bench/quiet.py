@@ -6,21 +6,13 @@ copies, one worker each, and 30 000 keys. The cluster gets 10 GETs a second, at
 each node in turn. So does the other server, at the same time. The limit of
 memory is 512 MB.
 
-The next two tables have the CPU of all three nodes for a command on all keys.
-Waking a sleeping core can cost more than the command. So all servers run on one
-core, and the client runs first on the same core, then on another. PUBSUB NUMPAT
-shows what it costs just to ask all nodes. In the row "beside writes", ten keys
-are added and ten are deleted before each command; the figure includes that.
-
-In the last table each node has 16 workers, of which one is in use. Eight clients
+In the second table each node has 16 workers, of which one is in use. Eight clients
 send transactions over the same four keys. The table counts the unused workers
 that another thread wakes meanwhile, at the node that wakes most.
 """
 
 import contextlib
-import functools
 import itertools
-import os
 import re
 import time
 from collections.abc import Callable
@@ -41,16 +33,6 @@ QUIET: dict[str, tuple[bool, Callable[[int], int] | None]] = {
     "and TTLs of a day": (True, lambda _: DAY_MS),
     "and 50 expiries a second": (True, lambda number: (number + 1) * 1000 // EXPIRIES_PER_SECOND),
 }
-BESIDE_WRITES = "`DBSIZE` beside writes"
-ALL_KEYS = {  # the number of keys, and the command
-    "`PUBSUB NUMPAT`, which reads no key": (100, ["PUBSUB", "NUMPAT"]),
-    "`KEYS` among 100 keys": (100, ["KEYS", "*"]),
-    "`DBSIZE` among 50 000 keys": (50_000, ["DBSIZE"]),
-    BESIDE_WRITES: (50_000, ["DBSIZE"]),
-    "a step of `SCAN` among 50 000 keys": (50_000, ["SCAN"]),
-    "`RANDOMKEY` among 50 000 keys": (50_000, ["RANDOMKEY"]),
-}
-CLIENT_CORES = {"the same core": servers.SERVER_CORE, "another core": servers.LOAD_CORE}
 WAKES_LABEL, WORKERS = "a contended transaction", 16
 
 
@@ -68,7 +50,7 @@ def connect_all(stack: contextlib.ExitStack, target: Target) -> list[torc_cluste
     return [stack.enter_context(Target([], [address]).connect()) for address in target.addresses]
 
 
-def write_keys(target: Target, count: int, ttl_ms: Callable[[int], int] | None = None) -> None:
+def write_keys(target: Target, count: int, ttl_ms: Callable[[int], int] | None) -> None:
     with target.connect() as raw:
         for first in range(0, count, BATCH):
             lines = [f"SET key:{number} {VALUE}{f' PX {ttl_ms(number)}' if ttl_ms else ''}\r\n"
@@ -80,7 +62,7 @@ def write_keys(target: Target, count: int, ttl_ms: Callable[[int], int] | None =
 
 def measure_quiet(options: harness.Options, report: Report, stack: contextlib.ExitStack) -> None:
     """All rows run at one time: together they take a few hundredths of a core."""
-    keys = min(options.keys, QUIET_KEYS)
+    keys = options.keys
     rows = {label: start_all(options, stack, QUIET[label][0]) for label in filter(report.wants, QUIET)}
     cells = {(label, name): target for label, targets in rows.items() for name, target in targets.items()}
     for (label, _), target in cells.items():
@@ -105,39 +87,6 @@ def measure_quiet(options: harness.Options, report: Report, stack: contextlib.Ex
     for label, targets in rows.items():
         report.table("CPU of a quiet node", targets)
         report.ratios(label, {name: seen[label, name] for name in targets}, "ms a second")
-
-
-def command_cpu_us(options: harness.Options, target: Target, label: str) -> float:
-    words = ALL_KEYS[label][1]
-    cursor = 0
-    with target.connect() as raw:
-        before = target.cpu_ns()
-        for turn in range(options.commands):
-            if label == BESIDE_WRITES:
-                raw.command("MSET", *(word for n in range(10) for word in (f"new:{turn}:{n}", 1)))
-                raw.command("DEL", *(f"new:{turn - 1}:{n}" for n in range(10)))
-            if words == ["SCAN"]:
-                cursor = raw.command("SCAN", cursor)[0]
-            else:
-                raw.command(*words)
-        return (target.cpu_ns() - before) / 1e3 / int(options.commands)
-
-
-def measure_all_keys(options: harness.Options, report: Report, stack: contextlib.ExitStack) -> None:
-    servers.pinned(servers.LOAD_CORE)  # fails without the two cores
-    stack.callback(os.sched_setaffinity, 0, os.sched_getaffinity(0))
-    os.sched_setaffinity(0, {int(servers.SERVER_CORE)})  # the servers inherit it
-    targets = start_all(options, stack, False)
-    for place, core in CLIENT_CORES.items():
-        os.sched_setaffinity(0, {int(core)})
-        report.table(f"CPU of all servers for a command, client on {place}", targets)
-        for label in filter(report.wants, ALL_KEYS):
-            for target in targets.values():
-                target.command("FLUSHALL")
-                write_keys(target, min(options.keys, ALL_KEYS[label][0]))
-            runs = {name: functools.partial(command_cpu_us, options, target, label)
-                    for name, target in targets.items()}
-            report.ratios(label, harness.take_turns(options.rounds, runs), "µs")
 
 
 def measure_wakes(options: harness.Options, report: Report, stack: contextlib.ExitStack) -> None:
@@ -165,8 +114,7 @@ def measure_wakes(options: harness.Options, report: Report, stack: contextlib.Ex
 
 
 def measure(options: harness.Options, report: Report, _: contextlib.ExitStack) -> None:
-    for labels, table in ((list(QUIET), measure_quiet), (list(ALL_KEYS), measure_all_keys),
-                          ([WAKES_LABEL], measure_wakes)):
+    for labels, table in ((list(QUIET), measure_quiet), ([WAKES_LABEL], measure_wakes)):
         if any(map(report.wants, labels)):
             with contextlib.ExitStack() as stack:
                 table(options, report, stack)
@@ -176,8 +124,7 @@ if __name__ == "__main__":
     benchmark = harness.Benchmark(__doc__)
     benchmark.rounds(3, 3)
     benchmark.seconds(10, 4)
-    benchmark.size("commands", "on all keys, in each round", 1000, 300, 5)
-    benchmark.keys(50_000, 50_000)
+    benchmark.keys(QUIET_KEYS, QUIET_KEYS)
     benchmark.only()
     benchmark.peers(servers.VALKEY)
     benchmark.run(measure)

@@ -23,7 +23,6 @@ sys.path.insert(0, str(ROOT / "tests" / "cluster" / "support"))
 import bad_machines  # noqa: E402, F401 (found by the line above)
 import counters  # noqa: E402, F401
 import netns  # noqa: E402
-import races  # noqa: E402, F401
 import recovery  # noqa: E402, F401
 import slow_disks  # noqa: E402, F401
 import thinned_containers  # noqa: E402, F401

@@ -190,17 +190,16 @@ def take_turns(options: harness.Options, sides: Sides, one_round: Callable[[str]
     return harness.take_turns(options.rounds, {name: functools.partial(one_round, name) for name in sides})
 
 
-def measure_commands(options: harness.Options, row: Row, sides: Sides) -> Rounds:
+def measure_commands(options: harness.Options, row: Row, sides: Sides, stack: contextlib.ExitStack) -> Rounds:
     def one_round(name: str) -> float:
         loads[name].renew()
         return cpu_us(sides[name], functools.partial(loads[name].run, options.seconds))
 
-    with contextlib.ExitStack() as stack:
-        loads = {name: stack.enter_context(Load(row, side.endpoint)) for name, side in sides.items()}
-        lines = {name: load.prepare() for name, load in loads.items()}
-        if len(set(lines.values())) > 1:
-            raise WrongReply(f"the servers' replies differ in their lines: {lines}")
-        return take_turns(options, sides, one_round)
+    loads = {name: stack.enter_context(Load(row, side.endpoint)) for name, side in sides.items()}
+    lines = {name: load.prepare() for name, load in loads.items()}
+    if len(set(lines.values())) > 1:
+        raise WrongReply(f"the servers' replies differ in their lines: {lines}")
+    return take_turns(options, sides, one_round)
 
 
 def measure_import(options: harness.Options, sides: Sides) -> Rounds:
@@ -265,8 +264,9 @@ def measure_stage(options: harness.Options, stage: Stage, rows: list[Row], failu
             if sides.keys() <= RATIO_COLUMNS.keys():
                 continue
             try:
-                results[row] = figures_of(measure_import(options, sides) if row is IMPORT
-                                          else measure_commands(options, row, sides))
+                with contextlib.ExitStack() as clients:
+                    results[row] = figures_of(measure_import(options, sides) if row is IMPORT
+                                              else measure_commands(options, row, sides, clients))
             except WrongReply as error:
                 failures.append(f"{stage.name}: {label_of(row)}: {error}")
     return results
@@ -291,7 +291,8 @@ def report_means(report: Report, stages: dict[str, Results]) -> None:
 
 
 def report_rows(report: Report, stage: str, results: Results) -> None:
-    report.table(stage, max(results.values(), key=len))
+    columns = max(results.values(), key=len)  # a peer may lack some rows
+    report.table(stage, columns)
     for row, figures in sorted(results.items(), key=lambda item: -item[1][RATIO_COLUMNS[TORC]]):
         cells = {column: ratio_text(figure) if column in RATIO_COLUMNS.values() else f"{rounded(figure)} µs"
                  for column, figure in figures.items()}

@@ -148,17 +148,23 @@ Step = list[Batch]  # one for each client
 Turn = list[Step]  # in which each client gets through one pipeline of operations
 
 
-class Load(contextlib.ExitStack):
+class Load:
     """One row at one endpoint. `with` closes its connections."""
 
     def __init__(self, row: Row, endpoint: Endpoint) -> None:
-        super().__init__()
+        self.connections = contextlib.ExitStack()
         self.row, self.endpoint = row, endpoint
         self.clients: list[Connection] = []
         self.listeners: list[socket.socket] = []
         self.turns: list[Turn] = []
         self.next_turn = 0
         self.control = self._connect(0)
+
+    def __enter__(self) -> "Load":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.connections.close()
 
     def ask(self, text: str) -> bytes:
         return self.control.ask(encode(text, self.endpoint.protocol))
@@ -206,10 +212,11 @@ class Load(contextlib.ExitStack):
         return operations
 
     def _connect(self, index: int) -> Connection:
-        return self.enter_context(contextlib.closing(Connection(self.endpoint, index)))
+        return self.connections.enter_context(contextlib.closing(Connection(self.endpoint, index)))
 
     def _whole_scan(self) -> str:
-        commands, cursor = [], "0"
+        commands: list[str] = []
+        cursor = "0"
         while not commands or cursor != "0":
             commands.append(self.row.operation.replace("<cursor>", cursor))
             cursor = self.ask(commands[-1]).split(CRLF)[2].decode()

@@ -6,10 +6,6 @@ target_link_libraries(client-speed PRIVATE torc_archive Threads::Threads)
 add_executable(placement-speed placement_speed.c)
 target_link_libraries(placement-speed PRIVATE torc_ring)
 
-# The floor of a request without pipelines; `./dev bench node` runs it.
-add_executable(echo-server echo_server.c)
-target_link_libraries(echo-server PRIVATE torc_os)
-
 # The index of vectors beside faiss and hnswlib; `./dev bench vectors` loads it.
 add_library(vector-calls MODULE vector_calls.c)
 target_link_libraries(vector-calls PRIVATE torc_index)

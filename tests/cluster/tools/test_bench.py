@@ -12,8 +12,7 @@ import sys
 import pytest
 
 from bench_tool import run_bench
-from torc_cluster import (BENCH, MEMCACHED_PORT, NODE, PATIENCE, ROOT, Raw, free_port_base, parse_info,
-                          wait_until)
+from torc_cluster import BENCH, MEMCACHED_PORT, NODE, PATIENCE, ROOT, Raw, parse_info, wait_until
 
 TRACE = ROOT / "bench" / "traces" / "web12.keys.xz"
 
@@ -210,22 +209,22 @@ def test_the_survey_times_no_error_and_no_miss(cluster, monkeypatch, change, sai
 
 
 @pytest.mark.long
-def test_one_node_is_compared_also_with_a_peer_that_lacks_a_command(tables, control_program):
-    port = free_port_base(1)
-    peer = f"other={port}:{control_program} --port {port} --save '' --bind 127.0.0.1 --rename-command MSET ''"
-    common, others = shape(tables("node", "--torc-bench", "--server", control_program, "--peer", peer))
-    assert common == [4, 4, 4, 3, 3, 3, 3, 2, 2, 3]  # with the echo server; the peer has no script either
-    assert others == [3, 3, 3, 3, 3, 2]
+def test_the_training_needs_only_the_library_of_python(new_cluster):
+    """The image's build has neither redis-py nor tests/."""
+    cluster = new_cluster(3)
+    subprocess.run([sys.executable, "-B", "-S", ROOT / "bench" / "survey_training.py",
+                    *(str(node.port) for node in cluster.nodes)], timeout=100 * PATIENCE, check=True)
+    assert cluster[0].ask("EXISTS", "cart:100000") == 1  # of the last row
 
 
 @pytest.mark.parametrize("verb, words, expected", [
-    ("cluster", [], [5 * [4], 6 * [2], [3], 2 * [1]]),
-    ("latency", [], [10 * [4]]),
+    ("cluster", [], [5 * [4], 2 * [2], 2 * [1]]),
+    ("latency", [], [10 * [4], 3 * [2]]),
     ("values", ["--only", "32 000"], 3 * [[4]]),
     ("full", ["--only", "Zipf"], 5 * [[2]]),
     ("capacity", ["--only", "full", "Twitter", "hashes"], [[2], 3 * [2], [2]]),
     ("pauses", [], [8 * [2], [2], [1]]),
-    ("quiet", ["--only", "50 exp", "DBSIZE", "SCAN", "KEY"], [[2], 5 * [2], 5 * [2]]),
+    ("quiet", ["--only", "50 exp"], [[2]]),
     ("persistence", [], [13 * [2]]),
     ("client", [], [[2, 2, 2, 2, 2, 1, 1, 1, 1, 1], [1, 1]]),
     ("memory", ["--keys", 50000, "--only", "hash"], [3 * [2]]),
@@ -251,8 +250,7 @@ def test_the_return_of_a_node_has_all_its_figures(tables, control_program):
     assert others == [[2, 2, 2, 1], [2, 2, 2, 1], [2, 2, 2, 1, 2]]
 
 
-@pytest.mark.parametrize("verb, expected", [("pipelines", [3 * [2], [1], 7 * [1], 4 * [1]]),
-                                            ("migration", [[2], 3 * [4]]),
+@pytest.mark.parametrize("verb, expected", [("migration", [[2], 3 * [4]]),
                                             ("gigabytes", [[6, 6, 2, 6]]), ("joins", [[1, 1], [1], [1, 1]]),
                                             ("pins", [[3], [3]])])
 @pytest.mark.long
@@ -340,8 +338,8 @@ def test_a_comparison_of_workers(tables, control_program):
 
 @pytest.mark.long
 def test_a_comparison_with_memcached(tables):
-    *one_server, loss = tables("memcached", "--keys", 30000, "--only", "get", "set", "flags", "killed")
-    assert shape(one_server) == [[2], 6 * [2]]
+    memory, loss = tables("memcached", "--keys", 30000, "--only", "flags", "killed")
+    assert shape([memory]) == [[2]]
     assert loss["is killed: misses"]["Torc"] == 0 and loss["is killed: misses"]["memcached"] > 20
 
 
@@ -371,12 +369,6 @@ def test_a_measurement_finds_few_cache_lines_that_workers_share(tables):
 @pytest.mark.long
 def test_a_measurement_of_search_has_all_its_figures(tables):
     assert shape(tables("search")) == [2 * [2], 4 * [2]]
-
-
-@pytest.mark.long
-def test_a_measurement_of_large_inputs_has_all_its_figures(tables):
-    costs, evictions = tables("inputs")
-    assert shape([costs]) == [6 * [3]] and list(evictions) == ["keys that eight readers evict"]
 
 
 @pytest.mark.long
@@ -434,8 +426,7 @@ def test_an_import_is_measured(tables, control_program):
 
 
 @pytest.mark.parametrize("words, said", [
-    (["node", "--peer", "other=redis-server"], "is not NAME=PORT:COMMAND"),
-    (["node", "--server", "true"], "'true' is no valkey-server or redis-server"),
+    (["survey", "--server", "true"], "'true' is no valkey-server or redis-server"),
     (["survey", "("], "is no regular expression"),
     (["survey", "--server", "redis-server", "no such row"], "matches no row"),
     (["survey", "--baseline", "missing"], "'missing' is no program"),

@@ -107,17 +107,21 @@ def test_the_figures_of_the_readme_are_those_of_the_benchmarks():
     large = "values of 500 000 bytes", "Large values in a full cache"
     containers = [int(torc) / int(valkey)
                   for _, valkey, _, torc in rows("benchmarks.md", "Bytes of a container")]
-    assert [row[1] for row in rows("../README.md", "Memory, CPU and latency")] == [
+    assert [row[1] for row in rows("../README.md", "Memory, large values and latency")] == [
         f"{measured('mean'):.1f}, from {measured('lowest'):.1f} to {measured('highest'):.1f}",
         f"{min(containers):.1f} to {max(containers):.1f}",
-        f"{measured('`GET`, pipeline 16'):.1f}",
-        f"{measured('`GET`, no pipeline'):.1f}",
         f"{measured(*large):.1f}",
         f"{measured(*large, column=4):.1f}",
         f"{measured('`GET`'):.1f}",
         with_wait("`SET`") + " if Valkey waits for its replica too",
         with_wait("`MULTI` that writes 3 keys") + " if Valkey waits",
     ]
+
+
+def test_the_survey_of_the_readme_is_that_of_the_benchmarks():
+    pages = runpy.run_path(ROOT / "bench" / "survey_pages.py")
+    manual = pages["parse"]((ROOT / "docs" / "benchmarks.md").read_text())
+    assert pages["render"](pages["summary"](manual)) in (ROOT / "README.md").read_text()
 
 
 def test_the_losses_of_the_readme_are_those_of_the_benchmarks():
