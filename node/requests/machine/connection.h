@@ -66,6 +66,10 @@ struct order {
     uint8_t *deferred_slots;     /* bitmap of their slots; may be NULL if there are none */
     uint32_t member_bytes;       /* of the members' requests; 0 = there are none */
     uint16_t joined_count;       /* members in one slot since the last member over slots */
+    /* No request before this one is deferred; NULL = none is. It may have failed and left the
+     * queue, which its sequence number shows. */
+    struct request *first_deferred;
+    uint64_t first_deferred_sequence;
     /* The deferred writes from this sequence number on are the last. They share a slot. 0 = none.
      */
     uint16_t last_write_slot;

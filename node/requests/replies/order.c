@@ -529,6 +529,14 @@ static void note_deferred_write(struct connection *connection, struct request *w
     order->removal_hash = order->removal != NULL ? sent->hash : 0;
 }
 
+static void note_deferred(struct order *order, struct request *request)
+{
+    if (order->first_deferred == NULL) {
+        order->first_deferred = request;
+        order->first_deferred_sequence = request->sequence;
+    }
+}
+
 void order_defer(struct connection *connection, struct request *request)
 {
     struct order *order = &connection->order;
@@ -537,6 +545,7 @@ void order_defer(struct connection *connection, struct request *request)
         note_deferred_write(connection, request);
     }
     order->deferred_count++;
+    note_deferred(order, request);
     mark_slot(order, request->slot);
     want_release(connection); /* `writes` may include writes that are done */
 }
@@ -566,6 +575,7 @@ static void forget_deferred(struct connection *connection)
     leave_list(connection);
     free(order->deferred_slots);
     order->deferred_slots = NULL;
+    order->first_deferred = NULL;
     order->deferred_count = order->member_bytes = 0;
 }
 
@@ -636,6 +646,44 @@ static void note_unfinished(struct order *order, const struct request *request,
     write_slots_add(&order->writes, request->writes);
 }
 
+static bool write_slots_equal(struct write_slots some, struct write_slots others)
+{
+    return some.all == others.all && some.data == others.data && some.stored == others.stored;
+}
+
+/* True if no further request can add to what find_due has met, unless it is deferred or a member.
+ * `all_writes` includes the writes of the whole queue. */
+static bool has_met_all(const struct connection *connection, struct write_slots all_writes,
+                        struct earlier earlier)
+{
+    const struct order *order = &connection->order;
+    return earlier.holds_members && write_slots_equal(order->writes, all_writes) &&
+           (order->last_read == 0 || earlier.oldest_read != UINT64_MAX) &&
+           (connection->last_checked == NULL || earlier.has_checked);
+}
+
+/* Begins to recompute what is unfinished, and returns the request at which to go on. A deep
+ * pipeline has few deferred requests, at its end, and its first requests stand for all others. */
+static struct request *skip_to_deferred(struct connection *connection, struct earlier *earlier)
+{
+    struct order *order = &connection->order;
+    const struct write_slots all_writes = order->writes;
+    const bool may_skip = order->first_deferred != NULL && order->member_bytes == 0 &&
+                          order->first_deferred_sequence >= requests_oldest_sequence(connection);
+    struct request *first = may_skip ? order->first_deferred : connection->unfinished;
+    memset(order->deferred_slots, 0, SLOT_COUNT / 8);
+    order->first_deferred = NULL;
+    order->deferred_count = order->member_bytes = 0;
+    order->writes = (struct write_slots){0};
+    for (const struct request *at = connection->unfinished;
+         at != first && !has_met_all(connection, all_writes, *earlier); at = at->next) {
+        if (at->state != STATE_COMMITTED) {
+            note_unfinished(order, at, earlier);
+        }
+    }
+    return first;
+}
+
 /* Walks the queue and recomputes what is unfinished. Returns the deferred requests that may start
  * now, in order, linked by `previous`. */
 static struct request *find_due(struct connection *connection)
@@ -646,10 +694,7 @@ static struct request *find_due(struct connection *connection)
     /* A request that is done stays first while its messages are published. */
     struct earlier earlier = {.oldest_read = UINT64_MAX,
                               .holds_members = connection->first != connection->unfinished};
-    memset(order->deferred_slots, 0, SLOT_COUNT / 8);
-    order->deferred_count = order->member_bytes = 0;
-    order->writes = (struct write_slots){0};
-    for (struct request *at = connection->unfinished; at != NULL; at = at->next) {
+    for (struct request *at = skip_to_deferred(connection, &earlier); at != NULL; at = at->next) {
         if (at->deferred && at->wait != WAIT_ORDER) {
             /* It is still having its arguments copied, and is the last. */
             at->deferred = at != connection->unfinished;
@@ -658,7 +703,9 @@ static struct request *find_due(struct connection *connection)
             *end = at;
             end = &at->previous;
         }
-        if (at == order->removal && !at->deferred) {
+        if (at->deferred) {
+            note_deferred(order, at);
+        } else if (at == order->removal) {
             order->removal = NULL;
         }
         if (at->state != STATE_COMMITTED) {
