@@ -148,11 +148,12 @@ struct connection {
     bool last_pop_timed_out; /* its last pop from many slots timed out: see
                                 transactions/blocking/cross_waits.h */
     bool half_closed;        /* the client sends no more, but still gets its replies */
-    bool gone;       /* the socket has failed, but the commands received are still executed */
-    bool refused;    /* after a protocol error: see lingering_close.h */
-    bool stalled;    /* `in` may hold requests that had to wait, e.g. for unread replies */
-    uint8_t hold;    /* enum client_hold: why the next command stays in `in` */
-    bool has_pushes; /* in worker->pushing: see replies.h */
+    bool gone;           /* the socket has failed, but the commands received are still executed */
+    bool refused;        /* after a protocol error: see lingering_close.h */
+    bool stalled;        /* `in` may hold requests that had to wait, e.g. for unread replies */
+    uint8_t hold;        /* enum client_hold: why the next command stays in `in` */
+    uint8_t batch_limit; /* requests to parse at a time; 0 = a full batch: see client_batch.c */
+    bool has_pushes;     /* in worker->pushing: see replies.h */
     bool has_reserved_place; /* it counts in node->reserved_clients: see full_ports.h */
     struct connection *push_next, *push_previous;
     struct large_request large;         /* the request that is being read, if it is large */
