@@ -9,6 +9,7 @@
 #define TORC_NODE_REQUESTS_EXECUTE_REPLICA_READ_H
 
 #include "node/commands/command.h"
+#include "node/core/node.h"
 #include "node/core/slot.h"
 #include "node/requests/execute/command_to_execute.h"
 
@@ -20,6 +21,11 @@ struct worker;
 /* Keys expire by their primary's clock. A replica forwards reads of keys that expire within this
  * margin, which exceeds the clock difference at which nodes log a warning. */
 #define REPLICA_EXPIRY_MARGIN_MS 2000
+
+static inline bool replica_reads_are_on(const struct node *node)
+{
+    return atomic_load_explicit(&node->config.replica_reads, memory_order_relaxed) != 0;
+}
 
 /* True for the commands that a replica may execute for a primary, also inside a script. */
 static inline bool command_suits_replica(const struct command *command)

@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "base/linked_list.h"
 #include "node/bus/parts.h"
+#include "node/bus/trunk.h"
 #include "node/core/hooks/session_filter.h"
 #include "node/core/peers.h"
 #include "node/core/worker.h"
@@ -24,7 +25,10 @@
 
 #include <stdlib.h>
 
-#define KEEP_BYTES (64u * 1024)
+/* What a buffer keeps between bursts, so that it need not grow again for each.
+ * bus_connections_trim frees it soon after the last. */
+#define KEEP_BYTES TRUNK_WINDOW
+#define UNSENT_SMALL_BYTES (64u * 1024)
 #define READ_SIZE (64u * 1024)
 #define GREETING_LIMIT_MS 5000 /* peers send their hello at once, port scanners do not */
 
@@ -95,7 +99,7 @@ static bool has_too_much_output(const struct bus_connection *bus, size_t times)
 {
     const size_t unsent = times * bus_output_size(bus);
     return bus->outgoing.size > BUS_FRAME_SIZE_MAX ||
-           (TORC_UNLIKELY(unsent > KEEP_BYTES) &&
+           (TORC_UNLIKELY(unsent > UNSENT_SMALL_BYTES) &&
             (unsent > BUS_OUTPUT_PAUSE || ledger_is_under_pressure(&bus->worker->node->ledger)));
 }
 
@@ -212,7 +216,7 @@ static void consume_input(struct bus_connection *bus, uint64_t now_us)
         return;
     }
     if (buf_size(&bus->in) == 0) {
-        buf_reset(&bus->in, KEEP_BYTES + READ_SIZE);
+        buf_reset(&bus->in, KEEP_BYTES);
     }
     peer_intake_go_on(bus);
     transport_want_send(&bus->transport);
