@@ -3,6 +3,7 @@
  * commands that each use one slot.
  *
  *      LMOVE, SMOVE           check both keys, then remove from one and add to the other
+ *      COPY, RENAME           fetch the value, then write it: see combine_copy.h
  *      LMPOP, BLPOP, ZMPOP    ask for each key's length, then pop from the first nonempty key
  *      XREAD, XREADGROUP      read each stream on its own: see combine_streams.h
  *      MSETEX                 set each key on its own: see combine_msetex.h
@@ -24,7 +25,7 @@ struct combine *combine_create(const struct plan_origin *origin, const struct co
 void combine_destroy(struct combine *combine); /* NULL is allowed */
 /* The bytes of its lists of keys and elements, without their values. */
 size_t combine_memory(const struct combine *combine);
-/* True if the present round executes the command in the slot of its large input. */
+/* True if the present round executes a command in the slot of a large input. */
 bool combine_is_at_input(const struct combine *combine);
 /* Consumes the replies of the previous round, and adds the steps of the next round to the plan.
  * PLAN_DONE: the command's reply was appended to `reply`. PLAN_FAILED: the whole transaction must

@@ -19,6 +19,9 @@
  * they are more than so many times as large, it is cheaper to fetch all. */
 #define TRAVELLING_TIMES_MAX 2
 #define TRAVELLING_BYTES_MAX (CONNECTION_INPUT_MAX / 2) /* they must fit into one request */
+/* The bound travels to each input that it narrows, and as much may come back. That is worth it if
+ * it saves copying so many times its size. */
+#define NARROWING_TIMES_MIN 4
 
 enum place {
     PLACE_KNOWN,   /* the values are here, do not exist, or are not needed */
@@ -41,9 +44,11 @@ struct named_key {
     /* Only in `first`. */
     bool is_input;          /* the command needs its value */
     bool exists;            /* or may exist, if it is an input that was not fetched */
+    bool has_wrong_type;    /* narrowing it has failed for that */
     struct bytes dump;      /* in a step's reply, or in `held`; data is NULL if it is not here */
     int64_t expire_at_ms;   /* 0 or less: never, or the command does not care */
     struct named_key *next; /* in its list */
+    struct named_key *head; /* of its list, if it is an input that may stay; else NULL */
 
     /* Only in the head of a list. All other keys are at PLACE_KNOWN. */
     uint8_t place; /* enum place */
@@ -110,6 +115,7 @@ static void link_inputs(struct named_key *const *sorted, size_t count)
             lists++;
         }
         named->exists = true;
+        named->head = head;
         last = named;
     }
     if (lists == 1) {
@@ -411,7 +417,8 @@ static bool restore_keys(struct combined_values *values, const struct scratch *s
         if (named->dump.data != NULL) {
             is_restored = scratch_restore(scratch, named->key, named->dump, named->expire_at_ms,
                                           &values->answer);
-        } else if (named->exists) { /* any value will do for a key that is no input */
+        } else if (named->is_input ? named->has_wrong_type : named->exists) {
+            /* Any value will do for a key that is no input, and any string for a wrong type. */
             is_restored = keyspace_set_integer(scratch->keys, named->key, key_hash(named->key), 0,
                                                0, NULL) == TORC_OK;
             values->answer.failed = values->answer.failed || !is_restored;
@@ -457,9 +464,11 @@ static enum plan_state execute_here(struct combined_values *values,
         result = repeat_miss(request, plan, miss.payload);
     }
     buf_deinit(&misses);
-    /* A command that has failed may still have removed expired fields from a copy. */
-    const bool has_written =
-        outcome == SCRATCH_WROTE && !element_is_error(buf_bytes(&values->answer));
+    /* A destination that was narrowed to nothing is missing here, so its deletion changes nothing.
+     * A command that has failed may still have removed expired fields from a copy. */
+    const bool may_have_written =
+        outcome == SCRATCH_WROTE || (outcome == SCRATCH_READ && values->awaited == VALUES_NARROWED);
+    const bool has_written = may_have_written && !element_is_error(buf_bytes(&values->answer));
     for (size_t i = 0; has_written && i < values->key_count && result == TORC_OK; i++) {
         if (is_written(&values->keys[i])) {
             result = write_from_scratch(request, plan, &values->keys[i]);
@@ -531,6 +540,99 @@ static enum plan_state use_combined(struct combined_values *values,
     return write_or_finish(values, plan, result, reply);
 }
 
+/* ---- narrowing the large inputs to the members of a bound ---- */
+
+static bool is_large_input(const struct named_key *named)
+{
+    return named->head != NULL && named->head->place == PLACE_LARGE;
+}
+
+/* The size of the input's dump; or of its whole list, if that is large. */
+static uint64_t input_size(const struct named_key *input)
+{
+    return is_large_input(input) ? input->head->size : input->dump.size;
+}
+
+/* The command's smallest bound; NULL if it has none. */
+static struct named_key *find_bound(const struct combined_values *values,
+                                    const struct command *command)
+{
+    const enum bound_rule rule = large_inputs_bound_rule(command);
+    struct named_key *bound = NULL;
+    for (size_t i = 0; i < values->key_count && rule != BOUND_NONE; i++) {
+        struct named_key *input = values->keys[i].first;
+        if (!values->keys[i].may_change &&
+            (bound == NULL || (rule == BOUND_ANY_INPUT && input_size(input) < input_size(bound)))) {
+            bound = input;
+        }
+    }
+    return bound;
+}
+
+/* Without narrowing, all large lists but the largest are copied. */
+static bool is_worth_narrowing(const struct combined_values *values, const struct named_key *bound)
+{
+    uint64_t all_bytes = 0;
+    uint64_t largest_bytes = 0;
+    uint64_t travelling_bytes = 0;
+    for (size_t i = 0; i < values->key_count; i++) {
+        const struct named_key *named = &values->keys[i];
+        if (is_large_input(named) && named->head != bound->head) {
+            all_bytes += named->size;
+            largest_bytes = named->size > largest_bytes ? named->size : largest_bytes;
+            travelling_bytes += input_size(bound);
+        }
+    }
+    return NARROWING_TIMES_MIN * travelling_bytes < all_bytes - largest_bytes &&
+           travelling_bytes <= TRAVELLING_BYTES_MAX;
+}
+
+/* Adds the steps that narrow all large inputs. A large bound is fetched first. */
+static int narrow(struct combined_values *values, const struct values_request *request,
+                  struct plan *plan, const struct named_key *bound)
+{
+    const struct worker *worker = request->scratch.worker;
+    int result = hold_dumps(values, plan);
+    if (result == TORC_OK && is_large_input(bound)) {
+        bound->head->place = PLACE_UNKNOWN;
+        return ask(values, worker, plan, false);
+    }
+    values->awaited = VALUES_NARROWED;
+    for (size_t i = 0; i < values->key_count && result == TORC_OK; i++) {
+        if (is_large_input(&values->keys[i])) {
+            const struct narrowing_step step = {.command = request->command,
+                                                .key = values->keys[i].key,
+                                                .bound = bound->key,
+                                                .bound_dump = bound->dump};
+            result = large_inputs_add_narrowing(plan, worker->node, &step);
+        }
+    }
+    return result;
+}
+
+/* A wrong type is left to the client's command, which knows which error comes first. */
+static enum plan_state use_narrowed(struct combined_values *values,
+                                    const struct values_request *request, struct plan *plan,
+                                    struct buf *reply)
+{
+    for (size_t i = 0; i < values->key_count; i++) {
+        struct named_key *named = &values->keys[i];
+        if (!is_large_input(named)) {
+            continue;
+        }
+        const struct combine_result result = large_inputs_read_result(plan_take(plan, named->slot));
+        const struct bytes narrowed = element_is_error(result.reply) ? result.reply : result.stored;
+        named->has_wrong_type = bytes_begin_with(narrowed, BYTES_LITERAL("-WRONGTYPE "));
+        if (!element_is_error(narrowed)) {
+            named->dump = element_text(narrowed);
+        } else if (!named->has_wrong_type) {
+            buf_append(&values->answer, narrowed.data, narrowed.size);
+            return finish(values, reply);
+        }
+    }
+    return execute_here(values, request, plan, reply);
+}
+
 /* ---- the rounds ---- */
 
 static int begin(struct combined_values *values, const struct values_request *request,
@@ -550,6 +652,10 @@ static enum plan_state use_fetched(struct combined_values *values,
                                    const struct values_request *request, struct plan *plan,
                                    struct buf *reply)
 {
+    const struct named_key *bound = find_bound(values, request->command);
+    if (bound != NULL && is_worth_narrowing(values, bound)) {
+        return plan_steps_or_failure(narrow(values, request, plan, bound), reply);
+    }
     place_large_inputs(values);
     const bool lacks_values = find_list(values, PLACE_UNKNOWN) != NULL;
     if (!lacks_values && find_list(values, PLACE_STAYS) == NULL) {
@@ -572,6 +678,9 @@ enum plan_state combine_values_next(struct combined_values *values,
     }
     if (values->awaited == VALUES_WRITTEN) {
         return check_writes(values, plan, reply);
+    }
+    if (values->awaited == VALUES_NARROWED) {
+        return use_narrowed(values, request, plan, reply);
     }
     if (!take_keys(values, plan)) {
         return finish(values, reply);

@@ -1,5 +1,5 @@
 /*
- * Executes a command that needs the values of several slots at once, such as SINTER or RENAME. It
+ * Executes a command that needs the values of several slots at once, such as SINTER or BITOP. It
  * brings the values together in a scratch keyspace, runs the command's own handler there, and
  * writes back what has changed (write_back.h). Of a key that the command only replaces, it asks no
  * more than whether it exists.
@@ -12,8 +12,10 @@
  *      are large in one slot            fetch the small ones; execute in that slot
  *      are large in several slots       fetch the small ones; fetch the large ones, except in the
  *                                       slot that has most; execute in that slot
+ *      the same, with a far smaller     fetch the small ones and the bound; narrow each large one
+ *      bound                            in its slot; execute at the coordinator
  *
- * The last three need TRAIT_COMBINES: see large_inputs.h. Without it, and after
+ * All but the first need TRAIT_COMBINES: see large_inputs.h. Without it, and after
  * plan_fall_back_to_copies, every input counts as small.
  */
 #ifndef TORC_NODE_TRANSACTIONS_PLAN_COMBINE_VALUES_H
@@ -24,7 +26,7 @@
 
 /* Before the first round, all is zero except `leaves_inputs`. */
 struct combined_values {
-    enum { VALUES_START, VALUES_FETCHED, VALUES_COMBINED, VALUES_WRITTEN } awaited;
+    enum { VALUES_START, VALUES_FETCHED, VALUES_NARROWED, VALUES_COMBINED, VALUES_WRITTEN } awaited;
     struct named_key *keys; /* in the order of the arguments */
     size_t key_count;
     bool leaves_inputs; /* large inputs may stay in their slot */

@@ -37,11 +37,11 @@ static struct bytes *put_words(struct bytes *to, const struct bytes *words, size
     return to;
 }
 
-int large_inputs_add_fetch(struct plan *plan, const struct node *node, const struct bytes *keys,
-                           size_t count, bool only_small)
+static int add_fetch(struct plan *plan, const struct node *node, const struct bytes *keys,
+                     size_t count, uint64_t bytes_max)
 {
     char limit[NUMBER_INT64_SIZE];
-    const size_t size = format_uint64(limit, only_small ? SMALL_INPUT_BYTES_MAX : UINT64_MAX);
+    const size_t size = format_uint64(limit, bytes_max);
     const size_t argc = FETCH_FIRST_KEY + count;
     struct bytes *argv = malloc(argc * sizeof(*argv));
     if (argv == NULL) {
@@ -53,6 +53,23 @@ int large_inputs_add_fetch(struct plan *plan, const struct node *node, const str
     const int result = plan_add_borrowing(plan, command_find(node->commands, *argv), argv, argc);
     free(argv);
     return result;
+}
+
+int large_inputs_add_fetch(struct plan *plan, const struct node *node, const struct bytes *keys,
+                           size_t count, bool only_small)
+{
+    return add_fetch(plan, node, keys, count, only_small ? SMALL_INPUT_BYTES_MAX : UINT64_MAX);
+}
+
+int large_inputs_add_sizing(struct plan *plan, const struct node *node, struct bytes key)
+{
+    return add_fetch(plan, node, &key, 1, 0);
+}
+
+bool large_inputs_is_large(struct bytes element)
+{
+    struct bytes rest;
+    return *element.data == ':' && element_number(element, &rest) > (int64_t)SMALL_INPUT_BYTES_MAX;
 }
 
 int large_inputs_add_combine(struct plan *plan, const struct node *node,
@@ -75,6 +92,39 @@ int large_inputs_add_combine(struct plan *plan, const struct node *node,
     const int result = plan_add_borrowing(plan, command_find(node->commands, *argv), argv, argc);
     free(argv);
     return result;
+}
+
+/* ZINTER has no bound: it adds the scores in the order of its inputs' sizes, so narrowing would
+ * change how the sums are rounded. */
+enum bound_rule large_inputs_bound_rule(const struct command *command)
+{
+    if (command->handler == sinter_command || command->handler == sinterstore_command ||
+        command->handler == sintercard_command || command->handler == zintercard_command) {
+        return BOUND_ANY_INPUT;
+    }
+    if (command->handler == sdiff_command || command->handler == sdiffstore_command ||
+        command->handler == zdiff_command || command->handler == zdiffstore_command) {
+        return BOUND_FIRST_INPUT;
+    }
+    return BOUND_NONE;
+}
+
+int large_inputs_add_narrowing(struct plan *plan, const struct node *node,
+                               const struct narrowing_step *step)
+{
+    const struct bytes key = step->key;
+    const struct bytes of_sets[] = {BYTES_LITERAL("sinterstore"), key, key, step->bound};
+    const struct bytes of_sorted_sets[] = {BYTES_LITERAL("zinterstore"), key, BYTES_LITERAL("2"),
+                                           key, step->bound};
+    const struct bytes copy[] = {step->bound, step->bound_dump};
+    const bool is_sorted = step->command->group == GROUP_SORTED_SET;
+    const struct combine_step combine = {.staying = &key,
+                                         .staying_count = 1,
+                                         .copies = copy,
+                                         .copy_count = step->bound_dump.data != NULL,
+                                         .argv = is_sorted ? of_sorted_sets : of_sets,
+                                         .argc = is_sorted ? 5 : 4};
+    return large_inputs_add_combine(plan, node, &combine);
 }
 
 struct combine_result large_inputs_read_result(struct bytes element)

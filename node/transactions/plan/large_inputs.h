@@ -20,6 +20,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+struct command;
 struct node;
 struct plan;
 
@@ -28,6 +29,12 @@ struct plan;
  * reply is then their bytes of memory. 0, TORC_ETOOBIG, TORC_ENOMEM. */
 int large_inputs_add_fetch(struct plan *plan, const struct node *node, const struct bytes *keys,
                            size_t count, bool only_small) TORC_MUST_USE;
+
+/* Adds torc.fetch for only the size of a value. 0 or TORC_ENOMEM. */
+int large_inputs_add_sizing(struct plan *plan, const struct node *node,
+                            struct bytes key) TORC_MUST_USE;
+/* True if the reply to that step shows a large value. */
+bool large_inputs_is_large(struct bytes element);
 
 struct combine_step {
     const struct bytes *staying; /* distinct keys of one slot; at least one */
@@ -42,6 +49,23 @@ struct combine_step {
  * 0, TORC_ETOOBIG, TORC_ENOMEM. */
 int large_inputs_add_combine(struct plan *plan, const struct node *node,
                              const struct combine_step *step) TORC_MUST_USE;
+
+/* A *bound* is an input outside of which no member matters to the command. Its other inputs can be
+ * *narrowed* to the members that the bound has too. */
+enum bound_rule { BOUND_NONE, BOUND_ANY_INPUT, BOUND_FIRST_INPUT };
+enum bound_rule large_inputs_bound_rule(const struct command *command);
+
+struct narrowing_step {
+    const struct command *command; /* the client's */
+    struct bytes key;              /* the input to narrow */
+    struct bytes bound;
+    struct bytes bound_dump; /* data is NULL if the bound is missing */
+};
+
+/* Adds a torc.combine whose result to store is the narrowed input. Otherwise as
+ * large_inputs_add_combine. */
+int large_inputs_add_narrowing(struct plan *plan, const struct node *node,
+                               const struct narrowing_step *step) TORC_MUST_USE;
 
 /* Borrowed from the reply to torc.combine. */
 struct combine_result {

@@ -39,11 +39,13 @@ SET_INPUTS = [*itertools.permutations(("few", "set")), *itertools.permutations((
               ("set", "{set}twin"), ("set", "few", "{set}twin"), ("{set}few", "few", "set"),
               ("{set}none", "few", "set"), ("few", "{set}few", "{set}none"),
               ("set", "few", "set"), ("few", "none", "set"), ("none", "set"), ("numbers", "set"),
-              ("set", "larger", "third", "fourth"), ("few", "text"), ("none", "set", "word"), ("few", "zset")]
+              ("set", "larger", "third", "fourth"), ("few", "text"), ("none", "set", "word"), ("few", "zset"),
+              ("none", "set", "larger"), ("numbers", "set", "larger"), ("word", "set", "larger"),
+              ("none", "set", "text"), ("few", "set", "{set}twin", "{set}none", "larger", "few")]
 ZSET_INPUTS = [*itertools.permutations(("zfew", "zset")),
                *itertools.permutations(("zfew", "zset", "zlarger")),
                ("set", "zfew"), ("few", "zset", "larger"), ("zfew", "none", "zset"), ("zfew", "text"),
-               ("word", "zset"), ("zset", "zset")]
+               ("word", "zset"), ("zset", "zset"), ("zfew", "set", "zlarger"), ("none", "zset", "text")]
 # A new key, a small one, a large one, and one beside a large input. Each input is a destination too.
 DESTINATIONS = ["new", "word", "places", "{set}new"]
 
@@ -87,10 +89,17 @@ OTHER_CASES = [
     ("BITOP", "AND", "set", "text", "word"), ("BITOP", "OR", "text", "text", "word"),
     ("BITOP", "OR", "set", "none"), ("BITOP", "OR", "set", "zset"),
     ("RENAME", "few", "set"), ("RENAMENX", "few", "set"), ("RENAMENX", "set", "new"),
+    ("RENAMENX", "set", "few"), ("RENAMENX", "few", "new"), ("RENAMENX", "none", "set"),
+    ("COPY", "set", "few"), ("COPY", "few", "set"), ("COPY", "set", "new"), ("COPY", "few", "new"),
+    ("COPY", "none", "few"), ("COPY", "set", "few", "REPLACE"), ("RENAME", "set", "few"),
+    # The destination has none of the members of the small input.
+    ("SINTERSTORE", "set", "numbers", "set", "larger"), ("SDIFFSTORE", "set", "none", "set", "larger"),
     ("RENAME", "none", "set"), ("MSETNX", "new", 1, "set", 2), ("PFMERGE", "set", "none"),
     # Which error comes first.
     ("ZINTER", 2, "zset", "word", "WEIGHTS", 1), ("ZINTER", 2, "zset", "zfew", "WEIGHTS", 1, "x"),
     ("SINTERCARD", 2, "set", "word", "LIMIT", -1), ("ZRANGESTORE", "set", "text", "a", "b"),
+    ("SINTERCARD", 3, "few", "set", "text", "LIMIT", -1),
+    ("ZINTERCARD", 3, "few", "set", "text", "LIMIT", -1),
     ("ZINTERSTORE", "set", 2, "zset", "zfew", "WITHSCORES"),
     ("GEOSEARCHSTORE", "set", "places", "FROMLONLAT", 13, 52, "BYRADIUS", 1, "yards"),
 ]
@@ -123,7 +132,8 @@ def store_values(connection, keys):
 def written_keys(words):
     if words[0].startswith("GEORADIUS"):
         return [words[-1]]
-    places = {"BITOP": [2], "RENAME": [1, 2], "RENAMENX": [1, 2], "MSETNX": [1, 3], "PFMERGE": [1]}
+    places = {"BITOP": [2], "RENAME": [1, 2], "RENAMENX": [1, 2], "COPY": [2], "MSETNX": [1, 3],
+              "PFMERGE": [1]}
     return [words[at] for at in places.get(words[0], [1] if words[0].endswith("STORE") else [])]
 
 

@@ -108,6 +108,40 @@ def test_a_large_value_is_not_copied(nodes):
     assert is_copied(nodes, "alone", ("COPY", "set", "result", "REPLACE")), "a copy would go unnoticed"
 
 
+NARROWED = [("SINTER", "one", "friends", "two"), ("SINTERCARD", 3, "friends", "one", "two", "LIMIT", 5),
+            ("SINTERSTORE", "result", "one", "two", "friends"), ("SDIFF", "friends", "one", "two"),
+            ("SDIFFSTORE", "result", "friends", "one", "two"), ("SDIFF", "missing", "one", "two"),
+            ("SINTER", "missing", "one", "two"), ("ZINTERCARD", 3, "scores", "two", "friends"),
+            ("ZDIFF", 3, "friends", "scores", "two"), ("ZDIFFSTORE", "result", 3, "friends", "one", "scores"),
+            ("SINTERCARD", 3, "one", "long names", "two")]
+
+
+def test_several_large_inputs_are_not_copied_beside_a_small_one(nodes):
+    for key in ("one", "two", "scores"):
+        add_members(nodes[0], "ZADD" if key == "scores" else "SADD", key, range(50_000))
+    add_members(nodes[0], "SADD", "friends", range(49_950, 50_050))
+    nodes[0].ask("SADD", "long names", *(f"{number:01000}" for number in range(70)))
+    assert nodes[0].ask("MEMORY", "USAGE", "long names") > 64 << 10
+    for way, words in itertools.product(("alone", "multi", "script"), NARROWED):
+        assert not is_copied(nodes, way, words), (way, words)
+    assert nodes[0].ask("DEL", "friends") == 1
+
+
+def test_a_large_value_is_not_copied_to_a_key_that_exists(nodes):
+    add_members(nodes[0], "SADD", "source", range(50_000))
+    with nodes[0].raw() as raw:
+        exchange(raw, [("SET", "taken", 1), ("SELECT", 5), ("SET", "taken there", 1)])
+    for words in (("RENAMENX", "source", "taken"), ("COPY", "source", "taken"),
+                  ("COPY", "source", "taken there", "DB", 5)):
+        assert nodes[0].ask(*words) == 0
+        for way in ("alone", "multi", "script"):
+            assert not is_copied(nodes, way, words), (way, words)
+    with nodes[0].raw() as raw:
+        assert exchange(raw, [("COPY", "source", "taken", "DB", 5), ("RENAMENX", "source", "taken there"),
+                              ("EXISTS", "source"), ("SCARD", "taken there"), ("GET", "taken"), ("SELECT", 5),
+                              ("SCARD", "taken")]) == [1, 1, 0, 50_000, b"1", b"OK", 50_000]
+
+
 def test_small_inputs_of_one_slot_are_large_together(nodes):
     days = [f"{{days}}{number}" for number in range(50)]
     for key in days:
@@ -143,6 +177,20 @@ def test_only_a_large_input_beside_others_costs_a_round_trip(nodes, words, reque
     assert min(counts) == requests
 
 
+@pytest.mark.parametrize("command", ["RENAME", "RENAMENX", "COPY"])
+def test_a_small_value_goes_to_another_node_in_three_requests(nodes, command):
+    """They are the write, the vote and the commit."""
+    here, there, _ = keys_at_each_node(nodes, "moved")
+    counts = []
+    for _ in range(10):  # a slow node repeats requests
+        nodes[0].ask("SET", here, 1)
+        before = counter(nodes[0], "commands_proxied")
+        assert nodes[0].ask(command, here, there) in (1, b"OK")
+        assert nodes[1].ask("DEL", there) == 1  # it waits for the commit
+        counts.append(counter(nodes[0], "commands_proxied") - before)
+    assert min(counts) == 3
+
+
 def test_each_input_is_one_hit_and_the_command_is_one_call(nodes):
     small, large, missing = keys_at_each_node(nodes, "counted")
     add_members(nodes[0], "SADD", small, range(10))
@@ -153,6 +201,17 @@ def test_each_input_is_one_hit_and_the_command_is_one_call(nodes):
     calls = [(name, figures["calls"]) for node in nodes.nodes
              for name, figures in command_figures(node).items() if name in ("sdiff", "restore", "exists")]
     assert calls == [("sdiff", 1)]
+
+
+def test_each_narrowed_input_is_one_hit(nodes):
+    small, *large = keys_at_each_node(nodes, "narrowed")
+    add_members(nodes[0], "SADD", small, range(10))
+    for key in large:
+        add_members(nodes[0], "SADD", key, range(5, 5000))
+    reset(nodes)
+    assert nodes[0].ask("SINTERCARD", 4, small, *large, large[0]) == 5
+    assert (total(nodes, "keyspace_hits"), total(nodes, "keyspace_misses")) == (3, 0)
+    assert not any(command_figures(node).get("sinterstore") for node in nodes.nodes)
 
 
 def test_reading_an_input_counts_as_a_use(new_cluster):
