@@ -34,6 +34,11 @@ bool parse_uint64(struct bytes text, uint64_t *out) TORC_MUST_USE;
 bool parse_double(struct bytes text, double *out) TORC_MUST_USE;
 bool parse_long_double(struct bytes text, long double *out) TORC_MUST_USE;
 
+/* As strtod(3), but quick for the usual numbers. `end` is not NULL. */
+double read_double(const char *text, const char **end);
+/* True, with the double nearest to digits * 10^exponent in *out, if one operation yields that. */
+bool scale_decimal(uint64_t digits, int exponent, double *out) TORC_MUST_USE;
+
 /* Writes decimal text without a terminating zero. Returns its size, at most 20. */
 size_t format_int64(char out[NUMBER_INT64_SIZE], int64_t value);
 size_t format_uint64(char out[NUMBER_INT64_SIZE], uint64_t value);
@@ -45,6 +50,9 @@ size_t format_uint64(char out[NUMBER_INT64_SIZE], uint64_t value);
  * Without a terminating zero; returns its size.
  */
 size_t format_double(char out[NUMBER_DOUBLE_SIZE], double value);
+
+/* Prints as "%.*g" does, with 1 to 14 digits. Without a terminating zero; returns its size. */
+size_t format_significant(char out[NUMBER_DOUBLE_SIZE], double value, int precision);
 
 /*
  * Prints as INCRBYFLOAT does: no exponent, 17 digits after the point, without trailing zeros or a

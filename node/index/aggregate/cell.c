@@ -3,9 +3,7 @@
 #include "node/resp/number.h"
 
 #include <assert.h>
-#include <inttypes.h>
 #include <math.h>
-#include <stdio.h>
 
 struct cell cell_of_number(double number)
 {
@@ -188,9 +186,8 @@ bool cell_take_element(struct bytes *rest, struct cell *element)
 struct bytes cell_format_number(double number, char out[CELL_NUMBER_SIZE])
 {
     const bool is_whole = fabs(number) < 0x1p63 && number == trunc(number);
-    const int size = is_whole ? snprintf(out, CELL_NUMBER_SIZE, "%" PRId64, (int64_t)number)
-                              : snprintf(out, CELL_NUMBER_SIZE, "%.12g", number);
-    return (struct bytes){out, (size_t)size};
+    return (struct bytes){out, is_whole ? format_int64(out, (int64_t)number)
+                                        : format_significant(out, number, 12)};
 }
 
 static void reply_list(struct reply_writer *writer, struct bytes list)

@@ -296,6 +296,99 @@ START_TEST(long_doubles_for_people)
 }
 END_TEST
 
+#define DRAWS 30000
+
+/* Up to 21 digits, with a point anywhere. Many end in 5 or in nines, where rounding is hard. */
+static void draw_numeral(struct prng *prng, char text[32])
+{
+    const size_t count = 1 + prng_below(prng, 21);
+    const size_t point = prng_below(prng, count + 2);
+    const size_t zeros = prng_below(prng, 2) * prng_below(prng, 8);
+    const bool has_nines = prng_below(prng, 8) == 0;
+    char *at = text;
+    *at = '-';
+    at += prng_below(prng, 2);
+    for (size_t i = 0; i < count; i++) {
+        *at = '.';
+        at += i == point;
+        *at++ = (char)(i < zeros ? '0' : has_nines ? '9' : '0' + prng_below(prng, 10));
+    }
+    *at = '5';
+    at[prng_below(prng, 2)] = '\0';
+    at[1] = '\0';
+}
+
+static void expect_as_strtod(const char *text)
+{
+    const char *end;
+    char *expected_end;
+    const double value = read_double(text, &end);
+    const double expected = strtod(text, &expected_end);
+    ck_assert_msg(value == expected && !signbit(value) == !signbit(expected) && end == expected_end,
+                  "%s", text);
+}
+
+START_TEST(numbers_are_read_as_the_c_library_reads_them)
+{
+    static const char *const odd[] = {
+        "",    "-",    ".",    "-.", "1.", "-.5", "-0",  "1.2.3",           "1e",
+        "1E3", "0x1f", "0X.8", " 1", "+1", "1,2", "inf", "9007199254740993"};
+    for (size_t i = 0; i < COUNT_OF(odd); i++) {
+        expect_as_strtod(odd[i]);
+    }
+    struct prng prng;
+    prng_init(&prng, 3);
+    for (int i = 0; i < DRAWS; i++) {
+        char text[32];
+        double value;
+        long double long_value;
+        draw_numeral(&prng, text);
+        expect_as_strtod(text);
+        ck_assert(parse_double(bytes_of(text), &value) && value == strtod(text, NULL));
+        ck_assert(parse_long_double(bytes_of(text), &long_value) &&
+                  long_value == strtold(text, NULL));
+    }
+}
+END_TEST
+
+static void expect_as_printf(long double value)
+{
+    char expected[64];
+    for (int precision = 1; precision <= 14; precision++) {
+        char text[NUMBER_DOUBLE_SIZE];
+        const struct bytes written = {text, format_significant(text, (double)value, precision)};
+        snprintf(expected, sizeof(expected), "%.*g", precision, (double)value);
+        ck_assert_msg(bytes_equal(written, bytes_of(expected)), "%.*s, not %s", (int)written.size,
+                      text, expected);
+    }
+    int size = snprintf(expected, sizeof(expected), "%.17Lf", value);
+    while (expected[size - 1] == '0') {
+        size--;
+    }
+    expected[size - (expected[size - 1] == '.')] = '\0';
+    expect_human(value, strcmp(expected, "-0") == 0 ? "0" : expected);
+}
+
+START_TEST(numbers_are_written_as_the_c_library_writes_them)
+{
+    struct prng prng;
+    prng_init(&prng, 4);
+    for (int i = 0; i < DRAWS / 3; i++) {
+        char text[32];
+        draw_numeral(&prng, text);
+        expect_as_printf(strtold(text, NULL));
+        /* Binary fractions are exact ties. */
+        expect_as_printf(ldexpl(prng_below(&prng, 1 << 20), -(int)prng_below(&prng, 24)));
+    }
+    for (int exponent = -6; exponent <= 20; exponent++) {
+        const double power = pow(10, exponent);
+        expect_as_printf(nextafter(power, 0));
+        expect_as_printf(power);
+        expect_as_printf(nextafter(power, INFINITY));
+    }
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("number");
@@ -308,6 +401,8 @@ int main(void)
     tcase_add_test(tcase, doubles_as_redis_writes_them);
     tcase_add_test(tcase, doubles_there_and_back);
     tcase_add_test(tcase, long_doubles_for_people);
+    tcase_add_test(tcase, numbers_are_read_as_the_c_library_reads_them);
+    tcase_add_test(tcase, numbers_are_written_as_the_c_library_writes_them);
     suite_add_tcase(suite, tcase);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);

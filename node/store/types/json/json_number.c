@@ -88,15 +88,8 @@ static double scale_digits(char *text, size_t size, int64_t exponent)
 
 static double decimal_to_double(struct decimal decimal)
 {
-    /* These powers and such digits are exact as doubles, so one operation rounds correctly. */
-    static const double powers[] = {1e0,  1e1,  1e2,  1e3,  1e4,  1e5,  1e6,  1e7,
-                                    1e8,  1e9,  1e10, 1e11, 1e12, 1e13, 1e14, 1e15,
-                                    1e16, 1e17, 1e18, 1e19, 1e20, 1e21, 1e22};
-    const size_t power = (size_t)abs(decimal.exponent);
-    double real = (double)decimal.digits;
-    if (decimal.digits >> 53 == 0 && power < sizeof(powers) / sizeof(*powers)) {
-        real = decimal.exponent < 0 ? real / powers[power] : real * powers[power];
-    } else {
+    double real;
+    if (!scale_decimal(decimal.digits, decimal.exponent, &real)) {
         char text[2 * NUMBER_INT64_SIZE];
         real = scale_digits(text, format_uint64(text, decimal.digits), decimal.exponent);
     }
