@@ -32,7 +32,8 @@ else()
                         INTERFACE_INCLUDE_DIRECTORIES "${LUA_INCLUDE_DIRS}")
 endif()
 
-set(lua_wraps luaS_newlstr luaH_set luaH_setnum luaH_setstr luaH_resizearray luaH_next luaT_gettm)
+set(lua_wraps luaS_newlstr luaH_set luaH_setnum luaH_setstr luaH_resizearray luaH_next luaT_gettm
+              luaO_str2d luaV_tostring lua_lessthan)
 list(TRANSFORM lua_wraps PREPEND LINKER:--wrap=)
 target_link_options(Lua INTERFACE ${lua_wraps})
 target_link_libraries(Lua INTERFACE m)

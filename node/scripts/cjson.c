@@ -1,6 +1,7 @@
 /* The library `cjson`. Source: its manual
  * (https://www.kyne.com.au/~mark/software/lua-cjson-manual.html) and what Redis 7.0 returns. */
 #include "base/text.h"
+#include "node/resp/number.h"
 #include "node/scripts/engine_state.h"
 #include "node/scripts/output.h"
 
@@ -21,35 +22,41 @@ const struct json_options json_defaults = {.encode_depth_max = 1000,
 
 /* ---- encoding ---- */
 
-static void put(struct output *out, const char *text)
+static inline void put(struct output *out, const char *text)
 {
     output_append(out, text, strlen(text));
 }
 
-static void put_string(struct output *out, struct bytes text)
+static bool needs_escape(unsigned char c)
+{
+    return c < ' ' || c == 127 || c == '"' || c == '\\' || c == '/';
+}
+
+static void put_escape(struct output *out, unsigned char c)
 {
     static const char names[] = "btn.fr"; /* of the characters 8 to 13 */
+    if (c == '"' || c == '\\' || c == '/') {
+        output_append(out, (const char[]){'\\', (char)c}, 2);
+    } else if (c >= 8 && c <= 13 && c != 11) {
+        output_append(out, (const char[]){'\\', names[c - 8]}, 2);
+    } else {
+        put(out, "\\u00");
+        output_append(out, (const char[]){(char)('0' + (c >> 4)), "0123456789abcdef"[c & 15]}, 2);
+    }
+}
+
+static void put_string(struct output *out, struct bytes text)
+{
+    size_t from = 0;
     put(out, "\"");
     for (size_t i = 0; i < text.size; i++) {
-        const unsigned char c = (unsigned char)text.data[i];
-        char *at;
-        if (c == '"' || c == '\\' || c == '/') {
-            at = output_add(out, 2);
-            at[0] = '\\';
-            at[1] = (char)c;
-        } else if (c >= 8 && c <= 13 && c != 11) {
-            at = output_add(out, 2);
-            at[0] = '\\';
-            at[1] = names[c - 8];
-        } else if (c < ' ' || c == 127) {
-            at = output_add(out, 6);
-            memcpy(at, "\\u00", 4);
-            at[4] = (char)('0' + (c >> 4));
-            at[5] = "0123456789abcdef"[c & 15];
-        } else {
-            *output_add(out, 1) = (char)c;
+        if (needs_escape((unsigned char)text.data[i])) {
+            output_append(out, text.data + from, i - from);
+            put_escape(out, (unsigned char)text.data[i]);
+            from = i + 1;
         }
     }
+    output_append(out, text.data + from, text.size - from);
     put(out, "\"");
 }
 
@@ -60,7 +67,7 @@ static void refuse(lua_State *lua, int type, const char *why)
 
 static void put_number(struct output *out, const struct json_options *options, lua_Number number)
 {
-    char text[40];
+    char text[NUMBER_DOUBLE_SIZE];
     if (!isfinite(number) && options->encode_invalid == JSON_INVALID_ERROR) {
         refuse(out->lua, LUA_TNUMBER, "must not be NaN or Inf");
     }
@@ -69,8 +76,7 @@ static void put_number(struct output *out, const struct json_options *options, l
     } else if (isnan(number)) {
         put(out, "nan");
     } else {
-        snprintf(text, sizeof(text), "%.*g", options->precision, number);
-        put(out, text);
+        output_append(out, text, format_significant(text, number, options->precision));
     }
 }
 
@@ -187,7 +193,7 @@ static int encode(lua_State *lua)
 struct json_reader {
     lua_State *lua;
     const struct json_options *options;
-    const char *text, *at, *end;
+    const char *text, *at, *end; /* a zero byte is at `end` */
     int depth;
 };
 
@@ -200,8 +206,8 @@ static void fail(const struct json_reader *reader, const char *expected, const c
 
 static void skip_space(struct json_reader *reader)
 {
-    while (reader->at < reader->end && strchr(" \t\n\r", *reader->at) != NULL &&
-           *reader->at != '\0') {
+    while (*reader->at == ' ' || *reader->at == '\t' || *reader->at == '\n' ||
+           *reader->at == '\r') {
         reader->at++;
     }
 }
@@ -262,10 +268,7 @@ static void read_string(struct json_reader *reader, const char *expected)
     static const char escapes[] = "\"\\/bfnrt";
     static const char meant[] = "\"\\/\b\f\n\r\t";
     const char *from = ++reader->at;
-    while (reader->at < reader->end && *reader->at != '"' && *reader->at != '\\' &&
-           *reader->at != '\0') {
-        reader->at++;
-    }
+    reader->at += strcspn(from, "\"\\");
     if (reader->at < reader->end && *reader->at == '"') {
         lua_pushlstring(reader->lua, from, (size_t)(reader->at++ - from));
         return;
@@ -303,7 +306,7 @@ static void read_string(struct json_reader *reader, const char *expected)
     lua_replace(reader->lua, out.place);
 }
 
-static bool take_word(struct json_reader *reader, const char *word)
+static inline bool take_word(struct json_reader *reader, const char *word)
 {
     const size_t size = strlen(word);
     if ((size_t)(reader->end - reader->at) < size || memcmp(reader->at, word, size) != 0) {
@@ -320,6 +323,11 @@ static bool is_invalid_number(const char *at)
     return (*at == '0' &&
             (tolower((unsigned char)at[1]) == 'x' || isdigit((unsigned char)at[1]))) ||
            strncasecmp(at, "inf", 3) == 0 || strncasecmp(at, "nan", 3) == 0;
+}
+
+static bool begins_number(const char *at)
+{
+    return (*at >= '0' && *at <= '9') || *at == '-' || *at == '+' || is_invalid_number(at);
 }
 
 static const char *name_token(const struct json_reader *reader)
@@ -344,10 +352,9 @@ static const char *name_token(const struct json_reader *reader)
     if (take_word(&ahead, "null")) {
         return "T_NULL";
     }
-    if (isdigit((unsigned char)*reader->at) != 0 || *reader->at == '-' || *reader->at == '+' ||
-        is_invalid_number(reader->at)) {
-        char *end;
-        (void)strtod(reader->at, &end);
+    if (begins_number(reader->at)) {
+        const char *end;
+        (void)read_double(reader->at, &end);
         return end == reader->at ? "invalid number" : "T_NUMBER";
     }
     return "invalid token";
@@ -442,14 +449,15 @@ static void read_array(struct json_reader *reader)
 
 static void read_number(struct json_reader *reader)
 {
-    char *end;
-    if (strcmp(name_token(reader), "T_NUMBER") != 0) {
+    const char *end = reader->at;
+    const double number = begins_number(reader->at) ? read_double(reader->at, &end) : 0;
+    if (end == reader->at) {
         unexpected(reader, "value");
     }
     if (!reader->options->decode_invalid && is_invalid_number(reader->at)) {
         fail(reader, "value", "invalid number", reader->at);
     }
-    lua_pushnumber(reader->lua, strtod(reader->at, &end));
+    lua_pushnumber(reader->lua, number);
     reader->at = end;
 }
 

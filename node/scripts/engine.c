@@ -62,6 +62,10 @@ static int build(lua_State *lua)
     lua_pushcfunction(lua, call_guarded);
     lua_rawseti(lua, LUA_REGISTRYINDEX, CALL_GUARDED);
     keep_late_errors(lua);
+    lua_pushliteral(lua, "KEYS");
+    lua_rawseti(lua, LUA_REGISTRYINDEX, NAME_OF_KEYS);
+    lua_pushliteral(lua, "ARGV");
+    lua_rawseti(lua, LUA_REGISTRYINDEX, NAME_OF_ARGV);
     return 0;
 }
 
@@ -420,10 +424,12 @@ static int run(lua_State *lua)
     push_list(lua, arguments->values, arguments->value_count);
     if (!in_library || engine_of(lua)->has_keys) {
         lua_rawgeti(lua, LUA_REGISTRYINDEX, GLOBALS);
+        lua_rawgeti(lua, LUA_REGISTRYINDEX, NAME_OF_KEYS);
         in_library ? lua_pushnil(lua) : lua_pushvalue(lua, 2);
-        lua_setfield(lua, -2, "KEYS");
+        lua_rawset(lua, -3);
+        lua_rawgeti(lua, LUA_REGISTRYINDEX, NAME_OF_ARGV);
         in_library ? lua_pushnil(lua) : lua_pushvalue(lua, 3);
-        lua_setfield(lua, -2, "ARGV");
+        lua_rawset(lua, -3);
         engine_of(lua)->has_keys = !in_library;
         lua_settop(lua, in_library ? 3 : 1);
     }

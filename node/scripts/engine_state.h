@@ -10,6 +10,7 @@
 #define TORC_NODE_SCRIPTS_ENGINE_STATE_H
 
 #include "node/scripts/engine.h"
+#include "node/scripts/lua_layout.h"
 
 #include <lauxlib.h>
 #include <lua.h>
@@ -27,6 +28,8 @@ enum {
     CALL_GUARDED = 5,
     LOADING_NAMES = 6, /* of the functions that a library has registered so far */
     LATE_ERRORS = 7,   /* error texts that Lua must be able to use without allocating */
+    NAME_OF_KEYS = 8,  /* the strings "KEYS" and "ARGV", so that no run has to hash them */
+    NAME_OF_ARGV = 9,
 };
 
 /* What a script may set in cjson. */
@@ -83,9 +86,7 @@ struct engine {
 
 static inline struct engine *engine_of(lua_State *lua)
 {
-    void *engine;
-    (void)lua_getallocf(lua, &engine);
-    return engine;
+    return shared_state_of(lua)->engine;
 }
 
 /* A function to run under limits. Both functions find `argument` at index 1 of the Lua stack. */

@@ -3,6 +3,7 @@
  * looks at 32 bytes at most. So strings that differ in a few bytes, as JSON records do, share one
  * chain and take quadratic time. The linker redirects Lua's calls of luaS_newlstr here.
  */
+#include "node/scripts/engine_state.h"
 #include "node/scripts/lua_layout.h"
 
 #include <limits.h>
@@ -14,13 +15,13 @@
 
 /* NOLINTBEGIN(bugprone-reserved-identifier, cert-dcl*, readability-identifier-naming): not ours */
 void luaS_resize(lua_State *lua, int chain_count);
-struct interned *__wrap_luaS_newlstr(lua_State *lua, const char *text, size_t size);
 /* NOLINTEND(bugprone-reserved-identifier, cert-dcl*, readability-identifier-naming) */
 
 bool intern_fits(lua_State *lua)
 {
     const struct shared_state *shared = shared_state_of(lua);
-    return shared->allocate == budget_allocate && shared->engine == engine_of(lua);
+    void *engine;
+    return shared->allocate == lua_getallocf(lua, &engine) && shared->engine == engine;
 }
 
 /* The hash determines the order of `pairs` and of cjson.encode. So for strings of any usual size it

@@ -1,13 +1,16 @@
 /*
  * The layout of the private structs of Lua 5.1.5. That release, of 2012, is the last of Lua 5.1,
- * and the build accepts no other. Use this only where Lua has no interface: in engine_reply_use,
- * and in intern.c and table_steps.c, to which the linker redirects some of Lua's internal calls
- * (--wrap).
+ * and the build accepts no other. Use this only where Lua has no interface, and in the functions to
+ * which the linker redirects some of Lua's internal calls (--wrap).
  */
 #ifndef TORC_NODE_SCRIPTS_LUA_LAYOUT_H
 #define TORC_NODE_SCRIPTS_LUA_LAYOUT_H
 
-#include "node/scripts/engine_state.h"
+#include <lua.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct engine;
 
 /* Lua's TString. The text follows, with a zero byte behind it. */
 struct interned {
@@ -94,6 +97,15 @@ static inline struct shared_state *shared_state_of(lua_State *lua)
 {
     return ((struct thread_state *)lua)->shared;
 }
+
+/* Declares one of Lua's functions, and its replacement. cmake/lua.cmake lists them. */
+#define WRAPPED(result, name, ...)                                                                 \
+    result __real_##name(__VA_ARGS__);                                                             \
+    result __wrap_##name(__VA_ARGS__)
+
+/* NOLINTNEXTLINE(bugprone-reserved-identifier, cert-dcl*, readability-identifier-naming): not ours
+ */
+WRAPPED(struct interned *, luaS_newlstr, lua_State *lua, const char *text, size_t size);
 
 /* Raises an error if there is no memory. */
 /* NOLINTNEXTLINE(readability-identifier-naming): Lua's name */

@@ -23,21 +23,6 @@ void output_reserve(struct output *out, size_t size)
     }
 }
 
-char *output_add(struct output *out, size_t size)
-{
-    output_reserve(out, size);
-    char *at = out->data + out->size;
-    out->size += size;
-    return at;
-}
-
-void output_append(struct output *out, const void *data, size_t size)
-{
-    if (size > 0) {
-        memcpy(output_add(out, size), data, size);
-    }
-}
-
 void output_push(const struct output *out)
 {
     lua_pushlstring(out->lua, out->data, out->size);

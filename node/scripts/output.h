@@ -6,6 +6,7 @@
 
 #include <lua.h>
 #include <stddef.h>
+#include <string.h>
 
 struct output {
     lua_State *lua;
@@ -18,9 +19,25 @@ struct output {
 void output_init(struct output *out, lua_State *lua);
 /* Makes room for `size` more bytes. */
 void output_reserve(struct output *out, size_t size);
+
 /* Extends the string by `size` bytes, and returns them for the caller to fill. */
-char *output_add(struct output *out, size_t size);
-void output_append(struct output *out, const void *data, size_t size);
+static inline char *output_add(struct output *out, size_t size)
+{
+    if (size > out->capacity - out->size) {
+        output_reserve(out, size);
+    }
+    char *at = out->data + out->size;
+    out->size += size;
+    return at;
+}
+
+static inline void output_append(struct output *out, const void *data, size_t size)
+{
+    if (size > 0) {
+        memcpy(output_add(out, size), data, size);
+    }
+}
+
 /* Puts the string on the stack. */
 void output_push(const struct output *out);
 

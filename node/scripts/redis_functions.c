@@ -2,6 +2,7 @@
 #include "base/limits.h"
 #include "node/config/version.h"
 #include "node/resp/number.h"
+#include "node/scripts/engine_state.h"
 #include "node/scripts/lua_layout.h"
 #include "node/scripts/sha1.h"
 
@@ -77,9 +78,11 @@ static int call_command(lua_State *lua, bool raises)
         return raise(lua, "ERR out of memory");
     }
     const bool failed = *buf_head(&engine->reply) == '-';
-    (void)push_reply(lua, buf_head(&engine->reply));
+    if (failed || engine_reply_use(engine) == REPLY_USED) {
+        (void)push_reply(lua, buf_head(&engine->reply));
+    }
     buf_reset(&engine->reply, REPLY_KEPT_RUNNING);
-    return raises && failed ? lua_error(lua) : 1;
+    return raises && failed ? lua_error(lua) : lua_gettop(lua);
 }
 
 /* True if the frame is of a Lua function that is executing `return f(...)`. Lua replaces such a

@@ -5,8 +5,6 @@
 #include <string.h>
 #include <time.h>
 
-#define DIGITS_EXACT 15 /* a number of so many digits is exact in Lua */
-
 /* ---- tables that cannot be changed ---- */
 
 /* Its address is the metatable key under which a proxy keeps the real table. */
@@ -75,25 +73,6 @@ void override(lua_State *lua, const char *name, lua_CFunction function)
     lua_getfield(lua, -1, name);
     lua_pushcclosure(lua, function, 1);
     lua_setfield(lua, -2, name);
-}
-
-void convert_number(lua_State *lua, int index)
-{
-    if (lua_type(lua, index) == LUA_TSTRING) {
-        engine_work(lua, lua_objlen(lua, index));
-        if (lua_isnumber(lua, index)) {
-            lua_pushnumber(lua, lua_tonumber(lua, index));
-            lua_replace(lua, index);
-        }
-    }
-}
-
-int call_with_numbers(lua_State *lua)
-{
-    for (int i = lua_gettop(lua); i > 0; i--) {
-        convert_number(lua, i);
-    }
-    return call_overridden(lua);
 }
 
 static int raw_set(lua_State *lua)
@@ -278,29 +257,6 @@ static int find_nothing(lua_State *lua)
     return 0;
 }
 
-/* tonumber(text, base). Most texts are a few digits, and Lua's own function reads them twice, as
- * floating-point numbers. */
-static int to_number(lua_State *lua)
-{
-    const int base = luaL_optint(lua, 2, 10);
-    luaL_checkany(lua, 1);
-    if (base == 10 && lua_type(lua, 1) == LUA_TSTRING) {
-        size_t size;
-        const char *text = lua_tolstring(lua, 1, &size);
-        uint64_t number = 0;
-        size_t digits = 0;
-        while (digits < size && digits < DIGITS_EXACT && text[digits] >= '0' &&
-               text[digits] <= '9') {
-            number = 10 * number + (uint64_t)(text[digits++] - '0');
-        }
-        if (digits > 0 && digits == size) {
-            lua_pushnumber(lua, (lua_Number)number);
-            return 1;
-        }
-    }
-    return call_overridden(lua);
-}
-
 /* Replaces Lua's unpack, in which the count can overflow. */
 static int unpack(lua_State *lua)
 {
@@ -363,7 +319,6 @@ void add_base(lua_State *lua)
     open_library(lua, luaopen_math, LUA_MATHLIBNAME);
     copy(lua, names);
     override(lua, "rawset", raw_set);
-    override(lua, "tonumber", to_number);
     luaL_register(lua, NULL, functions);
     lua_getfield(lua, -1, "next");
     lua_pushcclosure(lua, pairs, 1);

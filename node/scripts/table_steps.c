@@ -10,6 +10,7 @@
  * Scripts see no difference: each key gets the entry that Lua would give it, so the order of
  * `pairs` and the length of a table with holes stay the same.
  */
+#include "node/scripts/engine_state.h"
 #include "node/scripts/lua_layout.h"
 
 #include <assert.h>
@@ -26,9 +27,6 @@ extern const struct tagged luaO_nilobject_; /* the result of a lookup that finds
 const struct tagged *luaH_get(struct lua_table *table, const struct tagged *key);
 _Noreturn void luaD_throw(lua_State *lua, int status);
 
-#define WRAPPED(result, name, ...)                                                                 \
-    result __real_##name(__VA_ARGS__);                                                             \
-    result __wrap_##name(__VA_ARGS__)
 WRAPPED(struct tagged *, luaH_set, lua_State *lua, struct lua_table *table,
         const struct tagged *key);
 WRAPPED(struct tagged *, luaH_setnum, lua_State *lua, struct lua_table *table, int key);
@@ -193,7 +191,7 @@ static void grow_array(lua_State *lua, struct lua_table *table, size_t count)
 static bool copy_entries(lua_State *lua, const struct lua_table *table, size_t array_count,
                          struct lua_table *copy)
 {
-    struct engine *engine = shared_state_of(lua)->engine;
+    struct engine *engine = engine_of(lua);
     for (size_t i = array_count; i < (size_t)table->array_count; i++) {
         if (table->array[i].type != LUA_TNIL) {
             *__real_luaH_setnum(lua, copy, (int)i + 1) = table->array[i];
@@ -288,7 +286,7 @@ void __wrap_luaH_resizearray(lua_State *lua, struct lua_table *table, int array_
 
 int __wrap_luaH_next(lua_State *lua, struct lua_table *table, struct tagged *key)
 {
-    if (has_large_hash(table) && count_lookup(shared_state_of(lua)->engine)) {
+    if (has_large_hash(table) && count_lookup(engine_of(lua))) {
         luaD_throw(lua, LUA_ERRMEM);
     }
     return __real_luaH_next(lua, table, key);

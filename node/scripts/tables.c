@@ -1,6 +1,7 @@
 /* The library `table`, made interruptible. Lua's own loops count no work, and a table with just 30
  * well-chosen keys has a length of 2^30. */
 #include "node/scripts/engine_state.h"
+#include "node/scripts/lua_layout.h"
 
 static void move_element(lua_State *lua, int from, int to)
 {
@@ -65,22 +66,21 @@ static int call_with_callback(lua_State *lua)
     return call_overridden(lua);
 }
 
-static int is_less(lua_State *lua)
+/* NOLINTNEXTLINE(bugprone-reserved-identifier, cert-dcl*, readability-identifier-naming): not ours
+ */
+WRAPPED(int, lua_lessthan, lua_State *lua, int first, int second);
+
+/* Counts the comparisons of a sort without a callback. The linker redirects them here. */
+int __wrap_lua_lessthan(lua_State *lua, int first, int second)
 {
     engine_step(lua);
-    lua_pushboolean(lua, lua_lessthan(lua, 1, 2));
-    return 1;
+    return __real_lua_lessthan(lua, first, second);
 }
 
 static int sort(lua_State *lua)
 {
     check_changeable(lua);
-    if (!lua_isnoneornil(lua, 2)) {
-        return call_with_callback(lua);
-    }
-    lua_settop(lua, 1);
-    lua_pushcfunction(lua, is_less);
-    return call_overridden(lua);
+    return call_with_callback(lua);
 }
 
 void add_table_functions(lua_State *lua)

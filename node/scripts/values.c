@@ -1,4 +1,6 @@
+#include "node/resp/number.h"
 #include "node/scripts/engine_state.h"
+#include "node/scripts/lua_layout.h"
 
 #include <math.h>
 #include <stdlib.h>
@@ -115,7 +117,7 @@ const char *push_reply(lua_State *lua, const char *at)
         return at;
     case '#': lua_pushboolean(lua, *at == 't'); return at + 3;
     case ',':
-        lua_pushnumber(lua, strtod(at, NULL));
+        lua_pushnumber(lua, read_double(at, &at));
         wrap(lua, "double");
         return strchr(at, '\r') + 2;
     case '(':
@@ -230,6 +232,13 @@ static void write_verbatim(lua_State *lua, struct reply_writer *reply)
     lua_pop(lua, 1);
 }
 
+/* False if the table on top of the stack is sure to have no key that is a string. */
+static bool may_have_fields(lua_State *lua)
+{
+    const struct lua_table *table = lua_topointer(lua, -1);
+    return table->hash_bits > 0 || table->entries->value.type != LUA_TNIL;
+}
+
 /* Writes the table on top of the stack. */
 static void write_table(lua_State *lua, struct reply_writer *reply)
 {
@@ -300,7 +309,9 @@ void write_value(lua_State *lua, struct reply_writer *reply)
             reply_null(reply);
         }
         break;
-    case LUA_TTABLE: write_table(lua, reply); break;
+    case LUA_TTABLE:
+        may_have_fields(lua) ? write_table(lua, reply) : write_array(lua, reply);
+        break;
     default: reply_null(reply); break;
     }
     lua_pop(lua, 1);
