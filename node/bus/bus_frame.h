@@ -68,6 +68,7 @@ enum response_status {
     RESPONSE_NOTED = 4,     /* executed, and the keys that were read are tracked */
     RESPONSE_CROSSED = 5,   /* executed; a script has used keys of several slots */
     RESPONSE_NOTHING = 3,   /* a blocking command has timed out; not executed */
+    RESPONSE_NO_SCRIPT = 6, /* as RESPONSE_NOT_OWNER, but the node lacks the script's text */
 };
 
 /* Added to the status: the keys that were read follow the reply, see read_keys.h. */

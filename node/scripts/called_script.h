@@ -26,6 +26,7 @@ struct call_tally;
 struct script_request {
     struct bytes text; /* of the script, or the function's name */
     bool is_function;
+    bool is_named; /* `text` begins with the SHA-1 of a script that the caller has retained */
     const struct bytes *keys, *values;
     size_t key_count, value_count;
     bool readonly;

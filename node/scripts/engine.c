@@ -93,6 +93,7 @@ static void forget_scripts(struct engine *engine)
             luaL_unref(engine->lua, LUA_REGISTRYINDEX, script->function);
             free(script);
         }
+        engine->by_name[i] = NULL;
     }
     engine->script_count = 0;
     engine->script_bytes = 0;
@@ -301,6 +302,20 @@ const struct script *engine_find(const struct engine *engine, struct bytes text)
     return script;
 }
 
+static size_t bucket_of_name(const char *sha)
+{
+    return XXH3_64bits(sha, sizeof(uint64_t)) % SCRIPT_BUCKETS;
+}
+
+const struct script *engine_find_named(const struct engine *engine, const char *sha)
+{
+    const struct script *script = engine->by_name[bucket_of_name(sha)];
+    while (script != NULL && memcmp(script->name, sha, SHA1_TEXT_SIZE) != 0) {
+        script = script->next_by_name;
+    }
+    return script;
+}
+
 const struct script *engine_load(struct engine *engine, struct bytes text,
                                  const struct engine_limits *limits, const struct engine_host *host,
                                  struct reply_writer *reply, enum engine_result *result)
@@ -338,13 +353,16 @@ const struct script *engine_load(struct engine *engine, struct bytes text,
     sha1_text(text, name);
     name[SHA1_TEXT_SIZE] = '\0';
     memcpy(copy, text.data, text.size);
+    struct script **by_name = &engine->by_name[bucket_of_name(name)];
     *script = (struct script){.next = *bucket,
+                              .next_by_name = *by_name,
                               .name = name,
                               .function = compilation.function,
                               .flags = flags,
                               .text = {copy, text.size},
                               .hash = hash};
     *bucket = script;
+    *by_name = script;
     engine->script_count++;
     engine->script_bytes += text.size;
     return script;

@@ -80,7 +80,8 @@ struct engine {
     struct bytes *argv; /* of the next command; room for argv_max */
     size_t argv_max;
     char (*numbers)[40]; /* text for the arguments in `argv` that are Lua numbers */
-    struct script *scripts[SCRIPT_BUCKETS];
+    struct script *scripts[SCRIPT_BUCKETS]; /* by the hash of the text */
+    struct script *by_name[SCRIPT_BUCKETS];
     size_t script_count, script_bytes;
 };
 

@@ -27,7 +27,6 @@
     X(script_show)                                                                                 \
     X(torc_eval)                                                                                   \
     X(torc_eval_local)                                                                             \
-    X(torc_fcall)                                                                                  \
     X(torc_fcall_local)                                                                            \
     X(torc_running)                                                                                \
     X(torc_script_add)                                                                             \

@@ -23,7 +23,8 @@ struct script_cache {
     struct shelf shelves[WORKERS_MAX];
 
     pthread_mutex_t lock;
-    struct known_script *buckets[BUCKETS];
+    struct known_script
+        *buckets[BUCKETS]; /* also has the dropped scripts that are still retained */
     struct known_script *newest, *oldest;
     size_t count, eval_count, bytes; /* eval_count: scripts not loaded by SCRIPT LOAD */
 };
@@ -50,15 +51,6 @@ void script_cache_destroy(struct script_cache *cache)
     }
 }
 
-void script_cache_release(struct known_script *script)
-{
-    while (script != NULL && atomic_fetch_sub(&script->references, 1) == 1) {
-        struct known_script *original = script->original == script ? NULL : script->original;
-        free(script);
-        script = original;
-    }
-}
-
 static int digit_of(char c)
 {
     return c >= '0' && c <= '9' ? c - '0' : (c | 32) - 'a' + 10;
@@ -80,7 +72,8 @@ static struct known_script **bucket_of(struct script_cache *cache, const char *s
 /* `script` is the first of a bucket. */
 static struct known_script *find(struct known_script *script, const char *sha)
 {
-    while (script != NULL && strncasecmp(script->sha, sha, SHA1_TEXT_SIZE) != 0) {
+    while (script != NULL && memcmp(script->sha, sha, SHA1_TEXT_SIZE) != 0 && /* the usual case */
+           strncasecmp(script->sha, sha, SHA1_TEXT_SIZE) != 0) {
         script = script->next_in_bucket;
     }
     return script;
@@ -101,20 +94,45 @@ static void link_newest(struct script_cache *cache, struct known_script *script)
     cache->newest = script;
 }
 
-/* Lock held. */
-static void drop(struct script_cache *cache, struct known_script *script)
+/* For an original. */
+static void release_locked(struct script_cache *cache, struct known_script *script)
 {
+    if (atomic_fetch_sub(&script->references, 1) > 1) {
+        return;
+    }
     struct known_script **at = bucket_of(cache, script->sha);
     while (*at != script) {
         at = &(*at)->next_in_bucket;
     }
     *at = script->next_in_bucket;
+    free(script);
+}
+
+void script_cache_release(struct known_script *script)
+{
+    struct known_script *original = script->original;
+    if (script != original) {
+        if (atomic_fetch_sub(&script->references, 1) > 1) {
+            return;
+        }
+        free(script);
+    }
+    struct script_cache *cache = original->cache;
+    pthread_mutex_lock(&cache->lock);
+    release_locked(cache, original);
+    pthread_mutex_unlock(&cache->lock);
+}
+
+/* Lock held. */
+static void drop(struct script_cache *cache, struct known_script *script)
+{
     unlink_use(cache, script);
+    atomic_store(&script->standing, SCRIPT_DROPPED);
     atomic_fetch_add(&cache->changes, 1);
     cache->count--;
     cache->eval_count -= !script->loaded;
     cache->bytes -= script->text.size;
-    script_cache_release(script);
+    release_locked(cache, script);
 }
 
 /* Drops the least recently used script, preferring those that came from EVAL. Lock held. */
@@ -127,57 +145,93 @@ static void drop_oldest(struct script_cache *cache)
     drop(cache, script);
 }
 
-bool script_cache_add(struct script_cache *cache, struct bytes text, const char sha[SHA1_TEXT_SIZE],
-                      bool loaded)
+static void trim_locked(struct script_cache *cache)
 {
-    pthread_mutex_lock(&cache->lock);
-    struct known_script *script = find(*bucket_of(cache, sha), sha);
-    const bool is_new = script == NULL;
-    if (!is_new) {
-        unlink_use(cache, script);
-        link_newest(cache, script);
-        cache->eval_count -= loaded && !script->loaded;
-        script->loaded = script->loaded || loaded;
-        pthread_mutex_unlock(&cache->lock);
-        return false;
-    }
-    script = malloc(sizeof(*script) + text.size);
-    if (script != NULL) {
-        char *copy = (char *)(script + 1);
-        memcpy(copy, text.data, text.size);
-        memset(script, 0, sizeof(*script));
-        script->text = (struct bytes){copy, text.size};
-        memcpy(script->sha, sha, SHA1_TEXT_SIZE);
-        atomic_store(&script->references, 1);
-        script->original = script;
-        script->loaded = loaded;
-        struct known_script **bucket = bucket_of(cache, sha);
-        script->next_in_bucket = *bucket;
-        *bucket = script;
-        link_newest(cache, script);
-        atomic_fetch_add(&cache->changes, 1);
-        cache->count++;
-        cache->eval_count += !loaded;
-        cache->bytes += text.size;
-    }
     while (cache->eval_count > SCRIPTS_OF_EVAL_MAX ||
            (cache->bytes > SCRIPT_CACHE_BYTES_MAX && cache->count > 1)) {
         drop_oldest(cache);
     }
-    pthread_mutex_unlock(&cache->lock);
-    return script != NULL;
 }
 
-struct known_script *script_cache_find(struct script_cache *cache, struct bytes sha)
+/* Creates a dropped script without references. NULL without memory. */
+static struct known_script *create_locked(struct script_cache *cache, struct bytes text,
+                                          const char sha[SHA1_TEXT_SIZE])
 {
-    if (sha.size != SHA1_TEXT_SIZE) {
+    struct known_script *script = malloc(sizeof(*script) + text.size);
+    if (script == NULL) {
         return NULL;
     }
+    char *copy = (char *)(script + 1);
+    struct known_script **bucket = bucket_of(cache, sha);
+    memcpy(copy, text.data, text.size);
+    *script = (struct known_script){.text = {copy, text.size},
+                                    .original = script,
+                                    .cache = cache,
+                                    .standing = SCRIPT_DROPPED,
+                                    .next_in_bucket = *bucket};
+    memcpy(script->sha, sha, SHA1_TEXT_SIZE);
+    *bucket = script;
+    return script;
+}
+
+/* Makes the script the newest in the cache, and at least hidden. NULL without memory. */
+static struct known_script *add_locked(struct script_cache *cache, struct bytes text,
+                                       const char sha[SHA1_TEXT_SIZE], bool loaded)
+{
+    struct known_script *script = find(*bucket_of(cache, sha), sha);
+    if (script == NULL && (script = create_locked(cache, text, sha)) == NULL) {
+        return NULL;
+    }
+    if (atomic_load(&script->standing) == SCRIPT_DROPPED) {
+        atomic_store(&script->standing, SCRIPT_HIDDEN);
+        atomic_fetch_add(&script->references, 1);
+        atomic_fetch_add(&cache->changes, 1);
+        script->loaded = loaded;
+        cache->count++;
+        cache->eval_count += !loaded;
+        cache->bytes += script->text.size;
+    } else {
+        unlink_use(cache, script);
+        cache->eval_count -= loaded && !script->loaded;
+        script->loaded = script->loaded || loaded;
+    }
+    link_newest(cache, script);
+    return script;
+}
+
+bool script_cache_add(struct script_cache *cache, struct bytes text, const char sha[SHA1_TEXT_SIZE],
+                      bool loaded)
+{
     pthread_mutex_lock(&cache->lock);
-    struct known_script *script = find(*bucket_of(cache, sha.data), sha.data);
+    struct known_script *script = add_locked(cache, text, sha, loaded);
+    const bool is_new =
+        script != NULL && atomic_exchange(&script->standing, SCRIPT_PUBLIC) != SCRIPT_PUBLIC;
+    trim_locked(cache);
+    pthread_mutex_unlock(&cache->lock);
+    return is_new;
+}
+
+struct known_script *script_cache_add_hidden(struct script_cache *cache, struct bytes text,
+                                             const char sha[SHA1_TEXT_SIZE])
+{
+    pthread_mutex_lock(&cache->lock);
+    /* It counts as loaded, because the peer may use more scripts than SCRIPTS_OF_EVAL_MAX. */
+    struct known_script *script = add_locked(cache, text, sha, true);
     if (script != NULL) {
         atomic_fetch_add(&script->references, 1);
-        if (script != cache->newest) {
+    }
+    trim_locked(cache);
+    pthread_mutex_unlock(&cache->lock);
+    return script;
+}
+
+static struct known_script *find_original(struct script_cache *cache, const char *sha)
+{
+    pthread_mutex_lock(&cache->lock);
+    struct known_script *script = find(*bucket_of(cache, sha), sha);
+    if (script != NULL) {
+        atomic_fetch_add(&script->references, 1);
+        if (script != cache->newest && atomic_load(&script->standing) != SCRIPT_DROPPED) {
             unlink_use(cache, script);
             link_newest(cache, script);
         }
@@ -204,21 +258,21 @@ void script_cache_tidy_shelf(struct script_cache *cache, unsigned worker)
     }
 }
 
-struct known_script *script_cache_find_shelved(struct script_cache *cache, unsigned worker,
-                                               struct bytes sha)
+struct known_script *script_cache_find_any(struct script_cache *cache, unsigned worker,
+                                           const char sha[SHA1_TEXT_SIZE])
 {
-    if (sha.size != SHA1_TEXT_SIZE) {
-        return NULL;
+    if (worker == SCRIPT_NO_SHELF) {
+        return find_original(cache, sha);
     }
     script_cache_tidy_shelf(cache, worker);
-    struct known_script **bucket =
-        &cache->shelves[worker].buckets[hash_of(sha.data) % SHELF_BUCKETS];
-    struct known_script *stand_in = find(*bucket, sha.data);
+    struct known_script **bucket = &cache->shelves[worker].buckets[hash_of(sha) % SHELF_BUCKETS];
+    struct known_script *stand_in = find(*bucket, sha);
     if (stand_in == NULL) {
-        struct known_script *original = script_cache_find(cache, sha);
+        struct known_script *original = find_original(cache, sha);
         /* Whole cache lines, or two workers' stand-ins may share one. */
         const size_t size = (sizeof(*stand_in) + CACHE_LINE - 1) / CACHE_LINE * CACHE_LINE;
-        if (original == NULL || (stand_in = aligned_alloc(CACHE_LINE, size)) == NULL) {
+        if (original == NULL || atomic_load(&original->standing) == SCRIPT_DROPPED ||
+            (stand_in = aligned_alloc(CACHE_LINE, size)) == NULL) {
             return original;
         }
         *stand_in = (struct known_script){.text = original->text,
@@ -230,6 +284,23 @@ struct known_script *script_cache_find_shelved(struct script_cache *cache, unsig
     }
     atomic_fetch_add(&stand_in->references, 1);
     return stand_in;
+}
+
+struct known_script *script_cache_find_shelved(struct script_cache *cache, unsigned worker,
+                                               struct bytes sha)
+{
+    struct known_script *script =
+        sha.size == SHA1_TEXT_SIZE ? script_cache_find_any(cache, worker, sha.data) : NULL;
+    if (script != NULL && atomic_load(&script->original->standing) != SCRIPT_PUBLIC) {
+        script_cache_release(script);
+        return NULL;
+    }
+    return script;
+}
+
+struct known_script *script_cache_find(struct script_cache *cache, struct bytes sha)
+{
+    return script_cache_find_shelved(cache, SCRIPT_NO_SHELF, sha);
 }
 
 void script_cache_clear(struct script_cache *cache)

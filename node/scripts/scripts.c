@@ -6,6 +6,7 @@
 #include "node/scripts/confined_call.h"
 #include "node/scripts/script_cache.h"
 #include "node/scripts/script_flags.h"
+#include "node/scripts/script_name.h"
 
 #include <stdlib.h>
 
@@ -19,6 +20,9 @@ int scripts_create(struct node *node)
     scripts->is_confined = script_is_confined;
     scripts->read_only_form = script_read_only_form;
     scripts->command_flags = script_command_flags;
+    scripts->retain = script_name_retain;
+    scripts->release = script_cache_release;
+    scripts->write_with_text = script_name_write_with_text;
     scripts->cache = script_cache_create();
     node->scripts = scripts;
     return scripts->cache == NULL ? TORC_ENOMEM : TORC_OK;

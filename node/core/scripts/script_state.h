@@ -8,6 +8,8 @@
 #include "node/core/scripts/script_run.h"
 
 struct command;
+struct known_script;
+struct reply_writer;
 struct script_cache;
 struct worker;
 
@@ -25,6 +27,10 @@ struct script_state {
     /* COMMAND_WRITE and COMMAND_DENYOOM, as far as the script's own flags amount to them. */
     unsigned (*command_flags)(struct worker *worker, const struct command *command,
                               struct bytes script);
+    /* For the scripts that requests name: see scripts/script_name.h. */
+    struct known_script *(*retain)(struct worker *thread, struct bytes argument);
+    void (*release)(struct known_script *script);
+    void (*write_with_text)(const struct known_script *script, struct reply_writer *writer);
 
     /* these have their own locks */
     struct script_cache *cache;

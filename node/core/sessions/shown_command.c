@@ -9,6 +9,7 @@
 #define ARRAY_WORDS_MAX 32
 #define ARRAY_WORD_BYTES 128
 #define QUOTING_BYTES 3 /* a space and two quotes */
+#define SHA1_DIGITS 40
 #define MORE_BYTES "... (%zu more bytes)"
 #define MORE_WORDS "... (%zu more arguments)"
 
@@ -72,6 +73,16 @@ static bool show_script(struct shown_command *shown, const char *name, const str
     return true;
 }
 
+/* The script's text may follow its SHA-1, and is left out. */
+static bool show_named_script(struct shown_command *shown, const struct bytes *argv, size_t argc)
+{
+    if (argv[1].size < SHA1_DIGITS || !show_script(shown, "EVALSHA", argv, argc)) {
+        return false;
+    }
+    shown->head[1].size = SHA1_DIGITS;
+    return true;
+}
+
 /* Shows the name, and the keys if there are any. */
 static bool show_keys(struct shown_command *shown, const char *name, const struct bytes *argv,
                       size_t argc)
@@ -116,6 +127,9 @@ bool shown_command_init(struct shown_command *shown, const struct command *comma
                                     .rest_count = argc - 1};
     if ((command->flags & COMMAND_INTERNAL) == 0) {
         return true;
+    }
+    if (is_of_family(command, "torc.evalsha")) {
+        return show_named_script(shown, argv, argc);
     }
     if (is_of_family(command, "torc.eval")) {
         return show_script(shown, "EVAL", argv, argc);

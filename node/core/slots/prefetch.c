@@ -2,11 +2,13 @@
 
 #include "node/resp/request_parser.h"
 
+#define KEY_SIZE_MAX 512 /* a longer first argument is more likely the text of a script */
+
 void prefetch_add_command(struct prefetch *batch, const struct node *node, uint16_t slot,
                           struct bytes command, bool has_id)
 {
     struct bytes argv[2];
-    if (slot < SLOT_COUNT && request_peek(command, argv, 2) >= 2) {
+    if (slot < SLOT_COUNT && request_peek(command, argv, 2) >= 2 && argv[1].size <= KEY_SIZE_MAX) {
         prefetch_add(batch, node, slot, key_hash(argv[1]));
         batch->has_id[batch->count - 1] = has_id;
     }

@@ -29,6 +29,7 @@
 #include "node/requests/machine/connection.h"
 #include "node/requests/machine/forward.h"
 #include "node/requests/machine/long_command.h"
+#include "node/requests/machine/named_script.h"
 #include "node/requests/machine/overtaking.h"
 #include "node/requests/machine/pause.h"
 #include "node/requests/machine/redirect.h"
@@ -923,6 +924,13 @@ static inline bool take_response(struct request *request, int result, const stru
     if (link_crashed_peer(link, &request->link_request)) {
         request->uncertain = false; /* the requester must see this error, and not try again */
         return fail(request, CRASHED_ERROR);
+    }
+    if (status == RESPONSE_NO_SCRIPT) {
+        named_script_add_text(request);
+        if (was_zone_read) { /* the replica must learn the script, or it would refuse for ever */
+            request_enter(request, STATE_READY);
+            return true;
+        }
     }
     if (was_zone_read) {
         return ask_primary(request, result == TORC_OK);

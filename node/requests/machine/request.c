@@ -2,6 +2,7 @@
 
 #include "base/consume.h"
 #include "node/core/peers.h"
+#include "node/core/scripts/script_state.h"
 #include "node/core/sessions/client_label.h"
 #include "node/memory/deferred_free.h"
 #include "node/os/clock.h"
@@ -66,6 +67,9 @@ static void empty_rare(struct request *request)
     struct request_rare *rare = &request->rare;
     if (rare->intake.bytes > 0) {
         ledger_release(request->worker->node, &rare->intake);
+    }
+    if (rare->named_script != NULL) {
+        request->worker->node->scripts->release(rare->named_script);
     }
     buf_deinit(&rare->sent_words);
     buf_deinit(&rare->client_label);

@@ -40,6 +40,7 @@ struct blocking_state;
 struct bus_connection;
 struct connection;
 struct join;
+struct known_script;
 struct merging_member;
 
 /*
@@ -110,6 +111,7 @@ struct request_rare {
     struct buf client_label;       /* see request_client_label */
     struct buf member_slots;       /* see member.h */
     struct merging_member *member; /* see merging.h; of a merged request: its first member */
+    struct known_script *named_script;         /* retained; or NULL: see named_script.h */
     void (*time_out)(struct request *request); /* see async_request_block */
 };
 

@@ -87,6 +87,8 @@ static const struct {
     {"MIGRATE AUTH2 ann pw COPY", "MIGRATE AUTH2 (redacted) (redacted) COPY"},
     {"SET auth value", "SET auth value"},
     {"torc.eval text 1 1 key a caller", "EVAL text 1 key a"},
+    {"torc.evalsha 0123456789012345678901234567890123456789-text 1 1 key a caller",
+     "EVALSHA 0123456789012345678901234567890123456789 1 key a"},
     {"torc.fcall.read f 0 1 key a caller", "FCALL f 0 a"},
 };
 

@@ -135,6 +135,40 @@ START_TEST(all_together_are_bounded)
 }
 END_TEST
 
+START_TEST(a_dropped_script_is_found_by_requests_while_it_is_retained)
+{
+    static const char sha[] = "e0e1f9fabfc9d4800c877a703b823ac0578ff8db";
+    ck_assert(add(1, false));
+    struct known_script *retained = script_cache_find_shelved(cache, 0, bytes_of(sha));
+    script_cache_clear(cache);
+    ck_assert(!knows(1));
+    for (unsigned worker = 0; worker < 2; worker++) {
+        struct known_script *found = script_cache_find_any(cache, worker, sha);
+        ck_assert_ptr_eq(found->original, retained->original);
+        script_cache_release(found);
+    }
+    ck_assert(add(1, false));
+    ck_assert(knows(1));
+    script_cache_clear(cache);
+    script_cache_release(retained);
+    ck_assert_ptr_null(script_cache_find_any(cache, 0, sha));
+}
+END_TEST
+
+START_TEST(clients_do_not_find_a_hidden_script)
+{
+    static const char sha[] = "e0e1f9fabfc9d4800c877a703b823ac0578ff8db";
+    script_cache_release(script_cache_add_hidden(cache, bytes_of("return 1"), sha));
+    struct known_script *found = script_cache_find_any(cache, 0, sha);
+    ck_assert(bytes_equal(found->text, bytes_of("return 1")));
+    script_cache_release(found);
+    ck_assert(!knows(1));
+    ck_assert_ptr_null(script_cache_find_shelved(cache, 0, bytes_of(sha)));
+    ck_assert(add(1, false));
+    ck_assert(knows(1));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("script_cache");
@@ -145,6 +179,8 @@ int main(void)
     tcase_add_test(tests, each_worker_has_a_stand_in_until_the_script_is_dropped);
     tcase_add_test(tests, the_use_of_a_stand_in_keeps_its_script);
     tcase_add_test(tests, all_together_are_bounded);
+    tcase_add_test(tests, a_dropped_script_is_found_by_requests_while_it_is_retained);
+    tcase_add_test(tests, clients_do_not_find_a_hidden_script);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);
