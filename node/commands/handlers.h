@@ -445,6 +445,7 @@
     X(swapdb)                                                                                      \
     X(time)                                                                                        \
     X(torc_changes)                                                                                \
+    X(torc_changes_only)                                                                           \
     X(torc_check_start)                                                                            \
     X(torc_check_status)                                                                           \
     X(torc_totals)                                                                                 \

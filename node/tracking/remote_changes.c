@@ -1,5 +1,6 @@
 #include "node/tracking/remote_changes.h"
 
+#include "base/error.h"
 #include "node/bus/broadcast.h"
 #include "node/bus/links.h"
 #include "node/commands/call.h"
@@ -7,39 +8,58 @@
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/requests/replies/async_reply.h"
+#include "node/resp/element.h"
 #include "node/tracking/remote_reads.h"
 #include "node/tracking/tracking.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #define BEGIN_LIMIT_MS 2000 /* a client waits so long for its reply, if a node does not answer */
+#define PRUNE_PERIOD_MS                                                                            \
+    1000 /* pruning sends all prefixes again, so it is not done for each client */
+
+#define REPLACING_COMMAND "torc.changes.only"
 
 /* Another node. */
 struct source {
     struct recipient recipient;
-    bool reports;     /* it reports changes to keys with the first `confirmed` prefixes */
-    bool is_complete; /* false: we may have missed some of its changes */
-    size_t asked_for, confirmed; /* prefixes */
-    uint64_t ask_at_ms;          /* monotonic */
+    bool reports;                  /* it reports changes to keys with the prefixes of `confirmed` */
+    bool is_complete;              /* false: we may have missed some of its changes */
+    uint64_t asked_for, confirmed; /* versions of the prefixes; 0 = none */
+    uint64_t ask_at_ms;            /* monotonic */
 };
 
 /* A client that waits for the reply to CLIENT TRACKING ON. */
 struct waiter {
     struct async_reply *reply;
-    size_t prefix_count; /* which all nodes must have confirmed */
+    uint64_t version; /* of the prefixes, which all nodes must have confirmed */
     uint64_t deadline_ms;
     struct waiter *next;
 };
 
+/*
+ * The prefixes have a version, which grows with each byte of `added`. A node whose version is at
+ * least `pruned_version` needs only the rest of `added`. Any other node gets all prefixes.
+ *
+ *      pruned_version         a node's `confirmed`        version_of
+ *            | added: the node has these | it lacks these |
+ */
 struct remote_changes {
     struct worker *worker;
     struct links links;
     struct broadcast *sources;
-    struct bytes *prefixes; /* of all clients since the first one; owned */
-    size_t prefix_count;
+    struct prefix_set prefixes; /* cover those of all clients */
+    struct buf added;           /* a bulk for each prefix that is new since the last pruning */
+    uint64_t pruned_version;
+    bool has_lost_client; /* since the last pruning */
+    uint64_t prune_at_ms; /* monotonic; not earlier */
     struct waiter *waiters;
 };
+
+static uint64_t version_of(const struct remote_changes *changes)
+{
+    return changes->pruned_version + buf_size(&changes->added);
+}
 
 /* ---- what is heard ---- */
 
@@ -93,14 +113,14 @@ static void on_lost(struct link *link)
 
 /* ---- clients that wait for their reply ---- */
 
-/* True if every node has confirmed `prefix_count` prefixes. With `gives_up`, each node that has not
+/* True if every node has confirmed this version. With `gives_up`, each node that has not
  * will cause an invalidation of all keys when it does. */
-static bool all_report(const struct remote_changes *changes, size_t prefix_count, bool gives_up)
+static bool all_report(const struct remote_changes *changes, uint64_t version, bool gives_up)
 {
     bool all = true;
     for (struct recipient *at = changes->sources->all; at != NULL; at = at->next) {
         struct source *source = (struct source *)at;
-        if (at->is_member && source->confirmed < prefix_count) {
+        if (at->is_member && source->confirmed < version) {
             source->is_complete = source->is_complete && !gives_up;
             all = false;
         }
@@ -115,7 +135,7 @@ static void reply_to_waiters(struct remote_changes *changes, uint64_t now_ms)
     while (*at != NULL) {
         struct waiter *waiter = *at;
         const bool overdue = now_ms >= waiter->deadline_ms;
-        if (!all_report(changes, waiter->prefix_count, overdue) && !overdue) {
+        if (!all_report(changes, waiter->version, overdue) && !overdue) {
             at = &waiter->next;
             continue;
         }
@@ -128,6 +148,37 @@ static void reply_to_waiters(struct remote_changes *changes, uint64_t now_ms)
 
 /* ---- asking ---- */
 
+/* False until the end of an upgrade: older nodes can only add prefixes. */
+static bool can_replace_prefixes(const struct node *node)
+{
+    const struct command *command = command_find(node->commands, BYTES_LITERAL(REPLACING_COMMAND));
+    return level_supports(node_feature_level(node), command->level);
+}
+
+static void write_all(const struct remote_changes *changes, struct reply_writer *writer)
+{
+    const bool replaces = can_replace_prefixes(changes->worker->node);
+    reply_array(writer, 1 + changes->prefixes.count);
+    reply_bulk_text(writer, replaces ? REPLACING_COMMAND : "torc.changes");
+    for (size_t i = 0; i < changes->prefixes.count; i++) {
+        reply_bulk(writer, changes->prefixes.items[i]);
+    }
+}
+
+static void write_added_since(const struct remote_changes *changes, uint64_t version,
+                              struct reply_writer *writer)
+{
+    const size_t size = version_of(changes) - version;
+    const struct bytes bulks = {size == 0 ? "" : buf_tail(&changes->added) - size, size};
+    size_t count = 0;
+    for (struct bytes rest = bulks; element_take(&rest).size > 0;) {
+        count++;
+    }
+    reply_array(writer, 1 + count);
+    reply_bulk_text(writer, "torc.changes");
+    buf_append(writer->out, bulks.data, bulks.size);
+}
+
 /* Sends the node the prefixes that it has not confirmed yet. Without any, the request serves as a
  * ping. */
 static bool write_prefixes(struct recipient *recipient, struct reply_writer *writer,
@@ -135,16 +186,16 @@ static bool write_prefixes(struct recipient *recipient, struct reply_writer *wri
 {
     struct source *source = (struct source *)recipient;
     const struct remote_changes *changes = recipient->broadcast->owner;
-    const bool has_new_prefixes = source->reports && source->confirmed < changes->prefix_count;
+    const bool has_new_prefixes = source->reports && source->confirmed < version_of(changes);
     if (!has_new_prefixes && now_ms < source->ask_at_ms) {
         return false;
     }
-    reply_array(writer, 1 + changes->prefix_count - source->confirmed);
-    reply_bulk_text(writer, "torc.changes");
-    for (size_t i = source->confirmed; i < changes->prefix_count; i++) {
-        reply_bulk(writer, changes->prefixes[i]);
+    if (source->confirmed < changes->pruned_version) {
+        write_all(changes, writer);
+    } else {
+        write_added_since(changes, source->confirmed, writer);
     }
-    source->asked_for = changes->prefix_count;
+    source->asked_for = version_of(changes);
     source->ask_at_ms = now_ms + REMOTE_ASK_PERIOD_MS;
     return true;
 }
@@ -180,25 +231,57 @@ static void ask_all(struct remote_changes *changes, uint64_t now_ms)
 
 /* ---- the worker ---- */
 
-static bool add_prefix(struct remote_changes *changes, struct bytes prefix)
+/* False without memory. */
+static bool add_prefixes(struct remote_changes *changes, const struct bytes *prefixes, size_t count)
 {
-    if (tracking_has_prefix(changes->prefixes, changes->prefix_count, prefix)) {
-        return true;
+    struct reply_writer added = {.out = &changes->added, .protocol = 2};
+    const uint64_t before = version_of(changes);
+    for (size_t i = 0; i < count; i++) {
+        if (prefix_set_find(&changes->prefixes, prefixes[i]) == 0) {
+            reply_bulk(&added, prefixes[i]);
+        }
     }
-    struct bytes *prefixes =
-        realloc(changes->prefixes, (changes->prefix_count + 1) * sizeof(*prefixes));
-    if (prefixes == NULL) {
+    if (version_of(changes) != before) {
+        struct prefix_set joined;
+        if (prefix_set_join(&joined, &changes->prefixes, prefixes, count) != TORC_OK) {
+            return false;
+        }
+        free(changes->prefixes.items);
+        changes->prefixes = joined;
+    }
+    return !changes->added.failed;
+}
+
+static bool covers(const struct prefix_set *set, const struct prefix_set *other)
+{
+    for (size_t i = 0; i < other->count; i++) {
+        if (prefix_set_find(set, other->items[i]) == 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Keeps only the prefixes of the present clients. False without memory. */
+static bool prune(struct remote_changes *changes)
+{
+    struct buf list = {0};
+    struct prefix_set needed = {0};
+    tracking_list_prefixes(changes->worker, &list);
+    const bool has_memory =
+        !list.failed && prefix_set_join(&needed, &(struct prefix_set){0},
+                                        (const struct bytes *)(const void *)buf_head(&list),
+                                        buf_size(&list) / sizeof(struct bytes)) == TORC_OK;
+    buf_deinit(&list);
+    if (!has_memory) {
         return false;
     }
-    changes->prefixes = prefixes;
-    char *copy = malloc(prefix.size + 1);
-    if (copy == NULL) {
-        return false;
+    if (!covers(&needed, &changes->prefixes)) {
+        changes->pruned_version = version_of(changes) + 1;
+        buf_deinit(&changes->added);
     }
-    if (prefix.size > 0) {
-        memcpy(copy, prefix.data, prefix.size);
-    }
-    prefixes[changes->prefix_count++] = (struct bytes){copy, prefix.size};
+    prefix_set_deinit(&changes->prefixes);
+    changes->prefixes = needed;
     return true;
 }
 
@@ -212,6 +295,7 @@ static struct remote_changes *changes_create(struct worker *worker)
         return NULL;
     }
     changes->worker = worker;
+    changes->pruned_version = 1;
     changes->links =
         (struct links){.trunks = {.node = worker->node, .transports = &worker->transports},
                        .invalidate = on_invalidation,
@@ -230,24 +314,20 @@ bool remote_changes_begin(struct call *call, const struct bytes *prefixes, size_
         call->worker->tracking.remote_changes = changes_create(call->worker);
     }
     struct remote_changes *changes = call->worker->tracking.remote_changes;
-    const struct bytes any = {"", 0};
     uint64_t now_ms = clock_monotonic_ms();
-    bool added = changes != NULL;
-    for (size_t i = 0; added && i < (count == 0 ? 1 : count); i++) {
-        added = add_prefix(changes, count == 0 ? any : prefixes[i]);
-    }
+    const bool added = changes != NULL && add_prefixes(changes, prefixes, count);
     struct waiter *waiter = added ? calloc(1, sizeof(*waiter)) : NULL;
     if (waiter == NULL) {
         log_error(&worker_node(call->worker)->log, "out of memory for tracking: stopping");
         abort(); /* otherwise the client would never hear of some changes */
     }
     ask_all(changes, now_ms);
-    if (all_report(changes, changes->prefix_count, false)) {
+    if (all_report(changes, version_of(changes), false)) {
         free(waiter);
         return false;
     }
     *waiter = (struct waiter){.reply = async_reply_begin(call),
-                              .prefix_count = changes->prefix_count,
+                              .version = version_of(changes),
                               .deadline_ms = now_ms + BEGIN_LIMIT_MS,
                               .next = changes->waiters};
     if (waiter->reply == NULL) {
@@ -256,6 +336,13 @@ bool remote_changes_begin(struct call *call, const struct bytes *prefixes, size_
     }
     changes->waiters = waiter;
     return true;
+}
+
+void remote_changes_end(struct worker *worker)
+{
+    if (worker->tracking.remote_changes != NULL) {
+        worker->tracking.remote_changes->has_lost_client = true;
+    }
 }
 
 void remote_changes_tick(struct worker *worker, uint64_t now_ms)
@@ -269,6 +356,11 @@ void remote_changes_tick(struct worker *worker, uint64_t now_ms)
         worker->tracking.remote_changes = NULL;
         remote_changes_destroy(changes);
         return;
+    }
+    if (changes->has_lost_client && now_ms >= changes->prune_at_ms &&
+        worker->tracking.bcast_clients > 0 && can_replace_prefixes(worker->node)) {
+        changes->has_lost_client = !prune(changes);
+        changes->prune_at_ms = now_ms + PRUNE_PERIOD_MS;
     }
     ask_all(changes, now_ms);
     reply_to_waiters(changes, now_ms);
@@ -288,9 +380,7 @@ void remote_changes_destroy(struct remote_changes *changes)
     reply_to_waiters(changes, UINT64_MAX);
     links_close(&changes->links);
     broadcast_destroy(changes->sources);
-    for (size_t i = 0; i < changes->prefix_count; i++) {
-        free((void *)(uintptr_t)changes->prefixes[i].data);
-    }
-    free(changes->prefixes);
+    prefix_set_deinit(&changes->prefixes);
+    buf_deinit(&changes->added);
     free(changes);
 }

@@ -22,11 +22,14 @@ struct links;
 struct remote_changes;
 struct worker;
 
-/* For CLIENT TRACKING ON BCAST on the client port, after tracking_begin. `count` 0 means all keys.
+/* For CLIENT TRACKING ON BCAST on the client port, after tracking_begin.
  * True: the reply follows once every node reports changes (see async_reply.h). False: all nodes do
  * so already, and the handler replies. */
 bool remote_changes_begin(struct call *call, const struct bytes *prefixes, size_t count);
-/* Sends the prefixes to nodes that have come up, and checks that the others are still there. */
+/* Such a client has turned tracking off, or has gone. */
+void remote_changes_end(struct worker *worker);
+/* Sends the prefixes to nodes that have come up, and checks that the others are still there. Has
+ * them forget the prefixes that no client needs any more. */
 void remote_changes_tick(struct worker *worker, uint64_t now_ms);
 /* The links on which the invalidations come; NULL while no client needs them. Borrowed until the
  * next tick. */

@@ -11,11 +11,11 @@
 #include "node/requests/machine/connection.h"
 #include "node/requests/replies/replies.h"
 #include "node/tracking/invalidation.h"
+#include "node/tracking/remote_changes.h"
 #include "node/tracking/remote_reads.h"
 
 #include <assert.h>
 #include <stdlib.h>
-#include <string.h>
 
 /* The other modes of a session belong to other features. */
 #define TRACKING_MODES                                                                             \
@@ -34,9 +34,8 @@ struct tracker {
     /* tracking lock; only the client's worker changes the prefixes, so it may read them without the
      * lock */
     struct tracker *next, *previous;
-    bool everywhere;        /* broadcast, and told also of changes at other nodes */
-    struct bytes *prefixes; /* sorted; owned, with their bytes */
-    size_t prefix_count;
+    bool everywhere; /* broadcast, and told also of changes at other nodes */
+    struct prefix_set prefixes;
 };
 
 struct tracking *tracking_create(void)
@@ -75,57 +74,6 @@ static struct tracker *acquire_tracker(struct tracking *tracking)
     }
     striped_unlock_all(&tracking->lock);
     return tracker != NULL ? tracker : calloc(1, sizeof(*tracker));
-}
-
-/* Frees the array, and the bytes of all prefixes after the first `kept`. */
-static void free_prefixes(struct bytes *prefixes, size_t kept, size_t count)
-{
-    for (size_t i = kept; i < count; i++) {
-        free((void *)(uintptr_t)prefixes[i].data);
-    }
-    free(prefixes);
-}
-
-static int compare_prefixes(const void *a, const void *b)
-{
-    const struct bytes *left = a;
-    const struct bytes *right = b;
-    size_t size = left->size < right->size ? left->size : right->size;
-    int order = size == 0 ? 0 : memcmp(left->data, right->data, size);
-    return order != 0 ? order : (left->size > right->size) - (left->size < right->size);
-}
-
-/* Returns the old and the new prefixes together, sorted. No new prefix may be among the old ones.
- * NULL if there is no memory. */
-static struct bytes *join_prefixes(const struct tracker *tracker,
-                                   const struct tracking_options *options, size_t *count)
-{
-    static const struct bytes any = {"", 0};
-    size_t kept = tracker->prefix_count;
-    const struct bytes *added = options->prefix_count > 0 ? options->prefixes : &any;
-    size_t added_count = options->prefix_count > 0 ? options->prefix_count : 1;
-    if (options->prefix_count == 0 && kept > 0 && tracker->prefixes[0].size == 0) {
-        added_count = 0;
-    }
-    struct bytes *joined = malloc((kept + added_count + 1) * sizeof(*joined));
-    if (joined == NULL) {
-        return NULL;
-    }
-    *count = kept;
-    if (kept > 0) {
-        memcpy(joined, tracker->prefixes, kept * sizeof(*joined));
-    }
-    for (size_t i = 0; i < added_count; i++) {
-        char *copy = malloc(added[i].size + 1);
-        if (copy == NULL) {
-            free_prefixes(joined, kept, *count);
-            return NULL;
-        }
-        memcpy(copy, added[i].data, added[i].size);
-        joined[(*count)++] = (struct bytes){copy, added[i].size};
-    }
-    qsort(joined, *count, sizeof(*joined), compare_prefixes);
-    return joined;
 }
 
 /* Finds the client to redirect to, and marks it as a receiver of other clients' invalidations. 0 or
@@ -178,16 +126,15 @@ int tracking_begin(struct node *node, struct session *session,
         return TORC_ENOMEM;
     }
     bool broadcast = (options->flags & SESSION_BCAST) != 0;
-    struct bytes *prefixes = NULL;
-    size_t prefix_count = 0;
-    if (broadcast) {
-        prefixes = join_prefixes(tracker, options, &prefix_count);
-        if (prefixes == NULL) {
-            if (!listed) {
-                free(tracker);
-            }
-            return TORC_ENOMEM;
+    struct prefix_set before = tracker->prefixes;
+    struct prefix_set prefixes = {0};
+    const struct prefix_set kept = options->replaces_prefixes ? (struct prefix_set){0} : before;
+    if (broadcast &&
+        prefix_set_join(&prefixes, &kept, options->prefixes, options->prefix_count) != TORC_OK) {
+        if (!listed) {
+            free(tracker);
         }
+        return TORC_ENOMEM;
     }
     striped_lock_all(&tracking->lock);
     atomic_store(&tracker->receiver, receiver);
@@ -204,13 +151,15 @@ int tracking_begin(struct node *node, struct session *session,
         atomic_fetch_add(&tracking->broadcasting, broadcast);
         atomic_fetch_add(&node->listened_everywhere, broadcast);
     }
-    struct bytes *before = tracker->prefixes;
-    atomic_fetch_add(&tracking->prefixes, prefix_count - tracker->prefix_count);
+    atomic_fetch_add(&tracking->prefixes, prefixes.count - before.count);
     tracker->broadcast = broadcast;
     tracker->prefixes = prefixes;
-    tracker->prefix_count = prefix_count;
     striped_unlock_all(&tracking->lock);
-    free(before); /* the prefixes' bytes now belong to the new array */
+    if (options->replaces_prefixes) {
+        prefix_set_deinit(&before);
+    } else {
+        free(before.items);
+    }
     session->tracker = tracker;
     atomic_store(&session->redirect, options->redirect);
     atomic_fetch_or(&session->modes, SESSION_TRACKING | options->flags);
@@ -234,27 +183,45 @@ void tracking_end(struct node *node, struct session *session)
     atomic_fetch_sub(count_for(tracking, session), 1);
     atomic_fetch_sub(&tracking->broadcasting, tracker->broadcast);
     atomic_fetch_sub(&node->listened_everywhere, tracker->broadcast);
-    atomic_fetch_sub(&tracking->prefixes, tracker->prefix_count);
-    struct bytes *prefixes = tracker->prefixes;
-    size_t prefix_count = tracker->prefix_count;
-    tracker->prefixes = NULL;
-    tracker->prefix_count = 0;
+    atomic_fetch_sub(&tracking->prefixes, tracker->prefixes.count);
+    struct prefix_set prefixes = tracker->prefixes;
+    tracker->prefixes = (struct prefix_set){0};
     tracker->broadcast = false;
     if (tracker->everywhere) {
         tracker->everywhere = false;
         node->workers[session->worker_index]->tracking.bcast_clients--;
+        remote_changes_end(node->workers[session->worker_index]);
     }
     tracker->next = tracking->unused;
     tracking->unused = tracker;
     striped_unlock_all(&tracking->lock);
-    free_prefixes(prefixes, 0, prefix_count);
+    prefix_set_deinit(&prefixes);
 }
 
-const struct bytes *tracking_prefixes(const struct session *session, size_t *count)
+struct prefix_set tracking_prefixes(const struct session *session)
 {
-    const struct tracker *tracker = session->tracker;
-    *count = tracker == NULL ? 0 : tracker->prefix_count;
-    return tracker == NULL ? NULL : tracker->prefixes;
+    return session->tracker == NULL ? (struct prefix_set){0} : session->tracker->prefixes;
+}
+
+/* True for the worker's BCAST clients of the client port. Tracking lock held. */
+static bool hears_through(const struct tracker *tracker, const struct worker *worker)
+{
+    return tracker->everywhere &&
+           client_place_worker(atomic_load(&tracker->client)) == worker->index;
+}
+
+void tracking_list_prefixes(const struct worker *worker, struct buf *out)
+{
+    struct tracking *tracking = worker->node->tracking;
+    struct spinlock *lock = striped_lock_one(&tracking->lock, worker->index);
+    for (const struct tracker *tracker = tracking->first; tracker != NULL;
+         tracker = tracker->next) {
+        if (hears_through(tracker, worker)) {
+            buf_append(out, tracker->prefixes.items,
+                       tracker->prefixes.count * sizeof(struct bytes));
+        }
+    }
+    spin_unlock(lock);
 }
 
 bool tracking_is_broadcast(const struct session *session)
@@ -323,24 +290,6 @@ static void add_watchers(struct posting *posting, const struct tracked_key *key,
     }
 }
 
-/* Which of the prefixes the key has, from 1; 0 = none. */
-static size_t find_prefix(const struct bytes *prefixes, size_t count, struct bytes key)
-{
-    for (size_t i = 0; i < count; i++) {
-        struct bytes prefix = prefixes[i];
-        if (prefix.size <= key.size &&
-            (prefix.size == 0 || memcmp(prefix.data, key.data, prefix.size) == 0)) {
-            return i + 1;
-        }
-    }
-    return 0;
-}
-
-bool tracking_has_prefix(const struct bytes *prefixes, size_t count, struct bytes key)
-{
-    return find_prefix(prefixes, count, key) != 0;
-}
-
 /* Adds the BCAST clients whose prefixes match the key, or all of them if any key may have changed.
  * With `worker`, only that worker's clients that hear of changes at other nodes. */
 static void add_listeners(struct tracking *tracking, struct posting *posting,
@@ -353,13 +302,10 @@ static void add_listeners(struct tracking *tracking, struct posting *posting,
         client_place client = 0;
         const bool all = posting->key.data == NULL;
         const size_t prefix =
-            tracker->broadcast && !all
-                ? find_prefix(tracker->prefixes, tracker->prefix_count, posting->key)
-                : 0;
+            tracker->broadcast && !all ? prefix_set_find(&tracker->prefixes, posting->key) : 0;
         const bool wants = all ? tracker->broadcast : prefix != 0;
         if (wants && resolve(tracker, atomic_load(&tracker->id), writer, &receiver, &client) &&
-            (worker == NULL ||
-             (tracker->everywhere && client_place_worker(client) == worker->index))) {
+            (worker == NULL || hears_through(tracker, worker))) {
             posting_add(posting, receiver, client, prefix);
         }
     }

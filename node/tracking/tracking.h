@@ -18,6 +18,7 @@
 #include "base/attributes.h"
 #include "base/bytes.h"
 #include "node/os/striped.h"
+#include "node/tracking/prefix_set.h"
 #include "node/tracking/tracked_keys.h"
 
 #include <pthread.h>
@@ -26,6 +27,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct buf;
 struct command;
 struct connection;
 struct key_log;
@@ -63,8 +65,9 @@ void tracking_destroy(struct tracking *tracking); /* no client may be left */
 struct tracking_options {
     unsigned flags;               /* of enum session_mode: SESSION_BCAST ... */
     uint64_t redirect;            /* client id; 0 = none */
-    const struct bytes *prefixes; /* for BCAST; copied */
+    const struct bytes *prefixes; /* for BCAST, at least one; copied */
     size_t prefix_count;
+    bool replaces_prefixes; /* otherwise they are added to the earlier ones */
 };
 
 /* CLIENT TRACKING ON, after its options were checked. 0, TORC_ENOTFOUND (the client to redirect to
@@ -73,8 +76,11 @@ int tracking_begin(struct node *node, struct session *session,
                    const struct tracking_options *options) TORC_MUST_USE;
 /* CLIENT TRACKING OFF; also called when a client ends. */
 void tracking_end(struct node *node, struct session *session);
-/* The client's prefixes, sorted. Borrowed until they change. */
-const struct bytes *tracking_prefixes(const struct session *session, size_t *count);
+/* The client's prefixes. Borrowed until they change. */
+struct prefix_set tracking_prefixes(const struct session *session);
+/* Appends a struct bytes for each prefix of this worker's BCAST clients of the client port. The
+ * bytes are borrowed until the worker serves a client again. */
+void tracking_list_prefixes(const struct worker *worker, struct buf *out);
 
 /* True if the command reads keys, and the client's options do not exclude it from tracking. Also
  * true with BCAST, which records no keys: a key that another node has read without tracking it must
@@ -97,8 +103,6 @@ void tracking_tell_taken(struct worker *worker, struct tracked_key *taken, uint6
 /* A key has changed at another node; data NULL = any key. Tells this worker's BCAST clients of the
  * client port. `writer` is the id of the client that has changed it; 0 = not known. */
 void tracking_tell_everywhere(struct worker *worker, struct bytes key, uint64_t writer);
-/* True if the key or prefix begins with one of the prefixes. */
-bool tracking_has_prefix(const struct bytes *prefixes, size_t count, struct bytes key);
 /* True if the client uses BCAST, so that its reads are not tracked one by one. */
 bool tracking_is_broadcast(const struct session *session);
 /* True for a BCAST client of the client port, which also hears of changes at other nodes. */

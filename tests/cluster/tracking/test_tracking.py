@@ -374,6 +374,63 @@ def test_keys_with_one_prefix_share_a_message(alone):
         assert client.changes() == []
 
 
+def bcast(*prefixes):
+    return ["ON", "BCAST", *[word for prefix in prefixes for word in ("PREFIX", prefix)]]
+
+
+def keys_at_all_nodes(prefix):
+    return [f"{prefix}{number}" for number in range(30)]
+
+
+@pytest.mark.parametrize("level", [8, 9])
+def test_other_nodes_forget_the_prefixes_of_clients_that_have_left(new_cluster, level):
+    """Below level 9 they cannot, but the clients must hear the same."""
+    cluster = new_cluster(2, ["--threads", 1, "--feature-level-max", level])
+    node, other = cluster.nodes
+
+    def prefixes_at_other():
+        return tracking_info(other)["tracking_total_prefixes"]
+
+    def expect_to_hear(client, prefix):
+        keys = keys_at_all_nodes(prefix)
+        other.client().mset(dict.fromkeys(keys, 1))
+        assert sorted(wait_told(client, *keys)) == sorted(keys)
+
+    stays = resp3(node.port, *bcast("stays:"))
+    leaving = [resp3(node.port, *bcast(f"leaves:{number}:")) for number in range(20)]
+    leaving.append(resp3(node.port, *bcast()))
+    covered = resp3(node.port, *bcast("covered:"))  # no node is told of it yet
+    assert prefixes_at_other() == 22
+    for client in leaving:
+        client.socket.close()
+    wait_until(lambda: tracking_info(node)["tracking_clients"] == 2)
+    wait_until(lambda: prefixes_at_other() == (2 if level == 9 else 22))
+    expect_to_hear(stays, "stays:")
+    expect_to_hear(covered, "covered:")
+    expect_to_hear(resp3(node.port, *bcast("leaves:7:")), "leaves:7:")
+
+
+def test_very_many_prefixes(new_cluster):
+    """Comparing each prefix with each other would take minutes."""
+    cluster = new_cluster(2, ["--threads", 1])
+    client = resp3(cluster[0].port, *bcast(*[f"{number}:" for number in range(100_000)]))
+    keys = keys_at_all_nodes("54321:")
+    cluster[1].client().mset(dict.fromkeys([*keys, "54321", "100000:"], 1))
+    assert set(wait_told(client, *keys)) - {ALL} == set(keys)
+
+
+@pytest.mark.parametrize("prefixes, error", [
+    (["x", "b", "a", "ab", "bc", "b"], b"'b' overlaps with another provided prefix 'bc'"),
+    (["x", "ab", "old", "a"], b"'ab' overlaps with another provided prefix 'a'"),
+    (["x", "old", "a", "ab", "ol"], b"'old' overlaps with an existing prefix 'old:1'"),
+    (["old:2:more"], b"'old:2:more' overlaps with an existing prefix 'old:2'"),
+])
+def test_the_error_names_the_first_prefix_that_overlaps(alone, prefixes, error):
+    client = resp3(alone.port, *bcast("old:2", "old:1"))
+    assert client.ask("CLIENT", "TRACKING", *bcast(*prefixes)) == (
+        b"-ERR Prefix " + error + b". Prefixes for a single client must not overlap.")
+
+
 def test_reads_before_a_switch_to_bcast_are_forgotten(alone):
     client = resp3(alone.port, "ON")
     client.ask("MGET", "{t}in", "{t}out")

@@ -182,7 +182,8 @@ END_TEST
  */
 START_TEST(test_with_broadcast)
 {
-    const struct tracking_options options = {.flags = SESSION_BCAST};
+    const struct tracking_options options = {
+        .flags = SESSION_BCAST, .prefixes = &BYTES_LITERAL(""), .prefix_count = 1};
     for (int direct = 0; direct < 2; direct++) {
         tracking_end(&fake->node, &session);
         session.access = direct ? ACCESS_DIRECT : ACCESS_ANY;
