@@ -44,11 +44,6 @@ struct user *stored_user_read(const struct command_table *table, const struct se
     return user;
 }
 
-static int compare_users(const void *a, const void *b)
-{
-    return strcmp((*(struct user *const *)a)->name, (*(struct user *const *)b)->name);
-}
-
 static int compare_name_to_user(const void *name, const void *user)
 {
     return bytes_compare(*(const struct bytes *)name,
@@ -62,36 +57,71 @@ struct user *policy_user(const struct policy *policy, struct bytes name)
     return found == NULL ? NULL : *found;
 }
 
-static bool add_user(struct policy *policy, const struct command_table *table,
-                     const struct policy *before, struct bytes name)
+/* Walks through the users of the previous policy, in the order of their names. */
+struct earlier_users {
+    const struct policy *policy; /* NULL = there is none */
+    size_t next;
+};
+
+/* The user, if the previous policy has read it from the same value; else NULL. Each call must have
+ * a greater name than the one before. */
+static struct user *find_unchanged(struct earlier_users *earlier, struct bytes name,
+                                   struct bytes value)
 {
-    struct user *user = before == NULL ? NULL : policy_user(before, name);
-    const bool same = user != NULL && bytes_equal(stored_user_find(before->settings, name),
-                                                  stored_user_find(policy->settings, name));
-    user = same ? user_retain(user) : stored_user_read(table, policy->settings, name, 0);
+    const struct policy *policy = earlier->policy;
+    while (policy != NULL && earlier->next < policy->user_count) {
+        const size_t index = earlier->next;
+        const int order = compare_name_to_user(&name, &policy->users[index]);
+        if (order < 0) {
+            break;
+        }
+        earlier->next++;
+        if (order == 0) {
+            return bytes_equal(policy->user_settings[index], value) ? policy->users[index] : NULL;
+        }
+    }
+    return NULL;
+}
+
+/* Skips a name that no user can have. False without memory. */
+static bool add_user(struct policy *policy, const struct command_table *table,
+                     struct earlier_users *earlier, struct bytes name, struct bytes value)
+{
+    struct user *user = find_unchanged(earlier, name, value);
+    if (user == NULL && user_name_fault(name) != NULL) {
+        return true;
+    }
+    user = user != NULL ? user_retain(user) : stored_user_read(table, policy->settings, name, 0);
+    policy->default_user = bytes_equal(name, USER_DEFAULT) ? user : policy->default_user;
+    policy->user_settings[policy->user_count] = value;
     policy->users[policy->user_count++] = user;
     return user != NULL;
 }
 
+/* The settings are sorted too, so one pass over them and the previous users is enough. */
 static bool read_users(struct policy *policy, const struct command_table *table,
                        const struct policy *before)
 {
     const struct setting_range range =
         settings_with_prefix(policy->settings, bytes_of(SETTING_USER));
+    const struct bytes not_stored = {0};
+    struct earlier_users earlier = {.policy = before};
     policy->users = calloc(range.count + 1, sizeof(struct user *));
-    if (policy->users == NULL || !add_user(policy, table, before, USER_DEFAULT)) {
+    policy->user_settings = calloc(range.count + 1, sizeof(struct bytes));
+    if (policy->users == NULL || policy->user_settings == NULL) {
         return false;
     }
-    policy->default_user = policy->users[0];
     for (size_t i = 0; i < range.count; i++) {
         const struct bytes name = word_after(range.items[i].name, strlen(SETTING_USER));
-        if (user_name_fault(name) == NULL && !bytes_equal(name, USER_DEFAULT) &&
-            !add_user(policy, table, before, name)) {
+        const bool has_passed_default =
+            policy->default_user == NULL && bytes_compare(name, USER_DEFAULT) > 0;
+        if ((has_passed_default && !add_user(policy, table, &earlier, USER_DEFAULT, not_stored)) ||
+            !add_user(policy, table, &earlier, name, range.items[i].value)) {
             return false;
         }
     }
-    qsort(policy->users, policy->user_count, sizeof(struct user *), compare_users);
-    return true;
+    return policy->default_user != NULL ||
+           add_user(policy, table, &earlier, USER_DEFAULT, not_stored);
 }
 
 /* ---- limits ---- */
@@ -197,6 +227,7 @@ void policy_release(struct policy *policy)
         user_release(policy->users[i]);
     }
     free(policy->users);
+    free(policy->user_settings);
     free(policy->user_limits.items);
     free(policy->prefix_limits.items);
     settings_release(policy->settings);

@@ -31,6 +31,7 @@ struct policy {
     _Atomic unsigned references;
     const struct settings *settings; /* retained */
     struct user **users;             /* sorted by name; "default" is always among them */
+    struct bytes *user_settings;     /* the value that each of them was read from; size 0 = none */
     size_t user_count;
     const struct user *default_user;
     struct limits user_limits, prefix_limits;

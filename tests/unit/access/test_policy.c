@@ -125,6 +125,43 @@ START_TEST(test_prefixes_are_bounded)
 }
 END_TEST
 
+/* The names come before and after "default", which is stored only at times. */
+START_TEST(test_a_change_reads_only_the_changed_user_again)
+{
+    static const char *const names[] = {"a", "ab", "default", "defaults", "z"};
+    const size_t name_count = sizeof(names) / sizeof(names[0]);
+    struct prng prng;
+    prng_init(&prng, 1);
+    for (unsigned step = 0; step < 500; step++) {
+        struct policy *before = policy_retain(policy);
+        const struct bytes changed = bytes_of(names[prng_below(&prng, name_count)]);
+        const struct user *old = policy_user(before, changed);
+        const bool removes = old != NULL && prng_below(&prng, 2) == 0;
+        const bool enables = old == NULL || !old->enabled;
+        const struct bytes rule = bytes_of(enables ? "on" : "off");
+        if (removes) {
+            ck_assert(draft_put(&draft, "user:", changed, BYTES_LITERAL("")));
+        } else {
+            draft_set_user(&draft, changed, &rule, 1);
+        }
+        commit();
+        ck_assert_ptr_eq(policy->default_user, policy_user(policy, USER_DEFAULT));
+        for (size_t i = 0; i < name_count; i++) {
+            const struct bytes name = bytes_of(names[i]);
+            const struct user *user = policy_user(policy, name);
+            if (!bytes_equal(name, changed)) {
+                ck_assert_ptr_eq(user, policy_user(before, name));
+            } else if (removes) {
+                ck_assert(user == NULL ? !bytes_equal(name, USER_DEFAULT) : user_is_open(user));
+            } else {
+                ck_assert(user != NULL && user->enabled == enables);
+            }
+        }
+        policy_release(before);
+    }
+}
+END_TEST
+
 START_TEST(test_rules_of_a_newer_release)
 {
     static const char *const cases[][2] = {
@@ -205,6 +242,7 @@ int main(void)
     tcase_add_test(tests, test_limits_are_exact_whichever_workers_hold_their_tokens);
     tcase_add_test(tests, test_a_batch_writes_a_bucket_once_and_returns_the_rest);
     tcase_add_test(tests, test_no_worker_holds_tokens_of_a_low_rate);
+    tcase_add_test(tests, test_a_change_reads_only_the_changed_user_again);
     tcase_add_loop_test(tests, test_rules_of_a_newer_release, 0, 2);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
