@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #define BUF_CAPACITY_MIN 256
+#define FORMAT_SIZE_USUAL 2048 /* a longer text is formatted twice: first to measure it */
 
 void buf_init(struct buf *buf)
 {
@@ -147,13 +148,18 @@ void buf_append_format(struct buf *buf, const char *format, ...)
 {
     va_list arguments;
     va_start(arguments, format);
-    va_list measured;
-    va_copy(measured, arguments);
-    int size = vsnprintf(NULL, 0, format, measured);
-    va_end(measured);
+    char text[FORMAT_SIZE_USUAL];
+    va_list first;
+    va_copy(first, arguments);
+    const int size = vsnprintf(text, sizeof(text), format, first);
+    va_end(first);
     assert(size >= 0);
     if (buf_reserve(buf, (size_t)size + 1) == TORC_OK) {
-        vsnprintf(buf_tail(buf), (size_t)size + 1, format, arguments);
+        if ((size_t)size < sizeof(text)) {
+            memcpy(buf_tail(buf), text, (size_t)size + 1);
+        } else {
+            vsnprintf(buf_tail(buf), (size_t)size + 1, format, arguments);
+        }
         buf->end += (size_t)size;
     }
     va_end(arguments);

@@ -74,7 +74,8 @@ uint64_t histogram_quantile(const struct histogram *histogram, double quantile)
     }
     double wanted = quantile * (double)histogram->count;
     uint64_t seen = 0;
-    for (size_t i = 0; i < HISTOGRAM_BUCKETS; i++) {
+    const size_t first = histogram_bucket(histogram->min, HISTOGRAM_SUB_BITS);
+    for (size_t i = first; i < HISTOGRAM_BUCKETS; i++) {
         seen += histogram->buckets[i];
         if (seen > 0 && (double)seen >= wanted) {
             uint64_t top = histogram_bucket_top(i, HISTOGRAM_SUB_BITS);

@@ -62,6 +62,19 @@ START_TEST(format_longer_than_the_room)
 }
 END_TEST
 
+START_TEST(format_of_any_size_ends_with_a_zero)
+{
+    struct buf buf = {0};
+    for (int size = 1; size <= 5000; size++) {
+        buf_reset(&buf, SIZE_MAX);
+        buf_append_format(&buf, "%*d", size, 7);
+        ck_assert_uint_eq(buf_size(&buf), (size_t)size);
+        ck_assert_str_eq(buf_tail(&buf) - 1, "7");
+    }
+    buf_deinit(&buf);
+}
+END_TEST
+
 START_TEST(reserve_and_commit)
 {
     struct buf buf = {0};
@@ -232,6 +245,7 @@ int main(void)
     tcase_add_test(tcase, empty_buffer_has_allocated_nothing);
     tcase_add_test(tcase, append_and_consume);
     tcase_add_test(tcase, format_longer_than_the_room);
+    tcase_add_test(tcase, format_of_any_size_ends_with_a_zero);
     tcase_add_test(tcase, reserve_and_commit);
     tcase_add_test(tcase, growing_keeps_what_is_unread);
     tcase_add_test(tcase, steady_queue_does_not_grow);
