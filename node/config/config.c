@@ -5,7 +5,6 @@
 #include "node/config/config_options.h"
 #include "node/config/persist_names.h"
 #include "node/config/redis_names.h"
-#include "node/resp/glob.h"
 
 #include <assert.h>
 #include <sched.h>
@@ -165,45 +164,44 @@ const char *config_redis_policy(const struct config *config)
 }
 
 static void tell(const struct config *config, const char *name, const struct config_option *option,
-                 const struct config_choice *choices,
-                 void (*each)(void *context, const char *name, const char *value), void *context)
+                 const struct config_choice *choices, const struct config_reader *reader)
 {
     struct buf value = {0};
     config_option_format(option, choices, config, &value);
     buf_append(&value, "", 1);
     if (!value.failed) {
-        each(context, name, buf_head(&value));
+        reader->take(reader->context, name, buf_head(&value));
     }
     buf_deinit(&value);
 }
 
-void config_get(const struct config *config, struct bytes glob,
-                void (*each)(void *context, const char *name, const char *value), void *context)
+void config_get(const struct config *config, const struct config_reader *reader)
 {
     const struct config_option *option = NULL;
     for (size_t i = 0; (option = config_option_at(i)) != NULL; i++) {
-        if (glob_match(glob, bytes_of(option->name), true)) {
-            tell(config, option->name, option, NULL, each, context);
+        if (reader->wants(reader->context, option->name)) {
+            tell(config, option->name, option, NULL, reader);
         }
     }
     for (size_t i = 0; i < COUNT(aliases); i++) {
-        if (glob_match(glob, bytes_of(aliases[i].name), true)) {
+        if (reader->wants(reader->context, aliases[i].name)) {
             option = config_option_find(bytes_of(aliases[i].option));
             assert(option != NULL);
-            tell(config, aliases[i].name, option, aliases[i].choices, each, context);
+            tell(config, aliases[i].name, option, aliases[i].choices, reader);
         }
     }
     for (size_t i = 0; i < COUNT(fixed); i++) {
-        if (glob_match(glob, bytes_of(fixed[i].name), true)) {
+        if (reader->wants(reader->context, fixed[i].name)) {
             char scratch[24];
-            each(context, fixed[i].name, fixed_value(&fixed[i], scratch));
+            reader->take(reader->context, fixed[i].name, fixed_value(&fixed[i], scratch));
         }
     }
     const struct persist_choice choice = persist_choice_of(config);
     for (enum persist_name name = NAME_SAVE; name < PERSIST_NAMES; name++) {
-        if (glob_match(glob, bytes_of(persist_names[name]), true)) {
+        if (reader->wants(reader->context, persist_names[name])) {
             char scratch[24];
-            each(context, persist_names[name], persist_name_value(name, choice, scratch));
+            reader->take(reader->context, persist_names[name],
+                         persist_name_value(name, choice, scratch));
         }
     }
 }

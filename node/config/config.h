@@ -232,10 +232,15 @@ enum config_outcome config_parse(struct config *config, int argc, char **argv) T
 
 /* Redis's name of the present eviction policy; static storage. */
 const char *config_redis_policy(const struct config *config);
-/* CONFIG GET: calls `each` with name and value for every parameter that matches the glob, under
- * Torc's name and under Redis's name for it. */
-void config_get(const struct config *config, struct bytes glob,
-                void (*each)(void *context, const char *name, const char *value), void *context);
+
+struct config_reader {
+    bool (*wants)(void *context, const char *name);
+    void (*take)(void *context, const char *name, const char *value); /* borrowed until return */
+    void *context;
+};
+/* CONFIG GET: offers the reader every parameter, under Torc's name and under Redis's name for it.
+ * Formats only the values that the reader wants. */
+void config_get(const struct config *config, const struct config_reader *reader);
 /* CONFIG SET: 0, TORC_ENOTFOUND, TORC_EINVAL (`error` says what is accepted), TORC_EEXIST (cannot
  * change while the node runs). */
 int config_set(struct config *config, struct bytes name, struct bytes value,

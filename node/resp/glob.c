@@ -2,6 +2,7 @@
 
 #include "base/min_max.h"
 
+#include <assert.h>
 #include <stddef.h>
 #include <string.h>
 
@@ -35,8 +36,10 @@ static unsigned fold(unsigned char c, bool nocase)
     return nocase && c >= 'A' && c <= 'Z' ? (unsigned)(c - 'A' + 'a') : c;
 }
 
-/* `at` is just behind the '['. Moves it behind the class. */
-static bool match_class(const char **at, const char *end, unsigned char c, bool nocase)
+/* `at` is just behind the '['. Moves it behind the class. Not inlined, so that match_one is small
+ * enough to be. */
+static __attribute__((noinline)) bool match_class(const char **at, const char *end, unsigned char c,
+                                                  bool nocase)
 {
     const char *p = *at;
     bool negated = p < end && *p == '^';
@@ -66,7 +69,7 @@ static bool match_class(const char **at, const char *end, unsigned char c, bool 
 }
 
 /* Matches one byte against the pattern's next element, and moves behind it. */
-static bool match_one(const char **at, const char *end, unsigned char c, bool nocase)
+static inline bool match_one(const char **at, const char *end, unsigned char c, bool nocase)
 {
     const char *p = (*at)++;
     switch (*p) {
@@ -76,9 +79,10 @@ static bool match_one(const char **at, const char *end, unsigned char c, bool no
         if (end - p >= 2) {
             p = (*at)++;
         }
-        return fold((unsigned char)*p, nocase) == fold(c, nocase);
-    default: return fold((unsigned char)*p, nocase) == fold(c, nocase);
+        break;
+    default: break;
     }
+    return (unsigned char)*p == c || (nocase && fold((unsigned char)*p, true) == fold(c, true));
 }
 
 /* False: stop. */
@@ -151,6 +155,7 @@ static void fill_table(const struct match *match, const struct segment *segment,
 static const char *find_by_table(struct match *match, const struct segment *segment, const char *t)
 {
     const size_t count = min_u64(segment->count, TABLE_ELEMENTS);
+    assert(count > 0);
     const char *end = match->text_end - (segment->count - count);
     const uint64_t found = UINT64_C(1) << (count - 1);
     uint64_t table[256] = {0};

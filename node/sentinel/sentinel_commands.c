@@ -322,6 +322,12 @@ void sentinel_ckquorum_command(struct call *call)
 
 #define LOG_LEVEL_SIZE 16
 
+static bool is_log_level(void *context, const char *name)
+{
+    (void)context;
+    return strcmp(name, "loglevel") == 0;
+}
+
 static void copy_log_level(void *context, const char *name, const char *value)
 {
     (void)name;
@@ -342,7 +348,7 @@ void sentinel_config_command(struct call *call)
     char port[sizeof("65535")];
     snprintf(port, sizeof(port), "%u", node->config.announce_sentinel_port);
     char log_level[LOG_LEVEL_SIZE] = "";
-    config_get(&node->config, bytes_of("loglevel"), copy_log_level, log_level);
+    config_get(&node->config, &(struct config_reader){is_log_level, copy_log_level, log_level});
     const char *const parameters[][2] = {{"resolve-hostnames", "yes"},
                                          {"announce-hostnames", "yes"},
                                          {"announce-ip", node_client_host(node)},

@@ -2,6 +2,7 @@
 #include "base/log.h"
 #include "node/config/config.h"
 #include "node/config/config_options.h"
+#include "node/resp/glob.h"
 #include "node/store/store.h"
 #include "ring/view/persistence.h"
 
@@ -665,9 +666,16 @@ START_TEST(test_help_and_version)
 END_TEST
 
 struct found {
+    const char *pattern;
     unsigned count;
     char value[4200];
 };
+
+static bool matches(void *context, const char *name)
+{
+    const struct found *found = context;
+    return glob_match(bytes_of(found->pattern), bytes_of(name), true);
+}
 
 static void note(void *context, const char *name, const char *value)
 {
@@ -677,10 +685,16 @@ static void note(void *context, const char *name, const char *value)
     snprintf(found->value, sizeof(found->value), "%s", value);
 }
 
+static struct found get(const struct config *config, const char *pattern)
+{
+    struct found found = {.pattern = pattern};
+    config_get(config, &(struct config_reader){matches, note, &found});
+    return found;
+}
+
 static void expect_get(const struct config *config, const char *name, const char *value)
 {
-    struct found found = {0};
-    config_get(config, bytes_of(name), note, &found);
+    const struct found found = get(config, name);
     ck_assert_msg(found.count == 1, "%s: found %u times", name, found.count);
     ck_assert_str_eq(found.value, value);
 }
@@ -688,7 +702,6 @@ static void expect_get(const struct config *config, const char *name, const char
 START_TEST(test_get)
 {
     struct parse parse;
-    struct found found = {0};
     parse_line(&parse, "--port 7100 --memory 512mb --eviction random --weight 0.5 --join a:1,b:2");
     const struct config *config = &parse.config;
     expect_get(config, "port", "7100");
@@ -705,11 +718,8 @@ START_TEST(test_get)
     expect_get(config, "save", "");
     expect_get(config, "appendonly", "no");
     expect_get(config, "databases", "16");
-    config_get(config, BYTES_LITERAL("maxmemory*"), note, &found);
-    ck_assert_uint_eq(found.count, 3); /* and those of clients */
-    found.count = 0;
-    config_get(config, BYTES_LITERAL("nothing"), note, &found);
-    ck_assert_uint_eq(found.count, 0);
+    ck_assert_uint_eq(get(config, "maxmemory*").count, 3); /* and those of clients */
+    ck_assert_uint_eq(get(config, "nothing").count, 0);
 }
 END_TEST
 
