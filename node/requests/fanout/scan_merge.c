@@ -2,9 +2,7 @@
 
 #include "node/commands/shared/scan_options.h"
 #include "node/requests/fanout/scan_cursor.h"
-
-#include <hiredis/hiredis.h>
-#include <stdlib.h>
+#include "node/resp/element.h"
 
 #define PAGES_BEFORE_GROWTH 8
 #define COUNT_AT 3 /* index of the count in torc.scan */
@@ -66,76 +64,82 @@ void scan_request_grow(struct scan_request *request, unsigned earlier_pages, siz
     }
 }
 
-static redisReply *read_part(const struct buf *part)
+/* The keys that one node has returned from one slot. */
+struct run {
+    struct scan_position reached; /* by that node */
+    uint32_t slot;
+    size_t count;
+    struct bytes bulks; /* borrowed from the node's reply */
+};
+
+struct runs {
+    const struct run *items;
+    size_t count;
+};
+
+/* Removes the first line from *rest. False unless it has this type, and a number from 0 to
+ * `max`. */
+static bool take_number(struct bytes *rest, char type, int64_t max, uint64_t *out)
 {
-    redisReader *reader = redisReaderCreate();
-    void *reply = NULL;
-    if (reader != NULL) {
-        if (redisReaderFeed(reader, buf_head(part), buf_size(part)) != REDIS_OK ||
-            redisReaderGetReply(reader, &reply) != REDIS_OK) {
-            reply = NULL;
-        }
-        redisReaderFree(reader);
-    }
-    return reply;
+    const bool has_type = rest->size > 0 && rest->data[0] == type;
+    const int64_t number = element_number(*rest, rest);
+    *out = (uint64_t)number;
+    return has_type && rest->data != NULL && number >= 0 && number <= max;
 }
 
-static bool in_range(const redisReply *reply, int64_t end)
+static bool take_run(struct bytes *rest, struct run *run)
 {
-    return reply->type == REDIS_REPLY_INTEGER && reply->integer >= 0 && reply->integer < end;
-}
-
-static bool keys_are_valid(const redisReply *keys)
-{
-    if (keys->type != REDIS_REPLY_ARRAY) {
+    uint64_t slot, count;
+    if (!take_number(rest, ':', SLOT_COUNT - 1, &slot) ||
+        !take_number(rest, '*', INT64_MAX, &count)) {
         return false;
     }
-    for (size_t i = 0; i < keys->elements; i++) {
-        if (keys->element[i]->type != REDIS_REPLY_STRING) {
+    const struct bytes bulks = *rest;
+    for (uint64_t i = 0; i < count; i++) {
+        uint64_t size;
+        if (!take_number(rest, '$', INT64_MAX, &size) || size + 2 > rest->size) {
             return false;
         }
+        *rest = (struct bytes){rest->data + size + 2, rest->size - size - 2};
     }
+    run->slot = (uint32_t)slot;
+    run->count = count;
+    run->bulks = (struct bytes){bulks.data, bulks.size - rest->size};
     return true;
 }
 
-static struct scan_position part_position(const redisReply *part)
+/* Appends a struct run for each slot of a node's reply, and sets *reached. False if the reply does
+ * not have the agreed format. */
+static bool read_part(struct bytes rest, struct buf *runs, struct scan_position *reached)
 {
-    return (struct scan_position){(uint64_t)part->element[1]->integer,
-                                  (uint32_t)part->element[0]->integer};
-}
-
-/* True if the reply has the agreed format. */
-static bool part_is_valid(const redisReply *part)
-{
-    if (part == NULL || part->type != REDIS_REPLY_ARRAY || part->elements < 2 ||
-        part->elements % 2 != 0 || !in_range(part->element[0], SLOT_COUNT + 1) ||
-        !in_range(part->element[1], INT64_MAX) || !scan_position_is_valid(part_position(part))) {
+    uint64_t elements, slot;
+    if (!take_number(&rest, '*', INT64_MAX, &elements) || elements < 2 || elements % 2 != 0 ||
+        !take_number(&rest, ':', SLOT_COUNT, &slot) ||
+        !take_number(&rest, ':', INT64_MAX, &reached->place)) {
         return false;
     }
-    for (size_t i = 2; i < part->elements; i += 2) {
-        if (!in_range(part->element[i], SLOT_COUNT) || !keys_are_valid(part->element[i + 1])) {
+    reached->slot = (uint32_t)slot;
+    for (uint64_t i = 2; i < elements; i += 2) {
+        struct run run = {.reached = *reached};
+        if (!take_run(&rest, &run)) {
             return false;
         }
+        buf_append(runs, &run, sizeof(run));
     }
-    return true;
+    return scan_position_is_valid(*reached);
 }
 
-/* True if the keys that this part has for this slot come before the position where the scan
- * continues. */
-static bool slot_counts(const redisReply *part, size_t index, struct scan_position least)
+/* True if the keys of the run come before the position where the scan continues. */
+static bool is_before(const struct run *run, struct scan_position end)
 {
-    return scan_position_compare(part_position(part), least) == 0 ||
-           part->element[index]->integer < (int64_t)least.slot;
+    return scan_position_compare(run->reached, end) == 0 || run->slot < end.slot;
 }
 
-static size_t count_keys_before(redisReply *const *parts, size_t part_count,
-                                struct scan_position end)
+static size_t count_keys_before(struct runs runs, struct scan_position end)
 {
     size_t keys = 0;
-    for (size_t i = 0; i < part_count; i++) {
-        for (size_t j = 2; j < parts[i]->elements; j += 2) {
-            keys += slot_counts(parts[i], j, end) ? parts[i]->element[j + 1]->elements : 0;
-        }
+    for (size_t i = 0; i < runs.count; i++) {
+        keys += is_before(&runs.items[i], end) ? runs.items[i].count : 0;
     }
     return keys;
 }
@@ -145,40 +149,35 @@ static struct scan_position earlier(struct scan_position a, struct scan_position
     return scan_position_compare(a, b) < 0 ? a : b;
 }
 
-/* Where the scan continues. A page that is too large is cut between two slots. */
-static struct scan_position page_end(redisReply *const *parts, size_t part_count, size_t page_size)
+/* Where the scan continues: at `least`, unless the page is too large. That is cut between two
+ * slots. */
+static struct scan_position page_end(struct runs runs, struct scan_position least, size_t page_size)
 {
-    struct scan_position least = SCAN_END;
-    for (size_t i = 0; i < part_count; i++) {
-        least = earlier(least, part_position(parts[i]));
-    }
-    if (page_size == 0 || count_keys_before(parts, part_count, least) <= page_size) {
+    if (page_size == 0 || count_keys_before(runs, least) <= page_size) {
         return least;
     }
     struct scan_position end = {0, 0};
     for (uint32_t step = SLOT_COUNT; step > 0; step /= 2) { /* a binary search */
         const struct scan_position next = {0, end.slot + step};
-        if (next.slot <= least.slot && count_keys_before(parts, part_count, next) <= page_size) {
+        if (next.slot <= least.slot && count_keys_before(runs, next) <= page_size) {
             end = next;
         }
     }
-    end.slot += count_keys_before(parts, part_count, end) == 0; /* or the scan would stand still */
+    end.slot += count_keys_before(runs, end) == 0; /* or the scan would stand still */
     return earlier(least, end);
 }
 
-static void write_merged(const struct key_groups *groups, redisReply *const *parts,
-                         size_t part_count, struct scan_position least, struct reply_writer *writer)
+static void write_page(const struct key_groups *groups, struct runs runs, struct scan_position end,
+                       struct reply_writer *writer)
 {
     char cursor[NUMBER_INT64_SIZE];
     reply_array(writer, 2);
-    reply_bulk(writer, int64_text(cursor, (int64_t)scan_cursor_give(least, groups)));
-    reply_array(writer, count_keys_before(parts, part_count, least));
-    for (size_t i = 0; i < part_count; i++) {
-        for (size_t j = 2; j < parts[i]->elements; j += 2) {
-            const redisReply *list = parts[i]->element[j + 1];
-            for (size_t k = 0; slot_counts(parts[i], j, least) && k < list->elements; k++) {
-                reply_bulk(writer, (struct bytes){list->element[k]->str, list->element[k]->len});
-            }
+    reply_bulk(writer, int64_text(cursor, (int64_t)scan_cursor_give(end, groups)));
+    reply_array(writer, count_keys_before(runs, end));
+    for (size_t i = 0; i < runs.count; i++) {
+        const struct run *run = &runs.items[i];
+        if (is_before(run, end)) {
+            buf_append(writer->out, run->bulks.data, run->bulks.size);
         }
     }
 }
@@ -190,21 +189,22 @@ void scan_merge(const struct key_groups *groups, size_t page_size, const struct 
         reply_error(writer, "CLUSTERDOWN no node is up");
         return;
     }
-    redisReply **replies = calloc(part_count, sizeof(redisReply *));
-    bool valid = replies != NULL;
+    struct buf list = {0};
+    struct scan_position least = SCAN_END;
+    bool valid = true;
     for (size_t i = 0; valid && i < part_count; i++) {
-        replies[i] = read_part(&parts[i]);
-        valid = part_is_valid(replies[i]);
+        struct scan_position reached = SCAN_END;
+        valid = read_part(buf_bytes(&parts[i]), &list, &reached);
+        least = earlier(least, reached);
     }
-    if (valid) {
-        write_merged(groups, replies, part_count, page_end(replies, part_count, page_size), writer);
+    if (!valid) {
+        reply_error(writer, "ERR the nodes' answers to SCAN could not be put together");
+    } else if (list.failed) {
+        reply_error(writer, "ERR out of memory");
     } else {
-        reply_error(writer, replies == NULL
-                                ? "ERR out of memory"
-                                : "ERR the nodes' answers to SCAN could not be put together");
+        const struct runs runs = {(const struct run *)(const void *)buf_head(&list),
+                                  buf_size(&list) / sizeof(struct run)};
+        write_page(groups, runs, page_end(runs, least, page_size), writer);
     }
-    for (size_t i = 0; replies != NULL && i < part_count; i++) {
-        freeReplyObject(replies[i]);
-    }
-    free(replies);
+    buf_deinit(&list);
 }
