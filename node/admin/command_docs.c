@@ -11,7 +11,7 @@
 #include "node/core/node.h"
 #include "node/resp/number.h"
 
-#include <stdio.h>
+#include <string.h>
 
 static const struct command_table *table_of(const struct call *call)
 {
@@ -48,8 +48,8 @@ static void reply_categories(struct reply_writer *reply, unsigned categories)
     reply_set(reply, (size_t)__builtin_popcount(categories));
     for (unsigned i = 0; i < CATEGORY_COUNT; i++) {
         if ((categories >> i & 1) != 0) {
-            char name[32];
-            snprintf(name, sizeof(name), "@%s", category_name(i));
+            char name[32] = "@";
+            strncat(name, category_name(i), sizeof(name) - 2);
             reply_simple(reply, name);
         }
     }
