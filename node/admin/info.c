@@ -416,7 +416,8 @@ static void write_current_slots(struct buf *out, struct node *node, const struct
 {
     struct slot_set slots = {0};
     view_add_current_slots(node, view, &slots);
-    if (slot_set_count(&slots) == 0) {
+    static const struct slot_set none;
+    if (memcmp(&slots, &none, sizeof(none)) == 0) {
         return;
     }
     buf_append_text(out, "current_slots_bitmap:x");

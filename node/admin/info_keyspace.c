@@ -9,6 +9,7 @@
 #include "node/admin/info_commands.h"
 #include "node/commands/call.h"
 #include "node/core/node.h"
+#include "node/core/slots/counted_keys.h"
 #include "node/resp/info_text.h"
 #include "node/resp/number.h"
 #include "node/store/keys/databases.h"
@@ -26,10 +27,12 @@ struct weighted_mean {
     double sum, weight;
 };
 
+/* Of one database. */
 struct figures {
-    uint64_t keys[DATABASES_MAX], expires[DATABASES_MAX];
-    uint64_t unsampled[DATABASES_MAX]; /* the part of `expires` since the last sample */
-    struct weighted_mean ttl_ms[DATABASES_MAX];
+    unsigned database;
+    uint64_t keys, expires;
+    uint64_t unsampled; /* the part of `expires` since the last sample */
+    struct weighted_mean ttl_ms;
 };
 
 /* A mean of 0 is unknown. */
@@ -45,71 +48,100 @@ struct sizes {
     size_t keys, expires;
 };
 
-/* Locks the slot if keys have come or gone, so that the middle of a RENAME or of a short script
- * does not show. A slot that a long command holds is counted as it is. */
-static struct sizes count_keyspace(struct slot *slot, struct keyspace *keys,
-                                   const struct call *call)
+/* For a slot in which keys have come or gone. Locks it, so that the middle of a RENAME or of a
+ * short script does not show. A slot that a long command holds is counted as it is. */
+static struct sizes count_changed(struct slot *slot, unsigned database, const struct call *call)
 {
-    struct sizes sizes = {.expires = keyspace_expiry_count(keys)};
-    if (!keyspace_last_count(keys, &sizes.keys)) {
-        const bool is_locked = slot_lock_for_report(slot, !call->inner);
-        sizes = (struct sizes){keyspace_count(keys), keyspace_expiry_count(keys)};
-        if (is_locked) {
-            /* A refill may have replaced the slot's keys meanwhile. */
-            if (keys == keyspace_find_in(slot_keys(slot), keyspace_number(keys))) {
-                keyspace_recount(keys);
-            }
-            slot_unlock(slot);
-        }
+    const bool is_locked = slot_lock_for_report(slot, !call->inner);
+    const struct keyspace *keys = keyspace_find_in(slot_keys(slot), database);
+    struct sizes sizes = {0};
+    if (keys != NULL) {
+        sizes.keys = keyspace_count(keys);
+        sizes.expires = min_u64(keyspace_expiry_count(keys), sizes.keys);
     }
-    sizes.expires = min_u64(sizes.expires, sizes.keys);
+    if (is_locked) {
+        slot_recount(worker_node(call->worker), slot, database);
+        slot_unlock(slot);
+    }
     return sizes;
 }
 
 /* A slot that a long command holds gives no sample. */
-static void add_keyspace(struct figures *figures, struct slot *slot, struct keyspace *keys,
-                         const struct call *call)
+static void sample_ttl(struct figures *figures, struct slot *slot, const struct call *call)
 {
-    const unsigned database = keyspace_number(keys);
-    const struct sizes sizes = count_keyspace(slot, keys, call);
-    figures->keys[database] += sizes.keys;
-    figures->expires[database] += sizes.expires;
-    figures->unsampled[database] += sizes.expires;
-    if (sizes.expires > 0 &&
-        figures->unsampled[database] * UNSAMPLED_SHARE >= figures->expires[database] &&
-        slot_lock_for_report(slot, !call->inner)) {
-        add_mean(&figures->ttl_ms[database], keyspace_mean_ttl_ms(keys, call->now_ms),
-                 figures->unsampled[database]);
-        slot_unlock(slot);
-        figures->unsampled[database] = 0;
+    if (!slot_lock_for_report(slot, !call->inner)) {
+        return;
     }
+    struct keyspace *keys = keyspace_find_in(slot_keys(slot), figures->database);
+    if (keys != NULL) {
+        add_mean(&figures->ttl_ms, keyspace_mean_ttl_ms(keys, call->now_ms), figures->unsampled);
+    }
+    slot_unlock(slot);
+    figures->unsampled = 0;
 }
 
-/* Of the slots that this node leads. NULL without memory; free it. */
-static struct figures *count_primary_slots(struct node *node, const struct call *call)
+/* Adds the primary slots among the 64 of one word. */
+static void add_word(struct figures *figures, unsigned word, const struct call *call)
 {
-    struct figures *figures = calloc(1, sizeof(*figures));
-    for (unsigned i = 0; figures != NULL && i < SLOT_COUNT; i++) {
-        struct slot *slot = &node->slots[i];
-        struct keyspace *keys =
-            slot_roles_is_primary(&node->slot_roles, i) ? slot_keys(slot) : NULL;
-        for (; keys != NULL; keys = keyspace_next(keys)) {
-            add_keyspace(figures, slot, keys, call);
+    struct node *node = worker_node(call->worker);
+    const unsigned database = figures->database;
+    /* These come first: a slot whose keys come or go meanwhile is then counted under its lock. */
+    uint32_t expiring[64] = {0};
+    const uint64_t primary = atomic_load(&node->slot_roles.primary[word]);
+    const size_t expiring_sum =
+        store_add_expiring(node->store, database, word, primary, expiring) +
+        store_add_expiring(node->incoming_store, database, word, primary, expiring);
+    const struct counted_word counted = counted_word_read(node, database, word, 0);
+    figures->keys += counted_word_keys(node, &counted, UINT64_MAX);
+    for (uint64_t left = counted.unknown | (expiring_sum > 0 ? counted.filled : 0); left != 0;
+         left &= left - 1) {
+        const unsigned bit = (unsigned)__builtin_ctzll(left);
+        struct slot *slot = &node->slots[64 * word + bit];
+        size_t expires = expiring[bit];
+        if ((counted.unknown >> bit & 1) != 0) {
+            const struct sizes sizes = count_changed(slot, database, call);
+            figures->keys += sizes.keys;
+            expires = sizes.expires;
+        }
+        figures->expires += expires;
+        figures->unsampled += expires;
+        if (figures->unsampled * UNSAMPLED_SHARE >= figures->expires && expires > 0) {
+            sample_ttl(figures, slot, call);
         }
     }
-    return figures;
 }
 
-static void write_lines(struct buf *out, const struct figures *figures)
+static unsigned next_database(const struct node *node, unsigned from)
 {
-    for (unsigned i = 0; i < DATABASES_MAX; i++) {
-        if (figures->keys[i] > 0) {
-            const struct weighted_mean ttl_ms = figures->ttl_ms[i];
+    return min_u32(store_next_database(node->store, from),
+                   store_next_database(node->incoming_store, from));
+}
+
+/* Of the slots that this node leads, for each database in use. Returns how many those are. */
+static size_t count_primary_slots(struct figures *out, struct node *node, const struct call *call)
+{
+    size_t count = 0;
+    for (unsigned i = 0; i < DATABASES_MAX; i = next_database(node, i + 1)) {
+        struct figures *figures = &out[count++];
+        *figures = (struct figures){.database = i};
+        for (unsigned word = 0; word < SLOT_COUNT / 64; word++) {
+            add_word(figures, word, call);
+        }
+        figures->expires = min_u64(figures->expires, figures->keys);
+    }
+    return count;
+}
+
+static void write_lines(struct buf *out, const struct figures *figures, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (figures[i].keys > 0) {
+            const struct weighted_mean ttl_ms = figures[i].ttl_ms;
             /* Clients read it as a signed number, and a double rounds up near the end. */
             const double mean_ms = ttl_ms.weight > 0 ? fmin(ttl_ms.sum / ttl_ms.weight, 9e18) : 0;
-            buf_append_format(out, "db%u:keys=%llu,expires=%llu,avg_ttl=%.0f\r\n", i,
-                              (unsigned long long)figures->keys[i],
-                              (unsigned long long)figures->expires[i], mean_ms);
+            buf_append_format(out, "db%u:keys=%llu,expires=%llu,avg_ttl=%.0f\r\n",
+                              figures[i].database, (unsigned long long)figures[i].keys,
+                              (unsigned long long)figures[i].expires, mean_ms);
         }
     }
 }
@@ -162,24 +194,25 @@ void info_write_keyspace(struct buf *out, struct node *node, const struct call *
         call->session != NULL &&
         (call->session->access == ACCESS_ANY ||
          (call->inner && call->session->access == ACCESS_BUS)); /* a forwarded script */
-    struct figures *figures = count_primary_slots(node, call);
+    struct figures *figures = malloc(DATABASES_MAX * sizeof(*figures));
     if (figures == NULL) {
         out->failed = true;
         return;
     }
+    const size_t count = count_primary_slots(figures, node, call);
     size_t own = 0;
-    for (unsigned i = 0; i < DATABASES_MAX; i++) {
-        own += figures->keys[i];
+    for (size_t i = 0; i < count; i++) {
+        own += figures[i].keys;
     }
     const size_t all = own + (whole ? count_keys_elsewhere(node) : 0);
-    for (unsigned i = 0; i < DATABASES_MAX && all > own; i++) {
-        figures->keys[i] = scaled(figures->keys[i], all, own);
-        figures->expires[i] = scaled(figures->expires[i], all, own);
+    for (size_t i = 0; i < count && all > own; i++) {
+        figures[i].keys = scaled(figures[i].keys, all, own);
+        figures[i].expires = scaled(figures[i].expires, all, own);
     }
     if (own == 0) {
-        figures->keys[0] = all; /* the likeliest database; see info_asks_others */
+        figures[0].keys = all; /* the likeliest database; see info_asks_others */
     }
-    write_lines(out, figures);
+    write_lines(out, figures, count);
     free(figures);
 }
 
@@ -187,7 +220,7 @@ void info_write_keyspace(struct buf *out, struct node *node, const struct call *
 
 void info_write_keyspace_sums(struct buf *out, struct bytes all)
 {
-    struct figures *figures = calloc(1, sizeof(*figures));
+    struct figures *figures = calloc(DATABASES_MAX, sizeof(*figures));
     if (figures == NULL) {
         out->failed = true;
         return;
@@ -200,11 +233,12 @@ void info_write_keyspace_sums(struct buf *out, struct bytes all)
             database < DATABASES_MAX && parse_uint64(text_item(line.value, "keys"), &keys) &&
             parse_uint64(text_item(line.value, "expires"), &expires) &&
             parse_uint64(text_item(line.value, "avg_ttl"), &ttl_ms)) {
-            figures->keys[database] += keys;
-            figures->expires[database] += expires;
-            add_mean(&figures->ttl_ms[database], (double)ttl_ms, expires);
+            figures[database].database = (unsigned)database;
+            figures[database].keys += keys;
+            figures[database].expires += expires;
+            add_mean(&figures[database].ttl_ms, (double)ttl_ms, expires);
         }
     }
-    write_lines(out, figures);
+    write_lines(out, figures, DATABASES_MAX);
     free(figures);
 }

@@ -19,6 +19,7 @@ void memory_stats_command(struct call *call)
 {
     struct memory_report report;
     memory_report_take(&report, worker_node(call->worker));
+    const size_t keys = node_key_count(worker_node(call->worker)); /* those of replicas too */
     const struct {
         const char *name;
         uint64_t bytes;
@@ -29,8 +30,8 @@ void memory_stats_command(struct call *call)
         {"clients.normal", report.clients},
         {"overhead.total", report.overhead},
         {"lazyfree.pending", report.freeing},
-        {"keys.count", report.keys},
-        {"keys.bytes-per-key", report.keys == 0 ? 0 : report.used / report.keys},
+        {"keys.count", keys},
+        {"keys.bytes-per-key", keys == 0 ? 0 : report.used / keys},
         {"dataset.bytes", report.used},
         {"flash.bytes", flash_absent(worker_node(call->worker))},
         {"allocator.allocated", report.allocated},

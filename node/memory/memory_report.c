@@ -42,7 +42,6 @@ void memory_report_take(struct memory_report *out, const struct node *node)
         .freeing = node_freeing(node),
         .clients = ledger_unread(&node->ledger) + ledger_balance(&node->ledger, ACCOUNT_INPUT),
         .streams = stream_bytes(node),
-        .keys = node_key_count(node),
         .allocated = stat_read(&node->allocator_allocated),
         .active = stat_read(&node->allocator_active),
     };

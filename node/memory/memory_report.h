@@ -20,7 +20,6 @@ struct memory_report {
     uint64_t freeing;           /* of deleted values that are not freed yet */
     uint64_t clients;           /* replies that clients have not read */
     uint64_t streams;           /* sent to replicas and not acknowledged */
-    uint64_t keys;              /* number of keys, those of replicas included */
     uint64_t allocated, active; /* by the allocator, and in its pages; 0 = not known */
 };
 

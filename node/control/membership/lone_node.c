@@ -23,6 +23,7 @@
 #include "node/persistence/persistence.h"
 #include "node/requests/commands/shared_change.h"
 #include "node/resp/info_text.h"
+#include "node/store/keys/key_counts.h"
 #include "ring/quorum/quorum.h"
 #include "ring/view/key_groups.h"
 #include "ring/view/lone.h"
@@ -119,7 +120,8 @@ static bool files_are_fresh(const struct node *node, const struct view *view)
 
 void lone_node_write_info(struct node *node, const struct view *view, struct buf *out)
 {
-    if (view != NULL && view_is_lone(view) && node_key_count(node) == 0) {
+    if (view != NULL && view_is_lone(view) && store_is_empty(node->store) &&
+        store_is_empty(node->incoming_store)) {
         const struct settings *settings = node_settings(node);
         if (is_fresh(node, view, settings)) {
             buf_append_text(out, FRESH_FIELD ":1\r\n");

@@ -31,8 +31,12 @@
 
 struct slot_visit {
     struct call *call;
-    uint64_t ends_ms; /* monotonic clock; 0 = it has not waited yet */
-    bool is_own;      /* this node is responsible for the slot that was locked last */
+    uint64_t ends_ms;        /* monotonic clock; 0 = it has not waited yet */
+    bool is_own;             /* this node is responsible for the slot that was locked last */
+    uint32_t prefetched_end; /* slot_visit_prefetch has dealt with the slots before this one */
+    /* What slot_visit_next has found in the last word of 64 slots: */
+    uint32_t word_end; /* the first slot after the word; 0 = none yet */
+    uint64_t wanted;   /* the slots to visit */
     /* From slot_visit_read until slot_visit_end: */
     struct key_view keys; /* empty unless is_own */
     uint64_t now_ms;      /* the time to compare expiries with */
@@ -52,7 +56,10 @@ void slot_visit_end(struct slot_visit *visit, struct slot *slot);
 
 /* The first slot from `from` on that may have keys for the call, or that the call may have to wait
  * for; SLOT_COUNT if there is none. */
-uint32_t slot_visit_next(const struct slot_visit *visit, uint32_t from);
+uint32_t slot_visit_next(struct slot_visit *visit, uint32_t from);
+/* For a walk in the order of the slots that is about to read the slot `from`, and wants so many
+ * more keys. Pulls the next slots into the CPU's cache, unless it has done so already. */
+void slot_visit_prefetch(struct slot_visit *visit, uint32_t from, size_t key_count);
 /* Counts the call's keys in the slots from `first` up to but not including `end`, with expired keys
  * that are not deleted yet. False as for slot_visit_lock. */
 bool slot_visit_count(struct slot_visit *visit, uint32_t first, uint32_t end,

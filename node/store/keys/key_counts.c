@@ -17,6 +17,7 @@ struct counted_slots store_counted_slots(const struct store *store, unsigned dat
         /* In this order: keyspace_recount clears `changed` last. */
         slots.changed = atomic_load_explicit(&found->counts.changed[word], memory_order_acquire);
         slots.filled = atomic_load_explicit(&found->counts.filled[word], memory_order_acquire);
+        slots.sum = atomic_load_explicit(&found->counts.sums[word], memory_order_acquire);
     }
     return slots;
 }
@@ -37,15 +38,22 @@ size_t store_counted_keys(const struct store *store, unsigned database, unsigned
     return count;
 }
 
-bool keyspace_last_count(const struct keyspace *keys, size_t *count)
+size_t store_add_expiring(const struct store *store, unsigned database, unsigned word,
+                          uint64_t slots, uint32_t expiring[64])
 {
-    const struct store *store = keyspace_store(keys);
-    const unsigned database = keyspace_database(keys)->number;
-    const unsigned word = keys->slot / 64;
-    const uint64_t bit = UINT64_C(1) << keys->slot % 64;
-    const bool has_changed = (store_counted_slots(store, database, word).changed & bit) != 0;
-    *count = store_counted_keys(store, database, word, bit);
-    return !has_changed;
+    const struct database *found = find_database(store, database);
+    if (found == NULL || !store_has_volatile_keys(store)) {
+        return 0;
+    }
+    size_t sum = 0;
+    slots &= atomic_load_explicit(&found->filled[word], memory_order_relaxed);
+    for (; slots != 0; slots &= slots - 1) {
+        const unsigned bit = (unsigned)__builtin_ctzll(slots);
+        const size_t count = table_expiry_count(&found->keyspaces[64 * word + bit].table);
+        expiring[bit] += (uint32_t)count;
+        sum += count;
+    }
+    return sum;
 }
 
 void keyspace_recount(struct keyspace *keys)
@@ -59,8 +67,11 @@ void keyspace_recount(struct keyspace *keys)
     }
     const size_t count = keyspace_count(keys);
     assert(count <= UINT32_MAX);
+    const bool was_filled = (atomic_load(&counts->filled[word]) & bit) != 0;
+    const size_t before = was_filled ? atomic_load(&counts->keys[keys->slot]) : 0;
+    atomic_fetch_add(&counts->sums[word], count - before);
     atomic_store_explicit(&counts->keys[keys->slot], (uint32_t)count, memory_order_release);
-    if ((count > 0) != ((atomic_load(&counts->filled[word]) & bit) != 0)) {
+    if ((count > 0) != was_filled) {
         atomic_fetch_xor(&counts->filled[word], bit);
     }
     atomic_fetch_and(&counts->changed[word], ~bit);

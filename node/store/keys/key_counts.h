@@ -19,6 +19,7 @@ struct store;
 struct counted_slots {
     uint64_t changed; /* keys were added or removed since the last count */
     uint64_t filled;  /* the last count found keys */
+    size_t sum;       /* of the last counts of all 64 slots, also of those that have changed */
 };
 
 /* Any thread. */
@@ -27,12 +28,18 @@ struct counted_slots store_counted_slots(const struct store *store, unsigned dat
 /* The sum of the last counts of some slots of a word. Any thread. */
 size_t store_counted_keys(const struct store *store, unsigned database, unsigned word,
                           uint64_t slots);
-/* The keyspace's last count. False if it may have changed since. Any thread. */
-bool keyspace_last_count(const struct keyspace *keys, size_t *count);
+/* For each bit b of `slots`: adds to expiring[b] how many keys of that slot have an expiry now.
+ * Returns the sum of what it has added. Any thread. */
+size_t store_add_expiring(const struct store *store, unsigned database, unsigned word,
+                          uint64_t slots, uint32_t expiring[64]);
 /* Counts the keyspace again, unless it has uncommitted changes. Slot lock held. */
 void keyspace_recount(struct keyspace *keys);
 
 /* As store_key_count, but leaves out the slots of a bitmap. Any thread. */
 size_t store_key_count_without(const struct store *store, const _Atomic uint64_t *slots);
+/* True if store_key_count would be 0, but much quicker if it is not. Any thread. */
+bool store_is_empty(const struct store *store);
+/* The first database from that number on that was ever used; DATABASES_MAX = none. Any thread. */
+unsigned store_next_database(const struct store *store, unsigned from);
 
 #endif

@@ -24,6 +24,7 @@ static struct viewed_key viewed(const struct object *object, uint64_t expire_at_
 static struct changed_key *find_changed(const struct key_view *view, struct bytes name,
                                         uint64_t hash)
 {
+    assert(view->capacity > 0);
     for (size_t i = hash % view->capacity;; i = (i + 1) % view->capacity) {
         struct changed_key *entry = &view->changed[i];
         if (!entry->used || (entry->hash == hash && bytes_equal(entry->key.name, name))) {
@@ -132,8 +133,8 @@ struct scan {
 static void visit_unchanged(void *context, const struct object *object)
 {
     const struct scan *scan = context;
-    if (!is_changed(scan->view, object_key(object))) {
-        const struct viewed_key key = viewed(object, table_expire_at_ms(scan->view->table, object));
+    const struct viewed_key key = viewed(object, table_expire_at_ms(scan->view->table, object));
+    if (!is_changed(scan->view, key.name)) {
         scan->visit(scan->context, &key);
     }
 }
@@ -170,4 +171,15 @@ struct viewed_key key_view_random(const struct key_view *view, struct prng *prng
         object = table_random(view->table, prng);
     } while (is_changed(view, object_key(object)));
     return viewed(object, table_expire_at_ms(view->table, object));
+}
+
+size_t keyspace_first_objects(struct keyspace *keys, const void **out, size_t count_max)
+{
+    const struct segment *segment = table_segment(&keys->table, 0);
+    size_t count = 0;
+    for (size_t at = 0; at < segment->capacity && count < count_max; at++) {
+        out[count] = segment_object(segment, at);
+        count += out[count] != NULL;
+    }
+    return count;
 }

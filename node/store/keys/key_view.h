@@ -40,4 +40,8 @@ uint64_t key_view_scan(const struct key_view *view, uint64_t cursor, size_t budg
 /* A random key; all are equally likely. The view must not be empty. */
 struct viewed_key key_view_random(const struct key_view *view, struct prng *prng);
 
+/* For prefetching: lists the addresses of the objects that a scan meets first, `count_max` at most.
+ * Returns how many. It does not read the objects. */
+size_t keyspace_first_objects(struct keyspace *keys, const void **out, size_t count_max);
+
 #endif

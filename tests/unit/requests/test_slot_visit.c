@@ -89,6 +89,15 @@ START_TEST(a_range_has_its_first_slot_but_not_its_end)
 }
 END_TEST
 
+START_TEST(the_keys_of_a_slot_that_is_no_longer_primary_do_not_count)
+{
+    primary->copy.role = COPY_FOLLOWER;
+    slot_roles_note(&fake->node.slot_roles, primary);
+    ck_assert_uint_eq(count_range(0, SLOT_COUNT), 0);
+    primary->copy.role = COPY_PRIMARY;
+}
+END_TEST
+
 enum work { TRANSACTION, HELPER, HAND_OVER, TAKEOVER, NEWER_VIEW, WORK_KINDS };
 
 static void cause(enum work work)
@@ -143,6 +152,7 @@ int main(void)
     tcase_set_timeout(tests, 60);
     tcase_add_test(tests, a_slot_is_locked_only_after_keys_were_added_or_removed);
     tcase_add_test(tests, a_range_has_its_first_slot_but_not_its_end);
+    tcase_add_test(tests, the_keys_of_a_slot_that_is_no_longer_primary_do_not_count);
     tcase_add_loop_test(tests, a_slot_that_looks_empty_is_visited_unless_it_is_quiet, 0,
                         WORK_KINDS);
     tcase_add_test(tests, no_slot_is_skipped_while_one_lacks_the_view);

@@ -88,6 +88,7 @@ static void check_count(struct keyspace *keys, size_t committed)
         require(slots.changed == 0 || recounted == 0 || keys->journaled);
         if (slots.changed == 0) {
             require(store_counted_keys(store, database, SLOT / 64, BIT) == committed);
+            require(slots.sum == committed);
             require(slots.filled == (committed > 0 ? BIT : 0));
         }
         keyspace_recount(keys);

@@ -136,6 +136,8 @@ static inline struct fixture *fixture_create(void)
     for (size_t i = 0; i < SLOT_COUNT; i++) {
         copy_init(&node->slots[i].copy, (uint16_t)i);
         atomic_store(&node->slots[i].keys, store_keyspace(node->store, (uint16_t)i));
+        node->slots[i].incoming = store_keyspace(node->incoming_store, (uint16_t)i);
+        node->slots[i].copy.index = (uint16_t)i;
     }
     node->started_ms = NOW_MS - 90000;
     pthread_mutex_init(&node->view_lock, NULL);
