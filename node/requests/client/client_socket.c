@@ -3,6 +3,7 @@
 #include "base/connection_terms.h"
 #include "base/error.h"
 #include "base/linked_list.h"
+#include "base/min_max.h"
 #include "node/core/hooks/session_filter.h"
 #include "node/core/socket_room.h"
 #include "node/core/worker.h"
@@ -11,6 +12,7 @@
 #include "node/os/clock.h"
 #include "node/os/net.h"
 #include "node/requests/client/client_batch.h"
+#include "node/requests/client/client_index.h"
 #include "node/requests/client/client_move.h"
 #include "node/requests/client/client_queue.h"
 #include "node/requests/client/large_request.h"
@@ -41,6 +43,12 @@
 /* The most bytes before a value that can stay in the input: a name and a key. */
 #define VALUE_HEAD_MAX 1024
 #define VALUE_TAIL_SIZE 128 /* room for the options after it */
+
+#define BURST_READ_SIZE (CONNECTION_READ_SIZE * 4) /* as a client without a buffer gets */
+#define BURSTS_SHARE 256                           /* of --memory: see reads_burst */
+#define TRUSTED_TIMES                                                                              \
+    16 /* of what has arrived of an argument: so much is allocated for its rest                    \
+        */
 
 #define LONG_WAIT_MS 200 /* see connections_tick */
 
@@ -507,26 +515,49 @@ static bool on_sent(void *context, ssize_t size)
 
 /* ---- reading ---- */
 
+/* True if more input waits in the socket, and may be read in larger parts. The ledger counts what
+ * has arrived, and not the room behind it. So that room must be negligible even if all clients
+ * have it. */
+static bool reads_burst(const struct connection *connection)
+{
+    const struct worker *worker = connection->worker;
+    const uint64_t limit = ledger_watermark(worker->node, WATERMARK_LIMIT);
+    const uint64_t room = worker->client_index->by_id.count * BURST_READ_SIZE;
+    return connection->large.is_burst &&
+           (limit == 0 || room * worker->node->worker_count * BURSTS_SHARE <= limit);
+}
+
+/* The bytes that are missing of the argument that is arriving. */
+static size_t claimed_size(const struct connection *connection)
+{
+    const struct request_parser *parser = &connection->parser;
+    const size_t size = buf_size(&connection->in);
+    const size_t end = parser->bulk_size > 0 ? parser->offset + (size_t)parser->bulk_size + 2 : 0;
+    return end > size ? end - size : 0;
+}
+
 /* The buffer size for the next read: enough for the rest of a large request, so that it is read
  * into place and never copied. But the size is only the client's claim, so little is allocated
  * until a part of the request has arrived. */
-static size_t room_wanted(const struct connection *connection, size_t most)
+static size_t room_wanted(const struct connection *connection, size_t most, bool is_burst)
 {
-    const size_t room = buf_room(&connection->in);
-    size_t size = buf_size(&connection->in);
-    const struct request_parser *parser = &connection->parser;
-    size_t end = parser->bulk_size > 0 ? parser->offset + (size_t)parser->bulk_size + 2 : 0;
-    size_t claimed = end > size ? end - size : 0;
+    const size_t size = buf_size(&connection->in);
+    const size_t claimed = claimed_size(connection);
     size_t least = claimed > 0 && claimed < CONNECTION_READ_SIZE ? claimed : CONNECTION_READ_SIZE;
+    if (is_burst && size + claimed < OFFER_SIZE_MIN) {
+        least = BURST_READ_SIZE;
+    }
     least = least < most ? least : most;
-    if (room >= least) {
+    if (buf_room(&connection->in) >= least) {
         return least;
     }
     const size_t little = CONNECTION_READ_TRUST / 4;
-    const uint64_t guess = request_parser_guess_rest(parser);
+    const uint64_t guess = request_parser_guess_rest(&connection->parser);
     const size_t rest =
         claimed + (guess < REQUEST_BULK_SIZE_MAX ? (size_t)guess : REQUEST_BULK_SIZE_MAX);
-    const size_t wanted = size >= little ? rest : claimed < little ? claimed : little;
+    const size_t wanted = size >= little                                     ? rest
+                          : claimed <= max_u64(little, TRUSTED_TIMES * size) ? claimed
+                                                                             : little;
     return wanted > least ? wanted : least;
 }
 
@@ -554,6 +585,7 @@ static bool find_room(void *context, struct io_call *call)
         return true;
     }
     size_t most = 0;
+    const bool is_burst = reads_burst(connection);
     const enum large_step step = large_request_step(connection, &most);
     if (step != LARGE_READ || buf_size(&connection->in) == 0) {
         call->size = most < call->size ? most : call->size;
@@ -566,8 +598,15 @@ static bool find_room(void *context, struct io_call *call)
         connection_close(connection);
         return false;
     }
-    const bool has_room = fit_input_to_value(connection) &&
-                          transport_room_in(&connection->in, room_wanted(connection, most), call);
+    /* A large request takes the buffer with it, so what follows it would have to be copied. */
+    const struct request_parser *parser = &connection->parser;
+    if (parser->arguments_left == 1 && parser->bulk_size >= REQUEST_LARGE &&
+        claimed_size(connection) > 0) {
+        most = min_u64(most, claimed_size(connection));
+    }
+    const bool has_room =
+        fit_input_to_value(connection) &&
+        transport_room_in(&connection->in, room_wanted(connection, most, is_burst), call);
     call->size = most < call->size ? most : call->size;
     return has_room;
 }

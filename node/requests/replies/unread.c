@@ -37,18 +37,20 @@ static size_t size_of(const struct connection *connection)
     return size == 0 ? 0 : size + transport_backlog(&connection->transport);
 }
 
+bool unread_may_grow(const struct node *node)
+{
+    uint64_t limit = atomic_load_explicit(&node->config.memory_bytes_max, memory_order_relaxed);
+    uint64_t total_max = limit == 0 ? CONNECTION_OUTPUT_TOTAL : limit / TOTAL_SHARE;
+    return stat_read(&node->unread_bytes) < total_max && !ledger_is_under_pressure(&node->ledger);
+}
+
 bool unread_allows(const struct connection *connection)
 {
-    const struct node *node = connection->worker->node;
     const size_t unread = size_of(connection);
-    uint64_t limit = atomic_load_explicit(&node->config.memory_bytes_max, memory_order_relaxed);
-    uint64_t total = stat_read(&node->unread_bytes);
-    uint64_t total_max = limit == 0 ? CONNECTION_OUTPUT_TOTAL : limit / TOTAL_SHARE;
     /* Short replies take far less memory than the commands that would wait for them. */
     const size_t pause =
         CONNECTION_OUTPUT_PAUSE + (connection->has_long_pipeline ? USUAL_SOCKET_BYTES : 0);
-    return unread == 0 ||
-           (unread < pause && total < total_max && !ledger_is_under_pressure(&node->ledger));
+    return unread == 0 || (unread < pause && unread_may_grow(connection->worker->node));
 }
 
 static const struct output_limit *limit_of(const struct connection *connection)

@@ -14,6 +14,7 @@
 #include <stdint.h>
 
 struct connection;
+struct node;
 struct worker;
 
 /* Notes how much of the connection's output is unread now. False: that is more than the client's
@@ -31,6 +32,8 @@ void unread_close(struct connection *connection, const char *why);
 bool unread_has_stopped(const struct connection *connection);
 /* Call it before the connection is freed. */
 void unread_forget(struct connection *connection);
+/* False: each client must read all its replies before its next request is executed. */
+bool unread_may_grow(const struct node *node);
 /* True if the client has read enough to have another request executed. */
 bool unread_allows(const struct connection *connection);
 /* Disconnects clients that stay above their soft limit for too long. If all unread output together

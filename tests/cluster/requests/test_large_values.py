@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from placement import keys_of
-from seeds import random_bytes
+from seeds import generator, random_bytes
 from torc_cluster import encode, key_for
 
 MEGABYTE = 1 << 20
@@ -49,6 +49,21 @@ def test_large_values_through_another_node(new_cluster):
         for present, value in enumerate(values, 1):
             size = len(value) + 1
             assert [raw.reply() for _ in range(5)] == [b"OK", size, size, present, value + b"!"]
+
+
+@pytest.mark.parametrize("largest", [20_000, 150_000, 700_000])
+def test_a_pipeline_of_mixed_sizes_keeps_its_order(cluster, largest):
+    """Its requests are read together, and its replies are sent together or keep their buffer."""
+    sizes = generator("sizes")
+    noise = random_bytes(largest)
+    keys = keys_of(cluster, *[cluster[0]] * 7, cluster[1])
+    values = {key: noise[sizes.randrange(largest):] for key in keys}
+    order = sizes.choices(keys, k=100)
+    dialogue = [*((("SET", key, values[key]), b"OK") for key in keys + order[:20]),
+                *((("GET", key), values[key]) for key in order)]
+    with cluster[0].raw(limit=100) as raw, ThreadPoolExecutor(1) as pool:
+        pool.submit(raw.send, b"".join(encode(*words) for words, _ in dialogue))
+        assert [words[:2] for words, expected in dialogue if raw.reply() != expected] == []
 
 
 @pytest.mark.parametrize("size", [MEGABYTE, 3 * MEGABYTE])
