@@ -1,5 +1,7 @@
 #include "node/store/algorithms/bitmap.h"
 
+#include "base/min_max.h"
+
 #ifdef TARGET_AVX2
 #include <immintrin.h>
 #endif
@@ -60,26 +62,53 @@ static inline __attribute__((always_inline)) uint64_t count_portable(const char 
 }
 
 #ifdef TARGET_AVX2
-/* Looks up each half of a byte in a register. Source: Mula, Kurz, Lemire, "Faster Population Counts
- * Using AVX2 Instructions". */
-TARGET_AVX2 static uint64_t count_avx2(const char *at, size_t size)
+/* Source of the functions for AVX2: Mula, Kurz, Lemire, "Faster Population Counts Using AVX2
+ * Instructions". This one counts the ones of each word, by looking up each half of a byte. */
+TARGET_AVX2 static inline __m256i count_words(__m256i bytes)
 {
     const __m256i table =
         _mm256_broadcastsi128_si256(_mm_setr_epi8(0, 1, 1, 2, 1, 2, 2, 3, 1, 2, 2, 3, 2, 3, 3, 4));
     const __m256i half = _mm256_set1_epi8(0x0f);
-    const size_t round = 16 * sizeof(__m256i); /* sums of up to 16 * 8 fit in a byte */
-    __m256i total = _mm256_setzero_si256();
-    for (; size >= round; at += round, size -= round) {
-        __m256i sums = _mm256_setzero_si256();
-        for (size_t i = 0; i < round; i += sizeof(__m256i)) {
-            const __m256i bytes = _mm256_loadu_si256((const void *)(at + i));
-            const __m256i low = _mm256_shuffle_epi8(table, bytes & half);
-            const __m256i high = _mm256_shuffle_epi8(table, _mm256_srli_epi16(bytes, 4) & half);
-            sums = _mm256_add_epi8(sums, _mm256_add_epi8(low, high));
-        }
-        total += _mm256_sad_epu8(sums, _mm256_setzero_si256());
+    const __m256i low = _mm256_shuffle_epi8(table, bytes & half);
+    const __m256i high = _mm256_shuffle_epi8(table, _mm256_srli_epi16(bytes, 4) & half);
+    return _mm256_sad_epu8(_mm256_add_epi8(low, high), _mm256_setzero_si256());
+}
+
+/* Adds `a` and `b` to *sum, each bit by itself. Returns the carries. */
+TARGET_AVX2 static inline __m256i add_bits(__m256i *sum, __m256i a, __m256i b)
+{
+    const __m256i one = a ^ b;
+    const __m256i carries = (a & b) | (*sum & one);
+    *sum ^= one;
+    return carries;
+}
+
+/* Adds four vectors to the two lowest binary digits. Returns the carries, which count four each. */
+TARGET_AVX2 static inline __m256i add_four(__m256i *ones, __m256i *twos, const char *at)
+{
+    const __m256i_u *from = (const void *)at;
+    const __m256i first = add_bits(ones, from[0], from[1]);
+    const __m256i second = add_bits(ones, from[2], from[3]);
+    return add_bits(twos, first, second);
+}
+
+/* Harley and Seal's method: only the carries of eight vectors have to be counted. */
+TARGET_AVX2 static uint64_t count_avx2(const char *at, size_t size)
+{
+    const size_t round = 8 * sizeof(__m256i);
+    /* A load that straddles two cache lines counts twice. */
+    const size_t head = min_u64(-(uintptr_t)at % sizeof(__m256i), size);
+    const uint64_t of_head = count_portable(at, head);
+    __m256i ones = {0}, twos = {0}, fours = {0}, eights = {0};
+    for (at += head, size -= head; size >= round; at += round, size -= round) {
+        const __m256i first = add_four(&ones, &twos, at);
+        const __m256i second = add_four(&ones, &twos, at + round / 2);
+        eights += count_words(add_bits(&fours, first, second));
     }
-    return (uint64_t)(total[0] + total[1] + total[2] + total[3]) + count_portable(at, size);
+    const __m256i total =
+        (eights << 3) + (count_words(fours) << 2) + (count_words(twos) << 1) + count_words(ones);
+    return of_head + (uint64_t)(total[0] + total[1] + total[2] + total[3]) +
+           count_portable(at, size);
 }
 #endif
 
@@ -107,6 +136,21 @@ uint64_t bitmap_count(enum vector_path path, struct bytes map, struct bit_range 
            count_leading(map, range.end) - count_leading(map, range.first);
 }
 
+/* How many of `size` bytes lie in words at the start that equal `word`. */
+static size_t skip_equal(const char *at, size_t size, uint64_t word)
+{
+    const size_t stride = 512;
+    size_t done = 0;
+    while (done + 8 <= size && load_word(at + done) == word) {
+        done += 8;
+        /* After a stride of such words, libc's vector code compares the next ones with those. */
+        while (done % stride == 0 && done + stride <= size && memcmp(at + done, at, stride) == 0) {
+            done += stride;
+        }
+    }
+    return done;
+}
+
 uint64_t bitmap_find(struct bytes map, struct bit_range range, bool bit)
 {
     const uint64_t other = bit ? 0 : UINT64_MAX;
@@ -119,9 +163,10 @@ uint64_t bitmap_find(struct bytes map, struct bit_range range, bool bit)
             break;
         }
         range.first += 8;
-        while (range.first + 64 <= range.end && load_word(map.data + range.first / 8) == other) {
-            range.first += 64;
-        }
+        range.first +=
+            range.first < range.end
+                ? 8 * skip_equal(map.data + range.first / 8, (range.end - range.first) / 8, other)
+                : 0;
     }
     return range.first < range.end ? range.first : range.end;
 }
@@ -156,10 +201,11 @@ static void apply_portable(enum bit_operation operation, const char *a, const ch
 }
 
 #ifdef TARGET_AVX2
-TARGET_AVX2 static void apply_avx2(enum bit_operation operation, const char *a, const char *b,
-                                   char *out, size_t size)
+TARGET_AVX2 static inline __attribute__((always_inline)) void
+apply_vectors(enum bit_operation operation, const char *a, const char *b, char *out, size_t size)
 {
     size_t i = 0;
+#pragma GCC unroll 4
     for (; i + sizeof(__m256i) <= size; i += sizeof(__m256i)) {
         const __m256i x = _mm256_loadu_si256((const void *)(a + i));
         const __m256i y = _mm256_loadu_si256((const void *)(b + i));
@@ -167,6 +213,19 @@ TARGET_AVX2 static void apply_avx2(enum bit_operation operation, const char *a, 
     }
     _mm256_zeroupper(); /* SSE code is slow while the upper halves are in use */
     apply_portable(operation, a + i, b + i, out + i, size - i);
+}
+
+/* Each operation gets a loop of its own, without branches. */
+TARGET_AVX2 static void apply_avx2(enum bit_operation operation, const char *a, const char *b,
+                                   char *out, size_t size)
+{
+    switch (operation) {
+    case BIT_AND: apply_vectors(BIT_AND, a, b, out, size); break;
+    case BIT_OR: apply_vectors(BIT_OR, a, b, out, size); break;
+    case BIT_XOR: apply_vectors(BIT_XOR, a, b, out, size); break;
+    case BIT_DIFF: apply_vectors(BIT_DIFF, a, b, out, size); break;
+    default: apply_vectors(BIT_NOT, a, b, out, size); break;
+    }
 }
 #endif
 

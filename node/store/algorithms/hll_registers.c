@@ -66,11 +66,45 @@ void hll_packed_set(char *packed, struct hll_register entry)
     store_group(packed, entry.index, others | entry.value << shift);
 }
 
-void hll_pack(const struct hll_registers *registers, char *packed)
+/* Eight registers at a time. Each step closes the gaps between neighbours. */
+static void pack_portable(const struct hll_registers *registers, char *packed, unsigned from)
 {
-    for (unsigned i = 0; i < HLL_REGISTERS; i += 4) {
-        const uint8_t *at = registers->values + i;
-        store_group(packed, i, (uint32_t)(at[0] | at[1] << 6 | at[2] << 12 | at[3] << 18));
+    for (unsigned i = from; i < HLL_REGISTERS; i += 8) {
+        uint64_t word = load_little(registers->values + i, 8);
+        word = (word & UINT64_C(0x003f003f003f003f)) | (word >> 2 & UINT64_C(0x0fc00fc00fc00fc0));
+        word = (word & UINT64_C(0x00000fff00000fff)) | (word >> 4 & UINT64_C(0x00fff00000fff000));
+        word = htole64((word & UINT64_C(0xffffff)) | (word >> 8 & UINT64_C(0xffffff000000)));
+        memcpy(packed + i / 4 * 3, &word, 6);
+    }
+}
+
+#ifdef TARGET_AVX2
+/* Returns how many registers it packed. It leaves the last ones: its stores would pass the end. */
+TARGET_AVX2 static unsigned pack_avx2(const struct hll_registers *registers, char *packed)
+{
+    const __m256i order = _mm256_broadcastsi128_si256(
+        _mm_setr_epi8(0, 1, 2, 4, 5, 6, 8, 9, 10, 12, 13, 14, -1, -1, -1, -1));
+    unsigned i = 0;
+    for (; i + 32 < HLL_REGISTERS; i += 32, packed += 24) {
+        const __m256i values = _mm256_loadu_si256((const void *)(registers->values + i));
+        const __m256i pairs = _mm256_maddubs_epi16(values, _mm256_set1_epi16(64 << 8 | 1));
+        const __m256i groups = _mm256_madd_epi16(pairs, _mm256_set1_epi32(4096 << 16 | 1));
+        const __m256i bytes = _mm256_shuffle_epi8(groups, order);
+        _mm_storeu_si128((void *)packed, _mm256_castsi256_si128(bytes));
+        _mm_storeu_si128((void *)(packed + 12), _mm256_extracti128_si256(bytes, 1));
+    }
+    return i;
+}
+#endif
+
+void hll_pack(enum vector_path path, const struct hll_registers *registers, char *packed)
+{
+    switch (path) {
+#ifdef TARGET_AVX2
+    case VECTOR_AVX512:
+    case VECTOR_AVX2: pack_portable(registers, packed, pack_avx2(registers, packed)); break;
+#endif
+    default: pack_portable(registers, packed, 0); break;
     }
 }
 

@@ -31,7 +31,7 @@ struct hll_register hll_register_of(struct bytes element);
 /* `packed` has HLL_PACKED_SIZE bytes: six bits a register, the least significant bit first. */
 unsigned hll_packed_get(const char *packed, unsigned index);
 void hll_packed_set(char *packed, struct hll_register entry);
-void hll_pack(const struct hll_registers *registers, char *packed);
+void hll_pack(enum vector_path path, const struct hll_registers *registers, char *packed);
 /* Raises each register to at least its value in `packed`. */
 void hll_merge_packed(enum vector_path path, struct hll_registers *registers, const char *packed);
 

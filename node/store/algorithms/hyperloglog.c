@@ -149,7 +149,7 @@ int hll_draft_make_dense(struct hll_draft *draft)
     if (error == TORC_OK) {
         draft->data[ENCODING_AT] = HLL_DENSE;
         draft->size = HLL_DENSE_SIZE;
-        hll_pack(&registers, draft->data + HLL_HEADER_SIZE);
+        hll_pack(vector_best(), &registers, draft->data + HLL_HEADER_SIZE);
     }
     return error;
 }
@@ -231,7 +231,7 @@ int hll_draft_assign(struct hll_draft *draft, const struct hll_registers *regist
     int error = TORC_OK;
     for (unsigned i = 0; i < HLL_REGISTERS && error == TORC_OK; i++) {
         if (draft->data[ENCODING_AT] == HLL_DENSE) {
-            hll_pack(registers, draft->data + HLL_HEADER_SIZE);
+            hll_pack(vector_best(), registers, draft->data + HLL_HEADER_SIZE);
             break;
         }
         if (registers->values[i] != 0) {

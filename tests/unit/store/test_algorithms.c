@@ -64,6 +64,24 @@ START_TEST(bits_are_counted_and_found)
 }
 END_TEST
 
+START_TEST(each_path_packs_registers_alike)
+{
+    prng_init(&prng, 1);
+    static struct hll_registers registers;
+    for (unsigned i = 0; i < HLL_REGISTERS; i++) {
+        registers.values[i] = (uint8_t)below(HLL_VALUES);
+    }
+    for (unsigned path = VECTOR_PORTABLE; path <= vector_best(); path++) {
+        char *packed = random_bytes(HLL_PACKED_SIZE, 256);
+        hll_pack((enum vector_path)path, &registers, packed);
+        for (unsigned i = 0; i < HLL_REGISTERS; i++) {
+            REQUIRE(hll_packed_get(packed, i) == registers.values[i]);
+        }
+        free(packed);
+    }
+}
+END_TEST
+
 static char combined_byte(enum bit_operation operation, const struct bytes *sources, size_t count,
                           size_t at)
 {
@@ -287,6 +305,7 @@ int main(void)
                                 a_subsequence_is_common_and_longest,
                                 a_draft_keeps_its_registers,
                                 any_packed_bytes_are_merged,
+                                each_path_packs_registers_alike,
                                 a_search_finds_what_a_full_scan_finds,
                                 a_partial_sort_is_the_front_of_a_full_one};
     const char *rounds = getenv("TORC_ROUNDS");
