@@ -5,6 +5,7 @@
 #include "node/commands/list/list.h"
 
 #include "base/error.h"
+#include "base/min_max.h"
 #include "node/commands/command_errors.h"
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
@@ -144,13 +145,41 @@ void rpushx_command(struct call *call)
 }
 
 #define COMPARISONS_PER_STEP 8 /* each takes only some 10 ns: see call_defer */
+#define PROBED_SHARE 16        /* of a search: see values_searched */
 
-bool list_defer_search(struct call *call, const struct object *list, struct bytes wanted)
+size_t list_search_begin(const struct object *list, const struct list_search *search,
+                         struct list_cursor *cursor)
 {
-    const uint64_t compared = (uint64_t)list_count(list) * wanted.size;
-    const uint64_t all = object_memory(list);
-    return call_defer(call, list_count(list) / COMPARISONS_PER_STEP +
-                                (compared < all ? compared : all) / CALL_STEP_BYTES);
+    const size_t count = list_count(list);
+    const bool forward = search->from == LIST_HEAD;
+    list_cursor_init(cursor, list, forward ? 0 : count - 1, forward ? LIST_TAIL : LIST_HEAD);
+    return search->look_max == 0 ? count : min_u64(search->look_max, count);
+}
+
+/* The most values that the search will look at. In a long queue it usually ends at once, so its
+ * beginning is tried. */
+static size_t values_searched(const struct object *list, const struct list_search *search)
+{
+    struct list_cursor cursor;
+    const size_t all = list_search_begin(list, search, &cursor);
+    const size_t probed =
+        min_u64(all / PROBED_SHARE, CALL_STEPS_MAX / (1 + search->wanted.size / CALL_STEP_BYTES));
+    size_t passed = 0;
+    for (uint64_t left = search->matches;
+         left > 0 && list_find(&cursor, search->wanted, probed, &passed); left--) {
+        if (left == 1) {
+            return passed;
+        }
+    }
+    return all;
+}
+
+bool list_defer_search(struct call *call, const struct object *list,
+                       const struct list_search *search)
+{
+    const uint64_t count = values_searched(list, search);
+    const uint64_t compared = min_u64(count * search->wanted.size, object_memory(list));
+    return call_defer(call, count / COMPARISONS_PER_STEP + compared / CALL_STEP_BYTES);
 }
 
 void linsert_command(struct call *call)
@@ -168,7 +197,8 @@ void linsert_command(struct call *call)
         }
         return;
     }
-    if (list_defer_search(call, list, call->argv[3])) {
+    const struct list_search search = {.wanted = call->argv[3], .from = LIST_HEAD, .matches = 1};
+    if (list_defer_search(call, list, &search)) {
         return;
     }
     struct list_cursor cursor;
@@ -267,14 +297,16 @@ void lrem_command(struct call *call)
         return;
     }
     size_t removed = 0;
-    if (list != NULL && list_defer_search(call, list, call->argv[3])) {
+    const struct list_search search = {.wanted = call->argv[3],
+                                       .from = count < 0 ? LIST_TAIL : LIST_HEAD,
+                                       .matches = (uint64_t)(count < 0 ? -count : count)};
+    if (list != NULL && list_defer_search(call, list, &search)) {
         return;
     }
     if (list != NULL) {
-        size_t limit = count == 0 ? SIZE_MAX : (size_t)(count < 0 ? -count : count);
         keyspace_touch(call->keys, list);
-        removed = keyspace_list_remove_equal(call->keys, call->argv[1], call->hash, call->argv[3],
-                                             count < 0 ? LIST_TAIL : LIST_HEAD, limit);
+        removed = keyspace_list_remove_equal(call->keys, call->argv[1], call->hash, search.wanted,
+                                             search.from, count == 0 ? SIZE_MAX : search.matches);
     }
     if (removed > 0) {
         call_effect_verbatim(call);

@@ -25,7 +25,18 @@ struct bytes list_value_at_end(const struct object *list, enum list_end end,
 /* As call_defer_copy, for that value. */
 bool list_defer_value_at_end(struct call *call, const struct object *list, enum list_end end);
 
-/* As call_defer, before the whole list is searched for a value. */
-bool list_defer_search(struct call *call, const struct object *list, struct bytes wanted);
+struct list_search {
+    struct bytes wanted;
+    enum list_end from;
+    uint64_t matches;  /* after so many it ends; 0 = never */
+    uint64_t look_max; /* values that it looks at; 0 = all */
+};
+
+/* Starts a cursor at the end where the search begins. Returns the most values that it looks at. */
+size_t list_search_begin(const struct object *list, const struct list_search *search,
+                         struct list_cursor *cursor);
+/* As call_defer, before the list is searched. */
+bool list_defer_search(struct call *call, const struct object *list,
+                       const struct list_search *search);
 
 #endif

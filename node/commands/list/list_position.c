@@ -67,26 +67,29 @@ static bool position_options_parse(struct call *call, struct position_options *o
     return true;
 }
 
-/* Writes the indexes of the matches; returns how many. */
-static uint64_t search(const struct object *list, struct bytes wanted,
-                       const struct position_options *options, struct reply_writer *out)
+static struct list_search search_of(const struct call *call, const struct position_options *options)
 {
-    size_t count = list_count(list);
-    size_t look_max = options->look_max == 0 || (uint64_t)options->look_max > count
-                          ? count
-                          : (size_t)options->look_max;
-    uint64_t limit = options->limit == 0  ? UINT64_MAX
-                     : options->limit < 0 ? 1
-                                          : (uint64_t)options->limit;
+    const uint64_t replied = options->limit < 0 ? 1 : (uint64_t)options->limit;
+    return (struct list_search){.wanted = call->argv[2],
+                                .from = options->backward ? LIST_TAIL : LIST_HEAD,
+                                .matches = replied == 0 ? 0 : options->rank - 1 + replied,
+                                .look_max = (uint64_t)options->look_max};
+}
+
+/* Writes the indexes of the matches from that rank on; returns how many. */
+static uint64_t write_matches(const struct object *list, const struct list_search *search,
+                              uint64_t rank, struct reply_writer *out)
+{
+    struct list_cursor cursor;
+    const size_t count = list_count(list);
+    const size_t look_max = list_search_begin(list, search, &cursor);
     uint64_t matches = 0;
     uint64_t found = 0;
-    struct list_cursor cursor;
     size_t passed = 0;
-    list_cursor_init(&cursor, list, options->backward ? count - 1 : 0,
-                     options->backward ? LIST_HEAD : LIST_TAIL);
-    while (found < limit && list_find(&cursor, wanted, look_max, &passed)) {
-        if (++matches >= options->rank) {
-            reply_integer(out, (int64_t)(options->backward ? count - passed : passed - 1));
+    while ((search->matches == 0 || matches < search->matches) &&
+           list_find(&cursor, search->wanted, look_max, &passed)) {
+        if (++matches >= rank) {
+            reply_integer(out, (int64_t)(search->from == LIST_TAIL ? count - passed : passed - 1));
             found++;
         }
     }
@@ -105,13 +108,14 @@ void lpos_command(struct call *call)
     if (wrong) {
         return;
     }
-    if (list != NULL && list_defer_search(call, list, call->argv[2])) {
+    const struct list_search search = search_of(call, &options);
+    if (list != NULL && list_defer_search(call, list, &search)) {
         return;
     }
     /* How many there are is known only behind them. */
     struct buf matches = {0};
     struct reply_writer writer = {.out = &matches, .protocol = call->reply->protocol};
-    uint64_t found = list == NULL ? 0 : search(list, call->argv[2], &options, &writer);
+    uint64_t found = list == NULL ? 0 : write_matches(list, &search, options.rank, &writer);
     if (matches.failed) {
         call_reply_no_memory(call);
     } else if (options.limit < 0 && found == 0) {

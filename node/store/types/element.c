@@ -75,32 +75,34 @@ void elements_insert(struct packed *run, uint32_t offset, const struct element *
     run->count++;
 }
 
-static uint32_t count_equal(const struct packed *run, const struct element *wanted)
+/* Where the first of the last `limit` matching elements begins; the run's end if none matches. */
+static uint32_t seek_last_equal(const struct packed *run, const struct element *wanted,
+                                size_t limit)
 {
-    const char *at = run->data + run->start;
-    uint32_t found = 0;
-    for (uint32_t i = 0; i < run->count; i++, at = element_skip(at)) {
-        found += element_matches(at, wanted) ? 1 : 0;
+    const char *at = run->data + run->end;
+    const char *first = at;
+    while (at > run->data + run->start && limit > 0) {
+        at = element_skip_back(at);
+        if (element_matches(at, wanted)) {
+            first = at;
+            limit--;
+        }
     }
-    return found;
+    return (uint32_t)(first - run->data);
 }
 
 uint32_t elements_remove_equal(struct packed *run, const struct element *wanted, bool last_ones,
                                size_t limit)
 {
-    const uint32_t found = last_ones ? count_equal(run, wanted) : 0;
-    uint32_t skip = found > limit ? found - (uint32_t)limit : 0;
-    const char *at = run->data + run->start;
+    char *kept = run->data + (last_ones ? seek_last_equal(run, wanted, limit) : run->start);
+    const char *at = kept;
     const char *end = run->data + run->end;
-    char *kept = run->data + run->start;
     uint32_t removed = 0;
     while (at < end && removed < limit) {
         const char *next = element_skip(at);
-        bool equal = element_matches(at, wanted);
-        if (equal && skip == 0) {
+        if (element_matches(at, wanted)) {
             removed++;
         } else {
-            skip -= equal ? 1 : 0;
             /* Nothing has to move before the first one is gone. */
             if (kept != at) {
                 memmove(kept, at, (size_t)(next - at));
@@ -110,9 +112,7 @@ uint32_t elements_remove_equal(struct packed *run, const struct element *wanted,
         at = next;
     }
     if (removed > 0) {
-        memmove(kept, at, (size_t)(end - at));
-        run->end -= (uint32_t)(at - kept);
-        run->count -= removed;
+        packed_remove(run, (uint32_t)(kept - run->data), (uint32_t)(at - run->data), removed);
     }
     return removed;
 }

@@ -221,6 +221,25 @@ START_TEST(sparse_runs_are_joined)
 }
 END_TEST
 
+/* The two sparse runs in the middle would be joined by a pass over all runs. */
+START_TEST(a_removal_at_an_end_visits_no_other_runs)
+{
+    make_large("l", 2000, 100);
+    const struct chunks *chunks = object_outside(find_text(keys, "l"));
+    const size_t length = chunks->length;
+    const size_t in_run = chunks_at(chunks, 0)->count;
+    keyspace_list_remove(keys, name, hash, 10 * in_run + 1, 2 * in_run - 2);
+    ck_assert_uint_eq(chunks->length, length);
+    ck_assert_uint_le(packed_used(chunks_at(chunks, 10)) + packed_used(chunks_at(chunks, 11)),
+                      CHUNK_SIZE);
+    const enum list_end end = _i == 0 ? LIST_HEAD : LIST_TAIL;
+    const struct bytes job = BYTES_LITERAL("job");
+    require(keyspace_list_push(keys, name, hash, end, &job, 1, NULL) == 0);
+    ck_assert_uint_eq(keyspace_list_remove_equal(keys, name, hash, job, end, 1), 1);
+    ck_assert_uint_eq(chunks->length, length);
+}
+END_TEST
+
 START_TEST(long_values_have_blocks_of_their_own)
 {
     char *text = malloc(100000);
@@ -514,6 +533,7 @@ int main(void)
     tcase_add_test(tests, copies_are_their_own);
     tcase_add_test(tests, a_queue_stays_as_small_as_it_is);
     tcase_add_test(tests, sparse_runs_are_joined);
+    tcase_add_loop_test(tests, a_removal_at_an_end_visits_no_other_runs, 0, 2);
     tcase_add_test(tests, long_values_have_blocks_of_their_own);
     tcase_add_test(tests, too_large_a_list_is_refused);
     tcase_add_test(tests, integers_are_numbers_and_chunks_fit_their_content);

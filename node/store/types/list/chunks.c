@@ -1,6 +1,7 @@
 #include "node/store/types/list/chunks.h"
 
 #include "base/error.h"
+#include "base/min_max.h"
 #include "node/store/allocate.h"
 
 #include <assert.h>
@@ -479,11 +480,13 @@ void chunks_remove(struct chunks *chunks, size_t index, size_t count)
     }
 }
 
-/* Joins neighbours that fit into one run and drops empty ones, in one pass. */
-static void join_runs(struct chunks *chunks)
+/* The chunks from `first` to `final` have lost values. Drops the empty ones, and joins those that
+ * fit into one run with a neighbour. */
+static void join_runs(struct chunks *chunks, size_t first, size_t final)
 {
-    size_t kept = 0;
-    for (size_t index = 0; index < chunks->length; index++) {
+    const size_t end = min_u64(final + 2, chunks->length);
+    size_t kept = first;
+    for (size_t index = first; index < end; index++) {
         struct chunk *chunk = chunk_at(chunks, index);
         struct chunk *last = kept == 0 ? NULL : chunk_at(chunks, kept - 1);
         const bool is_empty = chunk->run.count == 0;
@@ -499,7 +502,7 @@ static void join_runs(struct chunks *chunks)
             *chunk_at(chunks, kept++) = *chunk;
         }
     }
-    index_close(chunks, kept, chunks->length - kept);
+    index_close(chunks, kept, end - kept);
 }
 
 size_t chunks_remove_equal(struct chunks *chunks, const struct element *wanted, bool last_ones,
@@ -507,8 +510,10 @@ size_t chunks_remove_equal(struct chunks *chunks, const struct element *wanted, 
 {
     const size_t text_size = packed_entry_size(wanted->text.size);
     size_t removed = 0;
+    size_t first = SIZE_MAX, final = 0;
     for (size_t i = 0; i < chunks->length && removed < limit; i++) {
-        struct chunk *chunk = chunk_at(chunks, last_ones ? chunks->length - 1 - i : i);
+        const size_t index = last_ones ? chunks->length - 1 - i : i;
+        struct chunk *chunk = chunk_at(chunks, index);
         const uint32_t before = packed_used(&chunk->run);
         const uint32_t count =
             elements_remove_equal(&chunk->run, wanted, last_ones, limit - removed);
@@ -516,11 +521,15 @@ size_t chunks_remove_equal(struct chunks *chunks, const struct element *wanted, 
         chunks->size -= before - packed_used(&chunk->run);
         chunk->text_size -= (uint32_t)(count * text_size);
         removed += count;
+        if (count > 0) {
+            first = min_u64(first, index);
+            final = max_u64(final, index);
+        }
     }
     if (removed > 0) {
         chunks->count -= removed;
         chunks->text_size -= removed * text_size;
-        join_runs(chunks);
+        join_runs(chunks, first, final);
     }
     return removed;
 }
