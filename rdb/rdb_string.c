@@ -77,8 +77,13 @@ static bool expand(struct reader *in, size_t size, struct buf *out)
         if (in->failed || back > done || length > size - done) {
             return false;
         }
-        for (size_t i = 0; i < length; i++, done++) {
-            to[done] = to[done - back]; /* one by one: the two may overlap */
+        /* The source may reach into the copy, which then repeats it: twice as much each time. */
+        const char *from = to + done - back;
+        for (size_t part = back; length > 0; part *= 2) {
+            part = part < length ? part : length;
+            memcpy(to + done, from, part);
+            done += part;
+            length -= part;
         }
     }
     return done == size;

@@ -27,14 +27,11 @@ static struct object *find_hash(struct call *call, size_t count, size_t step, bo
 }
 
 /* Sets one field and notes the access; false after it has replied with an error. */
-static bool set_field(struct call *call, struct bytes name, struct bytes value,
-                      uint64_t expire_at_ms, bool *added)
+static bool set_field(struct call *call, struct bytes key, struct hash_field field, bool *added)
 {
-    const struct hash_field field = {name, value, expire_at_ms};
     struct object *object;
-    if (!member_change_ok(
-            call, "hash",
-            keyspace_hash_put(call->keys, call->argv[1], call->hash, &field, added, &object))) {
+    if (!member_change_ok(call, "hash",
+                          keyspace_hash_put(call->keys, key, call->hash, &field, added, &object))) {
         return false;
     }
     keyspace_touch(call->keys, object);
@@ -57,7 +54,8 @@ static bool set_pairs(struct call *call, size_t *added_count)
     }
     size_t done = 2;
     for (bool added; done < call->argc; done += 2) {
-        if (!set_field(call, call->argv[done], call->argv[done + 1], 0, &added)) {
+        const struct hash_field field = {call->argv[done], call->argv[done + 1], 0};
+        if (!set_field(call, key_in_loop(call, done > 2), field, &added)) {
             break;
         }
         *added_count += added ? 1 : 0;
@@ -94,7 +92,8 @@ void hsetnx_command(struct call *call)
     }
     if (object != NULL && hash_find_expiry(object, call->argv[2], &expire_at_ms)) {
         reply_integer(call->reply, 0);
-    } else if (set_field(call, call->argv[2], call->argv[3], 0, &added)) {
+    } else if (set_field(call, call->argv[1], (struct hash_field){call->argv[2], call->argv[3], 0},
+                         &added)) {
         call_effect_verbatim(call);
         reply_integer(call->reply, 1);
     }
@@ -148,7 +147,8 @@ void hincrby_command(struct call *call)
     }
     char text[NUMBER_INT64_SIZE];
     struct bytes sum = {text, format_int64(text, value)};
-    if (set_field(call, call->argv[2], sum, FIELD_EXPIRY_KEEP, &added)) {
+    const struct hash_field after = {call->argv[2], sum, FIELD_EXPIRY_KEEP};
+    if (set_field(call, call->argv[1], after, &added)) {
         call_effect_verbatim(call);
         reply_integer(call->reply, value);
     }
@@ -214,7 +214,8 @@ void hincrbyfloat_command(struct call *call)
     if (call_defer(call, sum.size)) { /* each of up to 5000 digits takes a step */
         return;
     }
-    if (set_field(call, call->argv[2], sum, FIELD_EXPIRY_KEEP, &added)) {
+    const struct hash_field after = {call->argv[2], sum, FIELD_EXPIRY_KEEP};
+    if (set_field(call, call->argv[1], after, &added)) {
         effect_sum(call, sum, before.expire_at_ms != 0);
         reply_bulk(call->reply, sum);
     }

@@ -47,6 +47,13 @@ static bool token_is_older(const struct item_options *options, const struct item
     return options->compare != 0 && (!item->has_client_token || options->compare < item->token);
 }
 
+/* As call_defer, before a string gets `more` bytes and a new trailer. */
+static bool defer_append(struct call *call, const struct object *string, size_t more)
+{
+    return defer_string_move(call, string,
+                             object_string_size(string) + more + ITEM_TRAILER_SIZE_MAX);
+}
+
 /* Gives the item a new token, writes it, and replies. `reply` lacks what the change says. */
 static void write_and_reply(struct call *call, const struct item_options *options,
                             struct item_change *change, const char *event, struct item_reply *reply)
@@ -108,7 +115,8 @@ static void extend(struct call *call, const struct item_options *options,
         item_reply_status(call, ITEM_NOT_STORED);
         return;
     }
-    if (!call_defer_bytes(call, old_size)) {
+    if (!(options->mode == ITEM_APPEND ? defer_append(call, old->string, change->text.size)
+                                       : call_defer_bytes(call, old_size))) {
         change->edit = options->mode == ITEM_APPEND ? ITEM_EDIT_APPEND : ITEM_EDIT_PREPEND;
         change->item = (struct item){.client_flags = old->item.client_flags};
         change->expire_at_ms = old->expire_at_ms;
@@ -193,7 +201,7 @@ void item_del_command(struct call *call)
         assert(deleted);
         call_effect_delete(call, call->argv[1]);
         item_reply(call, &reply);
-    } else if (!call_defer_bytes(call, object_string_size(old.string))) {
+    } else if (!defer_append(call, old.string, 0)) {
         change.edit = ITEM_EDIT_APPEND;
         change.item.client_flags = old.item.client_flags;
         change.expire_at_ms = has(&options, ITEM_EXPIRY) ? change.expire_at_ms : old.expire_at_ms;

@@ -50,7 +50,7 @@ void sadd_command(struct call *call)
     size_t count = 0;
     size_t done = 2;
     while (done < call->argc &&
-           add_member(call, call->argv[1], call->hash, call->argv[done], &added)) {
+           add_member(call, key_in_loop(call, done > 2), call->hash, call->argv[done], &added)) {
         count += added ? 1 : 0;
         done++;
     }

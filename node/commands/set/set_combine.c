@@ -3,6 +3,7 @@
  * are told the command as it was sent: they hold the same sets.
  */
 #include "base/error.h"
+#include "base/min_max.h"
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
 #include "node/commands/shared/members.h"
@@ -78,6 +79,21 @@ static uint64_t result_memory_max(enum set_operation operation, struct set_input
     return most;
 }
 
+/* As call_defer. Each member that is walked takes a step, and its first lookup another. */
+static bool defer_walk(struct call *call, enum set_operation operation, struct set_inputs inputs)
+{
+    uint64_t walked = 0;
+    for (size_t i = 0; i < inputs.count; i++) {
+        const uint64_t count = inputs.sets[i] == NULL ? 0 : set_count(inputs.sets[i]);
+        if (i == 0 || operation == SET_UNION) {
+            walked += count;
+        } else if (operation == SET_INTERSECTION) {
+            walked = min_u64(walked, count);
+        }
+    }
+    return defer_if_long(call, operation != SET_UNION && inputs.count > 1 ? 2 * walked : walked);
+}
+
 /* As call_defer_copy, for the result that is to be stored. */
 static bool defer_result(struct call *call, enum set_operation operation, struct set_inputs inputs)
 {
@@ -110,7 +126,9 @@ static void combine(struct call *call, enum set_operation operation)
     const struct set_inputs inputs = {sets, call->argc - 1, call_meter(call)};
     struct result result = {.reply = call->reply};
     const size_t savepoint = reply_savepoint(call);
-    const int error = set_combine(operation, inputs, collect, &result);
+    const int error = defer_walk(call, operation, inputs)
+                          ? TORC_ETOOBIG
+                          : set_combine(operation, inputs, collect, &result);
     free(sets);
     if (error == TORC_ENOMEM) {
         call_reply_no_memory(call);
@@ -147,7 +165,7 @@ static void store(struct call *call, enum set_operation operation)
     struct bytes target = call->argv[1];
     bool existed = call_find(call, target, call->hash) != NULL;
     const int error =
-        defer_result(call, operation, inputs)
+        defer_walk(call, operation, inputs) || defer_result(call, operation, inputs)
             ? TORC_ETOOBIG
             : keyspace_set_combine(call->keys, target, call->hash, operation, inputs, &count);
     free(sets);
@@ -216,7 +234,9 @@ void sintercard_command(struct call *call)
     const struct object **sets = find_sets(call, 2, end);
     if (sets != NULL) {
         const struct set_inputs inputs = {sets, (size_t)keys, call_meter(call)};
-        reply_integer(call->reply, (int64_t)set_intersection_count(inputs, limit));
+        if (limit != SIZE_MAX || !defer_walk(call, SET_INTERSECTION, inputs)) {
+            reply_integer(call->reply, (int64_t)set_intersection_count(inputs, limit));
+        }
         free(sets);
     }
 }

@@ -2,6 +2,7 @@
  * Commands that work on a part of a string.
  */
 #include "base/error.h"
+#include "base/min_max.h"
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
 
@@ -20,8 +21,8 @@ void append_command(struct call *call)
     if (object != NULL && !string_size_ok(call, size, value.size)) {
         return;
     }
-    if (call_defer_bytes(call, size)) {
-        return; /* it may have to be moved */
+    if (defer_string_move(call, object, size + value.size)) {
+        return;
     }
     int error;
     if (object == NULL) {
@@ -86,9 +87,8 @@ void setrange_command(struct call *call)
     if (value.size == 0) {
         reply_integer(call->reply, (int64_t)size);
     } else if (string_size_ok(call, (uint64_t)offset, value.size) &&
-               ((uint64_t)offset <= size || allocation_ok(call, (uint64_t)offset)) &&
-               !call_defer_bytes(call, (uint64_t)offset > size ? (uint64_t)offset : size) &&
-               !call_defer_copy(call, (uint64_t)offset > size ? (uint64_t)offset - size : 0)) {
+               ((size_t)offset <= size || string_growth_ok(call, object, (size_t)offset)) &&
+               !defer_string_move(call, object, max_u64(size, (size_t)offset + value.size))) {
         setrange_apply(call, size, (size_t)offset, value);
     }
 }

@@ -19,23 +19,22 @@ void zrem_command(struct call *call)
 {
     bool wrong;
     struct object *zset = zset_find(call, &wrong);
-    int64_t removed = 0;
     if (wrong) {
         return;
     }
+    size_t removed = 0;
+    const size_t count = zset == NULL ? 0 : zset_count(zset);
     if (zset != NULL) {
         keyspace_touch(call->keys, zset);
     }
-    for (size_t i = 2; i < call->argc && zset != NULL; i++) {
-        if (keyspace_zset_remove(call->keys, call->argv[1], call->hash, call->argv[i])) {
-            removed++;
-            zset = keyspace_find(call->keys, call->argv[1], call->hash);
-        }
+    for (size_t i = 2; i < call->argc && removed < count; i++) {
+        removed +=
+            keyspace_zset_remove(call->keys, call->argv[1], call->hash, call->argv[i]) ? 1 : 0;
     }
     if (removed > 0) {
         call_effect_verbatim(call);
     }
-    reply_integer(call->reply, removed);
+    reply_integer(call->reply, (int64_t)removed);
 }
 
 static void remove_range(struct call *call, enum zset_range_kind kind)

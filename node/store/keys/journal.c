@@ -50,15 +50,21 @@ static struct note *add_note(struct keyspace *keys, enum note_kind kind, struct 
                              uint64_t hash, struct bytes data, struct bytes value)
 {
     struct keyspace_journal *journal = journal_of(keys);
+    /* A command adds a note for each member. They share one copy of the key's name. */
+    const struct note *last = journal->last;
+    const bool shares_key = last != NULL && last->kind == NOTE_EDIT && last->hash == hash &&
+                            bytes_equal(note_key(last), key);
+    const struct bytes own_key = shares_key ? NOTE_NOTHING : key;
     struct note *note =
-        journal_must(store_allocate(sizeof(*note) + key.size + data.size + value.size));
+        journal_must(store_allocate(sizeof(*note) + data.size + value.size + own_key.size));
     *note = (struct note){.before = journal->last,
                           .kind = (uint8_t)kind,
                           .key_size = (uint32_t)key.size,
                           .data_size = (uint32_t)data.size,
                           .value_size = (uint32_t)value.size,
                           .hash = hash};
-    const struct bytes parts[] = {key, data, value};
+    note->key = shares_key ? last->key : note->bytes + data.size + value.size;
+    const struct bytes parts[] = {data, value, own_key};
     char *at = note->bytes;
     for (size_t i = 0; i < 3; i++) {
         if (parts[i].size > 0) {

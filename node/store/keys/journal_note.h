@@ -42,7 +42,8 @@ struct note {
         struct table *table;
         void *owned; /* freed by value_type.release_note */
     };
-    char bytes[]; /* key, data, value */
+    const char *key; /* in `bytes`, or in those of an earlier note */
+    char bytes[];    /* data, value, key */
 };
 
 static inline bool note_is(const struct note *note, enum object_type type, unsigned step)
@@ -53,17 +54,17 @@ static inline bool note_is(const struct note *note, enum object_type type, unsig
 static inline struct bytes note_key(const struct note *note)
 {
     return note->kind == NOTE_PUT ? object_key(note->object)
-                                  : (struct bytes){note->bytes, note->key_size};
+                                  : (struct bytes){note->key, note->key_size};
 }
 
 static inline struct bytes note_data(const struct note *note)
 {
-    return (struct bytes){note->bytes + note->key_size, note->data_size};
+    return (struct bytes){note->bytes, note->data_size};
 }
 
 static inline struct bytes note_value(const struct note *note)
 {
-    return (struct bytes){note->bytes + note->key_size + note->data_size, note->value_size};
+    return (struct bytes){note->bytes + note->data_size, note->value_size};
 }
 
 /* Call this before elements of a value change. Returns the object if the caller must add a note for

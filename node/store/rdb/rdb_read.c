@@ -1,6 +1,7 @@
 #include "node/store/rdb/rdb_read.h"
 
 #include "base/error.h"
+#include "base/min_max.h"
 #include "node/store/keys/dump_value.h"
 #include "node/store/rdb/rdb_format.h"
 #include "node/store/value_type.h"
@@ -9,6 +10,7 @@
 #include "rdb/rdb_string.h"
 #include "rdb/rdb_value.h"
 
+#define EXPANDED_SIZE_SMALL 4096      /* needs no room in advance, and so no second checksum */
 #define SMALL_DUMP_SIZE ((size_t)512) /* most dumps are smaller, and then take one allocation */
 
 /* Finds the type of value that reads this RDB type, and the type byte of its Torc dump. NULL if
@@ -75,10 +77,14 @@ static struct rdb_walk walk_payload(struct bytes dump)
     return walk;
 }
 
-uint64_t rdb_expanded_size(struct bytes dump)
+struct rdb_extent rdb_measure(struct bytes dump)
 {
-    struct rdb_walk walk = walk_payload(dump);
-    return walk.expanded > dump.size && rdb_open(dump, &walk.in) == TORC_OK ? walk.expanded : 0;
+    const struct rdb_walk walk = walk_payload(dump);
+    struct reader in;
+    const bool expands =
+        walk.expanded > max_u64(dump.size, EXPANDED_SIZE_SMALL) && rdb_open(dump, &in) == TORC_OK;
+    return (struct rdb_extent){.expanded = expands ? walk.expanded : 0,
+                               .members = walk.in.failed ? 0 : walk.members};
 }
 
 /* The bytes that an empty member takes in a dump. 0 for a type whose members are not counted. */

@@ -20,9 +20,14 @@
  */
 int rdb_to_object(struct bytes dump, struct buf *out) TORC_MUST_USE;
 
-/* The size of the payload's strings once they are decompressed, which may be a hundred times its
- * own. 0 if that is no more than its own size, or if it is no RDB payload. */
-uint64_t rdb_expanded_size(struct bytes dump);
+/* What the translation of a payload takes. */
+struct rdb_extent {
+    /* The size of its strings once they are decompressed, which may be a hundred times its own. 0
+     * if that is no more than its own size or a few KiB, or if it is no RDB payload. */
+    uint64_t expanded;
+    uint64_t members; /* unchecked, but at most its size; 0 for Redis's encodings of small values */
+};
+struct rdb_extent rdb_measure(struct bytes dump);
 
 struct dump_members {
     uint64_t count;

@@ -176,10 +176,12 @@ static inline bool object_bytes_same(const char *a, const char *b, size_t size)
     return true;
 }
 
+/* The key may be the object's own: see keys/stored_name.h. */
 static inline bool object_has_key(const struct object *object, struct bytes key)
 {
+    const char *own = object_key_data(object);
     return object_key_size(object) == key.size &&
-           object_bytes_same(object_key_data(object), key.data, key.size);
+           (own == key.data || object_bytes_same(own, key.data, key.size));
 }
 
 /* The value's bytes in its encoding, such as text or the bytes of an integer. This is the one place

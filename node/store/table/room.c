@@ -6,6 +6,8 @@
 /* Two neighbours with no more keys than this between them become one: far from what would make it
  * split again. */
 #define MERGED_COUNT_MAX (SEGMENT_COUNT_MAX / 4)
+/* Segments that expect so many keys each seldom get enough to be split. */
+#define RESERVED_COUNT_MAX (SEGMENT_COUNT_MAX / 16 * 15)
 
 /* Two segments about to take the place of one, or one of two. Nothing of it is visible yet. */
 struct halves {
@@ -226,6 +228,32 @@ int table_make_room(struct table *table, uint64_t hash, uint64_t expire_at_ms)
         note_remade(table, segment, before);
     }
     return result;
+}
+
+int table_reserve(struct table *table, size_t count)
+{
+    assert(table_count(table) == 0);
+    unsigned depth = 0;
+    while (count >> depth > RESERVED_COUNT_MAX) {
+        depth++;
+    }
+    uint64_t hash = 0;
+    do {
+        while (table_segment(table, hash)->depth < depth) {
+            if (split(table, table_segment(table, hash), hash) != 0) {
+                return TORC_ENOMEM;
+            }
+        }
+        struct segment *segment = table_segment(table, hash);
+        const struct entry_run none = {.length = 0};
+        const size_t before = segment_memory(segment);
+        if (segment_rebuild(segment, &none, 0, segment_capacity_for(count >> depth)) != 0) {
+            return TORC_ENOMEM;
+        }
+        note_remade(table, segment, before);
+        hash = segment_end_hash(segment, hash);
+    } while (hash != 0);
+    return 0;
 }
 
 /* Fills `merged`, which is one depth less, from both. 0 or TORC_ENOMEM. */

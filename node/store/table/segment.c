@@ -62,16 +62,18 @@ void segment_take(struct segment *from, struct segment *to)
     segment_init(from, from->depth);
 }
 
-bool segment_free_some(struct segment *segment, struct freeing *freeing)
+bool segment_free_some(struct segment *segment, struct freeing *freeing, bool are_members)
 {
     const uint64_t *entries = segment_entries(segment);
     /* From the end on, which comes down meanwhile. */
     while (segment->capacity > 0 && freeing->budget > 0) {
         size_t at = segment->capacity - 1u;
-        if (at >= SEGMENT_PREFETCH_AHEAD) {
+        if (!are_members && at >= SEGMENT_PREFETCH_AHEAD) {
             __builtin_prefetch(entry_object(entries[at - SEGMENT_PREFETCH_AHEAD]));
         }
-        if (entries[at] != 0 && object_free_some(entry_object(entries[at]), freeing)) {
+        if (entries[at] != 0 && are_members) {
+            freeing_release(freeing, entry_object(entries[at]));
+        } else if (entries[at] != 0 && object_free_some(entry_object(entries[at]), freeing)) {
             return true;
         }
         segment->capacity--;

@@ -331,8 +331,8 @@ void segment_deinit(struct segment *segment); /* frees the table, not the object
 /* Moves everything from one segment to an empty one of the same depth. */
 void segment_take(struct segment *from, struct segment *to);
 /* Frees some of the objects and, after the last one, the table: see freeing.h. At the end the
- * segment is as after segment_init. */
-bool segment_free_some(struct segment *segment, struct freeing *freeing);
+ * segment is as after segment_init. `are_members`: see table_free_members. */
+bool segment_free_some(struct segment *segment, struct freeing *freeing, bool are_members);
 /* The same for a piece of a very large table. NULL if there is no memory; segment_destroy accepts
  * NULL. */
 struct segment *segment_create(unsigned depth);

@@ -18,7 +18,8 @@ void table_init(struct table *table)
     atomic_init(&table->expiry_count, 0);
 }
 
-static bool directory_free_some(struct directory *directory, struct freeing *freeing)
+static bool directory_free_some(struct directory *directory, struct freeing *freeing,
+                                bool are_members)
 {
     size_t slots = (size_t)1 << directory->depth;
     while (directory->freed < slots && freeing->budget > 0) {
@@ -27,7 +28,7 @@ static bool directory_free_some(struct directory *directory, struct freeing *fre
             directory->freed++; /* of a clone that was cut short */
             continue;
         }
-        if (segment_free_some(segment, freeing)) {
+        if (segment_free_some(segment, freeing, are_members)) {
             return true;
         }
         directory->freed += (size_t)1 << (directory->depth - segment->depth);
@@ -50,15 +51,25 @@ static void set_empty(struct table *table)
     table->memory = 0;
 }
 
-bool table_free_some(struct table *table, struct freeing *freeing)
+static bool free_some(struct table *table, struct freeing *freeing, bool are_members)
 {
     struct directory *directory = table_directory(table);
-    if (directory != NULL ? directory_free_some(directory, freeing)
-                          : segment_free_some(&table->root, freeing)) {
+    if (directory != NULL ? directory_free_some(directory, freeing, are_members)
+                          : segment_free_some(&table->root, freeing, are_members)) {
         return true;
     }
     set_empty(table);
     return false;
+}
+
+bool table_free_some(struct table *table, struct freeing *freeing)
+{
+    return free_some(table, freeing, false);
+}
+
+bool table_free_members(struct table *table, struct freeing *freeing)
+{
+    return free_some(table, freeing, true);
 }
 
 void table_take(struct table *from, struct table *to)

@@ -112,6 +112,9 @@ static inline uint64_t table_expire_at_ms(struct table *table, const struct obje
     return segment_expire_at_ms(segment, segment_find_object(segment, object, hash));
 }
 
+/* Makes room in an empty table for about so many keys, which saves growing in many small steps. 0
+ * or TORC_ENOMEM. */
+int table_reserve(struct table *table, size_t count) TORC_MUST_USE;
 /* Makes room for one more key with that hash and expiry. 0 or TORC_ENOMEM (no key was moved or
  * lost). */
 int table_make_room(struct table *table, uint64_t hash, uint64_t expire_at_ms) TORC_MUST_USE;
@@ -193,6 +196,9 @@ int table_clone(struct table *table, const struct table *from) TORC_MUST_USE;
 void table_take(struct table *from, struct table *to);
 /* Frees some of the contents, see freeing.h. At the end the table is as after table_init. */
 bool table_free_some(struct table *table, struct freeing *freeing);
+/* The same for the table of a container. A member owns nothing, so it is freed without being read,
+ * which would be a cache miss. */
+bool table_free_members(struct table *table, struct freeing *freeing);
 
 /* See keyspace_scan in store.h. */
 uint64_t table_scan(struct table *table, uint64_t cursor, size_t budget, keyspace_visitor *visit,

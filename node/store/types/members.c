@@ -30,7 +30,7 @@ void members_destroy(struct members *members)
 
 bool members_free_some(struct members *members, struct freeing *freeing)
 {
-    if (table_free_some(&members->table, freeing)) {
+    if (table_free_members(&members->table, freeing)) {
         return true;
     }
     freeing_release(freeing, members);
@@ -230,8 +230,14 @@ void members_gather(void *context, struct bytes member, struct bytes value)
 
 static int read_all(struct reader *payload, enum member_form form, struct members *members)
 {
+    static const size_t size_min[] = {[MEMBER_ALONE] = 1,
+                                      [MEMBER_WITH_VALUE] = 2,
+                                      [MEMBER_WITH_VALUE_AND_EXPIRY] = 2 + sizeof(uint64_t)};
     uint32_t count = read_u32(payload);
-    int result = 0;
+    if (count * size_min[form] > reader_left(payload)) {
+        return TORC_ECORRUPT;
+    }
+    int result = table_reserve(&members->table, count);
     for (uint32_t i = 0; i < count && result == 0 && !payload->failed; i++) {
         struct bytes member = dump_read_value(payload);
         struct bytes value = form != MEMBER_ALONE ? dump_read_value(payload) : (struct bytes){0};

@@ -22,6 +22,22 @@
 #define SMALL_MEMBERS_MAX 128
 #define SMALL_MEMBER_SIZE_MAX 64
 
+/* A Bloom filter of the members of a small container that is being read. It saves most searches
+ * for a member that is there twice. Zeroed = empty. */
+struct seen_members {
+    uint64_t words[64];
+};
+
+/* Adds the member. False: it is certainly new. */
+static inline bool seen_members_add(struct seen_members *seen, struct bytes member)
+{
+    const uint64_t hash = key_hash(member);
+    uint64_t *word = &seen->words[hash / 64 % 64];
+    const uint64_t before = *word;
+    *word |= UINT64_C(1) << hash % 64;
+    return *word == before;
+}
+
 /* The run of a small container. Its capacity is the space in the object. To change the run, get
  * the container from keyspace_plain_at. */
 struct packed small_run(const struct object *container);

@@ -165,7 +165,7 @@ static void queue_script(struct client *client, const struct transaction *transa
                  transaction->raises ? "raise now" : "");
 }
 
-/* A command that changes no list, but makes the transaction long, or refused. */
+/* Commands that change no list, but make the transaction long, or refused. Returns how many. */
 static size_t queue_extra(struct client *client, struct transaction *transaction)
 {
     const unsigned slot = draw_index(4);
@@ -178,7 +178,9 @@ static size_t queue_extra(struct client *client, struct transaction *transaction
         /* The expiry uses the time, so the transaction may have to be executed again. */
         client_queue(client, "SET padding:%u #10000%s", slot, chance(0.5) ? " EX 1000" : "");
     } else if (chance(0.05)) {
+        client_queue(client, "DEL padding:%u", slot); /* an edit in place would be short */
         client_queue(client, "SETRANGE padding:%u 10000 x", slot);
+        return 2;
     } else {
         return 0;
     }

@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "node/store/keys/journal.h"
 #include "node/store/keys/journal_note.h"
+#include "node/store/keys/stored_name.h"
 #include "node/store/types/hash/field_times.h"
 #include "node/store/types/hash/hash_form.h"
 #include "node/store/types/hash/hash_small.h"
@@ -43,15 +44,20 @@ static int put_field(struct members *members, const struct hash_field *field, bo
     if (members == NULL) {
         return TORC_ENOMEM;
     }
-    const struct object *old = members_find(members, field->name);
-    *added = old == NULL;
-    size_t before = old == NULL ? 0 : member_size(field->name, object_value(old));
-    if (members->size - before + member_size(field->name, field->value) > CONTAINER_SIZE_MAX) {
+    const size_t size = members->size + member_size(field->name, field->value);
+    const struct object *old =
+        size > CONTAINER_SIZE_MAX ? members_find(members, field->name) : NULL;
+    if (size - (old == NULL ? 0 : member_size(field->name, object_value(old))) >
+        CONTAINER_SIZE_MAX) {
         return TORC_ETOOBIG;
     }
-    return field->expire_at_ms == FIELD_EXPIRY_KEEP
-               ? members_put(members, field->name, field->value, NULL)
-               : members_put_expiring(members, field->name, field->value, field->expire_at_ms);
+    const size_t before = members_count(members);
+    const int result =
+        field->expire_at_ms == FIELD_EXPIRY_KEEP
+            ? members_put(members, field->name, field->value, NULL)
+            : members_put_expiring(members, field->name, field->value, field->expire_at_ms);
+    *added = members_count(members) > before;
+    return result;
 }
 
 static int create_large(struct keyspace *keys, struct bytes key, uint64_t hash,
@@ -364,6 +370,7 @@ int keyspace_hash_put(struct keyspace *keys, struct bytes key, uint64_t hash,
 int keyspace_hash_set_expiry(struct keyspace *keys, struct bytes key, uint64_t hash,
                              struct bytes name, uint64_t expire_at_ms)
 {
+    key = keyspace_stored_name(keys, key, hash);
     const struct change change = change_begin(keys, key, hash, name);
     assert(change.object != NULL);
     int result = object_is_outside(change.object)
@@ -373,14 +380,13 @@ int keyspace_hash_set_expiry(struct keyspace *keys, struct bytes key, uint64_t h
     return result;
 }
 
-static void removal_end(struct keyspace *keys, struct bytes key, uint64_t hash,
-                        const struct change *change)
+static void removal_end(struct keyspace *keys, uint64_t hash, const struct change *change)
 {
     if (change->was_timed) {
         note_times(keys, hash, change);
     }
     if (hash_count(place_object(change->place)) == 0) {
-        bool deleted = keyspace_delete(keys, key, hash);
+        bool deleted = keyspace_delete(keys, object_key(place_object(change->place)), hash);
         assert(deleted);
     }
 }
@@ -388,6 +394,7 @@ static void removal_end(struct keyspace *keys, struct bytes key, uint64_t hash,
 bool keyspace_hash_remove(struct keyspace *keys, struct bytes key, uint64_t hash,
                           struct bytes field)
 {
+    key = keyspace_stored_name(keys, key, hash);
     keyspace_will_change(keys, key, hash);
     /* The journal copies a small hash whole. */
     const bool needs_note = keyspace_is_journaled(keys) && journal_edit(keys, key, hash) != NULL;
@@ -403,7 +410,7 @@ bool keyspace_hash_remove(struct keyspace *keys, struct bytes key, uint64_t hash
         removed = large_remove_member(keys, change.object, field);
     }
     if (removed) {
-        removal_end(keys, key, hash, &change);
+        removal_end(keys, hash, &change);
     }
     return removed;
 }
@@ -417,6 +424,6 @@ size_t keyspace_hash_expire(struct keyspace *keys, struct bytes key, uint64_t ha
     const size_t count = object_is_outside(change.object)
                              ? large_expire(keys, change.object, hash, now_ms, visit, context)
                              : small_hash_expire(keys, change.place, now_ms, visit, context);
-    removal_end(keys, key, hash, &change);
+    removal_end(keys, hash, &change);
     return count;
 }

@@ -308,7 +308,7 @@ int keyspace_list_push(struct keyspace *keys, struct bytes key, uint64_t hash, e
         journal_failed(keys);
     }
     if (result == 0 && out != NULL) {
-        *out = keyspace_find(keys, key, hash);
+        *out = list == NULL ? keyspace_find(keys, key, hash) : place_object(place);
     }
     return result;
 }

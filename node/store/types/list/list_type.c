@@ -5,6 +5,7 @@
 #include "node/store/keys/digest.h"
 #include "node/store/keys/dump_value.h"
 #include "node/store/keys/journal_note.h"
+#include "node/store/keys/stored_name.h"
 #include "node/store/table/compaction.h"
 #include "node/store/types/list/list_form.h"
 #include "node/store/value_type.h"
@@ -117,10 +118,12 @@ static uint64_t list_piece(const struct object *object, uint64_t cursor, size_t 
 static int add_to_list(struct keyspace *keys, struct bytes key, uint64_t hash, struct reader *piece)
 {
     int result = TORC_OK;
-    while (reader_left(piece) > 0 && !piece->failed && result == TORC_OK) {
+    for (bool exists = false; reader_left(piece) > 0 && !piece->failed && result == TORC_OK;
+         exists = true) {
+        const struct bytes name = exists ? keyspace_stored_name(keys, key, hash) : key;
         struct bytes value = read_bytes32(piece, OBJECT_SIZE_MAX);
         result = piece->failed ? TORC_OK
-                               : keyspace_list_push(keys, key, hash, LIST_TAIL, &value, 1, NULL);
+                               : keyspace_list_push(keys, name, hash, LIST_TAIL, &value, 1, NULL);
     }
     return result;
 }

@@ -39,14 +39,10 @@ static void write_at(struct integers *integers, uint32_t index, int64_t value)
 bool integers_find(const struct integers *integers, int64_t value, uint32_t *index)
 {
     uint32_t low = 0;
-    uint32_t high = integers->count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (integers_at(integers, middle) < value) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
+    /* Without a branch on the comparison, which nothing could predict. */
+    for (uint32_t left = integers->count; left > 0; left /= 2) {
+        const uint32_t step = left - left / 2;
+        low += step * (integers_at(integers, low + step - 1) < value);
     }
     *index = low;
     return low < integers->count && integers_at(integers, low) == value;
@@ -55,6 +51,9 @@ bool integers_find(const struct integers *integers, int64_t value, uint32_t *ind
 void integers_widen(struct integers *integers, uint8_t width)
 {
     assert(width >= integers->width);
+    if (width == integers->width) {
+        return;
+    }
     struct integers wider = {integers->data, integers->count, width};
     /* From the end: what is written never reaches what is still to be read. */
     for (uint32_t i = integers->count; i > 0; i--) {

@@ -3,18 +3,17 @@
 #include "base/error.h"
 #include "node/store/algorithms/integer.h"
 #include "node/store/keys/journal.h"
+#include "node/store/keys/stored_name.h"
 #include "node/store/types/set/integers.h"
 #include "node/store/types/set/set_form.h"
 #include "node/store/types/small.h"
-
-#define INTEGERS_MAX 512 /* as Redis's set-max-intset-entries */
 
 /* The head of a set of integers: its upper bits, which a count of members never has, are their
  * width, so that none of them means a packed run. */
 #define WIDTH_SHIFT 12
 #define COUNT_MASK 0xfffu
 
-static_assert(INTEGERS_MAX <= COUNT_MASK, "the count of integers");
+static_assert(SET_INTEGERS_MAX <= COUNT_MASK, "the count of integers");
 static_assert(SMALL_MEMBERS_MAX <= COUNT_MASK, "no width in the head of a packed run");
 static_assert(INTEGER_TEXT_SIZE_MAX <= SMALL_MEMBER_SIZE_MAX, "integers fit a packed run");
 
@@ -169,12 +168,14 @@ static int put_member(struct members *members, struct bytes member, bool *added)
     if (members == NULL) {
         return TORC_ENOMEM;
     }
-    size_t size = members->size + member_size(member, no_value);
-    *added = members_find(members, member) == NULL;
-    if (!*added) {
-        return 0;
+    if (members->size + member_size(member, no_value) > CONTAINER_SIZE_MAX &&
+        members_find(members, member) == NULL) {
+        return TORC_ETOOBIG;
     }
-    return size > CONTAINER_SIZE_MAX ? TORC_ETOOBIG : members_put(members, member, no_value, NULL);
+    const size_t before = members_count(members);
+    const int result = members_put(members, member, no_value, NULL);
+    *added = members_count(members) > before;
+    return result;
 }
 
 static int create_large(struct keyspace *keys, struct bytes key, uint64_t hash, struct bytes member)
@@ -334,8 +335,8 @@ static int add_to_integers(struct keyspace *keys, struct place place, struct byt
         if (!*added) {
             return 0;
         }
-        return integers.count < INTEGERS_MAX ? insert_integer(keys, place, index, value)
-                                             : become_large(keys, place, member);
+        return integers.count < SET_INTEGERS_MAX ? insert_integer(keys, place, index, value)
+                                                 : become_large(keys, place, member);
     }
     *added = true;
     return integers.count < SMALL_MEMBERS_MAX && member.size <= SMALL_MEMBER_SIZE_MAX
@@ -379,7 +380,7 @@ int keyspace_set_add(struct keyspace *keys, struct bytes key, uint64_t hash, str
         result = add_to_run(keys, place, member, added);
     }
     if (result == 0 && out != NULL) {
-        *out = keyspace_find(keys, key, hash);
+        *out = object == NULL ? keyspace_find(keys, key, hash) : place_object(place);
     }
     return result;
 }
@@ -409,6 +410,7 @@ static bool remove_from_run(struct keyspace *keys, struct place place, struct by
 bool keyspace_set_remove(struct keyspace *keys, struct bytes key, uint64_t hash,
                          struct bytes member)
 {
+    key = keyspace_stored_name(keys, key, hash);
     keyspace_will_change(keys, key, hash);
     if (keyspace_is_journaled(keys)) {
         journal_set_member(keys, key, hash, member);
@@ -425,7 +427,7 @@ bool keyspace_set_remove(struct keyspace *keys, struct bytes key, uint64_t hash,
         removed = remove_from_run(keys, place, member);
     }
     if (removed && set_count(place_object(place)) == 0) {
-        bool deleted = keyspace_delete(keys, key, hash);
+        bool deleted = keyspace_delete(keys, object_key(place_object(place)), hash);
         assert(deleted);
     }
     return removed;
@@ -433,61 +435,78 @@ bool keyspace_set_remove(struct keyspace *keys, struct bytes key, uint64_t hash,
 
 /* ---- whole sets ---- */
 
-struct fit {
-    bool small;
-    bool integers;
-    uint8_t width;
-};
-
-static void note_fit(void *context, struct bytes member, struct bytes value)
+/* The width that holds all of them; 0 if one is no integer. */
+static uint8_t common_width(const struct bytes *members, size_t count)
 {
-    (void)value;
-    struct fit *fit = context;
-    int64_t integer;
-    fit->small = fit->small && member.size <= SMALL_MEMBER_SIZE_MAX;
-    fit->integers = fit->integers && integer_parse(member, &integer);
-    if (fit->integers && integer_width(integer) > fit->width) {
-        fit->width = integer_width(integer);
+    uint8_t width = 0;
+    for (size_t i = 0; i < count; i++) {
+        int64_t integer;
+        if (!integer_parse(members[i], &integer)) {
+            return 0;
+        }
+        width = integer_width(integer) > width ? integer_width(integer) : width;
+    }
+    return width;
+}
+
+static void write_integers(struct integers *integers, const struct bytes *members, size_t count)
+{
+    integers->count = 0;
+    for (size_t i = 0; i < count; i++) {
+        int64_t integer;
+        uint32_t index;
+        bool parsed = integer_parse(members[i], &integer);
+        assert(parsed);
+        integers_find(integers, integer, &index);
+        integers_insert(integers, index, integer);
     }
 }
 
-static void write_integer(void *context, struct bytes member, struct bytes value)
+int set_put_small(struct keyspace *keys, struct bytes key, uint64_t hash, uint64_t expire_at_ms,
+                  const struct few_members *few)
+{
+    assert(few->count > 0);
+    struct integers integers = {.count = few->count, .width = common_width(few->items, few->count)};
+    if (integers.width != 0) {
+        const int result = put_integers(keys, key, hash, expire_at_ms, &integers);
+        if (result == 0) {
+            write_integers(&integers, few->items, few->count);
+        }
+        return result;
+    }
+    size_t size = 0;
+    for (size_t i = 0; i < few->count; i++) {
+        if (i == SMALL_MEMBERS_MAX || few->items[i].size > SMALL_MEMBER_SIZE_MAX) {
+            return TORC_ETOOBIG;
+        }
+        size += packed_entry_size(few->items[i].size);
+    }
+    char *run;
+    const int result = small_put(keys, OBJECT_SET, key, hash, expire_at_ms, few->count, size, &run);
+    for (size_t i = 0; i < few->count && result == 0; i++) {
+        run = packed_write(run, few->items[i]);
+    }
+    return result;
+}
+
+static void collect(void *context, struct bytes member, struct bytes value)
 {
     (void)value;
-    struct integers *integers = context;
-    int64_t integer;
-    uint32_t index;
-    bool parsed = integer_parse(member, &integer);
-    assert(parsed);
-    integers_find(integers, integer, &index);
-    integers_insert(integers, index, integer);
+    struct few_members *few = context;
+    few->items[few->count++] = member;
 }
 
 int set_put(struct keyspace *keys, struct bytes key, uint64_t hash, uint64_t expire_at_ms,
             struct members *members)
 {
-    size_t count = members_count(members);
-    struct fit fit = {count <= SMALL_MEMBERS_MAX, count <= INTEGERS_MAX, 0};
-    if (count <= INTEGERS_MAX) {
-        members_visit(members, 0, SIZE_MAX, note_fit, &fit);
+    int result = TORC_ETOOBIG;
+    if (members_count(members) <= SET_INTEGERS_MAX) {
+        struct few_members few;
+        few.count = 0;
+        members_visit(members, 0, SIZE_MAX, collect, &few);
+        result = set_put_small(keys, key, hash, expire_at_ms, &few);
     }
-    int result;
-    if (fit.integers) {
-        struct integers integers = {.count = (uint32_t)count, .width = fit.width};
-        result = put_integers(keys, key, hash, expire_at_ms, &integers);
-        if (result == 0) {
-            integers.count = 0;
-            members_visit(members, 0, SIZE_MAX, write_integer, &integers);
-        }
-    } else if (fit.small) {
-        char *run;
-        size_t values = count * packed_entry_size(0); /* which there are none of */
-        result = small_put(keys, OBJECT_SET, key, hash, expire_at_ms, (uint32_t)count,
-                           members->size - values, &run);
-        if (result == 0) {
-            members_visit(members, 0, SIZE_MAX, write_member, &run);
-        }
-    } else {
+    if (result == TORC_ETOOBIG) {
         return large_put(keys, OBJECT_SET, key, hash, expire_at_ms, members);
     }
     if (result == 0) {

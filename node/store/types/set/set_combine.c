@@ -79,6 +79,19 @@ static int pick(enum set_operation operation, struct set_inputs inputs, member_v
     return compare(&comparison);
 }
 
+static size_t find_largest(struct set_inputs inputs)
+{
+    const struct object *const *sets = inputs.sets;
+    size_t largest = 0;
+    for (size_t i = 1; i < inputs.count; i++) {
+        if (sets[i] != NULL &&
+            (sets[largest] == NULL || set_count(sets[i]) > set_count(sets[largest]))) {
+            largest = i;
+        }
+    }
+    return largest;
+}
+
 /* The members of the combination, which are the caller's also on failure. */
 static int combine(enum set_operation operation, struct set_inputs inputs, struct members **out)
 {
@@ -86,6 +99,10 @@ static int combine(enum set_operation operation, struct set_inputs inputs, struc
     int result = gathering.members == NULL ? TORC_ENOMEM : TORC_OK;
     if (operation != SET_UNION && result == TORC_OK) {
         result = pick(operation, inputs, members_gather, &gathering);
+    }
+    if (operation == SET_UNION && result == TORC_OK) {
+        const struct object *largest = inputs.sets[find_largest(inputs)];
+        result = table_reserve(&gathering.members->table, largest == NULL ? 0 : set_count(largest));
     }
     for (size_t i = 0; operation == SET_UNION && i < inputs.count && result == TORC_OK; i++) {
         const struct set_inputs one = {inputs.sets + i, 1, inputs.meter};
@@ -100,13 +117,7 @@ static int combine(enum set_operation operation, struct set_inputs inputs, struc
 static int unite(struct set_inputs inputs, member_visitor *visit, void *context)
 {
     const struct object *const *sets = inputs.sets;
-    size_t largest = 0;
-    for (size_t i = 1; i < inputs.count; i++) {
-        if (sets[i] != NULL &&
-            (sets[largest] == NULL || set_count(sets[i]) > set_count(sets[largest]))) {
-            largest = i;
-        }
-    }
+    const size_t largest = find_largest(inputs);
     struct gathering rest = {.members = members_create()};
     int result = rest.members == NULL ? TORC_ENOMEM : TORC_OK;
     for (size_t i = 0; i < inputs.count && result == TORC_OK; i++) {

@@ -4,8 +4,10 @@
 #include "node/store/keys/dump_value.h"
 #include "node/store/keys/journal_note.h"
 #include "node/store/keys/piece.h"
+#include "node/store/keys/stored_name.h"
 #include "node/store/types/set/set.h"
 #include "node/store/types/set/set_form.h"
+#include "node/store/types/small.h"
 #include "node/store/value_type.h"
 
 /* ---- dumps ---- */
@@ -22,15 +24,49 @@ static void set_dump(const struct object *object, struct buf *out)
     set_scan(object, 0, SIZE_MAX, dump_member, out);
 }
 
+static bool has_member(const struct few_members *few, struct bytes member)
+{
+    for (uint32_t i = 0; i < few->count; i++) {
+        if (bytes_equal(few->items[i], member)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* False: the payload is invalid, or has too many members. */
+static bool read_few(struct reader payload, struct few_members *few)
+{
+    const uint32_t count = read_u32(&payload);
+    if (count == 0 || count > SET_INTEGERS_MAX) {
+        return false;
+    }
+    struct seen_members seen = {0};
+    for (few->count = 0; few->count < count; few->count++) {
+        const struct bytes member = dump_read_value(&payload);
+        if (payload.failed || (seen_members_add(&seen, member) && has_member(few, member))) {
+            return false;
+        }
+        few->items[few->count] = member;
+    }
+    return reader_finish(&payload) == TORC_OK;
+}
+
 static int set_restore(struct keyspace *keys, struct bytes key, uint64_t hash,
                        struct reader *payload, uint64_t expire_at_ms)
 {
+    struct few_members few;
+    int result = read_few(*payload, &few) ? set_put_small(keys, key, hash, expire_at_ms, &few)
+                                          : TORC_ETOOBIG;
+    if (result != TORC_ETOOBIG) {
+        return result;
+    }
     struct members *members;
-    int result = members_read(payload, MEMBER_ALONE, &members);
+    result = members_read(payload, MEMBER_ALONE, &members);
     if (result != 0) {
         return result;
     }
-    result = set_put(keys, key, hash, expire_at_ms, members);
+    result = large_put(keys, OBJECT_SET, key, hash, expire_at_ms, members);
     if (result != 0) {
         members_destroy(members);
     }
@@ -54,10 +90,12 @@ static uint64_t set_piece(const struct object *object, uint64_t cursor, size_t b
 static int add_to_set(struct keyspace *keys, struct bytes key, uint64_t hash, struct reader *piece)
 {
     int result = TORC_OK;
-    while (reader_left(piece) > 0 && !piece->failed && result == TORC_OK) {
+    for (bool exists = false; reader_left(piece) > 0 && !piece->failed && result == TORC_OK;
+         exists = true) {
+        const struct bytes name = exists ? keyspace_stored_name(keys, key, hash) : key;
         bool added;
         struct bytes member = read_bytes32(piece, OBJECT_SIZE_MAX);
-        result = piece->failed ? TORC_OK : keyspace_set_add(keys, key, hash, member, &added, NULL);
+        result = piece->failed ? TORC_OK : keyspace_set_add(keys, name, hash, member, &added, NULL);
     }
     return result;
 }

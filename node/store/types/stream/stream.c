@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "node/store/keys/journal.h"
+#include "node/store/keys/stored_name.h"
 #include "node/store/types/small.h"
 #include "node/store/types/stream/stream_form.h"
 
@@ -139,6 +140,7 @@ int keyspace_stream_add(struct keyspace *keys, struct bytes key, uint64_t hash, 
 bool keyspace_stream_delete(struct keyspace *keys, struct bytes key, uint64_t hash,
                             struct stream_id id)
 {
+    key = keyspace_stored_name(keys, key, hash);
     keyspace_will_change(keys, key, hash);
     if (keyspace_is_journaled(keys)) {
         journal_stream_delete(keys, key, hash, id);

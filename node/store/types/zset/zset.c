@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "node/store/keys/journal.h"
+#include "node/store/keys/stored_name.h"
 #include "node/store/types/small.h"
 #include "node/store/types/zset/zset_form.h"
 #include "node/store/types/zset/zset_run.h"
@@ -403,7 +404,7 @@ int keyspace_zset_add(struct keyspace *keys, struct bytes key, uint64_t hash,
     }
     int result = zset == NULL ? create(keys, key, hash, change) : add(keys, place, change);
     if (result == 0 && out != NULL) {
-        *out = keyspace_find(keys, key, hash);
+        *out = zset == NULL ? keyspace_find(keys, key, hash) : place_object(place);
     }
     return result;
 }
@@ -453,6 +454,7 @@ void keyspace_zset_remove_ranks(struct keyspace *keys, struct bytes key, uint64_
 bool keyspace_zset_remove(struct keyspace *keys, struct bytes key, uint64_t hash,
                           struct bytes member)
 {
+    key = keyspace_stored_name(keys, key, hash);
     const struct object *zset = place_object(zset_place(keys, key, hash));
     size_t rank;
     double score;

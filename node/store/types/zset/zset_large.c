@@ -7,9 +7,9 @@
 #include "node/store/table/compaction.h"
 #include "node/store/types/packed.h"
 #include "node/store/types/zset/zset_form.h"
+#include "node/store/types/zset/zset_sort.h"
 
 #include <assert.h>
-#include <stdlib.h>
 
 #define JOURNAL_SHORT 8 /* entries for which no memory is asked */
 
@@ -39,7 +39,7 @@ void zset_large_destroy(struct zset_large *set)
 
 bool zset_large_free_some(struct zset_large *set, struct freeing *freeing)
 {
-    if (order_free_some(&set->order, freeing) || table_free_some(&set->table, freeing)) {
+    if (order_free_some(&set->order, freeing) || table_free_members(&set->table, freeing)) {
         return true;
     }
     freeing_release(freeing, set);
@@ -182,7 +182,8 @@ err_after_create:
 struct zset_large *zset_large_clone(const struct zset_large *set)
 {
     struct zset_large *clone = zset_large_create();
-    if (clone == NULL) {
+    if (clone == NULL || table_reserve(&clone->table, zset_large_count(set)) != 0) {
+        zset_large_destroy(clone);
         return NULL;
     }
     struct order_cursor cursor = order_seek(&set->order, 0);
@@ -418,25 +419,15 @@ int zset_large_put(struct zset_large *set, struct zset_entry entry)
     return result;
 }
 
-struct collection {
-    struct object **objects;
-    size_t count;
-};
-
 static void collect(void *context, const struct object *object)
 {
-    struct collection *all = context;
-    all->objects[all->count++] = (struct object *)(uintptr_t)object;
+    struct scored **next = context;
+    *(*next)++ = (struct scored){order_entry(object).score, (void *)(uintptr_t)object};
 }
 
-static int compare_objects(const void *a, const void *b)
+static struct bytes bytes_of_member(const void *object)
 {
-    struct zset_entry x = order_entry(*(struct object *const *)a);
-    struct zset_entry y = order_entry(*(struct object *const *)b);
-    if (x.score != y.score) {
-        return x.score < y.score ? -1 : 1;
-    }
-    return member_compare(x.member, y.member);
+    return object_key(object);
 }
 
 int zset_large_arrange(struct zset_large *set)
@@ -446,20 +437,20 @@ int zset_large_arrange(struct zset_large *set)
     if (count == 0) {
         return 0;
     }
-    struct collection all = {.objects = store_allocate(count * sizeof(*all.objects))};
-    if (all.objects == NULL) {
+    struct scored *all = store_allocate(count * sizeof(*all));
+    if (all == NULL) {
         return TORC_ENOMEM;
     }
-    table_scan(&set->table, 0, SIZE_MAX, collect, &all);
-    assert(all.count == count);
-    qsort(all.objects, count, sizeof(*all.objects), compare_objects);
-    int result = 0;
+    struct scored *next = all;
+    table_scan(&set->table, 0, SIZE_MAX, collect, (void *)&next);
+    assert(next == all + count);
+    int result = zset_sort(all, count, bytes_of_member);
     for (size_t i = 0; i < count && result == 0; i++) {
-        result = order_insert(&set->order, i, all.objects[i]);
+        result = order_insert(&set->order, i, all[i].member);
     }
     if (result != 0) {
         order_deinit(&set->order);
     }
-    store_release(all.objects);
+    store_release(all);
     return result;
 }

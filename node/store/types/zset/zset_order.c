@@ -84,9 +84,11 @@ bool order_free_some(struct order *order, struct freeing *freeing)
 static void find_rank(const struct order *order, size_t rank, bool beyond, struct path *path)
 {
     void *at = order->root;
+    const bool is_end = rank == order->count; /* where sets are built, and timelines grow */
     for (unsigned depth = 0; depth < order->height; depth++) {
         struct order_node *node = at;
-        uint32_t i = 0;
+        uint32_t i = is_end ? node->length - 1 : 0;
+        rank = is_end ? node->counts[i] : rank;
         while (i + 1 < node->length && rank >= node->counts[i] + (beyond ? 1u : 0u)) {
             rank -= node->counts[i++];
         }

@@ -1,4 +1,5 @@
 /* Reads and writes sorted sets in the RDB format: see rdb/rdb_format.h. */
+#include "base/error.h"
 #include "node/resp/number.h"
 #include "node/store/keys/dump_value.h"
 #include "node/store/keys/piece.h"
@@ -6,6 +7,7 @@
 #include "node/store/rdb/rdb_format.h"
 #include "node/store/types/zset/zset.h"
 #include "node/store/types/zset/zset_form.h"
+#include "node/store/types/zset/zset_sort.h"
 #include "rdb/rdb_string.h"
 
 #include <math.h>
@@ -28,14 +30,6 @@ static double read_score(struct reader *in, bool text)
     return score;
 }
 
-static int compare_entries(const void *a, const void *b)
-{
-    const struct zset_entry *left = a;
-    const struct zset_entry *right = b;
-    return left->score != right->score ? (left->score < right->score ? -1 : 1)
-                                       : member_compare(left->member, right->member);
-}
-
 /* Members with their scores, in the order of the input. A Torc dump needs them sorted. */
 struct pairs {
     struct buf bytes; /* strings, as dump_write_value writes them */
@@ -43,38 +37,50 @@ struct pairs {
     bool binary;      /* scores are doubles; else text */
 };
 
-static bool read_pair(struct reader *in, bool binary, struct zset_entry *entry)
+static bool read_pair(struct reader *in, bool binary, struct bytes *member, double *score)
 {
-    entry->member = dump_read_value(in);
-    struct bytes score = dump_read_value(in);
+    *member = dump_read_value(in);
+    const struct bytes held = dump_read_value(in);
     if (binary) {
-        memcpy(&entry->score, score.data, sizeof(entry->score));
-        return !isnan(entry->score);
+        memcpy(score, held.data, sizeof(*score));
+        return !isnan(*score);
     }
-    return parse_double(score, &entry->score);
+    return parse_double(held, score);
+}
+
+static struct bytes bytes_of_member(const void *member)
+{
+    return *(const struct bytes *)member;
 }
 
 /* False if a score is not a number, or if there is no memory (out->failed). */
 static bool write_sorted(const struct pairs *pairs, struct buf *out)
 {
-    struct zset_entry *entries = calloc((size_t)pairs->count + 1, sizeof(*entries));
+    const size_t count = (size_t)pairs->count;
+    struct scored *items = malloc((count + 1) * (sizeof(*items) + sizeof(struct bytes)));
+    if (items == NULL) {
+        out->failed = true;
+        return false;
+    }
+    struct bytes *members = (struct bytes *)(items + count);
     struct reader in;
-    bool good = entries != NULL;
-    out->failed = out->failed || !good;
+    bool good = true;
     reader_init(&in, buf_bytes(&pairs->bytes));
-    for (uint64_t i = 0; i < pairs->count && good; i++) {
-        good = read_pair(&in, pairs->binary, &entries[i]);
+    for (size_t i = 0; i < count && good; i++) {
+        items[i].member = &members[i];
+        good = read_pair(&in, pairs->binary, &members[i], &items[i].score);
     }
-    if (good) {
-        qsort(entries, (size_t)pairs->count, sizeof(*entries), compare_entries);
+    if (good && zset_sort(items, count, bytes_of_member) != TORC_OK) {
+        out->failed = true;
+        good = false;
     }
-    for (uint64_t i = 0; i < pairs->count && good; i++) {
+    for (size_t i = 0; i < count && good; i++) {
         uint64_t bits;
-        memcpy(&bits, &entries[i].score, sizeof(bits));
+        memcpy(&bits, &items[i].score, sizeof(bits));
         write_u64(out, bits);
-        dump_write_value(out, entries[i].member);
+        dump_write_value(out, bytes_of_member(items[i].member));
     }
-    free(entries);
+    free(items);
     return good;
 }
 

@@ -5,6 +5,7 @@
 #include "node/store/keys/dump_value.h"
 #include "node/store/keys/journal_note.h"
 #include "node/store/keys/piece.h"
+#include "node/store/keys/stored_name.h"
 #include "node/store/types/zset/zset_form.h"
 #include "node/store/types/zset/zset_run.h"
 #include "node/store/value_type.h"
@@ -70,10 +71,11 @@ static int restore_small(struct keyspace *keys, struct bytes key, uint64_t hash,
 {
     char data[ZSET_RUN_SIZE_MAX];
     struct packed run = {.data = data, .capacity = sizeof(data)};
+    struct seen_members seen = {0};
     for (uint32_t i = 0; i < count; i++) {
         struct zset_entry entry = read_entry(payload);
         struct zset_spot spot;
-        if (zset_run_find(&run, entry.member, &spot)) {
+        if (seen_members_add(&seen, entry.member) && zset_run_find(&run, entry.member, &spot)) {
             return TORC_ECORRUPT;
         }
         run.end = (uint32_t)(zset_pair_write(data + run.end, entry) - data);
@@ -89,7 +91,7 @@ static int restore_large(struct keyspace *keys, struct bytes key, uint64_t hash,
     if (set == NULL) {
         return TORC_ENOMEM;
     }
-    int result = 0;
+    int result = table_reserve(&set->table, count);
     for (uint32_t i = 0; i < count && result == 0; i++) {
         struct zset_entry entry = read_entry(payload);
         result = zset_large_find(set, entry.member) != NULL ? TORC_ECORRUPT
@@ -138,7 +140,9 @@ static uint64_t zset_piece(const struct object *object, uint64_t cursor, size_t 
 static int add_to_zset(struct keyspace *keys, struct bytes key, uint64_t hash, struct reader *piece)
 {
     int result = TORC_OK;
-    while (reader_left(piece) > 0 && !piece->failed && result == TORC_OK) {
+    for (bool exists = false; reader_left(piece) > 0 && !piece->failed && result == TORC_OK;
+         exists = true) {
+        const struct bytes name = exists ? keyspace_stored_name(keys, key, hash) : key;
         struct zset_entry entry = {.member = read_bytes32(piece, OBJECT_SIZE_MAX)};
         struct zset_change change = {.entries = &entry, .count = 1};
         uint64_t bits = read_u64(piece);
@@ -146,7 +150,7 @@ static int add_to_zset(struct keyspace *keys, struct bytes key, uint64_t hash, s
         if (isnan(entry.score)) {
             piece->failed = true;
         }
-        result = piece->failed ? TORC_OK : keyspace_zset_add(keys, key, hash, &change, NULL);
+        result = piece->failed ? TORC_OK : keyspace_zset_add(keys, name, hash, &change, NULL);
     }
     return result;
 }
