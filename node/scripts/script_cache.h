@@ -39,6 +39,7 @@ struct known_script {
     char sha[SHA1_TEXT_SIZE];
     struct known_script *original;    /* itself, unless it is a stand-in; then it is retained */
     _Atomic(enum script_reach) reach; /* only the original's counts */
+    _Atomic uint64_t next_send_ms;    /* the same; see script_name_may_send_text */
     /* private to the cache */
     struct script_cache *cache;
     _Atomic unsigned references;

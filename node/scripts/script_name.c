@@ -4,6 +4,7 @@
 #include "node/core/worker.h"
 
 #define TEXT_AT (SHA1_TEXT_SIZE + 1)
+#define SEND_PAUSE_MS 10 /* as long as a refused request is held */
 
 struct known_script *script_name_retain(struct worker *thread, struct bytes argument)
 {
@@ -20,6 +21,14 @@ struct known_script *script_name_retain(struct worker *thread, struct bytes argu
     char sha[SHA1_TEXT_SIZE];
     sha1_text(text, sha);
     return script_cache_add_hidden(cache, text, sha);
+}
+
+bool script_name_may_send_text(struct known_script *script, uint64_t now_ms)
+{
+    _Atomic uint64_t *next_ms = &script->original->next_send_ms;
+    uint64_t due_ms = atomic_load(next_ms);
+    return now_ms >= due_ms &&
+           atomic_compare_exchange_strong(next_ms, &due_ms, now_ms + SEND_PAUSE_MS);
 }
 
 void script_name_write_with_text(const struct known_script *script, struct reply_writer *writer)

@@ -22,6 +22,7 @@ int scripts_create(struct node *node)
     scripts->command_flags = script_command_flags;
     scripts->retain = script_name_retain;
     scripts->release = script_cache_release;
+    scripts->may_send_text = script_name_may_send_text;
     scripts->write_with_text = script_name_write_with_text;
     scripts->cache = script_cache_create();
     node->scripts = scripts;

@@ -30,6 +30,7 @@ struct script_state {
     /* For the scripts that requests name: see scripts/script_name.h. */
     struct known_script *(*retain)(struct worker *thread, struct bytes argument);
     void (*release)(struct known_script *script);
+    bool (*may_send_text)(struct known_script *script, uint64_t now_ms);
     void (*write_with_text)(const struct known_script *script, struct reply_writer *writer);
 
     /* these have their own locks */

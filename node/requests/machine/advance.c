@@ -925,12 +925,10 @@ static inline bool take_response(struct request *request, int result, const stru
         request->uncertain = false; /* the requester must see this error, and not try again */
         return fail(request, CRASHED_ERROR);
     }
-    if (status == RESPONSE_NO_SCRIPT) {
-        named_script_add_text(request);
-        if (was_zone_read) { /* the replica must learn the script, or it would refuse for ever */
-            request_enter(request, STATE_READY);
-            return true;
-        }
+    const bool has_text = status == RESPONSE_NO_SCRIPT && named_script_add_text(request);
+    if (was_zone_read && has_text) { /* the replica must learn the script, or refuse for ever */
+        request_enter(request, STATE_READY);
+        return true;
     }
     if (was_zone_read) {
         return ask_primary(request, result == TORC_OK);

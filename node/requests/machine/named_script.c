@@ -1,6 +1,7 @@
 #include "node/requests/machine/named_script.h"
 
 #include "node/core/scripts/script_state.h"
+#include "node/os/clock.h"
 #include "node/resp/reply.h"
 
 #define WRAPPED_AT 2 /* the index of the command in a torc.all.* request */
@@ -35,11 +36,12 @@ void named_script_give(struct request *request, const struct execution *executio
     }
 }
 
-void named_script_add_text(struct request *request)
+bool named_script_add_text(struct request *request)
 {
-    const struct known_script *script = request_rare(request)->named_script;
-    if (script == NULL) {
-        return;
+    struct known_script *script = request_rare(request)->named_script;
+    if (script == NULL ||
+        !request->worker->node->scripts->may_send_text(script, clock_monotonic_ms())) {
+        return false;
     }
     size_t argc = 0;
     const struct bytes *argv = request_arguments(request, request->worker, &argc);
@@ -56,4 +58,5 @@ void named_script_add_text(struct request *request)
     }
     buf_deinit(&request->text);
     request->text = text;
+    return true;
 }

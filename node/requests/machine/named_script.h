@@ -4,8 +4,9 @@
  * helpers, coordinators and retries, even if SCRIPT FLUSH or the cache's limits drop the script.
  *
  * A peer that lacks the script refuses the request, and with it all later ones for that slot, as if
- * it did not lead the slot. The client's node then *adds the text* to the name, and sends them all
- * again in their order. See "Scripts" in docs/internals/protocol.md. One thread: the worker.
+ * it did not lead the slot. The client's node then *adds the text* to the name in one of
+ * them, and sends them all again in their order. See "Scripts" in docs/internals/protocol.md. One
+ * thread: the worker.
  */
 #ifndef TORC_NODE_REQUESTS_MACHINE_NAMED_SCRIPT_H
 #define TORC_NODE_REQUESTS_MACHINE_NAMED_SCRIPT_H
@@ -32,7 +33,8 @@ static inline bool named_script_retain(struct worker *worker, const struct execu
 /* Lets a new request retain the script that its command names, if any. The caller must have
  * retained that script. */
 void named_script_give(struct request *request, const struct execution *execution);
-/* Adds the script's text to the request. Without memory, it marks request->text as failed. */
-void named_script_add_text(struct request *request);
+/* Adds the script's text to the request. False: another request has just got it. Without memory, it
+ * marks request->text as failed. */
+bool named_script_add_text(struct request *request);
 
 #endif

@@ -1,5 +1,7 @@
 """EVALSHA travels by its name. The text follows only to a node that lacks it."""
 
+import time
+
 import pytest
 import redis
 
@@ -7,7 +9,7 @@ from long_scripts import key_of
 from node_figures import counter
 from persisted import ok
 from released import NEW
-from torc_cluster import Cluster, encode, wait_until
+from torc_cluster import Cluster, encode, slot_of, wait_until
 from upgrade_steps import level
 from zones import in_zones, total
 
@@ -15,6 +17,7 @@ PADDING = "-- as long as the scripts of BullMQ, up to 40 KB\n" * 800
 PUSH = PADDING + "return redis.call('rpush', KEYS[1], ARGV[1])"
 LENGTH = PADDING + "return redis.call('llen', KEYS[1])"
 CALLS = 30
+SEND_PAUSE_S = 0.01  # as in node/scripts/script_name.c
 # For each way of executing a script: its text, and how many of its two keys it declares.
 WAYS = {
     "one_slot": ("return redis.call('incr', KEYS[1])", 1),
@@ -89,6 +92,22 @@ def test_the_text_travels_only_once_to_a_node_that_lacks_it(nodes, way):
     forget(nodes[1])
     assert texts_sent(nodes, call) == 1
     assert counts == list(range(1, 2 * CALLS + 1))
+
+
+def test_a_refused_pipeline_does_not_get_the_text_in_each_request(nodes):
+    table = nodes.primaries()
+    keys = [key for number in range(3000) if table[slot_of(key := f"key:{number}")] is nodes[1]]
+    push = load(nodes, PUSH)
+    with nodes[0].raw() as raw:
+        def call(length):
+            raw.send(b"".join(encode("EVALSHA", push, 1, key, "x") for key in keys))
+            assert [raw.reply() for _ in keys] == [length] * len(keys)
+
+        call(1)  # a node begins many requests at once only after it has seen small replies
+        forget(nodes[1])
+        began = time.monotonic()
+        sent = texts_sent(nodes, lambda: call(2))
+    assert 1 <= sent <= len(keys) // 20 + (time.monotonic() - began) / SEND_PAUSE_S
 
 
 def test_later_commands_do_not_overtake_a_script_that_the_primary_lacks(nodes):
