@@ -76,7 +76,8 @@ static void read_plain(struct bytes text, struct config_line *line)
     }
 }
 
-static int read_value(struct config_reader *reader, struct bytes text, struct config_line *line)
+static int read_value(struct config_file_reader *reader, struct bytes text,
+                      struct config_line *line)
 {
     if (text.size == 0 || (text.data[0] != '"' && text.data[0] != '\'')) {
         read_plain(text, line);
@@ -101,7 +102,7 @@ static int read_value(struct config_reader *reader, struct bytes text, struct co
     return reader->scratch.failed ? TORC_ENOMEM : 1;
 }
 
-int config_file_next(struct config_reader *reader, struct config_line *line)
+int config_file_next(struct config_file_reader *reader, struct config_line *line)
 {
     while (reader->rest.size > 0) {
         struct bytes text = text_trim(text_take_line(&reader->rest));

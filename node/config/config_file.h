@@ -31,7 +31,7 @@ struct config_line {
     enum config_doubt doubt;
 };
 
-struct config_reader {
+struct config_file_reader {
     struct bytes rest;  /* the text still to be read; the caller sets it */
     unsigned number;    /* of the line read last; 0 at first */
     struct buf scratch; /* the value of the last line, if it was in quotes; the caller frees it */
@@ -39,6 +39,6 @@ struct config_reader {
 
 /* Reads the next line with a name into *line, borrowed until the next call. 1; 0 at the end;
  * TORC_EINVAL: a value in quotes does not end, and *line has its number and name; TORC_ENOMEM. */
-int config_file_next(struct config_reader *reader, struct config_line *line) TORC_MUST_USE;
+int config_file_next(struct config_file_reader *reader, struct config_line *line) TORC_MUST_USE;
 
 #endif

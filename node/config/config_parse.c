@@ -381,7 +381,7 @@ static bool apply_line(struct config *config, struct file *file, const struct co
 static bool apply_lines(struct config *config, struct file *file, struct bytes text,
                         struct buf *out)
 {
-    struct config_reader reader = {.rest = text};
+    struct config_file_reader reader = {.rest = text};
     struct config_line line;
     bool good = true;
     int result = 0;

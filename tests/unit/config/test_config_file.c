@@ -68,7 +68,7 @@ END_TEST
 /* Reads one line, and expects "number name|value". */
 static void expect_line(const char *text, const char *expected)
 {
-    struct config_reader reader = {.rest = bytes_of(text)};
+    struct config_file_reader reader = {.rest = bytes_of(text)};
     struct config_line line;
     char found[256];
     ck_assert_int_eq(config_file_next(&reader, &line), 1);
@@ -113,7 +113,7 @@ START_TEST(quotes)
     expect_line("zone it's", "1 zone|it's");
     expect_line("title \"{a}\" 1", "1 title|\"{a}\" 1");
 
-    struct config_reader reader = {.rest = BYTES_LITERAL("\nzone \"eu\n")};
+    struct config_file_reader reader = {.rest = BYTES_LITERAL("\nzone \"eu\n")};
     struct config_line line;
     ck_assert_int_eq(config_file_next(&reader, &line), TORC_EINVAL);
     ck_assert_uint_eq(line.number, 2);
