@@ -19,6 +19,7 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 #define SCRIPT_NO_SHELF UINT_MAX /* for a thread that is no worker */
 
