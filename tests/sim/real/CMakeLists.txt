@@ -122,6 +122,9 @@ if(NOT TORC_SANITIZE)
   add_test(NAME sim/real_lost_zones COMMAND sim_real --script diagnosis-of-a-lost-zone --seeds 20 --from ${first_seed})
   set_tests_properties(sim/real_stops_3 sim/real_slow_nodes sim/real_diagnoses sim/real_lost_zones
                        PROPERTIES LABELS gate)
+  add_test(NAME sim/real_named_scripts COMMAND sim_real --script named-scripts --seeds 20 --from ${first_seed})
+  add_test(NAME sim/real_named_scripts_planted COMMAND sim_real --planted --script named-scripts --seeds 20)
+  set_tests_properties(sim/real_named_scripts sim/real_named_scripts_planted PROPERTIES LABELS gate)
   foreach(shard RANGE 1 19) # a minute each, so that all cores help, and none meets the time limit
     math(EXPR from "${first_seed} + 2 * ${shard}")
     add_test(NAME sim/real_scripted_${shard} COMMAND sim_real --scripted --seeds 2 --from ${from})

@@ -214,6 +214,7 @@ const struct planted_fault planted_faults[] = {
     [WRITE_UNSTAMPED] = {"write-unstamped", "moments-beside-sets"},
     [STAMP_BEFORE_ACKS] = {"stamp-before-acks", "read-behind-an-mget"},
     [REPETITION_PASSED] = {"repetition-passed", "moments-on-slow-links"},
+    [NO_SCRIPT_PASSED] = {"no-script-passed", "named-scripts"},
     [FAULTS] = {NULL, NULL}};
 
 static const struct planted_fault *planted;

@@ -183,6 +183,7 @@ enum {
     WRITE_UNSTAMPED,    /* every write gets a stamp, not only a transaction */
     STAMP_BEFORE_ACKS,  /* while replicas answer reads, a stamp counts from their acks */
     REPETITION_PASSED,  /* later requests in its slots wait for a read that may be repeated */
+    NO_SCRIPT_PASSED,   /* a node that lacks a script also refuses the later requests of its slot */
     FAULTS
 };
 

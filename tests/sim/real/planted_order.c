@@ -1,4 +1,5 @@
 /* Planted faults in the order of a pipeline, and in commands over slots: see planted.h. */
+#include "node/bus/bus_connection.h"
 #include "node/core/slots/stamps.h"
 #include "node/requests/client/look_ahead.h"
 #include "node/requests/machine/prepared.h"
@@ -6,6 +7,8 @@
 #include "node/requests/replies/write_kinds.h"
 #include "tests/sim/real/planted.h"
 #include "tests/sim/real/world.h"
+
+#include <string.h>
 
 void __real_look_ahead(const struct connection *connection, struct prepared *request,
                        struct arrived arrived);
@@ -52,4 +55,15 @@ REPLACE(void, order_note_checked, struct connection *connection, struct request 
     if (!is_planted(REPETITION_PASSED)) {
         __real_order_note_checked(connection, request, split);
     }
+}
+
+void __real_bus_respond_with_age(struct bus_connection *bus, uint64_t id,
+                                 enum response_status status, struct bytes reply, uint16_t age);
+REPLACE(void, bus_respond_with_age, struct bus_connection *bus, uint64_t id,
+        enum response_status status, struct bytes reply, uint16_t age)
+{
+    if (is_planted(NO_SCRIPT_PASSED) && status == RESPONSE_NO_SCRIPT && bus->refused != NULL) {
+        memset(bus->refused, 0, SLOT_COUNT / 8);
+    }
+    __real_bus_respond_with_age(bus, id, status, reply, age);
 }

@@ -33,6 +33,7 @@
 #include "tests/sim/real/merges.h"
 #include "tests/sim/real/mixed_cache.h"
 #include "tests/sim/real/moments.h"
+#include "tests/sim/real/named_scripts.h"
 #include "tests/sim/real/narrow_disks.h"
 #include "tests/sim/real/network.h"
 #include "tests/sim/real/once.h"
@@ -254,6 +255,7 @@ const struct script scripts[] = {
     {"end-beside-a-slow-node", faults_set_up_slow_neighbour, NULL},
     {"suspended-scripts", with_three_nodes_and_no_fault, suspend_scripts},
     {"scripts-behind-a-long-queue", with_three_nodes_and_no_fault, queue_scripts_for_long},
+    {"named-scripts", named_scripts_set_up, named_scripts_in_pipelines},
     {"read-before-a-script-writes", with_three_nodes_and_no_fault, read_before_a_script_writes},
     {"write-between-transactions", with_three_nodes_and_no_fault, write_between_transactions},
     {"commits-under-contention", with_three_nodes_and_no_fault, commits_under_contention},
