@@ -8,6 +8,7 @@ import os
 import pathlib
 import platform
 import shutil
+import subprocess
 import tempfile
 
 from deployment import DEPLOY, run
@@ -18,6 +19,15 @@ RELEASES = {"12": "bookworm", "13": "trixie"}
 NATIVE = platform.freedesktop_os_release().get("VERSION_ID")
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "DEBIAN_FRONTEND": "noninteractive"}
 LONG_S = 1800
+# The new /run hides this machine's systemd. With a new database, dpkg knows no package and runs no trigger.
+MOUNT_OVERLAY = """
+mount -t tmpfs tmpfs "$0"; cd "$0"; mkdir upper work root
+mount -t overlay -o lowerdir=/,upperdir=upper,workdir=work overlay root; cd root
+mount --rbind /dev dev; mount --rbind /proc proc
+for folder in run var/lib/dpkg; do mount -t tmpfs tmpfs $folder; done
+rm -rf etc/torc
+echo mounted; exec cat
+"""
 
 
 def copy_of_bare(release, target):
@@ -46,6 +56,19 @@ def run_in(root, script, *bwrap_options, **variables):
     names = [word for path in ("/etc/hosts", "/etc/resolv.conf") for word in ("--ro-bind", path, path)]
     return run(*sandbox(root), "--die-with-parent", *names, *bwrap_options, "sh", "-c", script,
                env=ENVIRONMENT | variables, limit=LONG_S)
+
+
+@contextlib.contextmanager
+def overlay_of_this_system(folder, files):
+    """Yields a function that runs a script as root, whose changes stay in memory. That is far quicker than a
+    bare system. `files` are copied into its root folder, under the names that are their keys."""
+    with subprocess.Popen(["unshare", "--mount", "sh", "-ec", MOUNT_OVERLAY, folder],
+                          stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as holder:
+        assert holder.stdout.readline() == "mounted\n"
+        for name, path in files.items():
+            shutil.copy(path, f"/proc/{holder.pid}/cwd/{name}")
+        yield lambda script: run("nsenter", "--mount", "--target", holder.pid, "chroot", folder / "root",
+                                 "sh", "-ec", script, env=ENVIRONMENT)
 
 
 def buildah(*words):

@@ -1,4 +1,4 @@
-"""The Debian packages, unpacked and used far from the source tree. trial_packages.py installs them."""
+"""The Debian packages, used far from the source tree. trial_packages.py installs them under systemd."""
 
 import os
 import re
@@ -7,8 +7,15 @@ import shutil
 
 import pytest
 
+from debian_folders import overlay_of_this_system
 from deployment import DEPLOY, dockerfile, options_of, run
 from torc_cluster import BUILD, NODE, ROOT
+
+CONFIG = "/etc/torc/torc.conf"
+# With neither a terminal nor an answer, dpkg fails where it would ask about a file.
+DPKG = "dpkg --refuse-confold,confnew,confdef --force-depends"
+# As torc-fleet leaves the file.
+OVERWRITE = f"echo 'port 7777' >{CONFIG}; chown root:torc {CONFIG}; chmod 640 {CONFIG}"
 
 # Each prints what its shell offers at the end of LINE.
 COMPLETE = {
@@ -59,7 +66,54 @@ def test_each_package_has_its_licence_manuals_and_dependencies(packages, root):
         assert "libhiredis" in run("dpkg-deb", "--field", package, "Depends")
     manuals = {path.stem for path in root.glob("usr/share/man/*/*.gz")}
     assert manuals == set(os.listdir(ROOT / "docs/man"))
-    assert "/etc/torc/torc.conf" in run("dpkg-deb", "--info", packages["torc-node"], "conffiles")
+
+
+@pytest.fixture
+def shell(packages, old, tmp_path):
+    """Runs a script on a system that has torc-node in /new.deb, and its last release in /old.deb."""
+    released, _ = run(ROOT / "tools/package_released.sh", old.commit, limit=600).splitlines()
+    with overlay_of_this_system(tmp_path, {"new.deb": packages["torc-node"], "old.deb": released}) as shell:
+        yield shell
+
+
+def config_of_the_service(shell):
+    return shell(f"setpriv --reuid torc --regid torc --clear-groups cat {CONFIG}")
+
+
+def test_a_missing_config_file_is_created_and_only_a_purge_deletes_it(shell):
+    shell(f"{DPKG} --install /new.deb")
+    assert config_of_the_service(shell) == (DEPLOY / "torc.conf").read_text()
+    assert shell("stat -c '%U:%G %a' /etc/torc") == "root:torc 750\n"
+    assert CONFIG not in shell("dpkg --listfiles torc-node").split()
+
+    shell(f"{OVERWRITE}; {DPKG} --install /new.deb; {DPKG} --remove torc-node; {DPKG} --install /new.deb")
+    assert config_of_the_service(shell) == "port 7777\n"
+    shell(f"rm {CONFIG}; umask 077; {DPKG} --install /new.deb")
+    assert config_of_the_service(shell) == (DEPLOY / "torc.conf").read_text()
+    shell(f"ln -sf /not-mounted-yet {CONFIG}; {DPKG} --install /new.deb; test -L {CONFIG}")
+    shell(f"{DPKG} --purge torc-node; test ! -e /etc/torc")
+
+
+@pytest.mark.parametrize("edit", ["true", OVERWRITE], ids=["unedited", "overwritten"])
+def test_upgrades_and_the_way_back_keep_the_config_file_and_do_not_ask(shell, edit):
+    def state():
+        return config_of_the_service(shell), shell(f"stat -c '%U:%G %a' {CONFIG}; ls -A /etc/torc")
+
+    shell(f"{DPKG} --install /old.deb; {edit}; touch /etc/torc/secret")
+    before = state()
+    for step in ("--install /new.deb", "--install /new.deb", "--install /old.deb", "--install /new.deb",
+                 "--remove torc-node", "--install /new.deb"):
+        shell(f"{DPKG} {step}")
+        assert state() == before, step
+    assert shell(f"{DPKG} --purge torc-node >&2; ls -A /etc/torc") == "secret\n"
+
+
+def test_a_machine_that_never_had_the_last_release_can_go_back_with_its_config_file(shell):
+    shell(f"{DPKG} --install /new.deb; {OVERWRITE}; {DPKG} --force-confold --install /old.deb")
+    assert config_of_the_service(shell) == "port 7777\n"
+    shell(f"{DPKG} --install /new.deb")
+    assert config_of_the_service(shell) == "port 7777\n"
+    shell(f"{DPKG} --purge torc-node; test ! -e /etc/torc")
 
 
 def test_the_package_has_the_files_for_prometheus_and_grafana(root):
@@ -88,7 +142,8 @@ def test_the_image_is_built_with_the_libraries_that_dev_installs():
 
 
 def test_the_programs_work_with_the_packaged_options(root, new_cluster):
-    cluster = new_cluster(1, ["--config", root / "etc/torc/torc.conf"], program=root / "usr/bin/torc-node")
+    cluster = new_cluster(1, ["--config", root / "usr/share/torc/torc.conf"],
+                          program=root / "usr/bin/torc-node")
     server = f"127.0.0.1:{cluster[0].port}"
     run(root / "usr/bin/torc-bench", "-s", server, "--keys", 100, "--seconds", 0, cwd=root)
     assert cluster[0].ask("DBSIZE") == 100
