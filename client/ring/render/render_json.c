@@ -1,6 +1,8 @@
 #include "client/ring/render/render_json.h"
 
+#include "base/text.h"
 #include "client/ring/render/render_groups.h"
+#include "client/ring/render/render_pins.h"
 #include "client/ring/shared/json_parts.h"
 #include "ring/diagnosis/json.h"
 #include "ring/diagnosis/zone_loss.h"
@@ -225,6 +227,18 @@ static json_t *plan_node_json(const struct proposal *proposal, size_t index)
     return json_parts_join(json_parts_identity(node), loads);
 }
 
+static json_t *moves_back_json(const struct proposal *proposal)
+{
+    struct buf moves = {0};
+    render_moves_back(&moves, proposal);
+    json_t *out = moves.failed ? NULL : json_array();
+    for (struct bytes rest = buf_bytes(&moves); rest.size > 0;) {
+        out = json_parts_append(out, text_json(text_take_line(&rest)));
+    }
+    buf_deinit(&moves);
+    return out;
+}
+
 json_t *render_plan_json(const struct proposal *proposal, const char *outcome)
 {
     const struct forecast *forecast = &proposal->forecast;
@@ -261,7 +275,8 @@ json_t *render_plan_json(const struct proposal *proposal, const char *outcome)
                              forecast->rate_assumed, "imbalance_before",
                              imbalance_json(&forecast->imbalance_before), "imbalance_after",
                              imbalance_json(&forecast->imbalance_after), "nodes", nodes);
-    more = json_parts_join(more, json_pack("{s:o}", "pins", pins_json(proposal->next)));
+    more = json_parts_join(more, json_pack("{s:o, s:o}", "pins", pins_json(proposal->next),
+                                           "moves_back", moves_back_json(proposal)));
     json_t *evictions =
         json_pack("{s:I, s:I, s:I}", "keys_evicted", (json_int_t)proposal->fullness.keys_evicted,
                   "bytes_evicted", (json_int_t)proposal->fullness.bytes_evicted,

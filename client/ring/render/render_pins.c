@@ -1,5 +1,6 @@
 #include "client/ring/render/render_pins.h"
 
+#include "base/text.h"
 #include "ring/view/naming.h"
 #include "ring/view/view_pins.h"
 
@@ -172,5 +173,35 @@ void render_pin_warnings(struct buf *out, const struct proposal *proposal, const
                 "         new owners when the change begins, and may choose other nodes");
     for (enum pin_state state = 0; state <= PIN_LOSES_ZONE; state++) {
         render_fate(out, idle[state], warning, "becomes idle", view_pins_why_idle(state));
+    }
+}
+
+/* True for `drain`, and for a weight of 0. */
+static bool drains(const struct proposal *proposal)
+{
+    const enum change_kind kind = proposal->request.kind;
+    return kind == CHANGE_DRAIN || (kind == CHANGE_WEIGHT && proposal->change.steps[0].weight == 0);
+}
+
+/* Scripts read these lines, so they are neither cut nor wrapped. */
+static void append_move(struct buf *out, const struct view *view, const struct pin *pin)
+{
+    buf_append_format(out, "torc-ring move slot %u", pin->slot);
+    for (size_t rank = 0; rank < pin->owner_count; rank++) {
+        const struct view_node *owner = &view->nodes[view_find(view, &pin->owners[rank])];
+        buf_append_text(out, " ");
+        text_append_shell_word(out, naming_address(owner).text);
+    }
+    buf_append_text(out, " --watch\n");
+}
+
+void render_moves_back(struct buf *out, const struct proposal *proposal)
+{
+    const struct view *next = proposal->next;
+    for (size_t i = 0; i < next->pins_target.count && drains(proposal); i++) {
+        const struct pin *pin = &next->pins_target.items[i];
+        if (view_pins_is_new(next, pin)) {
+            append_move(out, next, pins_find(&next->pins_current, pin->slot));
+        }
     }
 }

@@ -20,5 +20,8 @@ void render_pin_changes(struct buf *out, const struct view *next);
 /* Warns of a first pin, and of pins that are rewritten, become idle or are deleted. Each warning
  * begins with `warning`. */
 void render_pin_warnings(struct buf *out, const struct proposal *proposal, const char *warning);
+/* A line for each pin that a drain rewrites: the command that restores the pin once the nodes have
+ * their weights again. Nothing for other changes. */
+void render_moves_back(struct buf *out, const struct proposal *proposal);
 
 #endif

@@ -1,5 +1,6 @@
 #include "client/ring/render/render_plan.h"
 
+#include "base/text.h"
 #include "client/ring/render/render_pins.h"
 #include "client/ring/shared/node_order.h"
 #include "ring/membership/trouble.h"
@@ -328,6 +329,21 @@ static void render_warnings(struct buf *out, const struct proposal *proposal, st
     }
 }
 
+static void render_way_back(struct buf *out, const struct proposal *proposal)
+{
+    struct buf moves = {0};
+    render_moves_back(&moves, proposal);
+    if (buf_size(&moves) > 0) {
+        buf_append_text(out, "\nAfter a later `add`, these commands bring the pins back:\n");
+    }
+    for (struct bytes rest = buf_bytes(&moves); rest.size > 0;) {
+        const struct bytes move = text_take_line(&rest);
+        buf_append_format(out, "    %.*s\n", (int)move.size, move.data);
+    }
+    out->failed = out->failed || moves.failed;
+    buf_deinit(&moves);
+}
+
 static void render_rebalance_title(struct buf *out, const struct proposal *proposal)
 {
     const struct rebalance *rebalance = &proposal->rebalance;
@@ -478,6 +494,7 @@ void render_plan(struct buf *out, const struct proposal *proposal, struct look l
         }
         render_sums(out, proposal);
         render_warnings(out, proposal, look);
+        render_way_back(out, proposal);
     }
     if (proposal->request.kind == CHANGE_REBALANCE) {
         render_obstacles(out, proposal);

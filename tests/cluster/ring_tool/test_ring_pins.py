@@ -2,6 +2,7 @@
 
 import json
 import re
+import shlex
 
 import pytest
 
@@ -279,6 +280,32 @@ def test_a_pin_keeps_its_surviving_owners(new_cluster):
     wait_until(lambda: len(status(cluster[0])["nodes"]) == 3)
     assert pinned(cluster[0])[slot_of(key)]["nodes"][0] == id_of(replica)
     assert ok(cluster[0], "GET", key) == b"1"
+
+
+def test_the_plan_of_a_drain_has_the_moves_that_bring_the_pins_back(new_cluster):
+    cluster = new_cluster(3, ONE_WORKER)
+    away = address(cluster[2])
+    pins = {1: [away, address(cluster[0])], 2: [address(cluster[1]), away],
+            3: [address(cluster[0]), address(cluster[1])]}
+    for slot, owners in pins.items():
+        change(cluster, "move", "slot", slot, *owners)
+    before = pinned(cluster[0])
+
+    def moves_in(plan):
+        return re.findall(r"^    (torc-ring move .*)", plan, flags=re.MULTILINE)
+
+    moves = [f"torc-ring move slot {slot} {' '.join(pins[slot])} --watch" for slot in (1, 2)]
+    assert moves_in(well(cluster, "plan", "drain", away)) == moves
+    assert moves_in(well(cluster, "plan", "weight", away, 0)) == moves
+    assert moves_in(well(cluster, "plan", "remove", away)) == []
+    assert json.loads(well(cluster, "plan", "drain", away, "--json"))["moves_back"] == moves
+    assert moves_in(change(cluster, "drain", away)) == moves
+    change(cluster, "add", away)
+    assert pinned(cluster[0]) != before
+    for move in moves:
+        well(cluster, *shlex.split(move)[1:], "--yes")
+    cluster.settle()
+    assert pinned(cluster[0]) == before
 
 
 @pytest.mark.failover

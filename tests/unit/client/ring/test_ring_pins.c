@@ -644,11 +644,31 @@ START_TEST(slots_fits_the_screen_with_a_pin_and_a_long_key)
 }
 END_TEST
 
+START_TEST(a_move_back_has_whole_addresses_that_a_shell_takes)
+{
+    const char *const drained[] = {"n1:7001"};
+    begin("---", 2);
+    const struct pin pin = view_pins_make(view, 5, (const uint16_t[]){1, 0}, 2);
+    CHANGE_VIEW(strcpy(next->nodes[1].host, "2001:db8:1234:5678:9abc:def0:1234:5678"));
+    CHANGE_VIEW(
+        ck_assert(pins_put(&next->pins_current, &pin) && pins_put(&next->pins_target, &pin)));
+    ck_assert_int_eq(
+        propose((struct change_request){.kind = CHANGE_DRAIN, .nodes = drained, .node_count = 1}),
+        TORC_OK);
+    render_plan(&text, &proposal, (struct look){0});
+    shown_expect(shown_text(&text),
+                 "\n    torc-ring move slot 5 "
+                 "'[2001:db8:1234:5678:9abc:def0:1234:5678]:7002' n1:7001 --watch\n");
+    end();
+}
+END_TEST
+
 int main(void)
 {
     TCase *tests = tcase_create("ring_pins");
     tcase_set_timeout(tests, 120);
     tcase_add_test(tests, a_move_keeps_the_zones);
+    tcase_add_test(tests, a_move_back_has_whole_addresses_that_a_shell_takes);
     tcase_add_test(tests, a_slot_that_goes_back_loses_its_pin);
     tcase_add_test(tests, a_move_ends_a_preference);
     tcase_add_test(tests, the_65th_pin_is_refused_but_the_others_may_change);
