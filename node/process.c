@@ -464,8 +464,10 @@ static void *watch_signals(void *context)
 static bool may_resume(struct node *node, const struct view *view)
 {
     struct control *control = node->control;
-    if (view == NULL || control->lone.state != LONE_NO ||
-        removal_is_remembered(&control->removal, view)) {
+    if (removal_is_remembered(&control->removal, view)) {
+        return node->config.rejoin;
+    }
+    if (view == NULL || control->lone.state != LONE_NO) {
         return true; /* the nodes of --join decide which cluster it is */
     }
     return join_cluster_fits(node, view, NULL) && persistence_suits(node, view);

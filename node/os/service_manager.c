@@ -73,3 +73,9 @@ void service_manager_stopping(const struct log *log, uint32_t leave_timeout_s)
              ((unsigned long long)leave_timeout_s + EXIT_MARGIN_S) * 1000000);
     notify(log, message);
 }
+
+/* A unit whose process exits before it is ready has failed, even with the exit code 0. */
+void service_manager_removed(const struct log *log)
+{
+    notify(log, "READY=1\nSTATUS=Removed from its cluster");
+}

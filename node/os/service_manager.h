@@ -16,5 +16,7 @@ void service_manager_starting(const struct log *log);
 void service_manager_ready(const struct log *log);
 /* The node hands its slots over. Extends the unit's stop timeout to cover `leave_timeout_s`. */
 void service_manager_stopping(const struct log *log, uint32_t leave_timeout_s);
+/* The node is about to exit, because it was removed from its cluster. The unit must not fail. */
+void service_manager_removed(const struct log *log);
 
 #endif

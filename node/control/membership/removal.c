@@ -19,6 +19,7 @@
 #include "node/control/views/settings_driver.h"
 #include "node/core/node.h"
 #include "node/memory/memory.h"
+#include "node/os/service_manager.h"
 #include "node/persistence/files/folder.h"
 #include "ring/membership/target_ring.h"
 #include "ring/quorum/quorum.h"
@@ -190,19 +191,20 @@ static bool waits_for_restart(const struct removal *removal)
     return removal->has_served || atomic_load(&removal->is_asked);
 }
 
-static void stop_removed_node(struct removal *removal, uint64_t now_ms)
+/* A removal is no failure. But whoever has just started the node expects it to serve. */
+static void note_removal(struct removal *removal)
 {
-    struct node *node = removal->thread->node;
+    const struct node *node = removal->thread->node;
     atomic_store(&removal->state, REMOVAL_DONE);
     if (node->config.rejoin) {
         log_info(&node->log, "this node was removed from the cluster: it joins as a new node %s",
                  waits_for_restart(removal) ? "when it is restarted" : "now");
     } else {
-        log_error(&node->log, "this node was removed from the cluster: stopping. To have the "
-                              "machine join again, empty its --state-dir, or use --rejoin yes");
-        removal->thread->exit_code = TORC_EINVAL;
+        log_write(&node->log, waits_for_restart(removal) ? LOG_INFO : LOG_WARNING,
+                  "this node was removed from the cluster, and serves no more. To have the machine "
+                  "join again, empty its state directory %s, or use --rejoin yes",
+                  node->config.state_dir);
     }
-    leave_briefly(removal->leave, now_ms);
 }
 
 void removal_tick(struct removal *removal, uint64_t now_ms)
@@ -223,7 +225,8 @@ void removal_tick(struct removal *removal, uint64_t now_ms)
         return;
     }
     if (self == NULL && view_was_removed(view, &node->id)) {
-        stop_removed_node(removal, now_ms);
+        note_removal(removal);
+        leave_briefly(removal->leave, now_ms);
     } else if (atomic_load(&removal->is_asked) && !atomic_load(&node->leaving) &&
                now_ms >= removal->step_at_ms) {
         removal->step_at_ms = now_ms + STEP_PERIOD_MS;
@@ -233,12 +236,10 @@ void removal_tick(struct removal *removal, uint64_t now_ms)
 
 bool removal_is_remembered(struct removal *removal, const struct view *remembered)
 {
-    const struct node *node = removal->thread->node;
-    if (!node->config.rejoin || remembered == NULL || !view_was_removed(remembered, &node->id)) {
+    if (remembered == NULL || !view_was_removed(remembered, &removal->thread->node->id)) {
         return false;
     }
-    log_info(&node->log, "this node was removed from the cluster: it joins as a new node now");
-    atomic_store(&removal->state, REMOVAL_DONE);
+    note_removal(removal);
     return true;
 }
 
@@ -272,7 +273,11 @@ int removal_finish(struct removal *removal, enum sequel *sequel)
 {
     const struct node *node = removal->thread->node;
     assert(atomic_load(&node->stopping));
-    if (!node->config.rejoin || atomic_load(&removal->state) != REMOVAL_DONE) {
+    if (atomic_load(&removal->state) != REMOVAL_DONE) {
+        return TORC_OK;
+    }
+    if (!node->config.rejoin) {
+        service_manager_removed(&node->log);
         return TORC_OK;
     }
     if (!clear_data_files(removal) ||

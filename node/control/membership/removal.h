@@ -80,13 +80,13 @@ void removal_explain(const struct removal *removal, struct buf *out);
 /* Any thread. */
 bool removal_is_idle(const struct removal *removal);
 
-/* Before the node joins. True if it must stop, so that removal_finish can make it a new node.
+/* Before the node joins. True, logged, if it was removed, and must go on to removal_finish.
  * `remembered` is the view of the state file, or NULL. */
 bool removal_is_remembered(struct removal *removal, const struct view *remembered);
 /* Does what is due. Call it at every tick. */
 void removal_tick(struct removal *removal, uint64_t now_ms);
 /* When all other threads have ended. With --rejoin, puts the files of a removed node aside, and
- * sets *sequel. TORC_EIO, logged. */
+ * sets *sequel. Without it, tells systemd that the exit is no failure. TORC_EIO, logged. */
 int removal_finish(struct removal *removal, enum sequel *sequel) TORC_MUST_USE;
 
 #endif

@@ -7,8 +7,10 @@ import socket
 import pytest
 
 from http_port import fetch
+from node_state import write_identity
+from ring_tool import address, well
 from secure_cluster import Keys
-from torc_cluster import PATIENCE, Cluster, Node, listening_socket, slot_of, wait_until
+from torc_cluster import PATIENCE, Cluster, Node, listening_socket, run_node, slot_of, wait_until
 
 FOUNDING = "founding the cluster"
 NEW = b"-CLUSTERDOWN the node has not joined a cluster yet\r\n"
@@ -66,6 +68,46 @@ def test_a_node_that_joins_is_ready_when_it_has_its_copies(new_cluster, manager,
     assert "READY" not in notification(manager)
     assert notification(manager)["READY"] == "1"
     assert len(cluster.copies(slot_of("key"))) == copies
+
+
+def expect_end_without_failure(node, manager):
+    """systemd takes an exit before READY for a failure, whatever its code is."""
+    node.expected_to_end = True
+    assert node.process.wait(60 * PATIENCE) == 0
+    while "Removed" not in (last := notification(manager))["STATUS"]:
+        pass
+    assert last["READY"] == "1"
+    assert " error " not in node.log().lower() and "this node was removed" in node.log()
+    node.log_path.unlink()
+
+
+@pytest.mark.failover
+@pytest.mark.parametrize("way", ["remove", "forget"])
+@pytest.mark.parametrize("persist", ["off", "everysec"])
+def test_a_removed_node_ends_without_a_failure_also_at_later_starts(new_cluster, manager, way, persist):
+    arguments = ["--threads", 1, "--lease-ms", 2000, "--persist", persist]
+    cluster = new_cluster(2, arguments, room=3)
+    path = str(cluster.folder / "notify")
+    manager.bind(path)
+    node = add_node(cluster, *arguments, *cluster.join_words(), notify=path).start()
+    cluster.wait_formed(60)
+    node_id = node.ask("CLUSTER", "MYID").decode()
+    if way == "remove":
+        node.expected_to_end = True
+        well(cluster, "remove", address(node), "--yes")
+    else:
+        assert node.terminate(60) == 0
+        wait_until(lambda: cluster[0].ask("CLUSTER", "FORGET", node_id) == b"OK")
+        cluster[0].wait_for_log("is removed from the cluster", 60)
+        node.start()
+    expect_end_without_failure(node, manager)
+    expect_end_without_failure(node.start(), manager)
+
+    code, text = run_node("--check-config", "--state-dir", node.state_dir, *node.arguments)
+    assert code == 1 and "this node was removed" in text
+
+    write_identity(node.state_dir, bytes.fromhex(node_id))  # so only the nodes of --join know of the removal
+    expect_end_without_failure(node.start(), manager)
 
 
 @pytest.mark.parametrize("name, cause", [

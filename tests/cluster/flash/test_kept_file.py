@@ -224,7 +224,7 @@ def test_a_node_that_was_forgotten_deletes_the_files(cold):
     wait_until(lambda: cold[0].ask("CLUSTER", "FORGET", node_id) == b"OK")
     cold[0].wait_for_log("is removed from the cluster", 60)
     cold[2].start().expected_to_end = True
-    assert cold[2].process.wait(60) == 1
+    assert cold[2].process.wait(60) == 0
     assert "using the flash file" in cold[2].log() and files(cold[2]) == {}
 
 
