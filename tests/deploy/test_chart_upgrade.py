@@ -16,6 +16,9 @@ from torc_cluster import PATIENCE, ROOT
 
 CHART = DEPLOY / "helm/torc"
 AS_UPGRADE = ["template", "--is-upgrade", "--dry-run=server", "--kube-version=1.35.0"]
+# As Argo CD renders a chart.
+AS_ON_OPENSHIFT = ["template", "--kube-version=1.35.0", "--api-versions=security.openshift.io/v1"]
+CONTEXT_WITHOUT_IDS = {"runAsNonRoot": True, "seccompProfile": {"type": "RuntimeDefault"}}
 KINDS = {"v1": ["Pod", "Secret", "Service", "ConfigMap", "ServiceAccount"],
          "apps/v1": ["StatefulSet", "Deployment"], "rbac.authorization.k8s.io/v1": ["Role", "RoleBinding"],
          "policy/v1": ["PodDisruptionBudget"], "networking.k8s.io/v1": ["NetworkPolicy"],
@@ -121,12 +124,14 @@ def security_contexts(rendered):
             for spec in (specs["StatefulSet"], specs["Deployment"], specs["CronJob"]["jobTemplate"]["spec"])]
 
 
+@pytest.mark.parametrize("on_openshift", [False, True])
 @pytest.mark.parametrize("reuses_values", [False, True])
 @pytest.mark.parametrize("given", [
     {}, {"runAsUser": None, "runAsGroup": None, "fsGroup": None}, {"runAsGroup": None},
-    {"runAsUser": 1000660000, "runAsGroup": 0}, {"fsGroup": 2000, "fsGroupChangePolicy": "OnRootMismatch"},
-], ids=["defaults", "openshift", "drop-one", "replace", "add"])
-def test_each_id_of_the_pods_can_be_replaced_or_dropped(upgrade, tmp_path, given, reuses_values):
+    {"runAsUser": 1000660000, "runAsGroup": 0, "fsGroup": 2000},
+    {"fsGroup": 10001, "fsGroupChangePolicy": "OnRootMismatch"},
+], ids=["defaults", "drop-all", "drop-one", "replace", "add"])
+def test_each_id_of_the_pods_is_replaced_or_dropped(upgrade, tmp_path, given, reuses_values, on_openshift):
     chart = shutil.copytree(CHART, tmp_path / "torc")
     if reuses_values:  # of a release that had no podSecurityContext
         defaults = yaml.safe_load((chart / "values.yaml").read_text())
@@ -136,12 +141,28 @@ def test_each_id_of_the_pods_can_be_replaced_or_dropped(upgrade, tmp_path, given
     if given:
         values["podSecurityContext"] = given
     (tmp_path / "own.yaml").write_text(yaml.safe_dump(values))
-    done = upgrade("up up up", "--values", tmp_path / "own.yaml", chart=chart)
+    done = upgrade("up up up", "--values", tmp_path / "own.yaml", chart=chart,
+                   verb=AS_ON_OPENSHIFT if on_openshift else AS_UPGRADE)
     assert done.returncode == 0, done.stderr
-    wanted = {"runAsNonRoot": True, "runAsUser": 10001, "runAsGroup": 10001, "fsGroup": 10001,
-              "seccompProfile": {"type": "RuntimeDefault"}} | given
+    ids = {} if on_openshift else {"runAsUser": 10001, "runAsGroup": 10001, "fsGroup": 10001}
+    wanted = CONTEXT_WITHOUT_IDS | ids | given
     assert security_contexts(done.stdout) == 3 * [{field: value for field, value in wanted.items()
                                                    if value is not None}]
+
+
+@pytest.mark.parametrize("given", [{}, {"runAsUser": None, "runAsGroup": None, "fsGroup": None}],
+                         ids=["defaults", "drop-all"])
+def test_a_subchart_on_openshift_has_no_ids(upgrade, tmp_path, given):
+    """Some versions of helm lose a null in the values of a parent chart."""
+    parent = tmp_path / "parent"
+    shutil.copytree(CHART, parent / "charts/torc")
+    (parent / "Chart.yaml").write_text("{apiVersion: v2, name: shop, version: 1.0.0}")
+    (parent / "values.yaml").write_text(yaml.safe_dump({"torc": {
+        "image": {"repository": "torc"}, "backup": {"enabled": True, "existingClaim": "own"},
+        "podSecurityContext": given}}))
+    done = upgrade("", chart=parent, verb=AS_ON_OPENSHIFT)
+    assert done.returncode == 0, done.stderr
+    assert security_contexts(done.stdout) == 3 * [CONTEXT_WITHOUT_IDS]
 
 
 @pytest.mark.parametrize("values, threads", [

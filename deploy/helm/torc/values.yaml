@@ -141,13 +141,13 @@ spread:
   machines: ScheduleAnyway
 
 # Of all pods. You may add any field of Kubernetes, and null drops one, except runAsNonRoot.
-# OpenShift assigns the ids itself, and needs {runAsUser: null, runAsGroup: null, fsGroup: null}.
+# An id is a number or auto. auto means 10001, but is left out on OpenShift, which assigns the ids itself.
 # Elsewhere keep an fsGroup: without one, a pod cannot read its Secrets.
 podSecurityContext:
   runAsNonRoot: true
-  runAsUser: 10001
-  runAsGroup: 10001
-  fsGroup: 10001
+  runAsUser: auto
+  runAsGroup: auto
+  fsGroup: auto
   seccompProfile: {type: RuntimeDefault}
 
 clusterDomain: cluster.local

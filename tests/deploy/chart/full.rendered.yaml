@@ -1,4 +1,4 @@
-# Made by tools/render_chart.sh from sources with the digest 14ca770c9117e5d85129fa184dbe17ee. Do not edit.
+# Made by tools/render_chart.sh from sources with the digest 79465985f0db2482720e9f7e7e7d6fed. Do not edit.
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

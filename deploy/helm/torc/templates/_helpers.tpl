@@ -98,10 +98,17 @@ and get the defaults here. Otherwise a missing field is one that the user has dr
 {{- $given := .Values.podSecurityContext | default dict }}
 {{- $context := dict }}
 {{- if not (hasKey $given "runAsNonRoot") }}
-{{- $context = dict "runAsNonRoot" true "runAsUser" 10001 "runAsGroup" 10001 "fsGroup" 10001 "seccompProfile" (dict "type" "RuntimeDefault") }}
+{{- $context = dict "runAsNonRoot" true "runAsUser" "auto" "runAsGroup" "auto" "fsGroup" "auto" "seccompProfile" (dict "type" "RuntimeDefault") }}
 {{- end }}
 {{- range $field, $value := $given }}
 {{- $context = kindIs "invalid" $value | ternary (omit $context $field) (set $context $field $value) }}
+{{- end }}
+{{- /* OpenShift assigns the ids itself, and refuses a pod that asks for others. */}}
+{{- $onOpenShift := .Capabilities.APIVersions.Has "security.openshift.io/v1" }}
+{{- range $field := list "runAsUser" "runAsGroup" "fsGroup" }}
+{{- if eq (get $context $field | toString) "auto" }}
+{{- $context = $onOpenShift | ternary (omit $context $field) (set $context $field 10001) }}
+{{- end }}
 {{- end }}
 {{- toJson $context }}
 {{- end }}
