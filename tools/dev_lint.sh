@@ -44,7 +44,7 @@ lint_shell() {
     local scripts
     scripts=$(find bench tools tests -name '*.sh' -not -path '*/node_modules/*')
     # shellcheck disable=SC2086 # one word for each script
-    shellcheck --external-sources dev .ci/run client/ring/torc-ring.bash deploy/torc-{backup,probe,kubernetes} deploy/debian/*.{postinst,prerm,postrm} $scripts
+    shellcheck --external-sources dev .ci/run client/ring/torc-ring.bash deploy/torc-{backup,fleet,probe,kubernetes} deploy/debian/*.{postinst,prerm,postrm} $scripts
 }
 
 # A header that a source file includes first compiles alone, or the build would fail.
