@@ -19,7 +19,8 @@ OPTION = re.compile(r"^ {2,6}(?P<names>--?\w[\w-]*(?:, --?[\w-]+)*)(?: (?P<argum
                     r"(?P<text>.*(?:\n {10,}.*)*)", re.MULTILINE)
 VERB = re.compile(r"^  ([a-z]+)(?: \S+)*  +\S", re.MULTILINE)
 CHOICES = re.compile(r"(?:is not one of |^\w+: )([\w.-]+(?:(?:, | or )[\w.-]+)+)$")
-FILE_VERBS = ["import", "init", "compare"]  # their arguments are files
+# Their arguments are files or folders.
+FILE_VERBS = ["import", "init", "compare", "apply", "away", "back", "address", "retire", "secret"]
 
 
 @dataclass
@@ -119,7 +120,7 @@ def main() -> None:
     if len(sys.argv) != 2 or not Path(sys.argv[1], "bin", "torc-node").exists():
         sys.exit(__doc__)
     prefix = Path(sys.argv[1])
-    for name in ("torc-node", "torc-ring", "torc-bench"):
+    for name in ("torc-node", "torc-ring", "torc-fleet", "torc-bench"):
         program = prefix / "bin" / name
         usage = subprocess.check_output([program, "--help"], text=True, timeout=60)
         options, verbs = read_options(program, usage), VERB.findall(usage)

@@ -26,6 +26,7 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 tree=$work/$name
 licenses=$tree/share/doc/torc/licenses
+compiled=("$tree"/bin/torc-{node,ring,bench})
 
 # The package of a file. dpkg may know /usr/lib/FILE as /lib/FILE.
 package_of() {
@@ -44,7 +45,7 @@ add_license() {
 add_programs() {
     cmake --install "$build" --prefix "$tree" >/dev/null
     [ -z "${TORC_NODE_PROGRAM:-}" ] || install "$TORC_NODE_PROGRAM" "$tree/bin/torc-node"
-    strip --strip-debug "$tree"/bin/* "$tree/lib/libtorc.so.$version" # a crash report still names the functions
+    strip --strip-debug "${compiled[@]}" "$tree/lib/libtorc.so.$version" # a crash report still names the functions
     python3 "$root/tools/make_completions.py" "$tree"
     # These need the development packages of this very system.
     rm -r "$tree/lib/libtorc.a" "$tree/lib/cmake"
@@ -52,7 +53,7 @@ add_programs() {
 
 add_libraries() {
     local libraries library package
-    libraries=$(ldd "$tree"/bin/* "$tree/lib/libtorc.so" | awk '$2 == "=>" { print $3 }' | sort -u)
+    libraries=$(ldd "${compiled[@]}" "$tree/lib/libtorc.so" | awk '$2 == "=>" { print $3 }' | sort -u)
     for library in $libraries; do
         package=$(package_of "$library")
         [ "$package" != libc6 ] || continue
@@ -61,7 +62,7 @@ add_libraries() {
     done
     add_license liblua5.1-0-dev # linked statically
     # An RPATH, unlike a RUNPATH, also holds for the libraries of the libraries.
-    for library in "$tree"/bin/*; do
+    for library in "${compiled[@]}"; do
         # shellcheck disable=SC2016 # for the loader
         patchelf --force-rpath --set-rpath '$ORIGIN/../lib/torc' "$library"
     done

@@ -15,3 +15,7 @@ install(TARGETS torc-ring RUNTIME)
 install(FILES torc-ring.bash DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions
         RENAME torc-ring)
 install(FILES ${PROJECT_SOURCE_DIR}/docs/man/torc-ring.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1)
+
+# The script that brings the folder of `torc-ring init` to the machines.
+install(PROGRAMS ${PROJECT_SOURCE_DIR}/deploy/torc-fleet TYPE BIN)
+install(FILES ${PROJECT_SOURCE_DIR}/docs/man/torc-fleet.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1)

@@ -116,6 +116,17 @@ def test_a_machine_that_never_had_the_last_release_can_go_back_with_its_config_f
     shell(f"{DPKG} --purge torc-node; test ! -e /etc/torc")
 
 
+def test_the_tools_have_torc_fleet_and_the_packages_recommend_what_it_runs(packages, root):
+    def recommended(name):
+        return set(run("dpkg-deb", "--field", packages[name], "Recommends").strip().split(", "))
+
+    assert "./usr/bin/torc-fleet\n" in run("dpkg-deb", "--contents", packages["torc-tools"])
+    version = run("torc-fleet", "--version", env={"PATH": f"{root}/usr/bin:/usr/bin:/bin"})
+    assert version.split()[:2] == ["torc-fleet", run(NODE, "--version").split()[1]]
+    assert recommended("torc-tools") >= {"openssh-client", "openssl", "redis-tools | valkey-tools"}
+    assert recommended("torc-node") >= {"curl", "sudo"}
+
+
 def test_the_package_has_the_files_for_prometheus_and_grafana(root):
     assert {path.name for path in root.glob("usr/share/torc/monitoring/*")} == {
         "alerts.yml", "grafana.json", "prometheus.yml"}
@@ -213,7 +224,7 @@ def offered(root, shell, line):
 
 @pytest.mark.parametrize("shell", COMPLETE)
 def test_completion_offers_every_option_and_their_choices(root, shell):
-    for program, verbs in (("torc-node", [""]), ("torc-bench", [""]),
+    for program, verbs in (("torc-node", [""]), ("torc-bench", [""]), ("torc-fleet", [" away"]),
                            ("torc-ring", [" rebalance", " import", " export", " group add", " tenant set",
                                           " delete", " report", " init"])):
         options = set().union(*(offered(root, shell, f"{program}{verb} --") for verb in verbs))
@@ -223,5 +234,7 @@ def test_completion_offers_every_option_and_their_choices(root, shell):
     assert offered(root, shell, "torc-bench --mode ") == {"any", "direct"}
     assert offered(root, shell, "torc-bench com") == {"compare"}
     assert offered(root, shell, "torc-bench compare a.json /etc/passw")
+    assert offered(root, shell, "torc-fleet a") == {"address", "apply", "away"}
+    assert offered(root, shell, "torc-fleet apply /us")
     assert offered(root, shell, "torc-ring re") == {"remove", "rebalance", "report"}
     assert offered(root, shell, "torc-ring rebalance --by ") == {"bytes", "ops", "slots", "memory"}

@@ -51,7 +51,7 @@ def shell(root, script, folder="/tmp"):
 
 
 def test_it_takes_only_glibc_from_the_system_and_has_a_license_for_the_rest(root):
-    found = shell(root, "ldd /usr/local/bin/*")
+    found = shell(root, "cd /usr/local/bin; ldd torc-node torc-ring torc-bench")
     libraries = dict(re.findall(r"(\S+) => (\S+)", found))
     carried = {name for name, path in libraries.items() if "/../lib/torc/" in path}
     assert carried == {name for name in libraries if not GLIBC.fullmatch(name)}
