@@ -665,18 +665,28 @@ static void write_title(struct buf *out, const char *title)
     buf_append_format(out, "%s# %s\r\n", buf_size(out) == 0 ? "" : "\r\n", title);
 }
 
-/* The advice names keys. So a client gets this section only if it asks for it by name, and may see
- * the dashboard. */
-static void write_advice(struct buf *out, const struct call *call)
+static bool section_named(const struct call *call, const char *name)
 {
-    bool wanted = false;
+    bool named = false;
     for (size_t i = 1; i < call->argc; i++) {
-        wanted = wanted || call_argument_is(call, i, "advice");
+        named = named || call_argument_is(call, i, name);
     }
+    return named;
+}
+
+/* These sections have parts of keys. So a client gets them only if it asks for them by name, and
+ * gets those parts only if it may see the dashboard. */
+static void write_sections_with_keys(struct buf *out, const struct call *call)
+{
     const struct user *user = login_restricted_user(call->session);
-    if (wanted && call->session->login != NULL && (user == NULL || permit_all_reads(user))) {
+    const bool sees_keys = call->session->login != NULL && (user == NULL || permit_all_reads(user));
+    if (section_named(call, "advice") && sees_keys) {
         write_title(out, "Advice");
         info_write_advice(out, worker_node(call->worker));
+    }
+    if (section_named(call, "pins")) {
+        write_title(out, "Pins");
+        info_write_pins(out, call, sees_keys);
     }
 }
 
@@ -718,7 +728,7 @@ void info_command(struct call *call)
     } else if (!info_answers_prefixes(call) && !info_answers_report(call) &&
                !info_asks_others(call)) {
         info_write_sections(&text, call, true);
-        write_advice(&text, call);
+        write_sections_with_keys(&text, call);
         call_reply_text(call, &text);
     }
 }

@@ -22,6 +22,9 @@ void info_write_commands(struct buf *out, struct node *node, const struct call *
 void info_write_errors(struct buf *out, struct node *node, const struct call *call);
 /* The section Advice: how many transactions cross slots, and the key groups that would help. */
 void info_write_advice(struct buf *out, struct node *node);
+/* The section Pins: the size of each pinned slot that the node leads, and a hash tag of its keys.
+ */
+void info_write_pins(struct buf *out, const struct call *call, bool with_tags);
 void info_write_latencies(struct buf *out, struct node *node, const struct call *call);
 void info_write_load(struct buf *out, struct node *node, const struct call *call);
 void info_write_jobs(struct buf *out, struct node *node, const struct call *call);

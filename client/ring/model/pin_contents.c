@@ -1,42 +1,33 @@
 #include "client/ring/model/pin_contents.h"
 
-#include "base/min_max.h"
-#include "client/ring/shared/measure.h"
-#include "client/rules/reply.h"
-#include "ring/slot.h"
+#include "base/text.h"
 
-#include <string.h>
+#include <stdio.h>
 
-void pin_contents_read_size(struct pin_contents *contents, const redisReply *reply)
+static void read_tag(struct pin_contents *contents, struct bytes hex)
 {
-    const struct slot_measure slot = measure_read_one(reply);
-    contents->has_size = slot.known;
-    contents->bytes = slot.bytes + slot.flash_bytes;
-}
-
-/* Empty if the key has no tag that can be shown. */
-static struct bytes tag_of(const redisReply *key)
-{
-    const struct bytes name = reply_bytes(key);
-    const struct bytes tag = slot_hash_tag(name);
-    return tag.size < name.size && tag.size <= PIN_TAG_SIZE_MAX ? tag : BYTES_LITERAL("");
-}
-
-void pin_contents_read_keys(struct pin_contents *contents, const redisReply *reply)
-{
-    const size_t key_count =
-        reply->type == REDIS_REPLY_ARRAY ? min_u64(reply->elements, PIN_SAMPLE_KEYS) : 0;
-    size_t most = 0;
-    for (size_t i = 0; i < key_count; i++) {
-        const struct bytes tag = tag_of(reply->element[i]);
-        size_t count = 0;
-        for (size_t other = i; other < key_count && tag.size > 0; other++) {
-            count += bytes_equal(tag, tag_of(reply->element[other]));
+    const size_t size = hex.size / 2;
+    for (size_t i = 0; i < size; i++) {
+        const int high = text_hex_value(hex.data[2 * i]);
+        const int low = text_hex_value(hex.data[2 * i + 1]);
+        if (high < 0 || low < 0 || i == PIN_TAG_SIZE_MAX) {
+            return;
         }
-        if (count > most) {
-            most = count;
-            memcpy(contents->tag, tag.data, tag.size);
-            contents->tag_size = tag.size;
+        contents->tag[i] = (char)(high * 16 + low);
+    }
+    contents->tag_size = size;
+}
+
+void pin_contents_read(struct pin_contents *contents, uint16_t slot, struct bytes info)
+{
+    char field[sizeof("pin_65535:")];
+    (void)snprintf(field, sizeof(field), "pin_%u:", slot);
+    while (info.size > 0) {
+        struct bytes line = text_trim(text_take_line(&info));
+        if (text_take_prefix(&line, field)) {
+            contents->has_size = text_parse_digits(text_item(line, "bytes"), &contents->bytes);
+            read_tag(contents, text_item(line, "tag"));
+            return;
         }
     }
 }

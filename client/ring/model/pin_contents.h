@@ -7,11 +7,9 @@
 
 #include "base/bytes.h"
 
-#include <hiredis/hiredis.h>
 #include <stdbool.h>
 #include <stdint.h>
 
-#define PIN_SAMPLE_KEYS 16   /* enough to outvote the few other keys of a slot with a large tag */
 #define PIN_TAG_SIZE_MAX 128 /* a longer tag is not shown */
 
 /* Zeroed = nothing is known. */
@@ -22,11 +20,9 @@ struct pin_contents {
     char tag[PIN_TAG_SIZE_MAX];
 };
 
-/* Reads the reply to CLUSTER SLOT-STATS for this slot alone. After an error, or if the slot is
- * busy, the size stays unknown. */
-void pin_contents_read_size(struct pin_contents *contents, const redisReply *reply);
-/* Takes the most frequent hash tag from the reply to CLUSTER GETKEYSINSLOT, if a key has one. */
-void pin_contents_read_keys(struct pin_contents *contents, const redisReply *reply);
+/* Reads the slot's line from its primary's reply to INFO pins. Without such a line, as for a slot
+ * that is busy, nothing becomes known. */
+void pin_contents_read(struct pin_contents *contents, uint16_t slot, struct bytes info);
 
 /* Without its braces; borrowed from `contents`. */
 static inline struct bytes pin_contents_tag(const struct pin_contents *contents)

@@ -52,15 +52,6 @@ void measure_read(struct measure *measure, const redisReply *reply)
     }
 }
 
-struct slot_measure measure_read_one(const redisReply *reply)
-{
-    struct slot_measure row;
-    long long slot;
-    const bool is_valid = reply->type == REDIS_REPLY_ARRAY && reply->elements == 1 &&
-                          read_slot(reply->element[0], &row, &slot);
-    return is_valid ? row : (struct slot_measure){0};
-}
-
 void measure_read_replica(struct measure *measure, const redisReply *reply, const struct view *view,
                           size_t node)
 {

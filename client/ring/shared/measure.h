@@ -51,8 +51,6 @@ struct measure {
 /* Adds a node's reply. If two nodes report the same slot, the later reply counts. After an error or
  * a malformed reply the node's slots stay unknown. */
 void measure_read(struct measure *measure, const redisReply *reply);
-/* The same for a reply about one slot. */
-struct slot_measure measure_read_one(const redisReply *reply);
 /* After all calls of measure_read: adds the reply of view->nodes[node] to ORDERBY replica-commands.
  */
 void measure_read_replica(struct measure *measure, const redisReply *reply, const struct view *view,

@@ -18,10 +18,12 @@ from pins import id_of, owners_of, pin_elsewhere, pinned, propose, tag_without_p
 from recovery import epoch, status, wait_recovered
 from ring_tool import NOT_BEGUN, REFUSED, USAGE, address, begin, end, run, well
 from torc_cluster import USUAL_OVERHEAD, key_for, pairs, slot_of, wait_until
+from users import add_user, http_get, login
 from zones import in_zones
 
 ONE_WORKER = ["--threads", 1]
 SEED = 7
+MONITOR_COMMANDS = "+info", "+command", "+torc.view"  # of that user of `torc-ring init`, in every release
 
 
 def change(cluster, *words):
@@ -123,19 +125,35 @@ def test_a_move_names_all_owners_and_can_pin_a_slot_where_it_is(new_cluster):
 def test_status_shows_what_a_pin_holds_to_those_who_may_see_it(new_cluster):
     cluster = new_cluster(2, ONE_WORKER)
     slot = slot_of("cart")
-    fill(cluster[0], [*numbered("{cart}", 300), "cart"])
+    rare = key_for(lambda other: other == slot, "rare")
+    fill(cluster[0], [*numbered("{cart}", 3), "cart", rare, f"{{{rare}}}"])
     change(cluster, "move", "slot", slot, address(owners_of(cluster)[slot][1]))
     (_, stats), = ok(cluster.primary("cart"), "CLUSTER", "SLOT-STATS", "SLOTSRANGE", slot, slot)
     size = pairs(stats)[b"memory-bytes"]
-    assert re.search(rf"{slot} pinned \w+ \w+ +\d+k {{cart}}\n", well(cluster, "status"))
+    assert re.search(rf"{slot} pinned \w+ \w+ +[\d.]+k {{cart}}\n", well(cluster, "status"))
 
-    for rules, expected in (("+@all", (size, "cart")), ("+@all -cluster|getkeysinslot", (size, None)),
-                            ("+info +command +torc.view", (None, None))):
-        ok(cluster[0], "ACL", "SETUSER", "watcher", "reset", "on", ">secret", "~*", *rules.split())
+    for keys, tag in ("%R~*", "cart"), ("~other:*", None):
+        add_user(cluster[0], "monitor", keys, *MONITOR_COMMANDS)
         cluster.settle()
-        shown = well(cluster, "status", "--json", "--user", "watcher", "--password", "secret")
-        pin, = json.loads(shown)["pins"]
-        assert (pin["bytes"], pin["sample_tag"]) == expected
+        pin, = json.loads(well(cluster, "status", "--json", "--user", "monitor", "--password", "pw"))["pins"]
+        assert (pin["bytes"], pin["sample_tag"]) == (size, tag)
+    assert not any(b"pin_" in ok(node, "INFO", "everything") for node in cluster.nodes)
+
+
+def test_nothing_is_denied_to_the_user_for_monitoring(new_cluster):
+    cluster = new_cluster(2, [*ONE_WORKER, "--memory", "64mb"])
+    fill(cluster[0], numbered("{cart}", 10))
+    change(cluster, "move", "key", "cart", address(owners_of(cluster)[slot_of("cart")][1]))
+    add_user(cluster[0], "monitor", "%R~*", *MONITOR_COMMANDS)
+    ok(cluster[0], "CONFIG", "SET", "requirepass", "secret")
+    wait_until(lambda: all(http_get(node, "/view").status == 401 for node in cluster.nodes))
+    for verb in "status", "status --json", "events", "prefixes", "curve", "links", "watch", "slots cart":
+        well(cluster, *verb.split(), "--user", "monitor", "--password", "pw")
+    for path in "/", "/dashboard/ring", "/dashboard/figures", "/view", "/metrics", "/cluster-health":
+        assert http_get(cluster[0], path, "monitor:pw").status == 200
+    for node in cluster.nodes:
+        with login(node, "default", "secret") as raw:
+            assert raw.command("ACL", "LOG") == []
 
 
 @pytest.mark.long
@@ -363,8 +381,7 @@ def test_released_nodes_take_a_move_with_all_owners(new_cluster, old):
     here = owners_of(cluster)[slot]
     for owners in here, [stranger_to(cluster, "cart"), here[0]]:
         change(cluster, "move", "slot", slot, *map(address, owners))
-        pin = pinned(cluster[0])[slot]
-        assert (pin["nodes"], pin["sample_tag"]) == (list(map(id_of, owners)), "cart")
+        assert pinned(cluster[0])[slot]["nodes"] == list(map(id_of, owners))
         assert cluster.primary("cart") is owners[0]
     assert cluster[0].client().exists(*keys) == len(keys)
 

@@ -567,32 +567,29 @@ START_TEST(weights_are_chosen_with_the_pins_in_place)
 }
 END_TEST
 
-static const char *show_pin_with(const char *stats, const char *keys)
+static const char *show_pin_with(const char *info)
 {
     struct pin_contents contents = {0};
-    redisReply *replies[] = {made_reply(stats), made_reply(keys)};
-    pin_contents_read_size(&contents, replies[0]);
-    pin_contents_read_keys(&contents, replies[1]);
-    freeReplyObject(replies[0]);
-    freeReplyObject(replies[1]);
+    pin_contents_read(&contents, 1, bytes_of(info));
     buf_reset(&text, 0);
     render_pins(&text, view, &contents, (struct look){0});
     shown_expect_fits(shown_text(&text));
     return shown_text(&text);
 }
 
-START_TEST(a_pin_shows_its_size_and_its_most_frequent_tag)
+START_TEST(a_pin_shows_its_size_and_its_tag)
 {
-    const char *stats =
-        "*1\r\n*2\r\n:1\r\n*4\r\n+memory-bytes\r\n:1024\r\n+flash-bytes\r\n:1024\r\n";
     begin("-----", COPIES_MAX);
     ck_assert_int_eq(move(1, view->owners[1][1]), TORC_OK);
     carry_out();
-    shown_expect(show_pin_with(stats, "*5\r\n+k\r\n+k\r\n+{a}\r\n+1{b}\r\n+{b}2\r\n"), "k {b}\n");
-    shown_expect(show_pin_with(stats, "*1\r\n+{\033[2J-and-much-more-than-fits-a-line}\r\n"),
-                 " {\\x1b[2J-and-much-more-~}\n");
-    shown_expect(show_pin_with(stats, "*1\r\n+untagged\r\n"), " 2.0k\n");
-    shown_expect(show_pin_with("-NOPERM\r\n", "-NOPERM\r\n"), " ?\n");
+    shown_expect(show_pin_with("# Pins\r\npin_11:bytes=5\r\npin_1:bytes=2048,tag=62\r\n"),
+                 " 2.0k {b}\n");
+    shown_expect(
+        show_pin_with("pin_1:bytes=1,tag=1b5b324a6161616161616161616161616161616161616161\r\n"),
+        " {\\x1b[2Jaaaaaaaaaaaaaaa~}\n");
+    shown_expect(show_pin_with("pin_1:bytes=2048\r\n"), " 2.0k\n");
+    shown_expect(show_pin_with("pin_1:bytes=2048,tag=62zz\r\n"), " 2.0k\n");
+    shown_expect(show_pin_with(""), " ?\n");
     end();
 }
 END_TEST
@@ -685,7 +682,7 @@ int main(void)
     tcase_add_test(tests, chance_in_the_counts_moves_nothing);
     tcase_add_test(tests, reads_at_replicas_count);
     tcase_add_test(tests, weights_are_chosen_with_the_pins_in_place);
-    tcase_add_test(tests, a_pin_shows_its_size_and_its_most_frequent_tag);
+    tcase_add_test(tests, a_pin_shows_its_size_and_its_tag);
     tcase_add_test(tests, idle_pins_are_shown_and_their_end_is_foretold);
     tcase_add_test(tests, slots_fits_the_screen_with_a_pin_and_a_long_key);
     Suite *suite = suite_create("client/ring_pins");
