@@ -27,6 +27,15 @@ bool config_check_address(struct bytes text)
     return inet_pton(AF_INET, copy, &address) == 1 || inet_pton(AF_INET6, copy, &address) == 1;
 }
 
+struct bytes config_without_brackets(struct bytes text)
+{
+    if (text.size < 2 || text.data[0] != '[' || text.data[text.size - 1] != ']') {
+        return text;
+    }
+    const struct bytes inside = {text.data + 1, text.size - 2};
+    return config_check_address(inside) ? inside : text;
+}
+
 static bool check_host(struct bytes text)
 {
     if (text.size == 0 || text.size > HOST_SIZE_MAX) {
@@ -76,10 +85,8 @@ static bool check_host_port(struct bytes text)
     if (!parse_uint64(digits, &port) || port == 0 || port > UINT16_MAX) {
         return false;
     }
-    if (host.size >= 2 && host.data[0] == '[' && host.data[host.size - 1] == ']') {
-        return config_check_address((struct bytes){host.data + 1, host.size - 2});
-    }
-    return memchr(host.data, ':', host.size) == NULL && check_host(host);
+    const bool has_brackets = config_without_brackets(host).size < host.size;
+    return has_brackets || (memchr(host.data, ':', host.size) == NULL && check_host(host));
 }
 
 /* Items with commas between them, or none. */
@@ -119,9 +126,14 @@ bool config_next_seed(struct bytes *list, struct config_seed *out)
     return true;
 }
 
+static bool check_http_host(struct bytes text)
+{
+    return check_host(config_without_brackets(text));
+}
+
 bool config_check_http_hosts(struct bytes text)
 {
-    return bytes_equal(text, BYTES_LITERAL("*")) || check_list(text, check_host);
+    return bytes_equal(text, BYTES_LITERAL("*")) || check_list(text, check_http_host);
 }
 
 /* Prometheus refuses all metrics if one label is not valid UTF-8. */

@@ -15,6 +15,8 @@
 bool config_check_address(struct bytes text);
 /* The same, or an empty text. */
 bool config_check_optional_address(struct bytes text);
+/* The address in "[ADDRESS]", as URLs write IPv6; any other text as it is. */
+struct bytes config_without_brackets(struct bytes text);
 /* A host name or an address. An empty text is allowed: the node then finds its address itself. */
 bool config_check_announce(struct bytes text);
 /* Printable ASCII without spaces. */

@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "base/text.h"
+#include "node/config/config_checks.h"
 #include "node/config/event_classes.h"
 #include "node/config/output_limits.h"
 #include "node/config/percentiles.h"
@@ -103,6 +104,7 @@ static void explain(const struct config_option *option, const struct config_choi
 int config_option_parse(const struct config_option *option, const struct config_choice *choices,
                         struct bytes text, struct config_value *out, struct buf *error)
 {
+    text = option->is_host ? config_without_brackets(text) : text;
     struct config_value value = {.text = text};
     bool good = false;
     choices = choices == NULL ? option->choices : choices;

@@ -339,6 +339,8 @@ START_TEST(test_texts)
         {"bind", "* -::*"},
         {"bind", "'-::1' '127.0.0.1'"},
         {"announce", "10.1.2.3"},
+        {"bind", "[::1] -[::2]"},
+        {"http-hosts", "a,[fd09::3]"},
         {"announce", "fe80::1"},
         {"announce", "host_1"},
         {"announce", ""},
@@ -349,29 +351,20 @@ START_TEST(test_texts)
         {"zone", "eu-west/1a"},
     };
     static const char *const bad[][2] = {
-        {"bind", "0"},
-        {"bind", "-"},
-        {"bind", " "},
-        {"bind", ""},
-        {"bind", "1.2.3"},
-        {"bind", "1.2.3.4.5"},
-        {"announce", "a b"},
-        {"announce", "a/b"},
-        {"announce", "x:1"},
-        {"join", "a"},
-        {"join", "a:0"},
-        {"join", "a:65536"},
-        {"join", "a:1,"},
-        {"join", ",a:1"},
-        {"join", "a:1,,b:1"},
-        {"join", "::1:7001"},
-        {"join", "[a]:1"},
-        {"join", ":1"},
-        {"zone", "a b"},
-        {"zone", "\x7f"},
-        {"cluster-name", ""},
-        {"state-dir", ""},
-        {"zone", "12345678901234567890123456789012"},
+        {"bind", "0"},           {"bind", "-"},
+        {"bind", " "},           {"bind", ""},
+        {"bind", "1.2.3"},       {"bind", "1.2.3.4.5"},
+        {"announce", "a b"},     {"announce", "a/b"},
+        {"announce", "x:1"},     {"announce", "[]"},
+        {"announce", "[a]"},     {"announce", "[::1"},
+        {"announce", "[[::1]]"}, {"announce", "[::1]:7001"},
+        {"join", "a"},           {"join", "a:0"},
+        {"join", "a:65536"},     {"join", "a:1,"},
+        {"join", ",a:1"},        {"join", "a:1,,b:1"},
+        {"join", "::1:7001"},    {"join", "[a]:1"},
+        {"join", ":1"},          {"zone", "a b"},
+        {"zone", "\x7f"},        {"cluster-name", ""},
+        {"state-dir", ""},       {"zone", "12345678901234567890123456789012"},
     };
     struct config_value value;
     for (size_t i = 0; i < sizeof(good) / sizeof(good[0]); i++) {
@@ -380,6 +373,10 @@ START_TEST(test_texts)
     for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
         ck_assert_msg(!accepts(bad[i][0], bad[i][1], &value), "%s %s", bad[i][0], bad[i][1]);
     }
+    ck_assert(accepts("announce", "[fd09::3]", &value));
+    ck_assert(bytes_equal(value.text, BYTES_LITERAL("fd09::3")));
+    ck_assert(accepts("announce-client-ip", "[fd09::3]", &value));
+    ck_assert(bytes_equal(value.text, BYTES_LITERAL("fd09::3")));
     char host[HOST_SIZE_MAX + 2];
     memset(host, 'a', sizeof(host));
     host[HOST_SIZE_MAX + 1] = '\0';
