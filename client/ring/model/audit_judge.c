@@ -17,7 +17,7 @@
 static void append_node(struct buf *out, const struct view *view, size_t index)
 {
     char address[CELL_SIZE];
-    cells_address(address, &view->nodes[index], ADDRESS_WIDTH_MAX);
+    cells_address(address, view, index);
     buf_append_format(out, "node %s (%s)", naming_short_id(&view->nodes[index].id).text, address);
 }
 

@@ -32,7 +32,7 @@ void holdup_describe(const struct summary *summary, char out[HOLDUP_SIZE])
         const char *why = obstacle(summary, i);
         if (why != NULL) {
             char address[CELL_SIZE];
-            cells_address(address, &summary->view->nodes[i], ADDRESS_WIDTH_MAX);
+            cells_address(address, summary->view, i);
             (void)snprintf(out, HOLDUP_SIZE, "it waits for node %s (%s), which %s",
                            naming_short_id(&summary->view->nodes[i].id).text, address, why);
             return;

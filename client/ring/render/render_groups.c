@@ -118,7 +118,7 @@ void render_groups(struct buf *out, const struct view *view, struct look look)
         uint16_t owners[COPIES_MAX];
         char address[CELL_SIZE] = "-";
         if (view_owners(view, group->slot, owners) > 0) {
-            cells_address(address, &view->nodes[owners[0]], ADDRESS_WIDTH_MAX);
+            cells_address(address, view, owners[0]);
         }
         buf_append_format(out, "%-*s %5u %-*s %-4s", width, group->name, group->slot,
                           ADDRESS_WIDTH_MAX, address, group->keep ? "yes" : "no");
@@ -163,7 +163,7 @@ static void render_moves(struct buf *out, const struct group_plan *plan)
     buf_append_format(out, "\nThey go to slot %u, on%s", slot, count == 0 ? " no node yet" : "");
     for (size_t rank = 0; rank < count; rank++) {
         char address[CELL_SIZE];
-        cells_address(address, &plan->view->nodes[owners[rank]], ADDRESS_WIDTH_MAX);
+        cells_address(address, plan->view, owners[rank]);
         append_word(out, address);
         append_word(out, rank == 0 ? "(primary)" : "(replica)");
     }

@@ -12,7 +12,7 @@ static void append_owners(struct buf *out, const struct view *view, const uint16
 {
     for (size_t rank = 0; rank < count; rank++) {
         char address[CELL_SIZE];
-        cells_address(address, &view->nodes[owners[rank]], ADDRESS_WIDTH_MAX);
+        cells_address(address, view, owners[rank]);
         buf_append_format(out, " %s", address);
     }
     buf_append_text(out, "\n");

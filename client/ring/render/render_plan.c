@@ -84,7 +84,7 @@ static void render_node(struct buf *out, const struct proposal *proposal, size_t
     char address[CELL_SIZE];
     char weight_before[CELL_SIZE];
     char weight_after[CELL_SIZE];
-    cells_address(address, node, ADDRESS_WIDTH_MAX);
+    cells_address(address, proposal->view, index);
     format_step(weight_before, node->weight_current);
     format_step(weight_after, proposal->next->nodes[index].weight_target);
     buf_append_format(out, "%-*s", address_width, address);
@@ -163,7 +163,7 @@ static void render_fullness(struct buf *out, const struct proposal *proposal, st
                       cells_colour(look, COLOUR_NONE));
     for (size_t i = 0; i < proposal->view->node_count; i++) {
         char address[CELL_SIZE];
-        cells_address(address, &proposal->view->nodes[order[i]], ADDRESS_WIDTH_MAX);
+        cells_address(address, proposal->view, order[i]);
         buf_append_format(out, "%-*s", width, address);
         render_node_fullness(out, &proposal->fullness.nodes[order[i]], look);
     }
@@ -368,11 +368,10 @@ static void render_rebalance_title(struct buf *out, const struct proposal *propo
 static void render_step(struct buf *out, const struct proposal *proposal,
                         const struct change_step *step)
 {
-    const struct view_node *node = &proposal->view->nodes[view_find(proposal->view, &step->id)];
     char address[CELL_SIZE];
     char before[CELL_SIZE];
     char after[CELL_SIZE];
-    cells_address(address, node, ADDRESS_WIDTH_MAX);
+    cells_address(address, proposal->view, (size_t)view_find(proposal->view, &step->id));
     cells_weight(before, step->weight_before);
     cells_weight(after, step->weight);
     buf_append_format(out, "%s %s (%s): weight from %s to %s%s\n",
@@ -436,7 +435,7 @@ static void render_heavy_slots(struct buf *out, const struct proposal *proposal)
     for (size_t i = 0; i < heavy->listed_count; i++) {
         const struct heavy_slot *slot = &heavy->listed[i];
         char address[CELL_SIZE];
-        cells_address(address, &proposal->view->nodes[slot->primary], ADDRESS_WIDTH_MAX);
+        cells_address(address, proposal->view, slot->primary);
         buf_append_format(out, "  slot %5u at %s has %.0f%% of all %s\n", slot->slot, address,
                           100 * slot->part, ring_balance_name(proposal->request.by));
         if (slot->group != NULL) {
@@ -460,7 +459,7 @@ static void render_obstacles(struct buf *out, const struct proposal *proposal)
     if (rebalance->full_node >= 0) {
         const struct view_node *node = &proposal->view->nodes[rebalance->full_node];
         char address[CELL_SIZE];
-        cells_address(address, node, ADDRESS_WIDTH_MAX);
+        cells_address(address, proposal->view, (size_t)rebalance->full_node);
         buf_append_format(
             out, "\nNode %s (%s) has no room for its whole share.\n%s\n",
             naming_short_id(&node->id).text, address,

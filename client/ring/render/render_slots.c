@@ -64,11 +64,11 @@ void render_slots(struct buf *out, const struct view *view, char *const *keys, i
         size_t owner_count = view_owners(view, slot, owners);
         render_key_cell(out, key, width);
         if (owner_count > 0) {
-            cells_address(address, &view->nodes[owners[0]], ADDRESS_WIDTH_MAX);
+            cells_address(address, view, owners[0]);
         }
         buf_append_format(out, "%5u %-*s ", slot, ADDRESS_WIDTH_MAX, address);
         for (size_t rank = 1; rank < owner_count; rank++) {
-            cells_address(address, &view->nodes[owners[rank]], ADDRESS_WIDTH_MAX);
+            cells_address(address, view, owners[rank]);
             buf_append_format(out, "%s%s", rank == 1 ? "" : ",", address);
         }
         buf_append_format(out, "%s%s\n", owner_count > 1 ? "" : "-", describe_pin(view, slot));

@@ -50,7 +50,7 @@ static void fill_row(struct row *row, const struct summary *summary, size_t inde
 {
     const struct view_node *node = &summary->view->nodes[index];
     row->id = naming_short_id(&node->id);
-    cells_address(row->address, node, ADDRESS_WIDTH_MAX);
+    cells_address(row->address, summary->view, index);
     row->zone = node->zone[0] == '\0' ? "-" : node->zone;
     row->state = summary_state_name(summary, index);
     (void)snprintf(row->weight, sizeof(row->weight), "%.4g",

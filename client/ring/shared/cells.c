@@ -3,6 +3,7 @@
 #include "base/text.h"
 #include "ring/view/naming.h"
 
+#include <ctype.h>
 #include <locale.h>
 #include <math.h>
 #include <stdio.h>
@@ -64,15 +65,73 @@ void cells_weight(char out[CELL_SIZE], uint32_t weight)
     (void)snprintf(out, CELL_SIZE, "%.7g", (double)weight / WEIGHT_UNIT);
 }
 
-void cells_address(char out[CELL_SIZE], const struct view_node *node, size_t width)
+/* A part of a host. */
+struct piece {
+    struct bytes text;
+    bool is_first, is_last; /* the host begins, or ends, with it */
+};
+
+static bool has_piece(struct bytes host, struct piece piece)
 {
-    const struct node_label address = naming_address(node);
-    char port[8];
-    if (strlen(address.text) > width) {
-        int tail = snprintf(port, sizeof(port), "~:%u", node->client_port);
-        (void)snprintf(out, CELL_SIZE, "%.*s%s", (int)width - tail, address.text, port);
+    const size_t size = piece.text.size;
+    if (host.size < size) {
+        return false;
+    }
+    if (piece.is_first || piece.is_last) {
+        return memcmp(host.data + (piece.is_first ? 0 : host.size - size), piece.text.data, size) ==
+               0;
+    }
+    return memmem(host.data, host.size, piece.text.data, size) != NULL;
+}
+
+static bool tells_apart(const struct view *view, struct bytes host, struct piece piece)
+{
+    for (size_t i = 0; i < view->node_count; i++) {
+        const struct bytes other = bytes_of(view->nodes[i].host);
+        if (!bytes_equal(other, host) && has_piece(other, piece)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Finds a piece of the host that no other host has, and that fits `room` with a ~ for each cut.
+ * People know a name by its beginning, and an IPv6 address by its end, so the search starts there.
+ * A piece from the middle ends with a word, or "cache-12" might look like "cache-1". */
+static bool find_piece(struct piece *out, const struct view *view, struct bytes host, size_t room)
+{
+    const bool is_ipv6 = memchr(host.data, ':', host.size) != NULL;
+    const size_t first_end = room - 1;
+    for (size_t step = 0; first_end + step <= host.size; step++) {
+        const size_t end = is_ipv6 ? host.size - step : first_end + step;
+        *out = (struct piece){.is_first = end == first_end, .is_last = end == host.size};
+        const size_t size = room - !out->is_first - !out->is_last;
+        out->text = (struct bytes){host.data + end - size, size};
+        const bool ends_well =
+            out->is_first || out->is_last || !isalnum((unsigned char)host.data[end - 1]);
+        if (ends_well && tells_apart(view, host, *out)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void cells_address(char out[CELL_SIZE], const struct view *view, size_t index)
+{
+    const struct view_node *node = &view->nodes[index];
+    const struct bytes host = bytes_of(node->host);
+    const struct node_label whole = naming_address(node);
+    const size_t size = strlen(whole.text);
+    struct piece piece;
+    if (size <= ADDRESS_WIDTH_MAX) {
+        memcpy(out, whole.text, size + 1);
+    } else if (find_piece(&piece, view, host, ADDRESS_WIDTH_MAX - (size - host.size))) {
+        const int bracket = strchr(node->host, ':') != NULL;
+        (void)snprintf(out, CELL_SIZE, "%.*s%s%.*s%s%.7s", bracket, "[", piece.is_first ? "" : "~",
+                       (int)piece.text.size, piece.text.data, piece.is_last ? "" : "~",
+                       whole.text + bracket + host.size);
     } else {
-        (void)snprintf(out, CELL_SIZE, "%.*s", CELL_SIZE - 1, address.text);
+        (void)snprintf(out, CELL_SIZE, "%s", naming_short_id(&node->id).text);
     }
 }
 
@@ -81,7 +140,7 @@ int cells_address_width(const struct view *view, const char *title)
     size_t width = strlen(title);
     for (size_t i = 0; i < view->node_count; i++) {
         char address[CELL_SIZE];
-        cells_address(address, &view->nodes[i], ADDRESS_WIDTH_MAX);
+        cells_address(address, view, i);
         width = strlen(address) > width ? strlen(address) : width;
     }
     return (int)width;

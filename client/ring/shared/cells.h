@@ -39,8 +39,10 @@ void cells_excess(char out[CELL_SIZE], double fraction);
 void cells_duration(char out[CELL_SIZE], double seconds);
 /* A weight of thousandths as it is written: "1", "0.5", "12.125". */
 void cells_weight(char out[CELL_SIZE], uint32_t weight);
-/* "host:port" of the client port, the host cut so that all fits in `width` < CELL_SIZE. */
-void cells_address(char out[CELL_SIZE], const struct view_node *node, size_t width);
+/* "host:port" of the client port of view->nodes[index], in at most ADDRESS_WIDTH_MAX columns. A
+ * long host is cut to a piece that tells it from the others, as in "[~5678:9abc::12]:7001". If it
+ * has no such piece, the cell has the node's id. */
+void cells_address(char out[CELL_SIZE], const struct view *view, size_t index);
 /* The columns that the widest address of the view needs, or `title` if that is wider. */
 int cells_address_width(const struct view *view, const char *title);
 /* Appends printable ASCII as it is, everything else as \xNN. */

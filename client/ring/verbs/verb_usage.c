@@ -3,6 +3,7 @@
 #include "client/ring/render/render_usage.h"
 #include "client/ring/verbs/verb.h"
 #include "client/rules/reply.h"
+#include "ring/view/naming.h"
 
 #define ANSWER_TIMEOUT_MS 10000 /* a census waits for a helper thread */
 #define SECTION_START "prefixes:"
@@ -35,15 +36,14 @@ static enum exit_code ask(struct session *session, struct survey *survey)
     size_t answered = 0;
     for (size_t i = 0; i < answers.count && code == EXIT_WELL; i++) {
         const redisReply *reply = answers.replies[i];
-        char address[CELL_SIZE];
-        cells_address(address, &view->nodes[i], CELL_SIZE - 1);
+        const struct node_label address = naming_address(&view->nodes[i]);
         if (wanted[i] && (reply == NULL || reply->type == REDIS_REPLY_ERROR)) {
             survey->is_partial = true;
-            (void)session_refuse(EXIT_PROBLEM, "%s is left out: %.200s", address,
+            (void)session_refuse(EXIT_PROBLEM, "%s is left out: %.200s", address.text,
                                  reply == NULL ? "it does not answer" : reply->str);
         } else if (wanted[i] && !survey->read(survey->sum, reply_bytes(reply))) {
             code = session_refuse(EXIT_PROBLEM, "%s: cannot read the reply of %s", survey->verb,
-                                  address);
+                                  address.text);
         } else {
             answered += wanted[i];
         }

@@ -4,6 +4,7 @@
 
 #include <check.h>
 #include <math.h>
+#include <stdio.h>
 #include <string.h>
 
 START_TEST(short_numbers)
@@ -91,18 +92,50 @@ START_TEST(bars)
 }
 END_TEST
 
+/* Each row has a node's host, and its cell. */
+static void expect_addresses(const char *const rows[][2], unsigned count)
+{
+    struct view *made = made_view(3, count, 1, 0);
+    struct view *view = view_clone(made);
+    for (size_t i = 0; i < count; i++) {
+        (void)snprintf(view->nodes[i].host, sizeof(view->nodes[i].host), "%s", rows[i][0]);
+        view->nodes[i].client_port = 7001;
+    }
+    for (size_t i = 0; i < count; i++) {
+        char shown[CELL_SIZE];
+        cells_address(shown, view, i);
+        ck_assert_str_eq(shown, rows[i][1]);
+        ck_assert_uint_le(strlen(shown), ADDRESS_WIDTH_MAX);
+    }
+    view_release(view);
+    view_release(made);
+}
+
+#define EXPECT_ADDRESSES(...)                                                                      \
+    do {                                                                                           \
+        static const char *const rows[][2] = {__VA_ARGS__};                                        \
+        expect_addresses(rows, sizeof(rows) / sizeof(rows[0]));                                    \
+    } while (0)
+
 START_TEST(addresses)
 {
-    char shown[CELL_SIZE];
-    struct view_node node = {.host = "10.0.0.1", .client_port = 7001};
-    cells_address(shown, &node, ADDRESS_WIDTH_MAX);
-    ck_assert_str_eq(shown, "10.0.0.1:7001");
-    strcpy(node.host, "::1");
-    cells_address(shown, &node, ADDRESS_WIDTH_MAX);
-    ck_assert_str_eq(shown, "[::1]:7001");
-    memset(node.host, 'h', HOST_SIZE_MAX);
-    cells_address(shown, &node, 12);
-    ck_assert_str_eq(shown, "hhhhhh~:7001");
+    EXPECT_ADDRESSES({"10.0.0.1", "10.0.0.1:7001"}, {"::1", "[::1]:7001"},
+                     {"sixteen-letters0", "sixteen-letters0:7001"},
+                     {"seventeen-letters", "seventeen-lette~:7001"});
+    EXPECT_ADDRESSES({"2001:db8:1234:5678::1", "[~:1234:5678::1]:7001"},
+                     {"2001:db8:1234:5678::12", "[~1234:5678::12]:7001"});
+    EXPECT_ADDRESSES({"2001:db8:a:0:1111:2222:3333:1", "[~b8:a:0:1111:~]:7001"},
+                     {"2001:db8:b:0:1111:2222:3333:1", "[~b8:b:0:1111:~]:7001"});
+    EXPECT_ADDRESSES({"torc-0.torc-nodes.default.svc", "torc-0.torc-nod~:7001"},
+                     {"torc-1.torc-nodes.default.svc", "torc-1.torc-nod~:7001"});
+    EXPECT_ADDRESSES({"production-cache-torc-1.nodes.svc", "~-cache-torc-1.~:7001"},
+                     {"production-cache-torc-12.nodes.svc", "~cache-torc-12.~:7001"});
+    EXPECT_ADDRESSES({"cache.example.internal.a", "~mple.internal.a:7001"},
+                     {"cache.example.internal.b", "~mple.internal.b:7001"});
+    /* Its beginning is that of one host, and all the rest is that of another. */
+    EXPECT_ADDRESSES({"a.cache.example.internal.a", "01ab0000"},
+                     {"a.cache.example.internal.b", "~mple.internal.b:7001"},
+                     {"b.cache.example.internal.a", "b.cache.example~:7001"});
 }
 END_TEST
 
