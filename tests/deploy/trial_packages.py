@@ -1,7 +1,6 @@
 """The life of the packages on a bare Debian that runs systemd. `./dev package --trials` runs this."""
 
 import os
-import re
 import shutil
 import subprocess
 
@@ -9,32 +8,26 @@ import pytest
 
 from debian_folders import ENVIRONMENT, NATIVE, RELEASES, TRIALS, build, child_of, copy_of_bare, run_in
 from deployment import commands_in, run
-from released import LAST_RELEASE
 from torc_cluster import BUILD, ROOT, wait_until
 
 INSTALL = "apt-get install -y --no-install-recommends"
 KEYS = 5000
-# For the manual's commands. Only the first machine exists, and it is the operator's too.
-AS_OPERATOR = """
-PATH=/usr/local/bin:$PATH
-sudo() { "$@"; }
-ssh() {
-    if [ "$1" = 127.0.0.1 ]; then shift; eval "$*"; else cat >/dev/null; fi
-}
-"""
-ALIAS = re.search("alias .*", commands_in("production.md", "2. Start the nodes"))[0]
+WITH_USR_LOCAL = "PATH=/usr/local/bin:$PATH"
 
 
 def make_packages(release, root):
-    """Into /new, and an older torc-node into /old: on this machine's release, the released program."""
+    """Into /new, and an older torc-node into /old, whose files are in /old/tree."""
     build(release, "--target", "packages", "--output", root / "new")
-    run_in(root, "mkdir /old && dpkg-deb --raw-extract /new/torc-node_*.deb /old/tree")
-    tree = root / "old/tree"
-    run("sed", "-i", "s/^Version: .*/Version: 0.0.1/", tree / "DEBIAN/control")
+    old = root / "old"
+    old.mkdir()
     if release == NATIVE:
-        run(ROOT / "tools/build_released.sh", limit=1800)
-        shutil.copy(ROOT / "build-released" / LAST_RELEASE / "node/torc-node", tree / "usr/bin")
-    run("dpkg-deb", "-Znone", "--build", tree, root / "old")
+        released, _ = run(ROOT / "tools/package_released.sh", limit=1800).splitlines()
+        run("dpkg-deb", "--extract", shutil.copy(released, old), old / "tree")
+        return
+    # The released programs need this machine's libraries. So the new package stands in, with a lower version.
+    run_in(root, "dpkg-deb --raw-extract /new/torc-node_*.deb /old/tree")
+    run("sed", "-i", "s/^Version: .*/Version: 0.0.1/", old / "tree/DEBIAN/control")
+    run("dpkg-deb", "-Znone", "--build", old / "tree", old)
 
 
 @pytest.fixture(scope="module", params=RELEASES)
@@ -44,7 +37,7 @@ def booted(request):
     make_packages(request.param, root)
     run(ROOT / "tools/make_tarball.sh", BUILD, root / "new")
     shutil.copy(ROOT / "client/examples/quickstart.c", root / "new")
-    run_in(root, f"apt-get update && {INSTALL} systemd redis-tools openssl curl && "
+    run_in(root, f"apt-get update && {INSTALL} systemd redis-tools openssl curl sudo openssh-server && "
                  f"{INSTALL} --download-only /new/*.deb gcc pkgconf")
     with open(TRIALS / "boot.log", "w") as log:
         nspawn = subprocess.Popen(
@@ -121,7 +114,7 @@ def test_an_upgrade_loses_no_key(shell):
     wait_until(lambda: shell("redis-cli -p 7001 exists key || true") == "0")
     shell(f"torc-bench -s 127.0.0.1:7001 --keys {KEYS} --seconds 0")
     pid = service(shell, "MainPID")
-    assert "still runs the previous version" in shell(f"{INSTALL} /new/torc-node_*.deb")
+    assert "torc-fleet apply" in shell(f"{INSTALL} /new/torc-node_*.deb")
     assert service(shell, "MainPID") == pid and int(shell("redis-cli -p 7001 dbsize")) == KEYS
 
     for port in (7002, 7003):
@@ -189,80 +182,26 @@ def test_the_timer_is_off_until_it_is_enabled_and_then_keeps_the_last_backups(sh
     assert len(backups()) == 2 and shell("stat -c %U /var/lib/torc-backup") == "root"
 
 
-@pytest.fixture(params=["packages", "tarball"])
-def installed(shell, request):
-    """A machine whose node runs alone, as install.md leaves it."""
-    if request.param == "packages":
-        shell(f"{INSTALL} /new/torc-node_*.deb /new/torc-tools_*.deb")
-        yield
-        return
-    shell(AS_OPERATOR + "cd /new\n" + commands_in("install.md", "The tarball"))
+@pytest.fixture
+def tarball(shell):
+    """The machine's node runs alone, as install.md leaves it."""
+    shell(f"{WITH_USR_LOCAL}; cd /new\n" + commands_in("install.md", "The tarball"))
     yield
-    shell("systemctl disable --now torc-node torc-backup.timer")
-    shell("find /usr/local -name '*torc*' | xargs rm -rf")
+    shell("systemctl disable --now torc-node; find /usr/local -name '*torc*' | xargs rm -rf")
 
 
-def test_the_manual_takes_the_machine_to_production(shell, installed):
-    """The other two nodes run beside it, without their services. test_production.py has three machines."""
-
-    def follow(heading):
-        return commands_in("production.md", heading).replace("10.0.0.", "127.0.0.")
-
-    def on_one_machine(heading):
-        return ". mycluster/env\n" + follow(heading).replace("127.0.0.2", "127.0.0.1")
+def test_torc_fleet_sets_up_a_machine_that_has_the_tarball(shell, tarball):
+    """The machine is the operator's too."""
 
     def operate(script):
-        return shell(f"{AS_OPERATOR}cd {folder}\n{script}")
+        return shell(f"{WITH_USR_LOCAL}; cd {folder}; {script}")
 
     folder = shell("mktemp -d")
-    operate(follow("1. Write the files"))
-    copy = follow("2. Start the nodes").split(". mycluster/env")[0]
-    operate(copy)
-    for host in ("127.0.0.2", "127.0.0.3"):
-        files = f"{folder}/mycluster/{host}"
-        operate(f"sed -i 's|/etc/torc|{files}|' {files}/torc.conf; systemd-run --unit peer-{host} "
-                f"torc-node --config {files}/torc.conf --state-dir {files}/state")
-    cli = '. mycluster/env; REDISCLI_AUTH=$TORC_PASSWORD redis-cli --tls --cacert "$TORC_TLS_CA"'
-    ask = f"{cli} -p 7001"
-    whole = {"cluster_size:3", "cluster_ring_changing:0", "cluster_nodes_syncing:0"}
-    wait_until(lambda: whole <= set(operate(f"{cli} -p 8001 cluster info || true").split()), 60)
-    wait_until(lambda: service(shell, "ActiveState") == "active")
-    operate("runuser -u torc -- torc-node --config /etc/torc/torc.conf --check-config")
+    shell("ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/id_ed25519; cd /root/.ssh; "
+          "cp id_ed25519.pub authorized_keys; ssh-keyscan 127.0.0.1 >known_hosts")
+    operate("torc-ring init mycluster 127.0.0.1 --memory 256mb; torc-fleet apply mycluster --yes")
+    assert "(1 up)" in operate(". mycluster/env; torc-ring status")
 
-    assert operate(f"{ask} set hello saved") == "OK"
     pid = service(shell, "MainPID")
-    assert "left alone" in operate(copy) and service(shell, "MainPID") == pid
-
-    for _ in range(2):
-        operate(on_one_machine("4. Back up every day"))
-    assert shell("systemctl is-active torc-backup.timer") == "active"
-    hours = shell("systemctl show --property TimersCalendar torc-backup.timer")
-    assert re.findall(r"OnCalendar=\S+ (\S+)", hours) == ["15:00:00"]
-    assert operate(f"{ask} set hello changed") == "OK"
-    assert "dry run" in operate(on_one_machine("5. Check the backups"))
-
-    change = follow("Change torc.conf")
-    operate("echo 'clients-max 77' >>mycluster/127.0.0.1/torc.conf")
-    operate(change)
-    assert operate(f"{ask} config get clients-max").endswith("77")
-    assert "127.0.0.1 is up to date" in operate(change)
-    assert operate(f"{ask} get hello") == "changed"
-
-    # The check accepts this folder, but the unit keeps the node from writing there.
-    shell("install -d -o torc /srv/torc")
-    operate("echo 'state-dir /srv/torc' >>mycluster/127.0.0.1/torc.conf")
-    assert "stopped at 127.0.0.1" in operate(f"! {change}")
-    operate("sed -i '$d' mycluster/127.0.0.1/torc.conf")
-    operate(change)
-    assert service(shell, "ActiveState") == "active" and operate(f"{ask} get hello") == "changed"
-
-    def state_after_twice(block):
-        for _ in range(2):
-            operate(f"{ALIAS}\n. mycluster/env\n{block}")
-        return service(shell, "ActiveState"), service(shell, "UnitFileState")
-
-    for_a_day = follow("Take a machine away for a day").replace("other=127.0.0.1", "other=127.0.0.2")
-    go_away, come_back = re.split(r"(?<=\n\))\n", for_a_day.replace("127.0.0.3", "127.0.0.1"))
-    assert state_after_twice(go_away) == ("inactive", "disabled")
-    assert state_after_twice(come_back) == ("active", "enabled")
-    assert operate(f"{ask} get hello") == "changed"
+    operate("torc-fleet apply mycluster --yes")
+    assert service(shell, "MainPID") == pid
