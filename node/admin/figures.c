@@ -12,6 +12,7 @@
 #include "node/resp/info_text.h"
 #include "node/search/search.h"
 #include "node/store/keys/databases.h"
+#include "node/tenants/tenants.h"
 #include "node/usage/usage.h"
 
 #include <inttypes.h>
@@ -126,6 +127,7 @@ void figures_write(struct buf *out, struct node *node, bool keyspace)
     (keyspace ? usage_write_named_prefixes : usage_write_prefixes_so_far)(out, node);
     group_advice_write(&node->key_stats->advice, clock_monotonic_ms(), out);
     usage_write_advice(out, node);
+    tenants_write_room(out, node);
     if (!keyspace) {
         history_write(&node->control->history, out);
         log_list_events(&node->log, EVENTS_SHOWN, out);

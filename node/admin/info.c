@@ -475,6 +475,7 @@ static void write_torc_view(struct buf *out, struct node *node)
     lone_node_write_info(node, view, out);
     join_report_write_info(&node->control->join_report, out);
     write_current_slots(out, node, view);
+    history_write_emptied(&node->control->history, out);
     buf_append_format(out, "slow_node_copies_min:%u\r\n", troubles_copies_min(node, view));
     buf_append_format(out, "worker_overrun_steps:%lld\r\n",
                       (long long)atomic_load(&node->overrun_max));

@@ -6,6 +6,7 @@
 #include "node/core/node.h"
 #include "node/hotkeys/key_stats.h"
 #include "node/os/clock.h"
+#include "node/tenants/tenants.h"
 #include "node/usage/usage.h"
 
 const struct command *info_find_used(struct node *node, size_t number, struct command_total *out)
@@ -56,6 +57,7 @@ void info_write_advice(struct buf *out, struct node *node)
         (unsigned long long)group_advice_per_minute(&node->key_stats->advice, now_ms));
     group_advice_write(&node->key_stats->advice, now_ms, out);
     usage_write_advice(out, node);
+    tenants_write_room(out, node);
 }
 
 void info_write_errors(struct buf *out, struct node *node, const struct call *call)

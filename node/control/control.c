@@ -344,6 +344,13 @@ static bool has_flash(void *context, const struct view_node *member)
     return says_so || (node->flash != NULL && node_id_equal(&member->id, &node->id));
 }
 
+/* A recovery knows only this node's slots, so it cannot tell the number for the cluster. */
+static void note_emptied(void *context)
+{
+    struct control *control = context;
+    history_note_emptied(&control->history, 0);
+}
+
 static void stop_with_error(void *context, int error)
 {
     struct control *control = context;
@@ -361,6 +368,7 @@ int control_create_persistence(struct control *control)
                                                          .send = send_command,
                                                          .has_flash = has_flash,
                                                          .resume_takeover = resume_takeover,
+                                                         .note_emptied = note_emptied,
                                                          .fail = stop_with_error});
 }
 
@@ -429,6 +437,7 @@ static void connect_modules(struct control *control)
     control->report.held.takeover = control->takeover;
     control->report.held.prober = &control->prober;
     control->quorum_driver = (struct quorum_driver){.thread = thread,
+                                                    .history = &control->history,
                                                     .takeover = control->takeover,
                                                     .settings = control->settings,
                                                     .report = &control->report};

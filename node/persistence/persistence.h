@@ -92,6 +92,8 @@ struct persistence_host {
     /* A recovery no longer keeps the node from taking slots over. */
     void (*resume_takeover)(void *context);
     bool (*has_flash)(void *context, const struct view_node *member);
+    /* Some slots begin empty, because no files have them. */
+    void (*note_emptied)(void *context);
     /* The node cannot go on, and is to stop with this error. */
     void (*fail)(void *context, int error);
 };

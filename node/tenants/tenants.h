@@ -27,5 +27,8 @@ bool tenants_need_haste(const struct worker *worker);
 void tenants_write_policy(struct buf *out, struct node *node, const struct call *call);
 /* The section of INFO. Any thread. */
 void tenants_write_info(struct buf *out, struct node *node, const struct call *call);
+/* For `INFO advice`: the highest limit that this node would accept for one more tenant that never
+ * evicts. Nothing if it would accept any. Any thread. */
+void tenants_write_room(struct buf *out, struct node *node);
 
 #endif

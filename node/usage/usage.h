@@ -28,7 +28,7 @@ void usage_reset(struct node *node);
  * INFO prefixes". The caller holds no slot's lock, except for the first two. */
 
 void usage_write_curve(struct buf *out, struct node *node);
-/* The prefixes of sessions and locks that were evicted lately. */
+/* The prefixes of sessions and locks that were evicted lately, and the size of their keys. */
 void usage_write_advice(struct buf *out, struct node *node);
 /* The kinds of the keys that begin with `inside`. It takes from 30 ms to some seconds, so call it
  * on a helper. */

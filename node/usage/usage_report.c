@@ -19,6 +19,7 @@
 #define CENSUS_SIZE 131072
 #define NAMED_CENSUS_SIZE 32768
 #define SHOWN_CENSUS_SIZE 16384
+#define ADVICE_CENSUS_SIZE 2048    /* a worker makes it, and a rough size will do */
 #define SEARCHED_KEYS_MAX 10000000 /* about two seconds of a helper */
 /* A slot's lock is not fair. Without pauses, a large slot's clients would wait for the whole
  * census. */
@@ -225,26 +226,54 @@ static bool is_decided(const struct tenants *tenants, struct bytes prefix)
     return false;
 }
 
+struct advised_prefixes {
+    size_t count;
+    struct {
+        char text[PATTERN_SIZE_MAX];
+        size_t size;
+    } items[ADVICE_LINES_MAX];
+    double bytes; /* of the keys that begin with any of them */
+};
+
+static void count_advised(void *context, struct bytes key, const struct prefix_figures *figures)
+{
+    struct advised_prefixes *advised = context;
+    for (size_t i = 0; i < advised->count; i++) {
+        if (bytes_begin_with(key, (struct bytes){advised->items[i].text, advised->items[i].size})) {
+            advised->bytes += figures->of[PREFIX_BYTES] + figures->of[PREFIX_FLASH];
+            return;
+        }
+    }
+}
+
 void usage_write_advice(struct buf *out, struct node *node)
 {
     if (node->usage == NULL) {
         return;
     }
     const struct tenants *tenants = tenancy_tenants(node);
-    unsigned count = 0;
+    struct advised_prefixes advised = {0};
     usage_lock_current(node);
     for (const struct prefix_table *uses = node->usage->uses; uses < node->usage->uses + 2;
          uses++) {
-        for (size_t i = 0; i < uses->count && count < ADVICE_LINES_MAX; i++) {
+        for (size_t i = 0; i < uses->count && advised.count < ADVICE_LINES_MAX; i++) {
             const struct prefix_row *row = &uses->rows[i];
             const double evictions = row->figures.of[PREFIX_EVICTIONS];
             const size_t size = evictions > 0 ? precious_prefix(prefix_row_text(row)) : 0;
             if (size > 0 && !is_decided(tenants, (struct bytes){row->text, size})) {
-                buf_append_format(out, "keep_advice%u:evictions=%.0f,prefix=%.*s\r\n", count++,
-                                  evictions, (int)size, row->text);
+                buf_append_format(out, "keep_advice%zu:evictions=%.0f,prefix=%.*s\r\n",
+                                  advised.count, evictions, (int)size, row->text);
+                memcpy(advised.items[advised.count].text, row->text, size);
+                advised.items[advised.count++].size = size;
             }
         }
     }
     pthread_mutex_unlock(&node->usage->lock);
     tenants_release(tenants);
+    if (advised.count > 0) {
+        struct census census;
+        census_begin(&census, node, ADVICE_CENSUS_SIZE);
+        (void)census_go_on(&census, node, SIZE_MAX, count_advised, &advised);
+        buf_append_format(out, "keep_bytes:%.0f\r\n", advised.bytes);
+    }
 }

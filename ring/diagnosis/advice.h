@@ -38,7 +38,10 @@ struct advice {
     /* Sessions and locks that were evicted lately. */
     struct buf keep_prefixes; /* each preceded by a space */
     uint64_t keep_evictions;
-    uint64_t memory_for_keys; /* of all nodes */
+    uint64_t keep_bytes, keep_slots; /* of such keys at the nodes that tell; the slots these lead */
+    uint64_t memory_for_keys;        /* of all nodes */
+    bool has_kept_room;
+    uint64_t kept_room; /* the highest limit that all nodes would accept for one more tenant */
 };
 
 void advice_deinit(struct advice *advice);
@@ -51,6 +54,9 @@ void advice_count(struct advice *advice, const struct node_info *info);
 void advice_consider_rest(struct advice *advice, const struct view *view);
 /* How many keys would fit with --compress auto, in percent of now. 0 = it is not worth advising. */
 uint64_t advice_compression_percent(const struct advice *advice);
+/* The limit for a tenant that keeps the sessions and locks. 0 = they are too large for any limit
+ * that the nodes would accept. */
+uint64_t advice_tenant_limit_mb(const struct advice *advice, const struct view *view);
 /* The node that an advised command names: one that is up, if there is any. */
 const struct view_node *advice_node_to_ask(const struct view *view);
 /* Appends "torc-ring -s ADDRESS" for that node; with rediss:// if it has only TLS ports. */
@@ -61,7 +67,7 @@ void advice_write_command(struct buf *out, const struct advised_group *group,
                           const struct view *view);
 /* The same for the command that sets a tenant of that name, which keeps those prefixes. */
 void advice_write_tenant_command(struct buf *out, const struct advice *advice, const char *name,
-                                 const struct view *view);
+                                 uint64_t limit_mb, const struct view *view);
 /* The same for the command that switches compression on. */
 void advice_write_compress_command(struct buf *out, const struct view *view);
 

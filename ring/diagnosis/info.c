@@ -139,6 +139,8 @@ static const struct {
     {"memory_led_unevictable_perc:", AT(unevictable_percent)},
     {"memory_unevictable_slot:", AT(unevictable_slot)},
     {"removal_stalled:", AT(removal_stalled)},
+    {"slots_emptied:", AT(emptied_slots)},
+    {"slots_emptied_seconds_ago:", AT(emptied_age_s)},
     {"threads:", AT(threads)},
     {"connected_clients:", AT(clients)},
     {"maxclients:", AT(clients_max)},

@@ -72,6 +72,8 @@ struct node_info {
     uint64_t replace_after_s;      /* --replace-after; 0 = never */
     uint64_t rate_limit;           /* bytes a second of its migrations; 0 = none */
     uint64_t removal_stalled;      /* 1: some node has long waited to be drained */
+    uint64_t emptied_age_s; /* since slots last began empty; unknown if that was not lately */
+    uint64_t emptied_slots; /* at most so many did; 0 = the node cannot tell */
     uint64_t threads, clients, clients_max;
     uint64_t unindexed_keys;
     uint64_t uptime_s;

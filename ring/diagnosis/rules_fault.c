@@ -511,7 +511,7 @@ static void holds_much(const struct summary *summary, size_t index, struct findi
     const double over = bytes - node->due_bytes;
     if (has_due(summary, index) && node->info.answers && over > IMBALANCE_MAX * node->due_bytes &&
         over > BYTES_OVER_MIN) {
-        findings_add_node(out, summary, index, "holds %.0f MiB, but its share is %.0f MiB",
+        findings_add_node(out, summary, index, "holds %.0f MiB of data, but its share is %.0f MiB",
                           bytes / MIB, node->due_bytes / MIB);
     }
 }

@@ -15,7 +15,7 @@
 #define NUMBER_WIDTH 5
 #define LOST_ZONE_WIDTH 20
 
-/* Each column with the blank before it: id; slots; keys, mem, ops/s, lag. */
+/* Each column with the blank before it: id; slots; keys, data, ops/s, lag. */
 #define FIXED_WIDTH (NAMING_SHORT_ID_SIZE + 5 * (1 + NUMBER_WIDTH))
 
 /* One row of the table, as text. */
@@ -186,7 +186,7 @@ static void render_totals(struct buf *out, const struct summary *summary,
     append_excess(out, summary->imbalance.keys, true, look);
     append_excess(out, summary->imbalance.bytes, true, look);
     append_excess(out, summary->imbalance.ops, summary->ops_per_second != INFO_UNKNOWN, look);
-    buf_append_text(out, "\n");
+    buf_append_text(out, "\nslots and keys count primaries, data counts all copies\n");
 }
 
 static void render_zones(struct buf *out, const struct summary *summary, struct look look)
@@ -355,7 +355,7 @@ void render_status(struct buf *out, const struct summary *summary,
     buf_append_format(out, " %-*s %*s %*s", columns.state, "state", columns.weight, "w",
                       NUMBER_WIDTH, "slots");
     append_bar_gap(out, &columns);
-    buf_append_format(out, " %*s %*s %*s %*s%s\n", NUMBER_WIDTH, "keys", NUMBER_WIDTH, "mem",
+    buf_append_format(out, " %*s %*s %*s %*s%s\n", NUMBER_WIDTH, "keys", NUMBER_WIDTH, "data",
                       NUMBER_WIDTH, "ops/s", NUMBER_WIDTH, "lag", cells_colour(look, COLOUR_NONE));
     for (size_t i = 0; i < view->node_count; i++) {
         render_node(out, summary, order[i], &columns, most, look);

@@ -1,6 +1,7 @@
 #include "node/control/health/history.h"
 
 #include "base/histogram.h"
+#include "base/min_max.h"
 #include "node/control/thread/control_thread.h"
 #include "node/core/node.h"
 #include "node/os/allocator.h"
@@ -37,11 +38,15 @@ static void take_sample(struct history *history, uint64_t now_ms)
     const uint64_t counters[HISTORY_COUNTERS] = {
         NODE_STAT(node, commands), NODE_STAT(node, commands_from_peers),
         NODE_STAT(node, busy_us),  NODE_STAT(node, waited_us),
-        NODE_STAT(node, hits),     NODE_STAT(node, misses)};
+        NODE_STAT(node, hits),     NODE_STAT(node, misses),
+        NODE_STAT(node, evicted)};
     struct history_sample sample = {.end_s = history->period * HISTORY_PERIOD_S,
                                     .span_ms = now_ms - history->sampled_ms,
                                     .p99_ns = take_p99_ns(history),
-                                    .resident_bytes = allocator_resident_bytes()};
+                                    .resident_bytes = allocator_resident_bytes(),
+                                    .primary_keys = node_primary_keys(node),
+                                    .node_count = history->node_count_max};
+    history->node_count_max = history->node_count;
     for (size_t i = 0; i < HISTORY_COUNTERS; i++) {
         sample.added[i] = counters[i] - history->counters[i];
         history->counters[i] = counters[i];
@@ -68,7 +73,7 @@ static struct absence absence_of(const struct history *history, const struct vie
     return absence;
 }
 
-static void note_absences(struct history *history, uint64_t now_ms)
+static void follow_view(struct history *history, uint64_t now_ms)
 {
     const struct view *view = node_view(history->thread->node);
     struct absence absences[HISTORY_ABSENCES_MAX];
@@ -78,6 +83,11 @@ static void note_absences(struct history *history, uint64_t now_ms)
             absences[count++] = absence_of(history, view, i, now_ms);
         }
     }
+    history->node_count = 0;
+    for (size_t i = 0; view != NULL && i < view->node_count; i++) {
+        history->node_count += view->nodes[i].status != NODE_DOWN;
+    }
+    history->node_count_max = max_u64(history->node_count_max, history->node_count);
     history->epoch = view == NULL ? 0 : view->epoch;
     view_release(view);
     pthread_mutex_lock(&history->lock);
@@ -98,7 +108,7 @@ void history_tick(struct history *history, uint64_t now_ms)
         history->sampled_ms = now_ms;
     }
     if (history->epoch != atomic_load(&history->thread->node->epoch)) {
-        note_absences(history, now_ms);
+        follow_view(history, now_ms);
     }
     history->was_serving = node_has_lease(history->thread->node);
 }
@@ -125,11 +135,38 @@ void history_write(struct history *history, struct buf *out)
         for (size_t counter = 0; counter < HISTORY_COUNTERS; counter++) {
             buf_append_format(out, " %" PRIu64, sample->added[counter]);
         }
-        buf_append_text(out, i + 1 < count ? ";" : "");
+        buf_append_format(out, " %" PRIu64 " %zu%s", sample->primary_keys, sample->node_count,
+                          i + 1 < count ? ";" : "");
     }
     buf_append_text(out, "\r\n");
     for (size_t i = 0; i < history->absence_count; i++) {
         write_absence(history, i, out);
+    }
+    pthread_mutex_unlock(&history->lock);
+}
+
+static bool has_recent_loss_locked(const struct history *history, uint64_t now_ms)
+{
+    return history->emptied_ms != 0 && now_ms < history->emptied_ms + HISTORY_EMPTIED_S * 1000ull;
+}
+
+void history_note_emptied(struct history *history, uint32_t slots)
+{
+    pthread_mutex_lock(&history->lock);
+    const uint64_t now_ms = clock_monotonic_ms();
+    const uint32_t earlier = has_recent_loss_locked(history, now_ms) ? history->emptied_slots : 0;
+    history->emptied_slots = min_u32(earlier + slots, SLOT_COUNT);
+    history->emptied_ms = now_ms;
+    pthread_mutex_unlock(&history->lock);
+}
+
+void history_write_emptied(struct history *history, struct buf *out)
+{
+    pthread_mutex_lock(&history->lock);
+    const uint64_t now_ms = clock_monotonic_ms();
+    if (has_recent_loss_locked(history, now_ms)) {
+        buf_append_format(out, "slots_emptied:%u\r\nslots_emptied_seconds_ago:%" PRIu64 "\r\n",
+                          history->emptied_slots, (now_ms - history->emptied_ms) / 1000);
     }
     pthread_mutex_unlock(&history->lock);
 }

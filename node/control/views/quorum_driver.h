@@ -18,6 +18,7 @@
 #include <stdint.h>
 
 struct control_thread;
+struct history;
 struct inbox_message;
 struct settings_driver;
 struct takeover_driver;
@@ -36,6 +37,7 @@ struct quorum_driver {
     struct takeover_driver *takeover;
     struct settings_driver *settings;
     struct voter_report *report;
+    struct history *history;
 
     /* any thread, under `lock` */
     pthread_mutex_t lock;

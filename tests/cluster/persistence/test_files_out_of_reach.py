@@ -8,6 +8,7 @@ import pytest
 
 from persisted import (MODES, contents, data_files, fill, info, is_ready, kill_all, ok, persisting, start,
                        start_all, stop_all, wait_ready)
+from ring_tool import run
 from torc_cluster import NODE, PATIENCE, wait_until
 
 pytestmark = pytest.mark.failover
@@ -94,6 +95,16 @@ def test_a_restart_is_enough_after_a_late_mount_while_the_other_nodes_serve(new_
     wait_until(cluster.formed, 30, "all nodes serve")
     assert contents(cluster[0]) == written
     assert [info(node)["disk_damaged_files"] for node in cluster.nodes] == ["0"] * 5
+
+
+def test_slots_that_no_files_have_get_a_notice(new_cluster):
+    cluster, _ = ended(new_cluster, 1)
+    unmount(cluster[0])
+    start(cluster.nodes)
+    wait_stuck(cluster.nodes)
+    assert ok(cluster[0], "TORC.RECOVER", "ACCEPT-LOSS") == b"OK"
+    wait_ready(cluster)
+    assert "note: some slots began empty" in run(cluster, "status")[1]
 
 
 def flipped(sound):

@@ -58,3 +58,19 @@ def test_the_advised_tenant_keeps_sessions_and_locks(new_cluster):
     write(node, "shop:lock:", 2000, 100)
     write(node, "page:", 12000, 4000)
     assert len(node.ask("KEYS", "shop:lock:*")) == 2000
+
+
+def test_the_advised_limit_holds_the_sessions_or_no_tenant_is_advised(new_cluster):
+    cluster = new_cluster(1, ["--memory", 128 * MEGABYTE, "--eviction", "lru"])
+    node = cluster[0]
+    node.pin_overhead(112 * MEGABYTE)
+    write(node, "session:", 12000, 2000)
+    finding = findings(cluster)["sessions-evicted"]
+    assert finding["command"] is None and "more than a tenant could keep" in finding["step"]
+
+    node.ask("FLUSHALL")
+    for prefix in "session:", "page:":
+        write(node, prefix, 2000, 2000)
+    well(cluster, *findings(cluster)["sessions-evicted"]["command"].split()[3:], "--yes")
+    write(node, "session:new:", 500, 2000)
+    assert len(node.ask("KEYS", "session:*")) == 2500 and "tenant-full" not in findings(cluster)

@@ -254,6 +254,39 @@ START_TEST(the_advised_tenant_has_each_prefix_once_and_replaces_no_tenant)
 }
 END_TEST
 
+#define SESSIONS "keep_advice0:evictions=32,prefix=sess:\r\nslots_primary:8192\r\n"
+
+static const struct {
+    const char *info; /* of a node that leads half of the slots */
+    const char *advice;
+} tenant_limits[] = {
+    {SESSIONS "keep_bytes:10485760\r\n", "--limit 41mb"},
+    {SESSIONS "keep_bytes:10485760\r\nkept_limits_room:33554432\r\n", "--limit 30mb"},
+    {SESSIONS "keep_bytes:10485760\r\nkept_limits_room:10485760\r\n", "take about 10 MiB"},
+    {SESSIONS "keep_bytes:0\r\nkept_limits_room:0\r\n", "take about 0 MiB"},
+};
+
+START_TEST(the_advised_limit_holds_the_keys_and_fits_the_nodes)
+{
+    begin(3, 3);
+    answer(&summary, 0, tenant_limits[_i].info);
+    ck_assert_ptr_nonnull(strstr(render(), tenant_limits[_i].advice));
+    end();
+}
+END_TEST
+
+START_TEST(slots_that_began_empty_are_a_notice)
+{
+    begin(3, 3);
+    answer(&summary, 0, "slots_emptied:0\r\nslots_emptied_seconds_ago:130\r\n");
+    answer(&summary, 1, _i ? "slots_emptied:5000\r\nslots_emptied_seconds_ago:900\r\n" : "");
+    shown_expect(render(), _i ? "note: up to 5000 slots began" : "note: some slots began");
+    ck_assert_ptr_nonnull(strstr(summary.findings.items[0].text, "less than 3 min ago"));
+    ck_assert_int_eq(summary.findings.gravest, SEVERITY_NOTICE);
+    end();
+}
+END_TEST
+
 static const struct {
     const char *own, *other; /* INFO of the first two nodes */
     const char *kind;        /* of the first finding; NULL = there is none */
@@ -397,6 +430,9 @@ int main(void)
     tcase_add_loop_test(tests, kept_keys_are_named_before_they_fill_a_tenant_or_a_node, 0,
                         sizeof(fillings) / sizeof(fillings[0]));
     tcase_add_test(tests, the_advised_tenant_has_each_prefix_once_and_replaces_no_tenant);
+    tcase_add_loop_test(tests, the_advised_limit_holds_the_keys_and_fits_the_nodes, 0,
+                        sizeof(tenant_limits) / sizeof(tenant_limits[0]));
+    tcase_add_loop_test(tests, slots_that_began_empty_are_a_notice, 0, 2);
     tcase_add_loop_test(tests, silence_is_blamed_on_udp_only_if_another_node_should_be_heard, 0,
                         sizeof(silences) / sizeof(silences[0]));
     tcase_add_loop_test(tests, an_excluded_node_that_nobody_has_connected_to_has_a_closed_port, 0,

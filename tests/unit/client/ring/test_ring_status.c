@@ -283,7 +283,7 @@ START_TEST(shows_what_each_node_has)
               "replica1:id=03ab000000000000000000000000000000000000,lag_bytes=0\r\n");
     answer(2, "replica0:id=02ab000000000000000000000000000000000000,lag_bytes=1024\r\n");
     const char *shown = render(false);
-    shown_expect(shown, "  keys   mem ops/s   lag\n");
+    shown_expect(shown, "  keys  data ops/s   lag\n");
     shown_expect(shown, " 1.0k  100M  1.2k  3.0k\n"); /* node 2, by nodes 1 and 3 */
     shown_expect(shown, " 1.0k  100M  1.2k     0\n");
     shown_expect(shown, " 1.0k  100M  1.2k     ?\n");
@@ -463,7 +463,7 @@ START_TEST(warns_of_bytes_only_where_there_are_many)
 {
     begin_answered(made_view(3, 3, 2, 0));
     answer(0, "used_memory:300000000\r\n");
-    shown_expect(render(false), "node 01ab0000 (n1:7001) holds 286 MiB, but its share is ");
+    shown_expect(render(false), "node 01ab0000 (n1:7001) holds 286 MiB of data, but its share is ");
     ck_assert_uint_eq(warning_count(), 1);
     ck_assert_double_gt(summary.imbalance.bytes, 0.5);
     end();
