@@ -114,7 +114,7 @@ def photograph_dashboard() -> bytes:
         subprocess.run([*bench, "--load", "--seconds", "0"], stdout=subprocess.DEVNULL, check=True)
         browser.show(cluster[0])
         browser.prefer("light")
-        browser.resize(1280, 768)  # down to the ring and the nodes
+        browser.resize(1280, 860)  # down to the ring and the nodes
         browser.execute_cdp_cmd("Emulation.setScrollbarsHidden", {"hidden": True})
         with subprocess.Popen([*bench, *"--no-load --dist zipf:0.99 --rate 2000 --seconds 600".split()],
                               stdout=subprocess.DEVNULL) as load:

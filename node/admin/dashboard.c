@@ -166,8 +166,12 @@ static void write_diagnosis(const struct summary *summary, struct buf *out)
         json_object_set_new(states, naming_id(&summary->view->nodes[i].id).text,
                             json_string(summary_state_name(summary, i)));
     }
-    json_t *json = json_pack("{s:o, s:o, s:i}", "findings", findings_json(summary), "states",
-                             states, "slots_served", (int)summary->slots_served);
+    json_t *progress = json_pack("{s:i, s:i, s:I}", "total", (int)summary->progress.slots_total,
+                                 "moved", (int)summary->progress.slots_moved, "seconds_left",
+                                 (json_int_t)summary->refill_seconds);
+    json_t *json =
+        json_pack("{s:o, s:o, s:i, s:o}", "findings", findings_json(summary), "states", states,
+                  "slots_served", (int)summary->slots_served, "progress", progress);
     char *text = json_dumps(json, JSON_COMPACT | JSON_ENSURE_ASCII);
     out->failed = out->failed || text == NULL;
     buf_append_format(out, "diagnosis:%s\r\n", text == NULL ? "" : text);

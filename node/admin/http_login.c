@@ -3,6 +3,7 @@
 #include "node/access/access.h"
 #include "node/access/identity.h"
 #include "node/admin/http_hosts.h"
+#include "node/admin/http_routes.h"
 #include "node/core/node.h"
 #include "node/os/net.h"
 
@@ -62,15 +63,17 @@ static struct http_refusal check_host(struct node *node, const struct user *user
 static struct http_refusal check_client(struct node *node, const struct policy *policy,
                                         const struct http_client *client, const char *path)
 {
+    /* The page must open in an outage too: it then shows what /cluster-health says. */
+    const bool is_file = http_routes_is_file(path);
     if (user_is_open(policy->default_user) &&
         check_user(node, policy->default_user, path).status == 0) {
         const bool doubtful = atomic_load(&node->access->expects_users) && !shows_no_keys(path);
-        return doubtful ? behind : check_host(node, policy->default_user, client, path);
+        return doubtful && !is_file ? behind : check_host(node, policy->default_user, client, path);
     }
     if (client->name == NULL || client->password == NULL) {
         return unauthorized;
     }
-    if (!client->current && (identity_must_wait(node) || !shows_no_keys(path))) {
+    if (!client->current && !is_file && (identity_must_wait(node) || !shows_no_keys(path))) {
         return behind;
     }
     const struct identity identity = {.client = {.context = "http", .address = client->address},

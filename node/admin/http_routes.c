@@ -135,6 +135,11 @@ static const struct dashboard_file *find_file(const char *path)
     return NULL;
 }
 
+bool http_routes_is_file(const char *path)
+{
+    return find_file(path) != NULL;
+}
+
 static const char *type_of(const struct dashboard_file *file)
 {
     const char *extension = strrchr(file->name, '.');

@@ -29,5 +29,7 @@ struct http_reply {
 
 void http_routes_deinit(struct http_routes *routes);
 struct http_reply http_routes_answer(struct http_routes *routes, const char *path);
+/* True for the dashboard's own files, which tell nothing about the cluster. */
+bool http_routes_is_file(const char *path);
 
 #endif

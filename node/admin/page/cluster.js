@@ -28,6 +28,7 @@ export function buildCluster({ view, runs: encodedRuns, prefixes = [], groups = 
     runs.push({ first, length, owners, targets: targetIndexes.map((i) => indexed[i]) });
     first += length;
   }
+  for (const node of nodes) node.isDrained = node.weight === 0 && node.primary_slots + node.replicaSlots === 0;
   return {
     name: view.cluster,
     epoch: view.epoch,
@@ -39,20 +40,26 @@ export function buildCluster({ view, runs: encodedRuns, prefixes = [], groups = 
     pins: view.pins.map((pin) => ({ ...pin, nodes: pin.nodes.map((id) => indexed.find((node) => node.id === id)) })),
     moving: runs.filter((run) => run.targets.length > 0),
     slotsServed: null, // from the diagnosis
+    progress: null, // likewise
   };
 }
 
 export const ownersOfSlot = (cluster, slot) => cluster.runs.findLast((run) => run.first <= slot).owners;
 
+function hashedPart(bytes) {
+  const open = bytes.indexOf('{'.charCodeAt(0));
+  const close = bytes.indexOf('}'.charCodeAt(0), open);
+  return open >= 0 && close > open + 1 ? bytes.slice(open + 1, close) : bytes;
+}
+
 // The slot of the key's group; else CRC-16 of the key or of its {hash tag}, by the Redis Cluster specification.
-export function slotOfKey(cluster, key) {
-  const bytes = new TextEncoder().encode(key);
+export function slotOfKey(cluster, bytes) {
   // The group for the rest has the empty prefix. It comes first, and counts last.
   for (const [slot, ...prefix] of cluster.prefixes.toReversed()) {
     if (prefix.every((byte, i) => byte === bytes[i])) return slot;
   }
   let crc = 0;
-  for (const byte of new TextEncoder().encode(key.match(/\{([^}]*)\}/)?.[1] || key)) {
+  for (const byte of hashedPart(bytes)) {
     crc ^= byte << 8;
     for (let bit = 0; bit < 8; bit++) crc = ((crc << 1) ^ (crc & 0x8000 ? 0x1021 : 0)) & 0xffff;
   }

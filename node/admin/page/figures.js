@@ -33,17 +33,22 @@ export function items(list) {
 export class Figures {
   samples = [];
   state = 'awaited';
+  missedPolls = Infinity; // since the last report
 
   add(fields) {
     const last = this.now;
     const countersRestarted = fields.run_id !== last.run_id ||
       Number(fields.total_commands_processed) < Number(last.total_commands_processed);
     this.state = fields.dashboard_state;
+    this.missedPolls = this.state === 'fresh' ? 0 : this.missedPolls + 1;
     if (countersRestarted) this.samples = [];
     if (this.state === 'fresh' && fields.server_time_usec !== last.server_time_usec) {
       this.samples = [...this.samples, fields].slice(-WINDOW_SAMPLES);
     }
   }
+
+  // The rates of the other nodes still span a time in which this node did its part of the work.
+  get hasJustEnded() { return this.missedPolls > 0 && this.missedPolls <= WINDOW_SAMPLES; }
 
   get now() { return this.samples.at(-1) ?? {}; }
   get before() { return this.samples[0] ?? {}; }
@@ -98,14 +103,20 @@ function evictionCauses(all) {
   return [...rates].filter(([, rate]) => rate > 0).sort(([, a], [, b]) => b - a);
 }
 
+// The nodes whose memory counts in a total. No key can use that of a drained node.
+export const withMemory = (nodes) => (nodes.length === 1 ? nodes : nodes.filter((node) => !node.isDrained));
+
+export const freshFigures = (nodes) => nodes.map((node) => node.figures).filter((figures) => figures.state === 'fresh');
+
 // The totals of some nodes. A total that none of them has reported is NaN.
 export function summarize(nodes) {
-  const all = nodes.map((node) => node.figures).filter((figures) => figures.state === 'fresh');
-  const total = (valueOf) => {
-    const known = all.map(valueOf).filter(Number.isFinite);
+  const all = freshFigures(nodes);
+  const holders = freshFigures(withMemory(nodes));
+  const total = (valueOf, among = all) => {
+    const known = among.map(valueOf).filter(Number.isFinite);
     return known.length > 0 ? sum(known, Number) : NaN;
   };
-  const value = (name) => total((figures) => figures.value(name));
+  const value = (name, among) => total((figures) => figures.value(name), among);
   const rate = (name) => total((figures) => figures.rate(name));
   const waiting = rate('total_command_wait_usec') / 1e6; // commands at a time, in the mean
   const [p50, p99, p999] = percentiles(all, [0.5, 0.99, 0.999]);
@@ -133,8 +144,8 @@ export function summarize(nodes) {
     toOtherZones: rate('bytes_to_other_zones'),
     clients: value('connected_clients'),
     keys: value('keys_primary'),
-    memory: value('used_memory_rss'),
-    dataset: value('used_memory'),
+    memory: value('used_memory_rss', holders),
+    dataset: value('used_memory', holders),
     beforeCompression: value('compressed_bytes_before'),
     afterCompression: value('compressed_bytes_after'),
     compressionCpu: (rate('compress_cpu_usec') + rate('expand_cpu_usec')) / 1e6,
@@ -142,7 +153,8 @@ export function summarize(nodes) {
     flashSize: value('flash_size'),
     flashReads: rate('flash_reads'),
     flashWritten: rate('flash_written_bytes'),
-    memoryLimit: all.every((figures) => figures.value('maxmemory') > 0) ? value('maxmemory') : NaN,
+    memoryLimit: holders.every((figures) => figures.value('maxmemory') > 0) ? value('maxmemory', holders) : NaN,
+    drained: nodes.length - withMemory(nodes).length,
     lag: total((figures) => sum(figures.list('replica'), (replica) => Number(replica.lag_bytes))),
   };
 }

@@ -23,11 +23,21 @@ export const seconds = orDash((value) => {
 
 const escapeByte = (byte) => `\\x${byte.toString(16).padStart(2, '0')}`;
 
-// Keys are any bytes. What is invisible or not UTF-8 is escaped as redis-cli does it.
+const EMPTY_NAME = '""';
+// What would make two names look alike: invisible characters, and any blank but a single space between two words.
+const UNCLEAR = /[\p{C}\p{Default_Ignorable_Code_Point}\\\ufffd]|(?! )\p{Z}|^ | $| {2}/u;
+
+// Keys are any bytes. A name that is unclear or not UTF-8 is escaped as redis-cli does it.
 export function keyName(hex) {
   const data = Uint8Array.from(hex.match(/../g) ?? [], (pair) => parseInt(pair, 16));
   const text = new TextDecoder('utf-8', { ignoreBOM: true }).decode(data);
-  if (!/[\p{C}\\\ufffd]/u.test(text)) return text || '""';
-  const isPlain = (byte) => byte >= 0x20 && byte < 0x7f && byte !== 0x5c;
+  if (!UNCLEAR.test(text) && text === text.normalize() && text !== EMPTY_NAME) return text || EMPTY_NAME;
+  const isPlain = (byte) => byte > 0x20 && byte < 0x7f && !'\\"'.includes(String.fromCharCode(byte));
   return [...data].map((byte) => (isPlain(byte) ? String.fromCharCode(byte) : escapeByte(byte))).join('');
+}
+
+// The reverse of keyName. A backslash that begins no escape stands for itself.
+export function keyBytes(name) {
+  const parts = name === EMPTY_NAME ? [] : name.split(/\\x([0-9a-fA-F]{2})/); // text and escapes in turn
+  return parts.flatMap((part, i) => (i % 2 === 0 ? [...new TextEncoder().encode(part)] : parseInt(part, 16)));
 }

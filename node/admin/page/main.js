@@ -25,6 +25,7 @@ const state = {
   paused: false,
   updatedAt: null,
   failure: null, // why the last poll failed
+  outage: [], // the findings of /cluster-health, while the node refuses its figures
 };
 
 const findNode = (id) => state.cluster.nodes.find((node) => node.id === id);
@@ -34,19 +35,20 @@ const findNode = (id) => state.cluster.nodes.find((node) => node.id === id);
 function currentFindings() {
   if (state.failure === null) return state.findings;
   const age = state.updatedAt ? `The figures are from ${state.updatedAt.toLocaleTimeString()}. ` : '';
-  return [{ severity: 'critical', text: `no data from ${location.host}: ${state.failure}`, step: `${age}Any other node serves this page too` }];
+  const severity = state.outage.length > 0 ? 'notice' : 'critical';
+  return [...state.outage, { severity, text: `no data from ${location.host}: ${state.failure}`, step: `${age}Any other node serves this page too` }];
 }
 
 function findingItem({ severity, text, step, command }) {
   return html('li', { class: TONES[severity] }, html('strong', {}, `${text[0].toUpperCase()}${text.slice(1)}.`),
-    ` ${step.replaceAll('`', '')}${command ? ':' : '.'}`, command ? html('code', {}, command) : []);
+    step && ` ${step.replaceAll('`', '')}${command ? ':' : '.'}`, command ? html('code', {}, command) : []);
 }
 
 // The cluster is healthy whenever `torc-ring status` would exit with 0.
 function overallHealth(findings) {
   const any = (...severities) => findings.some(({ severity }) => severities.includes(severity));
   if (state.paused) return ['Paused', ''];
-  if (state.failure !== null) return ['Disconnected', 'critical'];
+  if (state.failure !== null) return [state.outage.length > 0 ? 'Failing' : 'Disconnected', 'critical'];
   if (state.cluster === null) return ['Connecting', ''];
   if (any('blocking', 'critical')) return ['Failing', 'critical'];
   if (any('warning')) return ['Degraded', 'warning'];
@@ -80,7 +82,8 @@ function showFigures() {
   update(byId('scope'), selected ? `Node ${selected.address}${replicaPort ? `, replica port ${replicaPort}` : ''}`
     : `Cluster of ${format.plural(nodes.length, 'node')}`);
   update(byId('persistence'), panels.persistence(nodes));
-  update(byId('tiles'), panels.tiles(timeline.withPast(state.histories.get(selected?.id ?? ALL_NODES), nodes, HISTORY_MS)));
+  const recorded = state.histories.get(selected?.id ?? ALL_NODES);
+  update(byId('tiles'), panels.tiles(timeline.withPast(recorded, nodes, { spanMs: HISTORY_MS, isCluster: !selected })));
   update(byId('absences'), timeline.absences(cluster));
   update(byId('events'), timeline.events(cluster));
   update(byId('moves'), panels.moves(cluster));
@@ -107,14 +110,28 @@ function showFigures() {
 
 // ---- polling ----
 
-async function load(name) {
+function ask(path) {
   // The path is relative, for proxies that add a prefix. fetch refuses a URL with a login in it.
-  const url = new URL(`dashboard/${name}`, location.origin + location.pathname);
-  const response = await fetch(url, { signal: AbortSignal.timeout(TIMEOUT_MS) }).catch(() => null);
+  const url = new URL(path, location.origin + location.pathname);
+  return fetch(url, { signal: AbortSignal.timeout(TIMEOUT_MS) });
+}
+
+async function load(name) {
+  const response = await ask(`dashboard/${name}`).catch(() => null);
   if (response === null) throw new Error('it does not answer');
   const text = await response.text();
   if (!response.ok) throw new Error(text.trim().slice(0, 200) || `status ${response.status}`);
   return text;
+}
+
+// /cluster-health needs no login. It has a line for each finding.
+async function loadOutage() {
+  const response = await ask('cluster-health');
+  const lines = response.status === 503 ? (await response.text()).split('\n').filter(Boolean) : [];
+  return lines.map((line) => {
+    const [text, ...sentences] = line.split('. ');
+    return { severity: 'blocking', text, step: sentences.join('. ') };
+  });
 }
 
 function recordHistory() {
@@ -123,8 +140,9 @@ function recordHistory() {
   const extend = (id, members) => {
     const kept = (state.histories.get(id) ?? []).filter((point) => point.timeMs > timeMs - HISTORY_MS);
     // A total that lacks nodes which are about to answer would draw a dip that never happened.
-    const partial = members.some(({ figures }) => figures.state !== 'silent' && figures.samples.length < 2);
-    return [id, [...kept.filter((point) => !point.partial), { timeMs, partial, ...summarize(members) }]];
+    const awaited = members.some(({ figures }) => figures.state !== 'silent' && figures.samples.length < 2);
+    const partial = members.some(({ figures, status }) => figures.state === 'silent' && (status !== 'down' || figures.hasJustEnded));
+    return [id, [...kept.filter((point) => !point.awaited), { timeMs, awaited, partial, ...summarize(members) }]];
   };
   state.histories = new Map([extend(ALL_NODES, nodes), ...nodes.map((node) => extend(node.id, [node]))]);
 }
@@ -138,6 +156,7 @@ async function refresh() {
     state.cluster.slotsServed = diagnosis.slots_served;
     drawRing(state.cluster, findNode(state.selectedId));
   }
+  state.cluster.progress = diagnosis.progress ?? { total: 0, moved: 0 }; // 0.8.0 does not tell it
   for (const node of state.cluster.nodes) {
     node.state = diagnosis.states[node.id] ?? node.status;
     if (byNode.has(node.id)) node.figures.add(byNode.get(node.id));
@@ -147,9 +166,22 @@ async function refresh() {
   showFigures();
 }
 
+// The last figures stay, but the page no longer claims that a node is up, or that a slot is served.
+async function noteFailure({ message }) {
+  // A node without a majority cannot confirm a login, so it refuses its figures.
+  const outage = message.startsWith('CLUSTERDOWN') ? await loadOutage().catch(() => []) : [];
+  Object.assign(state, { failure: message, outage });
+  if (state.updatedAt === null) return;
+  for (const node of state.cluster.nodes) node.state = 'unknown';
+  for (const points of state.histories.values()) points.at(-1).partial = true; // a gap begins
+  state.cluster.slotsServed = NaN;
+  drawRing(state.cluster, findNode(state.selectedId));
+  showFigures();
+}
+
 async function poll() {
   if (!state.paused && !document.hidden) {
-    await refresh().catch((error) => { state.failure = error.message; });
+    await refresh().catch(noteFailure).catch(reportError); // the polling must go on
     showHealth();
   } else {
     document.title = 'Torc'; // a tab that does not poll must not claim to be healthy

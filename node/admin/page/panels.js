@@ -2,10 +2,13 @@
 
 import { countSlots, ownersOfSlot, slotOfKey } from './cluster.js';
 import { html, svg } from './dom.js';
-import { commandRates, sum, summarize } from './figures.js';
+import { commandRates, freshFigures, sum, summarize, withMemory } from './figures.js';
 import * as format from './format.js';
+import { stretches } from './timeline.js';
 
 const RANKED_MAX = 10;
+const HOT_NAME_SIZE_MAX = 256; // KEY_NAME_SIZE_MAX: a node cuts the name of a hot key there
+const CUT_MARK = '…';
 // The states of a node by their tone, the gravest first. A state that is not listed is a warning.
 const TONES = { critical: ['down', 'excluded', 'no lease'], warning: [], notice: ['syncing', 'loading', 'leaving', 'removing'], good: ['up'] };
 const toneOf = (node) => Object.keys(TONES).find((tone) => TONES[tone].includes(node.state)) ?? 'warning';
@@ -14,6 +17,12 @@ export const note = (text) => html('p', { class: 'note' }, text);
 const small = (...parts) => html('small', {}, parts.filter(Boolean).join(' · '));
 const nodeName = (node) => html('span', { class: `dot ${node?.color ?? 'no-owner'}` }, node?.address ?? 'no node');
 
+// The style cuts a long name, so that a copy of it is still whole.
+export function nameCode(hex, mark = '') {
+  const name = format.keyName(hex) + mark;
+  return html('code', { class: 'name', title: name }, name);
+}
+
 export function bar(ratio) {
   const width = format.percent(Math.min(1, ratio));
   return svg('svg', { class: 'bar', 'aria-hidden': true }, svg('rect', { width, height: '100%' }));
@@ -21,15 +30,25 @@ export function bar(ratio) {
 
 // ---- tiles ----
 
-// The vertical axis starts at 0.
+// The vertical axis starts at 0. A gap is shaded, and what is known of it is dashed.
 function trend(history, field, show) {
-  const known = history.filter((point) => Number.isFinite(point[field]));
+  const isKnown = (point) => Number.isFinite(point[field]);
+  const settled = history.filter((point) => !point.awaited);
+  const known = settled.filter(isKnown);
   const peak = Math.max(...known.map((point) => point[field]));
   const spanMs = history.at(-1).timeMs - known[0]?.timeMs;
   const x = (point) => 100 * (point.timeMs - known[0].timeMs) / (spanMs || 1);
-  const points = known.map((point) => `${x(point)},${99 - 90 * point[field] / (peak || 1)}`).join(' ');
-  const shapes = known.length < 2 ? []
-    : [svg('polygon', { points: `0,100 ${points} ${x(known.at(-1))},100` }), svg('polyline', { points })];
+  const line = (points) => points.map((point) => `${x(point)},${99 - 90 * point[field] / (peak || 1)}`).join(' ');
+  const gap = (points) => [
+    svg('rect', { class: 'gap', x: x(points[0]), width: x(points.at(-1)) - x(points[0]), height: 100 }),
+    svg('polyline', { class: 'partial', points: line(points.filter((point) => point.partial && isKnown(point))) }),
+  ];
+  const area = (points) => (points.length < 2 ? [] : [
+    svg('polygon', { points: `${x(points[0])},100 ${line(points)} ${x(points.at(-1))},100` }),
+    svg('polyline', { points: line(points) }),
+  ]);
+  const shapes = stretches(settled.filter(({ timeMs }) => timeMs >= known[0]?.timeMs))
+    .flatMap(({ isGap, points }) => (isGap ? gap(points) : area(points.filter(isKnown))));
   return [
     svg('svg', { class: 'trend', viewBox: '0 0 100 100', preserveAspectRatio: 'none', 'aria-hidden': true }, shapes),
     html('div', { class: 'axis' }, small(format.seconds(spanMs / 1000)), small(`max ${show(peak)}`)),
@@ -54,10 +73,12 @@ export function tiles(history) {
     tile('Workers busy', 'busy', percent, `busiest ${percent(now.busiest)}`),
     tile('Wait, mean', 'waitNs', nanoseconds, `${count(now.postponed)} put off/s`, `${count(now.dropped)} dropped/s`),
     tile('Execution time, p99', 'p99', nanoseconds, `p50 ${nanoseconds(now.p50)}`, `p99.9 ${nanoseconds(now.p999)}`),
-    tile('Hit ratio', 'hitRatio', percent, `${count(now.misses)} misses/s`, `${count(now.evictions)} evictions/s`,
-      ...now.evictionCauses.map(([cause, rate]) => `${cause}: ${count(rate)}/s`)),
-    tile('Memory', 'memory', bytes,
-      now.memoryLimit ? `of ${bytes(now.memoryLimit)}` : 'no limit', `${bytes(now.dataset)} of data`, ...compression, ...flash),
+    tile('Hit ratio', 'hitRatio', percent, `${count(now.misses)} misses/s`),
+    tile('Keys', 'keys', count, 'at primaries'),
+    tile('Evictions per second', 'evictions', count, ...now.evictionCauses.map(([cause, rate]) => `${cause}: ${count(rate)}/s`)),
+    tile('Resident memory', 'memory', bytes,
+      now.memoryLimit ? `of ${bytes(now.memoryLimit)}` : 'no limit', `${bytes(now.dataset)} of data, all copies`,
+      ...(now.drained > 0 ? [`without ${format.plural(now.drained, 'drained node')}`] : []), ...compression, ...flash),
   ];
 }
 
@@ -77,7 +98,8 @@ const NODE_COLUMNS = [
     small(format.plural(now.clients, 'client')),
     now.toOtherZones > 0 ? small(`${format.bytes(now.toOtherZones)}/s cross-zone`) : '']],
   ['p99', (_, now) => [format.nanoseconds(now.p99), small(`p50 ${format.nanoseconds(now.p50)}`)]],
-  ['Memory', (_, now) => [format.bytes(now.memory), now.memoryLimit ? bar(now.memory / now.memoryLimit) : '']],
+  ['Resident', (_, now) => [format.bytes(now.memory), small(`data ${format.bytes(now.dataset)}`),
+    now.memoryLimit ? bar(now.memory / now.memoryLimit) : '']],
   ['Keys', (_, now) => [format.count(now.keys), small(`hits ${format.percent(now.hitRatio)}`)]],
   ['Busy', (_, now) => [format.percent(now.busy), small(`CPU ${format.percent(now.cpu)}`),
     small(`wait ${format.nanoseconds(now.waitNs)}`)]],
@@ -102,8 +124,11 @@ export function nodeTable(cluster, selected) {
     html('tbody', {}, cluster.nodes.toSorted((a, b) => rank(a) - rank(b)).map((node) => nodeRow(node, node === selected))));
 }
 
-export function ownersOfKey(cluster, key) {
-  const slot = slotOfKey(cluster, key);
+export function ownersOfKey(cluster, name) {
+  if (name.endsWith(CUT_MARK) && format.keyBytes(name.slice(0, -1)).length === HOT_NAME_SIZE_MAX) {
+    return html('p', {}, 'This is only the beginning of a name. The slot depends on all of it.');
+  }
+  const slot = slotOfKey(cluster, format.keyBytes(name));
   const [primary, ...replicas] = ownersOfSlot(cluster, slot);
   const pin = cluster.pins.find((each) => each.slot === slot);
   return [
@@ -124,10 +149,10 @@ function ranking(rows, show, ifEmpty) {
 
 const perSecond = (rate) => `${format.count(rate)}/s`;
 
-function keyRows(nodes, prefix, field) {
+function keyRows(nodes, prefix, field, cutSize) {
   return nodes.flatMap((node) => node.figures.list(prefix).map((key) => ({
     label: [
-      html('code', {}, format.keyName(key.name)),
+      nameCode(key.name, key.name.length / 2 === cutSize ? CUT_MARK : ''),
       ' ',
       small(key.type, key.db !== '0' && `db ${key.db}`, node.address),
     ],
@@ -136,7 +161,8 @@ function keyRows(nodes, prefix, field) {
   })));
 }
 
-export const hotKeys = (nodes) => ranking(keyRows(nodes, 'hot_key', 'calls_per_sec'), perSecond, 'No key stands out.');
+export const hotKeys = (nodes) =>
+  ranking(keyRows(nodes, 'hot_key', 'calls_per_sec', HOT_NAME_SIZE_MAX), perSecond, 'No key stands out.');
 export const bigKeys = (nodes) => ranking(keyRows(nodes, 'big_key', 'bytes'), format.bytes, 'None found so far.');
 
 export function commands(nodes) {
@@ -154,7 +180,7 @@ export function indexes(nodes) {
     const [{ db, name }] = parts;
     return {
       label: [
-        html('code', {}, format.keyName(name)),
+        nameCode(name),
         ' ',
         small(format.plural(total('keys'), 'key'), total('failed_keys') > 0 && `${format.whole(total('failed_keys'))} failed`,
           db !== '0' && `db ${db}`, total('pending_slots') > 0 && 'being built'),
@@ -173,7 +199,7 @@ export function groups(cluster, nodes) {
     const patterns = prefixes.map((prefix) => (prefix ? `${format.keyName(prefix)}*` : 'all other keys'));
     return {
       label: [
-        html('code', {}, format.keyName(name)),
+        nameCode(name),
         ' ',
         small(patterns.join(' '), size && format.plural(Number(size.keys), 'key'), keep && 'never evicted', primary?.address),
       ],
@@ -187,20 +213,20 @@ export function groups(cluster, nodes) {
 export function pins(cluster) {
   const item = ({ slot, group, nodes: [primary, ...replicas], why_idle: whyIdle, moving }) => html('p', {},
     `Slot ${slot} `, nodeName(primary), ' ',
-    small(whyIdle && `idle: ${whyIdle}`, moving && 'moving', group && `key group ${format.keyName(group)}`,
+    small(whyIdle && `idle: ${whyIdle}`, moving && 'moving', group && `key group ${group}`,
       ...replicas.map((replica) => `copy at ${replica.address}`)));
   return cluster.pins.map(item);
 }
 
-// The parts add up to the resident size. The first two include the copies that the nodes hold as replicas.
+// The parts add up to the resident size. The first two are the data.
 export function memory(nodes) {
-  const fresh = nodes.map((node) => node.figures).filter((figures) => figures.state === 'fresh');
+  const fresh = freshFigures(withMemory(nodes));
   const total = (...names) => sum(fresh, (figures) => sum(names, (name) => figures.value(name) || 0));
   const indexed = total('search_used_memory_indexes');
   const freeing = total('lazyfree_pending_bytes');
   const rows = [
-    ['Keys and values', total('used_memory') - indexed - freeing, 'with replicas'],
-    ['Search indexes', indexed, 'with replicas'],
+    ['Keys and values', total('used_memory') - indexed - freeing, 'all copies'],
+    ['Search indexes', indexed, 'all copies'],
     ['Buffers', total('memory_reserved', 'disk_queued_bytes'), 'for clients, replicas and the disk'],
     ['Being freed', freeing, 'deleted values'],
     ['Unused', total('allocator_frag_bytes'), 'holes in pages'],
@@ -221,15 +247,16 @@ export function moves(cluster) {
   // A slot goes from its primary to its new owner. If it has none, only the lead changes hands.
   const receiverOf = (run) => run.targets.find((node) => !run.owners.includes(node)) ?? run.targets[0];
   const flows = Map.groupBy(cluster.moving, (run) => `${run.owners[0]?.id} ${receiverOf(run).id}`);
-  const rows = [...flows.values()].map((runs) => ({
-    label: [nodeName(runs[0].owners[0]), ' → ', nodeName(receiverOf(runs[0]))],
-    value: countSlots(runs),
-    color: receiverOf(runs[0]).color,
-  }));
-  const slots = (number) => format.plural(number, 'slot');
+  const largest = [...flows.values()].sort((a, b) => countSlots(b) - countSlots(a)).slice(0, RANKED_MAX);
+  const item = (runs) => html('li', {},
+    html('span', {}, nodeName(runs[0].owners[0]), ' → ', nodeName(receiverOf(runs[0]))),
+    html('span', {}, `${format.plural(countSlots(runs), 'slot')} left`));
+  const { total, moved, seconds_left: secondsLeft } = cluster.progress;
   const speed = format.bytes(summarize(cluster.nodes).migrated);
   return [
-    html('p', {}, `${slots(countSlots(cluster.moving))} left, at ${speed}/s. They are marked at the edge of the ring.`),
-    ranking(rows, slots, ''),
+    html('p', {}, `${format.whole(moved)} of ${format.plural(total, 'slot')} have moved, at ${speed}/s. `,
+      secondsLeft > 0 ? `About ${format.seconds(secondsLeft)} left.` : 'The time left is not known yet.'),
+    bar(moved / (total || 1)),
+    html('ol', { class: 'ranking' }, largest.map(item)),
   ];
 }

@@ -6,6 +6,7 @@ import * as format from './format.js';
 
 const EVENTS_SHOWN = 20;
 const FLUSHES_SHOWN = 5; // some applications flush all the time, which must not hide a failure
+const SAMPLE_MS = 15000; // HISTORY_PERIOD_S
 const LEVEL_TONES = { error: 'critical', warning: 'warning' };
 
 // The time of day, with the date unless it is today.
@@ -65,30 +66,53 @@ export function absences(cluster) {
 
 // ---- graphs ----
 
-function samplesOf({ figures }) {
+// The samples of a node of 0.8.0 end after the misses.
+function samplesOf({ figures, isDrained }) {
+  const threads = figures.value('threads');
   return (figures.now.history ?? '').split(';').filter(Boolean).map((text) => {
-    const [endS, spanMs, p99, memory, ...added] = text.split(' ').map(Number);
-    const [commands, fromNodes, busyUs, waitedUs, hits, misses] = added.map((count) => 1000 * count / spanMs);
-    return { endS, p99, memory, commands, fromNodes, busyUs, waitedUs, hits, misses, threads: figures.value('threads') };
+    const [endS, spanMs, p99, memory, ...rest] = text.split(' ').map(Number);
+    const [commands, fromNodes, busyUs, waitedUs, hits, misses, evictions] = rest.map((count) => 1000 * count / spanMs);
+    const [keys, nodeCount] = rest.slice(7);
+    const wasDrained = isDrained && !(keys > 0);
+    return { endS, p99, memory, commands, fromNodes, busyUs, waitedUs, hits, misses, evictions, keys, nodeCount, threads, wasDrained };
   });
 }
 
-// Puts the nodes' own samples before the points that the page has recorded, as far back as `spanMs`.
-export function withPast(points, nodes, spanMs) {
+// Adds the nodes' own samples for the times at which the page has recorded no point, as far back as `spanMs`.
+// A node loses its samples when it ends, so a total of the cluster is partial if fewer nodes have one than ran then.
+export function withPast(points, nodes, { spanMs, isCluster }) {
   const newest = Math.max(...nodes.map(({ figures }) => figures.value('server_time_usec') / 1000).filter(Number.isFinite));
   const aheadMs = points.at(-1).timeMs - newest; // of the browser's clock
   const past = [...Map.groupBy(nodes.flatMap(samplesOf), ({ endS }) => endS)].map(([endS, samples]) => {
     const total = (name) => sum(samples, (sample) => sample[name]);
     return {
       timeMs: endS * 1000 + aheadMs,
+      partial: isCluster && samples.some(({ nodeCount = nodes.length }) => samples.length < nodeCount),
       commands: total('commands') + (nodes.length === 1 ? total('fromNodes') : 0),
       busy: total('busyUs') / 1e6 / total('threads'),
       waitNs: 1000 * total('waitedUs') / (total('commands') + total('fromNodes')),
       p99: Math.max(...samples.map(({ p99 }) => p99)) || NaN, // an upper bound: the samples have no histograms
       hitRatio: total('hits') / (total('hits') + total('misses')),
-      memory: total('memory'),
+      evictions: total('evictions'),
+      keys: total('keys'),
+      memory: sum(samples.filter(({ wasDrained }) => !(isCluster && wasDrained)), ({ memory }) => memory),
     };
   });
-  const isShown = ({ timeMs }) => timeMs < points[0].timeMs && timeMs > points.at(-1).timeMs - spanMs;
-  return [...past.filter(isShown).sort((a, b) => a.timeMs - b.timeMs), ...points];
+  const nowMs = points.at(-1).timeMs;
+  const isRecorded = (endMs) => points.some(({ timeMs }) => timeMs <= endMs && timeMs > endMs - SAMPLE_MS);
+  const isShown = ({ timeMs }) => timeMs < nowMs && timeMs > nowMs - spanMs && !isRecorded(timeMs);
+  return [...past.filter(isShown), ...points].sort((a, b) => a.timeMs - b.timeMs);
+}
+
+// Divides the points into stretches {isGap, points}. Between two points there is a gap if one of them is partial,
+// or if no node has a sample of that time.
+export function stretches(points) {
+  const found = [];
+  points.slice(1).forEach((point, i) => {
+    const before = points[i];
+    const isGap = before.partial || point.partial || point.timeMs - before.timeMs > 2.5 * SAMPLE_MS;
+    if (found.at(-1)?.isGap !== isGap) found.push({ isGap, points: [before] });
+    found.at(-1).points.push(point);
+  });
+  return found;
 }

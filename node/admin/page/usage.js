@@ -1,15 +1,13 @@
 // Who uses the memory, and what more or less of it would do. torc-ring adds the nodes up in the same way.
 
 import { html, svg } from './dom.js';
-import { items, sum } from './figures.js';
+import { freshFigures, items, sum, withMemory } from './figures.js';
 import * as format from './format.js';
-import { bar, note } from './panels.js';
+import { bar, nameCode, note } from './panels.js';
 
 const READS_MIN = 10000;
 const ROWS_EACH = 6; // by bytes, and by uses
 const [LEFT, RIGHT, TOP, BOTTOM] = [36, 292, 18, 170];
-
-const fresh = (nodes) => nodes.map((node) => node.figures).filter((figures) => figures.state === 'fresh');
 
 function table(heading, title, columns, rows, total) {
   const line = (row) => html('tr', {}, html('th', { scope: 'row' }, title(row)),
@@ -47,7 +45,7 @@ function picture(points, today) {
 }
 
 export function curve(nodes) {
-  const all = fresh(nodes);
+  const all = freshFigures(withMemory(nodes));
   if (all.length === 0) return note('No node has reported.');
   const limited = all.filter((figures) => figures.value('curve_memory') > 0);
   if (limited.length === 0) return note('Without --memory no key is evicted, so there is no curve.');
@@ -97,7 +95,7 @@ function rowsOf(figures) {
 }
 
 export function prefixes(nodes) {
-  const all = fresh(nodes);
+  const all = freshFigures(nodes);
   if (all.length === 0) return note('No node has reported.');
   if (!all.every((figures) => figures.now.prefixes)) return note('Counting keys…');
   const rows = [...Map.groupBy(all.flatMap(rowsOf), ({ name }) => name)].map(([name, parts]) => total(name, parts));
@@ -108,10 +106,10 @@ export function prefixes(nodes) {
   const shown = [...[...listed].sort((a, b) => b.bytes - a.bytes), ...(others.length > 0 ? [total('', others)] : [])];
   const bytes = sum(rows, (row) => row.bytes);
   const columns = rows.some((row) => row.flash > 0) ? COLUMNS.toSpliced(2, 0, ['On flash', (row) => format.bytes(row.flash)]) : COLUMNS;
-  const title = (row) => (row.name ? html('code', {}, format.keyName(row.name)) : 'all others');
+  const title = (row) => (row.name ? nameCode(row.name) : 'all others');
   return [
     table('Prefix', title, columns, shown, bytes),
-    note('Bytes of one copy. Rates of the last 5 to 10 minutes. torc-ring prefixes PREFIX looks inside one.'),
+    note('Keys and bytes at primaries. Rates of the last 5 to 10 minutes. torc-ring prefixes PREFIX looks inside one.'),
   ];
 }
 
@@ -129,7 +127,7 @@ const TENANT_COLUMNS = [
 
 // Empty if the cluster has no tenants.
 export function tenants(nodes) {
-  const lines = fresh(nodes).flatMap((figures) => Object.entries(figures.now)).filter(([field]) => field.startsWith('tenant_'));
+  const lines = freshFigures(nodes).flatMap((figures) => Object.entries(figures.now)).filter(([field]) => field.startsWith('tenant_'));
   const rows = [...Map.groupBy(lines, ([field]) => field)].map(([field, same]) => {
     const parts = same.map(([, line]) => items(line));
     return {

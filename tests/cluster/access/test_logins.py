@@ -267,7 +267,10 @@ def test_a_node_without_a_majority_lets_known_users_only_look_at_it():
         with login(cluster[2], "default") as client:
             assert "node_id" in parse_info(client.command("INFO"))
             assert http_get(cluster[2], "/view", "default:pw").status == 200
-            assert http_get(cluster[2], "/", "default:pw").status == 503
+            assert http_get(cluster[2], "/", "default:pw").status == 200
+            assert http_get(cluster[2], "/", "default:wrong").status == 401
+            for path in "/dashboard/figures", "/dashboard/ring":
+                assert http_get(cluster[2], path, "default:pw").status == 503
             assert {code(client.attempt(*words)) for words in (["GET", "a"], ["SUBSCRIBE", "a"], ["SHUTDOWN"],
                                                                ["AUTH", "wrong"])} == {"CLUSTERDOWN"}
             for node in cluster.nodes[:2]:

@@ -7,11 +7,14 @@ import pytest
 from selenium.webdriver import ActionChains, Keys
 
 from browser import Browser
+from filling import fill, numbered
 from http_port import fetch, repeat, scrape
 from persisted import kill_all, persisting, start, wait_ready
-from ring_tool import address, well
+from recovery import fast_arguments
+from ring_tool import address, run, well
 from starved import starved, wait_probed
 from torc_cluster import encode, parse_info, slot_of, wait_until
+from users import LockedCluster
 
 MARKUP = "<img/src=x/onerror=alert(1)>"
 
@@ -24,6 +27,19 @@ def browser():
 
 def row(node):
     return f"#nodes tr[data-address='{address(node)}']"
+
+
+def gap_of(browser):
+    """Where the first gap in the graph of the commands begins and ends, in percent. None if there is none."""
+    return browser.execute_script("const gap = document.querySelector('#tile-commands .gap')?.getBBox();"
+                                  "return gap && [gap.x, gap.x + gap.width]")
+
+
+def paste_key(browser, name):
+    """Returns the first line of the answer."""
+    browser.execute_script("const input = document.getElementById('key'); input.value = arguments[0];"
+                           "input.dispatchEvent(new Event('input'))", name)
+    return browser.texts("#owners p")[0]
 
 
 def test_a_healthy_cluster(cluster, browser):
@@ -141,9 +157,10 @@ def test_the_cause_of_evictions_is_shown(new_cluster, browser):
     def is_shown():
         for number in range(40):
             node.ask("SET", number, "x" * 4000)
-        return any("tenant: " in text for text in browser.texts("#tile-hitRatio"))
+        return any("tenant: " in text for text in browser.texts("#tile-evictions"))
 
     wait_until(is_shown)
+    wait_until(lambda: is_shown() and re.search(r"max [1-9]", browser.texts("#tile-evictions .axis")[0]))
 
 
 def test_the_curve_leaves_out_sizes_that_the_kept_keys_do_not_fit(new_cluster, browser):
@@ -332,6 +349,7 @@ def test_slots_move_and_nodes_fail(new_cluster, browser):
     second.kill()
     first.kill()
     browser.wait_for("#health", "Disconnected")
+    assert browser.texts("#nodes .pill") == ["unknown"] * 3
 
 
 @pytest.mark.failover
@@ -367,6 +385,11 @@ def test_a_new_page_knows_what_happened_before(new_cluster, browser):
     assert address(dead) in down
     span, unit = browser.texts("#tile-commands .axis small")[0].split()
     assert unit == "min" or int(span) >= 15
+    assert gap_of(browser)[0] == 0 and browser.texts("#gaps") != []
+    browser.one(row(first) + " button").click()  # its own past is whole
+    assert gap_of(browser) is None and browser.texts("#gaps") == []
+    for tile in "keys", "evictions":
+        assert browser.texts(f"#tile-{tile} .axis small")[0] == browser.texts("#tile-commands .axis small")[0]
 
 
 def test_frequent_flushes_hide_no_other_event(new_cluster, browser):
@@ -377,3 +400,124 @@ def test_frequent_flushes_hide_no_other_event(new_cluster, browser):
     browser.show(cluster[0])
     wait_until(lambda: "".join(browser.texts("#events")).count("has set clients-max") == 2, 30)
     assert browser.texts("#events")[0].count("FLUSHDB") == 5
+
+
+@pytest.mark.failover
+def test_without_a_majority_a_page_with_a_password_shows_the_findings(browser):
+    with LockedCluster(3, ["--requirepass", "pw", *fast_arguments()], ["pw"]) as cluster:
+        browser.show(cluster[0], "default:pw")
+        browser.wait_for("#ring", "16,384slots are served")
+        for node in cluster.nodes[1:]:
+            node.pause()
+        browser.wait_for("#warnings li:first-child", "No majority of the voters answers")
+        browser.wait_for("#warnings li:last-child", "CLUSTERDOWN")
+        assert browser.texts("#nodes .pill") == ["unknown"] * 3
+        assert browser.texts("#ring .total") == ["–"]
+
+        browser.refresh()
+        browser.wait_for("#warnings li:first-child", "Do not stop or restart a node that still runs")
+        assert browser.texts("#health") == ["Failing"]
+        for node in cluster.nodes[1:]:
+            node.resume()
+        browser.wait_for("#ring", "16,384slots are served")
+        browser.wait_for("#health", "Healthy")
+
+
+@pytest.mark.failover
+def test_an_open_page_marks_the_time_of_a_crash(new_cluster, browser):
+    cluster = new_cluster(3)
+    browser.show(cluster[0])
+    # The page must have points of its own: the nodes' samples will lack those of the dead node.
+    wait_until(lambda: browser.execute_script(
+        "return document.querySelector('#tile-commands polyline:not(.partial)')?.points.length > 4"), 20)
+    cluster[2].kill_process()
+    browser.wait_for(row(cluster[2]), "down")
+    wait_until(lambda: browser.texts("#tile-commands polygon ~ .gap ~ polygon"), 20, "a gap that has ended")
+
+
+@pytest.mark.failover
+def test_slots_that_began_empty_get_a_notice(new_cluster, browser):
+    cluster = new_cluster(3)
+    lost = 16384 - sum(cluster[0].client().info("torc")[name] for name in ("slots_primary", "slots_replica"))
+    for node in cluster.nodes[1:]:
+        node.pause()
+    for node in cluster.nodes[1:]:
+        node.kill()
+    start(cluster.nodes[1:])
+    browser.show(cluster[1])
+    browser.wait_for("#warnings .notice", f"Up to {lost} slots began empty")
+    cluster.wait_formed()
+    assert f"note: up to {lost} slots began empty" in run(cluster, "status")[1]
+
+
+@pytest.mark.failover
+def test_a_ring_change_shows_its_progress(new_cluster, browser):
+    cluster = new_cluster(2, room=3)
+    fill(cluster[0], numbered("key:", 20000))
+    for node in cluster.nodes:
+        assert node.ask("CONFIG", "SET", "migration-rate", "200kb") == b"OK"
+    cluster.add()
+    browser.show(cluster[0])
+
+    def progress():
+        text, widths = browser.execute_script(
+            "return [document.querySelector('#moves p')?.textContent ?? '',"
+            "[...document.querySelectorAll('#moves .bar rect')].map(bar => bar.getAttribute('width'))]")
+        found = re.match(r"([1-9]\d*) of (\d+) slots have moved .* About \d+ \w+ left", text.replace(",", ""))
+        return found and (100 * int(found[1]) / int(found[2]), widths)
+
+    percent, (width,) = wait_until(progress, 40)
+    assert float(width.rstrip("%")) == pytest.approx(percent, abs=0.1)
+    for node in cluster.nodes:
+        assert node.ask("CONFIG", "SET", "migration-rate", "1gb") == b"OK"
+    cluster.wait_formed()
+
+
+def test_names_differ_take_one_line_and_lead_to_their_slots(new_cluster, browser):
+    node = new_cluster(1)[0]
+    names = [b"a b", b"a  b", b"a b ", "a\u00a0b".encode(), b"", b'""', b"\xff{\xfe}\x00", rb"\xff",
+             b"n" * 900, "e\u0301".encode()]
+    node.client().mset({name: "x" * (400_000 - 20_000 * rank) for rank, name in enumerate(names)})
+    browser.show(node)
+
+    def lists_all():
+        for name in names:
+            repeat(node, 300, "STRLEN", name)
+        return len(browser.texts("#big-keys code")) == len(names)
+
+    wait_until(lists_all, 30)
+    shown, heights = zip(*browser.execute_script(
+        "return [...document.querySelectorAll('#big-keys code')].map(e => [e.innerText, e.offsetHeight])"))
+    assert shown[:4] == ("a b", r"a\x20\x20b", r"a\x20b\x20", r"a\xc2\xa0b") and len(set(shown)) == len(names)
+    assert max(heights) < 2 * min(heights)
+    for name, text in zip(names, shown):
+        assert paste_key(browser, text).endswith(f"leads slot {slot_of(name)}"), name
+    assert paste_key(browser, r"App\User").endswith("leads slot " + str(slot_of(r"App\User")))
+
+    cut = "n" * 256 + "…"
+    wait_until(lambda: repeat(node, 2000, "STRLEN", "n" * 900) and cut in browser.texts("#hot-keys code"), 20)
+    assert "only the beginning" in paste_key(browser, cut)
+    browser.resize(320)
+    assert browser.execute_script("return document.documentElement.scrollWidth") <= 320
+
+
+def test_the_totals_agree_with_status_and_leave_out_a_drained_node(new_cluster, browser):
+    cluster = new_cluster(3, ["--memory", "256mb"])
+    well(cluster, "group", "add", "jobs", "job:", "--yes")
+    well(cluster, "move", "group", "jobs", address(cluster[1]), address(cluster[0]), "--yes", "--watch")
+    fill(cluster[0], numbered("key:", 900), "x" * 20_000)
+    browser.show(cluster[0])
+    browser.wait_for("#pins", "key group jobs")
+    browser.wait_for("#tile-memory", "of 768 MiB")
+    well(cluster, "drain", address(cluster[2]), "--yes", "--watch")
+    browser.wait_for("#tile-memory", "of 512 MiB")
+    browser.wait_for("#tile-memory", "without 1 drained node")
+    wait_until(lambda: browser.texts("#tile-keys strong") == ["900"], 20)
+
+    def agree():
+        keys, data = re.search(r"\nall +16384 +(\S+) +([\d.]+)M", run(cluster, "status")[1]).groups()
+        shown = re.search(r"([\d.]+) MiB of data", browser.texts("#tile-memory")[0])[1]
+        return keys == "900" and float(data) == pytest.approx(float(shown), abs=1)
+
+    wait_until(agree, 20)
+    assert " keys  data ops/s" in run(cluster, "status")[1]

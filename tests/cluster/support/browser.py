@@ -23,11 +23,12 @@ class Browser(webdriver.Chrome):
             options.add_argument(flag)
         super().__init__(service=Service(driver), options=options)
 
-    def show(self, node):
+    def show(self, node, login=None):
+        """`login` is "user:password"."""
         self.get("about:blank")
         self.get_log("browser")  # drops what an earlier page has logged
         self.resize(1280)
-        self.get(f"http://127.0.0.1:{node.http_port}/")
+        self.get(f"http://{login + '@' if login else ''}127.0.0.1:{node.http_port}/")
 
     def resize(self, width, height=900):
         self.execute_cdp_cmd("Emulation.setDeviceMetricsOverride",
