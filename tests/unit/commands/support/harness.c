@@ -72,6 +72,9 @@ void harness_init(struct harness *harness)
         harness->slots[i].copy.complete = true;
         atomic_store(&harness->slots[i].keys, store_keyspace(harness->store, (uint16_t)i));
     }
+    harness->node->store = harness->store;
+    harness->node->incoming_store = store_create();
+    ck_assert_ptr_nonnull(harness->node->incoming_store);
     harness->node->slots = harness->slots;
     harness->node->listeners = no_listeners;
     worker->worker.node = harness->node;
@@ -91,6 +94,7 @@ void harness_unserve(struct slot *slot, enum copy_role role)
 void harness_deinit(struct harness *harness)
 {
     store_destroy(harness->store);
+    store_destroy(harness->node->incoming_store);
     command_table_destroy(harness->commands);
     free(harness->node);
     free(harness->worker);
