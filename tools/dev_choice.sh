@@ -66,7 +66,7 @@ need_for_files() {
     [[ $* != *test_site.py* ]] || packages+=("${PACKAGES_DOCS[@]}")
     [[ $* != *test_bench.py* ]] || packages+=("${PACKAGES_GATE[@]}" fio)
     [[ $* != *test_examples.py* ]] || packages+=("${PACKAGES_GATE[@]}")
-    [[ $* != *tests/deploy/* ]] || packages+=("${PACKAGES_DEPLOY[@]}")
+    [[ $* != *tests/deploy/* ]] || packages+=("${PACKAGES_DEPLOY[@]}" "${PACKAGES_MACHINES[@]}")
     [[ ! $* =~ _programs|test_over_tls|test_replica_clients ]] || packages+=("${PACKAGES_PROGRAMS[@]}")
     need_for_nodes "${packages[@]}"
     [[ ! $* =~ _programs|test_(over_tls|replica_clients|containers|ioredis|examples) ]] || need_node_modules

@@ -22,6 +22,7 @@ PACKAGES_SLOW=("${PACKAGES_GATE[@]}" "${PACKAGES_IMPORTED[@]}" "${PACKAGES_BROWS
     "${PACKAGES_FILE_SYSTEMS[@]}" "${PACKAGES_RCLONE[@]}" "${PACKAGES_DOCS[@]}")
 PACKAGES_GO=(golang-go golang-github-{gomodule-redigo,fzambia-sentinel,mna-redisc,bradfitz-gomemcache}-dev)
 PACKAGES_RELEASED=(liblua5.1-0-dev) # the last release needs these to build, whatever this one needs
+PACKAGES_MACHINES=("${PACKAGES_DEB[@]}" debootstrap eatmydata bubblewrap openssh-client iproute2)
 PACKAGES_DEPLOY=("${PACKAGES_DEB[@]}" python3-jsonschema docker-compose systemd zsh fish
     qemu-system-x86 e2fsprogs iproute2)
 

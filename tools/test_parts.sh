@@ -7,11 +7,13 @@
 # tests/cluster/tools/test_parts.py checks that no test is lost, and that none runs twice.
 
 # Each has a function part_NAME below.
-PARTS=(gate nodes failover data-failover upgrades clients packages simulations scenarios variants
+PARTS=(gate nodes failover data-failover upgrades clients packages fleet simulations scenarios variants
     asan-units asan-simulations asan-nodes asan-threads tsan-nodes tsan-threads)
 
 # Folders whose tests of failover have a part of their own.
 DATA_FOLDERS=(tests/cluster/{compression,export,flash,memory,persistence,replicas,tenants})
+# The tests on machines with a real systemd.
+FLEET_FILES=(tests/deploy/test_fleet.py tests/deploy/test_production.py)
 SCENARIO_SHARDS='^sim/real_scripted_[0-9]+$'
 
 # Folders of tests/unit whose code deals with threads, sockets and slots.
@@ -141,7 +143,13 @@ part_packages() {
     prepare_nodes "${PACKAGES_DEPLOY[@]}"
     need_node_modules
     run_steady nodes release nightly tests/deploy
-    run_failover failover release nightly tests/deploy
+    run_failover failover release nightly tests/deploy "${FLEET_FILES[@]/#/--ignore=}"
+}
+
+part_fleet() {
+    prepare_nodes "${PACKAGES_MACHINES[@]}"
+    build_last_release
+    run_failover failover release nightly "${FLEET_FILES[@]}"
 }
 
 # ---------------------------------------------------------------------------------- simulations outside the gate

@@ -26,6 +26,7 @@ jobs:
           - test --all upgrades
           - test --all clients
           - test --all packages
+          - test --all fleet
           - test --all simulations
           - test --all scenarios
           - test --all variants

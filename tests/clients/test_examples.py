@@ -27,7 +27,7 @@ PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md")),
          *sorted((ROOT / "docs" / "man").iterdir())]
 PAGES.remove(ROOT / "docs" / "frameworks.md")  # test_framework_programs.py runs it
 PAGES.remove(ROOT / "docs" / "runbook.md")  # tests/cluster/control/test_runbook.py runs it
-PAGES.remove(ROOT / "docs" / "production.md")  # tests/cluster/security/test_production.py runs it
+PAGES.remove(ROOT / "docs" / "production.md")  # tests/deploy/test_production.py runs it
 CLIENTS = ROOT / "tests" / "clients"  # has node_modules
 
 FENCED = re.compile(r"^```(?P<language>.*)\n(?P<code>(?:.*\n)*?)```$", re.MULTILINE)

@@ -42,92 +42,17 @@ static void write_ports(struct buf *out, const struct setup *setup)
     }
 }
 
-/* Begins a loop over the machines with this work and this client port, or any port for 0. It packs
- * the files of each. tar sets owners and modes on the way, and leaves no copy of a secret in a home
- * folder. "torc:0" means the machine's group torc, or root if it has no such group. */
-static void write_loop_head(struct buf *out, const struct setup *setup, enum setup_work work,
-                            uint16_t port)
+static void write_apply(struct buf *out, const struct setup *setup)
 {
-    buf_append_text(out, "    for host in");
-    for (size_t i = 0; i < setup->machine_count; i++) {
-        const struct machine *machine = &setup->machines[i];
-        if (machine->work == work && (port == 0 || machine->address.port == port)) {
-            buf_append_format(out, " %s", machine->address.host);
-        }
-    }
-    write_path(out, setup, "; do\n      tar -cC ",
-               "$host --owner=0 --group=torc:0 --mode=g=rX,o= ");
+    buf_append_text(out, "    torc-fleet apply ");
+    text_append_shell_word(out, setup->folder);
+    buf_append_text(out, "\n");
 }
 
-/* New nodes wait for each other, so the loop cannot wait until a node serves. It would therefore
- * empty a running cluster, and must restart no member. The file of the secret tells a member, also
- * while its node is down or serves nothing.
- *
- * The loop waits only for the HTTP port, which a node opens after all others and before it joins.
- * The package's lone node answers there too, so it is stopped first. A machine whose node has
- * exited without answering does not keep the secret, so the next run tries it again. A node that
- * still runs may have joined, so its secret stays. Without reset-failed, systemd refuses to start a
- * node that has just exited five times. */
-static void write_first_loop(struct buf *out, const struct setup *setup, uint16_t port)
+static void write_certificate_step(struct buf *out, const struct setup *setup)
 {
-    write_loop_head(out, setup, WORK_CREATE, port);
-    buf_append_format(
-        out,
-        ". |\n"
-        "        ssh $host \"sudo sh -ec '\n"
-        "          cd /etc/torc\n"
-        "          if test -e secret; then\n"
-        "            echo $host is left alone: it has the files of a cluster\n"
-        "            exec cat >/dev/null\n"
-        "          fi\n"
-        "          give_up() { rm -f secret; echo $host is not set up; exit 1; }\n"
-        "          systemctl -q is-failed torc-node && systemctl reset-failed torc-node\n"
-        "          tar -x &&\n"
-        "            runuser -u torc -- torc-node --config torc.conf --check-config &&\n"
-        "            systemctl stop torc-node &&\n"
-        "            systemctl start --no-block torc-node || give_up\n"
-        "          for second in \\$(seq 30); do\n"
-        "            sleep 1\n"
-        "            curl -s -m 1 --noproxy 127.0.0.1 http://127.0.0.1:%d/healthz |\n"
-        "              grep -qx ok && exit\n"
-        "            systemctl -q is-failed torc-node && break\n"
-        "          done\n"
-        "          journalctl -t torc-node -n 5 -o cat\n"
-        "          systemctl -q is-failed torc-node && give_up\n"
-        "          echo $host has its files, but its node does not answer\n"
-        "          exit 1'\"\n"
-        "    done\n",
-        port + MACHINE_HTTP_PORT_OFFSET);
-}
-
-static bool is_first_with_its_port(const struct setup *setup, const struct machine *machine)
-{
-    for (const struct machine *other = setup->machines; other < machine; other++) {
-        if (other->work == machine->work && other->address.port == machine->address.port) {
-            return false;
-        }
-    }
-    return true;
-}
-
-/* A loop names the HTTP port, so machines with another port get a loop of their own. */
-static void write_first_loops(struct buf *out, const struct setup *setup)
-{
-    for (size_t i = 0; i < setup->machine_count; i++) {
-        const struct machine *machine = &setup->machines[i];
-        if (machine->work == WORK_CREATE && is_first_with_its_port(setup, machine)) {
-            write_first_loop(out, setup, machine->address.port);
-        }
-    }
-}
-
-static void write_certificate_loop(struct buf *out, const struct setup *setup)
-{
-    buf_append_text(out, "Copy them to the machines. The nodes load them without a restart.\n\n");
-    write_loop_head(out, setup, WORK_REISSUE, 0);
-    buf_append_text(out, "\\\n"
-                         "        node.crt ca.crt | ssh $host sudo tar -xC /etc/torc\n"
-                         "    done\n");
+    buf_append_text(out, "Bring them to the machines. The nodes load them without a restart:\n\n");
+    write_apply(out, setup);
 }
 
 /* A password is never trimmed, since it may really end with a blank. */
@@ -150,10 +75,7 @@ static void write_password_doubts(struct buf *out, const struct setup *setup)
 static void write_warnings(struct buf *out, const struct setup *setup)
 {
     if (setup->task == SETUP_ADD) {
-        buf_append_text(
-            out,
-            "\nwarning: repeat any edits of torc.conf in each new folder. If you have rotated\n"
-            "the secret by hand, also copy /etc/torc/secret from a running node into it.\n");
+        buf_append_text(out, "\nwarning: repeat any edits of torc.conf in each new folder.\n");
     }
     write_password_doubts(out, setup);
     /* The new machines come last, and all have the same limit. */
@@ -161,7 +83,7 @@ static void write_warnings(struct buf *out, const struct setup *setup)
         buf_append_text(
             out,
             "\nwarning: without --memory, a node grows until its machine is full. Set \"memory\"\n"
-            "in each new torc.conf before you copy it.\n");
+            "in each new torc.conf before step 2.\n");
     }
     if (setup->machine_count < FAILOVER_MACHINES_MIN) {
         buf_append_text(
@@ -177,11 +99,9 @@ static void write_installation(struct buf *out, const struct setup *setup)
     write_warnings(out, setup);
     write_ports(out, setup);
     buf_append_text(
-        out, "\n2. Install Torc and curl on each machine. Then copy the machine's folder to\n"
-             "   /etc/torc, readable by the group torc, and restart its node. This loop sets a\n"
-             "   machine up only once. For later edits, see \"Change torc.conf\" in\n"
-             "   production.md.\n\n");
-    write_first_loops(out, setup);
+        out, "\n2. Install Torc and curl on each machine. Then bring the files there, over ssh.\n"
+             "   Run the same command after each later edit of a torc.conf:\n\n");
+    write_apply(out, setup);
     buf_append_text(out, "\n3. Point this shell at the cluster, and look at it:\n\n");
     write_path(out, setup, "    . ", "env\n    torc-ring status\n");
 }
@@ -264,7 +184,7 @@ static void write_addition(struct buf *out, const struct setup *setup)
     if (named_count > 0) {
         buf_append_format(out, "Added the shared names to the certificates of %zu machine%s.\n",
                           named_count, plural(named_count));
-        write_certificate_loop(out, setup);
+        write_certificate_step(out, setup);
     }
     if (new_count > 0) {
         buf_append_text(out, named_count > 0 ? "\n" : "");
@@ -275,7 +195,8 @@ static void write_addition(struct buf *out, const struct setup *setup)
         buf_append_text(
             out,
             "The folder has these machines and names already, so nothing is written.\n"
-            "To change an option such as the memory, see \"Change torc.conf\" in production.md.\n");
+            "To change an option such as the memory, edit each torc.conf in it. Then run:\n\n");
+        write_apply(out, setup);
     }
 }
 
@@ -284,7 +205,7 @@ static void write_renewal(struct buf *out, const struct setup *setup)
     const size_t count = setup_count_machines(setup, WORK_REISSUE);
     buf_append_format(out, "Renewed the certificates of %zu machine%s for %d days.\n", count,
                       plural(count), CERTIFICATE_DAYS);
-    write_certificate_loop(out, setup);
+    write_certificate_step(out, setup);
     write_all_clients(out, setup);
     if (setup->renews_authority) {
         buf_append_text(

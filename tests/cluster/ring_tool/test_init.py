@@ -148,20 +148,14 @@ def test_the_longest_join_fits_its_line(tmp_path):
     assert len(join.split(",")) == 10 and len(join) <= 4095
 
 
-def test_each_machine_is_asked_at_its_own_http_port():
-    printed = init("c", "a", "b:6380", "c", "d:6380")
-    assert re.findall(r"for host in (.*?);.*?:(\d+)/healthz", printed, re.DOTALL) == [
-        ("a c", "9001"), ("b d", "8380")]
-
-
 def test_the_name_of_the_folder_stays_text(tmp_path):
     folder = tmp_path / "it's $(touch ran) `touch ran`; \"ü\" *"
     folder.mkdir()  # an empty folder is accepted
     printed = init(folder.name + "/", "n1")
-    commands = re.search(r"    for host.*done\n", printed, re.DOTALL)[0] + re.search(r"    \. .*", printed)[0]
-    script = f'ssh() {{ tar -t; }}\n{commands}\ncd /; cat "$TORC_TLS_CA"; env'
+    commands = re.search(r"    torc-fleet apply (.*\n)", printed)[1] + re.search(r"    \. .*", printed)[0]
+    script = f'find {commands}\ncd /; cat "$TORC_TLS_CA"; env'
     said = subprocess.check_output(["sh", "-ec", script], text=True, timeout=30 * PATIENCE)
-    assert "./torc.conf" in said and (folder / "ca.crt").read_text() in said
+    assert "/n1/torc.conf" in said and (folder / "ca.crt").read_text() in said
     assert "TORC_PASSWORD=" + (folder / "default.password").read_text() in said
     assert list(tmp_path.iterdir()) == [folder]
 
@@ -172,7 +166,7 @@ def test_a_second_run_writes_only_the_new_folder(made):
     before = snapshot(made)
     assert "nothing is written" in init("c", *HOSTS, "--memory", "8gb")
     printed = init("c", "10.0.0.4", *HOSTS)
-    assert "the secret by hand" in printed and "for host in 10.0.0.4;" in printed
+    assert "1 new machine" in printed and "\n    torc-fleet apply c\n" in printed
     assert {name.split("/")[0] for name in changed(before, snapshot(made))} == {"10.0.0.4"}
     new = made / "10.0.0.4"
     assert config(new) == {**config(made / HOSTS[0]), "announce": "10.0.0.4", "bootstrap": "no"}
@@ -204,7 +198,7 @@ def test_a_machine_whose_announce_was_edited_is_still_renewed(made, line):
     path = made / "10.0.0.2/torc.conf"
     path.write_text(path.read_text().replace("announce 10.0.0.2", line))
     printed = init("c", "--renew")
-    assert f"for host in {' '.join(HOSTS)};" in printed and "warning" not in printed
+    assert "certificates of 3 machines" in printed and "warning" not in printed
 
 
 @pytest.mark.parametrize("user, password, doubt", [
@@ -295,7 +289,7 @@ def test_shared_names_reach_all_machines_and_stay(tmp_path):
     assert names_of(folder / "b") == {"b", "cache.example"}
     before = snapshot(folder)
     words = ["c", "new", "--shared-name", "10.0.0.9", "--shared-name", "cache.example"]
-    assert re.findall("for host in (.*);", init(*words)) == ["a b", "new"]
+    assert re.findall(r"of (\d+ .*?machines?)", init(*words)) == ["2 machines", "1 new machine"]
     assert {name for name in changed(before, snapshot(folder)) if not name.startswith("new")} == {
         "a/ca.crt", "a/node.crt", "b/ca.crt", "b/node.crt"}
     before = snapshot(folder)

@@ -221,3 +221,11 @@ def test_the_lines_for_each_client_are_those_that_the_drivers_run():
         ways = "".join(re.findall(r"^(?:- |  ).*\n", notes, re.MULTILINE))
         codes = settings + re.findall("`(.+?)`", ways)
         assert settings and [code for code in codes if unspaced(code) not in drivers] == [], client
+
+
+def test_the_examples_of_the_manual_take_their_server_from_the_environment():
+    """The exceptions are for ./dev up, a pod, nodes outside the cluster, and lines that speak of TLS."""
+    pages = [*(ROOT / "docs").glob("*.md"), ROOT / "docs" / "man" / "torc-ring.1"]
+    lines = [line for page in pages for line in page.read_text().splitlines() if "torc-ring -s " in line]
+    exceptions = re.compile(r"build/client/|kubectl|stray\.rdb|:7501|--tls")
+    assert [line for line in lines if not exceptions.search(line)] == []
