@@ -94,8 +94,14 @@ def test_a_folder_that_does_not_fit_changes_nothing(tmp_path):
         with site.unchanged():
             assert "another certificate authority" in site.refusal("torc-fleet apply other")
             assert "another certificate authority" in site.refusal("torc-fleet secret other")
+            assert "another certificate authority" in site.refusal(AWAY.replace("mycluster", "other"))
             assert "another secret" in site.refusal("torc-fleet apply outdated")
             assert "another secret" in site.refusal(f"torc-fleet retire outdated {site.hosts[0]} --yes")
+
+        site.edit("$a announce renamed.invalid", site.hosts[0])
+        with site.unchanged():
+            assert "serves, but the cluster has no node" in site.refusal(with_options(RETIRE, "--yes"))
+        site.edit("$d", site.hosts[0])
 
         # Only torc.conf is brought to a member: a changed users.acl would replace all users at the restart.
         site.ask("ACL", "SETUSER", "made-by-command")
@@ -109,7 +115,10 @@ def test_a_folder_that_does_not_fit_changes_nothing(tmp_path):
 
         made[site.hosts[1]].run("mv /etc/torc/secret /root")
         with site.unchanged():
-            assert "serves in a cluster" in site.refusal(APPLY)
+            assert "may serve in a cluster" in site.refusal(APPLY)
+        made[site.hosts[2]].run("systemctl stop torc-node")
+        with site.unchanged():
+            assert "may serve in a cluster" in site.refusal(APPLY)
         site.assert_only_the_keys()
 
 
@@ -119,6 +128,8 @@ def test_a_folder_that_does_not_fit_changes_nothing(tmp_path):
 def test_a_change_reaches_each_node_once(tmp_path):
     with running_site(tmp_path) as site, site.under_load():
         first, second, third = site.hosts
+        # As sudo warns on a machine that cannot resolve its own name.
+        site.machines[first].run("echo 'echo a warning >&2' >/home/operator1/.ssh/rc")
         site.edit("$a clients-max 77")
         assert site.dry_run(CHANGE).count("restart its node") == 3
         site.interrupt(CHANGE, f"{second}: waiting for its node to start|{second}: restarting")
@@ -138,7 +149,7 @@ def test_a_change_reaches_each_node_once(tmp_path):
 
         site.edit(f"s/^bind .*/bind {second}/; $a http-port 9100", second)
         assert restarted(site.twice(CHANGE)[0]) == [second]
-        site.edit("$a clients-max 79", second)
+        site.edit("s/^bind .*/bind [::]/; s/^port 0/port 6379/", second)
         assert restarted(site.machines.run(CHANGE)) == [second]
 
 
@@ -317,6 +328,9 @@ def test_an_upgrade_from_the_packages_of_the_last_release(tmp_path, old):
             assert site.dry_run(UPGRADE).count("runs an older program") == 3
             site.interrupt(UPGRADE, f"{site.hosts[0]}: restarting")
             assert "Finish the upgrade?" in site.refusal(UPGRADE, 5)
+            site.machines.run(AWAY.replace(site.hosts[2], site.hosts[0]))
+            assert "Finish the upgrade?" in site.refusal(UPGRADE, 5)
+            site.machines.run(BACK.replace(site.hosts[2], site.hosts[0]))
             assert answering(site, UPGRADE, "n").returncode == 5
             assert [now == then for now, then in zip(versions(), before)] == [False, False, True]
 
@@ -401,6 +415,22 @@ def test_machines_are_retired_alive_or_dead(tmp_path):
             site.wait_well()
 
 
+def test_a_machine_that_is_away_is_retired_and_the_heir_of_its_address_is_left_alone(tmp_path):
+    with running_site(tmp_path, 4, 4) as site:
+        made, away = site.machines, site.hosts[2]
+        made.run(AWAY)
+        made.reinstall(away)
+        made.run(f"torc-ring init other {away} --memory 1gb; torc-fleet apply other")
+        site.hosts.remove(away)
+        run_id = made[away].unit("InvocationID")
+        assert "is left alone" in site.twice(with_options(RETIRE.replace("10.77.0.1", away), "--yes"))[0]
+        assert made[away].unit("InvocationID") == run_id
+        assert "is up to date" in made.run("torc-fleet apply other")
+        assert set(site.members()) == set(site.hosts) and site.option("replace-after") == "600"
+        site.wait_well()
+        site.assert_only_the_keys()
+
+
 def test_a_removed_node_stays_stopped(tmp_path):
     with running_site(tmp_path, 4, 4) as site:
         machine = site.machines[site.hosts[3]]
@@ -409,6 +439,8 @@ def test_a_removed_node_stays_stopped(tmp_path):
         assert [machine.unit(field) for field in ("ActiveState", "Result", "NRestarts")] == [
             "inactive", "success", "0"]
         assert "was removed" in site.refusal(APPLY)
+        with site.unchanged():
+            site.refusal(RETIRE.replace("10.77.0.1", site.hosts[3]), 5)
         retire(site, site.hosts[3])
         site.assert_only_the_keys()
 
@@ -460,7 +492,7 @@ def test_the_secret_is_rotated(tmp_path):
             for moment in ("has both secrets", "has the new secret"):
                 site.interrupt(ROTATE, moment)
                 begun = (site.folder / "secret.new").read_bytes()
-                assert "Finish it first" in site.refusal(APPLY)
+                assert all("Finish it first" in site.refusal(command) for command in (APPLY, AWAY))
                 assert rotate() == begun
             assert load.turns == 0
         assert site.runs() == runs and "is down" not in site.shell("torc-ring events")
@@ -483,7 +515,7 @@ def test_a_machine_is_away_for_a_day(tmp_path):
         made.power_off(away)
         site.twice(AWAY)
         made.run("torc-ring init mycluster --renew")
-        assert f"{away}: is away" in made.run(APPLY)
+        assert re.search(f"{away}: is away.*Done, except", made.run(APPLY), re.DOTALL)
         made.power_on(away)
         made.run(APPLY)
         assert not made.runs(away) and site.option("replace-after") == "172800"
@@ -510,10 +542,10 @@ def test_a_machine_is_away_for_a_day(tmp_path):
 def test_a_drained_machine_gets_its_weight_and_its_pins_back(tmp_path):
     def ring():
         status = site.status()
-        return [node["weight"] for node in status["nodes"]], status["pins"]
+        return {node["id"]: node["weight"] for node in status["nodes"]}, status["pins"]
 
-    with running_site(tmp_path, 4, 4) as site:
-        away = site.hosts[2]
+    with running_site(tmp_path, 13, 4) as site:
+        made, away, new = site.machines, site.hosts[2], "10.77.0.13"
         site.shell(f"torc-ring weight {away}:7001 1.25 --watch --yes\n"
                    f"torc-ring move slot 5 {away}:7001 {site.hosts[0]}:7001 --watch --yes")
         before = ring()
@@ -529,7 +561,14 @@ def test_a_drained_machine_gets_its_weight_and_its_pins_back(tmp_path):
 
             site.edit("$a clients-max 77", site.hosts[1])
             assert restarted(site.machines.run(APPLY)) == site.hosts[1:2]
-            site.interrupt(BACK, "running torc-ring move")
-            site.twice(BACK)
+
+            # It returns with another address.
+            made.power_off(away)
+            made.change_address(away, new)
+            made.power_on(new)
+            made.run(NEW_ADDRESS)
+            back = BACK.replace(away, new)
+            site.interrupt(back, "running torc-ring move")
+            site.twice(back)
             site.wait_well()
-        assert ring() == before and "move slot" not in site.machines.run(SHELL + BACK)
+        assert ring() == before and "move slot" not in site.machines.run(SHELL + back)

@@ -3,6 +3,7 @@
 import fcntl
 import os
 import re
+import shlex
 import shutil
 import subprocess
 
@@ -28,7 +29,8 @@ def fleet(tmp_path):
     subprocess.run([RING, "init", FOLDER, "b.invalid", "c.invalid"], check=True, **options)
 
     def run(*words):
-        done = subprocess.run([ROOT / "deploy/torc-fleet", *words], check=False, **options)
+        done = subprocess.run([ROOT / "deploy/torc-fleet", *words], check=False, start_new_session=True,
+                              **options)
         assert not (tmp_path / "ran").exists()
         return done.returncode, done.stdout
     return run
@@ -69,6 +71,18 @@ def test_a_second_run_on_one_folder_is_refused(fleet, tmp_path):
     status, printed = fleet("apply", FOLDER)
     os.close(folder)
     assert status == 1 and "another torc-fleet" in printed and not (tmp_path / "asked").exists()
+
+
+def test_ctrl_c_ends_the_run_although_ssh_catches_it(fleet, tmp_path):
+    (tmp_path / "ssh").write_text('#!/bin/sh\ntrap "exit 255" INT; echo >>asked; kill -INT 0\n')
+    status, printed = fleet("away", FOLDER, "b.invalid")
+    assert (status, printed, (tmp_path / "asked").read_text()) == (130, "", "\n")
+
+
+def test_an_advised_command_can_be_pasted(fleet, tmp_path):
+    (tmp_path / FOLDER / "secret.new").touch()
+    status, printed = fleet("away", FOLDER, "b.invalid")
+    assert status == 1 and shlex.split(printed.splitlines()[-1]) == ["torc-fleet", "secret", FOLDER]
 
 
 def test_the_help_and_the_man_page_name_the_same_verbs_and_options(fleet):
