@@ -7,6 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from placement import keys_of
+from slot_locks import requests_at
 from torc_cluster import encode, key_for, parse_info, slot_of, wait_until
 
 MEGABYTE = 1 << 20
@@ -121,6 +122,29 @@ def test_a_long_command_on_small_values_of_several_slots_leaves_the_worker(new_c
     client.mset({"a": "x" * 11_000, "b": "xy" * 5_500})
     assert client.execute_command("LCS", "a", "b", "LEN") == 5_500
     assert client.info("everything")["transactions_restarted"] == 1
+
+
+def test_a_long_read_in_a_transaction_is_tried_once_while_a_replica_is_silent(new_cluster):
+    """The step that finds the read too long releases the home slot, and its reply waits for the replica."""
+    cluster = new_cluster(2, ["--threads", "1"])
+    node = cluster[0]
+    large, written = keys_of(cluster, node, node)
+    with node.raw(limit=60) as reader, node.raw(limit=60) as writer:
+        add_members(reader, large)
+        cluster[1].pause()
+        try:
+            writer.send(encode("SET", written, "new"))
+            wait_until(lambda: requests_at(node))
+            reads = encode("ZRANGE", large, 0, -1) + encode("GET", written)
+            reader.send(encode("MULTI") + reads + encode("EXEC"))
+            assert [reader.reply() for _ in range(3)] == [b"OK", b"QUEUED", b"QUEUED"]
+            for _ in range(100):  # each lets the worker take a turn
+                node.ask("PING")
+        finally:
+            cluster[1].resume()
+        members, value = reader.reply()
+        assert (len(members), value, writer.reply()) == (MEMBERS, b"new", b"OK")
+    assert int(parse_info(node.ask("INFO", "everything"))["transactions_restarted"]) == 1
 
 
 @pytest.mark.parametrize("commands, is_long", [(2, False), (20, True)])
