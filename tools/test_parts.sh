@@ -244,6 +244,7 @@ run_sanitized_libtorc() {
     need_for_nodes "${PACKAGES_GATE[@]}"
     build_programs release
     build "$2" tests/programs/all client/examples/all
+    build_last_release
     TORC_CLIENT_BUILD=$ROOT/$(build_dir "$2") JOBS=$FAILOVER_JOBS \
         stage "libtorc-$1" run_pytest release "${SANITIZED_LIBTORC[@]}"
 }

@@ -208,6 +208,7 @@ def test_the_slow_log_and_monitor_show_the_name(nodes):
     key, sha = key_of(nodes, nodes[1]), load(nodes, PUSH)
     words = [b"EVALSHA", sha, b"1", key.encode(), b"job"]
     forget(nodes[1])
+    ok(nodes[0], "SLOWLOG", "RESET")  # an earlier script may have been slow
     ok(nodes[0], "CONFIG", "SET", "slowlog-log-slower-than", 0)
     nodes.settle()
     try:

@@ -54,7 +54,8 @@ def test_a_code_is_found_however_its_text_is_written():
 def test_the_page_has_the_codes_of_the_node_and_no_others():
     syntax = " ".join(re.findall("^`.*", page("commands.md"), re.MULTILINE))
     other_words = NOT_CODES | set(re.findall("[A-Z][A-Z_]+", syntax))
-    found = {code: str(path.relative_to(ROOT)) for path in sorted(ROOT.glob("node/**/*.[ch]"))
+    sources = [*sorted(ROOT.glob("node/**/*.[ch]")), ROOT / "base/connection_terms.h"]
+    found = {code: str(path.relative_to(ROOT)) for path in sources
              for code in codes_in(path.read_text(), other_words)}
     first_cells = " ".join(re.findall(r"^\| (`.*?) \|", page("errors.md"), re.MULTILINE))
     listed = set(re.findall(r"`-([A-Z_]+)", first_cells))
