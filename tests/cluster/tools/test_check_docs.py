@@ -161,7 +161,7 @@ def test_the_listed_limits_are_those_of_the_code():
     # The last definition counts: those before it are for the build with tiny limits.
     defined = dict(re.findall(r"^#define (\w+) \(?([\du* ]+?)\)? *(?:/\*.*)?$", sources("base/limits.h"),
                               re.MULTILINE))
-    listed = dict(rows("errors.md", "Limits"))
+    listed = dict(rows("limits.md", "Limits"))
     for row, name in {
         "one argument of a command, one string": "REQUEST_BULK_SIZE_MAX",
         "elements that SRANDMEMBER, HRANDFIELD and ZRANDMEMBER draw with repetition": "DRAW_COUNT_MAX",
