@@ -28,6 +28,7 @@ PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md")),
 PAGES.remove(ROOT / "docs" / "frameworks.md")  # test_framework_programs.py runs it
 PAGES.remove(ROOT / "docs" / "runbook.md")  # tests/cluster/control/test_runbook.py runs it
 PAGES.remove(ROOT / "docs" / "production.md")  # tests/deploy/test_production.py runs it
+PAGES.remove(ROOT / "docs" / "machines.md")  # test_fleet.py and test_production.py in tests/deploy run it
 CLIENTS = ROOT / "tests" / "clients"  # has node_modules
 
 FENCED = re.compile(r"^```(?P<language>.*)\n(?P<code>(?:.*\n)*?)```$", re.MULTILINE)

@@ -1,4 +1,4 @@
-"""A cluster that an operator has set up by docs/production.md, and the commands of that page."""
+"""A cluster that an operator has set up by docs/production.md, and the commands of the manual."""
 
 import contextlib
 import itertools
@@ -31,8 +31,8 @@ def blocks_of(name, heading):
     return FENCED.findall(section_of(name, heading))
 
 
-def commands_of(heading):
-    return INDENTED.findall(section_of("production.md", heading))
+def commands_of(heading, name="production.md"):
+    return INDENTED.findall(section_of(name, heading))
 
 
 def with_options(command, options):

@@ -18,11 +18,11 @@ from torc_cluster import ROOT, wait_until
 pytestmark = pytest.mark.failover
 
 CHANGE, = commands_of("Change torc.conf")
-AWAY, BACK = commands_of("Take a machine away for a day")
-RETIRE, = commands_of("Retire a machine")
-DRAIN_THREE, = commands_of("Replace all machines")
-NEW_ADDRESS, = commands_of("Change a machine's address")
-ROTATE, = commands_of("Rotate the secret")
+AWAY, BACK = commands_of("Take a machine away for a day", "machines.md")
+RETIRE, = commands_of("Retire a machine", "machines.md")
+DRAIN_THREE, = commands_of("Replace all machines", "machines.md")
+NEW_ADDRESS, = commands_of("Change a machine's address", "machines.md")
+ROTATE, = commands_of("Rotate the secret", "machines.md")
 UPGRADE, = blocks_of("upgrade.md", "Upgrade a cluster")[:1]
 IMPATIENT = with_options(APPLY, "--timeout 3")
 

@@ -1,6 +1,6 @@
 """An operator follows docs/production.md, and then the pages that it links to, with their own commands.
 
-test_fleet.py has the later tasks of that page."""
+test_fleet.py has "Change torc.conf", and the other tasks of docs/machines.md."""
 
 import itertools
 import json
@@ -120,14 +120,14 @@ def run_the_cluster_commands_of_other_pages(site):
 def add_a_machine(site):
     site.ask("ACL", "SETUSER", "made-by-command")
     host = site.machines.install()
-    site.twice("".join(commands_of("Add a machine")))
+    site.twice("".join(commands_of("Add a machine", "machines.md")))
     site.wait_well()
     assert b"made-by-command" in site.ask("ACL", "USERS", host=host)
 
 
 def renew_the_certificates(site):
     before = {host: site.certificate_of(host) for host in site.hosts}
-    command, = blocks_of("security.md", "Renew a certificate")
+    command, = blocks_of("tls.md", "Renew a certificate")
     runs = site.runs()
     site.twice(command)
     assert site.runs() == runs
@@ -139,7 +139,7 @@ def renew_the_certificates(site):
 def add_the_name_of_a_balancer(site):
     with pytest.raises(ssl.SSLCertVerificationError, match="Hostname mismatch"):
         site.connect(site.hosts[0], "app", name="cache.example.com")
-    command, = blocks_of("security.md", "A load balancer's name")
+    command, = blocks_of("tls.md", "A load balancer's name")
     site.twice(command)
     reach_all_by_that_name(site)
 
@@ -155,7 +155,7 @@ def reach_all_by_that_name(site):
 
 def rotate_the_password(site, loads):
     old = site.password("app")
-    add, revoke = blocks_of("security.md", "Rotate a password")
+    add, revoke = blocks_of("users.md", "Rotate a password")
     site.shell(add)
     for load in loads:
         load.wait_for_a_new_login()
@@ -235,7 +235,7 @@ def test_the_application_and_the_backups_survive_each_machine(tmp_path):
 def test_the_page_with_all_suggested_options(tmp_path):
     """One of them requires certificates of the clients, and so of torc-ring and of the backups."""
     with empty_site(tmp_path) as site:
-        command, = blocks_of("security.md", "Client certificates")
+        command, = blocks_of("tls.md", "Client certificates")
         site.machines.run(INIT + command + r"sed -i 's/^#\([a-z]\)/\1/' mycluster/*/torc.conf" + "\n" + APPLY)
         site.client = "shop"
         site.wait_well()

@@ -425,7 +425,7 @@ def test_no_acknowledged_write_is_lost_from_the_last_release_to_a_lost_machine(r
 
 
 def lose_machine_and_volume(pod):
-    """And does what docs/install.md tells the operator to do."""
+    """And does what docs/kubernetes.md tells the operator to do."""
     name, machine = pod["metadata"]["name"], pod["spec"]["nodeName"]
     script("lose", machine.removeprefix("node"))
     eventually(lambda: not is_ready(pod_named(name)), "Kubernetes notices")

@@ -7,7 +7,7 @@ image:
   # Names of Secrets.
   pullSecrets: []
 
-# Three pods survive the loss of one. To change the number, see "Scale" in docs/install.md.
+# Three pods survive the loss of one. To change the number, see "Scale" in docs/kubernetes.md.
 replicas: 3
 
 # Keep the keys in the pods' volumes: snapshot, everysec or always. "off" switches that off again.

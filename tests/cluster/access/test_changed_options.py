@@ -56,7 +56,7 @@ def digest(data):
 
 
 def rotate(node):
-    """As security.md says."""
+    """As users.md says."""
     set_user(node, "default", ">second")
     set_user(node, "default", "<first")
     add_user(node, "by-command")
