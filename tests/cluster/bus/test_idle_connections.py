@@ -9,7 +9,7 @@ import pytest
 from netns import NetCluster, Network
 from torc_cluster import wait_until
 
-FORGET_SECONDS = 30  # see docs/operations.md
+FORGET_SECONDS = 30  # see docs/networks.md
 ESTABLISHED, KEEPALIVE_TIMER = "01", "02"  # in /proc/net/tcp
 
 

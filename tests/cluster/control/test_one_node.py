@@ -1,4 +1,4 @@
-"""One node in place of one Redis is a healthy cluster, and differs as docs/operations.md says. A cluster
+"""One node in place of one Redis is a healthy cluster, and differs as docs/one-node.md says. A cluster
 that has lost its other nodes is not healthy."""
 
 import json

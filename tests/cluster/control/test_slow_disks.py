@@ -13,7 +13,7 @@ from http_port import scrape
 from torc_cluster import parse_info, run_node, wait_until
 
 EVENT_NAMES = {"stop": "a stop", "join": "a join", "config": "`CONFIG SET`", "kill": "a kill"}
-SHOWS_WITHIN = 60  # seconds: "A slow or full disk" in operations.md
+SHOWS_WITHIN = 60  # seconds: "Slow state directories" in node/control/README.md
 
 
 @pytest.fixture(autouse=True)

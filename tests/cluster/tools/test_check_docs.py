@@ -191,7 +191,7 @@ def test_the_listed_options_of_config_set_are_those_of_the_code():
     shared.add("requirepass")  # changes a user, and users belong to the cluster
     shared |= {"persist", "last-copy-lost"}  # these change the view
     local = {name for name, option in options.items() if ".changeable = true" in option} - shared
-    table = rows("operations.md", "Change an option while the cluster runs")
+    table = rows("configure.md", "Change an option while the cluster runs")
     assert [set(re.findall(r"`([^`]+)`", row[0])) for row in table] == [shared, local]
 
 

@@ -195,7 +195,7 @@ def test_a_search_for_a_command_leads_to_its_syntax(site, browser, query, anchor
     ("eviction", "eviction"),
     ("maxmemory", "memory"),
     ("OOM", "memory"),
-    ("--lease-ms", "operations"),
+    ("--lease-ms", "start-cluster"),
     ("replication lag", "monitoring"),
     ("replication", "monitoring"),  # which is also the title of a page of the internals
 ])
