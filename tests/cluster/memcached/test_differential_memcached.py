@@ -1,5 +1,5 @@
 """Random requests in the text, meta and binary protocols get the same replies from three nodes as from a real
-memcached. docs/memcached.md lists the differences, which the requests here avoid.
+memcached. The requests avoid the differences of docs/memcached.md and node/memcached/README.md.
 TORC_ROUNDS=100 is a long run."""
 
 import base64

@@ -1,4 +1,5 @@
-"""FT.AGGREGATE. Random pipelines run on one node and on five, against a model that follows docs/search.md.
+"""FT.AGGREGATE. Random pipelines run on one node and on five, against a model that follows
+docs/search-queries.md and node/search/README.md.
 The hits come from search_model.py. TORC_ROUNDS=100 is a long run."""
 
 import contextlib

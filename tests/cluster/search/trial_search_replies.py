@@ -5,7 +5,8 @@ give this file to pytest, with -s to see the counts:
     https://github.com/redis/docs                (passed at 63f31f69)   the examples of search and JSON
 
 Nothing in those folders is run. Each reply that differs must be of a kind that is explained here, and in
-"Differences from Redis" of docs/search.md or docs/json.md. TORC_SHOW=n prints n replies of each kind.
+"Differences from Redis" of docs/search.md or docs/json.md, or in node/search/README.md.
+TORC_SHOW=n prints n replies of each kind.
 """
 
 import collections

@@ -1,5 +1,5 @@
 """What the JSON commands reply and do, on Python's values. It follows Redis's manual and the tests of
-redis-py, not Torc's code. Where they are silent, docs/json.md decides.
+redis-py, not Torc's code. Where they are silent, docs/json.md and node/store/types/json/README.md decide.
 
 A command is a method. Its arguments are Python's values, and Paths of json_paths.py. Its result is a reply:
 None, a number, bytes, a list, a Status or a Text. An error is raised as Refused."""

@@ -1,4 +1,5 @@
-"""What a search must answer, found by looking at every key. The rules are those of docs/search.md.
+"""What a search must answer, found by looking at every key. The rules are those of docs/search.md,
+docs/search-queries.md and node/search/README.md.
 
 The model has no index and no parser: a query is a tree of the clauses below, and search_random.py spells it.
 A clause is a function of a document and of all documents. It returns the score that it adds, or None if the

@@ -139,8 +139,8 @@ def test_lists_tables_and_code_read_as_on_github(site, browser):
     assert len(browser.texts("#what-is-promised + ol > li")) == 10
     assert browser.texts("#what-is-promised + ol > li:nth-child(8) > ul > li")
 
-    assert "\\|" in (ROOT / "docs" / "search.md").read_text()
-    visit(browser, site + "docs/search.html")
+    assert "\\|" in (ROOT / "docs" / "search-queries.md").read_text()
+    visit(browser, site + "docs/search-queries.html")
     cells = " ".join(browser.texts("td code"))
     assert "|" in cells and "\\|" not in cells
 
