@@ -7,7 +7,6 @@ nothing itself. dashboard.png shows three nodes under a load of torc-bench.
 
 import argparse
 import math
-import re
 import subprocess
 from collections.abc import Iterator
 from html import escape
@@ -16,7 +15,7 @@ import survey_pages
 from servers import ROOT, torc_cluster
 
 FOLDER = ROOT / "docs" / "pictures"
-SECTION = "## Beside Valkey 9.1 and Redis 8.8"
+TITLES = ("memory of a string, over all sizes", "latency of one client, loopback")  # of the tables
 BASE = "Valkey 9.1"
 RATIO_MIN, RATIO_MAX = 0.25, 25  # of the axis, which is logarithmic: a half is as far from 1 as a double
 NOISE = 0.1  # a ratio so near to 1 is drawn as level
@@ -47,24 +46,16 @@ class Sheet:
                 '<rect width="100%" height="100%" fill="#ffffff"/>\n' + "\n".join(self.parts) + "\n</svg>\n")
 
 
-def cells(line: str) -> list[str]:
-    return [cell.strip().replace("`", "") for cell in line.strip("|").split("|")]
-
-
 def tables() -> Iterator[tuple[str, list[tuple[str, float]]]]:
     """For each table its title, and for each row Torc's figure as a multiple of Valkey's.
 
     Of a range such as "0.7 to 0.8", the worse end counts."""
-    page = (ROOT / "docs" / "benchmarks.md").read_text()
+    page = survey_pages.parse((ROOT / "docs" / "benchmarks.md").read_text().replace("`", ""))
     yield ("CPU, geometric mean of the survey",
-           [(row["stage"], float(row["geometric mean"])) for row in survey_pages.parse(page)["stage"]])
-    section = page.split(SECTION)[1].split("\n## ")[0]
-    for table in re.findall(r"(?:^\|.*\n)+", section, re.MULTILINE):
-        head, _, *rows = map(cells, table.splitlines())
-        torc = next(place for place, name in enumerate(head) if name.startswith("Torc"))
-        base = head.index(BASE)
-        yield (head[0] + head[torc].removeprefix("Torc"),
-               [(row[0], float(row[torc].split()[-1]) / float(row[base].split()[0])) for row in rows])
+           [(row["stage"], float(row["geometric mean"])) for row in page["stage"]])
+    for title in TITLES:
+        yield title, [(row[title], float(row["Torc"].split()[-1]) / float(row[BASE].split()[0]))
+                      for row in page[title]]
 
 
 def place(ratio: float) -> float:

@@ -1,8 +1,9 @@
-"""Copies the figures of a whole survey into the tables of docs/benchmarks.md and README.md.
+"""Copies the figures of a whole survey into the tables of docs/benchmarks.md.
 
 usage: survey_pages.py FILE
 
 FILE has what `./dev bench survey` has printed, without --baseline or with it.
+The README's few figures are copied by hand: test_check_docs.py fails until they agree.
 """
 
 import pathlib
@@ -12,8 +13,9 @@ import sys
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 TABLE = re.compile(r"(?:^\|.*\n)+", re.MULTILINE)
 BEHIND = 1.25
-WORST_IN_README = 3  # for each stage; the manual has at least as many
+WORST_AT_LEAST = 3  # for each stage
 WORST_AT_THREE_NODES = 12  # where most rows are behind
+EVERYDAY_TITLES = ("everyday commands", "CPU, if a server with a replica is 1")
 
 Table = list[dict[str, str]]  # rows, by column; the first column has the label
 
@@ -40,7 +42,7 @@ def ratio_of(row: dict[str, str]) -> float:
 
 
 def worst(stage: str, rows: Table) -> Table:
-    count = max(WORST_IN_README, sum(ratio_of(row) > BEHIND for row in rows))
+    count = max(WORST_AT_LEAST, sum(ratio_of(row) > BEHIND for row in rows))
     return rows[:min(count, WORST_AT_THREE_NODES) if stage == "three nodes" else count]
 
 
@@ -50,15 +52,6 @@ def everyday(old: Table, survey: dict[str, Table]) -> Table:
     ratios = {(stage, row[stage]): row["ratio"] for stage in stages for row in survey[stage]}
     return [{title: row[title]} | {stage: ratios.get((stage, row[title]), "") for stage in stages}
             for row in old]
-
-
-def summary(survey: dict[str, Table]) -> Table:
-    """The table of the README. It can be made from the tables of the manual too."""
-    return [{"CPU, if the better peer is 1": mean["stage"], "rows": mean["rows"],
-             "geometric mean": mean["geometric mean"], f"rows above {BEHIND}": mean[f"above {BEHIND}"],
-             "the worst rows": "; ".join(f"{row[mean['stage']]}: {row['ratio']}"
-                                         for row in survey[mean["stage"]][:WORST_IN_README])}
-            for mean in survey["stage"] if mean["stage"] in survey]
 
 
 def replace_tables(page: pathlib.Path, tables: list[Table]) -> None:
@@ -77,9 +70,8 @@ def main() -> None:
     if missing := [stage for stage in stages if stage not in survey]:
         sys.exit(f"survey_pages.py: {sys.argv[1]} lacks these stages: {', '.join(missing)}")
     replace_tables(manual, [[row for row in survey["stage"] if row["stage"] in stages],
-                            everyday(old["everyday commands"], survey),
+                            *(everyday(old[title], survey) for title in EVERYDAY_TITLES),
                             *(worst(stage, survey[stage]) for stage in stages)])
-    replace_tables(ROOT / "README.md", [summary(survey)])
 
 
 if __name__ == "__main__":

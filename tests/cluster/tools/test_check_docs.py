@@ -7,6 +7,8 @@ import runpy
 import subprocess
 import sys
 
+import pytest
+
 from torc_cluster import NODE, ROOT
 
 GOOD = """# House
@@ -29,9 +31,34 @@ WRONG = {
     "`other/`": "`other/` is no file",
     "`other_function`": "`other_function` is no name in the sources",
 }
+# Each quotes a page and a heading, in the way of its kind of file.
+QUOTES = {
+    "node/b.c": '/* "Old" in docs/old.md */ char quote = \'"\', *text = "http://x: see \\"{heading}\\" in "\n'
+                '    "docs/{page}";\n',
+    "node/b.h": '#define HINT "See \\"{heading}\\" in\\n" \\\n    "   {page}.\\n"\n',
+    "docs/man/torc.1": "See\n.Dq {heading}\nin\n.Pa docs/{page} .\n",
+    "deploy/helm/values.yaml": '# To change it, see "{heading}"\n# in docs/{page}.\n',
+    "deploy/torc-fleet": 'print("See \'{heading}\' "\n      f"in {page}.")\n',
+    "dev": "echo \"See '{heading}' in docs/{page}\"\n",
+}
 
 
-def check(folder, readme):
+def write(folder, name, text):
+    (folder / name).parent.mkdir(parents=True, exist_ok=True)
+    (folder / name).write_text(text)
+
+
+@pytest.fixture
+def checkout(tmp_path):
+    """A small one without mistakes."""
+    write(tmp_path, "node/a.c", "void some_function(void);\n")
+    write(tmp_path, "docs/other.md", "# Other\n\n## End\n\n## Two words\n")
+    for page, headings in runpy.run_path(ROOT / "tools" / "check_docs.py")["PRINTED_BY_RELEASES"].items():
+        write(tmp_path, f"docs/{page}", "".join(f"## {heading}\n" for heading in headings))
+    return tmp_path
+
+
+def check(folder, readme=GOOD):
     (folder / "README.md").write_text(readme)
     done = subprocess.run([sys.executable, ROOT / "tools" / "check_docs.py", folder],
                           capture_output=True, text=True, timeout=60, check=False)
@@ -39,16 +66,41 @@ def check(folder, readme):
     return done.returncode, done.stdout.splitlines()
 
 
-def test_each_kind_of_mistake_is_found_and_nothing_else(tmp_path):
-    (tmp_path / "node").mkdir()
-    (tmp_path / "node" / "a.c").write_text("void some_function(void);\n")
-    (tmp_path / "docs").mkdir()
-    (tmp_path / "docs" / "other.md").write_text("# Other\n\n## End\n")
-    assert check(tmp_path, GOOD) == (0, [])
+def test_each_kind_of_mistake_is_found_and_nothing_else(checkout):
+    assert check(checkout) == (0, [])
     for text, complaint in WRONG.items():
-        assert check(tmp_path, GOOD + text) == (1, [f"README.md: {complaint}"])
-    (tmp_path / "node" / "README.md").write_text("`b.c`")
-    assert check(tmp_path, GOOD) == (1, ["node/README.md: `b.c` is no file"])
+        assert check(checkout, GOOD + text) == (1, [f"README.md: {complaint}"])
+    write(checkout, "node/README.md", "`b.c`")
+    assert check(checkout) == (1, ["node/README.md: `b.c` is no file"])
+
+
+@pytest.mark.parametrize("name", QUOTES)
+def test_a_quoted_page_and_its_heading_must_exist(checkout, name):
+    for page, heading, expected in [
+        ("other.md", "Two words", (0, [])),
+        ("other.md", "Two", (1, [f'{name}: docs/other.md has no heading "Two"'])),
+        ("none.md", "Two words", (1, [f"{name}: docs/none.md is no page"])),
+    ]:
+        write(checkout, name, QUOTES[name].format(page=page, heading=heading))
+        assert check(checkout) == expected
+
+
+def test_a_heading_is_found_where_a_string_of_c_is_split_inside_it(checkout):
+    write(checkout, "node/b.c", 'char *text = "see \\"Two "\n    "birds\\" in docs/oth"\n    "er.md";\n')
+    assert check(checkout) == (1, ['node/b.c: docs/other.md has no heading "Two birds"'])
+
+
+def test_the_page_of_a_unit_must_exist(checkout):
+    write(checkout, "deploy/a.service", "Documentation=file:/usr/share/doc/torc-node/docs/none.md\n")
+    assert check(checkout) == (1, ["deploy/a.service: docs/none.md is no page"])
+
+
+def test_what_a_release_prints_must_stay_though_no_source_quotes_it(checkout):
+    write(checkout, "docs/production.md", "## Edit torc.conf\n")
+    (checkout / "docs" / "errors.md").unlink()
+    assert check(checkout) == (1, [
+        "printed by a release: docs/errors.md is no page",
+        'printed by a release: docs/production.md has no heading "Change torc.conf"'])
 
 
 def test_the_index_of_the_manual_leads_to_every_page():
@@ -94,59 +146,61 @@ def bracket(figure):
     return f"{lower:g} to {lower + unit:g}"
 
 
-def test_the_figures_of_the_readme_are_those_of_the_benchmarks():
-    def measured(label, heading="Beside Valkey 9.1 and Redis 8.8", column=3):
-        """Torc's figure in the first row with that label, in which Valkey has 1."""
-        row = next(row for row in rows("benchmarks.md", heading) if row[0] == label)
-        assert row[1].split(" (")[0] == "1"
-        return float(row[column])
-
-    def with_wait(label):
-        return f"{bracket(measured(label))}, or {bracket(measured(label + ', against `WAIT 1`'))}"
-
-    large = "values of 500 000 bytes", "Large values in a full cache"
-    containers = [int(torc) / int(valkey)
-                  for _, valkey, _, torc in rows("benchmarks.md", "Bytes of a container")]
-    assert [row[1] for row in rows("../README.md", "Memory, large values and latency")] == [
-        f"{measured('mean'):.1f}, from {measured('lowest'):.1f} to {measured('highest'):.1f}",
-        f"{min(containers):.1f} to {max(containers):.1f}",
-        f"{measured(*large):.1f}",
-        f"{measured(*large, column=4):.1f}",
-        f"{measured('`GET`'):.1f}",
-        with_wait("`SET`") + " if Valkey waits for its replica too",
-        with_wait("`MULTI` that writes 3 keys") + " if Valkey waits",
-    ]
-
-
-def test_the_survey_of_the_readme_is_that_of_the_benchmarks():
-    pages = runpy.run_path(ROOT / "bench" / "survey_pages.py")
-    manual = pages["parse"]((ROOT / "docs" / "benchmarks.md").read_text())
-    assert pages["render"](pages["summary"](manual)) in (ROOT / "README.md").read_text()
-
-
-def test_the_losses_of_the_readme_are_those_of_the_benchmarks():
+def failovers():
+    """The first digits of the table of lost writes, by what was measured and by system."""
     def about(figure):
         return f"about {round(figure / first_digit(figure)) * first_digit(figure):_g}".replace("_", " ")
 
-    readme = (ROOT / "README.md").read_text()
-    expected, fault = collections.defaultdict(dict), None
+    figures, fault = collections.defaultdict(dict), None
     for label, system, lost, *_, longest in rows("benchmarks.md", "Lost writes"):
         fault = label or fault
         seconds, count = float(longest.removesuffix(" s")), int(re.sub(r"\D", "", lost))
         if fault == "a partition":
             pause = about(seconds) if seconds >= 0.1 else "under 0.1"
             loss = about(count) if count else "none found"
-            expected["longest write in a partition"][system] = f"{pause} s"
-            expected["acknowledged writes lost in a partition"][system] = loss
+            figures["longest write in a partition"][system] = f"{pause} s"
+            figures["acknowledged writes lost in a partition"][system] = loss
         else:
-            expected[f"longest write after {fault}"][system] = f"{bracket(seconds)} s"
-            assert lost == "0"  # which the README says below its table
-    systems = re.search(r"^\| \| (.*Sentinel) \|$", readme, re.MULTILINE)[1].split(" | ")
-    assert expected == {label: dict(zip(systems, cells))
-                        for label, *cells in rows("../README.md", "When a primary fails")}
-    kill, freeze = expected["longest write after a kill"], expected["longest write after a freeze"]
+            figures[f"longest write after {fault}"][system] = f"{bracket(seconds)} s"
+            assert lost == "0"  # or the short tables would need a row for it
+    return figures
+
+
+def test_the_figures_of_the_readme_are_those_of_the_benchmarks():
+    def beside_cluster(label):
+        return [label, failovers()[label]["Torc"], failovers()[label]["Valkey 9.1 Cluster"]]
+
+    def measured(heading, label):
+        """Torc's figure in the row with that label, in which Valkey has 1."""
+        row = next(row for row in rows("benchmarks.md", heading) if row[0] == label)
+        assert row[1].split(" (")[0] == "1"
+        return float(row[3])
+
+    survey = runpy.run_path(ROOT / "bench" / "survey_pages.py")["parse"](
+        (ROOT / "docs" / "benchmarks.md").read_text())
+    means = {row["stage"]: float(row["geometric mean"]) for row in survey["stage"]}
+    assert rows("../README.md", "Beside Valkey") == [
+        beside_cluster("longest write after a kill"),
+        beside_cluster("acknowledged writes lost in a partition"),
+        ["memory for a copy of a string, on average", f"{measured('Memory', 'mean'):.1f}", "1"],
+        ["CPU of one node, on average", f"{means['one node']:.1f}", "1"],
+        ["CPU of three nodes, on average", f"{means['three nodes']:.1f}", "1"],
+        ["CPU of three nodes, for the worst command", survey["three nodes"][0]["ratio"], "1"],
+        ["latency of `GET`", f"{measured('Latency', '`GET`'):.1f}", "1"],
+        ["latency of `SET`", bracket(measured("Latency", "`SET`")), "1"],
+        ["latency of `MULTI` over three slots", bracket(measured("Latency", "`MULTI` that writes 3 keys")),
+         "1"],
+    ]
+    readme = (ROOT / "README.md").read_text()
+    kill, freeze = failovers()["longest write after a kill"], failovers()["longest write after a freeze"]
     for system in ("Torc", "Valkey 9.1 Cluster"):
         assert f"takes {kill[system]} after a kill, and {freeze[system]} after a freeze" in readme
+
+
+def test_the_short_table_of_failovers_is_that_of_the_lost_writes():
+    assert rows("benchmarks.md", "When a primary fails") == [
+        [label, figures["Torc"], figures["Valkey 9.1 with Sentinel"]]
+        for label, figures in failovers().items()]
 
 
 def test_the_listed_errors_are_those_of_the_node():

@@ -105,10 +105,10 @@ def built_pages():
     return [name.replace("README.md", "index.md").removesuffix(".md") + ".html" for name in names]
 
 
-def test_the_navigation_has_every_page_once_in_five_sections(site, browser):
+def test_the_navigation_has_every_page_once_in_seven_sections(site, browser):
     visit(browser, site)
     assert [title.strip() for title in browser.texts(".md-tabs__link")] == [
-        "Start", "Develop", "Operate", "Reference", "Internals"]
+        "Start", "Concepts", "Tasks", "When it breaks", "Features", "Reference", "Internals"]
     links = [link for link in values(browser, ".md-nav--primary a.md-nav__link", "href") if "#" not in link]
     assert sorted(links) == sorted(site + name for name in built_pages())
 
@@ -201,6 +201,18 @@ def test_a_search_for_a_command_leads_to_its_syntax(site, browser, query, anchor
 ])
 def test_a_search_finds_the_page_for_users_first(site, browser, query, page):
     assert search(browser, site, query)[0] == f"{site}docs/{page}.html"
+
+
+@pytest.mark.parametrize("query, client", [
+    ("golang", "go-redis"),
+    ("nodejs", "ioredis"),
+    ("dotnet", "stackexchangeredis"),
+    ("csharp", "stackexchangeredis"),
+])
+def test_a_search_for_a_language_leads_to_its_client(site, browser, query, client):
+    page = site + "docs/connect.html"
+    found = search(browser, site, query)
+    assert found[0] == page and f"{page}#{client}" in found
 
 
 def test_a_search_for_a_word_of_the_internals_finds_its_heading_first(site, browser):
