@@ -22,23 +22,47 @@ HEAD = """# Compatibility with Redis
 
 <!-- Made by tools/make_compatibility.py from the command table. Change its notes, not this page. -->
 
-Torc has the [commands](#commands) of Redis 7.4, and some of Redis 8 and Valkey 9. In RESP2 and RESP3 they
-take Redis's options and give its replies and errors, except as this page says. Where Redis 8.8 and Valkey 9
-reply differently, mostly in errors, Torc follows Redis.
+Torc has the [commands](commands.md) of Redis 7.4, and some of Redis 8 and Valkey 9.
+Look up a command or a name of `redis.conf` here. A command without a note behaves as in Redis, in RESP2 and
+RESP3. Where Redis 8.8 and Valkey 9 differ, Torc follows Redis.
+[Torc for Redis users](for-redis-users.md) has the differences that most people meet.
 
 """
 SCOPES = """## Scope
 
 On the client port, a command on keys takes keys of any slots, and is atomic. On the direct port its keys must
-be in one slot, which that node leads. A command without keys concerns the node that you ask. The exceptions:
+be in one slot of that node. A command without keys concerns the node that you ask. There are two exceptions.
 
-**Not always atomic across slots**, outside of `MULTI` and scripts:
+These commands are [not always atomic](guarantees.md#what-is-not-atomic) across slots, outside of `MULTI` and
+scripts:
 {split}.
-`MSET`, `DEL` and `UNLINK` [are atomic](guarantees.md#what-is-not-atomic) with up to 16 keys and 1 MiB, and
-`MGET` and `EXISTS` with up to 1 000 keys.
 
-**On all nodes**, if sent to the client port:
+These commands cover all nodes, if you send them to the client port:
 {cluster}.
+
+"""
+WITHOUT_KEYS = """## Commands without keys in MULTI and scripts
+
+These work in both: `SELECT`, `PING`, `ECHO`, `TIME`, `PUBLISH`, `SPUBLISH`, `KEYS`, `SCAN`, `DBSIZE`,
+`RANDOMKEY`, `FLUSHDB`, `FLUSHALL` and `PUBSUB`. `SCRIPT EXISTS` and `SCRIPT LOAD` work only in `MULTI`.
+
+These work in both, but in `MULTI` they run after the commit: `INFO`, `WAIT`, `WAITAOF`, `LASTSAVE`, `LOLWUT`,
+`CLUSTER KEYSLOT`, the subcommands of `COMMAND`, and every `HELP`. In a script they concern the script's node.
+
+These work in neither: `SAVE`, `SHUTDOWN`, `MONITOR`, `CLIENT REPLY` and `CLIENT CACHING`.
+
+All others, such as `CONFIG SET` and `FUNCTION LOAD`, work only in `MULTI`, and run in order after the commit.
+Other clients' commands may come in between. If the client's node fails at that moment, they are not executed.
+So a transaction may have no command on keys after `SWAPDB`, `AUTH`, `HELLO` or `CLIENT TRACKING`, no `FCALL`
+after a change of functions, and no `EVALSHA` after `SCRIPT FLUSH`.
+
+"""
+SENTINEL = """## Sentinel
+
+At the [Sentinel port](connect.md#survive-a-node), any master name works, but `SENTINEL MASTERS` lists only
+`--sentinel-name` and the key groups. Commands that would change the node, such as `SHUTDOWN`, are refused.
+Subscribers get `+switch-master`, `+sdown`, `-sdown`, `+odown`, `+sentinel` and `+slave`.
+A node without a lease closes the connections to this port, so that clients try the next sentinel.
 
 """
 
@@ -205,15 +229,12 @@ def configuration_text(names: list[str]) -> str:
     text += "\nThese stand for an option of Torc:\n\n| Redis | Torc |\n|---|---|\n"
     text += "".join(f"| `{name}` | `{aliases[name]}` |\n" for name in names if name in aliases)
     text += NEAREST_VALUES
-    text += ("\n**No effect**, because Torc does not have what they tune. They are accepted, and the node "
-             "says so.\nIf a value asks for another behaviour, as `replica-read-only no` does, the node also "
-             "says what it does instead:\n")
+    text += "\n**These have no effect.** The node accepts them, and says so:\n"
     text += listed([name for name in names if name in idle and name not in own]) + ".\n"
     text += ("But `save`, `appendonly` and `appendfsync` "
              "[can turn persistence on](persistence.md#rediss-settings-of-persistence).\n")
-    text += ("\n**Refused**, because a node without them would be open to others, or not do what it was set "
-             "up\nfor. A node with such a line does not start, unless the value asks for nothing, like\n"
-             "`no`, `\"\"` or `replicaof no one`:\n")
+    text += ("\n**These are refused.** A node with such a line does not start, unless the value asks for "
+             "nothing,\nlike `no`, `\"\"` or `replicaof no one`:\n")
     text += listed([name for name in names if name in needed and name not in own]) + ".\n"
     rest = [name for name in names if name not in {*own, *aliases, *idle, *needed, "include", "user"}]
     return text + (f"\n**Not known**, and refused like any other word:\n{listed(rest)}.\n" if rest else "")
@@ -234,6 +255,7 @@ def page() -> str:
     own = {name: command.summary for name, command in public.items()
            if name not in theirs and not command.refused}
     return (HEAD + SCOPES.format(**scopes) + table("Differences", "difference", notes)
+            + WITHOUT_KEYS + SENTINEL
             + table("Refused", "reason", dict(sorted(refused.items()))) + commands_text(redis, ours)
             + own_commands_text(own) + configuration_text(redis.names))
 

@@ -10,7 +10,7 @@ import time
 import counters
 from torc_cluster import ROOT, free_port_base, wait_until
 
-MANUAL = (ROOT / "docs" / "connect.md").read_text()
+MANUAL = (ROOT / "docs" / "load-balancer.md").read_text()
 LIMIT_SECONDS = 90
 
 
