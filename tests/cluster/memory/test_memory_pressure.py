@@ -55,7 +55,7 @@ def test_many_clients_write_at_once(new_cluster, size, depth):
 
 
 def test_many_clients_write_values_that_nodes_send_without_asking(new_cluster, tmp_path):
-    """With the least --memory that docs/memory.md allows for this load."""
+    """With the least --memory that docs/limits.md allows for this load."""
     limit, workers = 128 * MEGABYTE, 8
     cluster = new_cluster(3, ["--memory", limit, "--threads", workers])
     for node in cluster.nodes:

@@ -19,17 +19,19 @@ def figure(name):
 
 
 def sizes(keys):
-    """The share, the memory and the disk of a node."""
-    (memory_factor, memory_mb), (disk_factor, disk_mb) = re.findall(r"share × ([\d.]+) \+ (\d+) MB", PAGE)
-    share = keys * figure("bytes for each key") * figure("copies") / (figure("nodes") - 1)
-    return (share, share * float(memory_factor) + int(memory_mb) * 1e6,
-            share * float(disk_factor) + int(disk_mb) * 1e6)
+    """The data, the memory and the disk of a node."""
+    formulas = re.findall(r"data per node × ([\d.]+) \+ (\d+) MB", PAGE)
+    (memory_factor, memory_mb), (disk_factor, disk_mb) = formulas
+    per_node = keys * figure("bytes for each key") * figure("copies") / (figure("nodes") - 1)
+    return (per_node, per_node * float(memory_factor) + int(memory_mb) * 1e6,
+            per_node * float(disk_factor) + int(disk_mb) * 1e6)
 
 
 def test_the_example_follows_from_the_rules():
-    share, memory, disk = sizes(figure("keys"))
-    assert [figure(name) for name in ("data", "share", "`--memory`", "RAM", "disk")] == pytest.approx(
-        [figure("keys") * figure("bytes for each key"), share, memory, memory * 1.25, disk], abs=0.06e9)
+    per_node, memory, disk = sizes(figure("keys"))
+    names = ("total data", "data per node", "`--memory`", "RAM", "disk")
+    assert [figure(name) for name in names] == pytest.approx(
+        [figure("keys") * figure("bytes for each key"), per_node, memory, memory * 1.25, disk], abs=0.06e9)
 
 
 @pytest.mark.failover

@@ -401,7 +401,7 @@ def test_a_tenant_is_charged_what_a_census_then_finds(new_cluster, limit):
         wait_until(lambda: "BUSY" in str(node.ask("GET", first_key)))
         ok(node, "TORC.TENANT", "SET", "witness", "PREFIX", "first")
         run_both(tables)
-        # A thread posts its latest charges at the next step of its job: see docs/tenants.md.
+        # A thread posts its latest charges at the next step of its job: see node/tenants/README.md.
         steps = steps_of_the_job()
         wait_until(lambda: steps_of_the_job() > steps)
         charged = size_of("jobs")

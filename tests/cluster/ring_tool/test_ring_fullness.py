@@ -125,7 +125,7 @@ def test_flash_adds_room_only_for_what_can_move(new_cluster, tmp_path, types):
     cluster.wait_formed()
     writer = Writer(cluster, types.split())
     writer.fill()
-    # docs/eviction.md says why the estimate is rougher for values that move.
+    # node/memory/README.md says why the estimate is rougher for values that move.
     expect_forecast(cluster, writer, "drain", address(cluster[2]), error=0.07 if types == "hash" else 0.2)
 
 
