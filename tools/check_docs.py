@@ -22,7 +22,7 @@ SOURCES = {".c", ".h", ".py", ".sh", ".js", ".txt", ".json", ".bash"}
 NOT_OURS = {"build", "node_modules", ".git"}
 QUOTING_FILES = ("deploy/", "docs/man/", "dev", "CMakeLists.txt")  # besides the strings of the programs in C
 # What the programs of 0.8.0 print. Their users read today's manual, so these must stay.
-PRINTED_BY_RELEASES = {
+PRINTED_BY_RELEASES: dict[str, list[str]] = {
     "errors.md": [],
     "monitoring.md": ["Hot keys and big keys"],
     "operations.md": [],
