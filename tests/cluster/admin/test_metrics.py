@@ -67,6 +67,7 @@ def test_every_metric_that_is_named_anywhere_exists(secured):
     secured.ask("no-such-command")
     metrics = scrape_secured(secured)
     files = [DEPLOY / "alerts.yml", DEPLOY / "grafana.json", ROOT / "docs" / "monitoring.md",
+             ROOT / "docs" / "slow-commands.md", ROOT / "node" / "admin" / "README.md",
              ROOT / "node" / "admin" / "metric_table.c"]
     named = set(METRIC.findall(DASHBOARD_763 + " " + " ".join(file.read_text() for file in files)))
     # Those need --memory or --metrics-prefixes: see test_usage.py.
@@ -77,7 +78,7 @@ def test_every_metric_that_is_named_anywhere_exists(secured):
     named = {name for name in named if not name.startswith("torc_tenant_")}
     # Those need flash: see flash/test_seen.py.
     named = {name for name in named if not name.startswith("torc_flash_")}
-    named.remove("redis_slowlog_last_id")  # of redis_exporter alone; monitoring.md warns of it
+    named.remove("redis_slowlog_last_id")  # of redis_exporter alone; slow-commands.md warns of it
     # A field of INFO in the table, and a metric that needs persistence: see test_persistence_commands.py.
     assert named - metrics.names == {"torc_feature_level", "torc_cluster_persist_age_seconds"}
     assert all(family.documentation and family.samples for family in metrics.families)

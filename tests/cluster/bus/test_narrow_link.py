@@ -1,4 +1,4 @@
-"""--proxy-timeout-ms limits the time without progress: see "How long a request waits" in docs/errors.md."""
+"""--proxy-timeout-ms limits the time without progress: see docs/limits.md."""
 
 import pytest
 

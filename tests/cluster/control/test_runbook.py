@@ -119,6 +119,13 @@ def test_every_section_with_commands_has_a_test():
     assert {title for title, text in zip(parts[1::2], parts[2::2]) if COMMANDS.search(text)} <= tested
 
 
+def test_the_first_commands_and_a_bug_report(new_cluster, section, tmp_path):
+    cluster = new_cluster(3)
+    assert "nodes 3 (3 up)" in section("Runbook", cluster).step()
+    section("Report a bug", cluster).step()
+    assert sorted(path.name for path in tmp_path.glob("*.tar.gz")) == ["before.tar.gz", "report.tar.gz"]
+
+
 @pytest.mark.parametrize("all_crash", [False, True])
 def test_a_machine_never_returns(new_cluster, section, all_crash):
     cluster, written = filled(new_cluster, 3, "everysec")

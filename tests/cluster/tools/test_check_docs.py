@@ -232,7 +232,7 @@ def test_the_listed_limits_are_those_of_the_code():
 
 def test_the_listed_log_lines_are_those_of_the_node():
     node = sources("node/**/*.[ch]") + sources("base/log.c")
-    lines = [line for row in rows("troubleshooting.md", "Log lines")
+    lines = [line for row in rows("runbook.md", "Log lines")
              for line in re.findall(r"`([^`]+)`", row[0])]
     assert lines
     assert [part for line in lines for part in line.split("…") if part.strip() not in node] == []
