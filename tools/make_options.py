@@ -16,7 +16,7 @@ HEAD = """# Options of torc-node
 
 Write an option as `--name VALUE`, or as a line `name VALUE` in the file of `--config`.
 `man torc-node` explains more.
-Some options [can change while the cluster runs](operations.md#change-an-option-while-the-cluster-runs),
+Some options [can change while the cluster runs](configure.md#change-an-option-while-the-cluster-runs),
 and [Redis's names](compatibility.md#configuration) work too.
 """
 GROUP = re.compile(r"^(\S.*):\n((?:  --.*\n(?:   .*\n)*)+)", re.MULTILINE)
