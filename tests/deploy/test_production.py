@@ -15,7 +15,7 @@ import redis
 
 from operators import (ALIAS, APPLY, BACK_UP, CHECK_BACKUPS, FENCED, INIT, KEYS, LOOK, MOVE_TIMER, SHELL,
                        blocks_of, commands_of, empty_site, read_page, start)
-from torc_cluster import parse_info, wait_until
+from torc_cluster import ROOT, parse_info, wait_until
 
 pytestmark = pytest.mark.failover
 
@@ -110,7 +110,7 @@ def see_one_server(site):
 
 
 def run_the_cluster_commands_of_other_pages(site):
-    pages = read_page("operations.md") + read_page("runbook.md")
+    pages = "".join(read_page(path.name) for path in (ROOT / "docs").glob("*.md"))
     lines = re.findall(r"^ +(redis-cli .* cluster (?:info|nodes|slots|shards))$", pages, re.MULTILINE)
     assert lines
     for line in lines:

@@ -54,7 +54,7 @@ static const struct rule {
     /* A forwarded request times out in the primary's queue. */
     [CAUSE_OVERLOAD] = {.anywhere = UNAVAILABLE},
     [CAUSE_LONG_SCRIPT] = {.anywhere = SYMPTOM_TRYAGAIN},
-    /* A write that is sent again does not wait for its keys: see "Rare cases" in key-groups.md. */
+    /* A write that is sent again does not wait for its keys: see node/groups/README.md. */
     [CAUSE_TWO_MOVES] = {.anywhere = SYMPTOM_UNCERTAIN},
 };
 

@@ -81,7 +81,7 @@ static struct node *member_at(const struct host *host)
     return host_runs(host) && !host->may_end && host->node->view != NULL ? host->node : NULL;
 }
 
-/* All leases may end then: see "A slow or full disk" in docs/operations.md. */
+/* All leases may end then: see "Slow state directories" in node/control/README.md. */
 static bool voters_are_changing(void)
 {
     for (unsigned i = 0; i < scenario.node_count; i++) {

@@ -17,7 +17,7 @@ static bool concerns_every_node(const char *command)
 }
 
 /* Such a command waits for the view that takes a stopped node out, and on slow disks that may take
- * too long: see "A slow or full disk" in docs/operations.md. */
+ * too long: see "Slow state directories" in node/control/README.md. */
 static bool has_waited_for_stopped_node(const struct reply *reply)
 {
     return reply != NULL && reply->type == REPLY_FAILURE && machines_have_slow_syncs() &&
