@@ -211,23 +211,106 @@ def test_the_listed_errors_are_those_of_the_node():
     assert [part for error in errors for part in error.split("…") if part.strip() not in node] == []
 
 
+# For a row of limits.md: the constants that its first figures repeat, in their order.
+LIMITS = {
+    "one argument of a command, one string": "REQUEST_BULK_SIZE_MAX",
+    "a request": "CONNECTION_INPUT_MAX",
+    "an `MSET`, `DEL` or `UNLINK` that is atomic over slots": "SMALL_KEYS_MAX SMALL_SIZE_MAX",
+    "an `MGET` or `EXISTS` that is atomic over slots": "CHECKED_KEYS_MAX",
+    "keys of one `WATCH`, or of a blocking command over several slots": "WAITED_KEYS_MAX",
+    "arguments of a blocking command": "BLOCKING_ARGUMENTS_MAX",
+    "elements that `SRANDMEMBER`, `HRANDFIELD` and `ZRANDMEMBER` draw with repetition": "DRAW_COUNT_MAX",
+    "keys that `SORT` reads across slots": "SORT_LOOKUPS_MAX",
+    "the name of a channel": "CHANNEL_SIZE_MAX",
+    "a subscriber's patterns with text between two stars, such as `*:done:*`": "SEARCHING_PATTERNS_MAX",
+    "a key of a memcached client": "MEMCACHED_KEY_SIZE_MAX",
+    "a line of memcached's text protocol, other than a `get`": "LINE_SIZE_MAX",
+    "a script's memory besides its keys": "SCRIPT_MEMORY_MAX",
+    "a script's writes, messages and undo log": "FOOTPRINT_MAX",
+    "a confined script": "CONFINED_TEXT_SIZE_MAX",
+    "scripts that a node remembers from `EVAL` alone": "SCRIPTS_OF_EVAL_MAX SCRIPT_CACHE_BYTES_MAX",
+    "the wait for a slot that one long transaction has locked": "LONG_HOLD_SECONDS",
+    "connections beyond `--clients-max`, for `torc-ring` and joining nodes": "RESERVED_PLACES",
+    "a client's unread invalidations": "CONNECTION_INVALIDATIONS_MAX",
+    "requests before a login": "ANONYMOUS_REQUESTS_MAX ANONYMOUS_INPUT_MAX",
+    "TLS handshakes of clients in progress": "ACTIVE_MAX",
+    "connections to the HTTP port": "HTTP_PEERS_MAX",
+    "users": "USERS_MAX",
+    "a user's name": "USER_NAME_SIZE_MAX",
+    "a user's rules": "USER_RULES_SIZE_MAX USER_SELECTORS_MAX USER_LIST_MAX",
+    "the password of `requirepass`": "PASSWORD_SIZE_MAX",
+    "`user` lines in a config file": "CONFIG_USER_LINES_SIZE_MAX",
+    "prefixes with a rate limit": "PREFIX_LIMITS_MAX LIMIT_PREFIX_SIZE_MAX",
+    "the rate of a rate limit": "BUCKET_RATE_MAX",
+    "nodes": "NODES_MAX",
+    "voters among the nodes": "VOTERS_MAX",
+    "copies of a slot": "COPIES_MAX",
+    "databases": "DATABASES_MAX",
+    "pins": "PINS_MAX",
+    "`--threads`": "WORKERS_MAX",
+    "`--lease-ms`": "LEASE_MS_MIN LEASE_MS_MAX",
+    "the name of a zone": "ZONE_SIZE_MAX",
+    "the name of a cluster": "CLUSTER_NAME_SIZE_MAX",
+    "addresses in `--bind`": "BIND_ADDRESSES_MAX",
+    "addresses of one name in `--join`": "RESOLVER_ADDRESSES_MAX",
+    "tenants": "TENANTS_MAX",
+    "the prefixes of all tenants": "TENANT_PREFIXES_MAX TENANT_PREFIX_SIZE_MAX",
+    "the smallest `--limit` of a tenant": "TENANT_LIMIT_MIN",
+    "the prefixes of all key groups": "GROUP_PREFIXES_MAX GROUP_PREFIX_SIZE_MAX",
+    "the name of a tenant or key group": "TENANT_NAME_SIZE_MAX",
+    "the key of a value that can move to flash": "FLASH_KEY_SIZE_MAX",
+    "events that a node remembers": "LOG_EVENTS_MAX",
+    "log lines that a node keeps for a stalled reader or a bug report": "LOG_LINES_MAX",
+    "a node's slow log": "COMMAND_LOG_BYTES_MAX",
+    "prefixes of `--metrics-prefixes`": "CONFIG_PREFIXES_MAX CONFIG_PREFIX_SIZE_MAX",
+    "a JSON document, a reply of `JSON.GET`, or the changes of one command": "JSON_SIZE_MAX",
+    "JSON arrays and objects inside each other": "JSON_DEPTH_MAX",
+    "a JSON path": "JSON_PATH_SIZE_MAX JSON_PATH_NESTING_MAX",
+    "indexes": "INDEXES_MAX",
+    "a schema": "SCHEMA_FIELDS_MAX SCHEMA_TEXT_FIELDS_MAX SCHEMA_PREFIXES_MAX SCHEMA_STOP_WORDS_MAX",
+    "the dimensions of a vector": "VECTOR_DIMENSIONS_MAX",
+    "the options of `HNSW`": "VECTOR_M_MAX VECTOR_EF_CONSTRUCTION_MAX VECTOR_EF_RUNTIME_MAX",
+    "the indexed values of a key": "DOCUMENT_SIZE_MAX DOCUMENT_ITEMS_MAX",
+    "the vectors of a key": "DOCUMENT_VECTORS_MAX DOCUMENT_ALL_VECTORS_MAX",
+    "a query": "QUERY_TEXT_SIZE_MAX QUERY_TERMS_MAX QUERY_DEPTH_MAX QUERY_PHRASE_WORDS_MAX",
+    "the parameters of a query": "QUERY_PARAMETERS_MAX",
+    "all arguments of a search": "QUERY_ARGUMENTS_SIZE_MAX",
+    "the neighbours of `KNN`": "QUERY_NEIGHBOURS_MAX",
+    "offset plus count of `LIMIT` in `FT.SEARCH`": "SEARCH_RESULTS_MAX",
+    "fields after `RETURN`": "SEARCH_RETURNS_MAX",
+    "the `TIMEOUT` of a search": "QUERY_TIMEOUT_MS_MAX",
+    "an aggregation": "AGGREGATE_ROWS_MAX AGGREGATE_BYTES_MAX AGGREGATE_CLAUSES_MAX",
+    "the expressions of an aggregation": "AGGREGATE_EXPRESSIONS_SIZE_MAX EXPRESSION_DEPTH_MAX",
+    "arguments of a command": "LIBTORC_ARGUMENTS_MAX",
+    "a pipeline": "PIPELINE_COMMANDS_MAX PIPELINE_SIZE_MAX",
+    "arrays inside each other in a reply": "REPLY_DEPTH_MAX",
+    "a handle's connections to one node for blocking commands and `torc_watch`": "DEDICATED_CONNECTIONS_MAX",
+    "the time for which a write with a request ID is retried": "ONCE_REPEAT_MS",
+    "the reply that a node keeps for such a retry": "OUTCOME_REPLY_SIZE_MAX",
+    "clients whose request IDs a slot remembers for some minutes": "OUTCOME_CLIENTS_MAX",
+}
+
+
 def test_the_listed_limits_are_those_of_the_code():
-    # The last definition counts: those before it are for the build with tiny limits.
-    defined = dict(re.findall(r"^#define (\w+) \(?([\du* ]+?)\)? *(?:/\*.*)?$", sources("base/limits.h"),
-                              re.MULTILINE))
-    listed = dict(rows("limits.md", "Limits"))
-    for row, name in {
-        "one argument of a command, one string": "REQUEST_BULK_SIZE_MAX",
-        "elements that SRANDMEMBER, HRANDFIELD and ZRANDMEMBER draw with repetition": "DRAW_COUNT_MAX",
-        "keys of one `WATCH`, or of a blocking command over several slots": "WAITED_KEYS_MAX",
-        "keys that SORT reads across slots": "SORT_LOOKUPS_MAX",
-        "nodes": "NODES_MAX",
-        "copies of a slot": "COPIES_MAX",
-        "databases": "DATABASES_MAX",
-    }.items():
-        digits, unit = re.match(r"([\d ]+)(MiB)?", listed[row]).groups()
-        limit = math.prod(map(int, re.findall(r"\d+", defined[name])))
-        assert int(digits.replace(" ", "")) * (2 ** 20 if unit else 1) == limit, row
+    # The last definition counts. So headers win over a file's own constants of the same name, and the real
+    # limits over the tiny ones before them.
+    code = sources("node/**/*.c", "node/**/*.h", "replication/*.h", "ring/**/*.h", "client/engine/*.h",
+                   "client/rules/limits.h", "base/log.h", "base/limits.h").replace("(size_t)", "")
+    defined = dict(re.findall(r"^#define (\w+) \(?([\dul*< ]+?)\)? *(?:/\*.*)?$", code, re.MULTILINE))
+    headings = re.findall(r"^## (.*)", (ROOT / "docs/limits.md").read_text(), re.MULTILINE)
+    listed = {re.sub(r"\[(.*?)\]\(.*?\)", r"\1", what): limit
+              for heading in headings for what, limit in rows("limits.md", heading)}
+    units = {"": 1, "KiB": 2 ** 10, "MiB": 2 ** 20, "GiB": 2 ** 30}
+
+    def value(name):
+        factors, _, shift = defined[name].partition("<<")
+        return math.prod(map(int, re.findall(r"\d+", factors))) << int(shift or 0)
+
+    for row, names in LIMITS.items():
+        figures = [int(digits.replace(" ", "")) * units[unit]
+                   for digits, unit in re.findall(r"(\d+(?: \d{3})*)(?: ([KMG]iB))?", listed[row])]
+        limits = [value(name) for name in names.split()]
+        assert figures[:len(limits)] == limits, row
 
 
 def test_the_listed_log_lines_are_those_of_the_node():
