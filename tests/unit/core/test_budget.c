@@ -1136,6 +1136,21 @@ START_TEST(a_node_gives_credit_until_it_serves_the_slots_that_have_arrived)
 }
 END_TEST
 
+/* Holes count towards the bound only once the node has refused a refill, and so is near its limit.
+ */
+START_TEST(large_slots_do_not_wait_for_an_overhead_at_its_bound)
+{
+    budget.named_parts = budget.overhead - 80 * MB;
+    budget.stored = 300 * MB;
+    budget.balance[ACCOUNT_REFILLS] = 500 * MB;
+    budget.sample += 100 * MB;
+    ck_assert_int_le(budget_refills_lack(&budget), 0);
+    ck_assert(budget_refills_pass_stop(&budget) && !budget_refills_await_overhead(&budget));
+    budget.holes = 100 * MB;
+    ck_assert(budget_refills_await_overhead(&budget));
+}
+END_TEST
+
 /* The first large slots are offered before their senders have a credit. */
 START_TEST(large_slots_wait_for_an_overhead_that_lags)
 {
@@ -1434,6 +1449,7 @@ int main(void)
     tcase_add_test(tests, the_credit_for_moving_slots_heeds_new_overhead);
     tcase_add_test(tests, a_node_gives_credit_until_it_serves_the_slots_that_have_arrived);
     tcase_add_test(tests, large_slots_wait_for_an_overhead_that_lags);
+    tcase_add_test(tests, large_slots_do_not_wait_for_an_overhead_at_its_bound);
     tcase_add_test(tests, with_flash_a_slot_has_credit_for_what_it_has_reserved);
     tcase_add_test(tests, a_syncing_node_gets_credit_to_replace_old_copies_of_any_size);
     suite_add_tcase(suite, tests);
