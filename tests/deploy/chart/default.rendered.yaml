@@ -1,4 +1,4 @@
-# Made by tools/render_chart.sh from sources with the digest e5d12da3a84d913fffb42491a86ef014. Do not edit.
+# Made by tools/render_chart.sh from sources with the digest 1469e919ba8a78ce675746f2d9d1bf36. Do not edit.
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

@@ -1,4 +1,4 @@
-# Made by tools/render_chart.sh from sources with the digest 79465985f0db2482720e9f7e7e7d6fed. Do not edit.
+# Made by tools/render_chart.sh from sources with the digest 67777489b8bd7a9880e66318b752ce03. Do not edit.
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
