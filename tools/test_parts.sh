@@ -141,6 +141,7 @@ part_clients() {
 
 part_packages() {
     prepare_nodes "${PACKAGES_DEPLOY[@]}"
+    build_last_release
     need_node_modules
     run_steady nodes release nightly tests/deploy
     run_failover failover release nightly tests/deploy "${FLEET_FILES[@]/#/--ignore=}"

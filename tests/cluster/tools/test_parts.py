@@ -102,7 +102,8 @@ class StandIn(pytest.Item):
 def stand_ins(session, path):
     """Tests of each kind, for a file that is not collected: it may import what is not installed."""
     module = pytest.Module.from_parent(session, path=path)
-    releases = [[], ["last_release"]] if "cluster" in path.parts else [[]]
+    may_run_release = "cluster" in path.parts or re.search(r"def \w+\(.*\bold\b", path.read_text())
+    releases = [[], ["last_release"]] if may_run_release else [[]]
     for number, (failover, release) in enumerate(itertools.product([[], ["failover"]], releases)):
         test = StandIn.from_parent(module, name=f"test[{number}]")
         for mark in ("long", "nightly", *failover, *release):
@@ -110,16 +111,21 @@ def stand_ins(session, path):
         yield test
 
 
-def test_each_python_test_runs_once(plan, tests, request):
+def with_stand_ins(tests, session):
     files = {path for path in gate.TESTS.rglob("test_*.py") if "node_modules" not in path.parts}
     others = files - {test.path for test in tests} | {gate.TESTS / "cluster" / "new_room" / "test_new.py"}
-    tests = [*tests, *(test for path in others for test in stand_ins(request.session, path))]
+    return [*tests, *(test for path in others for test in stand_ins(session, path))]
+
+
+def test_each_python_test_runs_once(plan, tests, request):
+    tests = with_stand_ins(tests, request.session)
     check_once(plan, "pytest", lambda arguments: chosen_by_pytest(arguments, tests),
                [test.nodeid for test in tests], [ORDINARY])
 
 
-def test_a_part_builds_the_last_release_if_its_tests_run_it(notes, plan, tests):
+def test_a_part_builds_the_last_release_if_its_tests_run_it(notes, plan, tests, request):
     """Otherwise a test builds the release itself, beside tests that need the cores."""
+    tests = with_stand_ins(tests, request.session)
     upgrades = [test for test in tests if test.get_closest_marker("last_release")]
     needed = {f"{stage.part} last" for stage in plan
               if stage.runner == "pytest" and chosen_by_pytest(stage.arguments, upgrades)}
