@@ -244,6 +244,10 @@ static const struct {
 START_TEST(an_edit_of_a_large_string_is_long_only_if_it_moves)
 {
     (void)harness_run(&h, "SETRANGE s 2097140 x"); /* nearly fills a size class */
+    if (!edits[_i].grows) {
+        /* A trailer needs spare bytes, and a sanitizer's allocator has no size classes. */
+        (void)harness_run(&h, "APPEND s 0123456789abcdef");
+    }
     const struct bytes key = BYTES_LITERAL("s");
     unsigned moves = 0;
     for (int i = 0; i < 1000; i++) {
