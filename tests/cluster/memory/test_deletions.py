@@ -163,7 +163,9 @@ def test_the_holes_that_a_script_leaves_are_compacted_once_the_slot_is_free(new_
     text = f"for i = 1, {count - 1} do if i % 10 > 0 then redis.call('HDEL', KEYS[1], 'f' .. i) end end"
     with node.raw(limit=120) as raw:
         raw.send(encode("EVAL", text, 1, KEY) + encode("EVAL", "while true do end", 1, KEY))
-        # The holes become overhead when rounds of compaction have gained nothing.
+        # Near the limit, the holes become overhead when rounds of compaction have gained nothing.
+        wait_until(lambda: figure(node, "used_memory") < LIMIT / 2, 60)
+        node.ask("CONFIG", "SET", "memory", 2 * LIMIT * 9 // 10)
         wait_until(lambda: figure(node, "used_memory_overhead") > overhead + LIMIT / 2, 60)
         wait_until(lambda: node.ask("SCRIPT", "KILL") == b"OK", 60)
         assert raw.reply() is None
