@@ -85,8 +85,8 @@ def set_rate(cluster, rate):
 
 
 def spread_three_groups(cluster):
-    """The ring gives all three to node 0. Two have node 4 as their replica, and are moved to nodes 1 and 2.
-    Returns those two with their primaries, and all keys."""
+    """The ring gives all three to node 0, where they would not fit. Two have node 4 as their replica, and are
+    moved to nodes 1 and 2. Returns those two with their primaries, and all keys."""
     owners = owners_of(cluster)
     stays = next(names_where(lambda slot: owners[slot] == [cluster[0], cluster[3]]))
     moved = dict(zip(names_where(lambda slot: owners[slot] == [cluster[0], cluster[4]]), cluster.nodes[1:3]))
@@ -95,7 +95,7 @@ def spread_three_groups(cluster):
         add_group(cluster, name)
         if name in moved:
             change(cluster, "move", "group", name, address(moved[name]))
-        keys += fill_large_slot(cluster, name, f"{name}:", keys_for(cluster[0], 32))
+        keys += fill_large_slot(cluster, name, f"{name}:", keys_for(cluster[0], 38))
     keys += fill_cache(cluster, 20)
     # Sizes reach the voters with a request for a lease, which each new view brings about at once.
     add_group(cluster, "empty")
