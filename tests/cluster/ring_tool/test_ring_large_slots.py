@@ -96,7 +96,7 @@ def spread_three_groups(cluster):
         if name in moved:
             change(cluster, "move", "group", name, address(moved[name]))
         keys += fill_large_slot(cluster, name, f"{name}:", keys_for(cluster[0], 38))
-    keys += fill_cache(cluster, 20)
+    keys += fill_cache(cluster, 8)  # so that it fits beside two groups
     # Sizes reach the voters with a request for a lease, which each new view brings about at once.
     add_group(cluster, "empty")
     cluster.settle()
