@@ -13,7 +13,7 @@ from deployment import run
 from machines import new_packages, place_of
 from operators import (APPLY, INIT, KEYS, LOOK, SHELL, blocks_of, commands_of, empty_site, running_site,
                        start, with_options)
-from torc_cluster import ROOT, wait_until
+from torc_cluster import ROOT, Raw, wait_until
 
 pytestmark = pytest.mark.failover
 
@@ -74,6 +74,24 @@ def test_a_first_day_with_mistakes(tmp_path):
         site.wait_well()
         site.fill()
         assert site.twice(APPLY)[0].count("is up to date") == 3
+
+
+def test_a_node_that_has_keys_is_set_up_after_a_question(tmp_path):
+    with empty_site(tmp_path, 2, 2) as site:
+        made, (first, second) = site.machines, site.hosts
+        with made.network.namespaces[place_of(second)]:
+            lone = Raw(7001)
+        with lone:
+            lone.command("MSET", "a", "1", "b", "2")
+            lone.command("SELECT", "1")
+            lone.command("SET", "c", "3")
+        made.run(f"torc-ring init mycluster {first} {second} --memory 1gb")
+        with site.unchanged():
+            said = site.refusal(APPLY, 5)
+            assert answering(site, APPLY, "n").returncode == 5
+        assert re.findall(r"(\d+) keys will be lost", said) == ["3"] and f"Set up {second}" in said
+        assert answering(site, APPLY, "y").returncode == 0
+        site.wait_well()
 
 
 def test_nodes_that_wait_for_a_wrong_seed_are_restarted(tmp_path):
