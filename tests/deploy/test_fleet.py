@@ -433,6 +433,22 @@ def test_machines_are_retired_alive_or_dead(tmp_path):
             site.wait_well()
 
 
+def test_a_dead_machine_of_three_is_replaced(tmp_path):
+    with running_site(tmp_path, 4) as site:
+        dead = site.hosts[2]
+        site.machines.power_off(dead)
+        wait_until(lambda: site.members()[dead]["status"] == "down", 60)
+        with site.under_load():
+            site.twice(*commands_of("Replace a dead machine", "machines.md"))
+            site.machines.install()
+            site.machines.network.isolate(place_of(dead))
+            site.twice("".join(commands_of("Add a machine", "machines.md")))
+            retire(site, dead)
+            site.wait_well()
+        assert site.option("replace-after") == "600"
+        site.assert_only_the_keys()
+
+
 def test_a_machine_that_is_away_is_retired_and_the_heir_of_its_address_is_left_alone(tmp_path):
     with running_site(tmp_path, 4, 4) as site:
         made, away = site.machines, site.hosts[2]

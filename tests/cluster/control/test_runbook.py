@@ -291,7 +291,7 @@ def test_the_majority_is_lost_for_good(new_cluster, section, mode):
         assert f"warning: rescue.rdb lacks the keys of {missing} of the 16384 slots" in page.step()
     assert contents(new) == (written if mode else held) and ok(new, "FCALL", "answer", 0) == 42
     page.step()
-    assert [path for node in cluster.nodes for path in node.state_dir.iterdir()] == []
+    assert [node for node in cluster.nodes if any(node.state_dir.iterdir())] == [survivor]
 
 
 def test_a_member_loses_its_state_file(new_cluster, section):
@@ -387,6 +387,7 @@ def test_a_backup_is_restored(new_cluster, section, tmp_path):
     assert before[GROUPS] != written[GROUPS] and before[INDEXES] != written[INDEXES]
     page.step()
     assert contents(cluster[0]) == before
+    page.names["--flush"] = "--flush --yes"  # nobody is at the terminal
     page.step()
     page.step()
     kill_all(cluster)
