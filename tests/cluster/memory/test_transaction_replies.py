@@ -118,6 +118,7 @@ def test_large_replies_arrive_whole_and_writes_are_applied_once(new_cluster, siz
     assert cluster[0].ask("GET", "count") == b"1" and cluster[0].ask("DBSIZE") == 1
 
 
+@pytest.mark.peak
 def test_a_write_whose_reply_exceeds_the_limit_is_refused_and_changes_nothing(new_cluster):
     node, values = new_cluster(1, OPTIONS)[0], values_of(0.06, 50_000)
     store(node, values)

@@ -1,5 +1,6 @@
 """EVALSHA travels by its name. The text follows only to a node that lacks it."""
 
+import itertools
 import time
 
 import pytest
@@ -65,6 +66,23 @@ def pipeline(node, commands):
     with node.raw() as raw:
         raw.send(b"".join(encode(*words) for words in commands))
         return [raw.reply() for _ in commands]
+
+
+def evict(nodes, sha):
+    """The first node retries a waiting script over slots, and each retry makes it the newest in the cache. There
+    is no retry while the second node is frozen."""
+    numbers = itertools.count()
+
+    def is_evicted_at(*askable):
+        pipeline(nodes[0], [("EVAL", f"return '{sha.decode()} {next(numbers)}'", 0) for _ in range(501)])
+        return not any(knows(node, sha) for node in askable)
+
+    nodes[1].pause()
+    try:
+        wait_until(lambda: is_evicted_at(nodes[0]))
+    finally:
+        nodes[1].resume()
+    wait_until(lambda: is_evicted_at(*nodes.running()))
 
 
 def texts_sent(cluster, work):
@@ -145,7 +163,7 @@ def test_a_script_that_is_dropped_while_it_waits_still_runs(nodes, way, lacks, d
             if dropped_by == "flush":
                 ok(nodes[0], "SCRIPT", "FLUSH")
             else:
-                pipeline(nodes[0], [("EVAL", f"return '{sha.decode()} {n}'", 0) for n in range(501)])
+                evict(nodes, sha)
             wait_until(lambda: ok(nodes[0], "SCRIPT", "EXISTS", sha) == [0])
             ok(nodes[1], "CLIENT", "UNPAUSE")
             assert raw.reply() == 1
