@@ -152,8 +152,10 @@ static const struct pair {
       "EVAL `redis.call('del', ARGV[1])` 1 home m"},
      0,
      7},
-    {"n", {"MGET {a}other {b}other n", "DEL n"}, 0, 7}, /* these two are sent in bundles */
-    {"o", {"DEL {a}other {b}other o"}, 0, 1},
+    {"n", {"DEL {a}other {b}other n"}, 0, 1},
+    /* These two are sent in bundles. The DEL has too many keys for a transaction. */
+    {"o", {"MGET {a}other {b}other o", "DEL o"}, 0, 7},
+    {"p", {"DEL 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 p"}, 0, 1},
 };
 
 static void check_pair(struct client *client, const struct pair *pair)
