@@ -162,13 +162,14 @@ void allocator_flush_thread(void)
 
 void *allocator_huge_table(size_t size)
 {
-    size = (size + HUGE_PAGE_BYTES - 1) / HUGE_PAGE_BYTES * HUGE_PAGE_BYTES;
-    void *table = aligned_alloc(HUGE_PAGE_BYTES, size);
-    if (table != NULL) {
-        (void)madvise(table, size, MADV_HUGEPAGE); /* small pages work too */
-        memset(table, 0, size);
+    void *table;
+    if (posix_memalign(&table, HUGE_PAGE_BYTES, size) != 0) {
+        return NULL;
     }
-    return table;
+    /* The table's end gets small pages, since a huge page is resident as a whole. They also do if
+     * the advice fails. */
+    (void)madvise(table, size - size % HUGE_PAGE_BYTES, MADV_HUGEPAGE);
+    return memset(table, 0, size);
 }
 
 /* The file stays open: opening it costs more than reading it, and a node with large values measures
