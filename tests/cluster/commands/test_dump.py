@@ -137,7 +137,8 @@ def test_the_time_of_a_read_that_got_nothing_survives_a_restart(new_cluster, mod
         raw.command("XADD", "polled", "1-1", "f", "v")
         raw.command("XGROUP", "CREATE", "polled", "g", 0)
         raw.command("XREADGROUP", "GROUP", "g", "ann", "STREAMS", "polled", ">")
-        poll_until_seen_after(raw, "polled", seen_time(raw, "polled") + 1000)
+        # The last read must be the first one that is a full second later. Only that one is logged.
+        poll_until_seen_after(raw, "polled", seen_time(raw, "polled") + 999)
         full = raw.command("XINFO", "STREAM", "polled", "FULL")
     stop_all(cluster)
     start_all(cluster)
