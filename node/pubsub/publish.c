@@ -144,11 +144,20 @@ static void give_up(struct request *request)
                        "executed, but their messages were not published");
 }
 
+/* A removed node gets no lease again, and soon exits. Its clients must learn before then that their
+ * messages were not published. */
+static bool waits_in_vain(const struct request *request, uint64_t now_ms)
+{
+    const struct view *view = worker_view(request->worker);
+    return now_ms >= request->deadline_ms ||
+           (view != NULL && view_was_removed(view, &request->worker->node->id));
+}
+
 void publish_waiting(struct worker *worker, uint64_t now_ms)
 {
     const bool possible = publish_is_possible(worker);
     while (worker->waits.publishers != NULL &&
-           (possible || now_ms >= worker->waits.publishers->deadline_ms)) {
+           (possible || waits_in_vain(worker->waits.publishers, now_ms))) {
         struct request *request = worker->waits.publishers;
         possible ? publish_for(request) : give_up(request);
     }

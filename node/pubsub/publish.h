@@ -18,7 +18,7 @@ struct worker;
 /* True if this node has its lease, and knows the subscriptions of all other nodes. */
 bool publish_is_possible(const struct worker *worker);
 /* Publishes for the requests in worker->waits.publishers if possible, and fails those that have
- * waited too long. */
+ * waited too long, or all at a removed node. */
 void publish_waiting(struct worker *worker, uint64_t now_ms);
 
 #endif

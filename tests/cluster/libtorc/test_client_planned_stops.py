@@ -1,5 +1,7 @@
 """A planned stop or removal of a node fails no call of libtorc, and no write counts twice."""
 
+import re
+
 import pytest
 
 from libtorc import ECLOSED, Load, check_counters, seeds_of
@@ -55,6 +57,23 @@ def test_a_removal_fails_no_transaction(new_cluster, verbs):
             well(cluster, verb, address(node), "--yes", "--watch")
         node.process.wait(30 * PATIENCE)
     finish_exactly(load, cluster[0])
+
+
+def test_a_removed_node_says_that_a_waiting_message_was_not_published(new_cluster):
+    """libtorc may send it again only then. The pause widens the moment in which the node has no lease."""
+    cluster = new_cluster(4, ["--proxy-timeout-ms", 60_000])
+    node = cluster[3]
+    well(cluster, "drain", address(node), "--yes", "--watch")
+    with node.raw() as raw:
+        raw.command("HELLO", 2, "LASTLINE", 7)
+        node.pause()
+        node.expected_to_end = True
+        wait_until(lambda: cluster.info(cluster[0])["cluster_nodes_down"] == "1", 30)
+        well(cluster, "remove", address(node), "--yes", "--watch")
+        raw.send(encode("PUBLISH", "news", "hello"))
+        node.resume()
+        assert re.search("the message was not published|CLOSED 7 ", str(raw.reply()))
+    assert node.process.wait(30 * PATIENCE) == 0
 
 
 def test_a_blocked_command_waits_its_time_again_at_the_next_node(new_cluster):
