@@ -69,8 +69,8 @@ def pipeline(node, commands):
 
 
 def evict(nodes, sha):
-    """The first node retries a waiting script over slots, and each retry makes it the newest in the cache. There
-    is no retry while the second node is frozen."""
+    """The first node retries a waiting script over slots, and each retry makes it the newest in the cache.
+    There is no retry while the second node is frozen."""
     numbers = itertools.count()
 
     def is_evicted_at(*askable):
