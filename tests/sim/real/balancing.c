@@ -261,11 +261,13 @@ static unsigned read_for(struct client *clients, uint64_t time)
             before[i % NODES][i / NODES] = stat_read(&worker->stats.commands_from_peers);
         }
         for (unsigned i = 0; i < CLIENTS; i++) {
-            client_queue(&clients[i], "EVAL `return 1` 1 key:%u", draw_index(64));
+            for (unsigned n = 0; n < KEYS; n++) {
+                client_queue(&clients[i], "EVAL `return 1` 1 key:%u", draw_index(64));
+            }
             client_send(&clients[i]);
         }
-        for (unsigned i = 0; i < CLIENTS; i++) {
-            must(&clients[i], client_read(&clients[i]));
+        for (unsigned i = 0; i < CLIENTS * KEYS; i++) {
+            must(&clients[i / KEYS], client_read(&clients[i / KEYS]));
         }
     }
     for (unsigned host = 1; host < NODES; host++) {
