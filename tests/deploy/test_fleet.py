@@ -90,6 +90,14 @@ def test_a_node_that_has_keys_is_set_up_after_a_question(tmp_path):
             said = site.refusal(APPLY, 5)
             assert answering(site, APPLY, "n").returncode == 5
         assert re.findall(r"(\d+) keys will be lost", said) == ["3"] and f"Set up {second}" in said
+
+        curl = made[second].path("/usr/local/bin/curl")
+        curl.write_text('#!/bin/sh\ncase "$*" in */metrics) exit 28 ;; esac\nexec /usr/bin/curl "$@"\n')
+        curl.chmod(0o755)
+        with site.unchanged():
+            assert "uncounted keys will be lost" in site.refusal(APPLY, 5)
+        curl.unlink()
+
         assert answering(site, APPLY, "y").returncode == 0
         site.wait_well()
 
