@@ -137,7 +137,7 @@ CASES = {
         {'redis_errors_total{err="OOM"}': rising(1)},
         [{'redis_errors_total{err="OOM"}': steady(9), 'redis_errors_total{err="ERR"}': rising(9)}, REDIS]),
     "TorcKeptKeysFillNode": Case(
-        5, NODE, "Kept keys take 85% of the memory for the slots that a leads.",
+        5, NODE, "Kept keys take 85% of their limit at a, in the node or in one slot.",
         {"torc_kept_ratio": steady(0.85)}, [{"torc_kept_ratio": steady(0.7)}]),
     "TorcKeptKeysFillTenant": Case(
         5, {"tenant": "t"}, "The tenant t of JOB uses 90% of its limit.",
