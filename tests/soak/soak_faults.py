@@ -59,7 +59,7 @@ class Faults(Rounds):
         node.expected_to_end = True
         self.change("remove", f"{node.host}:{node.port}", "--watch")
         code = node.process.wait(LIMIT_SECONDS * PATIENCE)
-        assert code == 1, f"node {node.index} ended with {code}, and a removed node ends with 1"
+        assert code == 0, f"node {node.index} ended with {code} after its removal"
         self.cluster.nodes.remove(node)
         node.forget()
 
