@@ -52,6 +52,8 @@ int64_t compression_make_room(struct worker *thread, int64_t wanted);
 /* True while compression is about to shrink the primary slots, or the copied ones. Eviction should
  * wait for that. Any thread. */
 bool compression_will_make_room(const struct node *node, bool in_primary);
+/* True while a helper makes a dictionary. Any thread. */
+bool compression_is_training(const struct node *node);
 
 /* ---- the loader's helpers ---- */
 

@@ -40,12 +40,13 @@ static bool must_pause(const struct bus_connection *bus)
 }
 
 /* Refills are counted as their senders store them, but their values arrive plain, and stay so until
- * this node has a dictionary. The margin is left to what the streams have read already. */
-static bool awaits_compression(const struct bus_connection *bus)
+ * this node has a dictionary. The margin is left to what the streams have read already. A stream
+ * also carries the writes of clients, so it never waits for a walk through all keys. */
+static bool awaits_dictionary(const struct bus_connection *bus)
 {
     struct node *node = bus->worker->node;
     if (TORC_LIKELY(!atomic_load_explicit(&node->uses_compression, memory_order_relaxed)) ||
-        bus->state != BUS_RECEIVING_STREAM || !compression_will_make_room(node, false) ||
+        bus->state != BUS_RECEIVING_STREAM || !compression_is_training(node) ||
         ledger_free(node) > 0) {
         return false;
     }
@@ -56,7 +57,7 @@ static bool awaits_compression(const struct bus_connection *bus)
 /* What cannot be told apart from the input behind it cannot be refused either. */
 bool peer_intake_may_read(struct bus_connection *bus)
 {
-    if (awaits_compression(bus)) {
+    if (awaits_dictionary(bus)) {
         bus_set_hold(bus, BUS_HELD_FOR_MEMORY);
         transport_set_reading(&bus->transport, false);
         return false;

@@ -2,6 +2,8 @@
 
 #include "base/prng.h"
 #include "node/compression/compression.h"
+#include "node/compression/walks.h"
+#include "node/core/node.h"
 #include "node/core/value_notes.h"
 #include "tests/sim/real/evictions.h"
 #include "tests/sim/real/healing.h"
@@ -15,6 +17,7 @@
 #define VALUE_SIZE 2000
 #define BATCH 16
 #define SETTLE_LIMIT (30 * SECOND)
+#define LONG_WALK (2 * SECOND)
 
 static bool is_forced_in_all_runs;
 static unsigned written;
@@ -81,6 +84,16 @@ REPLACE(void, kind_training_run, struct kind_training *training)
         fiber_sleep(training_time);
     }
     __real_kind_training_run(training);
+}
+
+static uint64_t walks_stand_until; /* as long as a round takes in a node with many keys */
+
+int64_t __real_walk_some(struct compressor *compressor, enum walk_goal goal, unsigned steps,
+                         int64_t wanted);
+REPLACE(int64_t, walk_some, struct compressor *compressor, enum walk_goal goal, unsigned steps,
+        int64_t wanted)
+{
+    return world_now() < walks_stand_until ? 0 : __real_walk_some(compressor, goal, steps, wanted);
 }
 
 /* ---- values ---- */
@@ -251,5 +264,38 @@ void compression_through_kills(struct client *client)
     }
     healing_await(client);
     expect_keys(client, written, "after the kill");
+    scenario_end_load(client);
+}
+
+void compression_set_up_change(void)
+{
+    set_up(3, PERSIST_OFF);
+    scenario.is_calm = true;
+}
+
+/* Full nodes receive slots, and a new kind of value makes a walk through all their keys urgent.
+ * Writes share the streams with the refills, and must not wait for that walk. */
+void compression_in_a_ring_change(struct client *client)
+{
+    char value[VALUE_SIZE + 1];
+    memory_watch_nodes();
+    switch_on(client);
+    write_keys(client, 5 * fitting_count());
+    walks_stand_until = world_now() + 2 * LONG_WALK;
+    second_kind_from = written;
+    write_keys(client, fitting_count() / 8);
+    walks_stand_until = world_now() + LONG_WALK;
+    must(client, client_call(client, "TORC.RING COPIES %016llx 3",
+                             (unsigned long long)view_ring_tag(host_at(0)->node->view)));
+    for (; world_now() < walks_stand_until; fiber_sleep(20 * MS)) {
+        const uint64_t began = world_now();
+        make_value(written, value);
+        must(client, client_call(client, "SET value:%u %s", written++, value));
+        if (world_now() > began + LONG_WALK / 2) {
+            fail("compression", "a write has waited for a walk");
+        }
+    }
+    healing_await(client);
+    expect_keys(client, fitting_count(), "after the change");
     scenario_end_load(client);
 }

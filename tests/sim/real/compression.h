@@ -20,4 +20,7 @@ void compression_at_a_lower_limit(struct client *client);
 void compression_set_up_kills(void);
 void compression_through_kills(struct client *client);
 
+void compression_set_up_change(void);
+void compression_in_a_ring_change(struct client *client);
+
 #endif

@@ -156,6 +156,7 @@ const struct script scripts[] = {
     {"compression-of-a-full-cache", compression_set_up, compression_of_a_full_cache},
     {"compression-at-a-lower-limit", compression_set_up, compression_at_a_lower_limit},
     {"compression-through-kills", compression_set_up_kills, compression_through_kills},
+    {"compression-in-a-ring-change", compression_set_up_change, compression_in_a_ring_change},
     {"flash-with-a-bad-record", flash_set_up, flash_with_a_bad_record},
     {"flash-with-a-bad-replica", flash_set_up, flash_with_a_bad_replica},
     {"flash-with-bad-writes", flash_set_up, flash_with_bad_writes},
