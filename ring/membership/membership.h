@@ -36,7 +36,7 @@ struct member_state {
     uint64_t incarnation;              /* the newest that it has heard */
     uint64_t first_heard_ms, heard_ms; /* when it first and last heard that incarnation */
     bool heard;                        /* it hears the node now, at that incarnation */
-    bool late;                         /* but its last requests for a lease are missing */
+    bool late;                         /* but it has not asked for a lease yet, or not lately */
     bool silent;         /* a majority of voters has not heard the view's incarnation of the node
                             for a lease; or that incarnation is known to be gone */
     bool has_ended;      /* that incarnation is known to be gone */

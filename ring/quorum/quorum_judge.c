@@ -133,8 +133,8 @@ static struct member_state judge(struct quorum *quorum, const struct view_node *
         /* A node that is only expected may have died with the others: see membership_nodes.h. */
         state.heard_ms = support->is_expected ? 0 : support->heard_ms;
         state.heard = quorum_hears(quorum, &node->id);
-        state.late =
-            is_late(quorum, support->heard_ms) && !node_id_equal(&node->id, &quorum->options.self);
+        state.late = (support->is_expected || is_late(quorum, support->heard_ms)) &&
+                     !node_id_equal(&node->id, &quorum->options.self);
         state.left_epoch = support->left_incarnation == node->incarnation ? support->left_epoch : 0;
     }
     state.died_ms = died_ms_of(quorum, node);

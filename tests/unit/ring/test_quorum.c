@@ -625,6 +625,30 @@ START_TEST(a_joiner_is_not_called_silent_before_it_could_speak)
 }
 END_TEST
 
+/* A node is admitted on the word of gossip, which may not know yet that it has died. With votes for
+ * it and for a node that is down, the cluster would never have a majority again. */
+START_TEST(a_joiner_gets_no_vote_before_it_has_spoken)
+{
+    const bool has_died = _i == 1;
+    struct net net;
+    net_init(&net, 3, 1);
+    struct view *admitting = view_clone(view_of(&net, 0));
+    admitting->epoch++;
+    admitting->nodes[2].status = NODE_DOWN;
+    strcpy(admitting->nodes[2].host, "another");
+    ck_assert_int_eq(view_seal(admitting), 0);
+    ck_assert(quorum_offer(net.nodes[0], admitting, net.now_ms));
+    ck_assert(quorum_offer(net.nodes[1], admitting, net.now_ms));
+    net.dead[1] = has_died;
+    net.dead[2] = true;
+    run(&net, 3 * LEASE);
+    ck_assert_uint_eq(view_of(&net, 0)->voter_count, has_died ? 1 : 3);
+    ck_assert(has_lease(&net, 0));
+    view_release(admitting);
+    net_deinit(&net);
+}
+END_TEST
+
 /* A node that one voter alone still hears: down, and then no view after the other. */
 START_TEST(views_do_not_follow_each_other_without_end)
 {
@@ -812,6 +836,7 @@ int main(void)
     tcase_add_test(tcase, a_proposer_whose_disk_hangs_does_not_stop_the_others);
     tcase_add_test(tcase, slots_wait_for_those_of_other_nodes);
     tcase_add_test(tcase, a_joiner_is_not_called_silent_before_it_could_speak);
+    tcase_add_loop_test(tcase, a_joiner_gets_no_vote_before_it_has_spoken, 0, 2);
     tcase_add_test(tcase, views_do_not_follow_each_other_without_end);
     tcase_add_test(tcase, what_was_withheld_for_a_proposal_is_given_again_when_it_is_dropped);
     suite_add_tcase(suite, tcase);
