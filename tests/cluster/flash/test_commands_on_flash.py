@@ -135,7 +135,12 @@ def test_watch_and_tracking_hear_only_of_changes(nodes, keys):
 def test_a_tracked_read_from_flash_is_invalidated(nodes):
     store(nodes, SEVERAL_SLOTS)
     with resp3(nodes[2].port, "ON") as tracker:
-        tracker.ask("MGET", *SEVERAL_SLOTS[1:])
+
+        def is_tracked():
+            """An MGET that takes longer than its keys are old is repeated, and then invalidated at once."""
+            tracker.ask("MGET", *SEVERAL_SLOTS[1:])
+            return tracker.changes() == []
+        wait_until(is_tracked)
         tracker.ask("GET", SEVERAL_SLOTS[0])
         assert tracker.changes() == []
         assert nodes[0].ask("DEL", *SEVERAL_SLOTS) == len(SEVERAL_SLOTS)
