@@ -68,14 +68,15 @@ static void teardown(void)
     fake_node_destroy(fake);
 }
 
-START_TEST(plain_values_of_a_refill_are_compressed_before_primaries_evict)
+/* Arriving values are compressed by their notes. What stays plain would not shrink in a walk. */
+START_TEST(growth_by_a_refill_makes_no_walk_urgent)
 {
     const bool slots_arrive = _i == 1;
     node->slots[copied].copy.complete = !slots_arrive;
     node->slots[copied].copy.needed = !slots_arrive;
     grow_to(FILL_FULL);
     tick();
-    ck_assert(compression_will_make_room(node, false) == slots_arrive);
+    ck_assert(!compression_will_make_room(node, false));
     ck_assert(memory_shortage(node) == 0);
 }
 END_TEST
@@ -110,8 +111,7 @@ int main(void)
     TCase *tests = tcase_create("compress first");
     tcase_set_timeout(tests, 60);
     tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_loop_test(tests, plain_values_of_a_refill_are_compressed_before_primaries_evict, 0,
-                        2);
+    tcase_add_loop_test(tests, growth_by_a_refill_makes_no_walk_urgent, 0, 2);
     tcase_add_loop_test(tests, a_node_that_comes_up_compresses_what_it_leads_before_it_evicts, 0,
                         2);
     tcase_add_test(tests, an_index_that_is_built_after_a_restart_costs_no_keys);
