@@ -66,13 +66,16 @@ static enum slot_progress write_slice(struct disk *disk, struct copy *copy,
     spin_lock(&disk->lock);
     const bool is_open = disk_log_is_open(disk->log);
     const bool holds_acks = disk->holds_acks;
-    const bool has_refill = disk_log_has_refill(disk->log, copy->index);
+    const uint32_t from = atomic_load(&disk->checkpoint_from);
+    const struct disk_chain *chain = &disk->log->chains[copy->index];
+    /* A full copy that has begun in an older segment would keep that segment for good. */
+    const bool has_refill =
+        disk_log_has_refill(disk->log, copy->index) && chain->refill_segment >= from;
     const bool is_written =
-        disk_log_has_chain(disk->log, copy->index) &&
-        disk->log->chains[copy->index].base_segment >= atomic_load(&disk->checkpoint_from);
+        disk_log_has_chain(disk->log, copy->index) && chain->base_segment >= from;
     spin_unlock(&disk->lock);
     if (!has_refill) {
-        copy_end_checkpoint(copy); /* it began before the log was last opened */
+        copy_end_checkpoint(copy); /* it belongs to an earlier checkpoint */
     }
     if (!is_open || !copy->is_logged) {
         return SLOT_DONE;

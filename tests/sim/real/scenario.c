@@ -8,6 +8,7 @@
 #include "tests/sim/real/disk.h"
 #include "tests/sim/real/faults.h"
 #include "tests/sim/real/flash.h"
+#include "tests/sim/real/generations.h"
 #include "tests/sim/real/groups.h"
 #include "tests/sim/real/healing.h"
 #include "tests/sim/real/items.h"
@@ -410,6 +411,7 @@ static void *direct(void *argument)
     (script != NULL && script->play != NULL ? script->play : work)(&client);
     groups_check(&client);
     healing_check(&client);
+    generations_check();
     stop_nodes(&client);
     return NULL;
 }

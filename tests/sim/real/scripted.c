@@ -20,6 +20,7 @@
 #include "tests/sim/real/flash_faults.h"
 #include "tests/sim/real/full_disks.h"
 #include "tests/sim/real/full_stops.h"
+#include "tests/sim/real/generations.h"
 #include "tests/sim/real/group_holds.h"
 #include "tests/sim/real/groups.h"
 #include "tests/sim/real/healing.h"
@@ -380,6 +381,7 @@ const struct script scripts[] = {
     {"refill-to-a-narrow-disk", narrow_disks_set_up_arrival, narrow_disks_pace_a_refill},
     {"refill-without-settings", narrow_disks_set_up, narrow_disks_pace_without_settings},
     {"refill-to-a-hopeless-disk", narrow_disks_set_up, narrow_disks_hold_up_no_refill},
+    {"generation-in-a-refill", generations_set_up, generations_begin_in_a_refill},
     {"late-node-and-an-older-copy", doubts_set_up_always, doubts_about_an_older_copy},
     {"late-zone-and-an-older-copy", doubts_set_up_two_zones, doubts_about_an_older_copy},
     {"late-node-and-sound-files", doubts_set_up_always, doubts_spare_sound_files},
