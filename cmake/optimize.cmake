@@ -18,6 +18,9 @@ if(TORC_OPTIMIZE STREQUAL training)
   # Atomic counters would make the node several times slower, and so change what it does.
   add_compile_options(-fprofile-generate -fprofile-update=single -g0)
   add_link_options(-fprofile-generate)
+  # The counters and their code take up to 14 MB. A node that could not explain them would stay under memory pressure,
+  # and refuse large requests: see node/named_parts.h.
+  add_compile_definitions(EMPTY_NODE_BYTES=36000000u)
 elseif(TORC_OPTIMIZE STREQUAL final)
   set(CMAKE_INTERPROCEDURAL_OPTIMIZATION ON)
   # Partial training: what the load did not reach is optimized as usual, not for size. Correction: fibers, and

@@ -16,6 +16,8 @@
 
 #ifndef EMPTY_NODE_BYTES
 #define EMPTY_NODE_BYTES (UINT64_C(20) << 20) /* code, and the tables of all slots */
+#endif
+#ifndef WORKER_BYTES
 #define WORKER_BYTES (UINT64_C(4) << 20)
 #define LINK_BYTES (UINT64_C(256) << 10) /* the buffers of one worker for one peer */
 #endif
