@@ -3,13 +3,13 @@
 #include "node/core/node.h"
 #include "node/persistence/files/writer_state.h"
 #include "ring/slot.h"
+#include "tests/sim/real/healing.h"
 #include "tests/sim/real/machines.h"
 #include "tests/sim/real/scenario.h"
 
 #include <stdio.h>
 #include <string.h>
 
-#define END_LIMIT machines_stretch(15 * SECOND)
 #define KEYS 200
 #define VALUE_SIZE 4000
 #define REFILL_RATE (KEYS * VALUE_SIZE / 3) /* bytes a second */
@@ -27,7 +27,7 @@ void generations_check(void)
     const uint64_t began = world_now();
     for (unsigned i = 0; i < scenario.node_count; i++) {
         while (keeps_old_segments(host_at(i))) {
-            if (world_now() > began + END_LIMIT) {
+            if (world_now() > began + HEALING_STEP_LIMIT) {
                 fail("disks", "%s does not delete its old segments", host_at(i)->name);
             }
             fiber_sleep(50 * MS);

@@ -12,7 +12,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define HEALING_LIMIT machines_stretch(15 * SECOND)
 #define LOOK_EVERY (50 * MS)
 
 static long field(const struct reply *info, const char *name)
@@ -77,7 +76,7 @@ bool healing_succeeds(struct client *client, uint64_t time)
 
 void healing_await(struct client *client)
 {
-    if (!healing_succeeds(client, HEALING_LIMIT)) {
+    if (!healing_succeeds(client, HEALING_STEP_LIMIT)) {
         fail("healing", "the cluster is not whole");
     }
 }
@@ -94,7 +93,7 @@ void healing_await_requests(struct client *client)
     for (unsigned i = 0; i < scenario.node_count;) {
         if (!has_requests(client, host_at(i))) {
             i++;
-        } else if (world_now() > began + HEALING_LIMIT) {
+        } else if (world_now() > began + HEALING_STEP_LIMIT) {
             fail("healing", "%s keeps requests of clients that have gone", host_at(i)->name);
         } else {
             fiber_sleep(LOOK_EVERY);
@@ -150,7 +149,7 @@ void healing_check(struct client *client)
         must(client, client_call(client, "TORC.CHECK START"));
     }
     for (uint64_t began = world_now(); sum_of_figure(client, "running") > 0;) {
-        if (world_now() > began + HEALING_LIMIT) {
+        if (world_now() > began + HEALING_STEP_LIMIT) {
             fail("copies", "their comparison does not end");
         }
         fiber_sleep(LOOK_EVERY);

@@ -3,6 +3,10 @@
 #define TORC_TESTS_SIM_REAL_HEALING_H
 
 #include "tests/sim/real/client.h"
+#include "tests/sim/real/machines.h"
+
+/* How long each step of the healing may take. */
+#define HEALING_STEP_LIMIT machines_stretch(15 * SECOND)
 
 /* Waits until every node says that all nodes are up and all slots are served. */
 void healing_await(struct client *client);

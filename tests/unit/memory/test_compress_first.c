@@ -68,7 +68,8 @@ static void teardown(void)
     fake_node_destroy(fake);
 }
 
-/* Arriving values are compressed by their notes. What stays plain would not shrink in a walk. */
+/* Arriving values are compressed by their notes. Values that do not shrink would ask for one urgent
+ * walk after another. The price: a value whose note was dropped stays plain until a tidy walk. */
 START_TEST(growth_by_a_refill_makes_no_walk_urgent)
 {
     const bool slots_arrive = _i == 1;
