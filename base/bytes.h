@@ -20,6 +20,13 @@ static inline struct bytes bytes_of(const char *text)
     return (struct bytes){text, strlen(text)};
 }
 
+/* The text without its first `count` bytes, which it must have. An empty text may have no data, and
+ * C defines no sum with NULL, not even with 0. */
+static inline struct bytes bytes_after(struct bytes text, size_t count)
+{
+    return (struct bytes){count == 0 ? text.data : text.data + count, text.size - count};
+}
+
 static inline bool bytes_equal(struct bytes a, struct bytes b)
 {
     return a.size == b.size && (a.size == 0 || memcmp(a.data, b.data, a.size) == 0);

@@ -26,7 +26,7 @@ static void tidy(struct bytes text, struct buf *out)
             const size_t size = (size_t)(joint - line.data) + strlen(DASHES);
             buf_append(out, line.data, size);
             buf_append_text(out, "\n");
-            line = (struct bytes){line.data + size, line.size - size};
+            line = bytes_after(line, size);
         }
         buf_append(out, line.data, line.size);
         buf_append_text(out, line.size > 0 ? "\n" : "");

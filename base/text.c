@@ -84,7 +84,7 @@ static int convert_if_utf16(struct buf *text)
         return TORC_OK;
     }
     const bool big_endian = raw.data[0] == (marked ? '\xfe' : '\0');
-    raw = marked ? (struct bytes){raw.data + 2, raw.size - 2} : raw;
+    raw = marked ? bytes_after(raw, 2) : raw;
     struct buf decoded = {0};
     /* A buffer that grows would leave copies of a password behind. */
     int result = buf_reserve(&decoded, raw.size / 2 * 3 + 1);
@@ -177,7 +177,7 @@ bool text_take_prefix(struct bytes *rest, const char *prefix)
 {
     const bool found = begins_with(*rest, prefix);
     if (found) {
-        *rest = (struct bytes){rest->data + strlen(prefix), rest->size - strlen(prefix)};
+        *rest = bytes_after(*rest, strlen(prefix));
     }
     return found;
 }
@@ -201,7 +201,7 @@ int text_order(const void *a, const void *b)
 struct bytes text_trim(struct bytes text)
 {
     while (text.size > 0 && text_is_space(text.data[0])) {
-        text = (struct bytes){text.data + 1, text.size - 1};
+        text = bytes_after(text, 1);
     }
     while (text.size > 0 && text_is_space(text.data[text.size - 1])) {
         text.size--;
@@ -270,7 +270,7 @@ struct bytes text_take_digits(struct bytes *rest)
 {
     struct bytes digits = {rest->data, 0};
     for (; rest->size > 0 && text_is_digit(*rest->data); digits.size++) {
-        *rest = (struct bytes){rest->data + 1, rest->size - 1};
+        *rest = bytes_after(*rest, 1);
     }
     return digits;
 }
@@ -293,7 +293,7 @@ static uint64_t bytes_of_unit(struct bytes unit)
     if (unit.size == 0 || bytes_equal_nocase(unit, "b")) {
         return 1;
     }
-    const struct bytes ending = {unit.data + 1, unit.size - 1};
+    const struct bytes ending = bytes_after(unit, 1);
     const bool is_binary = bytes_equal_nocase(ending, "b") || bytes_equal_nocase(ending, "i") ||
                            bytes_equal_nocase(ending, "ib");
     if (!is_binary && ending.size > 0) {
@@ -321,7 +321,7 @@ bool text_parse_size(struct bytes text, uint64_t *out)
         return false;
     }
     while (unit.size > 1 && unit.data[0] == ' ') {
-        unit = (struct bytes){unit.data + 1, unit.size - 1};
+        unit = bytes_after(unit, 1);
     }
     const uint64_t unit_bytes = bytes_of_unit(unit);
     if (unit_bytes == 0 || (unit_bytes == 1 && has_point)) {

@@ -129,7 +129,7 @@ static struct bytes take_word(struct bytes *line)
     const char *end = memchr(begin, quotes > 0 ? '"' : ' ', line->size - quotes);
     const struct bytes word = {begin, end == NULL ? line->size - quotes : (size_t)(end - begin)};
     const size_t taken = quotes + word.size + (end != NULL);
-    *line = (struct bytes){line->data + taken, line->size - taken};
+    *line = bytes_after(*line, taken);
     return word;
 }
 

@@ -117,7 +117,7 @@ struct bytes backlog_at(const struct backlog *backlog, size_t offset)
         return (struct bytes){NULL, 0};
     }
     struct bytes all = buf_bytes(&block->bytes);
-    return (struct bytes){all.data + offset, all.size - offset};
+    return bytes_after(all, offset);
 }
 
 void backlog_consume(struct backlog *backlog, size_t size)

@@ -43,7 +43,7 @@ void copy_publish(struct copy *copy, const struct copy_host *host, const struct 
     if (TORC_UNLIKELY(effects->value.size > 0)) {
         op.more[0].size = at;
         op.more[OP_MORE_VALUE] = effects->value;
-        op.more[2] = (struct bytes){text.data + at, text.size - at};
+        op.more[2] = bytes_after(text, at);
     }
     struct buf payload = {0};
     copy_add_outcome(copy, host, &op, &payload, effects->request_id, effects->reply);

@@ -309,7 +309,7 @@ bool copy_decide(struct copy *copy, const struct copy_host *host,
             const size_t at = copy->hold->value_at;
             op.more[0].size = at;
             op.more[1] = copy->hold->value;
-            op.more[2] = (struct bytes){effects.effects.data + at, effects.effects.size - at};
+            op.more[2] = bytes_after(effects.effects, at);
         }
         struct buf payload = {0};
         write_u8(&payload, OP_STEP_DECIDE);
@@ -364,7 +364,7 @@ bool copy_read_step(const struct copy *copy, struct bytes *payload, struct copy_
         return false;
     }
     step->kind = (uint8_t)*payload->data;
-    struct bytes rest = {payload->data + 1, payload->size - 1};
+    struct bytes rest = bytes_after(*payload, 1);
     int result = TORC_ECORRUPT;
     bool is_valid = true;
     switch ((enum op_step)step->kind) {

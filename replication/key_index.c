@@ -55,8 +55,7 @@ bool key_index_may_have(struct key_index *index, struct bytes list, struct bytes
             return true;
         }
         struct reader reader;
-        reader_init(&reader,
-                    (struct bytes){list.data + index->indexed, list.size - index->indexed});
+        reader_init(&reader, bytes_after(list, index->indexed));
         const uint64_t hash = hash_of(read_bytes32(&reader, SIZE_MAX));
         uint64_t *place = find(index, hash);
         assert(!reader.failed);

@@ -33,7 +33,7 @@ int address_parse(struct address *out, struct bytes text)
         return TORC_EINVAL;
     }
     struct bytes host = {text.data, colon - 1};
-    struct bytes port = {text.data + colon, text.size - colon};
+    struct bytes port = bytes_after(text, colon);
     if (host.size >= 2 && host.data[0] == '[' && host.data[host.size - 1] == ']') {
         host = (struct bytes){host.data + 1, host.size - 2};
     }

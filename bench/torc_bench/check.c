@@ -112,7 +112,7 @@ static uint32_t version_in(struct worker *worker, const struct operation *operat
     }
     char text[LEDGER_STAMP_SIZE_MAX + 1];
     const size_t stamp_size = ledger_stamp(version, run->check->run_number, text).size;
-    const struct bytes rest = {value.data + stamp_size, value.size - stamp_size};
+    const struct bytes rest = bytes_after(value, stamp_size);
     if (!bytes_equal(rest, dataset_value_after(&run->dataset, operation->key, stamp_size))) {
         return FOUND_FOREIGN;
     }

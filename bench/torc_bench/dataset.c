@@ -137,7 +137,7 @@ struct bytes dataset_value_after(const struct dataset *dataset, uint64_t index, 
 {
     const struct bytes value = dataset_value(dataset, index);
     const size_t skipped = size < value.size ? size : value.size;
-    return (struct bytes){value.data + skipped, value.size - skipped};
+    return bytes_after(value, skipped);
 }
 
 uint64_t dataset_ttl_s(const struct dataset *dataset, uint64_t index)

@@ -18,7 +18,7 @@ static struct bytes take_digits(struct bytes *rest)
     while (digits.size < rest->size && isdigit((unsigned char)rest->data[digits.size])) {
         digits.size++;
     }
-    *rest = (struct bytes){rest->data + digits.size, rest->size - digits.size};
+    *rest = bytes_after(*rest, digits.size);
     return digits;
 }
 

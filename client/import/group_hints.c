@@ -84,8 +84,7 @@ static void add_program(struct group_hints *hints, const struct key_groups *grou
     const size_t skipped = strlen(CELERY_BINDING);
     if (bytes_begin_with(key, BYTES_LITERAL(CELERY_BINDING)) &&
         memmem(key.data, key.size, "pidbox", strlen("pidbox")) == NULL) { /* a pidbox has no jobs */
-        add_prefix(hints, groups, program->name,
-                   (struct bytes){key.data + skipped, key.size - skipped});
+        add_prefix(hints, groups, program->name, bytes_after(key, skipped));
     }
 }
 

@@ -52,8 +52,7 @@ static int find_compression(struct input *input, struct bytes beginning)
         return TORC_OK;
     }
     input->envelope_size = VALKEY_ENVELOPE_SIZE;
-    input->compression = compression_of((struct bytes){beginning.data + VALKEY_ENVELOPE_SIZE,
-                                                       beginning.size - VALKEY_ENVELOPE_SIZE});
+    input->compression = compression_of(bytes_after(beginning, VALKEY_ENVELOPE_SIZE));
     if (beginning.data[3] != 1 || input->compression == NULL) {
         return job_fail(input->job, TORC_EUNSUPPORTED,
                         "%s has a compression of Valkey that Torc does not know (version %u, codec "
@@ -168,7 +167,7 @@ int input_append(int fd, struct job *job, struct bytes bytes)
             return job_fail(job, TORC_EIO, "cannot write a temporary file: %s; set TMPDIR",
                             strerror(errno));
         }
-        bytes = (struct bytes){bytes.data + size, bytes.size - (size_t)size};
+        bytes = bytes_after(bytes, (size_t)size);
     }
     return TORC_OK;
 }

@@ -369,7 +369,7 @@ struct bytes link_info_field(const redisReply *info, const char *name)
     for (struct bytes rest = reply_bytes(info); rest.size > 0;) {
         const struct bytes line = text_trim(text_take_line(&rest));
         if (line.size > size && line.data[size] == ':' && memcmp(line.data, name, size) == 0) {
-            return (struct bytes){line.data + size + 1, line.size - size - 1};
+            return bytes_after(line, size + 1);
         }
     }
     return BYTES_LITERAL("");

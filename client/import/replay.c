@@ -50,7 +50,7 @@ static void look_ahead(struct replay *replay, struct footprint *footprint)
     struct bytes rest = buf_bytes(&replay->input->window);
     rest.size = rest.size < LOOK_AHEAD_SIZE ? rest.size : LOOK_AHEAD_SIZE;
     while (!footprint->is_everything && aof_next_command(rest, command) == TORC_OK) {
-        rest = (struct bytes){rest.data + command->size, rest.size - (size_t)command->size};
+        rest = bytes_after(rest, (size_t)command->size);
         if (is_ignored(replay, command) || is(command, "select") || is(command, "multi")) {
             continue;
         }

@@ -83,7 +83,7 @@ static void take_string(struct value_reading *reading, const redisReply *reply)
     const struct bytes text = reply_bytes(reply);
     if (reading->position == 0 && text.size >= HEAD_SIZE && memcmp(text.data, "HYLL", 4) == 0) {
         reading->digest = add_bytes(add_bytes(0, (struct bytes){text.data, CACHE_AT}),
-                                    (struct bytes){text.data + HEAD_SIZE, text.size - HEAD_SIZE});
+                                    bytes_after(text, HEAD_SIZE));
     } else {
         reading->digest = add_bytes(reading->digest, text);
     }

@@ -74,7 +74,7 @@ void endpoint_format(const struct endpoint *endpoint, char out[ENDPOINT_TEXT_SIZ
 static struct bytes trim(struct bytes text)
 {
     while (text.size > 0 && text.data[0] == ' ') {
-        text = (struct bytes){text.data + 1, text.size - 1};
+        text = bytes_after(text, 1);
     }
     while (text.size > 0 && text.data[text.size - 1] == ' ') {
         text.size--;

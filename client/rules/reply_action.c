@@ -32,12 +32,12 @@ void reply_action_read(struct reply_action *out, const redisReply *reply, const 
     }
     struct bytes text = reply_bytes(reply);
     if (bytes_begin_with(text, moved)) {
-        struct bytes rest = {text.data + moved.size, text.size - moved.size};
+        struct bytes rest = bytes_after(text, moved.size);
         if (read_moved(out, rest, host)) {
             out->kind = REPLY_MOVED;
         }
     } else if (bytes_begin_with(text, ask)) {
-        struct bytes rest = {text.data + ask.size, text.size - ask.size};
+        struct bytes rest = bytes_after(text, ask.size);
         if (read_moved(out, rest, host)) {
             out->kind = REPLY_ASK;
         }

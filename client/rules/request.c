@@ -170,7 +170,7 @@ static bool take_number(struct bytes *rest, char kind, size_t *out)
         return false;
     }
     *out = number;
-    *rest = (struct bytes){rest->data + at + 2, rest->size - at - 2};
+    *rest = bytes_after(*rest, at + 2);
     return true;
 }
 
@@ -195,7 +195,7 @@ int request_take(struct arguments *out, struct bytes *rest)
             return TORC_ECORRUPT;
         }
         out->items[i] = (struct bytes){encoded.data, size};
-        encoded = (struct bytes){encoded.data + size + 2, encoded.size - size - 2};
+        encoded = bytes_after(encoded, size + 2);
     }
     *rest = encoded;
     return TORC_OK;

@@ -17,7 +17,7 @@
 static struct bytes take(struct bytes *text, size_t size)
 {
     const struct bytes front = {text->data, size};
-    *text = (struct bytes){text->data + size, text->size - size};
+    *text = bytes_after(*text, size);
     return front;
 }
 

@@ -23,7 +23,7 @@ bool database_set_is_rule(struct bytes rule)
 static const char *read_number(struct bytes text, int64_t *out)
 {
     const bool negative = text.size > 0 && text.data[0] == '-';
-    text = word_after(text, negative || (text.size > 0 && text.data[0] == '+') ? 1 : 0);
+    text = bytes_after(text, negative || (text.size > 0 && text.data[0] == '+') ? 1 : 0);
     *out = 0;
     for (size_t i = 0; i < text.size; i++) {
         if (text.data[i] < '0' || text.data[i] > '9') {
@@ -74,7 +74,7 @@ const char *database_set_apply(struct database_set *set, struct bytes rule)
 {
     database_set_deinit(set);
     set->limited = !bytes_equal_nocase(rule, "alldbs");
-    return is_list(rule) ? read_list(set, word_after(rule, strlen(LIST_PREFIX))) : NULL;
+    return is_list(rule) ? read_list(set, bytes_after(rule, strlen(LIST_PREFIX))) : NULL;
 }
 
 void database_set_deinit(struct database_set *set)

@@ -112,7 +112,7 @@ static bool read_users(struct policy *policy, const struct command_table *table,
         return false;
     }
     for (size_t i = 0; i < range.count; i++) {
-        const struct bytes name = word_after(range.items[i].name, strlen(SETTING_USER));
+        const struct bytes name = bytes_after(range.items[i].name, strlen(SETTING_USER));
         const bool has_passed_default =
             policy->default_user == NULL && bytes_compare(name, USER_DEFAULT) > 0;
         if ((has_passed_default && !add_user(policy, table, &earlier, USER_DEFAULT, not_stored)) ||
@@ -153,7 +153,7 @@ static bool read_limits(struct limits *limits, const struct settings *settings, 
             continue;
         }
         struct limit *limit = &limits->items[limits->count++];
-        limit->name = word_after(range.items[i].name, strlen(prefix));
+        limit->name = bytes_after(range.items[i].name, strlen(prefix));
         limit->of_user = of_user;
         limit->rate = rate;
         const struct limit *old = before == NULL ? NULL : limits_find(before, limit->name);

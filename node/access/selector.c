@@ -85,7 +85,7 @@ static const char *allow_first_argument(struct selector *selector,
     if (strchr(command->name, '|') != NULL) {
         return "Allowing first-arg of a subcommand is not supported";
     }
-    const struct bytes argument = word_after(name, before.size + 1);
+    const struct bytes argument = bytes_after(name, before.size + 1);
     if (argument.size == 0) {
         return RULE_SYNTAX_ERROR;
     }
@@ -123,7 +123,7 @@ static const char *apply_command_rule(struct selector *selector, const struct ru
     if (command != NULL) {
         set_command(selector, command, allowed);
     } else if (lower[0] == '@') {
-        fault = set_category(selector, reader->table, word_after(name, 1), allowed);
+        fault = set_category(selector, reader->table, bytes_after(name, 1), allowed);
     } else {
         fault = allowed ? allow_first_argument(selector, reader->table, name) : unknown_name;
     }
@@ -162,7 +162,7 @@ static const char *apply_key_rule(struct selector *selector, struct bytes rule)
                                                                   : 0;
     return permissions == 0
                ? RULE_SYNTAX_ERROR
-               : add_pattern(&selector->keys, word_after(rule, mode.size + 1), permissions);
+               : add_pattern(&selector->keys, bytes_after(rule, mode.size + 1), permissions);
 }
 
 /* Redis refuses a pattern after acl-pubsub-default allchannels too. But releases up to 0.4.0
@@ -173,7 +173,7 @@ static const char *apply_channel_rule(struct selector *selector, struct bytes ru
         return AFTER_ALL("channels", "channels");
     }
     selector->all_channels = selector->channels_by_default = false;
-    return add_pattern(&selector->channels, word_after(rule, 1), 0);
+    return add_pattern(&selector->channels, bytes_after(rule, 1), 0);
 }
 
 /* False: the rule is none of those that allow or remove everything of a kind. */

@@ -102,7 +102,7 @@ static bool is_hash(struct bytes text)
 static const char *apply_password_rule(struct user *user, struct bytes rule)
 {
     const char sign = rule.data[0];
-    struct bytes text = word_after(rule, 1);
+    struct bytes text = bytes_after(rule, 1);
     struct password_hash hash;
     if (sign == '>' || sign == '<') {
         hash = password_hash(text);
@@ -153,7 +153,7 @@ static const char *add_selector(struct user *user, const struct rule_reader *rea
     *selector = selector_initial(reader);
     const char *fault = NULL;
     for (size_t i = 0; i < count; i++) {
-        struct bytes text = word_after(rules[i], i == 0 ? 1 : 0);
+        struct bytes text = bytes_after(rules[i], i == 0 ? 1 : 0);
         text.size -= i + 1 == count ? 1 : 0;
         while (fault == NULL && (*last = word_next(&text)).size > 0) {
             /* In the user's description, such a word would end the selector early. */

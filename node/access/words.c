@@ -54,11 +54,11 @@ void words_clear(struct words *words)
 struct bytes word_next(struct bytes *text)
 {
     while (text->size > 0 && isspace((unsigned char)text->data[0])) {
-        *text = word_after(*text, 1);
+        *text = bytes_after(*text, 1);
     }
     struct bytes word = {text->data, 0};
     while (text->size > 0 && !isspace((unsigned char)text->data[0])) {
-        *text = word_after(*text, 1);
+        *text = bytes_after(*text, 1);
         word.size++;
     }
     return word;

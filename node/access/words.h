@@ -32,12 +32,6 @@ struct bytes word_next(struct bytes *text);
 /* True if the text has no white space and no zero byte, so that it can be read back as one word. */
 bool word_is_plain(struct bytes text);
 
-/* The text without its first `count` bytes, which it must have. */
-static inline struct bytes word_after(struct bytes text, size_t count)
-{
-    return (struct bytes){text.data + count, text.size - count};
-}
-
 /* How much of a client's text an error shows: the precision for "%.*s". */
 static inline int word_shown(struct bytes text)
 {

@@ -229,8 +229,8 @@ void info_write_keyspace_sums(struct buf *out, struct bytes all)
     while (info_text_next(&all, &line)) {
         uint64_t database, keys, expires, ttl_ms;
         if (info_line_starts_with(&line, "db") &&
-            parse_uint64((struct bytes){line.name.data + 2, line.name.size - 2}, &database) &&
-            database < DATABASES_MAX && parse_uint64(text_item(line.value, "keys"), &keys) &&
+            parse_uint64(bytes_after(line.name, 2), &database) && database < DATABASES_MAX &&
+            parse_uint64(text_item(line.value, "keys"), &keys) &&
             parse_uint64(text_item(line.value, "expires"), &expires) &&
             parse_uint64(text_item(line.value, "avg_ttl"), &ttl_ms)) {
             figures[database].database = (unsigned)database;

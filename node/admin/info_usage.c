@@ -23,7 +23,7 @@ static bool read_section(struct bytes word, struct bytes *inside)
         return false;
     }
     const size_t skipped = word.size > size ? size + 1 : size;
-    *inside = (struct bytes){word.data + skipped, word.size - skipped};
+    *inside = bytes_after(word, skipped);
     return true;
 }
 

@@ -68,7 +68,7 @@ static struct bytes label_of(const struct labeled_metric *row, const struct info
     }
     const size_t size = strlen(row->prefix);
     const size_t skipped = row->prefix[size - 1] == '_' ? size : 0;
-    return (struct bytes){line->name.data + skipped, line->name.size - skipped};
+    return bytes_after(line->name, skipped);
 }
 
 static void write_labeled(struct buf *out, const struct labeled_metric *row, struct bytes figures)

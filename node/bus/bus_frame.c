@@ -47,7 +47,7 @@ bool frame_peek(struct bytes input, struct frame *out)
         return false;
     }
     (void)read_header(&reader, out);
-    out->payload = (struct bytes){input.data + FRAME_HEADER_SIZE, input.size - FRAME_HEADER_SIZE};
+    out->payload = bytes_after(input, FRAME_HEADER_SIZE);
     out->whole = NULL;
     return true;
 }

@@ -100,7 +100,7 @@ static size_t move_bytes(char *to, size_t size, struct bytes *from)
     size = size < from->size ? size : from->size;
     if (size > 0) {
         memcpy(to, from->data, size);
-        *from = (struct bytes){from->data + size, from->size - size};
+        *from = bytes_after(*from, size);
     }
     return size;
 }
@@ -367,7 +367,7 @@ bool trunk_receive(struct trunk *trunk, struct bytes bytes)
         const size_t wanted =
             trunk->data_left > 0 ? trunk->data_left : TRUNK_HEADER_SIZE - trunk->header_size;
         const struct bytes piece = {bytes.data, wanted < bytes.size ? wanted : bytes.size};
-        bytes = (struct bytes){bytes.data + piece.size, bytes.size - piece.size};
+        bytes = bytes_after(bytes, piece.size);
         if (trunk->data_left > 0) {
             valid = take_data(trunk, piece);
             continue;

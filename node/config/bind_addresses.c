@@ -28,7 +28,7 @@ bool bind_next_word(struct bytes *list, struct bind_word *out)
         word = (struct bytes){word.data + 1, word.size - 2};
     }
     out->is_optional = word.size > 1 && word.data[0] == '-';
-    word = (struct bytes){word.data + out->is_optional, word.size - out->is_optional};
+    word = bytes_after(word, out->is_optional);
     word = config_without_brackets(word);
     word = bytes_equal(word, BYTES_LITERAL("*"))     ? BYTES_LITERAL(BIND_ALL_IPV4)
            : bytes_equal(word, BYTES_LITERAL("::*")) ? BYTES_LITERAL(BIND_ALL_ADDRESSES)

@@ -140,7 +140,7 @@ bool config_check_http_hosts(struct bytes text)
 static bool check_prefix(struct bytes text)
 {
     for (size_t at = 0; at < text.size;) {
-        const size_t size = json_character_size((struct bytes){text.data + at, text.size - at});
+        const size_t size = json_character_size(bytes_after(text, at));
         if (size == 0 || (size == 1 && !config_check_word((struct bytes){text.data + at, 1}))) {
             return false;
         }

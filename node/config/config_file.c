@@ -54,7 +54,7 @@ static size_t unquote(struct bytes text, struct buf *out)
     while (at < text.size && text.data[at] != quote) {
         bool escapes = quote == '"' || (at + 1 < text.size && text.data[at + 1] == quote);
         if (text.data[at] == '\\' && escapes && at + 1 < text.size) {
-            at += 1 + append_escape((struct bytes){text.data + at + 1, text.size - at - 1}, out);
+            at += 1 + append_escape(bytes_after(text, at + 1), out);
         } else {
             buf_append(out, &text.data[at++], 1);
         }
@@ -116,13 +116,13 @@ int config_file_next(struct config_file_reader *reader, struct config_line *line
         }
         *line = (struct config_line){.number = reader->number, .name = {text.data, size}};
         const bool spaced = size < text.size && text_is_space(text.data[size]);
-        text = text_trim((struct bytes){text.data + size, text.size - size});
+        text = text_trim(bytes_after(text, size));
         line->rest = text;
         if (text.size > 0 && text.data[0] == '=') {
             if (spaced && (text.size == 1 || !text_is_space(text.data[1]))) {
                 line->doubt = CONFIG_DOUBT_EQUALS;
             }
-            text = text_trim((struct bytes){text.data + 1, text.size - 1});
+            text = text_trim(bytes_after(text, 1));
         }
         return read_value(reader, text, line);
     }

@@ -24,7 +24,7 @@ struct bytes config_next_word(struct bytes *text)
         end++;
     }
     struct bytes word = {text->data + start, end - start};
-    *text = (struct bytes){text->data + end, text->size - end};
+    *text = bytes_after(*text, end);
     return word;
 }
 

@@ -421,7 +421,7 @@ static void list_idle(const struct file *file, struct buf *out)
         }
         buf_append(out, rest.data, size);
         column += size;
-        rest = (struct bytes){rest.data + size, rest.size - size};
+        rest = bytes_after(rest, size);
     }
     buf_append_text(out, "\n");
 }

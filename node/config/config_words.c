@@ -10,7 +10,7 @@ static struct bytes take(struct bytes *rest, size_t size)
 {
     assert(size <= rest->size);
     const struct bytes taken = {rest->data, size};
-    *rest = (struct bytes){rest->data + size, rest->size - size};
+    *rest = bytes_after(*rest, size);
     return taken;
 }
 

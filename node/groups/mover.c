@@ -156,7 +156,7 @@ static struct bytes take_bulk(struct lane *lane, struct bytes *left)
     struct bytes text = {0};
     const size_t size = element_size(*left);
     lane->failed = lane->failed || !reply_read_bulk((struct bytes){left->data, size}, &text);
-    *left = (struct bytes){left->data + size, left->size - size};
+    *left = bytes_after(*left, size);
     return text;
 }
 

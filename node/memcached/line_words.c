@@ -18,8 +18,7 @@ void line_split(struct line *line, struct bytes name, struct bytes rest)
 
 static bool read_digits(struct bytes word, size_t start, uint64_t *out)
 {
-    return word.size > start &&
-           text_parse_digits((struct bytes){word.data + start, word.size - start}, out);
+    return word.size > start && text_parse_digits(bytes_after(word, start), out);
 }
 
 bool word_to_uint64(struct bytes word, uint64_t *out)

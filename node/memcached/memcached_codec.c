@@ -81,7 +81,7 @@ static ssize_t decode(struct transport_codec *codec, char *plain, size_t size)
     }
     for (size_t used = 1; used > 0 && input.size > 0 && self->room_size > 0;) {
         used = read_input(self, input);
-        input = (struct bytes){input.data + used, input.size - used};
+        input = bytes_after(input, used);
         if (self->expecting == EXPECTING_VALUE_END && self->dialect == DIALECT_BINARY) {
             translator_end_store(self, true); /* a binary value has no line end */
         }
@@ -302,8 +302,7 @@ static ssize_t encode(struct transport_codec *codec, struct bytes plain)
     size_t done = 0;
     while (done < plain.size && buf_size(&codec->wire_out) < OUTPUT_SIZE_MAX) {
         if (self->to_pass == 0 && self->to_drop == 0) {
-            const ssize_t used =
-                begin_reply(self, (struct bytes){plain.data + done, plain.size - done});
+            const ssize_t used = begin_reply(self, bytes_after(plain, done));
             if (TORC_UNLIKELY(used < 0)) {
                 return used;
             }
@@ -312,7 +311,7 @@ static ssize_t encode(struct transport_codec *codec, struct bytes plain)
             }
             done += (size_t)used;
         }
-        done += continue_reply(self, (struct bytes){plain.data + done, plain.size - done});
+        done += continue_reply(self, bytes_after(plain, done));
     }
     if (buf_size(&self->pending) == 0 && !self->pending.failed) {
         buf_reset(&self->pending, PENDING_KEPT_BYTES);

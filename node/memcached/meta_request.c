@@ -92,8 +92,7 @@ static const char *read_flags(struct meta *meta, const struct line *line, size_t
             return "CLIENT_ERROR invalid flag";
         }
         meta->position[flag] = (uint8_t)i;
-        const char *fault =
-            read_flag(meta, (char)flag, (struct bytes){word.data + 1, word.size - 1});
+        const char *fault = read_flag(meta, (char)flag, bytes_after(word, 1));
         error = fault != NULL ? fault : error;
     }
     return error;
@@ -126,7 +125,7 @@ static struct pending make_pending(struct meta *meta, const struct line *line, c
         if (flag == 'O') {
             *at++ = RETURN_OPAQUE;
             *at++ = (char)(word.size - 1);
-            at = put_bytes(at, (struct bytes){word.data + 1, word.size - 1});
+            at = put_bytes(at, bytes_after(word, 1));
         } else if (flag == 'k') {
             *at++ = has(meta, 'b') ? RETURN_BASE64_KEY : 'k';
         } else if (strchr(returned, flag) != NULL) {

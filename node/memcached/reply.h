@@ -39,7 +39,7 @@ static inline struct bytes reply_take_bulk(struct bytes *elements)
 {
     struct bytes body;
     const size_t size = (size_t)element_number(*elements, &body);
-    *elements = (struct bytes){body.data + size + 2, body.size - size - 2};
+    *elements = bytes_after(body, size + 2);
     return (struct bytes){body.data, size};
 }
 

@@ -33,7 +33,7 @@ static void write_error(struct buf *out, const struct pending *pending,
         write_line(out, BYTES_LITERAL("SERVER_ERROR out of memory storing object"));
     } else {
         buf_append_text(out, reply_has_code(reply, "NOPERM ") ? "CLIENT_ERROR " : "SERVER_ERROR ");
-        write_line(out, (struct bytes){reply->text.data + code_size, reply->text.size - code_size});
+        write_line(out, bytes_after(reply->text, code_size));
     }
 }
 
@@ -128,8 +128,7 @@ static bool write_meta(struct buf *out, const struct pending *pending,
     struct bytes flags = pending->detail;
     if (flags.size > 0 && flags.data[0] == RETURN_UNLESS) {
         has_value = has_value && memcmp(flags.data + 1, &reply->item.token, sizeof(uint64_t)) != 0;
-        flags =
-            (struct bytes){flags.data + 1 + sizeof(uint64_t), flags.size - 1 - sizeof(uint64_t)};
+        flags = bytes_after(flags, 1 + sizeof(uint64_t));
     }
     char *at = buf_tail(out);
     at = has_value ? put_number(put_bytes(at, BYTES_LITERAL("VA ")), reply->value_size)

@@ -111,7 +111,7 @@ static const char *begin_get(struct translator *self, struct bytes name, struct 
     const bool with_token = name.size == 4;
     struct bytes behind = rest;
     while (behind.size > 0 && behind.data[0] == ' ') {
-        behind = (struct bytes){behind.data + 1, behind.size - 1};
+        behind = bytes_after(behind, 1);
     }
     int64_t expiry = 0;
     if (TORC_UNLIKELY(behind.size == 0)) {
@@ -391,7 +391,7 @@ static size_t read_login(struct translator *self, const struct line *line, struc
     } else if (rest.size < 2) {
         translator_answer(self, plain, "CLIENT_ERROR bad authentication token format");
     } else {
-        translator_send_login(self, plain, user, (struct bytes){rest.data + 1, rest.size - 1});
+        translator_send_login(self, plain, user, bytes_after(rest, 1));
     }
     return used + size + 2;
 }

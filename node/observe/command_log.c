@@ -78,7 +78,7 @@ void command_log_merge(struct bytes entries, uint64_t count, struct reply_writer
         element_number(entry.text, &fields);
         entry.id = element_number(fields, &fields);
         buf_append(&table, &entry, sizeof(entry));
-        entries = (struct bytes){entries.data + size, entries.size - size};
+        entries = bytes_after(entries, size);
     }
     struct sorted_entry *sorted = (void *)buf_head(&table);
     const size_t found = buf_size(&table) / sizeof(*sorted);

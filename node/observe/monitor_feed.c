@@ -49,7 +49,7 @@ struct bytes monitor_feed_read(const struct monitor_feed *feed, uint64_t *positi
     uint64_t offset = *position == FEED_FROM_NOW ? all.size : *position - feed->first;
     *lost = offset > all.size || (offset > 0 && all.data[offset - 1] != '\n');
     offset = *lost ? 0 : offset;
-    struct bytes lines = {all.data + offset, all.size - offset};
+    struct bytes lines = bytes_after(all, offset);
     lines.size = whole_lines(lines, FEED_READ_BYTES);
     *position = feed->first + offset + lines.size;
     return lines;

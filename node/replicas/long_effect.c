@@ -68,7 +68,7 @@ static void apply_all(const struct long_effect *effect, struct worker *helper)
             abort(); /* it was decoded before */
         }
         apply_one(effect, helper, &op);
-        left = (struct bytes){left.data + size, left.size - size};
+        left = bytes_after(left, size);
     }
 }
 

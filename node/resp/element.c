@@ -19,8 +19,7 @@ int64_t element_number(struct bytes text, struct bytes *body)
          at++) {
         value = value * 10 + (text.data[at] - '0');
     }
-    *body =
-        line == 0 ? (struct bytes){NULL, 0} : (struct bytes){text.data + line, text.size - line};
+    *body = line == 0 ? (struct bytes){NULL, 0} : bytes_after(text, line);
     return negative ? -value : value;
 }
 
@@ -44,7 +43,7 @@ size_t element_size(struct bytes text)
                 if (count + 2 > body.size) {
                     return 0;
                 }
-                body = (struct bytes){body.data + count + 2, body.size - count - 2};
+                body = bytes_after(body, count + 2);
             }
             break;
         case '*':
@@ -69,7 +68,7 @@ size_t element_size(struct bytes text)
 struct bytes element_take(struct bytes *rest)
 {
     const struct bytes element = {rest->data, element_size(*rest)};
-    *rest = (struct bytes){rest->data + element.size, rest->size - element.size};
+    *rest = bytes_after(*rest, element.size);
     return element;
 }
 

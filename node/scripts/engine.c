@@ -201,7 +201,7 @@ static bool read_shebang(struct bytes text, struct bytes *body, unsigned *flags,
             reply_error(reply, "ERR Unknown lua shebang option: %.*s", shown, word.data);
             return false;
         }
-        if (!first && !read_flags((struct bytes){word.data + 6, word.size - 6}, flags, reply)) {
+        if (!first && !read_flags(bytes_after(word, 6), flags, reply)) {
             return false;
         }
         first = false;

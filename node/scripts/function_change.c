@@ -54,7 +54,7 @@ static struct bytes name_of(const struct new_library *library)
 {
     const struct bytes setting = buf_bytes(&library->setting);
     const size_t prefix = strlen(SETTING_LIBRARY);
-    return (struct bytes){setting.data + prefix, setting.size - prefix};
+    return bytes_after(setting, prefix);
 }
 
 static bool replaces(const struct plan *plan)
@@ -346,7 +346,7 @@ static void run(struct task *task, struct worker *helper, bool stopping)
 {
     struct shared_change *change = ((struct planning *)task)->change;
     const struct bytes context = buf_bytes(&change->context);
-    const struct bytes text = {context.data + 2, context.size - 2};
+    const struct bytes text = bytes_after(context, 2);
     struct reply_writer reply = {.out = &change->reply->bytes, .protocol = 2};
     struct plan plan = {.helper = helper,
                         .change = (enum function_change)context.data[0],

@@ -73,7 +73,7 @@ static bool is_library(const struct setting *setting, struct bytes *name)
     if (setting->name.size <= prefix || memcmp(setting->name.data, SETTING_LIBRARY, prefix) != 0) {
         return false;
     }
-    *name = (struct bytes){setting->name.data + prefix, setting->name.size - prefix};
+    *name = bytes_after(setting->name, prefix);
     return true;
 }
 

@@ -17,7 +17,7 @@ static char peek(struct bytes text, size_t index)
 static struct bytes take(struct bytes *text, size_t size)
 {
     const struct bytes taken = {text->data, size};
-    *text = (struct bytes){text->data + size, text->size - size};
+    *text = bytes_after(*text, size);
     return taken;
 }
 

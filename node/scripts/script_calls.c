@@ -305,7 +305,7 @@ static enum round_result compare(struct script_calls *calls, struct bytes replie
         const bool fails = entry.need == NEEDS_SUCCESS && *reply.data == '-';
         calls->has_failed = calls->has_failed || fails;
         differs = differs || fails || (guessed.size > 0 && !bytes_equal(guessed, reply));
-        replies = (struct bytes){replies.data + reply.size, replies.size - reply.size};
+        replies = bytes_after(replies, reply.size);
     }
     return !differs ? ROUND_AS_ASSUMED : may_repeat(calls) ? ROUND_REPEAT : ROUND_MISLED;
 }
@@ -330,7 +330,7 @@ static void distribute(struct script_calls *calls, struct bytes replies)
             buf_append_consuming(calls->awaited, replies.data, entry.size);
             calls->no_memory = calls->no_memory || calls->awaited->failed;
         }
-        replies = (struct bytes){replies.data + entry.size, replies.size - entry.size};
+        replies = bytes_after(replies, entry.size);
     }
 }
 

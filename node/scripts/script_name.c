@@ -17,7 +17,7 @@ struct known_script *script_name_retain(struct worker *thread, struct bytes argu
     if (script != NULL || argument.size < TEXT_AT) {
         return script;
     }
-    const struct bytes text = {argument.data + TEXT_AT, argument.size - TEXT_AT};
+    const struct bytes text = bytes_after(argument, TEXT_AT);
     char sha[SHA1_TEXT_SIZE];
     sha1_text(text, sha);
     return script_cache_add_hidden(cache, text, sha);

@@ -102,7 +102,7 @@ static int note_ops(struct disk_index *index, const struct read_batch *batch)
     size_t size = 0;
     for (size_t at = 0; at < all.size; at += size) {
         struct op op;
-        if (op_decode_stored((struct bytes){all.data + at, all.size - at}, &op, &size) != TORC_OK ||
+        if (op_decode_stored(bytes_after(all, at), &op, &size) != TORC_OK ||
             note_op(index, &op, batch->place + at) != TORC_OK) {
             return TORC_ECORRUPT;
         }
@@ -365,7 +365,7 @@ static int visit_ops(struct walk *walk, const struct read_batch *batch)
     size_t size = 0;
     for (size_t at = 0; at < all.size; at += size) {
         struct op op;
-        if (op_decode_stored((struct bytes){all.data + at, all.size - at}, &op, &size) != TORC_OK) {
+        if (op_decode_stored(bytes_after(all, at), &op, &size) != TORC_OK) {
             return TORC_ECORRUPT;
         }
         if (is_wanted(walk, &op, batch->place + at)) {

@@ -278,7 +278,7 @@ void disk_log_add_effects(struct disk_log *log, struct bytes effects)
         size_t size = 0;
         const int result = op_decode_stored(effects, &op, &size);
         assert(result == TORC_OK);
-        effects = (struct bytes){effects.data + size, effects.size - size};
+        effects = bytes_after(effects, size);
         if (disk_log_has_chain(log, op.slot) && admit(log, &op, size)) {
             admitted.size += size;
         } else {

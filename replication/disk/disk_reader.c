@@ -102,8 +102,7 @@ static int read_batch(struct segment_reader *reader, struct read_batch *out)
         const struct bytes batch = {buf_head(&reader->ahead), (size_t)size};
         out->kind = batch_check(batch, segment_seed(&reader->header), reader->offset);
         out->place = disk_place(reader->header.number, reader->offset + BATCH_HEADER_SIZE);
-        out->content =
-            (struct bytes){batch.data + BATCH_HEADER_SIZE, batch.size - BATCH_HEADER_SIZE};
+        out->content = bytes_after(batch, BATCH_HEADER_SIZE);
         skip(reader, out->kind == 0 ? 0 : batch.size);
     }
     return result;

@@ -236,7 +236,7 @@ bool info_next_replica(struct bytes *text, struct replica_lag *out)
             node_id_parse(&out->id, (struct bytes){line.data, id_size}) != TORC_OK) {
             continue;
         }
-        line = (struct bytes){line.data + id_size, line.size - id_size};
+        line = bytes_after(line, id_size);
         if (text_take_prefix(&line, ",lag_bytes=")) {
             out->bytes = number_of(line);
             if (out->bytes != INFO_UNKNOWN) {

@@ -108,8 +108,7 @@ int interest_receiver_read(struct interest_receiver *receiver, size_t peer, uint
     } else if (heard->run != run) {
         heard_reset(heard, run);
     }
-    const int result = heard_read(
-        heard, (struct bytes){message.data + sizeof(epoch), message.size - sizeof(epoch)});
+    const int result = heard_read(heard, bytes_after(message, sizeof(epoch)));
     *version = heard->version;
     if (result != TORC_OK) {
         return result == TORC_EAGAIN ? TORC_OK : result; /* it is sent what is missing */

@@ -68,7 +68,7 @@ static bool read_option(struct tenant *out, struct bytes word, struct bytes valu
                         char why[TENANTS_WHY_SIZE])
 {
     const size_t dashes = bytes_begin_with(word, BYTES_LITERAL("--")) ? 2 : 0;
-    const struct bytes option = {word.data + dashes, word.size - dashes};
+    const struct bytes option = bytes_after(word, dashes);
     if (bytes_equal_nocase(option, "prefix")) {
         return read_prefix(out, value, why);
     }
@@ -171,9 +171,8 @@ static bool read_setting(struct tenant *out, const struct setting *setting)
     struct bytes words[TENANT_WORDS_MAX];
     char why[TENANTS_WHY_SIZE];
     if (value.size == 0 || (uint8_t)value.data[0] >= TENANTS_MAX ||
-        !tenant_read(
-            out, (struct bytes){setting->name.data + skipped, setting->name.size - skipped}, words,
-            tenant_split((struct bytes){value.data + 1, value.size - 1}, words), why)) {
+        !tenant_read(out, bytes_after(setting->name, skipped), words,
+                     tenant_split(bytes_after(value, 1), words), why)) {
         return false;
     }
     out->id = (uint8_t)value.data[0];

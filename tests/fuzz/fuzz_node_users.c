@@ -46,7 +46,7 @@ static void check_rules(struct bytes input)
             if (count > 0) {
                 rules[count - 1].size = (size_t)(input.data + i - 1 - rules[count - 1].data);
             }
-            rules[count++] = word_after(input, i);
+            rules[count++] = bytes_after(input, i);
         }
     }
     struct user *user = user_create(BYTES_LITERAL("user"), 0);

@@ -229,7 +229,7 @@ void cells_wrapped(struct buf *out, struct bytes text, size_t indent)
         const size_t size = blank == NULL ? width : (size_t)(blank - text.data);
         const size_t taken = size + (blank != NULL);
         buf_append_format(out, "%.*s\n%*s", (int)size, text.data, (int)indent, "");
-        text = (struct bytes){text.data + taken, text.size - taken};
+        text = bytes_after(text, taken);
     }
     buf_append_format(out, "%.*s\n", (int)text.size, text.data);
 }

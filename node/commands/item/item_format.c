@@ -145,6 +145,6 @@ bool item_reply_decode(struct bytes bulk, struct item_reply *out)
         }
         memcpy(&out->details, bulk.data + HEAD_SIZE, DETAILS_SIZE);
     }
-    out->value = (struct bytes){bulk.data + head_size, bulk.size - head_size};
+    out->value = bytes_after(bulk, head_size);
     return true;
 }

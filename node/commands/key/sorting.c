@@ -172,7 +172,7 @@ static bool parse_weight(struct bytes text, double *out)
         return true;
     }
     while (text.size > 1 && isspace((unsigned char)text.data[0])) {
-        text = (struct bytes){text.data + 1, text.size - 1};
+        text = bytes_after(text, 1);
     }
     *out = 0;
     return text.size == 0 || parse_double(text, out);

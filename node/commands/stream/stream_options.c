@@ -36,7 +36,7 @@ static bool parse_end(struct bytes text, uint64_t seq, struct stream_id *out, bo
 {
     *excluded = text.size > 1 && text.data[0] == '(';
     if (*excluded) {
-        return stream_id_parse((struct bytes){text.data + 1, text.size - 1}, seq, out);
+        return stream_id_parse(bytes_after(text, 1), seq, out);
     }
     if (bytes_equal(text, BYTES_LITERAL("-")) || bytes_equal(text, BYTES_LITERAL("+"))) {
         *out = *text.data == '-' ? STREAM_ID_MIN : STREAM_ID_MAX;

@@ -138,7 +138,7 @@ static bool member_limit_parse(struct bytes text, bool greatest, struct zset_lim
     if (first != '[' && first != '(') {
         return false;
     }
-    out->bound.entry.member = (struct bytes){text.data + 1, text.size - 1};
+    out->bound.entry.member = bytes_after(text, 1);
     return true;
 }
 

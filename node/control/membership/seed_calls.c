@@ -182,8 +182,7 @@ static void give_up_at_full_seed(struct seed *seed)
 static bool has_refused_handshake(const struct tunnel *tunnel)
 {
     const struct bytes error = BYTES_LITERAL("-" TOO_MANY_CLIENTS "\r\n");
-    const struct bytes rest = {error.data + TLS_RECORD_HEADER_SIZE,
-                               error.size - TLS_RECORD_HEADER_SIZE};
+    const struct bytes rest = bytes_after(error, TLS_RECORD_HEADER_SIZE);
     return bytes_equal(buf_bytes(&tunnel->codec.wire_in), rest);
 }
 

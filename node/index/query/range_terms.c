@@ -256,7 +256,7 @@ struct query_node *range_terms_parse(struct parser *parser, const struct scope *
 static bool read_bound(struct bytes word, double *number, bool *is_excluded)
 {
     *is_excluded = bytes_begin_with(word, BYTES_LITERAL("("));
-    return parse_double(*is_excluded ? (struct bytes){word.data + 1, word.size - 1} : word, number);
+    return parse_double(*is_excluded ? bytes_after(word, 1) : word, number);
 }
 
 struct query_node *range_terms_from_filter(struct parser *parser, const struct query_filter *filter)

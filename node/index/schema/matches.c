@@ -12,8 +12,7 @@ int matches_parse_path(struct bytes text, struct json_path *out, struct json_err
     /* Whether a path is valid does not depend on this, so all releases read the same definitions.
      */
     struct json_path below_root;
-    const int again =
-        json_path_parse((struct bytes){text.data + 1, text.size - 1}, &below_root, error);
+    const int again = json_path_parse(bytes_after(text, 1), &below_root, error);
     if (again == TORC_EINVAL) {
         return 0;
     }

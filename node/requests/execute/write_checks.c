@@ -39,7 +39,7 @@ const char *write_refusal_error(struct worker *thread, enum write_refusal refusa
 enum write_refusal write_refusal_of(struct bytes error)
 {
     if (error.size > 0 && *error.data == '-') {
-        error = (struct bytes){error.data + 1, error.size - 1};
+        error = bytes_after(error, 1);
     }
     for (size_t cause = WRITE_FILLS_NODE; cause < sizeof(errors) / sizeof(*errors); cause++) {
         if (bytes_begin_with(error, bytes_of(errors[cause]))) {

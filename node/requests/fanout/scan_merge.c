@@ -100,7 +100,7 @@ static bool take_run(struct bytes *rest, struct run *run)
         if (!take_number(rest, '$', INT64_MAX, &size) || size + 2 > rest->size) {
             return false;
         }
-        *rest = (struct bytes){rest->data + size + 2, rest->size - size - 2};
+        *rest = bytes_after(*rest, size + 2);
     }
     run->slot = (uint32_t)slot;
     run->count = count;

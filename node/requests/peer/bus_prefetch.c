@@ -14,8 +14,7 @@ size_t bus_prefetch_frames(const struct worker *worker, struct bytes input, size
         struct frame frame;
         struct request_head head;
         size_t size = 0;
-        if (frame_decode((struct bytes){input.data + at, input.size - at}, &frame, &size) !=
-            TORC_OK) {
+        if (frame_decode(bytes_after(input, at), &frame, &size) != TORC_OK) {
             break;
         }
         at += size;

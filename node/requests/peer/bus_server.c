@@ -166,8 +166,7 @@ static size_t serve_frames(struct bus_connection *bus, uint64_t now_us, bool *br
         }
         struct frame frame;
         size_t consumed = 0;
-        int result =
-            frame_decode((struct bytes){all.data + used, all.size - used}, &frame, &consumed);
+        int result = frame_decode(bytes_after(all, used), &frame, &consumed);
         if (result == TORC_EAGAIN) {
             break;
         }

@@ -169,7 +169,7 @@ static struct bytes read_head(struct bytes compressed, size_t *plain_size)
     do {
         *plain_size |= (size_t)(head[size] & 0x7f) << (7 * (size - 1));
     } while ((head[size++] & 0x80) != 0);
-    return (struct bytes){compressed.data + size, compressed.size - size};
+    return bytes_after(compressed, size);
 }
 
 static struct dictionary *dictionary_of(struct bytes compressed)

@@ -42,7 +42,7 @@ static struct bytes loaded_value(struct bytes stored)
         (void)fputs("a value that is on flash was read without being fetched: stopping\n", stderr);
         abort();
     }
-    return (struct bytes){stored.data + STUB_LOADED_SIZE, stored.size - STUB_LOADED_SIZE};
+    return bytes_after(stored, STUB_LOADED_SIZE);
 }
 
 struct bytes expansions_add(struct expansions *expansions, struct bytes compressed)

@@ -90,9 +90,9 @@ void merged_reply_cut(struct bytes *replies, size_t command_count, struct buf *o
 {
     size_t size = 0;
     for (size_t i = 0; i < command_count; i++) {
-        size += element_size((struct bytes){replies->data + size, replies->size - size});
+        size += element_size(bytes_after(*replies, size));
     }
     reply_array(&(struct reply_writer){.out = out, .protocol = 2}, command_count);
     buf_append(out, replies->data, size);
-    *replies = (struct bytes){replies->data + size, replies->size - size};
+    *replies = bytes_after(*replies, size);
 }

@@ -155,7 +155,7 @@ static void take_ids(struct stream_waits *waits, const struct slot_reply *reply)
             memcpy(last->text, id.data, id.size);
             waits->ids[last->key] = (struct bytes){last->text, id.size};
         }
-        left = (struct bytes){left.data + size, left.size - size};
+        left = bytes_after(left, size);
     }
 }
 

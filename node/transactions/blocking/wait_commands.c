@@ -31,8 +31,7 @@ static struct wanted read_wanted(struct bytes word)
     const bool is_zset = word.size >= TYPE_SIZE && memcmp(word.data, "zset", TYPE_SIZE) == 0;
     struct wanted wanted = {.type = is_zset ? OBJECT_ZSET : OBJECT_LIST};
     if (word.size > TYPE_SIZE + 1) {
-        wanted.ticket =
-            read_ticket((struct bytes){word.data + TYPE_SIZE + 1, word.size - TYPE_SIZE - 1});
+        wanted.ticket = read_ticket(bytes_after(word, TYPE_SIZE + 1));
         wanted.any_type = word.data[TYPE_SIZE] == '*';
         wanted.leaves_kept = wanted.ticket != 0 && !wanted.any_type;
     }

@@ -32,9 +32,8 @@ static bool read_head(struct bytes encoded, uint64_t *epoch, struct transaction_
     struct reader reader;
     reader_init(&reader, encoded);
     *epoch = read_u64(&reader);
-    return !reader.failed && transaction_head_decode((struct bytes){encoded.data + sizeof(*epoch),
-                                                                    encoded.size - sizeof(*epoch)},
-                                                     head) == TORC_OK;
+    return !reader.failed &&
+           transaction_head_decode(bytes_after(encoded, sizeof(*epoch)), head) == TORC_OK;
 }
 
 void torc_transaction_visit_command(struct call *call)
@@ -78,7 +77,7 @@ int flush_add_steps(struct plan *plan, const struct command_table *commands,
     while (result == TORC_OK &&
            reply_read_bulk((struct bytes){slots.data, element_size(slots)}, &argv[1])) {
         const size_t size = element_size(slots);
-        slots = (struct bytes){slots.data + size, slots.size - size};
+        slots = bytes_after(slots, size);
         result = plan_add(plan, clear, argv, sizeof(argv) / sizeof(*argv));
     }
     return result;

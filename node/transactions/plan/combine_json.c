@@ -60,7 +60,7 @@ static void reply_in_order_of_keys(const struct call *call, const struct split *
         struct bytes *rest = &replies[split->part_of[key]];
         const size_t size = element_size(*rest);
         buf_append_consuming(call->reply->out, rest->data, size);
-        *rest = (struct bytes){rest->data + size, rest->size - size};
+        *rest = bytes_after(*rest, size);
     }
 }
 

@@ -140,7 +140,7 @@ static bool ask_weights(struct round *round)
         if (reply_read_bulk((struct bytes){rest.data, size}, &element)) {
             sorting_add(round->sorting, element);
         }
-        rest = (struct bytes){rest.data + size, rest.size - size};
+        rest = bytes_after(rest, size);
     }
     return lookups_ok(round, &round->sorting->by, 1) &&
            sorting_weigh(round->sorting, round->call, ask_value, round);

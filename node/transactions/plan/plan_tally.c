@@ -57,6 +57,6 @@ void plan_tally(struct call_tally *tally, const struct command_table *commands,
         tally_command(tally, commands, &one);
         /* The last reply may be long. */
         const size_t size = --left > 0 ? element_size(one.reply) : 0;
-        one.reply = (struct bytes){one.reply.data + size, one.reply.size - size};
+        one.reply = bytes_after(one.reply, size);
     }
 }

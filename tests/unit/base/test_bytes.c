@@ -20,11 +20,23 @@ START_TEST(texts_are_compared)
 }
 END_TEST
 
+START_TEST(the_front_of_a_text_is_left_out)
+{
+    const struct bytes text = BYTES_LITERAL("abc");
+    ck_assert(bytes_equal(bytes_after(text, 0), text));
+    ck_assert(bytes_equal(bytes_after(text, 2), BYTES_LITERAL("c")));
+    ck_assert_uint_eq(bytes_after(text, 3).size, 0);
+    ck_assert_ptr_eq(bytes_after(text, 3).data, text.data + 3);
+    ck_assert_ptr_null(bytes_after((struct bytes){NULL, 0}, 0).data);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("bytes");
     TCase *tcase = tcase_create("bytes");
     tcase_add_test(tcase, texts_are_compared);
+    tcase_add_test(tcase, the_front_of_a_text_is_left_out);
     suite_add_tcase(suite, tcase);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);

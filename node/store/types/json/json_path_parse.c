@@ -95,7 +95,7 @@ static char peek(const struct parser *parser)
 
 static struct bytes rest(const struct parser *parser)
 {
-    return (struct bytes){parser->text.data + parser->at, parser->text.size - parser->at};
+    return bytes_after(parser->text, parser->at);
 }
 
 static struct bytes text_since(const struct parser *parser, size_t start)
@@ -219,8 +219,7 @@ static struct bytes unescape(struct parser *parser, struct bytes text, char quot
             out[size++] = text.data[i++];
         } else {
             struct json_escape escape;
-            if (escaped == '"' ||
-                !json_read_escape((struct bytes){text.data + i, text.size - i}, &escape)) {
+            if (escaped == '"' || !json_read_escape(bytes_after(text, i), &escape)) {
                 fail_at(parser, (size_t)(text.data - parser->text.data) + i, "invalid escape");
                 return text;
             }

@@ -18,7 +18,7 @@ static bool fail(struct bitfield_parser *parser, const char *error)
 
 static struct bytes without_first(struct bytes text)
 {
-    return (struct bytes){text.data + 1, text.size - 1};
+    return bytes_after(text, 1);
 }
 
 /* "i5 100" or "u8 #3". */

@@ -40,7 +40,7 @@ double zset_score_unpack(struct bytes held)
         memcpy(&score, held.data + held.size - sizeof(score), sizeof(score));
         return score;
     }
-    struct bytes integer = {held.data + 1, held.size - 1};
+    struct bytes integer = bytes_after(held, 1);
     return (double)object_unpack_integer(integer) / scales[(uint8_t)held.data[0] >> HEAD_SIZE_BITS];
 }
 
