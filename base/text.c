@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "base/whole_file.h"
 
+#include <assert.h>
 #include <ctype.h>
 #include <errno.h>
 #include <stdint.h>
@@ -154,6 +155,14 @@ void text_erase(struct buf *text)
 }
 
 /* ---- lines ---- */
+
+struct bytes text_take(struct bytes *rest, size_t size)
+{
+    assert(size <= rest->size);
+    const struct bytes taken = {rest->data, size};
+    *rest = bytes_after(*rest, size);
+    return taken;
+}
 
 struct bytes text_take_until(struct bytes *rest, char separator)
 {

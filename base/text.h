@@ -21,6 +21,8 @@ int text_decode(struct buf *text) TORC_MUST_USE;
 /* Like buf_deinit, but first overwrites the memory: for files with passwords. */
 void text_erase(struct buf *text);
 
+/* Takes `size` bytes from the front of *rest, which must have them, and returns them. */
+struct bytes text_take(struct bytes *rest, size_t size);
 /* Takes the text up to the next separator, and the separator, from the front of *rest. Returns the
  * text before the separator; all of *rest if there is no separator. */
 struct bytes text_take_until(struct bytes *rest, char separator);

@@ -4,23 +4,11 @@
 #include "base/text.h"
 #include "node/resp/split.h"
 
-#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define SAMPLE_LINES 20 /* OK, a prompt or a warning of redis-cli may come first */
 #define MICROSECOND_DIGITS 6
-
-/* Takes the digits from the front of *rest. */
-static struct bytes take_digits(struct bytes *rest)
-{
-    struct bytes digits = {rest->data, 0};
-    while (digits.size < rest->size && isdigit((unsigned char)rest->data[digits.size])) {
-        digits.size++;
-    }
-    *rest = bytes_after(*rest, digits.size);
-    return digits;
-}
 
 /* Takes everything up to the client's address from the front of *line. Other programs may have put
  * text before the time. False: it is no line of MONITOR. */
@@ -28,10 +16,10 @@ static bool take_head(struct bytes *line, struct bytes *database)
 {
     while (line->size > 0) {
         (void)text_take_until(line, '.');
-        if (take_digits(line).size == MICROSECOND_DIGITS &&
+        if (text_take_digits(line).size == MICROSECOND_DIGITS &&
             bytes_begin_with(*line, BYTES_LITERAL(" ["))) {
             (void)text_take_until(line, '[');
-            *database = take_digits(line);
+            *database = text_take_digits(line);
             return database->size > 0 && bytes_begin_with(*line, BYTES_LITERAL(" "));
         }
     }

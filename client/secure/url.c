@@ -13,21 +13,13 @@
 #define SYNTAX                                                                                     \
     "a URL is redis[s]://[USER:PASSWORD@]HOST[:PORT][/DB], with %2C for a comma in the login"
 
-/* Removes `size` bytes from the front of the text, and returns them. */
-static struct bytes take(struct bytes *text, size_t size)
-{
-    const struct bytes front = {text->data, size};
-    *text = bytes_after(*text, size);
-    return front;
-}
-
 /* Removes the prefix, in any case. False if it is not there. */
 static bool skip(struct bytes *text, const char *prefix)
 {
     const size_t size = strlen(prefix);
     const bool found =
         text->size >= size && bytes_equal_nocase((struct bytes){text->data, size}, prefix);
-    take(text, found ? size : 0);
+    text_take(text, found ? size : 0);
     return found;
 }
 
@@ -38,19 +30,19 @@ static bool skip_run(struct bytes *text, const char *characters)
     while (size < text->size && strchr(characters, text->data[size]) != NULL) {
         size++;
     }
-    return take(text, size).size > 0;
+    return text_take(text, size).size > 0;
 }
 
 /* Removes one byte, which may be percent-encoded (RFC 3986, 2.1). 0 if it is malformed. */
 static char take_decoded(struct bytes *text)
 {
     if (!skip(text, "%")) {
-        return *take(text, 1).data;
+        return *text_take(text, 1).data;
     }
     if (text->size < 2 || text_hex_value(text->data[0]) < 0 || text_hex_value(text->data[1]) < 0) {
         return 0;
     }
-    const char *digits = take(text, 2).data;
+    const char *digits = text_take(text, 2).data;
     return (char)(text_hex_value(digits[0]) * 16 + text_hex_value(digits[1]));
 }
 
@@ -80,7 +72,7 @@ static const char *read_login(struct url_list *list, struct bytes login)
 {
     const char *colon = memchr(login.data, ':', login.size);
     const size_t user_size = colon == NULL ? login.size : (size_t)(colon - login.data);
-    const char *wrong = read_login_text(list->user, take(&login, user_size));
+    const char *wrong = read_login_text(list->user, text_take(&login, user_size));
     return wrong == NULL && skip(&login, ":") ? read_login_text(list->password, login) : wrong;
 }
 
@@ -137,7 +129,8 @@ static const char *read_member(struct url_list *list, struct bytes member)
         return "redis:// and rediss:// cannot be mixed";
     }
     list->scheme = scheme;
-    const char *wrong = at == NULL ? NULL : read_login(list, take(&text, (size_t)(at - text.data)));
+    const char *wrong =
+        at == NULL ? NULL : read_login(list, text_take(&text, (size_t)(at - text.data)));
     skip(&text, "@");
     return wrong != NULL ? wrong : read_host(list, text);
 }

@@ -6,14 +6,6 @@
 
 #define NO_QUOTE '\0'
 
-static struct bytes take(struct bytes *rest, size_t size)
-{
-    assert(size <= rest->size);
-    const struct bytes taken = {rest->data, size};
-    *rest = bytes_after(*rest, size);
-    return taken;
-}
-
 static struct bytes first_word(struct bytes text)
 {
     size_t size = 0;
@@ -40,14 +32,14 @@ static struct bytes take_quoted(struct config_words *words)
     const size_t start = words->room_used;
     char quote = NO_QUOTE;
     while (rest->size > 0 && (quote != NO_QUOTE || !text_is_space(*rest->data))) {
-        const char c = *take(rest, 1).data;
+        const char c = *text_take(rest, 1).data;
         assert(words->room_used < sizeof(words->room));
         if (is_quote(c) && quote == NO_QUOTE) {
             quote = c;
         } else if (is_quote(c) && quote == c) {
             quote = NO_QUOTE;
         } else if (c == '\\' && rest->size > 0 && can_be_escaped(*rest->data, quote)) {
-            words->room[words->room_used++] = *take(rest, 1).data;
+            words->room[words->room_used++] = *text_take(rest, 1).data;
         } else {
             words->room[words->room_used++] = c;
         }
@@ -73,7 +65,7 @@ bool config_words_next(struct config_words *words, struct bytes *word)
     }
     words->has_joined_value = false;
     const bool is_quoted = rest->size > 0 && is_quote(*rest->data);
-    *word = is_quoted ? take_quoted(words) : take(rest, first_word(*rest).size);
+    *word = is_quoted ? take_quoted(words) : text_take(rest, first_word(*rest).size);
     return words->fault == NULL;
 }
 

@@ -154,9 +154,8 @@ static void find(struct mover *self, struct lane *lane)
 static struct bytes take_bulk(struct lane *lane, struct bytes *left)
 {
     struct bytes text = {0};
-    const size_t size = element_size(*left);
-    lane->failed = lane->failed || !reply_read_bulk((struct bytes){left->data, size}, &text);
-    *left = bytes_after(*left, size);
+    const struct bytes element = element_take(left);
+    lane->failed = lane->failed || !reply_read_bulk(element, &text);
     return text;
 }
 

@@ -14,13 +14,6 @@ static char peek(struct bytes text, size_t index)
     return text.data[index];
 }
 
-static struct bytes take(struct bytes *text, size_t size)
-{
-    const struct bytes taken = {text->data, size};
-    *text = bytes_after(*text, size);
-    return taken;
-}
-
 static bool is_name_byte(char c)
 {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_' || text_is_digit(c);
@@ -59,7 +52,7 @@ static bool take_long(struct bytes *text)
     const size_t size = bracket_size(*text, 0, '[');
     for (size_t i = size; i < text->size; i++) {
         if (bracket_size(*text, i, ']') == size) {
-            take(text, i + size);
+            text_take(text, i + size);
             return true;
         }
     }
@@ -72,17 +65,17 @@ static bool skip_blanks_and_comments(struct bytes *text)
     for (;;) {
         const char c = peek(*text, 0);
         if (c == ' ' || (c >= '\t' && c <= '\r')) {
-            take(text, 1);
+            text_take(text, 1);
         } else if (c != '-' || peek(*text, 1) != '-') {
             return true;
         } else if (bracket_size(*text, 2, '[') > 0) {
-            take(text, 2);
+            text_take(text, 2);
             if (!take_long(text)) {
                 return false;
             }
         } else {
             while (text->size > 0 && text->data[0] != '\n' && text->data[0] != '\r') {
-                take(text, 1);
+                text_take(text, 1);
             }
         }
     }
@@ -96,7 +89,7 @@ static struct token take_quoted(struct bytes *text)
             has_escapes = true;
             i++;
         } else if (text->data[i] == text->data[0]) {
-            const struct bytes quoted = take(text, i + 1);
+            const struct bytes quoted = text_take(text, i + 1);
             return (struct token){TOKEN_STRING, {quoted.data + 1, has_escapes ? 0 : i - 1}};
         }
     }
@@ -138,14 +131,14 @@ struct token lua_token_next(struct bytes *text)
     }
     const char c = text->data[0];
     if (text_is_digit(c) || (c == '.' && text_is_digit(peek(*text, 1)))) {
-        return (struct token){TOKEN_NUMBER, take(text, number_size(*text))};
+        return (struct token){TOKEN_NUMBER, text_take(text, number_size(*text))};
     }
     if (is_name_byte(c)) {
         size_t size = 1;
         while (is_name_byte(peek(*text, size))) {
             size++;
         }
-        const struct bytes name = take(text, size);
+        const struct bytes name = text_take(text, size);
         return (struct token){is_keyword(name) ? TOKEN_SYMBOL : TOKEN_NAME, name};
     }
     if (c == '"' || c == '\'') {
@@ -154,5 +147,5 @@ struct token lua_token_next(struct bytes *text)
     if (bracket_size(*text, 0, '[') > 0) {
         return (struct token){.kind = take_long(text) ? TOKEN_STRING : TOKEN_INVALID};
     }
-    return (struct token){TOKEN_SYMBOL, take(text, symbol_size(*text))};
+    return (struct token){TOKEN_SYMBOL, text_take(text, symbol_size(*text))};
 }

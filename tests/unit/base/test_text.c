@@ -17,12 +17,16 @@ END_TEST
 
 START_TEST(only_what_is_at_the_front_is_taken)
 {
-    struct bytes rest = bytes_of("db12:");
+    struct bytes rest = bytes_of("db12:keys");
     ck_assert_uint_eq(text_take_digits(&rest).size, 0);
-    ck_assert(!text_take_prefix(&rest, "db12:keys"));
+    ck_assert(!text_take_prefix(&rest, "db12:keys="));
     ck_assert(text_take_prefix(&rest, "db"));
     ck_assert(bytes_equal(text_take_digits(&rest), bytes_of("12")));
-    ck_assert(bytes_equal(rest, bytes_of(":")));
+    ck_assert(bytes_equal(rest, bytes_of(":keys")));
+    ck_assert_uint_eq(text_take(&rest, 0).size, 0);
+    ck_assert(bytes_equal(text_take(&rest, 2), bytes_of(":k")));
+    ck_assert(bytes_equal(text_take(&rest, 3), bytes_of("eys")));
+    ck_assert_uint_eq(rest.size, 0);
 }
 END_TEST
 

@@ -114,6 +114,15 @@ START_TEST(test_every_cut_is_incomplete)
 }
 END_TEST
 
+/* An empty input buffer may have no block. */
+START_TEST(test_an_input_without_data_is_incomplete)
+{
+    struct op op;
+    size_t consumed;
+    ck_assert_int_eq(decode((struct bytes){NULL, 0}, &op, &consumed), TORC_EAGAIN);
+}
+END_TEST
+
 START_TEST(test_several)
 {
     struct buf out = {0};
@@ -342,6 +351,7 @@ int main(void)
     tcase_add_test(tests, test_bytes);
     tcase_add_test(tests, test_round_trip);
     tcase_add_test(tests, test_every_cut_is_incomplete);
+    tcase_add_test(tests, test_an_input_without_data_is_incomplete);
     tcase_add_test(tests, test_several);
     tcase_add_test(tests, test_refused);
     tcase_add_test(tests, test_size_limit);

@@ -16,11 +16,6 @@ static bool fail(struct bitfield_parser *parser, const char *error)
     return false;
 }
 
-static struct bytes without_first(struct bytes text)
-{
-    return bytes_after(text, 1);
-}
-
 /* "i5 100" or "u8 #3". */
 static bool parse_place(struct bitfield_parser *parser, struct bitfield *field)
 {
@@ -28,13 +23,13 @@ static bool parse_place(struct bitfield_parser *parser, struct bitfield *field)
     uint64_t width;
     field->is_signed = type.size > 0 && type.data[0] == 'i';
     if (type.size == 0 || (!field->is_signed && type.data[0] != 'u') ||
-        !parse_uint64(without_first(type), &width) || width == 0 ||
+        !parse_uint64(bytes_after(type, 1), &width) || width == 0 ||
         width > (field->is_signed ? 64u : 63u)) {
         return fail(parser, "ERR Invalid bitfield type. Use something like i16 u8. Note that u64 "
                             "is not supported but i64 is.");
     }
     const bool indexed = offset.size > 0 && offset.data[0] == '#';
-    if (!bit_offset_parse(indexed ? without_first(offset) : offset, indexed ? (unsigned)width : 1,
+    if (!bit_offset_parse(indexed ? bytes_after(offset, 1) : offset, indexed ? (unsigned)width : 1,
                           &field->range.first)) {
         return fail(parser, BIT_OFFSET_ERROR);
     }
