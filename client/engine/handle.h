@@ -170,6 +170,7 @@ struct torc {
     struct waiter *to_wake;     /* threads to be woken when the lock is released */
     uint32_t sleep_count;       /* how often a thread has gone to sleep */
     bool is_shared;             /* a call was once submitted while another thread was the leader */
+    bool has_left_call;         /* a call once timed out, and stayed on its connection */
     uint64_t awaited_sequence;  /* of the newest call when the leader last waited on one socket */
     bool polling;               /* the leader is in epoll_wait */
     uint64_t due_ms;            /* when the next timer is due, or earlier */

@@ -543,6 +543,8 @@ static void expire_in_flight(struct torc *handle, struct call *call, uint64_t no
     if (is_silent(handle, connection, now_ms) || connection->node->use == NODE_DEDICATED ||
         connection->node->use == NODE_SUBSCRIBER) {
         connection_fail(connection, TORC_ETIMEOUT, "no answer in time");
+    } else {
+        handle->has_left_call = true;
     }
     engine_complete(handle, call);
     outcome_connection_failed(handle, connection);

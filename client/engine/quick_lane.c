@@ -17,10 +17,12 @@ bool quick_lane_exists(const struct torc *handle)
            !handle->options.seed_only;
 }
 
-/* A thread that is alone on its handle, and waits for each of its calls, holds up nobody. */
+/* A thread that is alone on its handle, and waits for each of its calls, holds up nobody. But once
+ * it has stopped waiting for one, that call holds up its next ones. */
 static bool has_concurrent_calls(const struct torc *handle)
 {
-    return handle->is_shared || handle->callbacks.awaited > 0 || handle->callbacks.long_lived > 0;
+    return handle->is_shared || handle->has_left_call || handle->callbacks.awaited > 0 ||
+           handle->callbacks.long_lived > 0;
 }
 
 bool quick_lane_suits(const struct torc *handle, const struct call *call)

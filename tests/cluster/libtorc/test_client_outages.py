@@ -11,7 +11,7 @@ from libtorc_driver import CALLED, Driver
 from placement import keys_of
 from relay import Relay
 from secure_cluster import Keys, TlsCluster
-from torc_cluster import wait_until
+from torc_cluster import encode, wait_until
 
 NO_LEASE, LEASE = -1, 600_000
 LOADED, CACHED = b"loaded", b"cached"
@@ -58,6 +58,22 @@ def test_a_load_that_waits_for_a_frozen_replica_leaves_its_primary_in_use(
             for _ in range(count):
                 assert get_or_load(process, new, lease_ms) == LOADED
             assert get_or_load(process, cached, lease_ms) == CACHED
+
+
+def test_a_store_that_has_timed_out_holds_up_no_read_of_a_lone_thread(new_cluster):
+    """The slow read leaves the store less than timeout_ms, so the store's connection stays open."""
+    cluster = new_cluster(3, ["--copies", 3])
+    cached, new = keys_of(cluster, cluster[0], cluster[0])
+    assert cluster[0].ask("SET", cached, CACHED) == b"OK"
+    with Driver(seeds_of(cluster), timeout_ms=2000) as process:
+        wait_until(lambda: get_or_load(process, cached) == CACHED)
+        with frozen(cluster[2]):
+            with frozen(cluster[0]):
+                process.send(encode(".load", new, NO_LEASE, 0, 0))
+                time.sleep(0.3)
+            assert process.reply() == CALLED
+            assert process.command(".return", 0, LOADED) == LOADED
+            assert get_or_load(process, cached, NO_LEASE) == CACHED
 
 
 @pytest.mark.parametrize("how", ["child", "idle loop"])
