@@ -22,12 +22,12 @@ struct lead {
     uint64_t lead;
 };
 
-void stream_init(struct stream *stream)
+void stream_init(struct replication_stream *stream)
 {
     memset(stream, 0, sizeof(*stream));
 }
 
-void stream_deinit(struct stream *stream)
+void stream_deinit(struct replication_stream *stream)
 {
     backlog_deinit(&stream->backlog);
     buf_deinit(&stream->leads);
@@ -36,7 +36,7 @@ void stream_deinit(struct stream *stream)
 }
 
 /* The index of the first gap at `offset` or after it. */
-static size_t find_gap(const struct stream *stream, uint64_t offset)
+static size_t find_gap(const struct replication_stream *stream, uint64_t offset)
 {
     const struct lead *leads = (const void *)buf_head(&stream->leads);
     size_t low = 0;
@@ -51,7 +51,7 @@ static size_t find_gap(const struct stream *stream, uint64_t offset)
     return low;
 }
 
-uint64_t stream_position(const struct stream *stream, uint64_t offset)
+uint64_t stream_position(const struct replication_stream *stream, uint64_t offset)
 {
     assert(offset >= stream->acked);
     assert(offset <= stream->appended);
@@ -61,7 +61,7 @@ uint64_t stream_position(const struct stream *stream, uint64_t offset)
     return offset + (is_before_gap ? leads[at].lead : stream->lead);
 }
 
-int stream_append(struct stream *stream, const struct op *op, uint64_t *position)
+int stream_append(struct replication_stream *stream, const struct op *op, uint64_t *position)
 {
     size_t size = op_size(op);
     struct buf *out = backlog_reserve(&stream->backlog, size);
@@ -76,8 +76,8 @@ int stream_append(struct stream *stream, const struct op *op, uint64_t *position
     return TORC_OK;
 }
 
-int stream_append_shared(struct stream *stream, const struct op *op, struct shared_value value,
-                         uint64_t *position)
+int stream_append_shared(struct replication_stream *stream, const struct op *op,
+                         struct shared_value value, uint64_t *position)
 {
     static_assert(OP_MORE == 3 && OP_MORE_VALUE == 1, "they are named one by one");
     assert(value.bytes.size == op->more[OP_MORE_VALUE].size);
@@ -107,7 +107,7 @@ int stream_append_shared(struct stream *stream, const struct op *op, struct shar
     return TORC_OK;
 }
 
-int stream_append_at(struct stream *stream, struct bytes ops, uint64_t position)
+int stream_append_at(struct replication_stream *stream, struct bytes ops, uint64_t position)
 {
     assert(position >= stream_end_position(stream));
     struct buf *out = backlog_reserve(&stream->backlog, ops.size);
@@ -128,25 +128,25 @@ int stream_append_at(struct stream *stream, struct bytes ops, uint64_t position)
     return TORC_OK;
 }
 
-struct bytes stream_to_send(const struct stream *stream)
+struct bytes stream_to_send(const struct replication_stream *stream)
 {
     return backlog_at(&stream->backlog, (size_t)(stream->sent - stream->acked));
 }
 
-void stream_sent(struct stream *stream, size_t size)
+void stream_sent(struct replication_stream *stream, size_t size)
 {
     stream->sent += size;
     assert(stream->sent <= stream->appended);
 }
 
-void stream_end(struct stream *stream)
+void stream_end(struct replication_stream *stream)
 {
     backlog_deinit(&stream->backlog);
     buf_deinit(&stream->leads);
     stream->sent = stream->acked = stream->appended;
 }
 
-int stream_ack(struct stream *stream, uint64_t offset)
+int stream_ack(struct replication_stream *stream, uint64_t offset)
 {
     if (offset > stream->sent) {
         return TORC_ECORRUPT;
@@ -165,7 +165,7 @@ int stream_ack(struct stream *stream, uint64_t offset)
 }
 
 /* 0 or TORC_ENOMEM. */
-static int remember_skipped(struct stream *stream, uint64_t position)
+static int remember_skipped(struct replication_stream *stream, uint64_t position)
 {
     if (stream->skipped_count == STREAM_SKIPPED_MAX) {
         /* Forget the older half. Replies that waited for those positions have most likely seen the
@@ -191,12 +191,12 @@ static int remember_skipped(struct stream *stream, uint64_t position)
 }
 
 /* The end position of the last operation that is known to be skipped; 0 = none. */
-static uint64_t last_skipped(const struct stream *stream)
+static uint64_t last_skipped(const struct replication_stream *stream)
 {
     return stream->skipped_count == 0 ? 0 : stream->skipped[stream->skipped_count - 1];
 }
 
-int stream_skip(struct stream *stream, uint64_t offset)
+int stream_skip(struct replication_stream *stream, uint64_t offset)
 {
     if (offset > stream->sent || offset <= stream->acked) {
         return TORC_ECORRUPT;
@@ -206,14 +206,14 @@ int stream_skip(struct stream *stream, uint64_t offset)
 }
 
 /* Nobody will acknowledge the operation that ends at `position`. */
-static void settle(struct stream *stream, uint64_t position, bool owned)
+static void settle(struct replication_stream *stream, uint64_t position, bool owned)
 {
     if (!owned && remember_skipped(stream, position) != TORC_OK) {
         stream->forgotten = position;
     }
 }
 
-void stream_abandon(struct stream *stream, stream_owns *owns, const void *context)
+void stream_abandon(struct replication_stream *stream, stream_owns *owns, const void *context)
 {
     uint64_t at = stream->acked;
     if (last_skipped(stream) > stream_position(stream, at)) {
@@ -235,14 +235,14 @@ void stream_abandon(struct stream *stream, stream_owns *owns, const void *contex
     }
 }
 
-uint64_t stream_append_abandoned(struct stream *stream, const struct op *op, bool owned)
+uint64_t stream_append_abandoned(struct replication_stream *stream, const struct op *op, bool owned)
 {
     stream->appended += op_size(op);
     settle(stream, stream_end_position(stream), owned);
     return stream_end_position(stream);
 }
 
-bool stream_was_skipped(const struct stream *stream, uint64_t first, uint64_t last)
+bool stream_was_skipped(const struct replication_stream *stream, uint64_t first, uint64_t last)
 {
     if (first <= stream->forgotten) {
         return true;
@@ -255,7 +255,7 @@ bool stream_was_skipped(const struct stream *stream, uint64_t first, uint64_t la
     return false;
 }
 
-int stream_resume(struct stream *stream, uint64_t offset, uint64_t skipped)
+int stream_resume(struct replication_stream *stream, uint64_t offset, uint64_t skipped)
 {
     if (offset < stream->acked || offset > stream->sent || skipped > offset) {
         return TORC_ESTALE;

@@ -16,7 +16,7 @@
 
 struct backlog;
 struct op;
-struct stream;
+struct replication_stream;
 
 /* The bytes stay unchanged until `release` is called, on any thread. */
 struct shared_value {
@@ -29,7 +29,7 @@ struct shared_value {
 int backlog_append_shared(struct backlog *backlog, struct shared_value value) TORC_MUST_USE;
 /* As stream_append, for an operation with that value at OP_MORE_VALUE. The value is moved, also on
  * failure. After a failure the stream can only be ended. */
-int stream_append_shared(struct stream *stream, const struct op *op, struct shared_value value,
-                         uint64_t *position) TORC_MUST_USE;
+int stream_append_shared(struct replication_stream *stream, const struct op *op,
+                         struct shared_value value, uint64_t *position) TORC_MUST_USE;
 
 #endif

@@ -90,8 +90,8 @@ struct replica_stream {
     unsigned stage_size; /* the bytes, and so the positions, that each may take */
 
     struct spinlock lock;
-    struct stream stream; /* lock */
-    uint64_t counted;     /* lock; bytes in ACCOUNT_BACKLOG */
+    struct replication_stream stream; /* lock */
+    uint64_t counted;                 /* lock; bytes in ACCOUNT_BACKLOG */
     bool sending; /* lock; its sender reads from the backlog, which must not be freed meanwhile */
     unsigned unfinished_count; /* lock; large operations of which only some parts are appended */
     unsigned open_count;       /* lock */

@@ -117,8 +117,8 @@ static void check_step(struct bytes payload)
 
 /* Reads operations from `used` to `limit`, into the stream if there is one; *end is what stopped
  * it. Returns how far it came. */
-static size_t read_ops(struct bytes input, size_t used, size_t limit, struct stream *stream,
-                       int *end)
+static size_t read_ops(struct bytes input, size_t used, size_t limit,
+                       struct replication_stream *stream, int *end)
 {
     while (*end != TORC_ECORRUPT) {
         struct op op;
@@ -149,7 +149,7 @@ static size_t read_ops(struct bytes input, size_t used, size_t limit, struct str
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct bytes input = {(const char *)data, size};
-    struct stream stream;
+    struct replication_stream stream;
     int whole_end = TORC_OK;
     stream_init(&stream);
     size_t whole = read_ops(input, 0, size, &stream, &whole_end);

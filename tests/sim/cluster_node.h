@@ -25,7 +25,7 @@ enum sim_state {
 
 /* The stream towards a peer: what copies see as struct replica_stream. */
 struct replica_stream {
-    struct stream stream;
+    struct replication_stream stream;
     uint16_t peer;
     uint64_t incarnation; /* of the peer, by the view that opened it */
     uint64_t generation;

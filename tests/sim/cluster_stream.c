@@ -246,7 +246,7 @@ static void connect_peer(struct sim_node *node, uint16_t peer)
 static void send_data(struct sim_node *node, uint16_t peer)
 {
     struct network *network = &node->cluster->network;
-    struct stream *stream = &node->streams[peer]->stream;
+    struct replication_stream *stream = &node->streams[peer]->stream;
     for (;;) {
         struct bytes next = stream_to_send(stream);
         if (next.size == 0 || node->dying ||

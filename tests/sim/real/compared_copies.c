@@ -104,8 +104,10 @@ static bool attaches_returned_member(const struct copy *copy)
     return attaches && copy->hold == NULL;
 }
 
-int __real_stream_append(struct stream *stream, const struct op *op, uint64_t *position);
-REPLACE(int, stream_append, struct stream *stream, const struct op *op, uint64_t *position)
+int __real_stream_append(struct replication_stream *stream, const struct op *op,
+                         uint64_t *position);
+REPLACE(int, stream_append, struct replication_stream *stream, const struct op *op,
+        uint64_t *position)
 {
     const struct slot *slot = &host_self()->node->slots[op->slot];
     if (op->kind == OP_REFILL_END && attaches_returned_member(&slot->copy)) {

@@ -10,7 +10,7 @@
 /* Appends an operation with a payload of that size; returns where it ends. */
 #define PAYLOAD_MAX 40000 /* more than half a block of the backlog */
 
-static uint64_t append(struct stream *stream, size_t size)
+static uint64_t append(struct replication_stream *stream, size_t size)
 {
     static const char payload[PAYLOAD_MAX];
     struct op op = {.kind = OP_EFFECT, .epoch = 1, .sequence = 1, .payload = {payload, size}};
@@ -20,7 +20,7 @@ static uint64_t append(struct stream *stream, size_t size)
     return position;
 }
 
-static void send_all(struct stream *stream)
+static void send_all(struct replication_stream *stream)
 {
     for (size_t size; (size = stream_to_send(stream).size) > 0;) {
         stream_sent(stream, size);
@@ -29,7 +29,7 @@ static void send_all(struct stream *stream)
 
 START_TEST(test_append_send_ack)
 {
-    struct stream stream;
+    struct replication_stream stream;
     stream_init(&stream);
     ck_assert_uint_eq(stream_to_send(&stream).size, 0);
     uint64_t first = append(&stream, 3);
@@ -62,7 +62,7 @@ END_TEST
 
 START_TEST(test_end)
 {
-    struct stream stream;
+    struct replication_stream stream;
     stream_init(&stream);
     append(&stream, 10);
     send_all(&stream);
@@ -74,7 +74,7 @@ START_TEST(test_end)
 }
 END_TEST
 
-static uint64_t append_in_slot(struct stream *stream, uint16_t slot)
+static uint64_t append_in_slot(struct replication_stream *stream, uint16_t slot)
 {
     struct op op = {.kind = OP_EFFECT, .slot = slot, .payload = {"SET", 3}};
     uint64_t position = 0;
@@ -93,7 +93,7 @@ START_TEST(test_abandon)
 {
     static const uint16_t own = 7;
     static const uint16_t moved = 8;
-    struct stream stream;
+    struct replication_stream stream;
     stream_init(&stream);
     uint64_t acked = append_in_slot(&stream, moved);
     uint64_t kept = append_in_slot(&stream, own);
@@ -130,7 +130,7 @@ static const struct op op_with_value = {.kind = OP_EFFECT,
                                         .payload = {"outcome", 7},
                                         .more = {{"head", 4}, {"value", 5}, {"tail", 4}}};
 
-static uint64_t append_shared(struct stream *stream, void *releases)
+static uint64_t append_shared(struct replication_stream *stream, void *releases)
 {
     const struct shared_value value = {op_with_value.more[OP_MORE_VALUE], count_release, releases};
     uint64_t position = 0;
@@ -140,7 +140,7 @@ static uint64_t append_shared(struct stream *stream, void *releases)
 
 START_TEST(test_shared_value_is_kept_until_acknowledged)
 {
-    struct stream stream;
+    struct replication_stream stream;
     stream_init(&stream);
     int releases = 0;
     const uint64_t first = append_shared(&stream, &releases);
@@ -166,7 +166,7 @@ END_TEST
 
 START_TEST(test_abandon_with_shared_value)
 {
-    struct stream stream;
+    struct replication_stream stream;
     stream_init(&stream);
     int releases = 0;
     const uint64_t kept = append_shared(&stream, &releases);
@@ -185,7 +185,7 @@ END_TEST
 START_TEST(test_abandon_after_skip)
 {
     static const uint16_t own = 7;
-    struct stream stream;
+    struct replication_stream stream;
     stream_init(&stream);
     uint64_t lost = append_in_slot(&stream, 8);
     uint64_t skipped = append_in_slot(&stream, own);
@@ -203,7 +203,7 @@ END_TEST
 
 START_TEST(test_ack_of_what_was_not_sent)
 {
-    struct stream stream;
+    struct replication_stream stream;
     stream_init(&stream);
     uint64_t end = append(&stream, 10);
     ck_assert_int_eq(stream_ack(&stream, end), TORC_ECORRUPT);
@@ -219,7 +219,7 @@ END_TEST
 
 START_TEST(test_skip)
 {
-    struct stream stream;
+    struct replication_stream stream;
     uint64_t end[5];
     stream_init(&stream);
     for (size_t i = 0; i < 5; i++) {
@@ -247,7 +247,7 @@ END_TEST
 /* However many are skipped, none of them ever counts as acknowledged. */
 START_TEST(test_many_skipped)
 {
-    struct stream stream;
+    struct replication_stream stream;
     uint64_t first = 0;
     stream_init(&stream);
     for (unsigned i = 0; i < 3 * STREAM_SKIPPED_MAX; i++) {
@@ -271,7 +271,7 @@ END_TEST
 
 START_TEST(test_resume)
 {
-    struct stream stream;
+    struct replication_stream stream;
     uint64_t end[4];
     stream_init(&stream);
     ck_assert_int_eq(stream_resume(&stream, 0, 0), TORC_OK);
@@ -298,7 +298,7 @@ END_TEST
 
 START_TEST(test_resume_forgets_skips_to_come_again)
 {
-    struct stream stream;
+    struct replication_stream stream;
     stream_init(&stream);
     uint64_t first = append(&stream, 1);
     uint64_t second = append(&stream, 1);
@@ -320,7 +320,7 @@ END_TEST
 #define OPS_MAX 2000
 
 struct model {
-    struct stream stream;
+    struct replication_stream stream;
     struct prng prng;
     size_t count;
     uint64_t end[OPS_MAX]; /* of each operation */
@@ -378,7 +378,7 @@ static void model_receive(struct model *model)
 
 static void model_check(struct model *model)
 {
-    struct stream *stream = &model->stream;
+    struct replication_stream *stream = &model->stream;
     ck_assert_uint_le(stream->acked, stream->sent);
     ck_assert_uint_le(stream->sent, stream->appended);
     ck_assert_uint_eq(stream->backlog.size, stream->appended - stream->acked);
