@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.22)
-project(torc VERSION 0.9.0 LANGUAGES C)
+project(torc VERSION 0.10.0 LANGUAGES C)
 if(NOT CMAKE_SYSTEM_NAME STREQUAL Linux)
   message(FATAL_ERROR "Torc runs only on Linux. See 'macOS and Windows' in docs/install.md")
 endif()

@@ -19,8 +19,7 @@
 #define TOO_MANY_CLIENTS "ERR max number of clients reached"
 
 /* True if a node closes the connection after this error. torc-ring then takes the error for the
- * reply to the command after the HELLO. It drops any other reply to the HELLO, also the
- * NOAUTH of a node up to 0.7.0. */
+ * reply to the command after the HELLO. It drops any other reply to the HELLO. */
 static inline bool error_refuses_connection(struct bytes error)
 {
     return bytes_begin_with(error, BYTES_LITERAL(TOO_MANY_CLIENTS)) ||

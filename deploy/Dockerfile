@@ -1,6 +1,6 @@
 # The image of a node. From the root of the repository:
 #
-#   docker build -f deploy/Dockerfile -t torc:0.9.0 .
+#   docker build -f deploy/Dockerfile -t torc:0.10.0 .
 #
 # It runs as the user 10001, and writes only to /var/lib/torc. See docs/install.md.
 ARG DEBIAN=13

@@ -4,7 +4,7 @@
 #   docker compose -f deploy/compose.yaml exec torc-1 cat /etc/torc/secrets/password
 
 x-container: &container
-  image: torc:0.9.0
+  image: torc:0.10.0
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]

@@ -21,14 +21,22 @@ BASES = ("", "node", "client", "client/include", "tests")
 SOURCES = {".c", ".h", ".py", ".sh", ".js", ".txt", ".json", ".bash"}
 NOT_OURS = {"build", "node_modules", ".git"}
 QUOTING_FILES = ("deploy/", "docs/man/", "dev", "CMakeLists.txt")  # besides the strings of the programs in C
-# What the programs of 0.8.0 print. Their users read today's manual, so these must stay.
+# What the programs and packages of 0.9.0 print. Their users read today's manual, so these must stay.
 PRINTED_BY_RELEASES: dict[str, list[str]] = {
+    "alerts.md": [],
+    "backup.md": [],
     "errors.md": [],
+    "flash.md": [],
+    "install.md": [],
+    "kubernetes.md": ["Scale"],
+    "memcached.md": [],
     "monitoring.md": ["Hot keys and big keys"],
     "operations.md": [],
-    "production.md": ["Change torc.conf"],
+    "persistence.md": [],
+    "reads.md": [],
     "runbook.md": ["A machine never returns", "A state file is lost", "Data files are damaged everywhere",
-                   "Keep the older keys", "The majority is lost for good", "Too few nodes have returned"],
+                   "Restore a backup", "The majority is lost for good", "Too few nodes have returned"],
+    "tenants.md": [],
     "upgrade.md": [],
 }
 

@@ -1,4 +1,4 @@
-# A tag such as v0.9.0 publishes that version. See "Make a release" in docs/internals/releasing.md.
+# A tag such as v0.10.0 publishes that version. See "Make a release" in docs/internals/releasing.md.
 name: Release
 
 on:

@@ -8,8 +8,7 @@
  *
  * A read has one attempt in the quick lane. Unless that brings its result, the read takes the
  * ordinary lane. read_order.h keeps the order of a thread's calls across the lanes. The near
- * cache's connections count as quick. A node of 0.8.0 refuses to make a connection quick, and reads
- * may then wait there for other reads. Requires the handle's lock.
+ * cache's connections count as quick. Requires the handle's lock.
  */
 #ifndef TORC_CLIENT_ENGINE_QUICK_LANE_H
 #define TORC_CLIENT_ENGINE_QUICK_LANE_H

@@ -165,8 +165,8 @@ static const char *apply_key_rule(struct selector *selector, struct bytes rule)
                : add_pattern(&selector->keys, bytes_after(rule, mode.size + 1), permissions);
 }
 
-/* Redis refuses a pattern after acl-pubsub-default allchannels too. But releases up to 0.4.0
- * ignored that option, and the rules that they took must go on working. */
+/* Redis refuses a pattern after acl-pubsub-default allchannels too. For stored files: releases up
+ * to 0.4.0 ignored that option, and the rules that they took must go on working. */
 static const char *apply_channel_rule(struct selector *selector, struct bytes rule)
 {
     if (selector->all_channels && !selector->channels_by_default) {

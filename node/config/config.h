@@ -69,8 +69,8 @@ struct config {
     uint16_t http_port;                   /* default port + 2000 */
     uint16_t bus_port;                    /* default port + 10000 */
     char bind[CONFIG_HOSTS_SIZE_MAX + 1]; /* see bind_addresses.h; default 127.0.0.1 */
-    /* The list is from a file, and only its first address must work. Releases up to 0.4.0 ignored
-     * the others, and their files must go on starting nodes. */
+    /* The list is from a file, and only its first address must work. For stored files: releases up
+     * to 0.4.0 ignored the others, and their files must go on starting nodes. */
     bool bind_is_lenient;
     char announce[HOST_SIZE_MAX + 1];              /* "" = the default: see announce.h */
     char announce_client_ip[IP_TEXT_SIZE_MAX + 1]; /* "" = clients are sent to `announce` */

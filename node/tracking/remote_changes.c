@@ -18,8 +18,6 @@
 #define PRUNE_PERIOD_MS                                                                            \
     1000 /* pruning sends all prefixes again, so it is not done for each client */
 
-#define REPLACING_COMMAND "torc.changes.only"
-
 /* Another node. */
 struct source {
     struct recipient recipient;
@@ -148,18 +146,10 @@ static void reply_to_waiters(struct remote_changes *changes, uint64_t now_ms)
 
 /* ---- asking ---- */
 
-/* False until the end of an upgrade: older nodes can only add prefixes. */
-static bool can_replace_prefixes(const struct node *node)
-{
-    const struct command *command = command_find(node->commands, BYTES_LITERAL(REPLACING_COMMAND));
-    return level_supports(node_feature_level(node), command->level);
-}
-
 static void write_all(const struct remote_changes *changes, struct reply_writer *writer)
 {
-    const bool replaces = can_replace_prefixes(changes->worker->node);
     reply_array(writer, 1 + changes->prefixes.count);
-    reply_bulk_text(writer, replaces ? REPLACING_COMMAND : "torc.changes");
+    reply_bulk_text(writer, "torc.changes.only");
     for (size_t i = 0; i < changes->prefixes.count; i++) {
         reply_bulk(writer, changes->prefixes.items[i]);
     }
@@ -358,7 +348,7 @@ void remote_changes_tick(struct worker *worker, uint64_t now_ms)
         return;
     }
     if (changes->has_lost_client && now_ms >= changes->prune_at_ms &&
-        worker->tracking.bcast_clients > 0 && can_replace_prefixes(worker->node)) {
+        worker->tracking.bcast_clients > 0) {
         changes->has_lost_client = !prune(changes);
         changes->prune_at_ms = now_ms + PRUNE_PERIOD_MS;
     }

@@ -42,7 +42,7 @@ static inline uint64_t disk_place_offset(uint64_t place)
 
 /* A release refuses to start with a segment of a version that it does not know. */
 enum segment_version {
-    SEGMENT_PLAIN = 1,  /* only read: 0.2.0 has written it */
+    SEGMENT_PLAIN = 1,  /* For stored files: only 0.2.0 has written it */
     SEGMENT_PACKED = 2, /* may have OP_REFILL_KEYS */
     SEGMENT_VERSION_LAST = SEGMENT_PACKED,
 };

@@ -5,9 +5,9 @@
 
 #define HEARD_MS 1000    /* a few late datagrams of a cluster that has ended stop nothing */
 #define SILENCE_MS 60000 /* the other cluster may only be restarting, or cut off */
-/* A longer pause ends a series that has not stopped the node yet. A member of 0.8.0 pings a dead
- * member only every 4 s. */
-#define PAUSE_MS 5000
+/* A longer pause ends a series that has not stopped the node yet. Members ping twice a second, so
+ * two lost pings end no series. */
+#define PAUSE_MS 2000
 
 void second_cluster_hear(struct second_cluster *second, const struct gossip_address *from,
                          struct bytes datagram, uint64_t now_ms)

@@ -21,7 +21,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Of one ring. A libtorc before 0.7.0 gets no pins, and remembers MOVED for so many slots. */
+/* Of one ring. A client that knows no pins must remember MOVED for so many slots. */
 #define PINS_MAX 64
 
 struct pin {

@@ -643,8 +643,8 @@ struct durable {
     struct view *view; /* owned; NULL = none */
 };
 
-/* A node of 0.1.0 in a later cluster took an outline for the view, and may have stored a vote for
- * its successor. No such view was ever decided. */
+/* For stored files: a node of 0.1.0 in a later cluster took an outline for the view, and may have
+ * stored a vote for its successor. No such view was ever decided. */
 static void drop_vote_for_outline(struct durable *durable)
 {
     if (durable->view != NULL && durable->view->outline) {

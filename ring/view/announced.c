@@ -5,37 +5,6 @@
 #include <assert.h>
 #include <string.h>
 
-void announced_copy_tls_ports(struct view_node *entry, const struct view_node *announced)
-{
-    entry->tls_port = announced->tls_port;
-    entry->tls_direct_port = announced->tls_direct_port;
-}
-
-static bool add_replica_ports(struct view_node *entry, const struct view_node *announced)
-{
-    if (view_node_has_replica_port(entry)) {
-        return false;
-    }
-    entry->replica_port = announced->replica_port;
-    entry->tls_replica_port = announced->tls_replica_port;
-    return view_node_has_replica_port(entry);
-}
-
-static bool add_client_ip(struct view_node *entry, const struct view_node *announced)
-{
-    if (entry->client_ip[0] != '\0') {
-        return false;
-    }
-    memcpy(entry->client_ip, announced->client_ip, sizeof(entry->client_ip));
-    return entry->client_ip[0] != '\0';
-}
-
-bool announced_add_late(struct view_node *entry, const struct view_node *announced)
-{
-    const bool gains_ports = add_replica_ports(entry, announced);
-    return add_client_ip(entry, announced) || gains_ports;
-}
-
 void announced_copy(struct view_node *entry, const struct view_node *announced)
 {
     entry->incarnation = announced->incarnation;
@@ -45,10 +14,11 @@ void announced_copy(struct view_node *entry, const struct view_node *announced)
     entry->direct_port = announced->direct_port;
     entry->http_port = announced->http_port;
     entry->bus_port = announced->bus_port;
-    announced_copy_tls_ports(entry, announced);
-    entry->replica_port = entry->tls_replica_port = 0; /* those of an earlier run */
-    entry->client_ip[0] = '\0';
-    (void)announced_add_late(entry, announced);
+    entry->tls_port = announced->tls_port;
+    entry->tls_direct_port = announced->tls_direct_port;
+    entry->replica_port = announced->replica_port;
+    entry->tls_replica_port = announced->tls_replica_port;
+    memcpy(entry->client_ip, announced->client_ip, sizeof(entry->client_ip));
 }
 
 /* ---- zones ---- */

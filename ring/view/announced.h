@@ -9,12 +9,6 @@
 
 /* For a node that joins, or has restarted. */
 void announced_copy(struct view_node *entry, const struct view_node *announced);
-/* For a view that rises to the floor. */
-void announced_copy_tls_ports(struct view_node *entry, const struct view_node *announced);
-/* A node of 0.8.0 that starts from older files announces its replica ports and its address for
- * clients only once the level has risen, so they may arrive in the middle of its run. They never
- * change afterwards: an announcement without them is outdated. True if the entry has gained any. */
-bool announced_add_late(struct view_node *entry, const struct view_node *announced);
 /* A node without a share in either ring gets the zone that it announces. True if that is new. */
 bool announced_follow_zone(struct view_node *entry, const struct view_node *announced);
 /* Zones decide where replicas are placed, but only a ring change moves keys. So nodes that have

@@ -62,8 +62,9 @@ struct group_prefix {
     bool in_force; /* false: its keys have yet to move in, or have moved out */
     bool moving;   /* the change under way moves its keys */
     bool recent;   /* its keys have moved lately: a write to them may still be repeated */
-    bool passed;   /* for 0.3.0: it is `recent`, not in force, and the rest has moved since */
     bool unsaved;  /* data files may still have the copies that the last change has deleted */
+    /* For stored files: a mark that only 0.3.0 has heeded. The next step of a change drops it. */
+    bool passed;
     uint16_t slot; /* of its group */
 };
 

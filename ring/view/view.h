@@ -251,8 +251,6 @@ bool view_is_like(const struct view *a, const struct view *b);
 /* Returns a hash of the weights and pins of both rings, and of their numbers of copies if those
  * differ. It names the ring and the change under way. Never 0. */
 uint64_t view_ring_tag(const struct view *view);
-/* The tag as tools below level 7 compute it, which get no pins. */
-uint64_t view_tag_without_pins(const struct view *view);
 bool view_slot_moved(const struct view *view, uint16_t slot);
 void view_set_slot_moved(struct view *view, uint16_t slot); /* before sealing */
 

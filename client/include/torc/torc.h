@@ -190,7 +190,7 @@ struct torc_set_options {
     int only_if_present; /* SET ... XX; not together with only_if_absent */
 };
 
-/* "0.9.0": of the library that runs, which may be newer than this header. Static storage. */
+/* "0.10.0": of the library that runs, which may be newer than this header. Static storage. */
 TORC_API const char *torc_version(void);
 
 /*

@@ -156,7 +156,7 @@ async function refresh() {
     state.cluster.slotsServed = diagnosis.slots_served;
     drawRing(state.cluster, findNode(state.selectedId));
   }
-  state.cluster.progress = diagnosis.progress ?? { total: 0, moved: 0 }; // 0.8.0 does not tell it
+  state.cluster.progress = diagnosis.progress;
   for (const node of state.cluster.nodes) {
     node.state = diagnosis.states[node.id] ?? node.status;
     if (byNode.has(node.id)) node.figures.add(byNode.get(node.id));

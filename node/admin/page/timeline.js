@@ -66,14 +66,13 @@ export function absences(cluster) {
 
 // ---- graphs ----
 
-// The samples of a node of 0.8.0 end after the misses.
 function samplesOf({ figures, isDrained }) {
   const threads = figures.value('threads');
   return (figures.now.history ?? '').split(';').filter(Boolean).map((text) => {
     const [endS, spanMs, p99, memory, ...rest] = text.split(' ').map(Number);
     const [commands, fromNodes, busyUs, waitedUs, hits, misses, evictions] = rest.map((count) => 1000 * count / spanMs);
     const [keys, nodeCount] = rest.slice(7);
-    const wasDrained = isDrained && !(keys > 0);
+    const wasDrained = isDrained && keys === 0;
     return { endS, p99, memory, commands, fromNodes, busyUs, waitedUs, hits, misses, evictions, keys, nodeCount, threads, wasDrained };
   });
 }
@@ -87,7 +86,7 @@ export function withPast(points, nodes, { spanMs, isCluster }) {
     const total = (name) => sum(samples, (sample) => sample[name]);
     return {
       timeMs: endS * 1000 + aheadMs,
-      partial: isCluster && samples.some(({ nodeCount = nodes.length }) => samples.length < nodeCount),
+      partial: isCluster && samples.some(({ nodeCount }) => samples.length < nodeCount),
       commands: total('commands') + (nodes.length === 1 ? total('fromNodes') : 0),
       busy: total('busyUs') / 1e6 / total('threads'),
       waitNs: 1000 * total('waitedUs') / (total('commands') + total('fromNodes')),

@@ -176,8 +176,8 @@ static const char *settings_wrong(const struct stream *stream, const struct sett
     return NULL;
 }
 
-/* No group can have read more entries than the stream has had. Each change is an effect of its own,
- * because the effect XSETID leaves the groups alone, as in release 0.8.0. */
+/* No group can have read more entries than the stream has had. Each change is an effect of its own.
+ * For stored files: the effect XSETID leaves the groups alone, as in the logs of 0.8.0. */
 static void clamp_groups(struct call *call, struct stream *stream)
 {
     for (size_t i = 0; i < groups_count(stream->groups); i++) {

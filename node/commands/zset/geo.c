@@ -38,7 +38,8 @@ bool geo_member_point(const struct call *call, const struct object *zset, struct
     if (zset == NULL || !zset_score(zset, member, &score)) {
         return false;
     }
-    /* ZADD can store any score. An effect must not fail: release 0.8.0 takes each for a place. */
+    /* ZADD can store any score. For stored files: 0.8.0 took each score for a place, and its
+     * effects must not fail. */
     if ((score < 0 || score >= 0x1p64) && !call->applying) {
         return false;
     }

@@ -14,7 +14,8 @@ struct schema_parser {
     const struct bytes *argv;
     size_t argc;
     size_t at; /* the next argument */
-    /* The argument SKIPINITIALSCAN; 0 = none. It is not encoded, since 0.8.0 could not read it. */
+    /* The argument SKIPINITIALSCAN; 0 = none. It does nothing, so it is not encoded: equal indexes
+     * have equal definitions. */
     size_t unstored_at;
     struct schema *schema;
     struct schema_error *error;

@@ -256,8 +256,7 @@ static uint64_t checked_before(const struct connection *connection, const struct
     const size_t argc = prepared->request.count;
     const bool is_split = place.slot == FRAME_NO_SLOT;
     if (connection->last_checked == NULL ||
-        (is_split && !order->repeats_reads &&
-         order_is_checked(connection->worker->node, command, argc))) {
+        (is_split && !order->repeats_reads && order_is_checked(command, argc))) {
         return 0;
     }
     if (argc > ARGUMENTS_LOOKED_AT) {

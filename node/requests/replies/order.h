@@ -67,11 +67,9 @@ static inline bool order_is_last_write(const struct connection *connection,
 
 /* True if the command is a checked read, provided that its keys are in several slots: see
  * fanout/checked_read.h. */
-static inline bool order_is_checked(const struct node *node, const struct command *command,
-                                    size_t argc)
+static inline bool order_is_checked(const struct command *command, size_t argc)
 {
-    return command_has(command, TRAIT_CHECKED) && argc - 1 <= CHECKED_KEYS_MAX &&
-           node_may_use(node, FEATURE_CHECKED_READS);
+    return command_has(command, TRAIT_CHECKED) && argc - 1 <= CHECKED_KEYS_MAX;
 }
 
 enum turn { TURN_NOW, TURN_DEFERRED, TURN_STALLED };

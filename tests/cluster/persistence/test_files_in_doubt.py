@@ -8,7 +8,6 @@ import pytest
 
 from filling import fill, numbered
 from persisted import info, is_ready, kill_all, ok, persisting, start, start_all, wait_ready
-from released import NEW
 from ring_tool import address, run_at
 from torc_cluster import PATIENCE, slot_of, wait_until
 
@@ -132,17 +131,6 @@ def test_sound_files_wait_for_no_late_node(new_cluster):
     start(cluster.nodes[:2])
     wait_until(lambda: is_ready(cluster[0]) and is_ready(cluster[1]), 30, "two nodes serve")
     assert ok(cluster[0], "DBSIZE") == len(NEW_KEYS)
-
-
-def test_an_older_copy_waits_beside_nodes_that_know_no_doubt(new_cluster, tmp_path, old):
-    cluster = persisting(new_cluster, 3, "always", program=old.node)
-    late_id = node_id(cluster[2])
-    crash_and_put_back(cluster, cluster[1].state_dir, tmp_path / "copy")
-    cluster[1].program = NEW.node
-    start(cluster.nodes[:2])
-    cluster[0].wait_for_log("slots from", 30, cluster[0].log_start)  # so a view has decided for whole files
-    expect_wait(cluster[1], late_id)
-    finish_start(cluster, cluster[2], len(OLD_KEYS + NEW_KEYS))
 
 
 @pytest.mark.parametrize("third_acks", ["primary", "in-sync"])

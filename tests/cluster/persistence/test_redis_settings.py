@@ -3,7 +3,6 @@
 import pytest
 
 from persisted import arguments, ok, persisting, setting, start, start_all, stop_all
-from released import NEW
 from torc_cluster import run_node, wait_until
 
 KEYS = {number: number for number in range(100)}
@@ -102,19 +101,6 @@ def test_beside_flash_the_command_is_refused_and_a_file_warns(new_cluster, appen
     cluster.add(*appends).wait_for_log(warning)
     cluster.wait_formed()
     wait_for_mode(cluster, "off")
-
-
-@pytest.mark.failover
-def test_the_first_upgraded_node_with_the_line_turns_all_disks_on(new_cluster, appends, old):
-    cluster = new_cluster(3, arguments(None, *appends), program=old.node)
-    cluster[0].client().mset(KEYS)
-    wait_for_mode(cluster, "off")
-    cluster[2].terminate()
-    cluster[2].program = NEW.node
-    start([cluster[2]])
-    wait_for_mode(cluster, "everysec")
-    cluster.wait_formed()
-    assert keys_after_a_restart(cluster) == len(KEYS)
 
 
 def test_check_config_says_what_a_file_asks_for(appends, tmp_path):

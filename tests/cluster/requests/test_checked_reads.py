@@ -353,13 +353,3 @@ def test_clocks_that_differ_refuse_no_read():
             with torn(nodes, raw, ("SET", flag, "new"), ("MGET", flag, data), ("EXISTS", flag, data)):
                 pass
             assert replies(raw, 3) == [b"OK", [b"new", b"old"], 2]
-
-
-def test_nothing_is_checked_below_level_9(new_cluster):
-    nodes = new_cluster(3, ["--feature-level-max", 8])
-    data, flag = data_and_flag(nodes)
-    with nodes[0].raw() as raw:
-        with torn(nodes, raw, ("SET", flag, "new"), ("MGET", data, flag)):
-            assert nodes[0].ask("SET", data, "new") == b"OK"
-        assert replies(raw, 2) == [b"OK", [b"old", b"new"]]
-    assert repeated(nodes[0]) == 0

@@ -192,7 +192,7 @@ def test_refusals(new_cluster):
     cluster.settle()
     assert "ring has changed" in str(propose(node, []))  # only who knows the pins may replace them
     refusal = node.ask("TORC.RING", "CHANGE", tag_without_pins(node), id_of(node), "REMOVE")
-    assert "with the torc-ring of this release" in str(refusal)
+    assert "ring has changed" in str(refusal)
     expect_refusal(cluster, REFUSED, "has 64 pins", "move", "slot", 64, address(owners_of(cluster)[64][1]))
     change(cluster, "move", "slot", 63, address(cluster[3]))
     assert owners_of(cluster)[63] == [cluster[3], cluster[0]]

@@ -280,13 +280,6 @@ def test_retries_reach_a_new_primary_that_lacks_the_script(new_cluster):
     assert ok(cluster[0], "LRANGE", key, 0, -1) == [b"%d" % number for number in range(21)]
 
 
-def test_the_text_travels_while_the_level_is_held(new_cluster):
-    cluster = in_zones(new_cluster, "ab", ["--threads", 1, "--feature-level-max", 8])
-    words = "EVALSHA", load(cluster, PUSH), 1, key_of(cluster, cluster[1]), "job"
-    assert texts_sent(cluster, lambda: pipeline(cluster[0], [words] * 5)) == 5
-    assert ok(cluster[0], "LLEN", words[3]) == 5
-
-
 def test_scripts_run_beside_the_last_release(new_cluster, old):
     cluster = new_cluster(1, ["--threads", 1], room=2, program=old.node)
     cluster.program = NEW.node

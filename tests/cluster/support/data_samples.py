@@ -17,7 +17,9 @@ state directory of the only other node, after the first was removed.
 From level 7 on, the state file and the state directories have pins, and the checkpoints have a sender whose
 request IDs are settled.
 From level 8 on, they have the shared option replace-after, lists and hashes of integers, and the effects of
-a command whose large input has stayed in its slot."""
+a command whose large input has stayed in its slot.
+From level 9 on, the logs have a small MSET as a transaction, and the effects of the writes that 0.9.0
+has corrected."""
 
 import itertools
 import pathlib
@@ -150,6 +152,16 @@ def write_level_8(node, part):
     ok(node, "DEL", f"many:{part}")
 
 
+def write_level_9(node, part):
+    ok(node, "MSET", f"pair:{part}:1", 1, f"pair:{part}:2", 2)
+    finite, infinite, product = (f"{{{part}}}{name}" for name in ("finite", "infinite", "product"))
+    ok(node, "ZADD", finite, 5, "member")
+    ok(node, "ZADD", infinite, "inf", "member")
+    ok(node, "ZINTERSTORE", product, 2, finite, infinite, "WEIGHTS", 1, 0)
+    ok(node, "XADD", f"clamped:{part}", 1, "f", "v")
+    ok(node, "XGROUP", "CREATE", f"clamped:{part}", "group", "$", "ENTRIESREAD", 100)
+
+
 def write_part(node, part, level):
     if level >= 3:
         write_level_3(node, part)
@@ -159,6 +171,8 @@ def write_part(node, part, level):
         ok(node, *Writer().name("EVAL", "return redis.call('INCR', KEYS[1])", 1, f"once:{part}"))
     if level >= 8:
         write_level_8(node, part)
+    if level >= 9:
+        write_level_9(node, part)
 
 
 def write_history(cluster, mode, level):

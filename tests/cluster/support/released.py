@@ -10,7 +10,7 @@ from torc_cluster import BUILD, NODE, PATIENCE, ROOT
 
 COMMITS = [line for line in (ROOT / "tools" / "released_commits.txt").read_text().split("\n")
            if line and not line.startswith("#")]
-LEVELS = dict(zip(COMMITS, range(9), strict=True))  # the feature level of each
+LEVELS = dict(zip(COMMITS, range(10), strict=True))  # the feature level of each
 LAST_RELEASE = COMMITS[-1]
 
 
@@ -49,7 +49,7 @@ class Programs:
         return done.stdout
 
 
-NEW = Programs("new", BUILD, level=9)
+NEW = Programs("new", BUILD, level=10)
 NEW.node = NODE
 
 

@@ -96,11 +96,11 @@ def test_the_page_of_a_unit_must_exist(checkout):
 
 
 def test_what_a_release_prints_must_stay_though_no_source_quotes_it(checkout):
-    write(checkout, "docs/production.md", "## Edit torc.conf\n")
+    write(checkout, "docs/kubernetes.md", "## Resize\n")
     (checkout / "docs" / "errors.md").unlink()
     assert check(checkout) == (1, [
         "printed by a release: docs/errors.md is no page",
-        'printed by a release: docs/production.md has no heading "Change torc.conf"'])
+        'printed by a release: docs/kubernetes.md has no heading "Scale"'])
 
 
 def test_the_index_of_the_manual_leads_to_every_page():

@@ -1,5 +1,5 @@
-"""Lint refuses every comparison of feature levels outside ring/feature_level.[ch], and every guard at or
-below the floor."""
+"""Lint refuses every comparison of feature levels outside ring/feature_level.[ch], every guard at or
+below the floor, and code for older releases that no stored file needs."""
 import sys
 from pathlib import Path
 
@@ -14,6 +14,7 @@ pytestmark = pytest.mark.quick
 
 HEADER = """#define FEATURE_LEVEL 12
 #define FEATURE_LEVEL_OLDEST 11
+#define OLDEST_RELEASE "0.11.0"
     [FEATURE_OLD] = 2,
     [FEATURE_LAST] = 11,
     [FEATURE_LAST_AND_NEW] = 12,
@@ -85,16 +86,30 @@ def test_a_guard_above_the_floor_is_allowed(code):
     assert check_levels.Floor(HEADER).findings(code) == []
 
 
+@pytest.mark.parametrize("code, count", [
+    ("/* Release 0.9.0 expects a count here. */", 1),
+    ("total ?? 0; // 0.10.0 does not tell it", 1),
+    ("/* As in 0.2.0. */\n/* For stored files: of 0.3.0. */", 1),
+    ("/* Release 0.11.0 expects a count here. */", 0),
+    ("/* No count. For stored\n * files: 0.9.0 has written one. */", 0),
+    ('{"get", "0.1.0"}, /* of 0.0.0.0, 10.0.0.1 and Redis 7.4.0 */', 0),
+])
+def test_a_comment_names_an_older_release_only_for_stored_files(code, count):
+    assert len(check_levels.Floor(HEADER).older_releases(code)) == count
+
+
 def test_which_files_are_checked(tmp_path):
     old_guard = "return level_has(view->level, FEATURE_OLD);"
     for name, code in {"ring/feature_level.h": HEADER,
                        "ring/view/view.c": old_guard,
                        "ring/view/view_codec.c": old_guard + "\n{.level = 3},",
                        "node/bus/rpc_codec.c": old_guard,
+                       "client/old.h": "/* for 0.9.0 */",
+                       "node/page/main.js": "\n// for 0.9.0",
                        "node/store/tree.c": "while (level > 0) {}\nif (copy->level > 0) {}",
                        "node/bus/room/link.c": "while (level > 0) {}"}.items():
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text(code)
     assert [line.split(": ")[0] for line in check_levels.wrong_lines(tmp_path)] == [
-        "node/bus/room/link.c:1", "node/bus/rpc_codec.c:1", "node/store/tree.c:2", "ring/view/view.c:1",
-        "ring/view/view_codec.c:2"]
+        "client/old.h:1", "node/bus/room/link.c:1", "node/bus/rpc_codec.c:1", "node/store/tree.c:2",
+        "ring/view/view.c:1", "ring/view/view_codec.c:2", "node/page/main.js:2"]

@@ -104,7 +104,7 @@ def test_up_secure(dev):
     code, text = dev("up", "--nodes", 2)  # the new node is secure too
     assert code == 0, text
     files = dev.folder / "secure"
-    assert (files / "password").read_text().strip() not in text and files.stat().st_mode & 0o077 == 0
+    assert (files / "default.password").read_text().strip() not in text and files.stat().st_mode & 0o077 == 0
     suggested = text[text.index("Try:") + len("Try:"):text.index("Stop with")]
     done = subprocess.run(["bash", "-ec", suggested], cwd=ROOT, capture_output=True, text=True, check=False)
     assert done.returncode == 0 and done.stdout.startswith("OK\nworld\n"), done
@@ -114,7 +114,7 @@ def test_up_secure(dev):
         redis.Redis(port=dev.port + 2, ssl=True, ssl_ca_certs=files / "ca.crt").get("hello")
     assert redis.Redis(port=dev.port + 2, ssl=True, ssl_ca_certs=files / "ca.crt",
                        ssl_certfile=files / "client.crt", ssl_keyfile=files / "client.key",
-                       password=(files / "password").read_text().strip()).get("hello") == b"world"
+                       password=(files / "default.password").read_text().strip()).get("hello") == b"world"
     assert dev("down")[0] == 0 and not dev.folder.exists()
 
 

@@ -382,10 +382,8 @@ def keys_at_all_nodes(prefix):
     return [f"{prefix}{number}" for number in range(30)]
 
 
-@pytest.mark.parametrize("level", [8, 9])
-def test_other_nodes_forget_the_prefixes_of_clients_that_have_left(new_cluster, level):
-    """Below level 9 they cannot, but the clients must hear the same."""
-    cluster = new_cluster(2, ["--threads", 1, "--feature-level-max", level])
+def test_other_nodes_forget_the_prefixes_of_clients_that_have_left(new_cluster):
+    cluster = new_cluster(2, ["--threads", 1])
     node, other = cluster.nodes
 
     def prefixes_at_other():
@@ -404,7 +402,7 @@ def test_other_nodes_forget_the_prefixes_of_clients_that_have_left(new_cluster, 
     for client in leaving:
         client.socket.close()
     wait_until(lambda: tracking_info(node)["tracking_clients"] == 2)
-    wait_until(lambda: prefixes_at_other() == (2 if level == 9 else 22))
+    wait_until(lambda: prefixes_at_other() == 2)
     expect_to_hear(stays, "stays:")
     expect_to_hear(covered, "covered:")
     expect_to_hear(resp3(node.port, *bcast("leaves:7:")), "leaves:7:")

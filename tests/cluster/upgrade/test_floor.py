@@ -18,7 +18,7 @@ OPTION = "--feature-level-max"
 FLOOR = NEW.level - 1
 HELD = [OPTION, str(FLOOR - 1)]
 REFUSAL = f"the cluster runs at feature level {FLOOR - 1}, and this release needs level {FLOOR}"
-CURE = "finish the upgrade to 0.8.0 first"
+CURE = "finish the upgrade to 0.9.0 first"
 EXIT_SECONDS = 30
 
 

@@ -33,6 +33,7 @@ def ways_to_count(raw, keys):
     """Each adds 1 to all keys at one moment, and returns their values. The first key has the home slot."""
     return [lambda: transaction(raw, *(("INCR", key) for key in keys)),
             lambda: raw.command("EVAL", COUNT_ALL, len(keys), *keys),
+            lambda: raw.command("EVALSHA", raw.command("SCRIPT", "LOAD", COUNT_ALL), len(keys), *keys),
             lambda: raw.command("FCALL", "count_all", len(keys), *keys),
             lambda: transaction(raw, ("EVAL", COUNT_ALL, len(keys), *keys))[0]]
 
@@ -43,6 +44,7 @@ def expect_transactions_and_scripts(node, keys):
             assert raw.command("DEL", *keys) >= 0
             for count, way in enumerate(ways_to_count(raw, keys[first:] + keys[:first]), 1):
                 assert way() == [count] * len(keys)
+                assert raw.command("MGET", *keys) == [b"%d" % count] * len(keys)
 
 
 def expect_watch(node, other, keys):

@@ -1,5 +1,5 @@
-"""Some writes have another result than in 0.8.0. Their copies must agree all the same, whichever release
-leads the slot, and logs must load as they were written."""
+"""Some effects keep an older meaning than their commands, for stored logs. The copies must agree all the
+same, whichever release leads the slot, and logs must load as they were written."""
 
 import pytest
 

@@ -127,17 +127,6 @@ static void queue_command(struct client *client, const struct row_history *row,
     }
 }
 
-/* At the level of the last release, a read sees one moment only in each slot. So the history keeps
- * the keys of one slot, and no count over several. */
-static void keep_one_slot(const struct sent *sent)
-{
-    struct operation *operation = sent->operation;
-    if (operation->action == ACTION_COUNT && !are_in_one_slot(operation->keys)) {
-        operation->span.outcome = OUTCOME_REFUSED;
-    }
-    operation->keys &= keys_in_slot_of(sent->keys[0]);
-}
-
 static void receive(struct client *client, const struct row_history *row, const struct sent *sent)
 {
     struct operation *operation = sent->operation;
@@ -160,9 +149,6 @@ static void receive(struct client *client, const struct row_history *row, const 
             operation->seen.of[sent->keys[i]] =
                 (uint8_t)(is_list ? &reply->items[i] : reply)->number;
         }
-    }
-    if (scenario.stays_at_floor && !operation_writes(operation) && !sent->form->in_multi) {
-        keep_one_slot(sent);
     }
 }
 

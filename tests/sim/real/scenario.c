@@ -56,7 +56,6 @@ void scenario_choose_level(void)
 {
     /* Not by the last digit alone, which chooses the machines and the visitors. */
     if ((world_seed() + world_seed() / 10) % 10 == 0) {
-        scenario.stays_at_floor = true;
         APPEND(scenario.options, "--feature-level-max %d ", FEATURE_LEVEL_OLDEST);
     }
 }

@@ -56,7 +56,6 @@ struct scenario {
     bool has_groups;      /* see groups.h */
     bool has_pauses;      /* by CLIENT PAUSE */
     bool has_sentinels;   /* the nodes open their Sentinel ports */
-    bool stays_at_floor;  /* the feature level is that of the last release */
     double vanishing;     /* chance that a client drops its connection in a request */
     uint64_t patience;    /* after which clients that are not steady give a reply up; 0 = never */
     /* For so long GET, RPUSH and the others of command_time.c keep their thread busy, also at a

@@ -70,7 +70,7 @@ START_TEST(test_hello)
                 "*16\r\n$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n$5\r\n7.4.0\r\n"
                 "$5\r\nproto\r\n:2\r\n$2\r\nid\r\n:11\r\n$4\r\nmode\r\n$10\r\nstandalone\r\n"
                 "$4\r\nrole\r\n$6\r\nmaster\r\n$7\r\nmodules\r\n*3\r\n");
-    expect_part(fixture, "HELLO", "$12\r\ntorc_version\r\n$5\r\n0.9.0\r\n");
+    expect_part(fixture, "HELLO", "$12\r\ntorc_version\r\n$6\r\n0.10.0\r\n");
     expect_part(fixture, "HELLO 3 AUTH default secret SETNAME me", "%8\r\n");
     ck_assert_int_eq(fixture->sessions[0].protocol, 3);
     ck_assert_int_eq(atomic_load(&fixture->sessions[0].protocol_shown), 3);
@@ -439,7 +439,7 @@ START_TEST(test_info)
     struct fixture *fixture = fixture_create();
     stat_add(&fixture->workers[0].stats.commands, 4700);
     stat_add(&fixture->workers[1].stats.commands, 11);
-    expect_part(fixture, "INFO", "# Server\r\nredis_version:7.4.0\r\ntorc_version:0.9.0\r\n");
+    expect_part(fixture, "INFO", "# Server\r\nredis_version:7.4.0\r\ntorc_version:0.10.0\r\n");
     expect_part(fixture, "INFO", "\r\nuptime_in_seconds:90\r\n");
     expect_part(fixture, "INFO", "\r\n\r\n# Clients\r\nconnected_clients:3\r\n");
     expect_part(fixture, "INFO", "\r\nepoch:0\r\n");

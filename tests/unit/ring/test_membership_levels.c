@@ -182,18 +182,6 @@ START_TEST(one_that_was_given_up_comes_back_only_if_it_reads_the_view)
 }
 END_TEST
 
-START_TEST(replica_ports_enter_the_view_late_and_stay)
-{
-    struct rig rig;
-    begin(&rig, NEW, NEW);
-    rig.facts[2].node.replica_port = 11001;
-    ck_assert_uint_eq(next_of(&rig)->nodes[2].replica_port, 11001);
-    rig.facts[2].node.replica_port = 0; /* a new leader has not heard of the port yet */
-    expect_nothing(&rig);
-    rig_deinit(&rig);
-}
-END_TEST
-
 /* ---- the floor ---- */
 
 /* All nodes have started again, from the stored view. */
@@ -306,17 +294,6 @@ START_TEST(the_rise_to_the_floor_needs_a_majority_and_waits_for_no_absent_member
 }
 END_TEST
 
-START_TEST(tls_ports_enter_the_oldest_views_with_the_rise)
-{
-    struct rig rig;
-    begin(&rig, 0, OLD);
-    rig.facts[2].node.tls_port = 6380;
-    rig.facts[2].node.tls_direct_port = 7380;
-    ck_assert_uint_eq(next_of(&rig)->nodes[2].tls_direct_port, 7380);
-    rig_deinit(&rig);
-}
-END_TEST
-
 int main(void)
 {
     Suite *suite = suite_create("membership_levels");
@@ -330,12 +307,10 @@ int main(void)
     tcase_add_test(tests, a_joiner_that_is_too_old_is_not_admitted);
     tcase_add_test(tests, a_member_that_restarts_with_old_software_stays_down);
     tcase_add_test(tests, one_that_was_given_up_comes_back_only_if_it_reads_the_view);
-    tcase_add_test(tests, replica_ports_enter_the_view_late_and_stay);
     tcase_add_loop_test(tests, an_old_view_rises_to_the_floor_before_anything_else_changes, 0, OLD);
     tcase_add_loop_test(tests, a_running_member_below_the_floor_stops_every_change, 0, MEMBERS);
     tcase_add_test(tests, the_rise_to_the_floor_waits_until_gossip_describes_each_running_member);
     tcase_add_test(tests, the_rise_to_the_floor_needs_a_majority_and_waits_for_no_absent_member);
-    tcase_add_test(tests, tls_ports_enter_the_oldest_views_with_the_rise);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);

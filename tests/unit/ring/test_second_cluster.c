@@ -70,18 +70,18 @@ END_TEST
 
 START_TEST(rare_pings_stop_nothing)
 {
-    for (uint64_t now_ms = 0; now_ms < 100000; now_ms += 5000) {
+    for (uint64_t now_ms = 0; now_ms < 100000; now_ms += 2000) {
         ping(now_ms);
         ck_assert(!must_stop(now_ms));
     }
 }
 END_TEST
 
-START_TEST(the_pings_of_one_older_member_are_enough)
+START_TEST(two_lost_pings_end_no_series)
 {
     ping(1000);
-    ping(5100);
-    ck_assert(must_stop(5100));
+    ping(2500);
+    ck_assert(must_stop(2500));
 }
 END_TEST
 
@@ -138,7 +138,7 @@ int main(void)
     tcase_add_loop_test(tests, a_second_of_pings_stops_it_until_a_minute_of_silence, 0, 2);
     tcase_add_test(tests, a_short_burst_stops_nothing);
     tcase_add_test(tests, rare_pings_stop_nothing);
-    tcase_add_test(tests, the_pings_of_one_older_member_are_enough);
+    tcase_add_test(tests, two_lost_pings_end_no_series);
     tcase_add_test(tests, each_ping_begins_the_minute_anew);
     tcase_add_test(tests, after_the_minute_it_takes_a_second_again);
     tcase_add_test(tests, it_knows_whose_address_it_has);

@@ -13,8 +13,8 @@
 int64_t stream_entry_number(const struct stream *stream, struct stream_id id);
 /* The stream's entries_added, but at most INT64_MAX, which is the limit of replies and of Redis. */
 int64_t stream_entries_added(const struct stream *stream);
-/* Limits a group's entries_read to what the stream has ever had. Stored groups can exceed that:
- * release 0.8.0 and older servers take any number. GROUP_READ_UNKNOWN stays. */
+/* Limits a group's entries_read to what the stream has ever had. GROUP_READ_UNKNOWN stays.
+ * For stored files: 0.8.0 and older servers took any number, so their groups can exceed that. */
 int64_t stream_clamp_read(const struct stream *stream, int64_t entries_read);
 /* The group has read the entry with that id, which is above its last_id. The entry still exists. */
 void group_advance(struct stream_group *group, const struct stream *stream, struct stream_id id);
