@@ -10,13 +10,9 @@ bool feature_level_is_valid(int64_t number)
     return number >= 0 && number <= UINT16_MAX;
 }
 
-void feature_level_write(char *out, size_t size, const char *version, uint16_t level)
+void feature_level_write(char *out, size_t size, uint16_t level)
 {
-    if (level == 0) {
-        (void)snprintf(out, size, "%s", version);
-    } else {
-        (void)snprintf(out, size, "%s" LEVEL_PREFIX "%u", version, level);
-    }
+    (void)snprintf(out, size, LEVEL_PREFIX "%u", level);
 }
 
 uint16_t feature_level_read(const char *software)

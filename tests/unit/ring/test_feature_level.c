@@ -6,13 +6,10 @@
 START_TEST(what_is_written_is_read)
 {
     char text[32];
-    feature_level_write(text, sizeof(text), "0.1.0", 0);
-    ck_assert_str_eq(text, "0.1.0");
-    ck_assert_uint_eq(feature_level_read(text), 0);
-    feature_level_write(text, sizeof(text), "0.1.0", 1);
-    ck_assert_str_eq(text, "0.1.0+level.1");
-    ck_assert_uint_eq(feature_level_read(text), 1);
-    feature_level_write(text, sizeof(text), "12.34.56-rc.1", UINT16_MAX);
+    feature_level_write(text, sizeof(text), 10);
+    ck_assert_str_eq(text, "+level.10");
+    ck_assert_uint_eq(feature_level_read(text), 10);
+    feature_level_write(text, sizeof(text), UINT16_MAX);
     ck_assert_uint_eq(feature_level_read(text), UINT16_MAX);
 }
 END_TEST
