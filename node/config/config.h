@@ -62,6 +62,16 @@ struct command_log_limits {
     _Atomic uint64_t count_max; /* default 128 */
 };
 
+/* What the words of a Redis file ask for, where no option of Torc says otherwise. */
+struct redis_words {
+    bool evicts_nothing; /* there is no policy, which means noeviction in Redis */
+    /* The rest counts only at a node that founds a cluster. */
+    bool saves;                /* persist snapshot */
+    uint32_t snapshot_every_s; /* with `saves` */
+    /* A file or folder with data of Redis, beside which the node refuses to start; "" = none. */
+    char data_path[2 * CONFIG_PATH_SIZE_MAX + 2];
+};
+
 struct config {
     /* constant after start */
     uint16_t port;                        /* client; default 7001; 0 = TLS only */
@@ -110,6 +120,7 @@ struct config {
     bool memory_given;      /* the operator has set --memory: see config_machine.h */
     bool persist_given;     /* the operator has set --persist */
     unsigned persist_asked; /* the enum persist_mode of --persist, or else of `appendonly yes` */
+    struct redis_words redis_words;
     /* --last-copy-lost older; once the node has a view, the cluster's value. Any thread. */
     _Atomic int keeps_older;
 
@@ -160,6 +171,8 @@ struct config {
     _Atomic int slow_node_exclude; /* enum slow_node_exclude; default auto */
     _Atomic uint32_t replace_after_s;         /* default 600; 0 = never */
     _Atomic uint32_t snapshot_every_s;        /* default 300; 0 = never */
+    _Atomic int appendfsync;                  /* how `appendonly yes` syncs; default everysec */
+    _Atomic int stops_writes_on_save_error;   /* stop-writes-on-bgsave-error; default yes */
     _Atomic uint32_t batch_wait_us;           /* see os/pacing.h; default 200; 0 = never */
     _Atomic uint32_t busy_reply_threshold_ms; /* see script_run.h; default 5000; 0 = never */
     _Atomic int protected_mode;               /* default yes */

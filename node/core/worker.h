@@ -312,6 +312,7 @@ struct worker {
     bool has_peer_input;                  /* a peer's requests wait for the next round */
     size_t made;                          /* bytes of large replies in the present client's turn */
     struct connection *pushing;           /* clients with messages to send, the oldest first */
+    struct connection *waiting_clients;   /* see requests/machine/giving_up.h */
     struct connection *corked;            /* see requests/replies/cork.h */
     struct connection *unread;            /* clients that have not read all their replies */
     struct read_ahead *reading_ahead;     /* see requests/client/read_ahead.h */

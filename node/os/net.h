@@ -86,6 +86,13 @@ struct net_state {
 };
 /* False if it is no TCP socket. */
 bool net_ask_state(int fd, struct net_state *out) TORC_MUST_USE;
+enum net_presence {
+    NET_CONNECTED,
+    NET_HUNG_UP,   /* the other end sends no more; what it sent may still be readable */
+    NET_BACKED_UP, /* much input is unread, so the other end's close may be stuck behind more */
+};
+/* Also for a Unix socket. */
+enum net_presence net_ask_presence(int fd);
 /* True if the socket has bytes to read, and not only its end. */
 bool net_has_input(int fd);
 /* True if the other end has not acknowledged all bytes that were written to the socket. */

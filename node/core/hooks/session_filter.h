@@ -30,12 +30,13 @@ enum filtered {
 
 /* A request's rank and slot, which decide what it waits for: see requests/replies/order.h. */
 struct place {
-    uint8_t rank;    /* enum command_rank */
-    bool only_reads; /* a transaction without writes */
-    bool spreads;    /* a transaction that publishes */
-    bool moves;      /* a transaction that may use keys that are moving to or from a key group */
-    bool merges;     /* a transaction that may be merged with others: see merging.h */
-    uint16_t slot;   /* of all its keys; FRAME_NO_SLOT = several, or any */
+    uint8_t rank;      /* enum command_rank */
+    bool only_reads;   /* a transaction without writes */
+    bool only_deletes; /* a transaction whose writes, if any, only delete keys */
+    bool spreads;      /* a transaction that publishes */
+    bool moves;        /* a transaction that may use keys that are moving to or from a key group */
+    bool merges;       /* a transaction that may be merged with others: see merging.h */
+    uint16_t slot;     /* of all its keys; FRAME_NO_SLOT = several, or any */
 };
 
 /* Functions may be NULL. One thread: the worker that owns the session. */

@@ -36,6 +36,7 @@ struct latency_row {
 struct command_cost {
     _Atomic uint64_t refused; /* calls that were not executed */
     _Atomic uint64_t failed;  /* calls that replied with an error */
+    _Atomic uint64_t wholes;  /* see command_stats_called_whole */
     _Atomic uint64_t time_ns; /* of all calls, estimated from the sample */
     _Atomic(struct latency_row *) latency[LATENCY_ROWS]; /* histogram of the calls' times */
     uint64_t timed_calls; /* number of calls before the last timed one */
@@ -96,6 +97,9 @@ static inline void command_stats_called(struct command_stats *stats, const struc
 {
     stat_add(&stats->counts[command->number].calls, 1);
 }
+/* Counts a call of a command that is split by slot, such as MGET, at the node that has got it
+ * whole. INFO shows this count, because command_stats_called counts each part of such a command. */
+void command_stats_called_whole(struct command_stats *stats, const struct command *command);
 /* Records the time of a call, before command_stats_called counts it. `keep`: also add it to the
  * latency histogram. Returns the number of calls that this sample stands for. */
 uint64_t command_stats_time(struct command_stats *stats, const struct command *command,

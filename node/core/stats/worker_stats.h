@@ -23,6 +23,7 @@ struct worker_stats {
     _Atomic uint64_t busy_us, waited_us; /* see overload.h */
     _Atomic uint64_t turns_postponed, newcomers_postponed, accepts_postponed;
     _Atomic uint64_t reads_dropped, reads_returned; /* of clients, and to peers */
+    _Atomic uint64_t clients_given_up;              /* see requests/machine/giving_up.h */
     _Atomic uint64_t reads_repeated; /* of its clients: see requests/fanout/checked_read.h */
     _Atomic uint64_t hits, misses;
     _Atomic uint64_t expired, expired_fields, evicted, compacted;

@@ -113,6 +113,17 @@ struct queued_client {
     bool drops_reads;
 };
 
+/* See giving_up.h. The times are of the monotonic clock. */
+struct client_wait {
+    uint64_t connected_ms;   /* when it was last seen connected during a long wait; or 0 */
+    uint64_t asked_ms;       /* when its socket was last asked */
+    uint64_t input_since_ms; /* since when its next command waits in the input; 0 = it does not */
+    uint64_t command_count;  /* the session's, at that time */
+    bool has_given_up;
+    bool is_listed; /* in worker->waiting_clients */
+    struct connection *next, *previous;
+};
+
 /* See client_move.h. */
 struct connection_move {
     bool is_chosen;
@@ -135,6 +146,7 @@ struct connection {
     struct request *unfinished;   /* the first request without a final reply; NULL = none */
     struct request *blocked;      /* the last request, if it is a blocking command that waits */
     struct checked_read *last_checked; /* NULL = none is unanswered: see checked_read.h */
+    struct client_wait wait;
     struct queued_client queued;
     struct cork cork;
     struct ready_replies ready;
