@@ -79,11 +79,11 @@ def test_a_file_with_databases_expiries_groups_and_functions(source, target, tmp
     assert_same(source, target)
 
 
-def test_what_redis_cli_writes_to_a_pipe(control_program, source, target, tmp_path):
+def test_what_redis_cli_writes_to_a_pipe(source, target, tmp_path):
     """It ends with the delimiter of the transfer."""
     def piped(port):
-        cli = pathlib.Path(control_program).with_name("redis-cli")
-        data = subprocess.run([cli, "-p", str(port), "--rdb", "-"], capture_output=True, timeout=60).stdout
+        command = ["redis-cli", "-p", str(port), "--rdb", "-"]
+        data = subprocess.run(command, capture_output=True, timeout=60).stdout
         assert re.fullmatch(b"[0-9a-f]{40}", data[-40:])
         return data
 
