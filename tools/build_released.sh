@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Builds the programs of a released commit from this repository's history, for the upgrade tests. They lie under
-# build-released/COMMIT as they would in a build folder, and are built once.
+# Builds the programs of a released commit from this repository's history, for the upgrade tests, and prints their
+# folder. They lie there as they would in a build folder. It is in the user's cache, so all clones share one build.
 #
 # usage: build_released.sh [COMMIT]       without one: the last of tools/released_commits.txt
 set -euo pipefail
@@ -11,7 +11,8 @@ PROGRAMS=(node/torc-node client/torc-ring bench/torc-bench tests/programs/client
     client/libtorc.so.0 client/examples/shell)
 # The tests need what these programs do, not their speed, so they get flags that compile quickly. A newer compiler
 # may have new warnings about old source: they must not be errors.
-OPTIONS=(-DCMAKE_BUILD_TYPE=None "-DCMAKE_C_FLAGS=-O1 -w" "-DCMAKE_C_COMPILER_LAUNCHER=$(type -P ccache || true)")
+OPTIONS=(-DCMAKE_BUILD_TYPE=None "-DCMAKE_C_FLAGS=-O1 -w")
+CACHE=${XDG_CACHE_HOME:-~/.cache}/torc/released
 
 die() { printf 'build_released: %s\n' "$*" >&2; exit 1; }
 
@@ -36,14 +37,20 @@ quietly() {
     "$@" >"$work/log" 2>&1 </dev/null || { tail -n 40 "$work/log" >&2; return 1; }
 }
 
-# A folder from before a program was added to the list lacks the last one.
-is_built() { [ -e "build-released/$1/${PROGRAMS[-1]}" ]; }
+# Of what the programs depend on beside the commit. The system's release stands for its libraries.
+build_digest() {
+    {
+        echo "${PROGRAMS[*]} ${OPTIONS[*]} ${LDFLAGS:-}"
+        ${CC:-cc} --version
+        uname -m
+        cat /etc/os-release
+    } | sha256sum | cut -c 1-16
+}
 
+# build COMMIT FOLDER
 build() {
-    local commit=$1 program work=build-released/work
-    ! is_built "$commit" || return 0
-    require_commit "$commit"
-    echo "building the released commit ${commit:0:12} in build-released/"
+    local commit=$1 folder=$2 program work=$CACHE/work
+    echo "building the released commit ${commit:0:12} in $CACHE" >&2
     rm -rf "$work"
     mkdir -p "$work/source"
     git archive "$commit" | tar -x -C "$work/source"
@@ -54,15 +61,18 @@ build() {
     for program in "${PROGRAMS[@]}"; do
         install -D "$work/build/$program" "$work/programs/$program"
     done
-    rm -rf "build-released/$commit"
-    mv "$work/programs" "build-released/$commit" # all of it, or nothing
+    mv "$work/programs" "$folder" # all of it, or nothing
     rm -rf "$work"
 }
 
 [ $# -le 1 ] || die "usage: build_released.sh [COMMIT]"
 commit=${1:-$(tail -n 1 tools/released_commits.txt)}
-! is_built "$commit" || exit 0
-mkdir -p build-released
-exec {lock}>build-released/lock
-flock "$lock" # two tests at one time may both need the programs
-build "$commit"
+require_commit "$commit" # also if the programs are there, so that the cache changes no verdict
+folder=$CACHE/$(git rev-parse "$commit")-$(build_digest)
+if [ ! -d "$folder" ]; then
+    mkdir -p "$CACHE"
+    exec {lock}>"$CACHE/lock"
+    flock "$lock" # two tests at one time may both need the programs
+    [ -d "$folder" ] || build "$commit" "$folder"
+fi
+echo "$folder"

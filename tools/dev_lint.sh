@@ -69,24 +69,14 @@ changed_c_files() {
         sed 's/\.h$/.c/' && git ls-files --others --exclude-standard -- '*.c'
 }
 
-# clang-tidy, the longest files first. With -Werror it also reports the warnings of clang, the second compiler. Only
-# with LINT_ALL it reads the files that the last release has already passed with, and its analyzer, which takes most
-# of the time, the pure folders; what that looks for elsewhere the sanitizers show.
+# With -Werror, clang-tidy also reports the warnings of clang, the second compiler. Only with LINT_ALL it reads the
+# files that the last release has already passed with.
 lint_tidy() {
-    local files batch=10 # files for one process: to start it takes a fifth as long as a file
     if [ -n "${LINT_ALL:-}" ]; then
-        batch=1 # the checks depend on the file
-        (build clang node/all client/all bench/all) && files=$(c_files) || return 1
+        (build clang node/all client/all bench/all) && c_files | tools/tidy.py --analyze build-clang
     else
-        (configure clang) && files=$(changed_c_files) || return 1
+        (configure clang) && changed_c_files | tools/tidy.py build-clang
     fi
-    # shellcheck disable=SC2016 # expanded by the inner shell
-    sed -n 's|^ *"file": "'"$ROOT"'/\(.*\)",*$|\1|p' build-clang/compile_commands.json | sort -u |
-        { grep -xFf <(say "$files") || [ -z "${LINT_ALL:-}" ]; } | xargs -r ls -S |
-        xargs -r -P "$CORES" -n $batch sh -c '
-            checks=--checks=-clang-analyzer-*
-            case ${LINT_ALL:-}:$1 in 1:base/* | 1:ring/* | 1:rdb/* | 1:replication/*) checks= ;; esac
-            out=$(clang-tidy --quiet $checks -p build-clang "$@" 2>/dev/null) || { echo "$out"; exit 1; }' lint
 }
 
 verb_lint() {

@@ -31,10 +31,10 @@ make_packages() {
 
 [ $# -le 1 ] || die "usage: package_released.sh [COMMIT]"
 commit=${1:-$(tail -n 1 tools/released_commits.txt)}
-programs=$PWD/build-released/$commit
-packages=$programs/packages
-tools/build_released.sh "$commit" >&2
-exec {lock}>build-released/lock
+programs=$(tools/build_released.sh "$commit")
+# All clones share the folder, and another one may have another version of this script.
+packages=$programs/packages-$(sha256sum <tools/package_released.sh | cut -c 1-16)
+exec {lock}<"$programs"
 flock "$lock" # two tests at one time may both need the packages
 [ -d "$packages" ] || make_packages
 printf '%s\n' "$packages"/*.deb

@@ -4,6 +4,7 @@ lists the commits.
 Tests run only the last release, which they get from the fixture `old`. Of earlier releases they open stored
 files, which data_samples.py has made."""
 
+import pathlib
 import subprocess
 
 from torc_cluster import BUILD, NODE, PATIENCE, ROOT
@@ -56,6 +57,6 @@ NEW.node = NODE
 def released(commit):
     """Builds the commit's programs if they are not there yet."""
     done = subprocess.run([ROOT / "tools" / "build_released.sh", commit], stdin=subprocess.DEVNULL,
-                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
-    assert done.returncode == 0, done.stdout
-    return Programs("released", ROOT / "build-released" / commit, LEVELS[commit], commit)
+                          capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stderr
+    return Programs("released", pathlib.Path(done.stdout.rstrip("\n")), LEVELS[commit], commit)
