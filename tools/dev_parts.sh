@@ -1,12 +1,16 @@
 # shellcheck shell=bash
-# Runs the parts of tools/test_parts.sh, and keeps their results so that an interrupted run resumes.
+# Runs the parts of tools/test_parts.sh, and keeps their results so that no part runs twice on the same files.
 #
+#   tools/part_results.txt                     DIGEST and the closing line of each part's latest run, to be committed
 #   build-results/PART/                        the results and logs of the part's latest run
 #   build-results/kept/DIGEST/PART/STAGE.xml   the result of a stage that has passed
-#   build-results/kept/DIGEST/PART/line        the closing line of a part that has run to its end
+#   build-results/kept/DIGEST/PART/line        the part's verdict in this checkout, which overrules the recorded one
 #
-# DIGEST stands for the files of the checkout and the settings, so a change of either needs new results.
+# DIGEST stands for the files that the part uses and the settings, so a change of either needs new results.
 
+RECORD=tools/part_results.txt
+
+RUNNING_PART=''
 SETTINGS='' # the variables that change what the tests do
 DIGEST=''   # at the start of this run
 KEPT=''     # the folder of this part's kept results; empty if the run is no part
@@ -16,27 +20,30 @@ VERDICT='no result'
 
 # ---------------------------------------------------------------------------------- kept results
 
-# Of the settings, and of all files that git does not ignore, committed or not. Tests execute the manual too.
+# digest PART: of the settings, and of the files that git does not ignore, committed or not, unless the part does not
+# use them. Owners, times and the umask do not count, so that each clone has the same digest.
 digest() {
+    local unused
+    mapfile -t unused < <(say $RECORD; unused_by "$1")
     {
         say "$SETTINGS"
         [ -z "${TORC_NODE_PROGRAM:-}" ] || cat "$TORC_NODE_PROGRAM"
-        git ls-files -z --cached --others --exclude-standard | LC_ALL=C sort -zu |
-            tar --create --null --no-recursion --files-from - --ignore-failed-read --mtime @0 2>/dev/null
+        git ls-files -z --cached --others --exclude-standard -- "${unused[@]/#/:!}" | LC_ALL=C sort -zu |
+            tar --create --null --no-recursion --files-from - --ignore-failed-read --format gnu --hard-dereference \
+                --mtime @0 --owner 0 --group 0 --numeric-owner --mode go=,a-s 2>/dev/null
     } | sha256sum | cut -c 1-16
 }
 
-take_digest() {
+take_settings() {
     command -v git >/dev/null || need_packages git
     git rev-parse HEAD >/dev/null || die "the gate and --all need a git clone"
     local counted='TORC_|PYTEST_ADDOPTS|CK_(RUN|INCLUDE|EXCLUDE)_|[A-Z]+SAN_OPTIONS'
     local harmless='TORC_(DEBUG_LEVEL|DEV_[A-Z]+|TEST_JOBS|TEST_PATIENCE)='
     SETTINGS=$(env | sed -nE "/^$harmless/d; /^($counted)/p" | LC_ALL=C sort | paste -sd ' ')
-    DIGEST=$(digest)
 }
 
 files_have_changed() {
-    [ "$(digest)" != "$DIGEST" ]
+    [ "$(digest "$RUNNING_PART")" != "$DIGEST" ]
 }
 
 # reuse_result STAGE: fails if the stage must run.
@@ -52,13 +59,33 @@ record_result() {
         cp "$RESULTS/$1.xml" "$KEPT/$1.new"
         mv "$KEPT/$1.new" "$KEPT/$1.xml" # all of it, or nothing
     else
-        rm -f "$KEPT/$1.xml" "$KEPT/line"
+        rm -f "$KEPT/$1.xml"
+        VERDICT=FAILED closing_line >"$KEPT/line"
     fi
 }
 
-# has_passed PART
+# known_line PART DIGEST: the part's closing line for these files. Fails if there is none.
+known_line() {
+    cat "build-results/kept/$2/$1/line" 2>/dev/null ||
+        grep -s -m 1 "^$2 part $1 " $RECORD | cut -d ' ' -f 2-
+}
+
+# has_passed LINE
 has_passed() {
-    grep -qs ': passed in ' "build-results/kept/$DIGEST/$1/line"
+    [[ $1 == *': passed in '* ]]
+}
+
+# record_line LINE: replaces the part's line in the repository. A run with settings must not displace an ordinary one.
+record_line() {
+    [ -z "$SETTINGS" ] || return 0
+    (
+        flock 9 # two parts may end at one time
+        {
+            grep -sv "^[0-9a-f]* part $RUNNING_PART " $RECORD || true
+            say "$DIGEST $1"
+        } | LC_ALL=C sort -k 3,3 >build-results/record.new
+        mv build-results/record.new $RECORD
+    ) 9<tools/dev_parts.sh
 }
 
 # ---------------------------------------------------------------------------------- one part
@@ -80,8 +107,10 @@ end_descendants() {
 # begin_part PART
 begin_part() {
     local changes
-    take_digest
-    changes=$(git --no-optional-locks status --porcelain)
+    take_settings
+    RUNNING_PART=$1
+    DIGEST=$(digest "$RUNNING_PART")
+    changes=$(git --no-optional-locks status --porcelain -- ":!$RECORD")
     TITLE="part $1 at $(git rev-parse --short=8 HEAD)${changes:+ with changes}${SETTINGS:+, $SETTINGS}"
     RESULTS=build-results/$1
     KEPT=build-results/kept/$DIGEST/$1
@@ -106,11 +135,13 @@ judge_part() {
 
 # run_part PART: ends with the part's line, also if a build fails or the run is interrupted.
 run_part() {
+    local line
     [[ $1 != *' '* && " ${PARTS[*]} " == *" $1 "* ]] || die "test: unknown part '$1'; accepted: ${PARTS[*]}"
     begin_part "$1"
-    if has_passed "$1"; then
+    if line=$(known_line "$1" "$DIGEST") && has_passed "$line"; then
+        record_line "$line" # run_gate has not recorded its pass
         say "== $1 has already passed on these files"
-        cat "$KEPT/line"
+        say "$line"
         return
     fi
     RESUMES=$(compgen -G "$KEPT/*.xml" || true)
@@ -119,11 +150,12 @@ run_part() {
     "part_${1//-/_}"
     totals "${STAGES[@]}" || true
     judge_part
+    [ "$VERDICT" = 'no result' ] || record_line "$(<"$KEPT/line")"
     [ "$VERDICT" = passed ]
 }
 
 # run_gate [--no-failover]: the part `gate` as CI runs it. It skips no stage, has the same seeds each time so that each
-# run has the same verdict, and ends with the totals.
+# run has the same verdict, and ends with the totals. It changes no file of the repository.
 run_gate() {
     unset TORC_SEED
     begin_part gate
@@ -140,12 +172,12 @@ run_gate() {
 
 # Prints the line of each part for the files as they are now. Fails unless each has passed.
 list_parts() {
-    local part passed=0
-    DIGEST=$(digest)
+    local part line passed=0
     say $'\n== parts'
     for part in "${PARTS[@]}"; do
-        cat "build-results/kept/$DIGEST/$part/line" 2>/dev/null || say "part $part: no result"
-        if has_passed "$part"; then passed=$((passed + 1)); fi
+        line=$(known_line "$part" "$(digest "$part")") || line="part $part: no result"
+        say "$line"
+        if has_passed "$line"; then passed=$((passed + 1)); fi
     done
     say "$passed of ${#PARTS[@]} parts have passed"
     [ $passed -eq ${#PARTS[@]} ]
@@ -153,7 +185,7 @@ list_parts() {
 
 run_all_parts() {
     local part
-    take_digest
+    take_settings
     trap 'exit 130' INT
     trap 'end_descendants $$; list_parts || exit 1' EXIT
     for part in "${PARTS[@]}"; do

@@ -7,13 +7,16 @@
 # tests/cluster/tools/test_parts.py checks that no test is lost, and that none runs twice.
 
 # Each has a function part_NAME below.
-PARTS=(gate nodes failover data-failover upgrades clients packages fleet simulations scenarios variants
+PARTS=(gate nodes failover data-failover upgrades clients packages fleet readme simulations scenarios variants
     asan-units asan-simulations asan-nodes asan-threads tsan-nodes tsan-threads)
 
 # Folders whose tests of failover have a part of their own.
 DATA_FOLDERS=(tests/cluster/{compression,export,flash,memory,persistence,replicas,tenants})
 # The tests on machines with a real systemd.
 FLEET_FILES=(tests/deploy/test_fleet.py tests/deploy/test_production.py)
+README_TEST=tests/deploy/test_readme.py
+# It reads every page. So it runs beside the manual's examples, and a change of the README voids no further part.
+SITE_TEST=tests/cluster/tools/test_site.py
 SCENARIO_SHARDS='^sim/real_scripted_[0-9]+$'
 
 # Folders of tests/unit whose code deals with threads, sockets and slots.
@@ -40,6 +43,25 @@ COLLECTOR_TEST=tests/cluster/flash/test_flash_nodes.py::test_the_collector_keeps
 MANY_WORKERS='any_key|blocking|direct|pipeline_order|pubsub|replication|scripts|several_slots|tracking|wait|watch'
 # Files whose tests of failover also run under TSan, if they are in the gate.
 FAILOVERS='no_loss|once|transaction_faults'
+
+# ---------------------------------------------------------------------------------- what a result depends on
+
+# unused_by PART: the files whose change does not void the part's result, as patterns of git. All others count, so
+# leave a file out of these lists when in doubt.
+unused_by() {
+    local pages=('*.md' docs)
+    case $1 in
+    gate | clients | readme) ;;
+    simulations | scenarios | variants | asan-units | asan-simulations)
+        printf '%s\n' "${pages[@]}" tests/{clients,cluster,deploy,soak}
+        ;;
+    # A few of their tests compare a page with the node. The same tests run without a sanitizer, where the page counts.
+    asan-nodes | asan-threads | tsan-nodes | tsan-threads)
+        printf '%s\n' "${pages[@]}" tests/{deploy,sim,soak,unit}
+        ;;
+    nodes | failover | data-failover | upgrades | packages | fleet) say README.md ;;
+    esac
+}
 
 # ---------------------------------------------------------------------------------- choosing tests
 
@@ -105,18 +127,19 @@ prepare_nodes() {
 
 build_last_release() {
     need_packages "${PACKAGES_RELEASED[@]}"
-    tools/build_released.sh
+    tools/build_released.sh >/dev/null
 }
 
 part_nodes() {
     prepare_nodes "${PACKAGES_SLOW[@]}"
-    run_steady nodes release 'nightly and not last_release' tests/cluster
+    run_steady nodes release 'nightly and not last_release' tests/cluster --ignore=$SITE_TEST
     run_with_many_workers 'not (quick or promise)'
 }
 
 part_failover() {
     prepare_nodes "${PACKAGES_SLOW[@]}"
-    run_failover failover release 'nightly and not last_release' tests/cluster "${DATA_FOLDERS[@]/#/--ignore=}"
+    run_failover failover release 'nightly and not last_release' tests/cluster --ignore=$SITE_TEST \
+        "${DATA_FOLDERS[@]/#/--ignore=}"
 }
 
 part_data_failover() {
@@ -132,25 +155,34 @@ part_upgrades() {
 }
 
 part_clients() {
-    prepare_nodes "${PACKAGES_IMPORTED[@]}" "${PACKAGES_PROGRAMS[@]}" "${PACKAGES_GO[@]}"
+    prepare_nodes "${PACKAGES_IMPORTED[@]}" "${PACKAGES_PROGRAMS[@]}" "${PACKAGES_GO[@]}" "${PACKAGES_BROWSER[@]}" \
+        "${PACKAGES_DOCS[@]}"
     need_node_modules
     build release sim_real # an example of the manual runs it
     run_steady nodes release nightly tests/clients
     run_failover failover release nightly tests/clients
+    stage site run_pytest release $SITE_TEST
 }
 
 part_packages() {
     prepare_nodes "${PACKAGES_DEPLOY[@]}"
     build_last_release
     need_node_modules
-    run_steady nodes release nightly tests/deploy
-    run_failover failover release nightly tests/deploy "${FLEET_FILES[@]/#/--ignore=}"
+    run_steady nodes release nightly tests/deploy --ignore=$README_TEST
+    run_failover failover release nightly tests/deploy --ignore=$README_TEST "${FLEET_FILES[@]/#/--ignore=}"
 }
 
 part_fleet() {
     prepare_nodes "${PACKAGES_MACHINES[@]}"
     build_last_release
     run_failover failover release nightly "${FLEET_FILES[@]}"
+}
+
+part_readme() {
+    need_packages "${PACKAGES_BUILD[@]}" "${PACKAGES_QUICK[@]}" "${PACKAGES_MACHINES[@]}"
+    build release torc-node # tests/conftest.py lets no test run without it
+    # The one test takes longer than pytest.ini allows.
+    JOBS=1 stage readme run_pytest release -o faulthandler_timeout=0 $README_TEST
 }
 
 # ---------------------------------------------------------------------------------- simulations outside the gate

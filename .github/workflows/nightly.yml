@@ -11,6 +11,7 @@ permissions:
 
 env:
   LANG: C.UTF-8 # a bare container has no locale
+  CCACHE_MAXSIZE: 400M # the caches of all jobs share 10 GB
 
 jobs:
   nightly:
@@ -27,6 +28,7 @@ jobs:
           - test --all clients
           - test --all packages
           - test --all fleet
+          - test --all readme
           - test --all simulations
           - test --all scenarios
           - test --all variants
@@ -48,8 +50,9 @@ jobs:
       options: --privileged --init --shm-size 2g --sysctl net.ipv6.conf.all.disable_ipv6=0
     steps:
       # Without git, the checkout would be an archive. Its folder belongs to another user than root.
+      # A cache is saved with zstd, which ./dev installs, and is found only if zstd is there already.
       - run: |
-          apt-get update && apt-get install -y --no-install-recommends git ca-certificates
+          apt-get update && apt-get install -y --no-install-recommends git ca-certificates zstd
           git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v7
         with:
@@ -65,6 +68,16 @@ jobs:
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
+      # The compiler's results, clang-tidy's passes and the last release's programs. They change no verdict.
+      - uses: actions/cache@v5
+        with:
+          path: |
+            ~/.cache/ccache
+            ~/.cache/torc
+          key: nightly-${{ strategy.job-index }}-${{ github.sha }}
+          restore-keys: nightly-${{ strategy.job-index }}-
+      # Otherwise a part with a recorded pass would not run.
+      - run: rm tools/part_results.txt
       - run: ./dev ${{ matrix.arguments }}
       - if: always()
         uses: actions/upload-artifact@v7

@@ -33,6 +33,7 @@ class Checkout:
         for name in ("control_redis", "build_released", "newer_hiredis"):
             self.write_program(f"tools/{name}.sh", "")
         self.write("tools/dev_lint.sh", "verb_lint() { :; }\n" + STAND_INS + functions)  # which is read last
+        self.write("tools/part_results.txt", "")
         self.write("docs/page.md", "A page of the manual.\n")
         self.git("init")
         self.commit()

@@ -2,6 +2,7 @@
 
 import os
 import re
+import shutil
 import signal
 
 import pytest
@@ -34,6 +35,12 @@ run_pytest() { act; }
 run_ctest() { act; }
 verb_lint() { [ ! -e "$NOTES/lint" ] || die "lint failed"; }
 """
+# The real names, so that the real rules say which files count for each.
+REAL_NAMES = RUNNERS + """
+for name in "${PARTS[@]}"; do eval "part_${name//-/_}() { stage $name act; }"; done
+totals() { :; } # starting Python for each part would take most of the time
+"""
+RECORD = "tools/part_results.txt"
 GATE_STAGES = ["failover", "nodes", "nodes-16", "sim", "unit"]
 WAITING_TEST = """
 import os, pathlib, time
@@ -68,13 +75,20 @@ def without_minutes(line):
     return re.sub(r" in \d+ min", "", line)
 
 
+def recorded(checkout):
+    """The lines of the record, without their digests."""
+    lines = (checkout.root / RECORD).read_text().splitlines()
+    return [without_minutes(line.split(" ", 1)[1]) for line in lines]
+
+
 def test_a_part_runs_only_its_stages_and_ends_with_its_line(parts):
     (parts.notes / "d").write_text("fails")
     assert ending(parts.run("./dev test --all two")) == (1, line_of(parts, "two", "FAILED"))
     assert ending(parts.run("./dev test --all one")) == (0, line_of(parts, "one", "passed"))
     assert parts.take_note("ran") == ["d", "a", "b", "c"]
     assert parts.take_note("seeds") == ["none"] * 4
-    assert parts.git("status", "--porcelain") == ""
+    assert parts.git("status", "--porcelain") == f"M {RECORD}"
+    assert recorded(parts) == [line_of(parts, "one", "passed"), line_of(parts, "two", "FAILED")]
 
 
 @pytest.mark.parametrize("code", ["fails", "true", "passes; return 2",
@@ -132,6 +146,46 @@ def test_a_change_of_any_file_needs_new_results(parts, change):
     assert parts.take_note("ran") == ["d", "d"]
 
 
+def test_another_clone_has_the_recorded_results(parts):
+    first = parts.run("./dev test --all one")[1][-1]
+    parts.run("./dev test --all two")
+    parts.commit()
+    parts.take_note("ran")
+    shutil.rmtree(parts.root / "build-results")
+    os.chmod(parts.root / "docs" / "page.md", 0o600)  # as with another umask
+    status, lines = parts.run("./dev test --all")
+    assert (status, lines[-3]) == (0, first) and parts.take_note("ran") == []
+    assert parts.git("status", "--porcelain") == ""
+
+
+def test_a_new_result_replaces_the_recorded_one_unless_it_has_settings(parts):
+    parts.run("./dev test --all two")
+    parts.write("node/new.c", "")
+    parts.commit()
+    parts.run("./dev test --all two")
+    parts.run("./dev test --all two", TORC_SEED="7")
+    assert recorded(parts) == [line_of(parts, "two", "passed")]
+
+
+def test_a_change_voids_only_the_parts_that_use_the_file(tmp_path):
+    checkout = Checkout(tmp_path, REAL_NAMES)
+
+    def voided_by(name):
+        checkout.write(name, "changed")
+        assert checkout.run("./dev test --all")[0] == 0
+        return set(checkout.take_note("ran"))
+
+    every_part = voided_by("docs/page.md")
+    of_ctest = {"simulations", "scenarios", "variants", "asan-units", "asan-simulations"}
+    sanitized_nodes = {"asan-nodes", "asan-threads", "tsan-nodes", "tsan-threads"}
+    assert voided_by("README.md") == {"gate", "clients", "readme"}
+    assert voided_by("docs/man/torc.3") == every_part - of_ctest - sanitized_nodes
+    assert voided_by("node/README.md") == every_part - of_ctest - sanitized_nodes
+    assert voided_by("tests/cluster/support/helper.py") == every_part - of_ctest
+    assert voided_by("tests/unit/test_unit.c") == every_part - sanitized_nodes
+    assert voided_by("node/file.c") == every_part > of_ctest | sanitized_nodes
+
+
 def test_a_commit_a_build_and_other_runs_leave_the_results_alone(parts):
     parts.write("docs/page.md", "Another example.\n")
     first = parts.run("./dev test --all two")[1][-1]
@@ -187,7 +241,20 @@ def test_ci_skips_nothing_ends_with_the_totals_and_counts_as_the_part(real_gate)
         assert line_of(real_gate, "gate", "passed") in map(without_minutes, lines)
         assert sorted(real_gate.take_note("ran")) == GATE_STAGES
         assert set(real_gate.take_note("seeds")) == {"none"}
+        assert real_gate.git("status", "--porcelain") == ""
     assert real_gate.run("./dev test --all")[0] == 0 and real_gate.take_note("ran") == []
+    assert recorded(real_gate) == [line_of(real_gate, "gate", "passed")]
+
+
+def test_a_recorded_pass_lets_ci_skip_nothing_and_yields_to_its_failure(real_gate):
+    assert real_gate.run("./dev test --all gate")[0] == 0
+    real_gate.commit()
+    shutil.rmtree(real_gate.root / "build-results")
+    (real_gate.notes / "unit").write_text("fails")
+    assert real_gate.run("./dev test --gate --no-failover")[0] == 1
+    assert real_gate.git("status", "--porcelain") == ""
+    assert real_gate.run("./dev test --all gate")[0] == 1
+    assert recorded(real_gate) == [line_of(real_gate, "gate", "FAILED, resumed")]
 
 
 @pytest.mark.parametrize("stage", [*GATE_STAGES, "lint"])

@@ -69,6 +69,7 @@ def chosen_by_pytest(arguments, tests):
     parser = argparse.ArgumentParser()
     parser.add_argument("-m", dest="markexpr", default="")
     parser.add_argument("-k", dest="keyword", default="")
+    parser.add_argument("-o")
     parser.add_argument("--gate", action="store_true")
     parser.add_argument("--ignore", action="append", default=[])
     parser.add_argument("paths", nargs="+")
@@ -102,7 +103,7 @@ class StandIn(pytest.Item):
 def stand_ins(session, path):
     """Tests of each kind, for a file that is not collected: it may import what is not installed."""
     module = pytest.Module.from_parent(session, path=path)
-    may_run_release = "cluster" in path.parts or re.search(r"def \w+\(.*\bold\b", path.read_text())
+    may_run_release = not path.exists() or re.search(r"def \w+\(.*\bold\b", path.read_text())
     releases = [[], ["last_release"]] if may_run_release else [[]]
     for number, (failover, release) in enumerate(itertools.product([[], ["failover"]], releases)):
         test = StandIn.from_parent(module, name=f"test[{number}]")
@@ -130,6 +131,17 @@ def test_a_part_builds_the_last_release_if_its_tests_run_it(notes, plan, tests, 
     needed = {f"{stage.part} last" for stage in plan
               if stage.runner == "pytest" and chosen_by_pytest(stage.arguments, upgrades)}
     assert set(notes["releases"]) == needed
+
+
+def test_only_the_parts_that_a_change_of_the_readme_voids_read_it(plan, tests, request):
+    """If this fails, correct unused_by in tools/test_parts.sh."""
+    names_it = re.compile(r'ROOT / "README[.]md"|"[.][.]/README[.]md"|"ls-files", "[*][.]md"')
+    tests = with_stand_ins(tests, request.session)
+    files = {path for path in gate.TESTS.glob("*/**/test_*.py") if names_it.search(path.read_text())}
+    readers = [test for test in tests if test.path in files]
+    reading = {stage.part for stage in plan
+               if stage.runner == "pytest" and chosen_by_pytest(stage.arguments, readers)}
+    assert reading == {"gate", "clients", "readme"}
 
 
 def test_each_test_of_ctest_runs_once_and_once_under_asan(plan):
