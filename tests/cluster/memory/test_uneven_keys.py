@@ -75,8 +75,9 @@ def test_keys_in_use_stay_if_a_replica_asks_for_room(new_cluster):
     primaries = cluster.primaries()
     used = [key for key in numbered("used:", FITTING // 5) if primaries[slot_of(key)] is primary]
     fill(primary, used)
-    send(primary, (("TOUCH", key) for key in used))
     fill(primary, numbered("{tag}", FITTING * 3 // 4))
+    # All counts fall by one when the minute turns. If it has turned between the fills, one use only ties.
+    send(primary, (("TOUCH", key) for key in used * 2))
     assert counter(primary, "evicted_keys") == 0
     replica.pin_overhead(LIMIT - ROOM * 3 // 4)
     wait_until(lambda: counter(replica, "used_memory") <= 1.02 * ROOM * 3 / 4)
