@@ -363,6 +363,18 @@ REPLACE(enum admission, memory_admit, struct worker *worker, uint16_t slot,
     return admission;
 }
 
+/* A full replica makes its primaries refuse writes, and may have room again before they do. */
+bool __real_ledger_is_full(struct node *node);
+REPLACE(bool, ledger_is_full, struct node *node)
+{
+    const unsigned host = host_self()->index;
+    const bool is_full = __real_ledger_is_full(node);
+    if (is_full && !was_reached(&watched[host].whole)) {
+        measure_memory(host);
+    }
+    return is_full;
+}
+
 struct key_limits __real_budget_key_limits(const struct budget *budget);
 REPLACE(struct key_limits, budget_key_limits, const struct budget *budget)
 {
