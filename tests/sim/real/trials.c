@@ -285,6 +285,16 @@ static void give_way(struct client *client)
     expect_fate(bad, trial->fate);
 }
 
+/* Probes meet the losses only by chance, so slow-nodes.md promises no time for a lossy link. */
+static void give_way_by_chance(struct client *client)
+{
+    (void)client;
+    turn_bad();
+    fiber_sleep(NOTICE_TIME);
+    await(bad, is_kept_out, NOTICE_TIME, "excluded");
+    expect_few_slow_requests(15 * SECOND);
+}
+
 /* A restart clears the node's record, but does not cure it. */
 static void restart_in_vain(struct client *client)
 {
@@ -632,7 +642,7 @@ static const struct trial trials[] = {
     {"gets no large", give_way, DEFECT_GETS_NO_LARGE, FATE_EXCLUDED, .request = write_large},
     {"narrow", give_way, DEFECT_NARROW, FATE_EXCLUDED, .request = write_large},
     {"late", give_way, DEFECT_LATE, FATE_EXCLUDED, .request = read_or_write},
-    {"lossy", give_way, DEFECT_LOSSY, FATE_EXCLUDED, .request = read_or_write},
+    {"lossy", give_way_by_chance, DEFECT_LOSSY, .request = read_or_write},
     {"starved", give_way, DEFECT_STARVED, FATE_EXCLUDED, .request = read_or_write},
     {"slow disk", give_way, DEFECT_SLOW_DISK, FATE_EXCLUDED, read_or_write,
      .persist = PERSIST_ALWAYS},
