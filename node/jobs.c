@@ -36,6 +36,7 @@
 #include "node/requests/machine/blocking.h"
 #include "node/requests/machine/connection.h"
 #include "node/requests/machine/forward.h"
+#include "node/requests/machine/giving_up.h"
 #include "node/requests/machine/outcome_upkeep.h"
 #include "node/requests/machine/pause.h"
 #include "node/requests/machine/request.h"
@@ -263,6 +264,11 @@ static void expire_links(struct worker *worker, uint64_t now_ms)
 
 /* ---- clients ---- */
 
+static inline enum job_pace giving_up_pace(const struct worker *worker)
+{
+    return pace_if(worker->waiting_clients != NULL, PACE_SLOW);
+}
+
 static inline enum job_pace cork_pace(const struct worker *worker)
 {
     return pace_if(worker->corked != NULL, PACE_BUSY);
@@ -435,6 +441,7 @@ const struct job node_jobs[] = {
     {"moving",             EVERY_WORKER,     10, NULL,                    .step = moving_tick},
     {"lingering_closes",   EVERY_WORKER,     10, NULL,                    .step = lingering_close_tick},
     {"resets",             EVERY_WORKER,    200, NULL,                    .step = connections_tick},
+    {"giving_up",          EVERY_WORKER,     30, giving_up_pace,          .step = giving_up_tick},
     {"cork",               EVERY_WORKER,      0, cork_pace,               .step = cork_tick},
     /* It counts its looks, so its pause is its unit of time. Reading ahead follows it. */
     {"unread_replies",     EVERY_WORKER,    100, unread_pace,             .step = look_at_unread},

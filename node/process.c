@@ -48,6 +48,7 @@
 #include "node/sentinel/sentinel.h"
 #include "node/tenants/tenants.h"
 #include "node/tracking/tracking.h"
+#include "node/transactions/batch/only_deletes.h"
 #include "node/transactions/batch/only_reads.h"
 #include "node/transactions/batch/watched_keys.h"
 #include "node/transactions/commit/coordinator.h"
@@ -624,6 +625,7 @@ static void init_node(struct node *node)
     node->coordinate = transaction_coordinate;
     node->merge = merging_add;
     node->only_reads = arguments_only_read;
+    node->only_deletes = arguments_only_delete;
     pthread_mutex_init(&node->view_lock, NULL);
     pthread_mutex_init(&node->gossip_lock, NULL);
     pthread_mutex_init(&node->totals_base.lock, NULL);

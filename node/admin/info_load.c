@@ -35,17 +35,18 @@ void info_write_load(struct buf *out, struct node *node, const struct call *call
 {
     (void)call;
     write_gauges(out, node);
-    buf_append_format(out,
-                      "total_workers_busy_usec:%" PRIu64 "\r\n"
-                      "total_command_wait_usec:%" PRIu64 "\r\n"
-                      "total_postponed_commands:%" PRIu64 "\r\n"
-                      "total_postponed_new_clients:%" PRIu64 "\r\n"
-                      "total_accept_pauses:%" PRIu64 "\r\n"
-                      "total_dropped_reads:%" PRIu64 "\r\n"
-                      "total_returned_reads:%" PRIu64 "\r\n",
-                      NODE_STAT_SHOWN(node, busy_us), NODE_STAT_SHOWN(node, waited_us),
-                      NODE_STAT_SHOWN(node, turns_postponed),
-                      NODE_STAT_SHOWN(node, newcomers_postponed),
-                      NODE_STAT_SHOWN(node, accepts_postponed),
-                      NODE_STAT_SHOWN(node, reads_dropped), NODE_STAT_SHOWN(node, reads_returned));
+    buf_append_format(
+        out,
+        "total_workers_busy_usec:%" PRIu64 "\r\n"
+        "total_command_wait_usec:%" PRIu64 "\r\n"
+        "total_postponed_commands:%" PRIu64 "\r\n"
+        "total_postponed_new_clients:%" PRIu64 "\r\n"
+        "total_accept_pauses:%" PRIu64 "\r\n"
+        "total_dropped_reads:%" PRIu64 "\r\n"
+        "total_returned_reads:%" PRIu64 "\r\n"
+        "total_clients_given_up:%" PRIu64 "\r\n",
+        NODE_STAT_SHOWN(node, busy_us), NODE_STAT_SHOWN(node, waited_us),
+        NODE_STAT_SHOWN(node, turns_postponed), NODE_STAT_SHOWN(node, newcomers_postponed),
+        NODE_STAT_SHOWN(node, accepts_postponed), NODE_STAT_SHOWN(node, reads_dropped),
+        NODE_STAT_SHOWN(node, reads_returned), NODE_STAT_SHOWN(node, clients_given_up));
 }

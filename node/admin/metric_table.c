@@ -173,6 +173,8 @@ const struct plain_metric plain_metrics[] = {
      "Times that a worker stopped accepting connections."},
     {"total_dropped_reads", "torc_dropped_reads_total", COUNTER,
      "Reads that were not executed, because their client had gone."},
+    {"total_clients_given_up", "torc_clients_given_up_total", COUNTER,
+     "Clients whose waiting writes were withdrawn, because they had hung up."},
     {"total_returned_reads", "torc_returned_reads_total", COUNTER,
      "Reads of other nodes that were given back, because they had waited too long."},
 

@@ -353,3 +353,15 @@ void memcached_codec_set_counters(struct transport_codec *codec, _Atomic uint64_
 {
     ((struct translator *)codec)->counters = counters;
 }
+
+bool memcached_codec_has_quiet_write(const struct transport_codec *codec)
+{
+    struct buf rest = ((const struct translator *)codec)->pending;
+    while (buf_size(&rest) > 0) {
+        const struct pending pending = pending_take(&rest);
+        if (pending_has(&pending, TRAIT_QUIET) && pending.head.operation != OPERATION_GET) {
+            return true;
+        }
+    }
+    return false;
+}

@@ -32,5 +32,7 @@ struct transport_codec *memcached_codec_create(const bool *anonymous, _Atomic ui
                                                bool is_tls);
 /* For a connection that another thread takes over. */
 void memcached_codec_set_counters(struct transport_codec *codec, _Atomic uint64_t *counters);
+/* True if a command that is not answered yet is a write with noreply, or a quiet one. */
+bool memcached_codec_has_quiet_write(const struct transport_codec *codec);
 
 #endif

@@ -11,6 +11,7 @@
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -305,6 +306,32 @@ bool net_ask_state(int fd, struct net_state *out)
                               .is_retransmitting = info.tcpi_retransmits > 0,
                               .silent_ms = info.tcpi_last_data_recv};
     return true;
+}
+
+/* The state of TCP is not to be had for a Unix socket. */
+static bool has_hung_up(int fd)
+{
+    struct net_state state;
+    if (net_ask_state(fd, &state)) {
+        return state.has_hung_up;
+    }
+    struct pollfd wanted = {.fd = fd, .events = POLLRDHUP};
+    return poll(&wanted, 1, 0) > 0;
+}
+
+enum net_presence net_ask_presence(int fd)
+{
+    if (has_hung_up(fd)) {
+        return NET_HUNG_UP;
+    }
+    int unread = 0;
+    int capacity = 0;
+    /* The kernel counts its own overhead in the capacity, so a buffer is full at about half. */
+    const bool is_backed_up =
+        ioctl(fd, SIOCINQ, &unread) == 0 && unread > 0 &&
+        getsockopt(fd, SOL_SOCKET, SO_RCVBUF, &capacity, &(socklen_t){sizeof(capacity)}) == 0 &&
+        unread >= capacity / 4;
+    return is_backed_up ? NET_BACKED_UP : NET_CONNECTED;
 }
 
 bool net_has_input(int fd)

@@ -3,6 +3,7 @@
 #include "base/linked_list.h"
 #include "node/requests/client/client_index.h"
 #include "node/requests/machine/client_hold.h"
+#include "node/requests/machine/giving_up.h"
 #include "node/requests/peer/client_numbers.h"
 #include "node/requests/replies/order.h"
 
@@ -28,6 +29,7 @@ void client_join_worker(struct connection *connection, struct worker *worker)
 void client_leave_worker(struct connection *connection)
 {
     struct worker *worker = connection->worker;
+    giving_up_forget(connection);
     client_index_remove(worker->client_index, connection);
     client_number_give_back(&worker->client_numbers, connection->number);
     LIST_REMOVE(worker->connections, connection, next, previous);

@@ -21,6 +21,7 @@
 #include "node/requests/machine/abandon.h"
 #include "node/requests/machine/advance.h"
 #include "node/requests/machine/client_review.h"
+#include "node/requests/machine/giving_up.h"
 #include "node/requests/machine/pause.h"
 #include "node/requests/peer/arrival.h"
 #include "node/requests/replies/cork.h"
@@ -240,6 +241,8 @@ void connection_close(struct connection *connection)
     struct worker *worker = connection->worker;
     if (atomic_load(&connection->session.kill_wanted) && !connection->is_closed_for_output) {
         client_review_withdraw(connection);
+    } else if (connection->wait.connected_ms != 0) {
+        giving_up_look(connection);
     }
     filters_ended(worker->node, &connection->session);
     client_leave_worker(connection);
@@ -387,7 +390,8 @@ static bool is_finished(const struct connection *connection)
     if (TORC_LIKELY(!connection->session.close_after_reply && !connection->half_closed)) {
         return false;
     }
-    return (may_wait_for_ever(connection) && connection->half_closed &&
+    return connection->wait.has_given_up ||
+           (may_wait_for_ever(connection) && connection->half_closed &&
             !connection_completes_exec(connection)) ||
            (buf_size(&connection->out) == 0 &&
             (connection->gone || !transport_holds_output(&connection->transport)) &&
@@ -488,6 +492,9 @@ static bool on_sent(void *context, ssize_t size)
         }
         buf_consume(out, buf_size(out));
     }
+    if (TORC_UNLIKELY(connection->half_closed)) {
+        giving_up_look(connection);
+    }
     if (TORC_UNLIKELY(connection->session.close_after_reply)) {
         send_last_line(connection);
     }
@@ -506,6 +513,7 @@ static bool on_sent(void *context, ssize_t size)
     if (connection->stalled || connection_completes_exec(connection)) {
         client_batch_resume(connection);
     }
+    giving_up_note(connection);
     if (client_move_step(connection)) {
         return false;
     }

@@ -28,6 +28,7 @@
 #include "node/requests/machine/claim_timer.h"
 #include "node/requests/machine/connection.h"
 #include "node/requests/machine/forward.h"
+#include "node/requests/machine/giving_up.h"
 #include "node/requests/machine/long_command.h"
 #include "node/requests/machine/named_script.h"
 #include "node/requests/machine/overtaking.h"
@@ -710,6 +711,7 @@ static inline bool step_ready(struct request *request)
             return replied(request, STATE_EXECUTED);
         }
     }
+    giving_up_look_before(whole_of(request));
     if (TORC_UNLIKELY(request_is_abandoned(request))) {
         if (request_is_withdrawn(request)) {
             return fail(request, REQUEST_WITHDRAWN);

@@ -3,7 +3,9 @@
 #include "base/linked_list.h"
 #include "node/core/scripts/declared_keys.h"
 #include "node/core/scripts/script_state.h"
+#include "node/requests/machine/abandon.h"
 #include "node/requests/machine/advance.h"
+#include "node/requests/machine/giving_up.h"
 #include "node/requests/machine/keys_by_slot.h"
 #include "node/requests/machine/last_reads.h"
 #include "node/requests/machine/member.h"
@@ -721,7 +723,8 @@ static struct request *find_due(struct connection *connection)
 static void release(struct request *request)
 {
     request_renew_deadline(request);
-    if (!request->is_member || request->text.failed) {
+    giving_up_look_before(request);
+    if (!request->is_member || request->text.failed || request_is_withdrawn(request)) {
         request_start(request);
         return;
     }

@@ -4,6 +4,7 @@
 #include "base/error.h"
 #include "base/limits.h"
 #include "node/bus/bus_frame.h"
+#include "node/commands/describe/key_deletions.h"
 #include "node/core/node.h"
 #include "node/resp/number.h"
 
@@ -195,6 +196,9 @@ static void count_command(struct transaction *transaction, const struct command 
     transaction->flags |= command->flags;
     if ((command->flags & (COMMAND_SCRIPT | COMMAND_READONLY)) == COMMAND_SCRIPT) {
         transaction->flags |= COMMAND_WRITE | COMMAND_DENYOOM;
+    }
+    if (command_may_write(command) && !command_deletes_keys(command)) {
+        transaction->changes_values = true;
     }
 }
 

@@ -40,6 +40,7 @@ struct transaction {
     unsigned flags;                      /* the union of the flags of all commands */
     unsigned local_flags, dependencies;  /* of the commands in `local`; see local_commands.c */
     bool postpones_keys;                 /* a postponed command has keys */
+    bool changes_values;                 /* a command may write, and does not only delete keys */
     bool is_fence;   /* a command may publish, or use keys that it does not name */
     bool combines;   /* a command needs the values of several slots at once */
     bool needs_home; /* a command without keys has to be executed in a slot, or by a coordinator */

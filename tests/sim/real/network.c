@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <netinet/tcp.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 
 #define FIRST_FD 1000     /* a real system call on one of these fails */
@@ -490,10 +491,15 @@ REPLACE(int, setsockopt, int fd, int level, int name, const void *value, socklen
     return 0;
 }
 
-/* Only TCP_INFO. */
-REPLACE(int, getsockopt, int fd, int level, int name, struct tcp_info *info, const socklen_t *size)
+/* Only TCP_INFO and SO_RCVBUF. */
+REPLACE(int, getsockopt, int fd, int level, int name, void *value, const socklen_t *size)
 {
+    if (level == SOL_SOCKET && name == SO_RCVBUF) {
+        *(int *)value = (int)network.window;
+        return 0;
+    }
     const struct socket *socket = socket_at(fd);
+    struct tcp_info *info = value;
     assert(level == IPPROTO_TCP && name == TCP_INFO && *size == sizeof(*info));
     *info =
         (struct tcp_info){.tcpi_state = socket->error != 0                  ? TCP_CLOSE
@@ -602,8 +608,11 @@ REPLACE(int, shutdown, int fd, int how)
 /* Only SIOCOUTQ. */
 REPLACE(int, ioctl, int fd, unsigned long request, int *size)
 {
+    if (request == FIONREAD) {
+        *size = (int)buf_size(&socket_at(fd)->in);
+        return 0;
+    }
     const struct socket *peer = socket_at(fd)->peer;
-    (void)request;
     *size = peer == NULL ? 0 : (int)buf_size(&peer->wire);
     return 0;
 }

@@ -215,6 +215,8 @@ const struct planted_fault planted_faults[] = {
     [STAMP_BEFORE_ACKS] = {"stamp-before-acks", "read-behind-an-mget"},
     [REPETITION_PASSED] = {"repetition-passed", "moments-on-slow-links"},
     [NO_SCRIPT_PASSED] = {"no-script-passed", "named-scripts"},
+    [GIVEN_UP_IS_MADE] = {"given-up-is-made", "given-up-writes"},
+    [DELETION_WITHDRAWN] = {"deletion-withdrawn", "given-up-writes"},
     [FAULTS] = {NULL, NULL}};
 
 static const struct planted_fault *planted;

@@ -184,6 +184,8 @@ enum {
     STAMP_BEFORE_ACKS,  /* while replicas answer reads, a stamp counts from their acks */
     REPETITION_PASSED,  /* later requests in its slots wait for a read that may be repeated */
     NO_SCRIPT_PASSED,   /* a node that lacks a script also refuses the later requests of its slot */
+    GIVEN_UP_IS_MADE,   /* a waiting write is withdrawn when its client gives up */
+    DELETION_WITHDRAWN, /* deletions are executed also if their client gives up */
     FAULTS
 };
 

@@ -21,6 +21,7 @@
 #include "tests/sim/real/full_disks.h"
 #include "tests/sim/real/full_stops.h"
 #include "tests/sim/real/generations.h"
+#include "tests/sim/real/given_up.h"
 #include "tests/sim/real/group_holds.h"
 #include "tests/sim/real/groups.h"
 #include "tests/sim/real/healing.h"
@@ -330,6 +331,7 @@ const struct script scripts[] = {
     {"stuck-peer-is-no-surge", surge_set_up, stuck_peer_is_no_surge},
     {"reads-of-gone-clients", abandoned_set_up, abandoned_by_clients},
     {"reads-of-a-dead-node", abandoned_set_up, abandoned_by_a_node},
+    {"given-up-writes", given_up_set_up, given_up_writes},
     {"moves-between-workers", balancing_set_up, balancing_moves_everything},
     {"moves-beside-a-full-replica", balancing_set_up_copies_everywhere,
      balancing_beside_a_full_replica},
