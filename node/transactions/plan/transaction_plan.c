@@ -372,6 +372,9 @@ static uint16_t only_slot(const struct plan *plan, const struct item *item)
 {
     const struct command *command = item->command;
     const uint16_t slot = plan_slot(plan, item->argv[command->first_key]);
+    if (command_lacks_value(command, item->argc)) {
+        return slot; /* undivided, so that its handler refuses it */
+    }
     if (command_leaves_slot(command->flags, plan->origin.groups) ||
         !keys_in_one_slot(plan->origin.groups, command, item->argv, item->argc, slot)) {
         return FRAME_NO_SLOT;

@@ -194,3 +194,16 @@ def test_a_full_node_refuses_an_mset_whole_and_deletes(new_cluster, count):
         assert (deleted, raw.command("GET", keys[0])) == (1, b"old")
     for node in nodes.nodes:
         assert "errorstat_EXECABORT" not in parse_info(node.ask("INFO", "errorstats"))
+
+
+@pytest.mark.parametrize("line", ["MSET a 1 b", "MSET a 1 c 1 b", "MSETNX a 1 b", "MSETEX 2 a 1 b",
+                                  "JSON.MSET a $ 1 b $"])
+def test_a_key_without_its_value_fails_the_whole_command_in_multi(cluster, line):
+    for node in cluster.nodes:
+        with node.raw() as raw:
+            raw.command("MULTI")
+            raw.command("SET", "other", 1)
+            raw.command(*line.split())
+            done, refused = raw.command("EXEC")
+            assert done == b"OK" and str(refused).startswith("ERR ")
+            assert raw.command("EXISTS", "a", "b", "c") == 0
