@@ -38,8 +38,6 @@ void info_write_log_stats(struct buf *out, struct node *node);
 void info_write_persistence(struct buf *out, struct node *node, const struct call *call);
 
 void info_write_keyspace(struct buf *out, struct node *node, const struct call *call);
-/* False if other nodes lead keys and this one leads none, so it cannot tell their databases. */
-bool info_can_estimate_keyspace(struct node *node);
 /* Adds up the keyspace lines of several nodes. */
 void info_write_keyspace_sums(struct buf *out, struct bytes all);
 

@@ -2,7 +2,7 @@
  * INFO keyspace. On the client port, where the cluster looks like one server, it counts the keys of
  * all nodes, and on the direct port those that this node leads. A client that asks for this section
  * by name gets exact figures: info_totals.c asks the nodes. INFO without it should not wait for
- * any other node, and estimates from this node's keys. Plain INFO asks if there are none.
+ * any other node, and estimates from this node's keys.
  */
 #include "base/min_max.h"
 #include "base/text.h"
@@ -162,25 +162,6 @@ static size_t count_keys_elsewhere(struct node *node)
     return keys;
 }
 
-static bool leads_keys(struct node *node)
-{
-    for (unsigned i = 0; i < SLOT_COUNT; i++) {
-        struct keyspace *keys =
-            slot_roles_is_primary(&node->slot_roles, i) ? slot_keys(&node->slots[i]) : NULL;
-        for (; keys != NULL; keys = keyspace_next(keys)) {
-            if (keyspace_count(keys) > 0) {
-                return true;
-            }
-        }
-    }
-    return false;
-}
-
-bool info_can_estimate_keyspace(struct node *node)
-{
-    return count_keys_elsewhere(node) == 0 || leads_keys(node);
-}
-
 static uint64_t scaled(uint64_t figure, size_t all, size_t own)
 {
     return own == 0 ? figure : (uint64_t)((double)figure * (double)all / (double)own + 0.5);
@@ -210,7 +191,7 @@ void info_write_keyspace(struct buf *out, struct node *node, const struct call *
         figures[i].expires = scaled(figures[i].expires, all, own);
     }
     if (own == 0) {
-        figures[0].keys = all; /* the likeliest database; see info_asks_others */
+        figures[0].keys = all; /* the likeliest database */
     }
     write_lines(out, figures, count);
     free(figures);

@@ -137,21 +137,18 @@ def test_keys_are_counted_right_after_a_flush(cluster):
     assert scrape(node).value("redis_db_keys", db="db0") == 1
 
 
-def test_a_node_without_keys_names_the_databases_of_the_others(cluster):
+def test_plain_info_at_a_node_without_keys_waits_for_no_other_node(new_cluster):
+    cluster = new_cluster(3)
     primary = cluster.primary("k")
-    with primary.raw() as raw:
-        raw.command("SELECT", 3)
-        raw.command("SET", "k", 1)
-        raw.command("SELECT", 5)
-        raw.command("MSET", "{k}1", 1, "{k}2", 1)
+    assert primary.ask("MSET", "{k}1", 1, "{k}2", 1) == b"OK"
     other = next(node for node in cluster.nodes if node is not primary)
-
-    def databases():
-        info = parse_info(other.ask("INFO"))
-        assert "nodes_summed" not in info
-        return {name: value.split(",")[0] for name, value in info.items() if name.startswith("db")}
-
-    wait_until(lambda: databases() == {"db3": "keys=1", "db5": "keys=2"})
+    wait_until(lambda: parse_info(other.ask("INFO")).get("db0", "").startswith("keys=2,"))
+    assert other.ask("CONFIG", "SET", "proxy-timeout-ms", 60000) == b"OK"
+    primary.pause()
+    try:
+        assert parse_info(other.ask("INFO"))["db0"].startswith("keys=2,")
+    finally:
+        primary.resume()
 
 
 def test_avg_ttl_weighs_each_key_alike(cluster):
