@@ -17,7 +17,7 @@ const struct command *info_find_used(struct node *node, size_t number, struct co
         return NULL;
     }
     node_command_total(node, number, out);
-    return out->calls + out->refused > 0 ? command : NULL;
+    return out->calls + out->refused + out->time_ns > 0 ? command : NULL;
 }
 
 void info_write_commands(struct buf *out, struct node *node, const struct call *call)

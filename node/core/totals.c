@@ -57,12 +57,18 @@ static void add_cost(struct command_total *total, const struct command_cost *cos
 
 static void sum_command(const struct node *node, size_t number, struct command_total *out)
 {
+    const struct command *command = command_of_number(node->commands, number);
+    const bool has_parts = command != NULL && command->route == ROUTE_SPLIT;
     *out = (struct command_total){0};
     for (unsigned i = 0; i < thread_count(node); i++) {
         const struct command_stats *stats = &node->workers[i]->command_stats;
         const struct command_cost *cost =
             atomic_load_explicit(&stats->cost[number], memory_order_acquire);
-        out->calls += stat_read(&stats->counts[number].calls);
+        if (!has_parts) {
+            out->calls += stat_read(&stats->counts[number].calls);
+        } else if (cost != NULL) {
+            out->calls += stat_read(&cost->wholes);
+        }
         if (cost != NULL) {
             add_cost(out, cost);
         }
@@ -109,7 +115,7 @@ static void reset_command(struct node *node, size_t number)
     struct command_total **at = &node->totals_base.commands[number];
     struct command_total total;
     sum_command(node, number, &total);
-    if (*at == NULL && total.calls + total.refused > 0) {
+    if (*at == NULL && total.calls + total.refused + total.time_ns > 0) {
         *at = malloc(sizeof(**at));
     }
     if (*at != NULL) {

@@ -56,6 +56,14 @@ static struct command_cost *cost_of(struct command_stats *stats, const struct co
     return cost;
 }
 
+void command_stats_called_whole(struct command_stats *stats, const struct command *command)
+{
+    struct command_cost *cost = cost_of(stats, command);
+    if (cost != NULL) {
+        stat_add(&cost->wholes, 1);
+    }
+}
+
 static uint8_t next_weight(uint64_t calls, uint64_t time_ns)
 {
     uint64_t weight = WEIGHT_MIN + (time_ns & WEIGHT_SPREAD_MASK);
@@ -161,6 +169,7 @@ void command_stats_add(struct command_stats *stats, const struct command *comman
     cost->timed_calls += sums->calls;
     cost->first_calls += sums->calls;
     stat_add(&count->calls, sums->calls);
+    stat_add(&cost->wholes, sums->calls); /* a tally has no parts */
     /* An atomic add, so that a reset by another thread is not overwritten. */
     atomic_fetch_add_explicit(&count->timed_at, sums->calls, memory_order_relaxed);
 }

@@ -8,6 +8,8 @@ import pytest
 from node_figures import command_figures, errors, reset
 from torc_cluster import Cluster, Node, parse_info, slot_of, wait_until
 
+SPREAD_KEYS = [f"key:{number}" for number in range(20)]
+
 
 def test_the_node_that_executes_a_command_counts_it(cluster):
     keys = [f"counted:{i}" for i in range(60)]
@@ -270,3 +272,18 @@ def test_more_clients_raise_the_limit_on_open_files():
             assert "(3000) leaves room for 2744 clients, not 5000" in str(answer)
             assert node.ask("CONFIG", "GET", "maxclients")[1] == b"2000"
             assert node.ask("CONFIG", "GET", "timeout")[1] == b"0"
+
+
+@pytest.mark.parametrize("name, words", [
+    ("mget", SPREAD_KEYS), ("mget", SPREAD_KEYS[:2]), ("mget", ["k"]), ("exists", SPREAD_KEYS),
+    ("touch", SPREAD_KEYS), ("del", SPREAD_KEYS), ("del", SPREAD_KEYS[:3]), ("unlink", ["k"]),
+    ("mset", SPREAD_KEYS * 2), ("mset", SPREAD_KEYS[:4])])
+def test_a_command_over_slots_is_one_call(cluster, name, words):
+    reset(cluster)
+    for node in cluster.nodes:
+        with node.raw() as raw:
+            for line in [(name, *words)] * 8 + [("MULTI",), (name, *words), ("EXEC",)]:
+                raw.command(*line)
+            raw.command("EVAL", "return redis.call(ARGV[1], unpack(ARGV, 2))", 0, name, *words)
+    cluster.settle()
+    assert sum(command_figures(node).get(name, {"calls": 0})["calls"] for node in cluster.nodes) == 30

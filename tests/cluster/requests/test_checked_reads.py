@@ -236,7 +236,7 @@ def test_a_repeated_read_counts_once(nodes):
         with torn(nodes, raw, ("SET", flag, "new"), ("MGET", data, flag, "{%s}none" % data)):
             pass
         assert replies(raw, 2)[1] == [b"old", b"new", None]
-    assert [now - then for now, then in zip(counts(), before)] == [2, 1, 2], "a call for each slot"
+    assert [now - then for now, then in zip(counts(), before)] == [2, 1, 1]
 
 
 def test_a_user_needs_no_right_to_transactions(nodes):
