@@ -32,16 +32,25 @@ static inline bool request_is_abandoned(const struct request *request)
     return atomic_load_explicit(request_abandoned_flag(request), memory_order_relaxed);
 }
 
+/* True if the request may be a merged transaction for which other clients still wait. */
+static inline bool request_may_carry_others(const struct request *request)
+{
+    if (requester_is_peer(request->requester)) {
+        return (request->command->flags & COMMAND_TOGETHER) != 0;
+    }
+    return request_rare(request)->member != NULL && !request->is_member && !request->silent;
+}
+
 /* True if the request is to be dropped. A command on several slots is not cut short once a part has
- * begun, or an earlier attempt of its transaction may have. Dropping the retry of a merged
- * transaction would give UNCERTAIN to the members of all other clients. */
+ * begun. Nor is the retry of a merged transaction dropped: an earlier attempt may have been
+ * executed, so the members of all other clients would get UNCERTAIN. */
 static inline bool request_is_withdrawn(const struct request *request)
 {
     const struct request *whole = request->parent != NULL ? request->parent : request;
     if (!whole->is_withdrawn || whole->has_begun_part) {
         return false;
     }
-    return (request->command->flags & COMMAND_TOGETHER) == 0 || request_repeat_epoch(request) == 0;
+    return request_repeat_epoch(request) == 0 || !request_may_carry_others(request);
 }
 
 /* Not for a part, and calls nothing back. A blocking command needs blocking_abandon too. */

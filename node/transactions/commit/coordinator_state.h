@@ -122,6 +122,7 @@ struct coordinator {
     uint64_t queued_ms;   /* when its place in the lock queue was last verified */
     uint64_t next_ms;     /* do nothing before this time; monotonic clock */
     uint64_t answer_ms;   /* when the last reply came */
+    uint64_t round_ms;    /* when the present round of steps or votes began */
     uint64_t deadline_ms; /* when to stop waiting for locked slots, and fail */
     size_t reply_bytes;   /* total size of the step replies of this attempt */
     size_t checked_bytes; /* size of its values at the last check against --memory */

@@ -173,14 +173,17 @@ def test_a_write_stays_while_its_connection_is_open(nodes):
 
 @pytest.mark.failover
 @pytest.mark.promise
-def test_a_write_for_a_frozen_node_overwrites_no_later_one(new_cluster):
+@pytest.mark.parametrize("write", ["SET {0} old", "MSET {1} old {0} old",
+                                   "EVAL redis.call('set',KEYS[2],'old') 2 {1} {0}"])
+def test_a_write_for_a_frozen_node_overwrites_no_later_one(new_cluster, write):
     cluster = new_cluster(3, fast_arguments(lease_ms=2000))
     frozen, first, second = cluster.nodes
     keys = keys_of(cluster, *[frozen] * 30)
+    others = keys_of(cluster, *[first, second] * 15)
     clients = [(first, second)[number % 2].raw() for number in range(len(keys))]
     frozen.pause()
-    for client, key in zip(clients, keys):
-        client.send(encode("SET", key, "old"))
+    for client, key, other in zip(clients, keys, others):
+        client.send(commands(write, key, other))
     time.sleep(TIMEOUT_S)
     for client in clients:
         client.socket.close()

@@ -55,7 +55,14 @@ static void send_all(struct client *writer)
 
 static void begin_writes(struct writers *writers, unsigned key)
 {
-    client_queue(&writers->setting, "SET set:%u 1", key);
+    if (key % 3 == 0) {
+        client_queue(&writers->setting, "SET set:%u 1", key);
+    } else if (key % 3 == 1) {
+        client_queue(&writers->setting, "MSET other:%u 1 set:%u 1", key, key);
+    } else {
+        client_queue(&writers->setting, "EVAL `redis.call('set', KEYS[2], 1)` 2 other:%u set:%u",
+                     key, key);
+    }
     send_all(&writers->setting);
     client_queue(&writers->deleting, "DEL deleted:%u", key);
     send_all(&writers->deleting);
@@ -83,6 +90,8 @@ void given_up_writes(struct client *client)
     const struct host *cut_off = host_at(first);
     struct writers writers[KEYS];
     client_connect_to(client, host_at((first + 1) % NODES));
+    must(client,
+         client_call(client, "CONFIG SET proxy-timeout-ms 10000")); /* outlasts the failover */
     for (unsigned key = 0; key < KEYS; key++) {
         must(client, client_call(client, "SET deleted:%u 1", key));
         connect_writers(&writers[key], host_at((first + 1 + key % 2) % NODES));
