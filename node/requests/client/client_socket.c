@@ -414,6 +414,9 @@ static bool wants_input(const struct connection *connection)
     if (TORC_UNLIKELY(connection->queued.queue != NULL)) { /* to see if the client hangs up */
         return buf_size(&connection->in) < LEDGER_SMALL;
     }
+    if (giving_up_is_possible(connection) && buf_size(&connection->in) < LEDGER_SMALL) {
+        return true;
+    }
     return TORC_UNLIKELY(connection->blocked != NULL)
                ? buf_size(&connection->in) < blocked_input_max(connection)
                : !connection->stalled && client_batch_accepts(connection) &&

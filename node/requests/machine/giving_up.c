@@ -32,6 +32,12 @@ static uint64_t waits_since_ms(const struct connection *connection)
     return since_ms;
 }
 
+bool giving_up_waits_long(const struct connection *connection)
+{
+    const uint64_t since_ms = waits_since_ms(connection);
+    return since_ms != NO_WAIT && giving_up_has_waited(connection, since_ms);
+}
+
 void giving_up_note_wait(struct connection *connection)
 {
     struct client_wait *wait = &connection->wait;
@@ -89,6 +95,9 @@ void giving_up_look(struct connection *connection)
         connection->half_closed ? NET_HUNG_UP : net_ask_presence(connection->transport.fd);
     if (presence == NET_CONNECTED) {
         wait->connected_ms = now_ms;
+        if (!connection->transport.reading) {
+            connection_want_flush(connection); /* see giving_up_is_possible */
+        }
     } else if (presence == NET_HUNG_UP && wait->connected_ms != 0) {
         judge_hang_up(connection);
     }

@@ -10,7 +10,7 @@
  * All is also executed if the client wants no reply to a waiting write, or if the waiting writes
  * only delete keys: a dropped invalidation would leave a stale value.
  *
- * The node often does not read a waiting client, so it asks the socket for its state. The times are
+ * The node cannot always read a waiting client, so it asks the socket for its state. The times are
  * the node's own. One thread: the worker.
  */
 #ifndef TORC_NODE_REQUESTS_MACHINE_GIVING_UP_H
@@ -46,6 +46,16 @@ void giving_up_look(struct connection *connection);
 static inline bool giving_up_has_waited(const struct connection *connection, uint64_t since_ms)
 {
     return connection->wait.connected_ms >= since_ms + GIVING_UP_WAIT_MS;
+}
+
+/* The slow path of giving_up_is_possible. */
+bool giving_up_waits_long(const struct connection *connection);
+
+/* True if the client would give up by hanging up now. Then read its socket if you can: a write at
+ * another node, or in a transaction, goes on without a look. */
+static inline bool giving_up_is_possible(const struct connection *connection)
+{
+    return TORC_UNLIKELY(connection->wait.connected_ms != 0) && giving_up_waits_long(connection);
 }
 
 /* Call it just before a request of the client's queue, or a part of it, goes on. */
