@@ -181,24 +181,30 @@ static void follow_settings(struct node *node, const struct settings *settings)
                  !settings_find(settings, bytes_of(SETTING_PROTECTED), &ignored));
 }
 
-static void warn_if_open(struct node *node)
+static void warn_if_bus_is_open(struct node *node)
 {
     struct access *access = node->access;
-    const bool open = user_is_open(access->policy->default_user);
-    bool *warned = open ? &access->warned_open : &access->warned_bus;
-    if (*warned) {
+    if (access->warned_bus || !bus_guard_is_unprotected(node->credentials)) {
         return;
     }
-    *warned = true;
+    access->warned_bus = true;
+    log_warning(&node->log, "passwords do not protect the bus port, nor do client certificates or "
+                            "protected mode: anybody who reaches it can read and change all keys. "
+                            "Set --secret-file");
+}
+
+static void warn_if_default_user_is_open(struct node *node)
+{
+    struct access *access = node->access;
+    if (access->warned_open || !user_is_open(access->policy->default_user)) {
+        return;
+    }
+    access->warned_open = true;
     const char *outside = bind_addresses_outside(&node->bind);
     if (outside == NULL) {
         return;
     }
-    if (!open) {
-        if (bus_guard_is_unprotected(node->credentials)) {
-            log_warning(&node->log, "passwords do not protect the bus port: set --secret-file");
-        }
-    } else if (access_is_protected(node, access->policy)) {
+    if (access_is_protected(node, access->policy)) {
         log_warning(&node->log, "%s", access_protected_text);
     } else {
         log_warning(&node->log,
@@ -230,7 +236,8 @@ void access_follow(struct node *node, const struct access_cluster_state *cluster
                                       (settings != NULL && settings != access->followed));
     if (access_is_current(node)) {
         atomic_store(&access->behind_since_ms, 0);
-        warn_if_open(node);
+        warn_if_default_user_is_open(node);
+        warn_if_bus_is_open(node);
     } else if (atomic_load(&access->behind_since_ms) == 0) {
         atomic_store(&access->behind_since_ms, clock_monotonic_ms());
     }

@@ -5,14 +5,18 @@
 static bool restricts_clients(const struct credentials *credentials)
 {
     const struct config *config = credentials->config;
-    return atomic_load(&config->protected_mode) != 0 || config_names_users(config) ||
-           config->tls_clients == TLS_CLIENTS_REQUIRED || atomic_load(&credentials->needs_login);
+    /* Protected mode restricts only the clients of other machines. */
+    if (credentials->bus_is_on_network && atomic_load(&config->protected_mode) != 0) {
+        return true;
+    }
+    return config_names_users(config) || config->tls_clients == TLS_CLIENTS_REQUIRED ||
+           atomic_load(&credentials->needs_login);
 }
 
 static bool needs_secret(const struct credentials *credentials)
 {
-    return credentials != NULL && credentials->bus_is_on_network &&
-           !credentials_have_secret(credentials) && restricts_clients(credentials);
+    return credentials != NULL && !credentials_have_secret(credentials) &&
+           restricts_clients(credentials);
 }
 
 static bool is_kept_open(const struct credentials *credentials)

@@ -1,11 +1,11 @@
 /*
- * No password protects the bus. So a node without a cluster secret keeps its bus *closed* if other
- * machines reach it, unless
+ * No password protects the bus. So a node without a cluster secret keeps its bus *closed*, also on
+ * loopback, which every program of the machine reaches. The bus is open if
  *
- * - it knows another member: a refusal could keep a whole cluster down;
+ * - the node knows another member: a refusal could keep a whole cluster down;
  * - it has --secret-mode none; or
- * - its clients are not restricted either: it has --protected-mode no, and no password, users or
- *   required certificates.
+ * - its clients are not restricted either: it has no password, users or required certificates, and
+ *   it has --protected-mode no or its bus is on loopback.
  *
  * A closed node listens as usual, but refuses every connection and drops every datagram. CONFIG SET
  * can change the last two conditions at any time. Any thread. `credentials` may be NULL.
@@ -19,7 +19,8 @@
  * to join. */
 #define BUS_IS_CLOSED "the bus is closed"
 #define BUS_CURES                                                                                  \
-    "Give all nodes the same --secret-file, or, on a network that you trust, --secret-mode none"
+    "Give all nodes the same --secret-file, or, on a trusted machine or network, --secret-mode "   \
+    "none"
 
 struct credentials;
 

@@ -9,14 +9,16 @@ from bus_frames import REFUSED, WELCOME, bus_hello, bus_ping
 from findings import of_status
 from http_port import Metrics
 from netns import Network
-from secure_cluster import Keys, security, write_secrets
+from secure_cluster import Keys, TlsCluster, security, write_secrets
 from torc_cluster import Raw, parse_info, run_node, wait_until
 from users import LockedCluster, error, http_get
 
 ANYWHERE = ["--bind", "0.0.0.0", "--announce", "127.0.0.1", "--threads", 1]
+LOOPBACK = ["--bind", "127.0.0.1"]  # replaces the address in ANYWHERE
 PASSWORD = ["--requirepass", "pw"]
 UNPROTECTED = ["--protected-mode", "no"]
 NO_SECRET = ["--secret-mode", "none"]
+WARNING = "passwords do not protect the bus port"
 
 
 @pytest.fixture(autouse=True)
@@ -45,8 +47,9 @@ def is_reported(node):
     return found
 
 
-@pytest.mark.parametrize("options", [[], PASSWORD, PASSWORD + UNPROTECTED],
-                         ids=["protected", "password", "password-unprotected"])
+@pytest.mark.parametrize("options", [
+    [], PASSWORD, PASSWORD + UNPROTECTED, LOOPBACK + PASSWORD, ["--bind", "127.0.0.1 0.0.0.0", *PASSWORD]],
+    ids=["protected", "password", "password-unprotected", "loopback-password", "bus-on-loopback"])
 def test_a_closed_node_serves_clients_and_refuses_all_bus_traffic(options):
     with nodes(1, options) as cluster:
         node = cluster[0]
@@ -57,17 +60,29 @@ def test_a_closed_node_serves_clients_and_refuses_all_bus_traffic(options):
         wait_until(lambda: security(node)["datagrams_refused"] == 1)
         assert (security(node)["datagrams_plain"], security(node)["bus_closed"]) == (0, 1)
         assert not is_reported(node)
-        assert "do not protect the bus" not in node.log()
+        assert WARNING not in node.log()
+
+
+def test_users_and_required_certificates_close_the_bus_on_loopback(tmp_path):
+    (tmp_path / "users").write_text("user app on >pw ~* +get\n")
+    with nodes(1, [*LOOPBACK, "--aclfile", tmp_path / "users"]) as cluster:
+        assert greet(cluster[0]) == REFUSED
+    keys = Keys(tmp_path)
+    for mode, answer in ("required", REFUSED), ("optional", WELCOME):
+        with TlsCluster(keys, 1, ["--tls-clients", mode]) as cluster:
+            assert greet(cluster[0]) == answer
 
 
 @pytest.mark.parametrize("options, reported", [
     (UNPROTECTED, False), (NO_SECRET, True), (NO_SECRET + PASSWORD, True),
-    (["--bind", "127.0.0.1 0.0.0.0", *PASSWORD], False)],
-    ids=["unprotected", "none", "none-password", "bus-on-loopback"])
+    (LOOPBACK, False), (["--bind", "127.0.0.1 0.0.0.0"], False), (LOOPBACK + NO_SECRET + PASSWORD, True)],
+    ids=["unprotected", "none", "none-password", "loopback", "bus-on-loopback", "loopback-none-password"])
 def test_what_lets_a_cluster_form_without_a_secret(options, reported):
     with nodes(2, options) as cluster:
         assert [greet(node) for node in cluster.nodes] == [WELCOME, WELCOME]
         assert is_reported(cluster[0]) == reported
+        cluster.settle()
+        assert (WARNING in cluster[0].log()) == reported
 
 
 @pytest.mark.parametrize("check", [[], ["--check-config"]], ids=["start", "check"])
@@ -76,12 +91,12 @@ def test_a_closed_node_cannot_join(tmp_path, check):
     certificate, key = keys.pair("node")
     (tmp_path / "password").write_text("pw\n")
     (tmp_path / "users").write_text("user default on nopass ~* +@all\n")
-    for options in ([], PASSWORD, UNPROTECTED + PASSWORD,
-                    [*UNPROTECTED, "--requirepass-file", tmp_path / "password"],
-                    [*UNPROTECTED, "--aclfile", tmp_path / "users"],
-                    [*UNPROTECTED, "--config", tmp_path / "users"],
-                    [*UNPROTECTED, "--tls-port", 7101, "--tls-cert", certificate, "--tls-key", key,
-                     "--tls-ca", keys.ca, "--tls-clients", "required"]):
+    restrictions = [PASSWORD, ["--requirepass-file", tmp_path / "password"], ["--aclfile", tmp_path / "users"],
+                    ["--config", tmp_path / "users"],
+                    ["--tls-port", 7101, "--tls-cert", certificate, "--tls-key", key, "--tls-ca", keys.ca,
+                     "--tls-clients", "required"]]
+    restricted = [place + words for place in (UNPROTECTED, LOOPBACK) for words in restrictions]
+    for options in [], PASSWORD, *restricted:
         status, output = run_node(*ANYWHERE, "--state-dir", tmp_path / "state", "--join", "127.0.0.1:7002",
                                   *options, *check)
         assert status == 2, output
@@ -101,8 +116,9 @@ def test_the_secret_and_its_mode_must_agree(tmp_path):
         assert "started with --secret-file" in error(cluster[0].ask("CONFIG", "SET", "secret-mode", "none"))
 
 
-@pytest.mark.parametrize("options, cure", [(PASSWORD, NO_SECRET), ([], UNPROTECTED)],
-                         ids=["none", "unprotected"])
+@pytest.mark.parametrize("options, cure", [
+    (PASSWORD, NO_SECRET), ([], UNPROTECTED), (LOOPBACK + PASSWORD, NO_SECRET)],
+    ids=["none", "unprotected", "loopback"])
 def test_a_closed_seed_tells_a_joiner_why_and_admits_it_once_it_is_opened(options, cure):
     with nodes(1, options, room=2) as cluster:
         seed = cluster[0]
@@ -114,11 +130,14 @@ def test_a_closed_seed_tells_a_joiner_why_and_admits_it_once_it_is_opened(option
         assert seed.ask("CONFIG", "SET", cure[0].lstrip("-"), cure[1]) == b"OK"
         cluster.wait_formed()
         assert joiner.ask("EXISTS", *range(100)) == 100
+        if cure == NO_SECRET:
+            seed.wait_for_log(WARNING)
 
 
 @pytest.mark.failover
-def test_a_password_closes_the_bus_of_a_node_that_is_alone():
-    with nodes(1, UNPROTECTED) as cluster:
+@pytest.mark.parametrize("options", [UNPROTECTED, LOOPBACK], ids=["network", "loopback"])
+def test_a_password_closes_the_bus_of_a_node_that_is_alone(options):
+    with nodes(1, options) as cluster:
         node = cluster[0]
         with Raw(node.bus_port) as earlier:
             earlier.send(bus_hello(node) + bus_ping())
@@ -133,12 +152,15 @@ def test_a_password_closes_the_bus_of_a_node_that_is_alone():
         assert greet(node) == REFUSED
 
 
-def test_a_password_leaves_the_bus_of_members_open_and_is_reported():
-    with nodes(2, UNPROTECTED) as cluster:
+@pytest.mark.parametrize("options", [UNPROTECTED, LOOPBACK], ids=["network", "loopback"])
+def test_a_password_leaves_the_bus_of_members_open_and_is_reported(options):
+    with nodes(2, options) as cluster:
         assert cluster[0].ask("CONFIG", "SET", "requirepass", "pw") == b"OK"
         cluster.credentials = ["pw"]
         assert [greet(node) for node in cluster.nodes] == [WELCOME, WELCOME]
         assert all(map(is_reported, cluster.nodes))
+        for node in cluster.nodes:
+            node.wait_for_log(WARNING)
 
 
 @pytest.mark.failover

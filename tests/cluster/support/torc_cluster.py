@@ -436,6 +436,15 @@ def with_long_lease(arguments):
     return words
 
 
+def with_open_bus(words):
+    """Nodes that restrict their clients form a cluster only with a secret, or with --secret-mode none."""
+    restricts = ({"--requirepass", "--requirepass-file", "--aclfile"} & set(words)
+                 or ("--tls-clients", "required") in itertools.pairwise(words))
+    if restricts and not {"--secret-file", "--secret-mode"} & set(words):
+        return [*words, "--secret-mode", "none"]
+    return words
+
+
 class Cluster:
     """Several nodes. `with Cluster(3) as cluster:` has formed when the block begins."""
 
@@ -452,6 +461,8 @@ class Cluster:
         self.program = program  # of the nodes that are added from now on
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="torc-test-"))
         self.arguments = [str(word) for word in (with_long_lease(arguments) if self.steady else arguments)]
+        if count > 1 and program == NODE:  # a lone node, and a cluster that will be upgraded, keep the default
+            self.arguments = with_open_bus(self.arguments)
         self.nodes = []
         self.base = free_port_base(max(count, room or count + SPARE_PORTS))
         self.count = count

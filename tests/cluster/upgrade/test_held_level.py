@@ -11,6 +11,7 @@ from released_tenants import expect_tenants, set_tenants
 from torc_cluster import FLASH_DIR, parse_info, wait_until
 from upgrade_clients import EXIT_SECONDS
 from upgrade_steps import level, transaction, wait_level
+from users import LockedCluster
 
 OPTION = "--feature-level-max"
 LAST = NEW.level - 1
@@ -91,6 +92,20 @@ def test_a_held_upgrade_is_taken_back(new_cluster, old, tmp_path, end_all):
     assert old.run_ring(cluster[0], "check").endswith("\nAll is well.\n")
     old.run_ring(cluster[0], "import", tmp_path / "backup.rdb", "--flush", "--yes")
     assert state(cluster[2]) == written
+
+
+@pytest.mark.failover
+def test_a_cluster_on_loopback_with_a_password_and_no_secret_is_upgraded_and_taken_back(old):
+    keys = [f"key:{i}" for i in range(200)]
+    with LockedCluster(3, ["--requirepass", "pw", *fast_arguments()], ["pw"], program=old.node) as cluster:
+        ok(cluster[0], "MSET", *(word for key in keys for word in (key, key)))
+        for programs in NEW, old:
+            for node in cluster.nodes:
+                restart([node], programs, old.level)
+                assert node.ask("MGET", *keys) == [key.encode() for key in keys]
+                ok(node, "SET", "written", node.index)
+                if programs is NEW:
+                    node.wait_for_log("passwords do not protect the bus port", start=node.log_start)
 
 
 @pytest.mark.failover
