@@ -267,12 +267,14 @@ static int read_credentials(struct node *node, const struct node_state *state)
 }
 
 /* STOP_BAD_USAGE, logged. */
-static int check_bus(const struct node *node)
+static int check_bus(const struct node *node, const struct node_state *state)
 {
     if (!bus_guard_is_closed(node->credentials)) {
         return TORC_OK;
     }
-    if (node->config.join[0] == '\0') {
+    /* A cluster of one node may have had --join all along, and must not stay down for that. */
+    const bool resumes_own_cluster = state->view != NULL && node->control->lone.state != LONE_WAITS;
+    if (node->config.join[0] == '\0' || resumes_own_cluster) {
         log_info(&node->log, "no node can join this one: " BUS_IS_CLOSED ". " BUS_CURES);
         return TORC_OK;
     }
@@ -297,7 +299,7 @@ static int read_settings_and_credentials(struct node *node, const struct node_st
                                          .was_member = state->view != NULL,
                                          .may_give_up = node->control->lone.state == LONE_WAITS};
     result = settings_driver_open(node->control->settings, start);
-    return result == TORC_OK ? check_bus(node) : result;
+    return result == TORC_OK ? check_bus(node, state) : result;
 }
 
 static int listen_everywhere(struct node *node)

@@ -19,8 +19,8 @@
  * to join. */
 #define BUS_IS_CLOSED "the bus is closed"
 #define BUS_CURES                                                                                  \
-    "Give all nodes the same --secret-file, or, on a trusted machine or network, --secret-mode "   \
-    "none"
+    "Give all nodes the same --secret-file, or, on a trusted machine or network, "                 \
+    "--secret-mode none"
 
 struct credentials;
 

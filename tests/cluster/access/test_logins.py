@@ -157,7 +157,8 @@ def test_a_nodes_proof_opens_only_the_questions_of_a_join(locked):
         assert "node_id" in parse_info(client.command("INFO", "torc"))
         assert {code(client.attempt(*words))
                 for words in (["GET", "a"], ["INFO"], ["ACL", "LIST"])} == {"NOAUTH"}
-    stranger = Node(locked, 2, locked.base + 2, ["--requirepass", "other", *locked.join_words()]).start()
+    options = ["--requirepass", "other", "--secret-mode", "none", *locked.join_words()]
+    stranger = Node(locked, 2, locked.base + 2, options).start()
     try:
         stranger.wait_for_log("it asks for a login")
     finally:

@@ -146,7 +146,8 @@ def test_users_of_the_options_leave_a_cluster_fresh(empty):
     node = running(empty, "--aclfile", users)
     serves(node)
     node.terminate()
-    serves(start(node, [0], "--bootstrap", "yes", "--databases", 32, "--aclfile", users))
+    serves(start(node, [0], "--bootstrap", "yes", "--databases", 32, "--aclfile", users,
+                 "--secret-mode", "none"))
     assert node.ask("CONFIG", "GET", "databases")[1] == b"32"
 
 

@@ -91,8 +91,8 @@ def test_a_closed_node_cannot_join(tmp_path, check):
     certificate, key = keys.pair("node")
     (tmp_path / "password").write_text("pw\n")
     (tmp_path / "users").write_text("user default on nopass ~* +@all\n")
-    restrictions = [PASSWORD, ["--requirepass-file", tmp_path / "password"], ["--aclfile", tmp_path / "users"],
-                    ["--config", tmp_path / "users"],
+    restrictions = [PASSWORD, ["--requirepass-file", tmp_path / "password"],
+                    ["--aclfile", tmp_path / "users"], ["--config", tmp_path / "users"],
                     ["--tls-port", 7101, "--tls-cert", certificate, "--tls-key", key, "--tls-ca", keys.ca,
                      "--tls-clients", "required"]]
     restricted = [place + words for place in (UNPROTECTED, LOOPBACK) for words in restrictions]
@@ -161,6 +161,27 @@ def test_a_password_leaves_the_bus_of_members_open_and_is_reported(options):
         assert all(map(is_reported, cluster.nodes))
         for node in cluster.nodes:
             node.wait_for_log(WARNING)
+
+
+@pytest.mark.failover
+@pytest.mark.parametrize("persist", ["off", "always"])
+def test_a_cluster_of_one_node_restarts_closed_with_its_old_join_but_not_with_a_new_one(persist):
+    with nodes(1, [*LOOPBACK, "--persist", persist]) as cluster:
+        node = cluster[0]
+        node.terminate()
+        node.arguments += ["--bootstrap", "yes", "--join", f"127.0.0.1:{node.port}"]
+        status, output = run_node("--port", node.port, "--state-dir", node.state_dir, *node.arguments,
+                                  *PASSWORD)
+        assert status == 2 and "--join needs a cluster secret" in output
+        node.start()
+        wait_until(lambda: node.ask("SET", "key", "value") == b"OK")
+        node.terminate()
+        node.arguments += PASSWORD
+        cluster.credentials = ["pw"]
+        node.start()
+        wait_until(lambda: node.ask("SET", "other", "value") == b"OK")
+        assert node.ask("EXISTS", "key") == (persist == "always")
+        assert greet(node) == REFUSED
 
 
 @pytest.mark.failover
