@@ -470,6 +470,9 @@ static bool may_resume(struct node *node, const struct view *view)
     if (removal_is_remembered(&control->removal, view)) {
         return node->config.rejoin;
     }
+    if (view == NULL && node->config.join[0] == '\0') {
+        return join_cluster_may_found(node);
+    }
     if (view == NULL || control->lone.state != LONE_NO) {
         return true; /* the nodes of --join decide which cluster it is */
     }

@@ -203,6 +203,8 @@ NEAREST_VALUES = """
 | Redis | Torc |
 |---|---|
 | `maxmemory-policy allkeys-lrm`, `volatile-lrm` | `allkeys-lru`, `volatile-lru`: reads count too |
+| `appendfsync no` | `everysec` |
+| `log-format legacy`, `logfmt` | `text` |
 | the letters `ocarSTIV` of `notify-keyspace-events` | no such events; the other letters count |
 | a number above Torc's range, such as `databases 10000` | the highest value |
 """
@@ -231,7 +233,7 @@ def configuration_text(names: list[str]) -> str:
     text += NEAREST_VALUES
     text += "\n**These have no effect.** The node accepts them, and says so:\n"
     text += listed([name for name in names if name in idle and name not in own]) + ".\n"
-    text += ("But `save`, `appendonly` and `appendfsync` "
+    text += ("But `save` and `appendonly` "
              "[can turn persistence on](persistence.md#rediss-settings-of-persistence).\n")
     text += ("\n**These are refused.** A node with such a line does not start, unless the value asks for "
              "nothing,\nlike `no`, `\"\"` or `replicaof no one`:\n")

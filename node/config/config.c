@@ -179,7 +179,8 @@ void config_get(const struct config *config, const struct config_reader *reader)
 {
     const struct config_option *option = NULL;
     for (size_t i = 0; (option = config_option_at(i)) != NULL; i++) {
-        if (reader->wants(reader->context, option->name)) {
+        if (reader->wants(reader->context, option->name) &&
+            persist_name_find(bytes_of(option->name)) == PERSIST_NAMES) {
             tell(config, option->name, option, NULL, reader);
         }
     }
@@ -197,7 +198,7 @@ void config_get(const struct config *config, const struct config_reader *reader)
         }
     }
     const struct persist_choice choice = persist_choice_of(config);
-    for (enum persist_name name = NAME_SAVE; name < PERSIST_NAMES; name++) {
+    for (enum persist_name name = NAME_PERSIST; name < PERSIST_NAMES; name++) {
         if (reader->wants(reader->context, persist_names[name])) {
             char scratch[24];
             reader->take(reader->context, persist_names[name],

@@ -284,39 +284,51 @@ static bool asks_for_default(const struct config_line *line, const struct config
     return is_none && !bytes_equal_nocase(line->name, option->name);
 }
 
-/* Notes a line with save, appendonly or appendfsync. Of several `save` lines, the shortest time
- * counts. */
+/* As persist_words_add. Lines with `save` add up as in Redis, so their shortest time counts. */
+static bool add_persist_line(struct persist_words *words, const struct config_line *line,
+                             struct buf *error)
+{
+    struct persist_words added = *words;
+    struct redis_value value;
+    redis_value_read(&value, line->name, line->value);
+    if (persist_words_add(&added, persist_name_find(line->name), value.nearest, error) != TORC_OK) {
+        return false;
+    }
+    const uint32_t earlier = words->values[NAME_SAVE];
+    if (earlier != 0 && earlier < added.values[NAME_SAVE]) {
+        added.values[NAME_SAVE] = earlier;
+    }
+    *words = added;
+    return true;
+}
+
+/* Notes a line with save, appendonly or appendfsync that has a `persist` line above it. */
 static bool keep_persist_word(const struct file *file, const struct config_line *line,
                               struct buf *out)
 {
-    struct persist_words *words = &file->reading->persist_words;
-    const uint32_t earlier = words->values[NAME_SAVE];
     struct buf error = {0};
-    const bool good =
-        persist_words_add(words, persist_name_find(line->name), line->value, &error) == TORC_OK;
+    const bool good = add_persist_line(&file->reading->persist_words, line, &error);
     if (!good) {
         buf_append_format(out, PROGRAM ": %s:%u: %.*s: %.*s\n", file->path, line->number,
                           shown(line->name), line->name.data, (int)buf_size(&error),
                           buf_head(&error));
     }
-    if (earlier != 0 && earlier < words->values[NAME_SAVE]) {
-        words->values[NAME_SAVE] = earlier;
-    }
     buf_deinit(&error);
     return good;
 }
 
-/* Notes a line with appendonly or appendfsync that has no `persist` line above it. False if the
- * line has no effect in any case. */
-static bool keep_loose_word(struct persist_words *words, enum persist_name name, struct bytes value)
+/* Notes a line with save or appendonly that has no `persist` line above it. False for any other
+ * line, and if the line has no effect in any case. */
+static bool keep_loose_word(struct persist_words *words, const struct config_line *line)
 {
-    if (name != NAME_APPENDONLY && name != NAME_APPENDFSYNC) {
+    const enum persist_name name = persist_name_find(line->name);
+    if (name != NAME_SAVE && name != NAME_APPENDONLY) {
         return false;
     }
     struct buf ignored = {0};
-    const bool is_valid = persist_words_add(words, name, value, &ignored) == TORC_OK;
+    const bool is_valid = add_persist_line(words, line, &ignored);
     buf_deinit(&ignored);
-    return is_valid && (name == NAME_APPENDFSYNC || words->values[name] != 0);
+    return is_valid && (name == NAME_SAVE || words->values[name] != 0);
 }
 
 static bool apply_line(struct config *config, struct file *file, const struct config_line *line,
@@ -342,7 +354,7 @@ static bool apply_line(struct config *config, struct file *file, const struct co
         file->reading->persist_words = (struct persist_words){0};
     } else if (persist_name != PERSIST_NAMES && config->persist != CHOICE_NOT_GIVEN) {
         return keep_persist_word(file, line, out);
-    } else if (keep_loose_word(file->reading->loose_words, persist_name, line->value)) {
+    } else if (keep_loose_word(file->reading->loose_words, line)) {
         return true;
     }
     char where[CONFIG_PATH_SIZE_MAX + 64];
@@ -457,9 +469,10 @@ static bool apply_persist_words(struct config *config, const struct persist_word
     const struct persist_choice said = persist_choice_of(config);
     struct persist_choice choice = said;
     const char *wrong = persist_words_apply(words, &choice);
-    /* A line left over from a redis.conf must not weaken the mode, or have the data files
-     * deleted. */
-    if (wrong != NULL || choice.mode < said.mode) {
+    const bool ends_snapshots = said.mode == PERSIST_SNAPSHOT && choice.mode == said.mode &&
+                                said.snapshot_every_s > 0 && choice.snapshot_every_s == 0;
+    /* A line left over from a redis.conf must not weaken what `persist` promises. */
+    if (wrong != NULL || choice.mode < said.mode || ends_snapshots) {
         buf_append_format(out,
                           PROGRAM ": %s: save, appendonly or appendfsync contradict 'persist %s' "
                                   "above them; remove one or the other\n",
@@ -471,7 +484,10 @@ static bool apply_persist_words(struct config *config, const struct persist_word
                           path, persist_mode_name(choice.mode));
     }
     config->persist = choice.mode;
-    config->snapshot_every_s = choice.snapshot_every_s;
+    config->appendfsync = choice.appendfsync;
+    if (given[NAME_SAVE]) {
+        config->snapshot_every_s = choice.snapshot_every_s;
+    }
     return true;
 }
 
@@ -600,8 +616,8 @@ static void finish_persistence(struct config *config, const struct persist_words
     config->persist_given = config->persist != CHOICE_NOT_GIVEN;
     config->persist = config->persist_given ? config->persist : PERSIST_OFF;
     config->persist_asked = (unsigned)config->persist;
-    struct persist_choice wanted = {.mode = PERSIST_OFF};
-    if (persist_words_apply(loose_words, &wanted) != NULL || wanted.mode <= config->persist_asked) {
+    const enum persist_mode wanted = (enum persist_mode)config->appendfsync;
+    if (loose_words->values[NAME_APPENDONLY] == 0 || wanted <= config->persist_asked) {
         return;
     }
     if (config->persist_given) {
@@ -613,11 +629,11 @@ static void finish_persistence(struct config *config, const struct persist_words
         buf_append_text(out, PROGRAM ": warning: 'appendonly yes' has no effect, and nothing is "
                                      "saved: this node has --flash-dir\n");
     } else {
-        config->persist_asked = wanted.mode;
+        config->persist_asked = wanted;
         buf_append_format(out,
                           PROGRAM ": 'appendonly yes' asks for persist %s, unless the cluster "
                                   "already has a mode\n",
-                          persist_mode_name(wanted.mode));
+                          persist_mode_name(wanted));
     }
 }
 
@@ -731,7 +747,7 @@ enum config_outcome config_parse_text(struct config *config, int argc, char **ar
     if (!derive_directories(config, out) || !check_flash(config, out)) {
         return CONFIG_EXIT_USAGE;
     }
-    redis_habits_report(&habits, config, out);
+    redis_habits_apply(&habits, &loose_words, config, out);
     return CONFIG_RUN;
 }
 

@@ -13,6 +13,10 @@ static const char *find_conflict(const struct config *config)
     if (config->tls_port != 0 && (config->tls_cert[0] == '\0' || config->tls_key[0] == '\0')) {
         return "--tls-port needs --tls-cert and --tls-key";
     }
+    if (config->tls_port == 0 && config->port == 0 && config->unix_socket[0] != '\0') {
+        return "--port: a node needs a TCP port beside its Unix socket. Replace 0 with a port, and "
+               "keep others out with --bind 127.0.0.1 and --requirepass";
+    }
     if (config->tls_port == 0 && config->port == 0) {
         return "--port: 0 closes the plain ports, and needs --tls-port";
     }

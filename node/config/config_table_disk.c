@@ -11,6 +11,13 @@ static const struct config_choice persist_choices[] = {
     {NULL, 0},
 };
 
+/* Each value is the mode that `appendonly yes` gives. */
+static const struct config_choice sync_choices[] = {
+    {"always", PERSIST_ALWAYS},
+    {"everysec", PERSIST_EVERYSEC},
+    {NULL, 0},
+};
+
 static const struct config_option options[] = {
     {.name = "persist",
      .argument = "MODE",
@@ -23,6 +30,19 @@ static const struct config_option options[] = {
      .help = "what the cluster keeps if all nodes lose power: off, nothing; snapshot, the last "
              "snapshot; everysec, all but the last 2 seconds; always, every acknowledged write "
              "(default off)"},
+    {.name = "appendfsync",
+     .argument = "MODE",
+     .group = CONFIG_GROUP_PERSISTENCE,
+     .kind = CONFIG_CHOICE,
+     .storage = STORE_ATOMIC_INT,
+     AT(appendfsync),
+     .choices = sync_choices,
+     .changeable = true,
+     .shared = true,
+     .level = 10,
+     .initial = "everysec",
+     .help = "the mode that Redis's 'appendonly yes' gives: always or everysec; no counts as "
+             "everysec (default everysec)"},
     {.name = "data-dir",
      .argument = "DIR",
      .group = CONFIG_GROUP_PERSISTENCE,

@@ -42,71 +42,74 @@ int persist_words_add(struct persist_words *words, enum persist_name name, struc
                       struct buf *error)
 {
     static const struct config_choice yes_or_no[] = {{"yes", 1}, {"no", 0}, {NULL, 0}};
-    static const struct config_choice syncs[] = {
-        {"always", 1}, {"everysec", 0}, {"no", 0}, {NULL, 0}};
-    static const struct config_choice *const choices[PERSIST_NAMES] = {
-        [NAME_APPENDONLY] = yes_or_no, [NAME_APPENDFSYNC] = syncs};
     words->given[name] = true;
     if (name == NAME_SAVE) {
         return parse_save(value, &words->values[name], error);
     }
+    const struct config_option *option = config_option_find(
+        name == NAME_APPENDFSYNC ? BYTES_LITERAL("appendfsync") : BYTES_LITERAL("persist"));
     struct config_value parsed = {0};
-    const int result = config_option_parse(config_option_find(BYTES_LITERAL("persist")),
-                                           choices[name], value, &parsed, error);
+    const int result = config_option_parse(option, name == NAME_APPENDONLY ? yes_or_no : NULL,
+                                           value, &parsed, error);
     words->values[name] = (uint32_t)parsed.number;
     return result;
 }
 
-static bool says(const struct persist_words *words, enum persist_name name, bool present)
+/* The value that one of Redis's names has under the choice, as in persist_words.values. */
+static uint32_t present_value(struct persist_choice choice, enum persist_name name)
 {
-    return words->given[name] ? words->values[name] != 0 : present;
+    if (name == NAME_SAVE) {
+        return choice.mode == PERSIST_OFF ? 0 : choice.snapshot_every_s;
+    }
+    if (name == NAME_APPENDONLY) {
+        return persist_choice_logs(choice);
+    }
+    return persist_choice_logs(choice) ? choice.mode : choice.appendfsync;
 }
 
-static const char *apply_words_of_redis(const struct persist_words *words,
-                                        struct persist_choice *choice)
+static void apply_words_of_redis(const struct persist_words *words, struct persist_choice *choice)
 {
-    const bool logs = says(words, NAME_APPENDONLY, choice->mode > PERSIST_SNAPSHOT);
-    const bool is_timed = choice->mode != PERSIST_OFF && choice->snapshot_every_s > 0;
-    if (logs) {
-        const bool always = says(words, NAME_APPENDFSYNC, choice->mode == PERSIST_ALWAYS);
-        choice->mode = always ? PERSIST_ALWAYS : PERSIST_EVERYSEC;
-    } else if (says(words, NAME_APPENDFSYNC, false)) {
-        /* appendfsync is not stored on its own, so a later `appendonly yes` would silently give
-         * everysec. */
-        return "appendfsync always needs appendonly yes, before it or in the same command";
-    } else if (says(words, NAME_SAVE, is_timed)) {
+    uint32_t values[PERSIST_NAMES] = {0};
+    for (enum persist_name name = NAME_SAVE; name < PERSIST_NAMES; name++) {
+        values[name] = words->given[name] ? words->values[name] : present_value(*choice, name);
+    }
+    choice->appendfsync = (enum persist_mode)values[NAME_APPENDFSYNC];
+    if (values[NAME_APPENDONLY] != 0) {
+        choice->mode = choice->appendfsync;
+    } else if (values[NAME_SAVE] != 0 || choice->mode != PERSIST_OFF) {
         choice->mode = PERSIST_SNAPSHOT;
-    } else if (choice->mode != PERSIST_SNAPSHOT || is_timed) {
-        choice->mode = PERSIST_OFF;
     }
-    if (words->given[NAME_SAVE] && choice->mode != PERSIST_OFF) {
-        choice->snapshot_every_s = words->values[NAME_SAVE];
+    if (choice->mode != PERSIST_OFF) {
+        choice->snapshot_every_s = values[NAME_SAVE];
     }
-    return NULL;
 }
 
 const char *persist_words_apply(const struct persist_words *words, struct persist_choice *choice)
 {
-    if (!words->given[NAME_PERSIST]) {
-        return apply_words_of_redis(words, choice);
-    }
+    const bool names_mode = words->given[NAME_PERSIST];
     const enum persist_mode named = (enum persist_mode)words->values[NAME_PERSIST];
-    choice->mode = named;
-    const bool agree = apply_words_of_redis(words, choice) == NULL && choice->mode == named;
-    return agree ? NULL
-                 : "save, appendonly or appendfsync contradict persist; remove one or the other";
+    if (names_mode) {
+        choice->mode = named;
+    }
+    apply_words_of_redis(words, choice);
+    return names_mode && choice->mode != named
+               ? "save, appendonly or appendfsync contradict persist; remove one or the other"
+               : NULL;
 }
 
 const char *persist_name_value(enum persist_name name, struct persist_choice choice,
                                char scratch[24])
 {
-    const bool logs = choice.mode > PERSIST_SNAPSHOT;
+    if (name == NAME_PERSIST) {
+        return persist_mode_name(choice.mode);
+    }
+    const uint32_t value = present_value(choice, name);
     if (name == NAME_APPENDONLY) {
-        return logs ? "yes" : "no";
+        return value != 0 ? "yes" : "no";
     }
-    if (name != NAME_SAVE) {
-        return logs || name == NAME_PERSIST ? persist_mode_name(choice.mode) : "no";
+    if (name == NAME_APPENDFSYNC) {
+        return persist_mode_name((enum persist_mode)value);
     }
-    snprintf(scratch, 24, "%u 1", choice.snapshot_every_s);
-    return choice.mode != PERSIST_OFF && choice.snapshot_every_s > 0 ? scratch : "";
+    snprintf(scratch, 24, "%u 1", value);
+    return value != 0 ? scratch : "";
 }

@@ -3,16 +3,17 @@
 #include "base/text.h"
 #include "node/config/bind_addresses.h"
 #include "node/config/config_options.h"
-#include "node/config/persist_names.h"
 #include "node/config/redis_names.h"
+#include "node/store/store.h"
 #include "ring/view/naming.h"
 
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 
+#define NOTICE "torc-node: "
 #define WARNING "torc-node: warning: "
-#define PATH_SIZE (2 * CONFIG_PATH_SIZE_MAX + 2)
+#define PATH_SIZE sizeof(((struct redis_words *)NULL)->data_path)
 
 static const struct {
     const char *name, *initial;
@@ -41,11 +42,10 @@ void redis_habits_note(struct redis_habits *habits, struct bytes name, struct by
     habits->is_redis_file |= !is_persistence && redis_name_find(name) != REDIS_NAME_UNKNOWN &&
                              config_option_of_redis(name, &choices) == NULL;
     habits->appends = is(name, "appendonly") ? is(value, "yes") : habits->appends;
-    habits->saves = is(name, "save") ? value.size > 0 : habits->saves;
     habits->has_maxmemory |= is(name, "maxmemory");
     habits->has_eviction |= is(name, "maxmemory-policy") || is(name, "eviction");
     habits->has_port |= is(name, "port");
-    habits->has_save |= is(name, "save");
+    habits->has_snapshot_every |= is(name, "snapshot-every");
 }
 
 /* ---- files of Redis ---- */
@@ -71,51 +71,85 @@ static bool find_data(const struct redis_habits *habits, const char *folder, cha
     return false;
 }
 
-static void report_data(const struct redis_habits *habits, const struct config *config,
-                        struct buf *out)
+static void look_for_data(const struct redis_habits *habits, struct config *config)
 {
     const bool means_folder =
         habits->is_redis_file || habits->has_maxmemory || habits->paths[REDIS_DIR][0] != '\0';
-    char path[PATH_SIZE];
+    char *path = config->redis_words.data_path;
     if (!(means_folder && find_data(habits, path_of(habits, REDIS_DIR), path)) &&
         !find_data(habits, config->state_dir, path) && !find_data(habits, config->data_dir, path)) {
-        return;
+        path[0] = '\0';
     }
+}
+
+void redis_habits_write_import(const struct config *config, const char *path, struct buf *out)
+{
     struct bytes list = bytes_of(config->bind);
     struct bind_word first;
     const bool binds_all = !bind_next_word(&list, &first) || strcmp(first.host, "0.0.0.0") == 0 ||
                            strcmp(first.host, "::") == 0;
     const char *host = binds_all ? "127.0.0.1" : first.host;
-    buf_append_format(out,
-                      WARNING "%s has data of Redis, which Torc neither loads nor changes. To copy "
-                              "its keys, run this once the node is up, and then move it away:\n"
-                              "    torc-ring -s %s%s import ",
-                      path, config->port == 0 ? "rediss://" : "",
+    buf_append_format(out, "torc-ring -s %s%s import ", config->port == 0 ? "rediss://" : "",
                       naming_host_port(host, config_main_port(config)).text);
     text_append_shell_word(out, path);
-    buf_append_text(out, "\n");
 }
 
 /* ---- defaults ---- */
 
-void redis_habits_report(const struct redis_habits *habits, const struct config *config,
-                         struct buf *out)
+/* The policy is this node's own value, and not the cluster's setting. That would overrule a policy
+ * which is added to the file later. */
+static void choose_eviction(const struct redis_habits *habits, struct config *config,
+                            struct buf *out)
 {
-    report_data(habits, config, out);
-    if (habits->has_maxmemory && !habits->has_eviction && config->memory_bytes_max != 0) {
-        buf_append_text(out, WARNING "maxmemory without maxmemory-policy: at the limit Torc evicts "
-                                     "keys, where Redis refuses writes. For that, add "
-                                     "'maxmemory-policy noeviction'\n");
+    struct redis_words *asked = &config->redis_words;
+    asked->evicts_nothing =
+        (habits->is_redis_file || habits->has_maxmemory) && !habits->has_eviction;
+    if (asked->evicts_nothing) {
+        config->eviction = EVICTION_NONE;
+        buf_append_text(out, NOTICE "without 'maxmemory-policy', a full node refuses writes, as "
+                                    "Redis does. For a cache, add 'eviction s3fifo'\n");
     }
-    const bool has_mode = config->persist_given || habits->appends;
-    if (habits->saves && !has_mode) {
-        buf_append_text(out, WARNING "a line 'save' writes no snapshots in Torc. For that, add "
-                                     "'persist snapshot'\n");
+}
+
+/* Without a line `save`, Redis saves by its default points. */
+static void choose_snapshots(const struct redis_habits *habits, const struct persist_words *words,
+                             struct config *config, struct buf *out)
+{
+    const uint32_t shortest_s = words->values[NAME_SAVE];
+    if (words->given[NAME_SAVE] ? shortest_s == 0 : !habits->is_redis_file) {
+        return;
     }
-    if (habits->is_redis_file && !habits->has_save && !has_mode) {
-        buf_append_text(out, WARNING "without a line 'save', Redis writes snapshots, but Torc "
-                                     "does not. For that, add 'persist snapshot'\n");
+    if (config->persist_given) {
+        if (words->given[NAME_SAVE]) {
+            buf_append_format(out, WARNING "'save' has no effect: 'persist %s' overrides it\n",
+                              persist_mode_name((enum persist_mode)config->persist_asked));
+        }
+        return;
     }
+    if (config->flash_dir[0] != '\0') {
+        buf_append_text(out, WARNING "Redis would write snapshots, but nothing is saved: this node "
+                                     "has --flash-dir\n");
+        return;
+    }
+    struct redis_words *asked = &config->redis_words;
+    asked->saves = true;
+    asked->snapshot_every_s = config->snapshot_every_s;
+    /* Torc ignores the counts of changes, so "save 60 10000" must not mean each minute. */
+    if (!habits->has_snapshot_every && shortest_s > asked->snapshot_every_s) {
+        asked->snapshot_every_s = shortest_s;
+    }
+    if (config->persist_asked == PERSIST_OFF) {
+        buf_append_text(out, NOTICE "Redis would write snapshots, so a cluster that this node "
+                                    "founds has persist snapshot\n");
+    }
+}
+
+void redis_habits_apply(const struct redis_habits *habits, const struct persist_words *words,
+                        struct config *config, struct buf *out)
+{
+    look_for_data(habits, config);
+    choose_eviction(habits, config, out);
+    choose_snapshots(habits, words, config, out);
     if (habits->is_redis_file && !habits->has_port) {
         buf_append_format(out, WARNING "without a line 'port', Torc listens at %u, not at 6379\n",
                           config->port);

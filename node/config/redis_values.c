@@ -25,6 +25,28 @@ static void replace_policy(struct redis_value *out)
     }
 }
 
+/* Valkey calls its plain text `legacy`, and also has `logfmt`. */
+static void replace_log_format(struct redis_value *out)
+{
+    const bool is_logfmt = bytes_equal_nocase(out->nearest, "logfmt");
+    if (is_logfmt || bytes_equal_nocase(out->nearest, "legacy")) {
+        out->nearest = BYTES_LITERAL("text");
+    }
+    if (is_logfmt) {
+        snprintf(out->difference, sizeof(out->difference),
+                 "Torc uses text instead; for a log collector, choose json");
+    }
+}
+
+static void replace_sync(struct redis_value *out)
+{
+    if (bytes_equal_nocase(out->nearest, "no")) {
+        out->nearest = BYTES_LITERAL("everysec");
+        snprintf(out->difference, sizeof(out->difference),
+                 "Torc uses everysec instead, because it always syncs its log");
+    }
+}
+
 /* Classes of Redis 8: overwritten keys, changed types, arrays, rate limits, and four channels for
  * the fields of hashes. */
 static void drop_event_classes(struct redis_value *out)
@@ -154,6 +176,10 @@ void redis_value_read(struct redis_value *out, struct bytes name, struct bytes v
         replace_policy(out);
     } else if (option->storage == STORE_EVENT_CLASSES) {
         drop_event_classes(out);
+    } else if (strcmp(option->name, "log-format") == 0) {
+        replace_log_format(out);
+    } else if (strcmp(option->name, "appendfsync") == 0) {
+        replace_sync(out);
     } else {
         fit_range(out, name, option);
     }

@@ -191,6 +191,19 @@ def test_the_compose_file_fits_its_schema_and_the_node():
         assert options["--announce"] == name and f"{name}:{options['--state-dir']}" in service["volumes"]
 
 
+def test_the_nodes_of_the_chart_and_the_compose_file_evict(chart, new_cluster, tmp_path):
+    """Only these two options have a say in the policy."""
+    service = compose_services()["torc-1"]
+    for words in chart.arguments(0, ""), service["entrypoint"][1:] + service["command"]:
+        options = as_options(words)
+        chosen = ["--eviction", options["--eviction"]] if "--eviction" in options else []
+        if "--config" in options:
+            name, key = chart.secret_files()[options["--config"]]
+            (tmp_path / key).write_text(chart.named("ConfigMap", name)["data"][key])
+            chosen += ["--config", tmp_path / key]
+        assert new_cluster(1, chosen)[0].ask("CONFIG", "GET", "eviction")[1] == b"s3fifo"
+
+
 def test_chart_and_compose_file_name_this_version():
     version = run(NODE, "--version").split()[1]
     assert yaml.safe_load((CHART / "Chart.yaml").read_text())["appVersion"] == version

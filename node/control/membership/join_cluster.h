@@ -16,6 +16,8 @@ struct node;
  * file, or NULL. Returns NULL if the node must stop. Meanwhile `report` says what it waits for. */
 struct view *join_cluster(struct control_thread *thread, struct lone_node *lone,
                           struct join_report *report, const struct view *remembered);
+/* False, after logging the steps, if data of Redis lies where the node was pointed to. */
+bool join_cluster_may_found(const struct node *node);
 /* True if the node may be a member of the cluster of `view`; if not, logs why. Also logs the
  * options that have no effect, because the cluster has other values. `remembered` may be NULL. */
 bool join_cluster_fits(const struct node *node, const struct view *view,

@@ -23,6 +23,7 @@
 #include "node/persistence/persistence.h"
 #include "node/requests/commands/shared_change.h"
 #include "node/resp/info_text.h"
+#include "node/resp/number.h"
 #include "node/store/keys/key_counts.h"
 #include "ring/quorum/quorum.h"
 #include "ring/view/key_groups.h"
@@ -71,12 +72,23 @@ void lone_node_record(struct lone_node *lone)
 
 /* ---- what a cluster has to lose ---- */
 
+/* True for the interval that a founder takes from the `save` of its file. */
+static bool is_interval_of_file(const struct config *config, const struct setting *setting)
+{
+    uint64_t seconds = 0;
+    return config->redis_words.saves &&
+           bytes_equal(setting->name, BYTES_LITERAL(SETTING_CONFIG "snapshot-every")) &&
+           parse_uint64(setting->value, &seconds) &&
+           seconds == config->redis_words.snapshot_every_s;
+}
+
 /* True if a new cluster would make the setting itself, or get it from this node's options. */
 static bool follows_from_options(const struct node *node, const struct setting *setting)
 {
     struct bytes value;
     return bytes_begin_with(setting->name, BYTES_LITERAL(SETTING_ACCESS)) ||
            bytes_equal(setting->name, BYTES_LITERAL(SETTING_FINGERPRINT_SECRET)) ||
+           is_interval_of_file(&node->config, setting) ||
            (settings_find(node->access->options.users, setting->name, &value) &&
             bytes_equal(value, setting->value));
 }
@@ -86,7 +98,8 @@ static bool is_fresh(const struct node *node, const struct view *view,
                      const struct settings *settings)
 {
     bool fresh = (view->groups == NULL || view->groups->count == 0) &&
-                 (persist_is_asked_for(&node->config) || !persistence_is_on(&view->persistence));
+                 (persist_is_asked_for(&node->config) ||
+                  view->persistence.mode <= persist_founding_mode(&node->config));
     for (size_t i = 0; fresh && settings != NULL && i < settings->count; i++) {
         fresh = follows_from_options(node, &settings->items[i]);
     }

@@ -5,9 +5,11 @@ import re
 import shlex
 import subprocess
 
+import pytest
+
 from other_servers import ask, serving
 from secure_cluster import write_secrets
-from torc_cluster import BUILD, Raw, free_port_base, pairs, run_node, running_server, wait_until
+from torc_cluster import BUILD, ROOT, Raw, free_port_base, pairs, run_node, running_server, wait_until
 from users import LockedCluster, add_user, code, error, login, set_user, try_login
 
 
@@ -86,18 +88,71 @@ def test_acl_save_with_a_read_only_file(tmp_path):
             assert node.ask("ACL", "USERS") == [*users, b"default"]
 
 
-def test_a_redis_conf_gets_the_command_that_imports_its_data(control_program, new_cluster, tmp_path):
+def run_import(log):
+    command = shlex.split(re.search(r"torc-ring -s .*", log)[0])
+    subprocess.run([BUILD / "client" / command[0], *command[1:]], check=True, capture_output=True)
+
+
+@pytest.fixture(name="with_dump")
+def with_dump_fixture(control_program, tmp_path):
+    """The options of a node whose `dir` has a file of Redis."""
     with serving(control_program, "--dir", tmp_path, "--dbfilename", "my keys.rdb") as server:
         ask(server, "SET kept 1", "SAVE")
-    (tmp_path / "redis.conf").write_text(f'dir {tmp_path}\ndbfilename "my keys.rdb"\nmaxmemory 100mb\n')
-    node = new_cluster(1, ["--config", tmp_path / "redis.conf"])[0]
-    log = node.log()
-    assert "my keys.rdb has data of Redis" in log and "add 'maxmemory-policy noeviction'" in log
-    assert "add 'persist snapshot'" in log and "not at 6379" not in log
-    assert node.ask("DBSIZE") == 0 and node.ask("CONFIG", "GET", "eviction")[1] == b"s3fifo"
-    command = shlex.split(next(line for line in log.splitlines() if line.startswith("    torc-ring")))
-    subprocess.run([BUILD / "client" / command[0], *command[1:]], check=True, capture_output=True)
+    (tmp_path / "redis.conf").write_text(f'dir {tmp_path}\ndbfilename "my keys.rdb"\n')
+    return ["--config", tmp_path / "redis.conf"]
+
+
+@pytest.mark.parametrize("more", ["", "--check-config", "--join 127.0.0.1:{port} --bootstrap yes"])
+def test_a_founder_refuses_data_of_redis_and_names_the_steps(with_dump, new_cluster, tmp_path, more):
+    port = free_port_base(1)
+    for _ in range(2):  # the first try must not make it a member
+        status, output = run_node(*with_dump, "--port", port, "--threads", 1, *more.format(port=port).split())
+        assert status == 1 and "my keys.rdb has data of Redis" in output and "or remove 'dir'" in output
+    moved = (tmp_path / "my keys.rdb").rename(tmp_path / "moved.rdb")
+    node = new_cluster(1, with_dump)[0]
+    run_import(output.replace(f":{port} import FILE", f":{node.port} import {shlex.quote(str(moved))}"))
     assert node.ask("GET", "kept") == b"1"
+
+
+def test_a_joiner_and_a_member_start_beside_data_of_redis(with_dump, new_cluster):
+    cluster = new_cluster(1)
+    cluster[0].arguments += with_dump
+    restart(cluster[0])
+    cluster.add(*with_dump)
+    cluster.wait_formed()
+    for node in cluster.nodes:
+        node.wait_for_log("my keys.rdb has data of Redis")
+    run_import(cluster[1].log())
+    assert cluster[0].ask("GET", "kept") == b"1"
+
+
+def test_maxmemory_without_a_policy_evicts_nothing_until_the_file_has_one(new_cluster, tmp_path):
+    path = tmp_path / "redis.conf"
+    path.write_text("appendonly yes\nmaxmemory 40mb\n")
+    node = new_cluster(1, ["--config", path, "--threads", 1])[0]
+    node.ask("RPUSH", "queue", "job")
+    replies = (node.ask("SET", number, bytes(100_000)) for number in range(800))
+    assert code(next((reply for reply in replies if reply != b"OK"), None)) == "OOM"
+    assert node.ask("LLEN", "queue") == 1 and b"evicted_keys:0\r" in node.ask("INFO", "stats")
+    node.ask("FLUSHALL")
+    restart(node)
+    assert get(node, "maxmemory-policy") == ["noeviction"]
+    path.write_text(path.read_text() + "maxmemory-policy allkeys-lru\n")
+    restart(node)
+    assert get(node, "maxmemory-policy") == ["allkeys-lru"]
+
+
+def test_the_file_of_the_package_gives_a_cache(new_cluster):
+    node = new_cluster(1, ["--config", ROOT / "deploy" / "torc.conf"])[0]
+    assert get(node, "eviction", "persist") == ["s3fifo", "off"]
+
+
+def test_a_file_with_a_unix_socket_and_no_port_gets_a_cure_that_fits(new_cluster, tmp_path):
+    (tmp_path / "valkey.conf").write_text(f"log-format legacy\nport 0\nunixsocket {tmp_path}/s\n")
+    status, output = run_node("--config", tmp_path / "valkey.conf")
+    assert status == 2 and "Replace 0 with a port" in output and "tls" not in output
+    node = new_cluster(1, ["--config", tmp_path / "valkey.conf"])[0]  # which gives --port
+    assert get(node, "log-format") == ["text"] and (tmp_path / "s").is_socket()
 
 
 def get(node, *names):

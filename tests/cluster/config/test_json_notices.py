@@ -17,7 +17,7 @@ def test_the_notices_of_a_redis_conf(new_cluster, tmp_path):
     node = new_cluster(1, ["--config", path, "--log-format", "json", "--threads", 1])[0]
     assert node.terminate() == 0
     said = entries(node.log())
-    assert [level for level, text in said if text.startswith("maxmemory without")] == ["warning"]
+    assert [level for level, text in said if text.startswith("without a line 'port'")] == ["warning"]
     lists = [text for _, text in said if text.startswith(f"{path}: these have no effect")]
     assert "".join(lists).count(" rdbchecksum") == 100
 

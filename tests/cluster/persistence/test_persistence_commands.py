@@ -50,24 +50,23 @@ def test_the_names_of_redis_choose_the_mode(new_cluster):
         ok(node, "CONFIG", "SET", *words)
         return [setting(node, name) for name in ("persist", "save", "appendonly", "appendfsync")]
 
-    assert after("appendonly", "no", "save", "", "appendfsync", "everysec") == ["off", "", "no", "no"]
+    assert after("appendonly", "no", "save", "", "appendfsync", "no") == ["off", "", "no", "everysec"]
     assert data_files(node) == []
-    assert after("save", "900 1 60 100") == ["snapshot", "60 1", "no", "no"]
+    assert after("save", "900 1 60 100") == ["snapshot", "60 1", "no", "everysec"]
     assert after("appendonly", "yes") == ["everysec", "60 1", "yes", "everysec"]
     assert after("appendfsync", "always") == ["always", "60 1", "yes", "always"]
     assert after("appendonly", "yes") == after("save", "60 1") == ["always", "60 1", "yes", "always"]
-    assert after("appendonly", "no") == ["snapshot", "60 1", "no", "no"]
-    assert after("snapshot-every", 0) == after("save", "") == ["snapshot", "", "no", "no"]
-    assert after("appendfsync", "always", "appendonly", "yes") == ["always", "", "yes", "always"]
-    assert after("appendonly", "no") == ["off", "", "no", "no"]
-    assert after("save", "5 1") == ["snapshot", "5 1", "no", "no"]
+    assert after("appendonly", "no") == ["snapshot", "60 1", "no", "always"]
+    assert after("snapshot-every", 0) == after("save", "") == ["snapshot", "", "no", "always"]
+    assert after("appendfsync", "everysec", "appendonly", "yes") == ["everysec", "", "yes", "everysec"]
+    assert after("appendonly", "no") == ["snapshot", "", "no", "everysec"]
+    assert after("save", "5 1") == ["snapshot", "5 1", "no", "everysec"]
     assert after("persist", "always", "appendonly", "yes") == ["always", "5 1", "yes", "always"]
-    assert after("appendonly", "no", "save", "") == ["off", "", "no", "no"]
-    assert after("save", "5 1") == ["snapshot", "5 1", "no", "no"]
-    assert after("save", "") == ["off", "", "no", "no"]
+    assert after("appendonly", "no", "save", "") == ["snapshot", "", "no", "always"]
+    assert after("persist", "off") == after("save", "") == ["off", "", "no", "always"]
     for words, said in [(("persist", "often"), "one of off, snapshot"), (("save", "60"), "Invalid save"),
                         (("appendonly", "1"), "one of yes, no"),
-                        (("appendfsync", "always"), "needs appendonly"),
+                        (("appendfsync", "often"), "one of always, everysec"),
                         (("persist", "always", "appendonly", "no"), "contradict"),
                         (("persist", "always", "memory", "much"), "much")]:
         assert said in str(node.ask("CONFIG", "SET", *words))

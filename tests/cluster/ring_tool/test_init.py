@@ -71,6 +71,14 @@ def made(tmp_path):
     return tmp_path / "c"
 
 
+def test_the_config_file_gives_a_cache(made, new_cluster):
+    elsewhere = re.compile(r"^(port|bind|announce|join|bootstrap|tls-|\S+-port |\S+ /).*", re.MULTILINE)
+    (made / "here.conf").write_text(elsewhere.sub("", (made / HOSTS[0] / "torc.conf").read_text()))
+    node = new_cluster(1, ["--config", made / "here.conf"])[0]
+    assert node.ask("CONFIG", "GET", "memory")[1] == b"%d" % (4 << 30)
+    assert node.ask("CONFIG", "GET", "eviction")[1] == b"s3fifo"
+
+
 def test_secrets_stay_where_they_belong(tmp_path):
     printed = init("c", *HOSTS, "--memory", "4gb", umask=0)
     folder = tmp_path / "c"

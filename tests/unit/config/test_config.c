@@ -505,6 +505,7 @@ START_TEST(test_words_of_redis_choose_the_mode_below_persist)
     } cases[] = {{"appendonly yes\npersist off\n", PERSIST_OFF, 300},
                  {"persist off\nappendfsync always\nappendonly yes\n", PERSIST_ALWAYS, 300},
                  {"persist everysec\nappendfsync always\n", PERSIST_ALWAYS, 300},
+                 {"persist always\npersist everysec\nappendfsync no\n", PERSIST_EVERYSEC, 300},
                  {"persist off\nsave 60 1\nsave 900 1\n", PERSIST_SNAPSHOT, 60},
                  {"persist off\nappendonly yes\npersist snapshot\n", PERSIST_SNAPSHOT, 300},
                  {"persist everysec\nappendonly no\n", -1, 0},
@@ -530,11 +531,11 @@ START_TEST(test_appendonly_asks_for_a_mode_in_a_file_without_persist)
     } cases[] = {
         {"appendonly yes\n", "", PERSIST_EVERYSEC, "asks for persist everysec"},
         {"appendfsync always\nappendonly YES\n", "", PERSIST_ALWAYS, "asks for persist always"},
-        {"appendonly yes\nappendfsync no\nsave 1 1\n", "", PERSIST_EVERYSEC, "Torc:\n    save\n"},
+        {"appendonly yes\nappendfsync no\nsave 1 1\n", "", PERSIST_EVERYSEC, "uses everysec"},
         {"appendonly yes\nappendonly no\n", "", PERSIST_OFF, "Torc:\n    appendonly\n"},
         {"appendonly no\nappendfsync always\n", "", PERSIST_OFF, "Torc:\n    appendonly\n"},
         {"appendonly perhaps\n", "", PERSIST_OFF, "Torc:\n    appendonly\n"},
-        {"save 1 1\n", "", PERSIST_OFF, "writes no snapshots"},
+        {"save 1 1\n", "", PERSIST_OFF, "founds has persist snapshot"},
         {"appendonly yes\n", "--flash-dir /f --flash-size 4mb", PERSIST_OFF, "has --flash-dir"},
         {"appendonly yes\n", "--persist off", PERSIST_OFF, "'persist off' overrides"},
     };
@@ -578,9 +579,9 @@ START_TEST(test_file_of_redis)
     ck_assert_int_eq(parse.config.eviction, EVICTION_VOLATILE_LRU);
     expect_file_says(strchr(content, '\n'),
                      "torc-node: %1$s: these have no effect in Torc:\n"
-                     "    proc-title-template save\n"
-                     "torc-node: warning: a line 'save' writes no snapshots in Torc. For that, add "
-                     "'persist snapshot'\n");
+                     "    proc-title-template\n"
+                     "torc-node: Redis would write snapshots, so a cluster that this node founds "
+                     "has persist snapshot\n");
     parse_file(&parse, "bind * -::*\n", "", path);
     ck_assert(parse.config.bind_is_lenient);
     parse_file(&parse, "bind * -::*\n", "--bind ::1", path);

@@ -1,5 +1,6 @@
 #include "node/config/config.h"
 #include "node/config/config_options.h"
+#include "node/config/redis_habits.h"
 #include "node/store/store.h"
 
 #include <check.h>
@@ -88,47 +89,106 @@ START_TEST(test_a_command_line_of_redis_gets_advice)
 }
 END_TEST
 
-START_TEST(test_data_of_redis_is_named)
+static void expect_data(const char *content, const char *path)
+{
+    (void)file_gets(content, "");
+    ck_assert_str_eq(config.redis_words.data_path, path);
+}
+
+START_TEST(test_data_of_redis_is_found)
 {
     ck_assert_int_eq(mkdir("data", 0700), 0);
-    ck_assert(!file_gets("dir data\n", "torc-node"));
+    expect_data("dir data\n", "");
     write_file("data/dump.rdb", "REDIS");
-    ck_assert(file_gets("dir data\nport 6379\n", "-s 127.0.0.1:6379 import data/dump.rdb\n"));
-    ck_assert(file_gets("dir data\nbind ::1\n", "-s [::1]:7001 import"));
-    ck_assert(file_gets("dir data\nstate-dir other\n", "import data/dump.rdb\n"));
-    ck_assert(!file_gets("dir data\ndbfilename other.rdb\n", "import"));
-    ck_assert_int_eq(start("--state-dir data"), CONFIG_RUN);
-    ck_assert_ptr_nonnull(strstr(said, "import data/dump.rdb\n"));
-    write_file("data/it's.rdb", "REDIS");
-    ck_assert(file_gets("dir data\ndbfilename \"it's.rdb\"\n", "import 'data/it'\\''s.rdb'\n"));
+    expect_data("dir data\n", "data/dump.rdb");
+    expect_data("dir data\nstate-dir other\n", "data/dump.rdb");
+    expect_data("dir data\ndbfilename other.rdb\n", "");
+    expect_data("state-dir data\n", "data/dump.rdb");
 
     write_file("data/appendonly.aof", "*");
-    ck_assert(file_gets("dir data\nappendonly yes\n", "import data/appendonly.aof\n"));
+    expect_data("dir data\nappendonly yes\n", "data/appendonly.aof");
     ck_assert_int_eq(mkdir("data/appendonlydir", 0700), 0);
-    ck_assert(file_gets("dir data\nappendonly yes\n", "import data/appendonlydir\n"));
-    ck_assert(file_gets("dir data\nappendonly no\n", "import data/dump.rdb\n"));
+    expect_data("dir data\nappendonly yes\n", "data/appendonlydir");
+    expect_data("dir data\nappendonly no\n", "data/dump.rdb");
 
     /* Without `dir`, Redis uses the current folder. */
     write_file("dump.rdb", "REDIS");
-    ck_assert(file_gets("daemonize no\n", "import ./dump.rdb\n"));
-    ck_assert(!file_gets("memory 1gb\n", "torc-node"));
+    expect_data("daemonize no\n", "./dump.rdb");
+    expect_data("memory 1gb\n", "");
 }
 END_TEST
 
-START_TEST(test_other_defaults_are_named_and_stay)
+START_TEST(test_the_import_command_can_be_copied)
 {
-    ck_assert(file_gets("maxmemory 1gb\n", "add 'maxmemory-policy noeviction'"));
-    ck_assert_int_eq(config.eviction, EVICTION_S3FIFO);
-    ck_assert_int_eq(start("--config redis.conf --eviction lru"), CONFIG_RUN);
-    ck_assert_str_eq(said, "");
-    ck_assert(!file_gets("maxmemory-policy allkeys-lru\nmaxmemory 1gb\n", "torc-node"));
-    ck_assert(!file_gets("maxmemory 0\n", "torc-node"));
+    struct buf command = {0};
+    ck_assert_int_eq(start("--bind ::1 --port 6379"), CONFIG_RUN);
+    redis_habits_write_import(&config, "it's.rdb", &command);
+    buf_append(&command, "", 1);
+    ck_assert_str_eq(buf_head(&command), "torc-ring -s [::1]:6379 import 'it'\\''s.rdb'");
+    buf_deinit(&command);
+}
+END_TEST
 
+START_TEST(test_a_file_of_redis_without_a_policy_evicts_nothing)
+{
+    static const struct {
+        const char *content;
+        int policy;
+    } cases[] = {{"maxmemory 1gb\n", EVICTION_NONE},
+                 {"maxmemory 0\n", EVICTION_NONE},
+                 {"daemonize no\nmemory 1gb\n", EVICTION_NONE},
+                 {"maxmemory-policy volatile-lru\nmaxmemory 1gb\n", EVICTION_VOLATILE_LRU},
+                 {"daemonize no\neviction s3fifo\n", EVICTION_S3FIFO},
+                 {"memory 1gb\n", EVICTION_S3FIFO}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        const bool says_so = file_gets(cases[i].content, "a full node refuses writes");
+        ck_assert_msg(config.eviction == cases[i].policy, "%s", cases[i].content);
+        ck_assert(says_so == (cases[i].policy == EVICTION_NONE));
+    }
+    write_file("redis.conf", "maxmemory 1gb\n");
+    ck_assert_int_eq(start("--config redis.conf --eviction s3fifo"), CONFIG_RUN);
+    ck_assert_int_eq(config.eviction, EVICTION_S3FIFO);
+}
+END_TEST
+
+START_TEST(test_save_chooses_the_mode_of_a_founder)
+{
+    static const struct {
+        const char *content;
+        enum persist_mode mode;
+        unsigned seconds; /* 0 = the file asks for no snapshots */
+    } cases[] = {{"save 3600 1\n", PERSIST_SNAPSHOT, 3600},
+                 {"save 3600 1 60 10000\n", PERSIST_SNAPSHOT, 300},
+                 {"save 900 1\nsave 3600 1\n", PERSIST_SNAPSHOT, 900},
+                 {"save 900 1\nsave \"\"\nsave 3600 1\n", PERSIST_SNAPSHOT, 3600},
+                 {"save 3600 1\nsnapshot-every 7\n", PERSIST_SNAPSHOT, 7},
+                 {"daemonize no\n", PERSIST_SNAPSHOT, 300},
+                 {"save 3600 1\nappendonly yes\n", PERSIST_EVERYSEC, 3600},
+                 {"daemonize no\nsave 1 1\nsave \"\"\n", PERSIST_OFF, 0},
+                 {"daemonize no\npersist off\n", PERSIST_OFF, 0},
+                 {"save 1 1\npersist off\n", PERSIST_OFF, 0},
+                 {"save 1 1\nflash-dir f\nflash-size 4mb\n", PERSIST_OFF, 0},
+                 {"save often\n", PERSIST_OFF, 0},
+                 {"memory 1gb\n", PERSIST_OFF, 0}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        (void)file_gets(cases[i].content, "");
+        ck_assert_msg(persist_founding_mode(&config) == cases[i].mode &&
+                          config.redis_words.snapshot_every_s == cases[i].seconds,
+                      "%s", cases[i].content);
+    }
+    ck_assert(file_gets("save 1 1\npersist off\n", "warning: 'save' has no effect"));
+    ck_assert(file_gets("daemonize no\nflash-dir f\nflash-size 4mb\n", "nothing is saved"));
+}
+END_TEST
+
+START_TEST(test_other_differences_are_named)
+{
     ck_assert(file_gets("daemonize no\n", "listens at 7001, not at 6379"));
     ck_assert(!file_gets("daemonize no\nport 7001\n", "6379"));
-    ck_assert(file_gets("daemonize no\n", "add 'persist snapshot'"));
-    ck_assert(!file_gets("daemonize no\nsave \"\"\n", "snapshot"));
-    ck_assert(!file_gets("daemonize no\npersist off\n", "snapshot"));
+    ck_assert(!file_gets("log-format legacy\n", "torc-node"));
+    ck_assert(file_gets("log-format logfmt\n", "Torc uses text instead"));
+    write_file("redis.conf", "port 0\nunixsocket redis.sock\n");
+    expect_advice("--config redis.conf", "needs a TCP port beside its Unix socket");
 }
 END_TEST
 
@@ -138,8 +198,11 @@ int main(void)
     TCase *tests = tcase_create("all");
     tcase_add_checked_fixture(tests, enter_folder, remove_folder);
     tcase_add_test(tests, test_a_command_line_of_redis_gets_advice);
-    tcase_add_test(tests, test_data_of_redis_is_named);
-    tcase_add_test(tests, test_other_defaults_are_named_and_stay);
+    tcase_add_test(tests, test_data_of_redis_is_found);
+    tcase_add_test(tests, test_the_import_command_can_be_copied);
+    tcase_add_test(tests, test_a_file_of_redis_without_a_policy_evicts_nothing);
+    tcase_add_test(tests, test_save_chooses_the_mode_of_a_founder);
+    tcase_add_test(tests, test_other_differences_are_named);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);
