@@ -13,11 +13,12 @@ def entries(text):
 
 def test_the_notices_of_a_redis_conf(new_cluster, tmp_path):
     path = tmp_path / 'a "redis".conf'
-    path.write_text("maxmemory 1gb\n" + "rdbchecksum yes\nrdbcompression yes\n" * 100)
+    path.write_text("maxmemory 1gb\ndaemonize yes\n" + "rdbchecksum yes\nrdbcompression yes\n" * 100)
     node = new_cluster(1, ["--config", path, "--log-format", "json", "--threads", 1])[0]
     assert node.terminate() == 0
     said = entries(node.log())
-    assert [level for level, text in said if text.startswith("without a line 'port'")] == ["warning"]
+    assert [level for level, text in said if "stays in the foreground" in text] == ["warning"]
+    assert [level for level, text in said if text.startswith("without 'maxmemory-policy'")] == ["info"]
     lists = [text for _, text in said if text.startswith(f"{path}: these have no effect")]
     assert "".join(lists).count(" rdbchecksum") == 100
 
