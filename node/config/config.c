@@ -83,7 +83,6 @@ static const struct config_fixed fixed[] = {
     {"proto-max-bulk-len", NULL, false}, /* REQUEST_BULK_SIZE_MAX */
     {"replica-read-only", "yes", false},
     {"replicaof", "", true},
-    {"stop-writes-on-bgsave-error", "no", false},
 };
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))

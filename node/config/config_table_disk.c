@@ -64,6 +64,20 @@ static const struct config_option options[] = {
      .initial = "300",
      .help = "time between snapshots with --persist snapshot; 0 leaves those of SAVE and of a stop "
              "(default 300)"},
+    /* It has no `level`, because 0.9.0 accepts CONFIG SET of it. Older nodes store the setting, and
+     * need not follow it: see FEATURE_UNSAVED_REFUSAL. */
+    {.name = "stop-writes-on-bgsave-error",
+     .argument = "YES",
+     .group = CONFIG_GROUP_PERSISTENCE,
+     .kind = CONFIG_CHOICE,
+     .storage = STORE_ATOMIC_INT,
+     AT(stops_writes_on_save_error),
+     .choices = config_yes_choices,
+     .changeable = true,
+     .shared = true,
+     .initial = "yes",
+     .help = "yes: with --persist snapshot, the cluster takes only deletions while failed disks "
+             "keep it from saving; no: it takes all writes (default yes)"},
 };
 
 const struct config_table config_table_disk = CONFIG_TABLE(options);

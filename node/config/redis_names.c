@@ -46,7 +46,7 @@ static const char *const idle[] = {
     "shutdown-on-sigterm", "shutdown-timeout", "slave-announce-ip", "slave-announce-port",
     "slave-ignore-maxmemory", "slave-lazy-flush", "slave-priority", "slave-read-only",
     "slave-serve-stale-data", "socket-mark-id",
-    "stop-writes-on-bgsave-error", "stream-node-max-bytes",
+    "stream-node-max-bytes",
     "supervised", "syslog-enabled", "syslog-facility", "syslog-ident", "tcp-backlog",
     "tls-session-cache-size", "tls-session-cache-timeout", "tls-session-caching",
     "zset-max-listpack-entries",

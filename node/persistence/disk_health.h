@@ -13,6 +13,9 @@
  * again. A node that has the last copy of a slot stays up, and the other nodes do not accuse it of
  * holding up their writes.
  *
+ * With `snapshot` and `everysec`, the other copies make up for a disk that is full, fails or hangs.
+ * If they cannot, no cut becomes durable, so no slot is saved. Then all nodes take only deletions.
+ *
  * In every mode, the other nodes hear when this node's files are *behind*: they lack keys or writes
  * that the mode should have saved. Then no node is safe to stop.
  */

@@ -2,6 +2,7 @@
 
 #include "node/core/peers.h"
 #include "node/store/keys/databases.h"
+#include "ring/view/persistence.h"
 
 #include <assert.h>
 #include <string.h>
@@ -10,6 +11,11 @@
 
 #define FULL_SLOT_ERROR                                                                            \
     (NO_MEMORY_ERROR " The kept keys of this slot have reached the limit for one slot.")
+
+/* WRITE_NEEDS_DELETIONS with `snapshot` and `everysec`. */
+#define UNSAVED_ERROR                                                                              \
+    "MISCONF the cluster can save nothing, because a disk is full or has failed, and takes only "  \
+    "deletions: see torc-ring status"
 
 /* A peer's error has the first cause whose text it begins with. */
 static const char *const errors[] = {
@@ -33,6 +39,11 @@ const char *write_refusal_error(struct worker *thread, enum write_refusal refusa
     }
     assert(refusal == WRITE_FILLS_NODE || refusal == WRITE_FILLS_SLOT ||
            write_refusal_is_of_slot(refusal));
+    const int mode = atomic_load(&thread->node->config.persist);
+    if (refusal == WRITE_NEEDS_DELETIONS &&
+        (mode == PERSIST_SNAPSHOT || mode == PERSIST_EVERYSEC)) {
+        return UNSAVED_ERROR;
+    }
     return errors[refusal];
 }
 
@@ -46,7 +57,8 @@ enum write_refusal write_refusal_of(struct bytes error)
             return (enum write_refusal)cause;
         }
     }
-    return WRITE_ALLOWED;
+    return bytes_begin_with(error, BYTES_LITERAL(UNSAVED_ERROR)) ? WRITE_NEEDS_DELETIONS
+                                                                 : WRITE_ALLOWED;
 }
 
 /* ---- one command ---- */
@@ -151,9 +163,17 @@ static enum disk_takes stricter(enum disk_takes takes, const struct node *node, 
     return theirs > takes ? theirs : takes;
 }
 
+/* The option is read here, so that it counts as soon as CONFIG SET has replied. */
+static bool disks_limit_writes(const struct node *node)
+{
+    return atomic_load_explicit(&node->disk.limits_writes, memory_order_relaxed) &&
+           (atomic_load(&node->config.persist) != PERSIST_SNAPSHOT ||
+            atomic_load(&node->config.stops_writes_on_save_error));
+}
+
 static enum disk_takes owners_take(const struct node *node, const struct slot *slot)
 {
-    if (!atomic_load_explicit(&node->disk.limits_writes, memory_order_relaxed)) {
+    if (!disks_limit_writes(node)) {
         return DISK_TAKES_ALL;
     }
     enum disk_takes takes = atomic_load(&node->disk.takes);
@@ -245,7 +265,7 @@ static enum disk_takes all_nodes_take(const struct node *node)
 
 bool disks_refuse_data(const struct node *node)
 {
-    return all_nodes_take(node) >= DISK_TAKES_DELETIONS;
+    return disks_limit_writes(node) && all_nodes_take(node) >= DISK_TAKES_DELETIONS;
 }
 
 /* The disks of all nodes count, so that no node flushes its part while another one refuses. */

@@ -36,7 +36,7 @@ enum write_refusal {
 
     /* The slot takes no such write now. */
     WRITE_LACKS_REPLICAS,  /* see --min-replicas-to-write */
-    WRITE_NEEDS_DELETIONS, /* with --persist always: a disk is full */
+    WRITE_NEEDS_DELETIONS, /* a disk is full, or the cluster can save nothing */
     WRITE_NEEDS_FLUSH,     /* a disk has no room even for deletions */
     WRITE_LACKS_DISK,
 

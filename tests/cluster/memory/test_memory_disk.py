@@ -81,6 +81,9 @@ def test_a_hanging_disk_costs_no_key(hanging, new_cluster, mode, eviction):
         node.wait_for_log("slower than the writes")
         wait_until(lambda: info(node)["disk_failing"] == "1")  # INFO has it only after the log
         assert int(info(node)["disk_queued_bytes"]) < MEGABYTE
+        # For four leases the disk counts only as slow, which refuses no write.
+        assert "MISCONF" in str(wait_for_reply(node, "SAVE"))
+        assert overwrite(node, 5) == set()
     assert (evicted(node), ok(node, "DBSIZE")) == (0, KEYS + 10)
     await_save(node)
 

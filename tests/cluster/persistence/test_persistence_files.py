@@ -344,9 +344,8 @@ def test_a_full_disk_of_the_only_copy_is_loud_and_heals(small_disk, new_cluster,
     node = cluster[0]
     small_disk.fill()
     write_until_failing(node, node)
-    reply = node.ask("SET", "key", 1)
-    assert "MISCONF" in str(reply) if mode == "always" else reply == b"OK"
     assert "MISCONF" in str(node.ask("SAVE"))
+    wait_until(lambda: "MISCONF" in str(node.ask("SET", "key", 1)))
     shown = info(node)
     assert (shown["aof_last_write_status"], shown["rdb_last_bgsave_status"]) == ("err", "err")
     assert scrape(node).value("torc_disk_failing") == 1 and "No space left on device" in node.log()

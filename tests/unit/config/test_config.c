@@ -774,7 +774,7 @@ END_TEST
 START_TEST(test_set_without_effect)
 {
     static const char *const settings[][3] = {
-        {"stop-writes-on-bgsave-error", "yes", "no"},
+        {"activedefrag", "no", "yes"},
         {"lazyfree-lazy-expire", "no", "yes"},
     };
     struct config config;
