@@ -29,7 +29,7 @@ x-node: &node
       condition: service_completed_successfully
   mem_limit: 1g # the node uses 80 % of it
   restart: unless-stopped
-  stop_grace_period: 5m # for --leave-timeout and a last snapshot
+  stop_grace_period: 5m # to move last copies, and for a last snapshot
 
 services:
   # Draws the cluster secret and the password, once.

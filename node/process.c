@@ -66,7 +66,7 @@
 #include <sys/random.h>
 #include <unistd.h>
 
-enum exit_code { EXIT_RUNTIME_FAILURE = 1, EXIT_BAD_USAGE = 2 };
+enum exit_code { EXIT_RUNTIME_FAILURE = 1, EXIT_BAD_USAGE = 2, EXIT_LOST_COPIES = 3 };
 
 static int create_parts(struct node *node)
 {
@@ -347,7 +347,7 @@ struct signal_thread {
     _Atomic bool stops_flash, keeps_flash; /* the last two steps of a stop have begun */
     _Atomic bool ends;
     bool told_to_stop, hurries;
-    uint64_t leave_until_ms; /* monotonic clock; 0 = the node is not leaving */
+    uint64_t leave_until_ms; /* monotonic clock; 0 = the node is not leaving, or not stuck */
 };
 
 static void take_signal(struct signal_thread *self, enum signal_event event)
@@ -381,12 +381,15 @@ static void end_if_stuck(struct signal_thread *self)
 {
     const struct node *node = self->node;
     const uint64_t now_ms = clock_monotonic_ms();
+    if (watchdog_complaint(&node->control->watchdog) == NULL) {
+        self->leave_until_ms = 0;
+        return;
+    }
     if (self->leave_until_ms == 0 && atomic_load(&node->leaving)) {
         self->leave_until_ms = now_ms + (uint64_t)node->config.leave_timeout_s * 1000;
     }
     const bool overdue = self->leave_until_ms != 0 && now_ms >= self->leave_until_ms;
-    if (watchdog_complaint(&node->control->watchdog) != NULL &&
-        (overdue || atomic_load(&node->stopping))) {
+    if (overdue || atomic_load(&node->stopping)) {
         log_error(&node->log, "a thread is still stuck: exiting without it");
         signals_exit(EXIT_RUNTIME_FAILURE);
     }
@@ -713,6 +716,7 @@ static int run_once(struct node *node, const struct process_setup *setup, enum s
     } else {
         log_error(&node->log, "cannot start: %s", torc_strerror(result));
     }
+    const bool has_lost_copies = result == TORC_OK && node->control->leave.has_given_up_copies;
     node->flash_past.failed_reads = flash_failed_reads(node);
     node->flash_past.step_downs += flash_steps_down(node);
     destroy_parts(node);
@@ -720,6 +724,9 @@ static int run_once(struct node *node, const struct process_setup *setup, enum s
     log_flush(&node->log, LOG_LAST_WAIT_MS);
     if (result == STOP_BAD_USAGE) {
         return EXIT_BAD_USAGE;
+    }
+    if (has_lost_copies) {
+        return EXIT_LOST_COPIES;
     }
     return result == TORC_OK ? 0 : EXIT_RUNTIME_FAILURE;
 }

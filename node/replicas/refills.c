@@ -18,6 +18,7 @@
 #define ROUND_IDLE_MAX 512 /* slots in a row with nothing to send; about half a millisecond */
 
 #define LOOK_US 10000 /* between checks of slots that wait for something other than bytes */
+#define ANNOUNCEMENT_BYTES_MAX 256 /* a step that sends no more has only begun or ended refills */
 #define LOOK_WHILE_LOADING_US 200000
 #define LOADING_MAX 32       /* slots whose next slices are read from flash at once */
 #define COMPARING_MAX 64     /* slots that are compared at once, and so share their round trips */
@@ -433,6 +434,7 @@ static uint64_t step_slot(struct worker *worker, uint32_t place, bool may_send)
     if (bytes > 0) {
         stat_add(&worker->stats.refill_bytes, bytes);
         stat_add(&worker->stats.refill_keys, adapter->appended_keys - keys);
+        stat_add(&refills->data_bytes, bytes > ANNOUNCEMENT_BYTES_MAX ? bytes : 0);
         refills->allowance -= (double)bytes;
     } else if (is_due && lacking != COPY_PEER_NONE && !adapter->awaits_flash) {
         refills->without_room[lacking / 64] |= UINT64_C(1) << lacking % 64;
@@ -577,6 +579,15 @@ static void note_left(struct refills *refills, uint64_t now_us)
     atomic_store_explicit(&refills->left, left, memory_order_relaxed);
     atomic_store_explicit(&refills->seconds_left, (uint32_t)((left_us + 999999) / 1000000),
                           memory_order_relaxed);
+}
+
+uint64_t refills_data_bytes(const struct node *node)
+{
+    uint64_t bytes = 0;
+    for (unsigned i = 0; i < node->worker_count; i++) {
+        bytes += stat_read(&node->workers[i]->refills->data_bytes);
+    }
+    return bytes;
 }
 
 struct refills_left refills_left(const struct node *node)

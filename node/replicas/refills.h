@@ -42,8 +42,9 @@ struct refills {
     _Atomic uint32_t left; /* any thread may read: slots that recently had members to attach */
     /* Likewise: until they are done, at the pace so far. 0 = not known. */
     _Atomic uint32_t seconds_left;
-    uint32_t began_count; /* `left` when it last grew */
-    uint64_t began_us;    /* when that was; monotonic clock */
+    _Atomic uint64_t data_bytes; /* likewise: see refills_data_bytes */
+    uint32_t began_count;        /* `left` when it last grew */
+    uint64_t began_us;           /* when that was; monotonic clock */
 
     bool again;                             /* call refills_step again at once */
     struct refill_set pending;              /* slots that may have members to attach */
@@ -89,6 +90,9 @@ struct refills_left {
     uint32_t seconds; /* 0 = not known */
 };
 struct refills_left refills_left(const struct node *node);
+/* The bytes that all workers have ever sent of slots. A refill that is only announced, and refused,
+ * adds nothing. Any thread. */
+uint64_t refills_data_bytes(const struct node *node);
 /* Does a round of refills if one is due. `busy_us`: the time since the worker woke. */
 void refills_step(struct worker *worker, uint64_t busy_us);
 

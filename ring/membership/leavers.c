@@ -106,9 +106,6 @@ bool leavers_bypass(const struct membership_input *input, size_t index)
 
 bool leavers_wait_for_bad_node(const struct view *view, size_t index)
 {
-    if (persistence_is_on(&view->persistence)) {
-        return set_aside_has_returning(view);
-    }
     bool any_is_bad = false;
     for (size_t i = 0; i < view->node_count && !any_is_bad; i++) {
         any_is_bad = i != index && view->nodes[i].trouble.kind != TROUBLE_NONE;
@@ -127,6 +124,17 @@ uint32_t leavers_count_last_copies(const struct view *view, size_t index)
                                         ? view_owners(view, (uint16_t)slot, holders)
                                         : view_last_holders(view, (uint16_t)slot, holders);
         count += holder_count == 1 && holders[0] == index;
+    }
+    return count;
+}
+
+uint32_t leavers_count_lost_slots(const struct view *view, size_t index)
+{
+    uint32_t count = leavers_count_last_copies(view, index);
+    for (uint32_t slot = 0; slot < SLOT_COUNT && leaves_without_files(view, index); slot++) {
+        uint16_t owners[COPIES_MAX];
+        const size_t owner_count = view_owners(view, (uint16_t)slot, owners);
+        count += owner_count > 1 && leads_alone(view, index, (uint16_t)slot);
     }
     return count;
 }

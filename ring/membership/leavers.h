@@ -21,10 +21,12 @@ bool leavers_have_last_copies(const struct view *view);
  * it. False if the healthy nodes lack the memory for the keys that are kept. */
 bool leavers_bypass(const struct membership_input *input, size_t index);
 
-/* True if a bad node may be the reason why this leaver cannot hand all its slots over. */
+/* True if a bad node may be the reason why this leaver cannot hand its last copies over. */
 bool leavers_wait_for_bad_node(const struct view *view, size_t index);
 /* The slots whose newest writes only this node has, or had when it went down. 0 with persistence.
  */
 uint32_t leavers_count_last_copies(const struct view *view, size_t index);
+/* As leavers_count_last_copies, with the slots that it leads whose other owners are leaving too. */
+uint32_t leavers_count_lost_slots(const struct view *view, size_t index);
 
 #endif

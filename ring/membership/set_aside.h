@@ -80,7 +80,5 @@ bool set_aside_update(const struct membership_input *input, struct view *next, s
 
 /* True if the slot is being sent to a node that was set aside. A leaving owner waits for it. */
 bool set_aside_is_returning(const struct view *view, uint16_t slot);
-/* True if that holds for some slot. */
-bool set_aside_has_returning(const struct view *view);
 
 #endif

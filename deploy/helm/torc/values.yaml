@@ -73,9 +73,9 @@ shutdown:
   removeSeconds: 600
   # How long any other pod that is deleted waits for /safe-to-stop.
   waitSeconds: 60
-  # How long it may then spend on handing its slots over.
+  # How long it may then go without progress in handing its slots over.
   handOverSeconds: 30
-  # How long it may take after that, for a last snapshot.
+  # The rest of the grace period: to move keys that no other pod has, or for a last snapshot.
   saveSeconds: 270
 
 rbac:

@@ -11,6 +11,9 @@
  * while it still has the lease that their requests need. At last it says goodbye, so that nobody
  * waits for its lease to end. If no other node can take its slots, it only drains its clients. It
  * does the same if the whole cluster stops: see voters_stop_with_leavers and leave_together.
+ *
+ * The hand-over has no fixed length. It is given up after --leave-timeout without *progress*: a new
+ * view, or keys that the node sends while it still leads slots.
  */
 #ifndef TORC_NODE_CONTROL_MEMBERSHIP_LEAVE_H
 #define TORC_NODE_CONTROL_MEMBERSHIP_LEAVE_H
@@ -25,7 +28,7 @@ struct twins;
 
 enum leave_state {
     LEAVE_NOT_BEGUN,
-    LEAVE_HANDING_OVER, /* it still serves, usually for at most --leave-timeout */
+    LEAVE_HANDING_OVER, /* it still serves, until --leave-timeout passes without progress */
     LEAVE_SAID_GOODBYE, /* it has given up its lease, and waits for a view that has it as down */
     LEAVE_ALONE,        /* no other node can take its slots, and it waits briefly for its clients */
 };
@@ -37,14 +40,18 @@ struct leave {
     const struct twins *twins;
     enum leave_state state;
     uint64_t began_ms;
-    uint64_t epoch;         /* of the last view that is counted in views_ms */
-    uint64_t first_view_ms; /* how long after began_ms the next view came; 0 = none has */
-    uint64_t views_ms;      /* how long the views since began_ms may have waited for disks */
-    uint64_t until_ms;      /* when the present state ends at the latest */
-    uint64_t look_at_ms;    /* when to check again */
-    uint64_t say_at_ms;     /* when to log again what is not handed over */
-    uint64_t answered_ms;   /* when the drained clients all had their replies; 0 = not yet */
-    bool saves_last_copies; /* beside a bad node. That takes long, so it outlasts a lost lease */
+    uint64_t epoch;           /* of the last view that is counted in views_ms */
+    uint64_t first_view_ms;   /* how long after began_ms the next view came; 0 = none has */
+    uint64_t views_ms;        /* how long the views since began_ms may have waited for disks */
+    uint64_t until_ms;        /* when the present state ends at the latest */
+    uint64_t told_until_ms;   /* until_ms, as the service manager knows it */
+    uint64_t sent_bytes;      /* by refills, at the last look */
+    uint64_t bytes_at_view;   /* that refills had sent when the view of `epoch` came */
+    uint64_t look_at_ms;      /* when to check again */
+    uint64_t say_at_ms;       /* when to log again what is not handed over */
+    uint64_t answered_ms;     /* when the drained clients all had their replies; 0 = not yet */
+    bool saves_last_copies;   /* beside a bad node. That takes long, so it outlasts a lost lease */
+    bool has_given_up_copies; /* last ones, which a running node could have taken */
     struct farewell farewell;
 };
 

@@ -131,10 +131,10 @@ def test_a_node_that_stops_gives_its_slots_to_a_healthy_node_if_the_refill_takes
 
 
 def test_a_node_that_stops_with_last_copies_says_so():
-    with filled_cluster(3, "--copies", 1, "--leave-timeout", 1) as (cluster, machine):
+    with filled_cluster(3, "--copies", 1, "--leave-timeout", 1) as (cluster, _):
         write_megabytes(cluster[0], 10)
-        with FAULTS[bad_machines.NARROW](machine):
-            assert cluster[1].terminate(LIMIT_SECONDS) == 0
+        assert cluster[1].ask("CONFIG", "SET", "migration-rate", 1) == b"OK"
+        assert cluster[1].terminate(LIMIT_SECONDS) == 3
         assert "leaving with the last copies of" in cluster[1].log()
         assert "nothing depends on this node" not in cluster[1].log()
         wait_until(lambda: "is down with the last copies of" in " ".join(ring(cluster[0], "events").split()))

@@ -287,7 +287,9 @@ def test_a_node_stops_while_a_view_and_a_command_wait_for_the_slot_of_a_script(n
     with node.raw() as client:
         client.send(encode("CLUSTER", "COUNTKEYSINSLOT", slot_of("key")))
         wait_until(lambda: on_helpers(node) == 2)
-        assert node.terminate(20) == 0
+        code = node.terminate(20)
+    # The new node could have taken the slots, if it was up by then.
+    assert code == (3 if "leaving with the last copies" in node.log() else 0)
     assert isinstance(running.wait(), redis.RedisError)
 
 

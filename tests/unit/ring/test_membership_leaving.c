@@ -81,6 +81,19 @@ START_TEST(a_leaver_that_gives_way_with_last_copies_still_waits_for_the_bad_node
 }
 END_TEST
 
+START_TEST(two_that_leave_together_lose_the_slots_that_only_they_have)
+{
+    struct rig rig;
+    rig_init(&rig, 4);
+    CHANGE_VIEW(&rig, (view->nodes[0].leaving = true));
+    ck_assert_uint_eq(leavers_count_lost_slots(rig.view, 0), 0);
+    CHANGE_VIEW(&rig, (view->nodes[1].leaving = true));
+    ck_assert_uint_eq(leavers_count_last_copies(rig.view, 0), 0);
+    ck_assert_uint_gt(leavers_count_lost_slots(rig.view, 0), 0);
+    rig_deinit(&rig);
+}
+END_TEST
+
 START_TEST(one_that_left_knowing_the_view_was_up_in_it)
 {
     struct rig rig;
@@ -306,6 +319,7 @@ int main(void)
     tcase_add_test(tcase, one_that_left_before_it_knew_a_view_served_nothing_under_it);
     tcase_add_test(tcase, slots_wait_for_the_owner_that_a_leaver_relied_on);
     tcase_add_test(tcase, a_leaver_that_gives_way_with_last_copies_still_waits_for_the_bad_node);
+    tcase_add_test(tcase, two_that_leave_together_lose_the_slots_that_only_they_have);
     tcase_add_test(tcase, one_that_left_knowing_the_view_was_up_in_it);
     tcase_add_test(tcase, with_persistence_a_node_that_could_not_be_drained_is_not_replaced);
     tcase_add_loop_test(tcase, with_persistence_a_death_waits_for_news_of_the_other_nodes, 0, 3);
