@@ -1,6 +1,7 @@
 #include "tests/sim/real/causes.h"
 
 #include "base/min_max.h"
+#include "node/core/node.h"
 #include "ring/view/key_groups.h"
 #include "ring/view/view.h"
 #include "tests/sim/real/bad_nodes.h"
@@ -35,7 +36,7 @@ static const struct rule {
     [CAUSE_FREEZE] = {.anywhere = UNAVAILABLE, .pause = SUPPORT_PAUSE},
     [CAUSE_EXCLUSION] = {.at_its_host = UNAVAILABLE},
     [CAUSE_ALLOCATION] = {.anywhere = UNAVAILABLE | SYMPTOM_NO_MEMORY, .pause = SUPPORT_PAUSE},
-    /* SAVE fails, and writes wait at a node with --memory. */
+    /* SAVE fails, and writes wait at a node with --memory. See also causes_explain_unsaved. */
     [CAUSE_DISK] = {.anywhere = SYMPTOM_MISCONF | SYMPTOM_TRYAGAIN,
                     .pause = DISK_RETRY,
                     .delays_recovery = true},
@@ -207,4 +208,41 @@ bool causes_explain(enum symptom symptom, const struct host *host, uint64_t aske
         }
     }
     return is_explained;
+}
+
+bool causes_explain_stall(const struct host *host)
+{
+    note_lasting_faults();
+    const uint64_t stalled_at = beyond(world_now(), host->node->config.leave_timeout_s * SECOND);
+    bool is_explained = false;
+    for (enum cause cause = 0; cause < CAUSES; cause++) {
+        for (unsigned i = 0; i < HOSTS; i++) {
+            /* The absence of a node is why slots must move, and not why they cannot. */
+            const bool is_absence = cause == CAUSE_NODE_AWAY || cause == CAUSE_PLANNED_CHANGE;
+            const bool stalls = !is_absence || (host_at(i) != host && host_at(i)->was_killed);
+            is_explained |= stalls && is_recent(ends[cause][i], stalled_at);
+        }
+    }
+    return is_explained && scenario.persist == PERSIST_OFF;
+}
+
+bool causes_explain_unsaved(uint64_t asked_at)
+{
+    note_lasting_faults();
+    unsigned broken = 0;
+    unsigned troubled = 0;
+    for (unsigned i = 0; i < NODE_HOSTS; i++) {
+        bool has_fault = false;
+        for (enum cause cause = 0; cause < CAUSES; cause++) {
+            has_fault |= is_recent(ends[cause][i], asked_at);
+        }
+        troubled += has_fault;
+        broken += is_recent(ends[CAUSE_DISK][i], asked_at) ||
+                  is_recent(ends[CAUSE_AWAITED_DISK][i], asked_at) ||
+                  is_recent(ends[CAUSE_DAMAGE][i], asked_at);
+    }
+    /* One bad disk alone refuses nothing while each slot has another copy. */
+    const bool has_spare =
+        scenario.copies > 1 && scenario.node_count > 1 && !scenario.changes_copies;
+    return broken > 0 && (troubled > 1 || !has_spare);
 }

@@ -58,5 +58,10 @@ void causes_note_damage(const struct host *host);
 void causes_note_healing(void);
 /* True if a fault explains the symptom for a request that was sent to `host` at `asked_at`. */
 bool causes_explain(enum symptom symptom, const struct host *host, uint64_t asked_at);
+/* True if a fault explains that the host's stop, which ends now, has given up last copies. */
+bool causes_explain_stall(const struct host *host);
+/* True if a disk that is full, fails or hangs explains that the cluster could save nothing for a
+ * request that was sent at `asked_at`. */
+bool causes_explain_unsaved(uint64_t asked_at);
 
 #endif

@@ -419,6 +419,9 @@ static bool has_cause(const char *error, const struct asking *asking)
     if (begins(error, "LOADING") && scenario.persist == PERSIST_OFF) {
         return false;
     }
+    if (begins(error, "MISCONF the cluster can save nothing")) {
+        return !scenario.is_calm && causes_explain_unsaved(asking->began);
+    }
     return !scenario.is_calm && is_explained(symptom_of(error), asking);
 }
 

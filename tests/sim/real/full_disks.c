@@ -116,6 +116,12 @@ void full_disks_set_up_snapshots(void)
     set_up(1, PERSIST_SNAPSHOT);
 }
 
+void full_disks_set_up_cuts(void)
+{
+    set_up(chance(0.3) ? 1 : (unsigned)draw(3, 5),
+           chance(0.5) ? PERSIST_SNAPSHOT : PERSIST_EVERYSEC);
+}
+
 static void count_up(struct client *client)
 {
     const unsigned index = draw_index(BUSY_KEYS);
@@ -372,6 +378,67 @@ void full_disks_of_a_snapshot(struct client *client)
     }
     cycle_all_power(client);
     check_key_count(client, flushes ? 0 : count / 3);
+    scenario_end_load(client);
+}
+
+/* ---- `snapshot` and `everysec` ---- */
+
+/* Sends writes to all nodes in turn, for a few snapshots. Returns how many were refused. */
+static unsigned count_refusals(struct client *client)
+{
+    unsigned refused = 0;
+    for (unsigned i = 0; i < QUIET_KEYS; i++, fiber_sleep(4 * SECOND / QUIET_KEYS)) {
+        client_connect_to(client, host_at(i % scenario.node_count));
+        const struct reply *reply = client_call(client, "SET quiet:%u #%d", i, VALUE_SIZE);
+        refused += is_misconf(reply);
+        (void)outcome_of(client, reply);
+    }
+    return refused;
+}
+
+static void break_disk(unsigned index, enum disk_fault fault, uint64_t until)
+{
+    disk_misbehave(host_at(index), fault, until - world_now());
+    host_at(index)->disk_full = false; /* the state directory is on another disk */
+}
+
+/* The last disk still works, but it does not have all slots. */
+void full_disks_that_save_nothing(struct client *client)
+{
+    const enum disk_fault fault = chance(0.6) ? DISK_IS_FULL : DISK_STALLS;
+    const uint64_t until = world_now() + 30 * SECOND;
+    must(client, client_call(client, "CONFIG SET snapshot-every 1"));
+    break_disk(0, fault, until);
+    /* The model shortens the queue of a stalled disk, so only a small write reaches that disk. */
+    must(client, client_call(client, "SET quiet:0 1"));
+    fiber_sleep(SECOND);
+    if (scenario.node_count > 1 && count_refusals(client) > 0) {
+        fail("disks", "one bad disk refuses writes");
+    }
+    for (unsigned i = 1; i + 1 < scenario.node_count; i++) {
+        break_disk(i, fault, until);
+    }
+    (void)count_refusals(client);
+    (void)count_refusals(client);
+    if (count_refusals(client) < QUIET_KEYS) {
+        fail("disks", "a cluster that can save nothing takes writes");
+    }
+    must(client, client_call(client, "GET quiet:0"));
+    must(client, client_call(client, "DEL quiet:0"));
+    must(client, client_call(client, "CONFIG SET stop-writes-on-bgsave-error no"));
+    if (count_refusals(client) != (scenario.persist == PERSIST_SNAPSHOT ? 0 : QUIET_KEYS)) {
+        fail("disks", "stop-writes-on-bgsave-error does not count for `snapshot` alone");
+    }
+    must(client, client_call(client, "CONFIG SET stop-writes-on-bgsave-error yes"));
+    sleep_until(until);
+    await_healing(client);
+    fiber_sleep(LEASE); /* until all nodes have heard of it */
+    if (count_refusals(client) > 0) {
+        fail("disks", "writes are refused after the repair");
+    }
+    must(client, client_call(client, "SAVE"));
+    cycle_all_power(client);
+    check_key_count(client, QUIET_KEYS);
     scenario_end_load(client);
 }
 

@@ -19,8 +19,10 @@ void full_disks_set_up_logs(void);
 void full_disks_of_too_many_keys(struct client *client);
 void full_disks_of_overwrites(struct client *client);
 void full_disks_set_up_any_mode(void);
+void full_disks_that_save_nothing(struct client *client);
 void full_disks_hang_under_waiters(struct client *client);
 void full_disks_set_up_snapshots(void);
+void full_disks_set_up_cuts(void);
 void full_disks_of_a_snapshot(struct client *client);
 
 #endif

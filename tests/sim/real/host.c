@@ -69,7 +69,10 @@ static void *run_node(void *argument)
     const int code = process_run(
         host->node,
         &(struct process_setup){.argc = count, .argv = words, .watcher = host->watcher});
-    if (((code != 0 && !host->may_fail) || !host->may_end) && !host->process->lacked_memory) {
+    host->exit_code = code;
+    const bool is_expected =
+        code == 0 || (code == EXIT_LOST_COPIES ? causes_explain_stall(host) : host->may_fail);
+    if ((!is_expected || !host->may_end) && !host->process->lacked_memory) {
         fail("crash", "%s has ended with exit code %d", host->name, code);
     }
     trace("%s has ended", host->name);

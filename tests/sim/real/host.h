@@ -13,6 +13,7 @@
 #define CLIENT_PORT 7001
 #define DIRECT_PORT 8001
 #define SENTINEL_PORT 26379
+#define EXIT_LOST_COPIES 3
 #define WALL_CLOCK_START_MS UINT64_C(1700000000000)
 
 struct file;
@@ -38,6 +39,7 @@ struct host {
         watcher_delay; /* from the end of the node to the farewell; NEVER = it has no watcher */
     bool may_end;      /* its process was told to stop */
     bool may_fail;     /* to do that in order */
+    int exit_code;     /* of the last process that has ended by itself */
     bool was_killed;   /* or has crashed */
 };
 

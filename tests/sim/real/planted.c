@@ -9,6 +9,7 @@
 #include "node/memory/replica_room.h"
 #include "node/replicas/copy_adapter.h"
 #include "node/replicas/propagate.h"
+#include "node/replicas/refills.h"
 #include "node/replicas/snapshot.h"
 #include "node/requests/execute/key_check.h"
 #include "node/requests/execute/outcome.h"
@@ -96,6 +97,8 @@ const struct planted_fault planted_faults[] = {
     [SHORTER_KEPT] = {"shorter-kept", "fetch-of-acknowledged-writes"},
     [FETCH_UNPACED] = {"fetch-unpaced", "fetch-of-a-thinned-slot"},
     [DISK_IGNORED] = {"disk-ignored", NULL},
+    [UNSAVED_TAKEN] = {"unsaved-taken", "disks-that-save-nothing"},
+    [SENDING_UNSEEN] = {"sending-unseen", "stop-with-a-long-move"},
     [STOP_MARK_STAYS] = {"stop-mark-stays", "outage-after-a-late-cut"},
     [MEMBERS_SWAPPED] = {"members-swapped", "merges-on-a-hot-key"},
     [UNCERTAIN_RESENT] = {"uncertain-resent", "merges-with-lost-replies"},
@@ -331,6 +334,12 @@ REPLACE(void, slot_query_start, struct slot_query *query, const struct bytes *ar
         return;
     }
     __real_slot_query_start(query, argv, argc);
+}
+
+uint64_t __real_refills_data_bytes(const struct node *node);
+REPLACE(uint64_t, refills_data_bytes, const struct node *node)
+{
+    return is_planted(SENDING_UNSEEN) ? 0 : __real_refills_data_bytes(node);
 }
 
 enum reply_use __real_engine_reply_use(const struct engine *engine);

@@ -4,6 +4,7 @@
 #include "node/core/node.h"
 #include "node/core/worker.h"
 #include "node/persistence/disk_credit.h"
+#include "node/persistence/disk_health.h"
 #include "node/persistence/files/folder.h"
 #include "node/persistence/files/load_eviction.h"
 #include "node/persistence/files/segment_room.h"
@@ -44,6 +45,15 @@ REPLACE(int64_t, refill_credit_follow, struct refill_credit *credit, const struc
 {
     return is_planted(DISK_IGNORED) ? REFILL_CREDIT_UNLIMITED
                                     : __real_refill_credit_follow(credit, queue);
+}
+
+void __real_disk_health_step(struct persistence_driver *driver, uint64_t now_ms);
+REPLACE(void, disk_health_step, struct persistence_driver *driver, uint64_t now_ms)
+{
+    __real_disk_health_step(driver, now_ms);
+    if (is_planted(UNSAVED_TAKEN)) {
+        atomic_store(&host_self()->node->disk.limits_writes, false);
+    }
 }
 
 bool __real_disk_credit_allows_fetch(struct node *node, uint64_t now_ms);

@@ -271,14 +271,14 @@ static void await_votes(void)
     }
 }
 
-/* A node tries a failed disk again only after a pause, and refuses writes until then. */
+/* A node tries a failed disk again only after a pause, and may refuse writes until then. */
 static void await_disks(struct client *client)
 {
     const uint64_t until = world_now() + DISK_PAUSE_MAX;
     for (unsigned i = 0; i < scenario.node_count && world_now() < until;) {
         const struct reply *info =
             client_connect_to(client, host_at(i)) ? client_call(client, "INFO persistence") : NULL;
-        if (info != NULL && strstr(info->text, "aof_last_write_status:err") != NULL) {
+        if (info != NULL && strstr(info->text, "disk_failing:1") != NULL) {
             fiber_sleep(100 * MS);
         } else {
             i++;
@@ -300,7 +300,7 @@ void scenario_end_load(struct client *client)
     if (machines_are_ordinary()) {
         fiber_sleep(machines_view_delay());
     }
-    if (scenario.persist == PERSIST_ALWAYS && disks_have_misbehaved()) {
+    if (scenario.persist != PERSIST_OFF && disks_have_misbehaved()) {
         await_disks(client);
     }
     healing_await(client);

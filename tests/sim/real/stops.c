@@ -1,8 +1,14 @@
 #include "tests/sim/real/stops.h"
 
+#include "node/core/node.h"
+#include "ring/slot.h"
+#include "tests/sim/real/causes.h"
+#include "tests/sim/real/faults.h"
 #include "tests/sim/real/healing.h"
 #include "tests/sim/real/network.h"
 #include "tests/sim/real/scenario.h"
+
+#include <stdio.h>
 
 #define WRITERS 6
 #define POPPERS 4
@@ -148,5 +154,75 @@ void stops_beside_stubborn_clients(struct client *client)
     fiber_sleep(4 * SECOND); /* until the pause has ended */
     scenario_start_node(victim);
     client_close(client);
+    scenario_end_load(client);
+}
+
+/* ---- last copies ---- */
+
+#define LEAVE_TIMEOUT_S 2
+#define MOVE_TIME_S (12 * LEAVE_TIMEOUT_S)
+#define MOVED_KEYS 600
+#define MOVED_VALUE_SIZE 4000
+
+void stops_set_up_slow_moves(void)
+{
+    scenario = (struct scenario){.node_count = 3, .copies = 1, .threads = 1};
+    APPEND(scenario.options, "--leave-timeout %d ", LEAVE_TIMEOUT_S);
+}
+
+/* All keys are in one slot of the victim, so no view comes while they move. They are small keys, or
+ * the fields of one large key. */
+static void stop_with_a_large_slot(struct client *client, bool is_one_key, char tag[16])
+{
+    victim = host_at(draw_index(scenario.node_count));
+    unsigned number = 0;
+    do {
+        snprintf(tag, 16, "{%u}", number++);
+    } while (!slot_leads(&victim->node->slots[slot_of_key(bytes_of(tag))]));
+    client_connect_to(client, victim);
+    for (unsigned i = 0; i < MOVED_KEYS; i++) {
+        must(client, client_call(client, is_one_key ? "HSET %s %u #%d" : "SET %s%u #%d", tag, i,
+                                 MOVED_VALUE_SIZE));
+    }
+    must(client, client_call(client, "CONFIG SET migration-rate %d",
+                             MOVED_KEYS * MOVED_VALUE_SIZE / MOVE_TIME_S));
+    client_close(client);
+    host_ask_to_stop(victim);
+}
+
+void stops_finish_a_long_move(struct client *client)
+{
+    char tag[16];
+    const bool is_one_key = chance(0.5);
+    stop_with_a_large_slot(client, is_one_key, tag);
+    const uint64_t began = world_now();
+    faults_await_stop(victim, 2 * MOVE_TIME_S * SECOND);
+    if (world_now() < began + 2 * LEAVE_TIMEOUT_S * SECOND) {
+        fail("stops", "the move has not outlasted --leave-timeout");
+    }
+    scenario_start_node(victim);
+    scenario_end_load(client);
+    const struct reply *count =
+        is_one_key ? client_call(client, "HLEN %s", tag) : client_call(client, "DBSIZE");
+    if (must(client, count)->number != MOVED_KEYS) {
+        fail("stops", "an orderly stop has lost keys");
+    }
+}
+
+/* The move stalls, because its rate falls to a byte a second. */
+void stops_give_up_a_stalled_move(struct client *client)
+{
+    char tag[16];
+    stop_with_a_large_slot(client, chance(0.5), tag);
+    fiber_sleep(2 * LEAVE_TIMEOUT_S * SECOND);
+    client_connect_to(client, victim);
+    must(client, client_call(client, "CONFIG SET migration-rate 1"));
+    client_close(client);
+    causes_note(CAUSE_NETWORK, victim, LEAVE_TIMEOUT_S * SECOND); /* as a narrow link */
+    faults_await_stop(victim, 3 * LEAVE_TIMEOUT_S * SECOND);
+    if (victim->exit_code != EXIT_LOST_COPIES) {
+        fail("stops", "a stop that gives up last copies exits with %d", victim->exit_code);
+    }
+    scenario_start_node(victim);
     scenario_end_load(client);
 }

@@ -28,7 +28,7 @@
 #define REPLACE_AFTER (40 * SECOND)
 #define CATCH_UP_TIME (5 * SECOND) /* for the refill of a few keys over a sound link */
 #define SHORT_LEAVE "--leave-timeout 3"
-#define SHORT_LEAVE_TIME (20 * SECOND) /* well within ten such timeouts */
+#define SHORT_LEAVE_TIME (20 * SECOND) /* one timeout for the bad node, and then the move */
 
 /* The worst that a view has said of the bad node. */
 enum fate { FATE_UNNAMED, FATE_NAMED, FATE_LEADS_NOTHING, FATE_EXCLUDED };
