@@ -48,7 +48,7 @@ static const char *answer(const char *text, size_t *size)
         {"*2\r\n$4\r\nMGET\r\n$1\r\na\r\n", "*1\r\n$5\r\nvalue\r\n"},
         {"*2\r\n$4\r\nMGET\r\n$1\r\nb\r\n", "*1\r\n$-1\r\n"},
         {"*3\r\n$4\r\nMSET\r\n$1\r\na\r\n$1\r\nb\r\n", "+OK\r\n"},
-        {"*3\r\n$9\r\nTORC.VIEW\r\n$5\r\nLEVEL\r\n$1\r\n9\r\n", ""},
+        {"*3\r\n$9\r\nTORC.VIEW\r\n$5\r\nLEVEL\r\n$2\r\n10\r\n", ""},
         {"*2\r\n$6\r\nCLIENT\r\n$2\r\nID\r\n", ":7\r\n"},
         {"*2\r\n$9\r\nSUBSCRIBE\r\n$1\r\na\r\n",
          "*3\r\n$9\r\nsubscribe\r\n$1\r\na\r\n:1\r\n*3\r\n$7\r\nmessage\r\n$1\r\na\r\n$1\r\nm\r\n"},
