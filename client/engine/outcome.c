@@ -68,8 +68,7 @@ static void refund_blocked_time(struct call *call)
 }
 
 /* Follows MOVED or ASK. */
-static void redirect(struct torc *handle, struct call *call, const struct reply_action *answer,
-                     const struct connection *connection)
+static void redirect(struct torc *handle, struct call *call, const struct reply_action *answer)
 {
     call->redirected = true;
     refund_blocked_time(call);
@@ -84,7 +83,7 @@ static void redirect(struct torc *handle, struct call *call, const struct reply_
     call->true_slot = answer->slot;
     want_view(handle, call->misrouted);
     /* Without memory the old owner is asked again, and answers MOVED again. */
-    if (slot_order_fence(handle, connection, answer->slot)) {
+    if (slot_order_fence(handle, call, answer->slot)) {
         routing_moved(&handle->routing, answer->slot, &answer->owner);
         near_cache_owners_changed(handle);
     }
@@ -194,7 +193,7 @@ static void handle_reply(struct torc *handle, struct connection *connection, str
             finish(handle, call, SLOT_ORDER_NOT_EXECUTED);
             return;
         }
-        redirect(handle, call, &answer, connection);
+        redirect(handle, call, &answer);
         break;
     }
     retry_or_finish(handle, call);

@@ -39,6 +39,24 @@ static size_t count_of_slot(const struct call_list *list, uint16_t slot)
     return count;
 }
 
+static size_t count_on_connection(const struct connection *connection, uint16_t slot)
+{
+    return count_of_slot(&connection->in_flight, slot) + count_of_slot(&connection->queue, slot);
+}
+
+/* A slot's calls may be at an old and a new owner, and on the connections of the near cache. */
+static size_t count_on_all_connections(const struct torc *handle, uint16_t slot)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < handle->nodes.count; i++) {
+        const struct node *node = handle->nodes.items[i];
+        for (size_t j = 0; j < node->connection_count; j++) {
+            count += count_on_connection(node->connections[j], slot);
+        }
+    }
+    return count;
+}
+
 bool slot_order_choose_client_port(struct torc *handle, struct call *call)
 {
     struct slot_order *order = &handle->slot_order;
@@ -68,6 +86,14 @@ static void leave_port(struct slot_order *order, struct call *call)
     }
 }
 
+/* A call has left its connection. It may also fail without having been on one. */
+static void note_returned(struct held_slot *held)
+{
+    if (held->in_flight > 0) {
+        held->in_flight--;
+    }
+}
+
 /* Moves unsent calls of the slot from the connection to the held ones. */
 static void take_back_queued(struct slot_order *order, struct connection *connection,
                              struct held_slot *held)
@@ -78,6 +104,7 @@ static void take_back_queued(struct slot_order *order, struct connection *connec
             call_list_remove(&connection->queue, call);
             connection->node->outstanding--;
             leave_port(order, call);
+            note_returned(held);
             call->connection = NULL;
             call->place = CALL_HELD;
             call_list_insert(&held->calls, call);
@@ -85,13 +112,16 @@ static void take_back_queued(struct slot_order *order, struct connection *connec
     }
 }
 
-/* NULL without memory. */
-static struct held_slot *create(struct torc *handle, uint16_t slot)
+/* New calls of the slot wait from now on, until `in_flight` calls have returned. NULL without
+ * memory. */
+static struct held_slot *create(struct torc *handle, uint16_t slot, size_t in_flight)
 {
     struct held_slot **bucket = &handle->slot_order.held[slot % HELD_SLOT_BUCKETS];
     struct held_slot *held = calloc(1, sizeof(*held));
     if (held != NULL) {
         held->slot = slot;
+        held->in_flight = in_flight;
+        held->confirmed = true;
         held->next = *bucket;
         *bucket = held;
         handle->slot_order.count++;
@@ -144,6 +174,17 @@ static void send_next(struct torc *handle, struct held_slot *held)
     dispatch(handle, first);
 }
 
+/* Holds the slot until its calls have returned. `returning` of them have left their connection
+ * already, but are not retried or completed yet. False: no memory. */
+static bool fence(struct torc *handle, uint16_t slot, size_t returning)
+{
+    if (find(handle, slot) != NULL) {
+        return true;
+    }
+    const size_t in_flight = count_on_all_connections(handle, slot) + returning;
+    return in_flight == 0 || create(handle, slot, in_flight) != NULL;
+}
+
 /* Holds the slot while it has calls at its owner's direct port. False: no memory. */
 static bool fence_direct_port(struct torc *handle, uint16_t slot)
 {
@@ -153,7 +194,11 @@ static bool fence_direct_port(struct torc *handle, uint16_t slot)
     }
     int error;
     const struct node *owner = dispatch_owner(handle, slot, &error);
-    return owner != NULL && slot_order_fence(handle, node_connection(owner, slot, false), slot);
+    if (owner == NULL) {
+        return false;
+    }
+    return count_on_connection(node_connection(owner, slot, false), slot) == 0 ||
+           fence(handle, slot, 0);
 }
 
 bool slot_order_defer(struct torc *handle, struct call *call)
@@ -210,8 +255,7 @@ void slot_order_returned(struct torc *handle, struct call *call, enum slot_order
     if (held == NULL) {
         return;
     }
-    /* A call may fail without having been in flight. */
-    held->in_flight -= held->in_flight > 0 ? 1 : 0;
+    note_returned(held);
     if (fate != SLOT_ORDER_NOT_EXECUTED) {
         fail_overtaken(handle, held, call);
     }
@@ -222,18 +266,14 @@ void slot_order_returned(struct torc *handle, struct call *call, enum slot_order
 bool slot_order_retry(struct torc *handle, struct call *call, uint64_t delay_ms)
 {
     leave_port(&handle->slot_order, call);
+    if (!fence(handle, call->route.slot, 1)) {
+        return false;
+    }
     struct held_slot *held = find(handle, call->route.slot);
-    if (held != NULL) {
-        held->in_flight -= held->in_flight > 0 ? 1 : 0;
-    } else {
-        held = create(handle, call->route.slot);
-        if (held == NULL) {
-            return false;
-        }
-        if (call->connection != NULL) {
-            held->in_flight = count_of_slot(&call->connection->in_flight, held->slot);
-            take_back_queued(&handle->slot_order, call->connection, held);
-        }
+    note_returned(held);
+    /* Only the first retry can find calls in the queue: later calls have been held since. */
+    if (held->confirmed && call->connection != NULL) {
+        take_back_queued(&handle->slot_order, call->connection, held);
     }
     call->connection = NULL;
     call->place = CALL_HELD;
@@ -248,23 +288,10 @@ bool slot_order_retry(struct torc *handle, struct call *call, uint64_t delay_ms)
     return true;
 }
 
-bool slot_order_fence(struct torc *handle, const struct connection *connection, uint16_t slot)
+bool slot_order_fence(struct torc *handle, const struct call *redirected, uint16_t slot)
 {
-    if (find(handle, slot) != NULL) {
-        return true;
-    }
-    const size_t in_flight =
-        count_of_slot(&connection->in_flight, slot) + count_of_slot(&connection->queue, slot);
-    if (in_flight == 0) {
-        return true;
-    }
-    struct held_slot *held = create(handle, slot);
-    if (held == NULL) {
-        return false;
-    }
-    held->in_flight = in_flight;
-    held->confirmed = true;
-    return true;
+    const bool counts = call_is_in_slot_order(redirected) && redirected->route.slot == slot;
+    return fence(handle, slot, counts ? 1 : 0);
 }
 
 static bool is_at_owner(const struct topology *topology, const struct call *call)
@@ -280,11 +307,11 @@ static bool is_at_owner(const struct topology *topology, const struct call *call
 
 /* Fences the slots of the list's calls that have another owner in the new topology. */
 static bool fence_list(struct torc *handle, const struct topology *topology,
-                       const struct connection *connection, const struct call_list *list)
+                       const struct call_list *list)
 {
     for (const struct call *call = list->first; call != NULL; call = call->next) {
         if (call_is_in_slot_order(call) && !is_at_owner(topology, call) &&
-            !slot_order_fence(handle, connection, call->route.slot)) {
+            !fence(handle, call->route.slot, 0)) {
             return false;
         }
     }
@@ -297,8 +324,8 @@ bool slot_order_fence_all(struct torc *handle, const struct topology *topology)
         const struct node *node = handle->nodes.items[i];
         for (size_t j = 0; j < node->connection_count; j++) {
             const struct connection *connection = node->connections[j];
-            if (!fence_list(handle, topology, connection, &connection->in_flight) ||
-                !fence_list(handle, topology, connection, &connection->queue)) {
+            if (!fence_list(handle, topology, &connection->in_flight) ||
+                !fence_list(handle, topology, &connection->queue)) {
                 return false;
             }
         }

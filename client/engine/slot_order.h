@@ -51,9 +51,9 @@ enum slot_order_fate {
 };
 /* To be called before such a call is completed. */
 void slot_order_returned(struct torc *handle, struct call *call, enum slot_order_fate fate);
-/* The slot gets a new owner. If ordered calls are still on this connection to the old one, new
- * calls of the slot wait until those are answered. False: no memory. */
-bool slot_order_fence(struct torc *handle, const struct connection *connection,
+/* MOVED has named a new owner of the slot, for a call that is not retried or completed yet. New
+ * calls of the slot wait until its ordered calls are answered. False: no memory. */
+bool slot_order_fence(struct torc *handle, const struct call *redirected,
                       uint16_t slot) TORC_MUST_USE;
 /* The same for all slots that have another owner in the new topology. */
 bool slot_order_fence_all(struct torc *handle, const struct topology *topology) TORC_MUST_USE;

@@ -38,6 +38,14 @@ static struct torc_pipeline *append_numbers(struct torc *torc, unsigned count, i
     return pipeline;
 }
 
+static size_t count_refusals(void)
+{
+    pthread_mutex_lock(&script.lock);
+    const size_t count = script.refusal_next;
+    pthread_mutex_unlock(&script.lock);
+    return count;
+}
+
 static void check_log(unsigned count, unsigned without)
 {
     char wanted[4096] = "";
@@ -68,6 +76,58 @@ START_TEST(moved_in_a_pipeline_is_followed_in_order)
     ck_assert_uint_ge(nodes[1].connections, 1);
     torc_close(torc);
     fake_stop(&nodes[0]);
+    fake_stop(&nodes[1]);
+}
+END_TEST
+
+/* The new owner refuses its first command. No other may have been sent behind that one. */
+START_TEST(after_moved_the_first_call_is_sent_alone)
+{
+    struct fake nodes[2];
+    char moved[64];
+    begin_two(nodes);
+    (void)snprintf(moved, sizeof(moved), "-MOVED 7629 %s\r\n", nodes[1].address);
+    struct torc *torc = connect_to(&nodes[0], NULL);
+    refuse_next(moved);
+    refuse_next(moved);
+    refuse_next("-TRYAGAIN not now\r\n");
+    torc_pipeline_destroy(append_numbers(torc, 2, 0));
+    check_log(2, 2);
+    torc_close(torc);
+    fake_stop(&nodes[0]);
+    fake_stop(&nodes[1]);
+}
+END_TEST
+
+/* A blocking command has a connection of its own, and so may be the first to hear of a new owner.
+ */
+START_TEST(moved_on_another_connection_holds_the_slot)
+{
+    struct fake nodes[2];
+    char moved[64];
+    begin_two(nodes);
+    (void)snprintf(moved, sizeof(moved), "-MOVED 7629 %s\r\n", nodes[1].address);
+    struct torc *torc = connect_to(&nodes[0], NULL);
+    refuse_next(""); /* no reply */
+    refuse_next(moved);
+    struct torc_future *first = torc_submit(torc, "APPEND " KEY " 0");
+    while (count_refusals() == 0) {
+        ck_assert_int_eq(torc_wait(first, 1, NULL), TORC_EAGAIN);
+    }
+    torc_reply_free(torc_command(torc, "BLPOP " KEY " 1"));
+    ck_assert_uint_eq(count_refusals(), 2);
+    struct torc_future *second = torc_submit(torc, "APPEND " KEY " 1");
+    ck_assert_int_eq(torc_wait(second, 100, NULL), TORC_EAGAIN);
+    pthread_mutex_lock(&script.lock);
+    ck_assert_str_eq(script.log, "");
+    script.ports[0] = nodes[1].port;
+    pthread_mutex_unlock(&script.lock);
+    fake_stop(&nodes[0]);
+    ck_assert_int_eq(torc_wait(first, -1, NULL), TORC_ECLOSED);
+    ck_assert_int_eq(torc_wait(second, -1, NULL), 0);
+    torc_future_free(first);
+    torc_future_free(second);
+    torc_close(torc);
     fake_stop(&nodes[1]);
 }
 END_TEST
@@ -768,6 +828,8 @@ int main(void)
     TCase *tests = tcase_create("engine");
     tcase_set_timeout(tests, 60);
     tcase_add_test(tests, moved_in_a_pipeline_is_followed_in_order);
+    tcase_add_test(tests, after_moved_the_first_call_is_sent_alone);
+    tcase_add_test(tests, moved_on_another_connection_holds_the_slot);
     tcase_add_test(tests, ask_is_followed_once_and_in_order);
     tcase_add_test(tests, refused_together_is_retried_in_order);
     tcase_add_test(tests, a_retry_never_overtakes);

@@ -47,9 +47,9 @@ bool fake_introduce(const struct arguments *arguments, const unsigned *ports, st
                           ports[0], ports[1]);
     } else if (fake_said(arguments, 0, "command")) {
         buf_append_text(out,
-                        "*5\r\n" ROW("$3\r\nget", "readonly", "1") ROW("$3\r\nset", "write", "1")
+                        "*6\r\n" ROW("$3\r\nget", "readonly", "1") ROW("$3\r\nset", "write", "1")
                             ROW("$6\r\nappend", "write", "1") ROW("$4\r\nincr", "write", "1")
-                                ROW("$4\r\nping", "fast", "0"));
+                                ROW("$4\r\nping", "fast", "0") ROW("$5\r\nblpop", "blocking", "1"));
     } else {
         return false;
     }

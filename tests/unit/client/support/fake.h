@@ -38,8 +38,8 @@ bool fake_said(const struct arguments *arguments, size_t index, const char *lowe
 /* True for the HELLO of base/connection_terms.h. */
 bool fake_is_asked_for_terms(const struct arguments *arguments);
 /* Answers what a client asks to get to know a server: that HELLO, TORC.VIEW, COMMAND (get, set,
- * append, incr), and CLUSTER SLOTS: with slots 0..8191 of ports[0] and the rest of ports[1], or, if
- * ports is NULL, that there is no cluster. True if it was one of these. */
+ * append, incr, blpop), and CLUSTER SLOTS: with slots 0..8191 of ports[0] and the rest of ports[1],
+ * or, if ports is NULL, that there is no cluster. True if it was one of these. */
 bool fake_introduce(const struct arguments *arguments, const unsigned *ports, struct buf *out);
 
 #endif
