@@ -210,6 +210,9 @@ START_TEST(preference_goes_to_one_node_that_is_up)
     ck_assert(next_of(&rig)->nodes[1].preferred);
     expect_nothing(&rig);
     rig.input.prefer = &third;
+    rig.states[0].report.complete_epoch--;
+    expect_nothing(&rig); /* the last hand-over is under way */
+    rig.states[0].report.complete_epoch++;
     const struct view *next = next_of(&rig);
     ck_assert(next->nodes[2].preferred);
     ck_assert(!next->nodes[1].preferred);
