@@ -70,12 +70,12 @@ bool listeners_note_for_peer(struct node *node, struct session *peer)
 
 void slot_stopped(struct node *node, struct slot *slot)
 {
+    if (slot->copy.role != COPY_PRIMARY) {
+        slot->left_epoch = slot->copy.epoch; /* redirect_moved reads it after the role */
+    }
     slot_roles_note(&node->slot_roles, slot);
     long_hold_clear(slot);
     held_events_drop(slot);
-    if (slot->copy.role != COPY_PRIMARY) {
-        slot->left_epoch = slot->copy.epoch;
-    }
     if (slot_is_listened(node, slot)) {
         CALL_EACH(node, stopped, node, slot)
     }

@@ -4,7 +4,7 @@
 #include "node/core/worker.h"
 #include "node/requests/client/dispatch.h"
 #include "node/requests/machine/connection.h"
-#include "node/requests/machine/keys_by_slot.h"
+#include "node/requests/replies/order.h"
 #include "node/requests/replies/write_kinds.h"
 
 #define PEEKS_MAX 16 /* requests beyond the batch; each is parsed again in its own batch */
@@ -55,17 +55,6 @@ static bool is_ranked(const struct prepared *request)
            !command_lacks_value(request->command, request->request.count);
 }
 
-/* True if the direct port will answer MOVED or CROSSSLOT. */
-static bool is_misrouted(const struct connection *connection, const struct prepared *write)
-{
-    const struct worker *worker = connection->worker;
-    return connection->session.access != ACCESS_ANY &&
-           (worker_known_primary(worker, write->slot) != PEER_NONE ||
-            (write->command->first_key != write->command->last_key &&
-             !keys_in_one_slot(worker->groups.now, write->command, write->argv,
-                               write->request.count, write->slot)));
-}
-
 /* The next write, if the node will surely accept it; else NULL. Valid until the next call. */
 static const struct prepared *next_write(struct followers *followers)
 {
@@ -77,7 +66,7 @@ static const struct prepared *next_write(struct followers *followers)
             return NULL;
         }
         if (request->command->rank != RANK_READ) {
-            return is_misrouted(followers->connection, request) ? NULL : request;
+            return request;
         }
     }
     return NULL;
@@ -96,9 +85,13 @@ static bool continues_run(const struct order *order, const struct prepared *writ
 void look_ahead(const struct connection *connection, struct prepared *request,
                 struct arrived arrived)
 {
+    if (request->slot == FRAME_NO_SLOT ||
+        !(order_has_last_write(&connection->session) || write_is_removal(request->command))) {
+        return;
+    }
     const unsigned modes = atomic_load_explicit(&connection->session.modes, memory_order_relaxed);
-    if (request->slot == FRAME_NO_SLOT || !rank_is_of_writes(request->command->rank) ||
-        (modes & ~(unsigned)HARMLESS_MODES) != 0 || continues_run(&connection->order, request)) {
+    if (!rank_is_of_writes(request->command->rank) || (modes & ~(unsigned)HARMLESS_MODES) != 0 ||
+        continues_run(&connection->order, request)) {
         return;
     }
     struct followers followers; /* `peeked` is seldom needed, so it is not cleared */

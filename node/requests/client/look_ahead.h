@@ -1,5 +1,6 @@
 /*
- * Looks at the requests that have arrived behind a write, to tell order.h that it is not the last.
+ * Looks at the requests that have arrived behind a write, to tell order.h that it is not the last,
+ * or that the key which it removes is set again.
  *
  * This only saves work. A write of which nothing is known is deferred as the last, until the next
  * write is accepted. So a later write counts here only if the node will surely accept it. One

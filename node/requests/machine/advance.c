@@ -632,14 +632,8 @@ static bool redirect_blocked(struct request *request)
     if (client == NULL || !request->is_direct || request->uncertain) {
         return false;
     }
-    struct slot *slot = &request->worker->node->slots[request->slot];
-    bool served = false;
-    if (slot_try_lock(slot)) {
-        served = slot_serves(slot);
-        slot_unlock(slot);
-    }
     struct reply_writer writer = {.out = &request->answer.bytes, .protocol = request->protocol};
-    return !served && redirect_moved(request->worker, request->slot, client->session.tls, &writer);
+    return redirect_moved(request->worker, request->slot, client->session.tls, &writer);
 }
 
 static bool hold(struct request *request, enum wait_reason reason)

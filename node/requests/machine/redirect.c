@@ -8,10 +8,6 @@
 static bool may_lack_view(struct worker *worker, uint16_t slot, const struct node_id *owner)
 {
     struct node *node = worker->node;
-    if (spin_is_claimed(&node->slots[slot].lock)) {
-        return true; /* the slot gets the view only after a long command */
-    }
-    /* Without the slot's lock, so that a busy copy does not change the reply. */
     const uint64_t left_epoch = atomic_load(&node->slots[slot].left_epoch);
     const struct peer *peer = left_epoch == 0 ? NULL : peers_find(node->peers, owner);
     return peer != NULL && atomic_load(&peer->asked_epoch) < left_epoch;
@@ -19,10 +15,11 @@ static bool may_lack_view(struct worker *worker, uint16_t slot, const struct nod
 
 bool redirect_moved(struct worker *worker, uint16_t slot, bool tls, struct reply_writer *writer)
 {
-    const struct view *view = worker_view(worker);
-    if (view->epoch != atomic_load_explicit(&worker->node->epoch, memory_order_relaxed)) {
+    /* Nothing here takes the slot's lock, so that a busy copy does not change the reply. */
+    if (slot_roles_is_primary(&worker->node->slot_roles, slot)) {
         return false;
     }
+    const struct view *view = worker_view(worker);
     uint16_t owners[COPIES_MAX];
     if (view_owners(view, slot, owners) == 0) {
         reply_error(writer, "CLUSTERDOWN slot %u has no owner that is up", slot);

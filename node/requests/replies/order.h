@@ -8,7 +8,8 @@
  * - A write is *deferred* until certain earlier writes in other slots are done, and so are later
  * requests for its slot. It waits in the connection's queue, and others pass it. A reference waits
  * for data. So does a removal, unless the next write sets its key again. The *last write* waits for
- * all writes, but only until a write in another slot arrives, so no backlog forms.
+ * all writes, but only until a write in another slot arrives, so no backlog forms. Only the client
+ * port has a last write.
  * - A *fence* is a command that nothing may pass. It *stalls* the connection: it stays in the
  * input until all earlier commands are done, and later ones stay there until the fence is done. A
  * fence with all keys in one slot need not wait for requests that use only that slot, unless
@@ -55,11 +56,18 @@ static inline bool connection_completes_exec(const struct connection *connection
     return connection->first != NULL && connection->first->is_incomplete;
 }
 
-/* True if no write in another slot is known to follow. memcached promises no order. */
+/* memcached promises no order. A client of the direct port splits its pipeline by node, so no node
+ * knows which write is the last. */
+static inline bool order_has_last_write(const struct session *session)
+{
+    return session->access == ACCESS_ANY && !session->is_memcached;
+}
+
+/* True if no write in another slot is known to follow. */
 static inline bool order_is_last_write(const struct connection *connection,
                                        const struct prepared *write)
 {
-    return !write->is_followed && !connection->session.is_memcached;
+    return !write->is_followed && order_has_last_write(&connection->session);
 }
 
 /* A larger read is no moment: its repetition would lock many slots for long. */

@@ -11,6 +11,7 @@ import pytest
 
 from differential import Wire, seeded
 from node_figures import command_figures
+from pins import owners_of
 from torc_cluster import encode, key_for, slot_of, wait_until
 
 CONFINED = "return redis.call('set', KEYS[1], 1)"
@@ -310,6 +311,32 @@ def test_the_setting_holds_at_all_nodes_unless_a_connection_has_its_own(pipeline
         pipelines.replies()
     finally:
         assert cluster[1].ask("CONFIG", "SET", "pipeline-order", "ranked") == b"OK"
+
+
+def test_the_direct_port_has_the_ranks_but_no_last_write(new_cluster):
+    """`SET held 1` waits for a frozen replica. The other keys have the same primary, and another replica."""
+    cluster = new_cluster(3)
+    primary, frozen, healthy = cluster.nodes
+    owners = owners_of(cluster)
+    held = key_for(lambda slot: owners[slot] == [primary, frozen], "held")
+    queue, lock, loaded, last = (key_for(lambda slot: owners[slot] == [primary, healthy], name)
+                                 for name in ("queue", "lock", "loaded", "last"))
+    commands = [("SET", held, 1), ("LPUSH", queue, 1), ("DEL", lock), ("DEL", loaded), ("SET", loaded, 1),
+                ("SET", last, 1)]
+    with primary.raw(direct=True) as sender:
+        # A new connection defers one command at a time, until the node knows how large its replies are.
+        for _ in range(20):
+            sender.send(encode("SET", held, 1) + encode("DEL", queue))
+            assert [sender.reply(), sender.reply()] == [b"OK", 0]
+        assert sender.command("SET", lock, "mine") == b"OK"
+        frozen.pause()
+        try:
+            sender.send(b"".join(encode(*words) for words in commands))
+            wait_until(lambda: primary.ask("EXISTS", loaded) == primary.ask("EXISTS", last) == 1)
+            assert (primary.ask("EXISTS", queue), primary.ask("GET", lock)) == (0, b"mine")
+        finally:
+            frozen.resume()
+        assert [sender.reply() for _ in commands] == [b"OK", 1, 1, 0, b"OK", b"OK"]
 
 
 def test_a_worker_finds_each_job_that_it_pops(cluster):

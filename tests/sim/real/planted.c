@@ -119,6 +119,7 @@ const struct planted_fault planted_faults[] = {
     [TOLD_EARLY] = {"told-early", "commits-during-a-crash"},
     [FORGET_UNHEARD] = {"forget-unheard", "commits-during-a-crash"},
     [ANYBODY_ANSWERS] = {"anybody-answers", "commits-during-a-crash"},
+    [MOVED_WHILE_ACTING] = {"moved-while-acting", "pipelines-during-hand-overs"},
     [MOVED_EARLY] = {"moved-early", "moved-during-hand-overs"},
     [SWITCH_UNTOLD] = {"switch-untold", "master-is-cut-off"},
     [CLIENTS_KEPT] = {"clients-kept", "master-is-cut-off"},
@@ -704,6 +705,9 @@ REPLACE(bool, redirect_moved, struct worker *worker, uint16_t slot, bool tls,
 {
     if (is_planted(MOVED_EARLY)) {
         worker->node->slots[slot].left_epoch = 0;
+    }
+    if (is_planted(MOVED_WHILE_ACTING) && worker->node->slots[slot].copy.acting) {
+        worker->node->slot_roles.primary[slot / 64] &= ~(UINT64_C(1) << slot % 64);
     }
     return __real_redirect_moved(worker, slot, tls, writer);
 }

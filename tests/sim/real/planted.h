@@ -84,6 +84,7 @@ enum {
     TOLD_EARLY,         /* slots hear of a decision only after the home slot's replicas */
     FORGET_UNHEARD,     /* a decision is kept until every slot has heard of it */
     ANYBODY_ANSWERS,    /* only the node that serves the home slot says what was decided */
+    MOVED_WHILE_ACTING, /* an old primary answers MOVED only when it has stopped serving */
     MOVED_EARLY,        /* MOVED names a new primary only when that node knows that it leads */
     SWITCH_UNTOLD,      /* subscribers of a sentinel hear of each new master */
     CLIENTS_KEPT,       /* a node with a Sentinel port drops its clients when it is cut off */

@@ -12,6 +12,8 @@
 #include <string.h>
 
 #define REDIRECTS_MAX 5 /* then the usual client libraries give up */
+#define PIPELINING_CLIENTS 6
+#define DATA_WRITES 6 /* in a pipeline; some are in other slots of the same node */
 #define MASTER_NAME "mymaster"
 #define SWITCH_LIMIT (4 * LEASE)
 
@@ -154,6 +156,99 @@ void ports_redirect_during_hand_overs(struct client *client)
     faults_slow_all_links(0);
     scenario_end_load(client);
     check_direct(client);
+}
+
+/* A list that only one client changes. */
+struct own_list {
+    char key[32];
+    long long length;
+};
+
+/* Reads the replies to LLEN, RPUSH, LLEN and RPUSH. A client would send again what got MOVED, so no
+ * later command may have been executed. */
+static void check_order(struct client *client, struct own_list *list)
+{
+    bool was_redirected = false;
+    for (unsigned i = 0; i < 4; i++) {
+        const struct reply *reply = client_read(client);
+        if (redirection(reply, list->key) != NULL) {
+            was_redirected = true;
+            continue;
+        }
+        list->length += i % 2;
+        if (was_redirected) {
+            fail("order", "a command of %s has passed one that got MOVED", client->name);
+        }
+        if (must(client, reply)->number != list->length) {
+            fail("order", "%s is told a length of %lld, not %lld", client->name,
+                 (long long)reply->number, list->length);
+        }
+    }
+}
+
+/* The pushes are deferred until the replicas have the data before them. The first read is not. */
+static void send_pipeline_directly(struct client *client)
+{
+    struct own_list *list = client->context;
+    must(client, call_directly(client, "LINDEX", list->key, 0)); /* finds the primary */
+    for (unsigned i = 0; i < DATA_WRITES; i++) {
+        client_queue(client, "SET data:%u 1", i);
+    }
+    for (unsigned i = 0; i < 2; i++) {
+        client_queue(client, "LLEN %s", list->key);
+        client_queue(client, "RPUSH %s x", list->key);
+    }
+    for (unsigned i = 0; i < DATA_WRITES; i++) {
+        (void)client_read(client);
+    }
+    check_order(client, list);
+}
+
+/* The old primary goes on serving while the new one waits for the answers of other nodes. */
+void ports_pipeline_during_hand_overs(struct client *client)
+{
+    static struct own_list lists[PIPELINING_CLIENTS];
+    scenario.pause_max = 10 * MS;
+    for (unsigned i = 0; i < PIPELINING_CLIENTS; i++) {
+        struct client *sender = scenario_add_client("direct pipeline", send_pipeline_directly);
+        snprintf(lists[i].key, sizeof(lists[i].key), "own:%u", i);
+        sender->context = &lists[i];
+        sender->port = DIRECT_PORT;
+    }
+    faults_slow_all_links(8 * MS);
+    faults_hand_over(client, 2);
+    healing_await(client);
+    faults_slow_all_links(0);
+    scenario_end_load(client);
+}
+
+/* Whichever node the client has, that node leads some of these keys. */
+static void write_many_slots(struct client *client)
+{
+    for (unsigned i = 0; i < DATA_WRITES; i++) {
+        client_queue(client, "SET data:%u 1", i);
+    }
+    for (unsigned i = 0; i < DATA_WRITES; i++) {
+        must(client, client_read(client));
+    }
+}
+
+/* No write becomes uncertain if the next hand-over is ordered while one is under way. */
+void ports_overlap_hand_overs(struct client *client)
+{
+    scenario.pause_max = 10 * MS;
+    for (unsigned i = 0; i < PIPELINING_CLIENTS; i++) {
+        scenario_add_client("writer", write_many_slots);
+    }
+    faults_slow_all_links(chance(0.5) ? MS : 8 * MS);
+    for (unsigned i = 0; i < 12; i++) {
+        client_connect_to(client, scenario_any_host());
+        (void)client_call(client, "CLUSTER FAILOVER"); /* refused if the node is preferred */
+        fiber_sleep(draw(0, 60 * MS));
+    }
+    healing_await(client);
+    faults_slow_all_links(0);
+    scenario_end_load(client);
 }
 
 /* Another thread has the lock of a node's copy, as for a checkpoint. The node once forwarded the

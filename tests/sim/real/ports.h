@@ -10,6 +10,8 @@
 
 /* For three nodes and no fault. */
 void ports_redirect_during_hand_overs(struct client *client);
+void ports_pipeline_during_hand_overs(struct client *client);
+void ports_overlap_hand_overs(struct client *client);
 void ports_redirect_beside_a_busy_copy(struct client *client);
 
 void ports_set_up_sentinels(void);
