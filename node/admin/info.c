@@ -40,6 +40,7 @@
 #include "node/tenants/tenants.h"
 #include "node/tracking/tracking.h"
 #include "replication/outcome_pool.h"
+#include "ring/diagnosis/rebuild_outlook.h"
 #include "ring/diagnosis/shortage.h"
 #include "ring/slot_set.h"
 #include "ring/view/naming.h"
@@ -492,6 +493,8 @@ static void write_torc_view(struct buf *out, struct node *node)
                       atomic_load(&node->control->cluster_probe.removal_is_stalled));
     const struct shortage shortage = wait_log_shortage(&node->control->wait_log);
     shortage_write_info(&shortage, out);
+    const struct rebuild rebuild = wait_log_rebuild(&node->control->wait_log);
+    rebuild_write_info(&rebuild, out);
     write_large_slots(out, &capacity.large);
     view_release(view);
 }

@@ -104,6 +104,18 @@ uint64_t memory_shortage(struct node *node)
     return (uint64_t)max_i64(max_i64(to_come, budget.refused), excess);
 }
 
+/* New copies bring values for flash too, in the same proportion. */
+static uint64_t room_beside_flash(const struct node *node, const struct capacity *capacity)
+{
+    const uint64_t on_flash = beyond(flash_absent(node), flash_kept_bytes(node));
+    if (on_flash == 0) {
+        return 0;
+    }
+    const double growth_max = (double)(capacity->bytes_max + flash_capacity(node)) /
+                              (double)(capacity->stored_bytes + on_flash);
+    return min_u64(capacity->bytes_max, (uint64_t)((double)capacity->stored_bytes * growth_max));
+}
+
 struct capacity memory_capacity(struct node *node)
 {
     const struct budget budget = ledger_budget(node);
@@ -117,13 +129,15 @@ struct capacity memory_capacity(struct node *node)
         budget_watermark(budget.limit, WATERMARK_CEILING) - budget_allowance(budget.limit);
     /* Kept values never move to flash. So those that are there already need memory in a new copy,
      * and free space on flash adds nothing. */
-    return (struct capacity){
+    struct capacity capacity = {
         .unevictable_bytes = (uint64_t)budget.slots.unevictable + flash_kept_bytes(node),
         .bytes_max = (uint64_t)budget_room_for_keys(most, budget.overhead),
         .holds_moved_slots = budget.slots.has_moved_slots && lacks_room,
         .has_sizes = true,
         .stored_bytes = (uint64_t)max_i64(budget.stored, 0) + flash_kept_bytes(node),
         .large = memory_large_slots(node)};
+    capacity.room_bytes = room_beside_flash(node, &capacity);
+    return capacity;
 }
 
 struct kept_fill memory_kept_fill(struct node *node)

@@ -85,10 +85,6 @@ static inline bool spin_claim(struct spinlock *lock)
         atomic_fetch_or_explicit(&lock->word, SPIN_CLAIMED | 1u, memory_order_acquire);
     return (before & 1u) == 0;
 }
-static inline bool spin_is_claimed(const struct spinlock *lock)
-{
-    return (atomic_load_explicit(&lock->word, memory_order_acquire) & SPIN_CLAIMED) != 0;
-}
 /* Instead of spin_unlock, after a claim. */
 static inline void spin_unlock_claimed(struct spinlock *lock)
 {

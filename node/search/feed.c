@@ -368,7 +368,7 @@ static bool is_rebuilding_for(const struct search_index *index, const struct fee
            (goal->marks.slots == NULL || slot_set_has(goal->marks.slots, index->rebuild.slot));
 }
 
-static void end_rebuild(struct rebuild *rebuild)
+static void end_rebuild(struct index_rebuild *rebuild)
 {
     rebuild->stage = REBUILD_NONE;
     rebuild->awaited = 0;
@@ -427,7 +427,7 @@ static void collect_key(void *context, const struct object *object)
 static bool scan_some(struct step *step)
 {
     struct search_index *index = step->index;
-    struct rebuild *rebuild = &index->rebuild;
+    struct index_rebuild *rebuild = &index->rebuild;
     struct slot *slot = lock_slot(step, rebuild->slot, NULL);
     if (slot == NULL) {
         return false;
@@ -463,7 +463,7 @@ static bool has_room_to_rebuild(struct step *step)
 
 static bool index_found_key(struct step *step)
 {
-    struct rebuild *rebuild = &step->index->rebuild;
+    struct index_rebuild *rebuild = &step->index->rebuild;
     struct reader found;
     if (atomic_load(&step->index->is_refused)) {
         return note(step, FEED_REFUSED);
@@ -485,7 +485,7 @@ static bool index_found_key(struct step *step)
 static bool go_on_rebuilding(struct step *step)
 {
     struct search_index *index = step->index;
-    struct rebuild *rebuild = &index->rebuild;
+    struct index_rebuild *rebuild = &index->rebuild;
     if (buf_size(&rebuild->found) > 0) {
         return index_found_key(step);
     }

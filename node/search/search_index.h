@@ -50,7 +50,7 @@ enum rebuild_stage {
 };
 
 /* The slot whose entries are being replaced. */
-struct rebuild {
+struct index_rebuild {
     enum rebuild_stage stage;
     uint16_t slot;
     uint64_t cursor;  /* of keyspace_scan */
@@ -79,7 +79,7 @@ struct search_index {
     /* The feed changes `entries` and what follows while it holds the lock and there are no readers.
      * A query holds the lock only to check the marks, and to count itself among the readers. */
     struct spinlock lock;
-    struct rebuild rebuild;
+    struct index_rebuild rebuild;
     struct read_wait read_wait;
     struct index_compaction compaction;
     bool keys_go_first;         /* in this step of the feed */

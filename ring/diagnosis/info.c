@@ -63,6 +63,12 @@ static void read_other_field(struct node_info *out, struct bytes line)
         read_text(out->lacking_node, sizeof(out->lacking_node), line);
     } else if (text_take_prefix(&line, "memory_lacking_cure:")) {
         read_text(out->lacking_cure, sizeof(out->lacking_cure), line);
+    } else if (text_take_prefix(&line, "rebuild_state:")) {
+        read_text(out->rebuild.state, sizeof(out->rebuild.state), line);
+    } else if (text_take_prefix(&line, "rebuild_node:")) {
+        read_text(out->rebuild.node, sizeof(out->rebuild.node), line);
+    } else if (text_take_prefix(&line, "rebuild_lacking_node:")) {
+        read_text(out->rebuild.lacking_node, sizeof(out->rebuild.lacking_node), line);
     } else if (text_take_prefix(&line, "large_slots:")) {
         read_large_slots(&out->large_slots, line);
     } else if (text_take_prefix(&line, "disk_error:")) {
@@ -105,6 +111,8 @@ static const struct {
     {"slow_node_ms:", AT(slow_node_ms)},
     {"slow_node_copies_min:", AT(slow_node_copies_min)},
     {"replace_after:", AT(replace_after_s)},
+    {"rebuild_in_seconds:", AT(rebuild.seconds)},
+    {"rebuild_lacking_bytes:", AT(rebuild.lacking_bytes)},
     {"total_system_memory:", AT(machine_bytes)},
     {"container_memory:", AT(container_bytes)},
     {"transaction_calls:", AT(transaction_calls)},

@@ -20,6 +20,16 @@
 #define INFO_ERROR_SIZE 25
 #define STATE_WRITE_SLOW_MS 300 /* for the two syncs of a write to the state directory */
 #define INFO_TWICE_SIZE 600     /* an id and two addresses */
+#define INFO_REBUILD_STATE_SIZE 16
+
+/* A voter's struct rebuild. */
+struct info_rebuild {
+    char state[INFO_REBUILD_STATE_SIZE]; /* "" = it has no verdict */
+    char node[INFO_NAME_SIZE];
+    uint64_t seconds; /* unknown if the copies are not rebuilt by themselves */
+    char lacking_node[INFO_NAME_SIZE];
+    uint64_t lacking_bytes;
+};
 
 struct node_info {
     bool answers;                     /* the reply was valid; other fields may be INFO_UNKNOWN */
@@ -78,6 +88,7 @@ struct node_info {
     uint64_t unindexed_keys;
     uint64_t uptime_s;
     uint64_t shares_address; /* 1: another node announces its address */
+    struct info_rebuild rebuild;
 
     /* As in INFO security. */
     uint64_t certificate_expiry_s, authority_expiry_s; /* Unix time */

@@ -2,6 +2,7 @@
 #include "ring/diagnosis/rules.h"
 
 #include "base/text.h"
+#include "ring/diagnosis/rebuild_outlook.h"
 #include "ring/diagnosis/shortage.h"
 #include "ring/membership/ring_proposal.h"
 #include "ring/view/naming.h"
@@ -576,6 +577,13 @@ const struct rule fault_rules[] = {
      .of_the_rest = "are loading their files"},
     {"too-few-copies", SEVERITY_WARNING, .of_cluster = lacks_copies,
      .step = "Stop no other node until they have all their copies"},
+    {"rebuild-soon", SEVERITY_WARNING, .of_cluster = rebuild_explain_early,
+     .step = "The node gets its slots back when it returns"},
+    {"rebuild-late", SEVERITY_WARNING, .of_cluster = rebuild_explain_late,
+     .step = "Bring the node back, or lower replace-after with CONFIG SET"},
+    {"rebuild-blocked", SEVERITY_WARNING, .of_cluster = rebuild_explain_blocked,
+     .step = "Bring the node back. If it is gone for good, see \"A machine never returns\" in "
+             "docs/runbook.md"},
     {"old-files", SEVERITY_WARNING, .of_cluster = has_old_files,
      .step = "A power cut would lose the writes since then. Check the disks of all nodes"},
     {"other-zone", SEVERITY_WARNING, .of_node = is_in_other_zone,

@@ -8,8 +8,7 @@
  * A change of pins moves only a few slots, and so it takes no share. If one of its slots needs a
  * node that stays down, the pin of that slot turns back.
  *
- * While nothing else changes, a node that is down keeps its slots until --replace-after has passed,
- * because the other nodes would have to store them in addition to their own.
+ * While nothing else changes, rebuild.h decides for how long a node that is down keeps its slots.
  */
 #ifndef TORC_RING_ABSENT_H
 #define TORC_RING_ABSENT_H
@@ -44,16 +43,14 @@ bool absent_turn_pins_back(const struct view *view, const struct member_state *s
  * time to come back. */
 bool absent_hold_up_rest(const struct view *view, const struct member_state *states);
 
-/* True if the node has been down for --replace-after. An excluded node may have returned in
- * between: that does not put its replacement off, unless it has gone down with a last copy. */
+/* For how long the node has been down. An excluded node may have returned in between: that does not
+ * count, unless it has gone down with a last copy. */
+uint64_t absent_for_ms(const struct membership_input *input, size_t index);
+/* True if that is at least --replace-after. */
 bool absent_is_due_for_replacement(const struct membership_input *input, size_t index);
 /* True if `node`, which has that index, was given up for that reason. */
 bool absent_is_replaced(const struct membership_input *input, const struct view_node *node,
                         size_t index);
-
-/* True if persistence is on, and a slot without a live owner needs this node's data files. Only the
- * operator may give up such a node. */
-bool absent_has_last_files(const struct view *view, size_t index);
 
 /* Grants PROPOSE_KEEP_OLDER: gives up the node if it is down, as CLUSTER FORGET does. But the view
  * also forgets when the lost nodes were last up, so the newest copies that are left count: see
@@ -68,7 +65,8 @@ bool absent_changes_rule(const struct view *view, const struct persistence_propo
  * only the operator may give it up. */
 bool absent_waits_to_be_drained(const struct view_node *node);
 
-/* True if --replace-after must not give up the node: it has last files, or waits to be drained. */
+/* True if --replace-after must not give up the node. With persistence, a slot without a live owner
+ * may need its data files, or it may wait to be drained. */
 bool absent_needs_operator(const struct view *view, size_t index);
 
 /* The node of the view that has the address of `joiner` and another id; NULL = none. One process

@@ -23,6 +23,10 @@ struct capacity {
     bool has_sizes;        /* the node has reported, so the next two fields count */
     uint64_t stored_bytes; /* in all slots that the node stores, evictable or not */
     struct large_slots large;
+
+    /* What stored_bytes can grow to, where bytes_max does not tell it: on the machine of a node
+     * without a limit, or beside values on flash. 0 = not reported. See rebuild_room.h. */
+    uint64_t room_bytes;
 };
 
 /* The lack of memory that keeps a ring change from beginning. */

@@ -14,6 +14,7 @@
 
 #include "base/attributes.h"
 #include "ring/membership/node_report.h"
+#include "ring/membership/rebuild.h"
 #include "ring/membership/ring_proposal.h"
 #include "ring/membership/set_aside.h"
 #include "ring/view/view.h"
@@ -46,6 +47,7 @@ struct member_state {
                             newest view that it knew; 0 = it has not */
     uint64_t died_ms; /* when a watcher reported the end of the view's incarnation; 0 = none has, or
                          long ago */
+    uint32_t weight_on_return; /* that it would take by itself, as gossip last told; 0 = unknown */
     const uint8_t *ready;      /* bitmap of slots that it leads and that may move, as reported under
                                   the present epoch; NULL = none */
     struct node_report report; /* of the view's incarnation */
@@ -58,6 +60,7 @@ struct membership_input {
     const struct member_fact *facts;   /* sorted by id */
     size_t fact_count;
     uint64_t replace_after_ms; /* a node that is down for so long is given up; 0 = never */
+    struct rebuild rebuild;    /* the verdict of rebuild_judge on the rest of this input */
     struct set_aside_policy policy;
     const struct node_id *prefer; /* proposal: make it primary of all slots it owns; NULL = none */
     const struct node_id *forget; /* proposal: remove it, if it is down; NULL = none */

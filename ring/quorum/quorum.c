@@ -549,6 +549,9 @@ void quorum_set_policy(struct quorum *quorum, struct set_aside_policy policy)
 
 void quorum_set_replace_after(struct quorum *quorum, uint64_t replace_after_ms)
 {
+    if (replace_after_ms != quorum->replace_after_ms) {
+        quorum->rebuild_epoch = 0; /* the verdict was for the old value */
+    }
     quorum->replace_after_ms = replace_after_ms;
 }
 

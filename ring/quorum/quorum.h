@@ -174,6 +174,8 @@ bool quorum_is_in_touch(const struct quorum *quorum);
 /* The lack of memory for which this voter has held back a ring change in the last seconds. Zeroed
  * if there is none. */
 struct shortage quorum_shortage(const struct quorum *quorum);
+/* This voter's verdict on the nodes that are down in the present view. Zeroed if there is none. */
+struct rebuild quorum_rebuild(const struct quorum *quorum);
 /* The node may serve as primary before this time; 0 = it has no lease. */
 uint64_t quorum_lease_until_ms(const struct quorum *quorum);
 

@@ -100,8 +100,10 @@ struct quorum {
     uint64_t round_ms;       /* how long it had votes on the present view, */
     uint64_t installed_ms;   /* until this time */
     uint64_t died_ms;        /* when a watcher last reported the end of a node; 0 = never */
-    struct shortage shortage; /* the last one that held a ring change back */
-    uint64_t shortage_ms;     /* when it was computed */
+    struct shortage shortage;           /* the last one that held a ring change back */
+    uint64_t shortage_ms;               /* when it was computed */
+    struct rebuild rebuild;             /* the last verdict */
+    uint64_t rebuild_epoch, rebuild_ms; /* of which view, and when it was made */
 
     struct quorum_queue outgoing;
     struct quorum_counters counters;

@@ -1,6 +1,7 @@
 /* What is known of each node of the view, and whether another view is called for. */
 #include "base/error.h"
 #include "ring/membership/absent.h"
+#include "ring/membership/membership_input.h"
 #include "ring/quorum/quorum_internal.h"
 
 #include <stdlib.h>
@@ -10,6 +11,7 @@
 #define SYNCED_WAIT_MS 2000 /* a node that has synced waits so long, to come up with others */
 #define SHORTAGE_FRESH_MS 1000  /* a shortage is cached so long: it takes a placement to compute */
 #define SHORTAGE_SHOWN_MS 10000 /* so that torc-ring can ask why its change has not begun */
+#define REBUILD_FRESH_MS 5000   /* a verdict is kept so long: a node may be down for hours */
 
 bool quorum_hears(const struct quorum *quorum, const struct node_id *id)
 {
@@ -247,6 +249,38 @@ static void hold_synced_back(struct quorum *quorum, struct member_state *states)
     }
 }
 
+static void recall_weights(struct quorum *quorum, const struct membership_input *input,
+                           struct member_state *states)
+{
+    for (size_t i = 0; i < input->view->node_count; i++) {
+        const struct view_node *node = &input->view->nodes[i];
+        const struct member_fact *fact = membership_fact_of_run(input, node);
+        struct quorum_peer *peer = quorum_peers_find(&quorum->peers, &node->id);
+        if (peer != NULL && fact != NULL) {
+            peer->weight_on_return = fact->waits ? 0 : fact->node.weight_asked;
+        }
+        states[i].weight_on_return = peer == NULL ? 0 : peer->weight_on_return;
+    }
+}
+
+/* The verdict is also made anew when its time is up, because the nodes may have filled. */
+static struct rebuild judge_rebuild(struct quorum *quorum, const struct membership_input *input)
+{
+    bool is_fresh = quorum->rebuild_epoch == input->view->epoch &&
+                    quorum->now_ms < quorum->rebuild_ms + REBUILD_FRESH_MS;
+    if (is_fresh) {
+        const bool was_waiting = quorum->rebuild.left_ms > 0;
+        rebuild_count_down(input, &quorum->rebuild);
+        is_fresh = !was_waiting || quorum->rebuild.left_ms > 0;
+    }
+    if (!is_fresh) {
+        quorum->rebuild = rebuild_judge(input);
+        quorum->rebuild_epoch = input->view->epoch;
+        quorum->rebuild_ms = quorum->now_ms;
+    }
+    return quorum->rebuild;
+}
+
 static struct view *next_view(struct quorum *quorum, const struct member_fact *facts,
                               size_t fact_count)
 {
@@ -290,6 +324,8 @@ static struct view *next_view(struct quorum *quorum, const struct member_fact *f
             states[i].accused = has_given_way(quorum, &view->nodes[i]);
         }
     }
+    recall_weights(quorum, &input, states);
+    input.rebuild = judge_rebuild(quorum, &input);
     struct view *next = membership_next(&input);
     quorum->looked_epoch = looked ? view->epoch : 0;
     if (shortage.ring_tag != known.ring_tag || view->changing) {
@@ -305,6 +341,11 @@ struct shortage quorum_shortage(const struct quorum *quorum)
     const bool stands =
         !quorum->view->changing && quorum->now_ms < quorum->shortage_ms + SHORTAGE_SHOWN_MS;
     return stands ? quorum->shortage : (struct shortage){0};
+}
+
+struct rebuild quorum_rebuild(const struct quorum *quorum)
+{
+    return quorum->rebuild_epoch == quorum->view->epoch ? quorum->rebuild : (struct rebuild){0};
 }
 
 /* False if this voter may not accept the view, or has no memory. */

@@ -180,6 +180,9 @@ static void write_sizes(struct buf *out, const struct capacity *capacity)
         write_u64(out, capacity->stored_bytes);
         large_slots_write(&capacity->large, out);
     }
+    if (capacity->has_sizes && capacity->room_bytes != 0) {
+        write_u64(out, capacity->room_bytes);
+    }
 }
 
 static void read_sizes(struct reader *reader, struct quorum_wire *wire)
@@ -188,6 +191,10 @@ static void read_sizes(struct reader *reader, struct quorum_wire *wire)
         wire->report.capacity.has_sizes = true;
         wire->report.capacity.stored_bytes = read_u64(reader);
         large_slots_read(reader, &wire->report.capacity.large);
+    }
+    if (wire->report.capacity.has_sizes && reader_left(reader) > 0) {
+        wire->report.capacity.room_bytes = read_u64(reader);
+        reader->failed = reader->failed || wire->report.capacity.room_bytes == 0;
     }
 }
 

@@ -272,38 +272,20 @@ static void render_flash(struct buf *out, const struct summary *summary)
     buf_append_format(out, "flash: %s bytes of values, in files of %s\n", used, size);
 }
 
-static void render_replace_after(struct buf *out, const struct summary *summary)
-{
-    const uint64_t seconds = summary_replace_after_s(summary);
-    char duration[CELL_SIZE];
-    if (seconds == 0) {
-        buf_append_text(out, "replace-after 0: a node that is down is never replaced\n");
-    } else if (seconds != INFO_UNKNOWN) {
-        cells_duration(duration, (double)seconds);
-        buf_append_format(out, "replace-after %llu: a node is replaced once it is down for %s\n",
-                          (unsigned long long)seconds, duration);
-    }
-}
-
 static void render_head(struct buf *out, const struct summary *summary, struct look look)
 {
     const struct view *view = summary->view;
     size_t up = 0;
     size_t voters_up = 0;
-    bool any_is_down = false;
     for (size_t i = 0; i < view->node_count; i++) {
         const bool is_up = view->nodes[i].status == NODE_UP && summary_runs(summary, i);
         up += is_up;
-        any_is_down = any_is_down || view->nodes[i].status == NODE_DOWN;
         voters_up += is_up && view_is_voter(view, &view->nodes[i].id);
     }
     buf_append_format(
         out, "cluster %s\nepoch %llu, copies %u, nodes %zu (%zu up), voters %zu (%zu up)\n",
         view->cluster_name, (unsigned long long)view->epoch, view_least_copies(view),
         view->node_count, up, view->voter_count, voters_up);
-    if (any_is_down) {
-        render_replace_after(out, summary);
-    }
     if (persistence_is_on(&view->persistence)) {
         render_persistence(out, summary);
     }

@@ -44,13 +44,6 @@ export function events(cluster) {
 
 // ---- nodes that are down ----
 
-function outlook(node, leftS, replaces) {
-  if (node.weight === 0) return 'It has no slots any more.';
-  if (!replaces) return 'It will not be replaced by itself: start it again, or see the runbook.';
-  return leftS > 0 ? `Unless it returns, it will be replaced in about ${format.seconds(leftS)}.`
-    : 'It is due to be replaced, as soon as the other nodes can take its slots.';
-}
-
 // The node that has known of an absence for longest knows best.
 export function absences(cluster) {
   const reports = cluster.nodes.filter(({ figures }) => figures.state === 'fresh')
@@ -60,7 +53,7 @@ export function absences(cluster) {
     if (!report) return [];
     const since = `${clock(Number(report.since_ms))}${report.seen === '1' ? '' : ' or earlier'}`;
     return html('li', { class: 'notice' }, html('strong', {}, `${node.address} has been down since ${since}.`),
-      ` ${outlook(node, report.replace_after - report.seconds, report.replace_after > 0)}`);
+      node.weight === 0 ? ' It has no slots any more.' : '');
   });
 }
 

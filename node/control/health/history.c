@@ -6,7 +6,6 @@
 #include "node/core/node.h"
 #include "node/os/allocator.h"
 #include "node/os/clock.h"
-#include "ring/membership/absent.h"
 #include "ring/view/naming.h"
 
 #include <assert.h>
@@ -69,7 +68,6 @@ static struct absence absence_of(const struct history *history, const struct vie
             absence = history->absences[i];
         }
     }
-    absence.is_replaced = member->lost || !absent_needs_operator(view, index);
     return absence;
 }
 
@@ -116,11 +114,9 @@ void history_tick(struct history *history, uint64_t now_ms)
 static void write_absence(const struct history *history, size_t index, struct buf *out)
 {
     const struct absence *absence = &history->absences[index];
-    buf_append_format(
-        out, "down%zu:id=%s,since_ms=%" PRIu64 ",seconds=%" PRIu64 ",seen=%d,replace_after=%u\r\n",
-        index, naming_id(&absence->id).text, absence->since_wall_ms,
-        (clock_monotonic_ms() - absence->since_ms) / 1000, absence->was_seen,
-        absence->is_replaced ? atomic_load(&history->thread->node->config.replace_after_s) : 0);
+    buf_append_format(out, "down%zu:id=%s,since_ms=%" PRIu64 ",seconds=%" PRIu64 ",seen=%d\r\n",
+                      index, naming_id(&absence->id).text, absence->since_wall_ms,
+                      (clock_monotonic_ms() - absence->since_ms) / 1000, absence->was_seen);
 }
 
 void history_write(struct history *history, struct buf *out)

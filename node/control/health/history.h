@@ -45,8 +45,7 @@ struct absence {
     struct node_id id;
     uint64_t since_ms; /* monotonic clock */
     uint64_t since_wall_ms;
-    bool was_seen;    /* this node saw it go down; else it may have been down before */
-    bool is_replaced; /* by itself, once --replace-after has passed */
+    bool was_seen; /* this node saw it go down; else it may have been down before */
 };
 
 struct history {

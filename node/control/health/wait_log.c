@@ -7,6 +7,7 @@
 #include "node/core/node.h"
 #include "node/core/peers.h"
 #include "node/memory/memory.h"
+#include "ring/diagnosis/rebuild_outlook.h"
 #include "ring/diagnosis/shortage.h"
 #include "ring/quorum/quorum.h"
 
@@ -45,6 +46,22 @@ struct shortage wait_log_shortage(struct wait_log *log)
     return shortage;
 }
 
+static void note_rebuild(struct wait_log *log)
+{
+    const struct rebuild rebuild = quorum_rebuild(log->thread->quorum);
+    spin_lock(&log->lock);
+    log->rebuild = rebuild;
+    spin_unlock(&log->lock);
+}
+
+struct rebuild wait_log_rebuild(struct wait_log *log)
+{
+    spin_lock(&log->lock);
+    const struct rebuild rebuild = log->rebuild;
+    spin_unlock(&log->lock);
+    return rebuild;
+}
+
 /* True if no view has taken in this run of the node yet. Then nodes that the view has as down may
  * run too, and wait for a majority. */
 static bool is_from_before_the_start(const struct view *view, const struct node *node)
@@ -63,6 +80,7 @@ static void tell_waits(const struct wait_log *log, struct summary *summary)
         struct node_info *info = &summary->nodes[i].info;
         if (node_id_equal(&summary->view->nodes[i].id, &node->id)) {
             shortage_fill_info(&log->shown, info);
+            rebuild_fill_info(&log->rebuild, info);
         } else if (peer != PEER_NONE && takeover_driver_waits_for(log->takeover, peer)) {
             summary->nodes[i].unconfirmed_slots = unserved;
         }
@@ -134,6 +152,7 @@ void wait_log_tick(struct wait_log *log, uint64_t now_ms)
 {
     assert(control_thread_is_current(log->thread));
     note_shortage(log, now_ms);
+    note_rebuild(log);
     const struct view *view = log->thread->node->view; /* the view of peers_of_view */
     struct summary summary;
     if (is_still_well(log, view) || summary_init(&summary, view) != TORC_OK) {

@@ -7,6 +7,7 @@
 
 #include "node/os/spinlock.h"
 #include "ring/membership/capacity.h"
+#include "ring/membership/rebuild.h"
 #include "ring/node_id.h"
 
 #include <stdint.h>
@@ -35,11 +36,14 @@ struct wait_log {
     /* Under `lock`; only the control thread writes it. The memory that some node lacks to take its
      * slots: see quorum_shortage and memory_shortage. */
     struct shortage shown;
+    struct rebuild rebuild; /* likewise: see quorum_rebuild */
 };
 
 /* Call it about once a second. */
 void wait_log_tick(struct wait_log *log, uint64_t now_ms);
 /* The shortage that INFO shows. Any thread. */
 struct shortage wait_log_shortage(struct wait_log *log);
+/* Likewise, the verdict on the nodes that are down. */
+struct rebuild wait_log_rebuild(struct wait_log *log);
 
 #endif

@@ -32,6 +32,8 @@ struct voter_report {
     uint64_t sync_count;               /* see persistence_lets_move */
     uint64_t watched[SLOT_COUNT / 64]; /* see view_progress_look_at */
     struct held_writes held;
+    uint64_t machine_room_bytes; /* without --memory: see capacity.room_bytes */
+    uint64_t machine_at_ms;      /* when to look at the machine next */
 };
 
 /* Does the checks that are due, and passes the result to the quorum. */

@@ -379,7 +379,7 @@ def test_a_new_page_knows_what_happened_before(new_cluster, browser):
     browser.show(first)
     browser.wait_for("#absences", f"{address(dead)} has been down since")
     assert "or earlier" not in browser.texts("#absences")[0]
-    browser.wait_for("#absences", "it will be replaced in about 30 min")
+    browser.wait_for("#warnings", "will be rebuilt in 30 min")
     browser.wait_for("#events", f"has set the user {MARKUP}")
     (down,) = [text for text in browser.texts("#events .warning") if "is down" in text]
     assert address(dead) in down

@@ -30,7 +30,7 @@ def test_the_value_of_the_cluster_overrules_the_options(new_cluster):
     wait_until(lambda: counter(cluster[0], "uptime_in_seconds") >= failed_at + 3)  # the option says 1 s
     assert member(cluster, cluster[2])["weight"] == 1 and not status(cluster[0])["changing"]
     assert status(cluster[0])["replace_after_seconds"] == 86400
-    assert "replace-after 86400: a node is replaced once it is down for 24" in run(cluster, "status")[1]
+    assert "will be rebuilt in 24 h; they wait because" in " ".join(run(cluster, "status")[1].split())
 
     # The time counts from the failure, so a lower value acts at once.
     ok(cluster[0], "CONFIG", "SET", "replace-after", 2)

@@ -77,7 +77,7 @@ target_link_options(sim_real PRIVATE -no-pie) # so that addr2line knows the addr
 set(replacing abandoned.c bad_nodes.c balancing.c busy_nodes.c command_time.c commits.c compared_copies.c
               compression.c disk.c
               evictions.c flash.c given_up.c merges.c network.c planted.c planted_files.c planted_order.c
-              planted_searches.c
+              planted_searches.c rebuilds.c
               planted_shortcuts.c signals.c starvation.c state_files.c surges.c system.c tenant_sizes.c tenants.c
               threads.c wait_counts.c waiting_requests.c waits.c zone_reads.c)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${replacing})
@@ -110,10 +110,14 @@ if(NOT TORC_SANITIZE)
   add_test(NAME sim/real_stops_4 COMMAND sim_real --script stop-orders-of-four --seeds 96 --from ${first_seed})
   add_test(NAME sim/real_stops_5 COMMAND sim_real --script stop-orders-of-five --seeds 600 --from ${first_seed})
   # So many seeds in a row have each row of trials.c, with three nodes and with five.
-  add_test(NAME sim/real_bad_nodes COMMAND sim_real --script bad-nodes --seeds 84 --from ${first_seed})
+  add_test(NAME sim/real_bad_nodes COMMAND sim_real --script bad-nodes --seeds 90 --from ${first_seed})
   add_test(NAME sim/real_slow_nodes COMMAND sim_real --script bad-nodes --seeds 6 --from 5)
   add_test(NAME sim/real_no_loss_beside_slow COMMAND sim_real --script bad-nodes --seeds 12 --from 31)
   set_tests_properties(sim/real_no_loss_beside_slow PROPERTIES LABELS gate)
+  # So many seeds in a row have each row of rebuilds.c.
+  add_test(NAME sim/real_rebuilds COMMAND sim_real --script rebuilds --seeds 20 --from ${first_seed})
+  add_test(NAME sim/real_rebuild_fills COMMAND sim_real --script rebuild-at-any-fill --seeds 60 --from ${first_seed})
+  set_tests_properties(sim/real_rebuilds PROPERTIES LABELS gate)
   # The first seeds have each event of slow_disks.c with three nodes, and the others have the other clusters.
   add_test(NAME sim/real_slow_disks COMMAND sim_real --script slow-disks --seeds 24)
   add_test(NAME sim/real_slow_disks_varied COMMAND sim_real --script slow-disks --seeds 168 --from 25)

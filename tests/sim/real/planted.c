@@ -99,6 +99,7 @@ const struct planted_fault planted_faults[] = {
     [DISK_IGNORED] = {"disk-ignored", NULL},
     [UNSAVED_TAKEN] = {"unsaved-taken", "disks-that-save-nothing"},
     [SENDING_UNSEEN] = {"sending-unseen", "stop-with-a-long-move"},
+    [ROOM_IGNORED] = {"room-ignored", "rebuild-at-any-fill"},
     [STOP_MARK_STAYS] = {"stop-mark-stays", "outage-after-a-late-cut"},
     [MEMBERS_SWAPPED] = {"members-swapped", "merges-on-a-hot-key"},
     [UNCERTAIN_RESENT] = {"uncertain-resent", "merges-with-lost-replies"},

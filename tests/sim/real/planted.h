@@ -64,6 +64,7 @@ enum {
     DISK_IGNORED,       /* a refill waits for the receiver's disk */
     UNSAVED_TAKEN,      /* a cluster that can save nothing refuses writes that add data */
     SENDING_UNSEEN,     /* a stop goes on while the node sends its last copies */
+    ROOM_IGNORED,       /* a share moves early only if no key is evicted for that */
     STOP_MARK_STAYS,    /* the mark of an orderly stop is removed before the node serves */
     MEMBERS_SWAPPED,    /* a client's transactions keep their order when they are merged */
     UNCERTAIN_RESENT,   /* the members of a merge that may have committed are not sent again */

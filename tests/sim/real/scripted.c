@@ -44,6 +44,7 @@
 #include "tests/sim/real/pipelines.h"
 #include "tests/sim/real/ports.h"
 #include "tests/sim/real/power_cuts.h"
+#include "tests/sim/real/rebuilds.h"
 #include "tests/sim/real/regressions.h"
 #include "tests/sim/real/replica_reads.h"
 #include "tests/sim/real/returns.h"
@@ -257,6 +258,9 @@ const struct script scripts[] = {
     {"diagnosis-of-a-fault", diagnoses_set_up_fault, diagnoses_of_a_fault},
     {"diagnosis-of-a-lost-zone", diagnoses_set_up_zones, diagnoses_of_a_lost_zone},
     {"bad-nodes", trials_set_up, trials_play},
+    {"rebuilds", rebuilds_set_up_row, rebuilds_play_row},
+    {"rebuild-at-any-fill", rebuilds_set_up_any_fill, rebuilds_evict_nothing},
+    {"rebuild-beside-flaps", rebuilds_set_up_flaps, rebuilds_beside_flaps},
     {"end-beside-a-slow-node", faults_set_up_slow_neighbour, NULL},
     {"suspended-scripts", with_three_nodes_and_no_fault, suspend_scripts},
     {"scripts-behind-a-long-queue", with_three_nodes_and_no_fault, queue_scripts_for_long},

@@ -15,7 +15,7 @@
 #include <string.h>
 
 #define DEFAULT_LEASE (2 * SECOND)
-#define TRIALS 42
+#define TRIALS 45
 #define KEYS 200                  /* so many that nearly every slot has one */
 #define REQUESTS_PER_SECOND 48    /* at all healthy nodes together */
 #define SLOW (50 * MS)            /* a request that takes longer, or fails */
@@ -27,6 +27,7 @@
 #define REFILL_TIME (300 * SECOND) /* enough for four attempts on a narrow link */
 #define REPLACE_AFTER (40 * SECOND)
 #define CATCH_UP_TIME (5 * SECOND) /* for the refill of a few keys over a sound link */
+#define REBUILD_TIME (90 * SECOND) /* for the exclusion, and the early move of rebuild.h */
 #define SHORT_LEAVE "--leave-timeout 3"
 #define SHORT_LEAVE_TIME (20 * SECOND) /* one timeout for the bad node, and then the move */
 
@@ -498,6 +499,14 @@ static void crash_beside_slow(struct client *client)
     crash_and_restart(other(1));
 }
 
+static void crash_after_rebuild(struct client *client)
+{
+    (void)client;
+    turn_bad();
+    fiber_sleep(REBUILD_TIME);
+    crash_and_restart(other(1));
+}
+
 static void crash_after_pauses(struct client *client)
 {
     (void)client;
@@ -699,7 +708,12 @@ static const struct trial trials[] = {
     {"always excludes", stay, DEFECT_LATE, FATE_EXCLUDED, read_or_write,
      .options = "--eviction none", .first_command = "CONFIG SET slow-node-exclude yes"},
     {"never excludes", stay, DEFECT_LATE, FATE_LEADS_NOTHING, read_or_write, .copies = 3,
-     .options = "--slow-node-exclude no"}};
+     .options = "--slow-node-exclude no"},
+
+    {"rebuild beside a narrow link", crash_after_rebuild, DEFECT_NARROW, .request = write_large},
+    {"rebuild beside a lossy link", crash_after_rebuild, DEFECT_LOSSY, .request = read_or_write},
+    {"rebuild beside a starved node", crash_after_rebuild, DEFECT_STARVED,
+     .request = read_or_write}};
 static_assert(COUNT_OF(trials) == TRIALS, "CMakeLists.txt has a seed for each trial");
 
 void trials_set_up(void)

@@ -211,6 +211,14 @@ START_TEST(the_largest_lease_request_fits_a_sealed_datagram)
     ck_assert_int_eq(decode_patched(&wire, last, 1), TORC_ECORRUPT);        /* a slot twice */
     ck_assert_int_eq(decode_patched(&wire, last + 1, 0x40), TORC_ECORRUPT); /* no slot */
     ck_assert_int_eq(decode_patched(&wire, last + 2, 2), TORC_ECORRUPT);
+
+    wire.report.capacity.room_bytes = 1;
+    buf_reset(&buf, SIZE_MAX);
+    quorum_wire_encode(&wire, &buf);
+    ck_assert_uint_le(buf_size(&buf), PAYLOAD_SIZE_MAX);
+    ck_assert_int_eq(decode(buf_bytes(&buf), buf_size(&buf), &back), TORC_OK);
+    ck_assert_uint_eq(back.report.capacity.room_bytes, 1);
+    ck_assert_int_eq(decode_patched(&wire, last + SLOT_SIZE, 0), TORC_ECORRUPT);
     buf_deinit(&buf);
 }
 END_TEST

@@ -727,15 +727,16 @@ START_TEST(an_excluded_node_is_not_called_down)
 }
 END_TEST
 
-START_TEST(shows_the_shortest_replace_after_while_a_node_is_down)
+START_TEST(the_shortest_replace_after_counts)
 {
     static const struct {
-        const char *first, *second, *shown;
-    } cases[] = {{"replace_after:0", "replace_after:0", "0: a node that is down is never replaced"},
-                 {"replace_after:0", "replace_after:600", "600: a node is replaced once it is"},
-                 {"replace_after:7200", "replace_after:600", "600: "},
-                 {"", "replace_after:7200", "7200: "},
-                 {"", "", NULL}};
+        const char *first, *second;
+        uint64_t seconds;
+    } cases[] = {{"replace_after:0", "replace_after:0", 0},
+                 {"replace_after:0", "replace_after:600", 600},
+                 {"replace_after:7200", "replace_after:600", 600},
+                 {"", "replace_after:7200", 7200},
+                 {"", "", INFO_UNKNOWN}};
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         char info[100];
         begin(made_view(3, 3, 2, 3));
@@ -744,11 +745,7 @@ START_TEST(shows_the_shortest_replace_after_while_a_node_is_down)
                            node == 0 ? cases[i].first : cases[i].second);
             summary_read_info(&summary, node, bytes_of(info));
         }
-        const char *line = strstr(render(false), "\nreplace-after ");
-        ck_assert_int_eq(line != NULL, cases[i].shown != NULL);
-        if (line != NULL) {
-            shown_expect(line, cases[i].shown);
-        }
+        ck_assert_uint_eq(summary_replace_after_s(&summary), cases[i].seconds);
         end();
     }
 }
@@ -783,7 +780,7 @@ int main(void)
     TCase *tests = tcase_create("ring_status");
     tcase_add_test(tests, warns_of_a_node_that_is_set_aside);
     tcase_add_test(tests, an_excluded_node_is_not_called_down);
-    tcase_add_test(tests, shows_the_shortest_replace_after_while_a_node_is_down);
+    tcase_add_test(tests, the_shortest_replace_after_counts);
     tcase_add_test(tests, says_which_option_keeps_a_slow_node_in);
     tcase_add_test(tests, advises_to_drain_a_slow_node_whose_copies_are_needed);
     tcase_add_test(tests, counts_a_healthy_cluster);

@@ -1,0 +1,170 @@
+#include "ring/membership/rebuild.h"
+
+#include "base/min_max.h"
+#include "ring/membership/absent.h"
+#include "ring/membership/rebuild_room.h"
+#include "ring/view/view_pins.h"
+
+#include <assert.h>
+
+static bool is_absent_with_share(const struct view_node *node)
+{
+    return node->status == NODE_DOWN && node->weight_current > 0 && !node->removing;
+}
+
+/* -1 = there is none. */
+static int find_longest_absent(const struct membership_input *input)
+{
+    int found = -1;
+    for (size_t i = 0; i < input->view->node_count; i++) {
+        if (is_absent_with_share(&input->view->nodes[i]) &&
+            (found < 0 || input->states[i].down_ms > input->states[found].down_ms)) {
+            found = (int)i;
+        }
+    }
+    return found;
+}
+
+/* ---- what rules the early move out, apart from memory ---- */
+
+static bool has_other_fault(const struct view *view, size_t absent)
+{
+    bool found = false;
+    for (size_t i = 0; i < view->node_count && !found; i++) {
+        const struct view_node *node = &view->nodes[i];
+        found =
+            i != absent && node->weight_current > 0 && (node->status != NODE_UP || node->leaving);
+    }
+    return found;
+}
+
+static size_t count_nodes_with_share(const struct view *view)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < view->node_count; i++) {
+        count += view->nodes[i].weight_current > 0;
+    }
+    return count;
+}
+
+static bool is_pinned(const struct view *view, const struct node_id *id)
+{
+    bool found = false;
+    for (size_t i = 0; i < view->pins_current.count && !found; i++) {
+        const struct pin *pin = &view->pins_current.items[i];
+        for (size_t rank = 0; rank < pin->owner_count && !found; rank++) {
+            found = node_id_equal(&pin->owners[rank], id);
+        }
+    }
+    return found;
+}
+
+static enum rebuild_state judge_view(const struct membership_input *input, size_t absent)
+{
+    const struct view *view = input->view;
+    const struct view_node *node = &view->nodes[absent];
+    const struct member_state *state = &input->states[absent];
+    if (input->replace_after_ms == 0) {
+        return REBUILD_NEVER;
+    }
+    if (!node->lost && absent_needs_operator(view, absent)) {
+        return REBUILD_NEEDS_OPERATOR;
+    }
+    if (input->replace_after_ms <= REBUILD_EARLY_MS ||
+        input->replace_after_ms > 1000 * (uint64_t)REPLACE_AFTER_DEFAULT_S) {
+        return REBUILD_BY_OPTION;
+    }
+    if (node->leaving || state->report.leaving) {
+        return REBUILD_STOPPED;
+    }
+    if (has_other_fault(view, absent)) {
+        return REBUILD_OTHER_FAULT;
+    }
+    if (view_has_last_copy(view, absent)) {
+        return REBUILD_LAST_COPY;
+    }
+    if (count_nodes_with_share(view) <= view_least_copies(view)) {
+        return REBUILD_TOO_FEW_NODES;
+    }
+    if (is_pinned(view, &node->id)) {
+        return REBUILD_PINNED;
+    }
+    return state->weight_on_return == node->weight_current ? REBUILD_EARLY : REBUILD_OTHER_SHARE;
+}
+
+/* ---- the verdict ---- */
+
+/* The view that takes the shares of the nodes that are down; NULL without memory. */
+static struct view *without_absent_nodes(const struct view *view)
+{
+    struct view *next = view_clone(view);
+    if (next != NULL) {
+        absent_leave_ring(next);
+    }
+    return next;
+}
+
+static void judge_room(const struct membership_input *input, struct rebuild *rebuild)
+{
+    const bool is_early = rebuild->state == REBUILD_EARLY;
+    if (!is_early && !rebuild_room_depends_on_machines(input->view, input->states)) {
+        return;
+    }
+    struct view *next = without_absent_nodes(input->view);
+    const struct rebuild_room room = next == NULL
+                                         ? (struct rebuild_room){.is_unknown = true}
+                                         : rebuild_room_check(input->view, input->states, next);
+    view_release(next);
+    const struct lack *lack = NULL;
+    if (room.of_machine.bytes > 0) {
+        rebuild->state = REBUILD_MACHINE_FULL;
+        lack = &room.of_machine;
+    } else if (is_early && room.of_limit.bytes > 0) {
+        rebuild->state = REBUILD_WOULD_EVICT;
+        lack = &room.of_limit;
+    } else if (is_early && room.is_unknown) {
+        rebuild->state = REBUILD_ROOM_UNKNOWN;
+    }
+    if (lack != NULL) {
+        rebuild->lacking_node = lack->node;
+        rebuild->lacking_bytes = lack->bytes;
+    }
+}
+
+struct rebuild rebuild_judge(const struct membership_input *input)
+{
+    const int absent = input->view->changing ? -1 : find_longest_absent(input);
+    if (absent < 0) {
+        return (struct rebuild){0};
+    }
+    struct rebuild rebuild = {.state = judge_view(input, (size_t)absent),
+                              .absent = input->view->nodes[absent].id};
+    /* Also if this node stays, another one that is down may be replaced. */
+    if (rebuild.state != REBUILD_NEVER) {
+        judge_room(input, &rebuild);
+    }
+    rebuild_count_down(input, &rebuild);
+    return rebuild;
+}
+
+void rebuild_count_down(const struct membership_input *input, struct rebuild *rebuild)
+{
+    if (!rebuild_comes_by_itself(rebuild->state)) {
+        return;
+    }
+    const int absent = view_find(input->view, &rebuild->absent);
+    assert(absent >= 0);
+    const uint64_t wait_ms =
+        rebuild->state == REBUILD_EARLY ? REBUILD_EARLY_MS : input->replace_after_ms;
+    rebuild->left_ms = beyond(wait_ms, absent_for_ms(input, (size_t)absent));
+}
+
+bool rebuild_takes_share(const struct membership_input *input, size_t index)
+{
+    const struct rebuild *rebuild = &input->rebuild;
+    const struct view_node *node = &input->view->nodes[index];
+    if (rebuild->state == REBUILD_EARLY) {
+        return rebuild->left_ms == 0 && node_id_equal(&rebuild->absent, &node->id);
+    }
+    return rebuild->state != REBUILD_MACHINE_FULL && absent_is_replaced(input, node, index);
+}
