@@ -269,8 +269,8 @@ static void end_repetition(void *owner)
 static bool are_alike(const struct request *one, const struct request *other)
 {
     return one->command == other->command && one->database == other->database &&
-           one->protocol == other->protocol && one->tracked == other->tracked &&
-           one->groups == other->groups && one->missed_user_changes == other->missed_user_changes;
+           one->protocol == other->protocol && one->groups == other->groups &&
+           one->missed_user_changes == other->missed_user_changes;
 }
 
 /* Adds the next reads that fit. Each read that waits here follows an earlier one, or has failed its
@@ -333,6 +333,8 @@ static void write_request(struct repetition *self, struct request *child)
     }
 }
 
+/* The repetition is not tracked. The parts have noted all keys, so each key that has changed since
+ * is invalidated after the reply. */
 static void send_repetition(struct task *task)
 {
     struct repetition *self = (struct repetition *)task;
@@ -343,7 +345,6 @@ static void send_repetition(struct task *task)
         child->client = parent->client;
         child->database = parent->database;
         child->protocol = parent->protocol;
-        child->tracked = parent->tracked;
         child->groups = parent->groups;
         child->missed_user_changes = parent->missed_user_changes;
         write_request(self, child);

@@ -38,7 +38,9 @@ static inline bool request_may_carry_others(const struct request *request)
     if (requester_is_peer(request->requester)) {
         return (request->command->flags & COMMAND_TOGETHER) != 0;
     }
-    return request_rare(request)->member != NULL && !request->is_member && !request->silent;
+    /* A client's own request has its slots, and a merged one has none. */
+    const struct request_rare *rare = request_rare(request);
+    return rare->member != NULL && buf_size(&rare->member_slots) == 0 && !request->silent;
 }
 
 /* True if the request is to be dropped. A command on several slots is not cut short once a part has

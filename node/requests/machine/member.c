@@ -29,7 +29,7 @@ struct member_body member_body_of(const struct worker *worker, const struct byte
     return body;
 }
 
-void member_init(struct request *request, const struct bytes *argv, size_t argc)
+void member_note_slots(struct request *request, const struct bytes *argv, size_t argc)
 {
     const struct member_body body = member_body_of(request->worker, argv, argc);
     struct buf *slots = &request_edit_rare(request)->member_slots;
@@ -38,7 +38,6 @@ void member_init(struct request *request, const struct bytes *argv, size_t argc)
         const uint16_t slot = key_groups_slot(request->groups, body.argv[i]);
         buf_append(slots, &slot, sizeof(slot));
     }
-    request->is_member = true;
     request->text.failed = request->text.failed || slots->failed;
 }
 

@@ -39,8 +39,9 @@ bool member_is_allowed(const struct worker *worker, const struct session *sessio
 /* `argv` are the arguments of the member's request. The result borrows them. */
 struct member_body member_body_of(const struct worker *worker, const struct bytes *argv,
                                   size_t argc);
-/* Makes the request a member, and records its slots. Without memory it sets text.failed. */
-void member_init(struct request *request, const struct bytes *argv, size_t argc);
+/* Records the slots of a transaction: a member, or one that only waits among members. Without
+ * memory it sets text.failed. */
+void member_note_slots(struct request *request, const struct bytes *argv, size_t argc);
 /* One slot for each key of the member. */
 const uint16_t *member_slots(const struct request *request, size_t *count);
 

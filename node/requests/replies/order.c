@@ -555,7 +555,8 @@ void order_start_member(struct request *request, const struct bytes *argv, size_
 {
     struct connection *connection = request->connection;
     struct order *order = &connection->order;
-    member_init(request, argv, argc);
+    request->is_member = true;
+    member_note_slots(request, argv, argc);
     mark_member(order, request);
     order->unfinished = SLOTS_SEVERAL;
     if ((request->command->flags & COMMAND_WRITE) != 0) {

@@ -60,3 +60,33 @@ bool arguments_only_read(const struct command_table *table, const struct bytes *
     return (command->flags & COMMAND_READONLY) != 0 &&
            (command->handler != torc_batch_command || batch_only_reads(table, argv, argc));
 }
+
+static bool reads_named_keys(const struct command *command)
+{
+    const unsigned other_keys = COMMAND_ANY_KEY | COMMAND_BATCH | COMMAND_KEY_PATTERNS;
+    if (command == NULL || (command->flags & other_keys) != 0) {
+        return false;
+    }
+    return (command->flags & (command->first_key > 0 ? COMMAND_READONLY : COMMAND_FAST)) != 0;
+}
+
+bool arguments_read_named_keys(const struct command_table *table, const struct bytes *argv,
+                               size_t argc)
+{
+    const struct command *command = find(table, argv, argc);
+    if (command == NULL || command->handler != torc_batch_command) {
+        return reads_named_keys(command);
+    }
+    struct batch_reader reader;
+    struct bytes key;
+    struct key_state state;
+    batch_reader_init(&reader, argv, argc);
+    while (batch_next_watch(&reader, &key, &state)) {
+    }
+    while (batch_next(&reader, &argv, &argc)) {
+        if (!reads_named_keys(find(table, argv, argc))) {
+            return false;
+        }
+    }
+    return !reader.failed;
+}

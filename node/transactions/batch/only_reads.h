@@ -14,5 +14,8 @@ struct command_table;
 
 /* Looks into batches and into the steps of transactions. False in doubt. */
 bool arguments_only_read(const struct command_table *table, const struct bytes *argv, size_t argc);
+/* True if the command or batch surely reads no other keys than those that it is routed by. */
+bool arguments_read_named_keys(const struct command_table *table, const struct bytes *argv,
+                               size_t argc);
 
 #endif

@@ -13,6 +13,7 @@
 #include "node/transactions/batch/batch_checks.h"
 #include "node/transactions/batch/only_reads.h"
 #include "node/transactions/commit/coordinator_state.h"
+#include "node/transactions/commit/silent_nodes.h"
 #include "node/transactions/plan/probe.h"
 
 #include <string.h>
@@ -85,6 +86,27 @@ void client_request_parse(struct coordinator *self)
                                         : script_kind_of(command);
         step_room_estimate(self);
     }
+}
+
+/* A long transaction has too many keys to look at them again and again. */
+bool client_request_needs_silent_node(const struct coordinator *self, uint64_t now_ms)
+{
+    if (self->is_long || !silent_nodes_exist(self->worker, now_ms)) {
+        return false;
+    }
+    const struct command *command =
+        self->command == NULL ? NULL : command_resolve(self->command, self->argv, self->argc);
+    if (command == NULL || !command_arity_ok(command, self->argc)) {
+        return false;
+    }
+    const size_t end = command_keys_end(command, self->argv, self->argc);
+    for (size_t i = (size_t)command->first_key; i < end; i = command_key_next(command, i)) {
+        const uint16_t slot = plan_slot(self->plan, self->argv[i]);
+        if (silent_nodes_hold_up(self->worker, slot, self->needs_holds, now_ms)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* Adds the cause to the transaction's limits. False: it is no limit, or they have one of its kind.

@@ -15,8 +15,9 @@
  * and then asks for the votes only after all steps have replied.
  *
  * A read-only transaction takes shared locks. A step that finds its slot locked waits at that slot.
- * If a lock is lost before the decision, the transaction restarts. After the decision the client
- * gets its reply, and the other slots get the commit.
+ * If a lock is lost before the decision, the transaction restarts. So it does if a reply does not
+ * come, and then waits without a lock: see silent_nodes.h. After the decision the client gets its
+ * reply, and the other slots get the commit.
  *
  * All steps execute at one timestamp, the transaction's clock, which is read when the home slot is
  * locked. Other clients may use the remaining slots at later times, before the transaction locks

@@ -116,11 +116,13 @@ struct coordinator {
     bool votes_last;  /* request votes only after the last steps have replied */
     bool needs_holds; /* needs exclusive locks, even if it only reads */
     bool only_reads;  /* so it ends if its request is abandoned */
-    bool is_queued;   /* waits in the lock queue of the home slot */
-    bool follows;     /* see struct lock_request */
-    uint64_t looks;   /* worker->looks when the home slot was last checked */
+    bool has_met_silence; /* an attempt was undone for lack of a reply */
+    bool is_queued;       /* waits in the lock queue of the home slot */
+    bool follows;         /* see struct lock_request */
+    uint64_t looks;       /* worker->looks when the home slot was last checked */
     uint64_t queued_ms;   /* when its place in the lock queue was last verified */
     uint64_t next_ms;     /* do nothing before this time; monotonic clock */
+    uint64_t locked_ms;   /* when this attempt locked the home slot */
     uint64_t answer_ms;   /* when the last reply came */
     uint64_t round_ms;    /* when the present round of steps or votes began */
     uint64_t deadline_ms; /* when to stop waiting for locked slots, and fail */
@@ -270,6 +272,8 @@ static inline void coordinator_leave(struct worker *thread, struct outer_activit
 /* Sets `argv` and `plan`. Leaves `plan` NULL if the request is invalid, or if there is no memory.
  */
 void client_request_parse(struct coordinator *self);
+/* True if a key that the request names needs a silent node: see silent_nodes.h. */
+bool client_request_needs_silent_node(const struct coordinator *self, uint64_t now_ms);
 /* Call it whenever the home slot is granted. Slot lock held. */
 void client_request_note_home(struct coordinator *self);
 /* Call it once the home slot is locked, because a retried write must get its earlier reply instead

@@ -192,7 +192,10 @@ void decision_make(struct coordinator *self, struct worker *thread)
     }
     buf_deinit(&storage);
     if (self->decided) {
-        slot_collect_all_acks(slot, &self->decision.acks);
+        /* A reader has recorded nothing, and its steps have waited for what they read. */
+        if (self->head.mode == LOCK_EXCLUSIVE || request_id != NULL) {
+            slot_collect_all_acks(slot, &self->decision.acks);
+        }
         answer_guard(&self->decision, thread->term);
         slot_release_waiters(thread, slot);
     }

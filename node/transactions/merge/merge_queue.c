@@ -1,6 +1,7 @@
 #include "node/transactions/merge/merge_queue.h"
 
 #include "base/linked_list.h"
+#include "base/min_max.h"
 #include "node/transactions/batch/merged_batch.h"
 
 #include <assert.h>
@@ -12,8 +13,7 @@
 
 static uint64_t scale_limit_ms(const struct merge_queue *queue, uint64_t least_ms)
 {
-    const uint64_t limit_ms = least_ms + USUAL_TIMES * queue->usual_us / 1000;
-    return limit_ms < queue->wait_max_ms ? limit_ms : queue->wait_max_ms;
+    return min_u64(least_ms + USUAL_TIMES * queue->usual_us / 1000, queue->timeout_ms / 2);
 }
 
 uint64_t merge_queue_patience_ms(const struct merge_queue *queue)
@@ -28,9 +28,11 @@ static uint64_t stalls_at_ms(const struct merge_queue *queue, const struct merge
 
 uint64_t merge_queue_due_ms(const struct merge_queue *queue)
 {
-    return queue->waiter_count == 0 || queue->under_way == NULL
-               ? UINT64_MAX
-               : stalls_at_ms(queue, queue->under_way);
+    const bool any_waits = queue->waiter_count > 0 || queue->door != NULL;
+    const uint64_t stall_ms =
+        any_waits && queue->under_way != NULL ? stalls_at_ms(queue, queue->under_way) : UINT64_MAX;
+    return queue->aside == NULL ? stall_ms
+                                : min_u64(stall_ms, queue->looked_ms + MERGE_ASIDE_LOOK_MS);
 }
 
 /* A moving average. One merge that was stuck for long raises it only a little. */
@@ -80,7 +82,8 @@ static void note_reply(struct merge_queue *queue, const struct member *member, s
 
 static bool must_go_alone(const struct member *member, uint64_t now_ms)
 {
-    return member->goes_alone || now_ms < member->client->replies[member->writes].alone_until_ms;
+    return member->goes_alone || member->is_single ||
+           now_ms < member->client->replies[member->writes].alone_until_ms;
 }
 
 static bool may_have_company(const struct merge_queue *queue, const struct member *member,
@@ -121,8 +124,14 @@ static void own_free_slots(struct merge_queue *queue, struct merge *merge,
         struct merge_slot *slot = &queue->slots[member->slots[i]];
         if (slot->owner == NULL) {
             slot->owner = merge;
+            queue->owned_count++;
         }
     }
+}
+
+static bool must_stand_aside(const struct merge_queue *queue, const struct member *member)
+{
+    return queue->needs_silent_node != NULL && member->writes && queue->needs_silent_node(member);
 }
 
 static void stop_waiting(struct merge_queue *queue, struct merge_client *client, uint16_t slot)
@@ -158,11 +167,7 @@ static void admit(struct merge_queue *queue, struct merge_client *client, uint64
 {
     struct member *member = client->first;
     member->goes_alone = must_go_alone(member, now_ms);
-    if (member->goes_alone) {
-        (void)open_merge(queue, client, MERGE_NO_HOME);
-        return;
-    }
-    const uint16_t slot = find_owned_slot(queue, member, NULL);
+    const uint16_t slot = member->goes_alone ? MERGE_NO_HOME : find_owned_slot(queue, member, NULL);
     if (slot == MERGE_NO_HOME) {
         own_free_slots(queue, open_merge(queue, client, MERGE_NO_HOME), member);
         return;
@@ -213,7 +218,8 @@ static void join(struct merge_queue *queue, struct merge *merge, struct merge_cl
         own_free_slots(queue, merge, member);
         member = member->next;
     } while (member != NULL && fits(queue, merge, member, now_ms) &&
-             find_owned_slot(queue, member, merge) == MERGE_NO_HOME);
+             find_owned_slot(queue, member, merge) == MERGE_NO_HOME &&
+             !must_stand_aside(queue, member));
 }
 
 static void join_waiters(struct merge_queue *queue, struct merge *merge, uint64_t now_ms)
@@ -275,6 +281,54 @@ static void fill(struct merge_queue *queue, struct merge *merge, uint64_t now_ms
     }
 }
 
+/* ---- the door ---- */
+
+static bool door_opens(const struct merge_queue *queue)
+{
+    return queue->door != NULL &&
+           queue->owned_count * queue->door->first->key_count <= queue->owned_max;
+}
+
+/* Short silences, as of an overloaded node, count only for as long as they last. */
+static void review_aside(struct merge_queue *queue, uint64_t now_ms)
+{
+    queue->aside_ms += queue->aside != NULL ? now_ms - queue->looked_ms : 0;
+    queue->looked_ms = now_ms;
+    while (queue->aside != NULL && queue->needs_silent_node == NULL) {
+        struct merge_client *youngest = LIST_LAST(queue->aside, previous);
+        LIST_REMOVE(queue->aside, youngest, next, previous);
+        LIST_PREPEND(queue->door, youngest, next, previous);
+    }
+    while (queue->aside != NULL && queue->aside_ms >= queue->aside->first->expires_at_ms) {
+        struct merge_client *oldest = queue->aside;
+        LIST_REMOVE(queue->aside, oldest, next, previous);
+        oldest->first->has_expired = oldest->first->goes_alone = true;
+        (void)open_merge(queue, oldest, MERGE_NO_HOME);
+    }
+}
+
+static void pass_door(struct merge_queue *queue, uint64_t now_ms)
+{
+    while (door_opens(queue)) {
+        struct merge_client *client = queue->door;
+        struct member *member = client->first;
+        LIST_REMOVE(queue->door, client, next, previous);
+        if (!must_stand_aside(queue, member)) {
+            admit(queue, client, now_ms);
+            continue;
+        }
+        if (member->expires_at_ms == 0) {
+            member->expires_at_ms = queue->aside_ms + queue->timeout_ms;
+        }
+        LIST_APPEND(queue->aside, client, next, previous);
+    }
+}
+
+bool merge_queue_is_due(const struct merge_queue *queue)
+{
+    return queue->ready != NULL || queue->opened != NULL || door_opens(queue);
+}
+
 /* ---- merges under way ---- */
 
 /* Hands each of the merge's slots to its waiters. */
@@ -285,6 +339,7 @@ static void release_slots(struct merge_queue *queue, const struct merge *merge)
         for (size_t i = 0; i < written_count(member); i++) {
             if (queue->slots[member->slots[i]].owner == merge) {
                 queue->slots[member->slots[i]].owner = NULL;
+                queue->owned_count--;
                 open_for_waiters(queue, member->slots[i], merge->has_stalled);
             }
         }
@@ -331,8 +386,14 @@ struct merge *merge_queue_take(struct merge_queue *queue, uint64_t now_ms)
     while (queue->ready != NULL) {
         struct merge_client *client = queue->ready;
         set_ready(queue, client, false);
-        admit(queue, client, now_ms);
+        if (client->first->writes && !client->first->goes_alone) {
+            LIST_APPEND(queue->door, client, next, previous);
+        } else {
+            admit(queue, client, now_ms);
+        }
     }
+    review_aside(queue, now_ms);
+    pass_door(queue, now_ms);
     struct merge *merge = queue->opened;
     if (merge == NULL) {
         return NULL;

@@ -1,9 +1,11 @@
 /*
- * Decides which EXECs over slots wait, which travel together, and which go alone: see merging.h.
- * An EXEC is a *member*, and what is sent is a *merge* of one or more members.
+ * Decides which transactions over slots wait, which travel together, and which go alone: see
+ * merging.h. A transaction is a *member*, and what is sent is a *merge* of one or more members.
  *
- *                  ┌───────── its slots are free ─────────┐
- *      client ─► ready ─► waits at one slot ─► in a merge, under way ─► ready, with its next member
+ *                            ┌──────── its slots are free ────────┐
+ *      client ─► ready ─► the door ─► waits at one slot ─► in a merge, under way ─► ready
+ *                            ↕
+ *                          aside
  *
  * 1. A client has at most one merge under way. Only its oldest member waits at a slot.
  * 2. A merge owns the free slots that its writing members name. A writing member that names an
@@ -14,6 +16,11 @@
  * 5. A member goes alone, and ignores rule 2, if its merge was refused. So do a client's members
  *    for a while after an error.
  * 6. For a while after a large reply, each of a client's members takes its turn without others.
+ * 7. Writing members wait at the *door*, in order, while the owned slots times their own keys are
+ *    more than `owned_max`. They would mostly meet locks, and restart each other. A member whose
+ *    merge was refused has passed the door already.
+ * 8. A writing member that needs a silent node stands *aside*. It returns to the front of the door
+ *    when no node is silent, and expires when it has stood aside for `timeout_ms`.
  *
  * Only rule 1 is needed for correctness. The work is proportional to the members that are added and
  * sent, however many wait. Pure, and allocates nothing. One thread.
@@ -38,6 +45,8 @@
 #define MERGE_STALL_MS 50     /* see rule 4 */
 #define MERGE_PATIENCE_MS 150 /* see struct merged_terms */
 
+#define MERGE_ASIDE_LOOK_MS 10 /* between two looks whether a node is still silent */
+
 #define MERGE_NO_HOME SLOT_COUNT
 
 /* What one request has only once. So only members of the same kind merge. */
@@ -57,9 +66,12 @@ struct member {
     size_t key_count, command_count;
     size_t size; /* of its request, in bytes */
     bool writes;
+    bool is_single;  /* it cannot be merged, so it ignores rule 2 */
     bool goes_alone; /* may be set whenever the member is not under way */
 
     /* set by the queue */
+    bool has_expired; /* by rule 8; it is the only member of its merge, and must not be sent */
+    uint64_t expires_at_ms; /* by merge_queue.aside_ms; 0 = it has not stood aside */
     struct member *next_in_merge;
     struct member *next, *previous; /* of its client */
 };
@@ -94,19 +106,26 @@ struct merge_client {
     /* private */
     struct reply_history replies[2]; /* by member.writes */
     bool is_ready;
-    struct merge_client *next, *previous; /* among the ready clients, or a slot's waiters */
+    struct merge_client *next, *previous; /* ready, at the door, aside, or at a slot */
     struct merge merge;                   /* the one that begins with its oldest member */
 };
 
 /* Zeroed = empty. */
 struct merge_queue {
-    uint64_t wait_max_ms; /* set by the caller: bounds the two limits above */
+    /* set by the caller */
+    uint64_t timeout_ms; /* see rule 8; half of it bounds the two limits above */
+    size_t owned_max;    /* see rule 7 */
+    bool (*needs_silent_node)(const struct member *member); /* NULL while no node is silent */
 
     /* private */
-    struct merge_client *ready; /* their oldest members have not looked at the slots yet */
-    struct merge *opened;       /* have their first member, and are about to be sent */
-    struct merge *under_way;    /* the oldest first */
-    struct merge *stalled;      /* under way too, but without slots */
+    struct merge_client *ready;        /* their oldest members have not looked at the slots yet */
+    struct merge_client *door, *aside; /* the oldest first */
+    uint64_t aside_ms;                 /* a clock that runs only while members stand aside */
+    uint64_t looked_ms;                /* when that clock was last set */
+    size_t owned_count;                /* slots that have an owner */
+    struct merge *opened;              /* have their first member, and are about to be sent */
+    struct merge *under_way;           /* the oldest first */
+    struct merge *stalled;             /* under way too, but without slots */
     size_t waiter_count;
     uint64_t usual_us;     /* the usual duration of a merge that writes */
     size_t reply_sizes[2]; /* the last of any client, for clients without a history */
@@ -131,12 +150,8 @@ void merge_queue_remove(struct merge_queue *queue, struct member *member, size_t
                         uint64_t now_ms);
 
 /* True if merge_queue_take has work to do now. */
-static inline bool merge_queue_is_due(const struct merge_queue *queue)
-{
-    return queue->ready != NULL || queue->opened != NULL;
-}
-
-/* When to call merge_queue_take at the latest, for rule 4; UINT64_MAX if nobody waits at a slot. */
+bool merge_queue_is_due(const struct merge_queue *queue);
+/* When to call merge_queue_take at the latest, for rules 4 and 8; UINT64_MAX if nobody waits. */
 uint64_t merge_queue_due_ms(const struct merge_queue *queue);
 /* See struct merged_terms. */
 uint64_t merge_queue_patience_ms(const struct merge_queue *queue);

@@ -13,6 +13,9 @@
  * A member may also be a single command: a small MSET or DEL over slots, or a write behind another
  * member. It is a batch of one command while it is merged, and gets that command's own reply.
  *
+ * A writing transaction that cannot be merged comes here too, and is sent as it is. So a surge of
+ * transactions waits at one door, without locks and without a running timeout.
+ *
  * merge_queue.h decides, and this module carries its decisions out. The argument is in
  * docs/internals/proof.md, "Why transactions may be merged". One thread: the clients' worker.
  */
@@ -28,8 +31,8 @@ struct request;
 struct session;
 struct worker;
 
-/* Takes a member (requests/machine/member.h) over, in place of request_start. `argv` are its
- * arguments, borrowed until return. Installed as node->merge. */
+/* Takes a request that has its slots (requests/machine/member.h) over, in place of request_start.
+ * `argv` are its arguments, borrowed until return. Installed as node->merge. */
 void merging_add(struct request *request, const struct bytes *argv, size_t argc);
 /* Sends what is due. Call it before the worker sleeps, if worker->transactions.has_due_merges. */
 void merging_go_on(struct worker *worker);

@@ -251,25 +251,25 @@ def test_a_user_needs_no_right_to_transactions(nodes):
         users.forget_users(nodes)
 
 
-def test_a_client_is_told_not_to_cache_a_repeated_read(nodes):
-    """As after any transaction over slots, the invalidations follow the reply."""
+@pytest.mark.parametrize("entry", [0, 2], ids=["at a primary", "through another node"])
+def test_a_repetition_invalidates_only_what_has_changed(nodes, entry):
     data, flag = data_and_flag(nodes)
-    client = Client(nodes[0].port)
+    before, hits = repeated(nodes[entry]), counter(nodes[0], "keyspace_hits")
+    client = Client(nodes[entry].port)
     with client.socket:
-        for words in (("HELLO", 3), ("CLIENT", "TRACKING", "ON")):
-            client.send(encode(*words))
-            client.reply()
+        client.ask("HELLO", 3)
+        client.ask("CLIENT", "TRACKING", "ON")
         with torn(nodes, client, ("SET", flag, "new"), ("MGET", data, flag)):
+            wait_until(lambda: counter(nodes[0], "keyspace_hits") > hits)
             assert nodes[0].ask("SET", data, "new") == b"OK"
         client.reply()
         assert [value[1] for value in client.reply()[1:]] == [b"new\r\n"] * 2
-        client.told.clear()
+        assert repeated(nodes[entry]) == before + 1
+        assert client.told == []  # or the client would keep a key that is no longer tracked
+        assert wait_until(client.changes) == [data]
 
-        def is_told():
-            client.send(encode("PING"))
-            client.reply()
-            return {data, flag} <= set(client.told)
-        wait_until(is_told)
+        assert nodes[0].ask("SET", flag, "newer") == b"OK"
+        assert wait_until(client.changes) == [flag]
 
 
 @pytest.mark.parametrize("is_paused", [False, True], ids=["deleted", "kept by a pause"])

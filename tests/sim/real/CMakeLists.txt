@@ -77,7 +77,7 @@ target_link_options(sim_real PRIVATE -no-pie) # so that addr2line knows the addr
 set(replacing abandoned.c bad_nodes.c balancing.c busy_nodes.c command_time.c commits.c compared_copies.c
               compression.c disk.c
               evictions.c flash.c given_up.c merges.c network.c planted.c planted_files.c planted_order.c
-              planted_searches.c rebuilds.c
+              planted_searches.c rebuilds.c silences.c
               planted_shortcuts.c signals.c starvation.c state_files.c surges.c system.c tenant_sizes.c tenants.c
               threads.c wait_counts.c waiting_requests.c waits.c zone_reads.c)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${replacing})

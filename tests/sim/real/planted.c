@@ -100,6 +100,8 @@ const struct planted_fault planted_faults[] = {
     [UNSAVED_TAKEN] = {"unsaved-taken", "disks-that-save-nothing"},
     [SENDING_UNSEEN] = {"sending-unseen", "stop-with-a-long-move"},
     [ROOM_IGNORED] = {"room-ignored", "rebuild-at-any-fill"},
+    [SILENCE_UNSEEN] = {"silence-unseen", "silence-beside-writes"},
+    [SHARE_UNCONFIRMED] = {"share-unconfirmed", "silence-beside-reads"},
     [STOP_MARK_STAYS] = {"stop-mark-stays", "outage-after-a-late-cut"},
     [MEMBERS_SWAPPED] = {"members-swapped", "merges-on-a-hot-key"},
     [UNCERTAIN_RESENT] = {"uncertain-resent", "merges-with-lost-replies"},
@@ -561,7 +563,8 @@ void __real_slot_collect_key_acks(const struct worker *worker, const struct slot
 REPLACE(void, slot_collect_key_acks, const struct worker *worker, const struct slot *slot,
         uint64_t hash, struct ack_set *acks)
 {
-    if (!is_planted(EXPIRY_UNACKED) || keyspace_count(slot_keys(slot)) > 0) {
+    const bool is_expiry = is_planted(EXPIRY_UNACKED) && keyspace_count(slot_keys(slot)) == 0;
+    if (!is_expiry && !is_planted(SHARE_UNCONFIRMED)) {
         __real_slot_collect_key_acks(worker, slot, hash, acks);
     }
 }

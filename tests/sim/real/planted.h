@@ -65,6 +65,8 @@ enum {
     UNSAVED_TAKEN,      /* a cluster that can save nothing refuses writes that add data */
     SENDING_UNSEEN,     /* a stop goes on while the node sends its last copies */
     ROOM_IGNORED,       /* a share moves early only if no key is evicted for that */
+    SILENCE_UNSEEN,     /* a transaction takes no lock while a node that it needs is silent */
+    SHARE_UNCONFIRMED,  /* a step with a shared lock waits until the replicas have what it read */
     STOP_MARK_STAYS,    /* the mark of an orderly stop is removed before the node serves */
     MEMBERS_SWAPPED,    /* a client's transactions keep their order when they are merged */
     UNCERTAIN_RESENT,   /* the members of a merge that may have committed are not sent again */

@@ -50,6 +50,7 @@
 #include "tests/sim/real/returns.h"
 #include "tests/sim/real/scripts.h"
 #include "tests/sim/real/searches.h"
+#include "tests/sim/real/silences.h"
 #include "tests/sim/real/slow_disks.h"
 #include "tests/sim/real/stops.h"
 #include "tests/sim/real/strays.h"
@@ -257,6 +258,8 @@ const struct script scripts[] = {
     {"watchers-of-two-nodes", watchers_set_up_five_nodes, watchers_of_nodes_that_end_together},
     {"diagnosis-of-a-fault", diagnoses_set_up_fault, diagnoses_of_a_fault},
     {"diagnosis-of-a-lost-zone", diagnoses_set_up_zones, diagnoses_of_a_lost_zone},
+    {"silence-beside-writes", silences_set_up, silences_free_other_slots},
+    {"silence-beside-reads", silences_set_up, silences_hold_up_only_needed_reads},
     {"bad-nodes", trials_set_up, trials_play},
     {"rebuilds", rebuilds_set_up_row, rebuilds_play_row},
     {"rebuild-at-any-fill", rebuilds_set_up_any_fill, rebuilds_evict_nothing},

@@ -25,7 +25,8 @@ static void setup(void)
     queue = calloc(1, sizeof(*queue));
     clients = calloc(CLIENTS, sizeof(*clients));
     members = calloc(MEMBERS, sizeof(*members));
-    queue->wait_max_ms = 2500;
+    queue->timeout_ms = 5000;
+    queue->owned_max = SIZE_MAX;
     member_count = 0;
     last_slot = 100;
     now_ms = 1000;
@@ -362,6 +363,90 @@ static void run_for(uint64_t duration_ms, size_t count)
     }
 }
 
+START_TEST(writers_wait_at_the_door_in_order)
+{
+    queue->owned_max = 6; /* beside two owned slots, but not beside four */
+    for (size_t client = 0; client < 4; client++) {
+        add(client, fresh(), fresh());
+    }
+    add(4, fresh(), fresh())->writes = false;
+    expect("4", MERGE_NO_HOME);
+    struct merge *first = expect("0", MERGE_NO_HOME);
+    expect("1", MERGE_NO_HOME);
+    ck_assert(!merge_queue_is_due(queue));
+    answer(first, SMALL_REPLY);
+    ck_assert(merge_queue_is_due(queue));
+    expect("2", MERGE_NO_HOME);
+    ck_assert_ptr_null(take());
+    now_ms = merge_queue_due_ms(queue); /* merges that stall own nothing */
+    expect("3", MERGE_NO_HOME);
+}
+END_TEST
+
+START_TEST(any_member_passes_an_empty_door)
+{
+    queue->owned_max = 0;
+    add(0, fresh(), fresh());
+    expect("0", MERGE_NO_HOME);
+}
+END_TEST
+
+START_TEST(a_single_waits_at_the_door_but_at_no_slot)
+{
+    queue->owned_max = 4;
+    struct merge *owner = occupy();
+    add(1, fresh(), HOT)->is_single = true;
+    add(2, fresh(), HOT)->is_single = true;
+    expect("1", MERGE_NO_HOME);
+    ck_assert_ptr_null(take());
+    answer(owner, SMALL_REPLY);
+    expect("2", MERGE_NO_HOME);
+}
+END_TEST
+
+static bool names_hot_slot(const struct member *member)
+{
+    return member_names_slot(member, HOT);
+}
+
+START_TEST(a_member_that_needs_a_silent_node_holds_up_no_other)
+{
+    queue->owned_max = 0;
+    queue->needs_silent_node = names_hot_slot;
+    add(0, fresh(), HOT);
+    add(1, fresh(), fresh());
+    add(1, fresh(), HOT);
+    add(2, fresh(), fresh());
+    struct merge *passed = expect("1", MERGE_NO_HOME);
+    ck_assert_uint_eq(merge_queue_due_ms(queue), now_ms + MERGE_ASIDE_LOOK_MS);
+    queue->needs_silent_node = NULL;
+    answer(passed, SMALL_REPLY);
+    ck_assert(!expect("0", MERGE_NO_HOME)->first->has_expired);
+}
+END_TEST
+
+START_TEST(only_the_time_aside_makes_a_member_expire)
+{
+    queue->owned_max = 0;
+    queue->timeout_ms = 40;
+    queue->needs_silent_node = names_hot_slot;
+    add(0, fresh(), HOT);
+    add(1, fresh(), fresh());
+    struct merge *passed = expect("1", MERGE_NO_HOME);
+    now_ms += 10;
+    queue->needs_silent_node = NULL;
+    ck_assert_ptr_null(take()); /* the door is closed */
+    now_ms += 1000;
+    queue->needs_silent_node = names_hot_slot;
+    answer(passed, SMALL_REPLY);
+    ck_assert_ptr_null(take());
+    now_ms += 29;
+    ck_assert_ptr_null(take());
+    now_ms++;
+    ck_assert(expect("0", MERGE_NO_HOME)->first->has_expired);
+}
+END_TEST
+
 START_TEST(the_limits_follow_the_usual_duration)
 {
     run_for(1, 50);
@@ -371,7 +456,7 @@ START_TEST(the_limits_follow_the_usual_duration)
     run_for(400, 8);
     ck_assert_uint_gt(merge_queue_patience_ms(queue), 2 * 400);
     run_for(2000, 50);
-    ck_assert_uint_eq(merge_queue_patience_ms(queue), queue->wait_max_ms);
+    ck_assert_uint_eq(merge_queue_patience_ms(queue), queue->timeout_ms / 2);
     run_for(1, 100);
     ck_assert_uint_le(merge_queue_patience_ms(queue), MERGE_PATIENCE_MS + 4);
 }
@@ -446,6 +531,7 @@ START_TEST(every_member_is_sent_in_the_order_of_its_client)
     for (size_t slot = 0; slot < SLOT_COUNT; slot++) {
         ck_assert_ptr_null(queue->slots[slot].owner);
     }
+    ck_assert_uint_eq(queue->owned_count, 0);
 }
 END_TEST
 
@@ -471,6 +557,11 @@ int main(void)
     tcase_add_test(tests, refused_members_go_alone_in_the_order_of_their_client);
     tcase_add_test(tests, a_waiter_that_must_go_alone_takes_nobody_with_it);
     tcase_add_test(tests, all_waiters_go_when_the_owner_stalls);
+    tcase_add_test(tests, writers_wait_at_the_door_in_order);
+    tcase_add_test(tests, any_member_passes_an_empty_door);
+    tcase_add_test(tests, a_single_waits_at_the_door_but_at_no_slot);
+    tcase_add_test(tests, a_member_that_needs_a_silent_node_holds_up_no_other);
+    tcase_add_test(tests, only_the_time_aside_makes_a_member_expire);
     tcase_add_test(tests, the_limits_follow_the_usual_duration);
     tcase_add_loop_test(tests, every_member_is_sent_in_the_order_of_its_client, 1, 11);
     suite_add_tcase(suite, tests);

@@ -84,7 +84,8 @@ static void add_member(const char *own_key)
     request->protocol = 2;
     request->connection = &connection;
     request_append(&request->text, argc, argv);
-    member_init(request, argv, argc);
+    request->is_member = true;
+    member_note_slots(request, argv, argc);
     merging_add(request, argv, argc);
     request->connection = NULL;
     merging_forget_session(&connection.session);
