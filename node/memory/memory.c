@@ -104,16 +104,18 @@ uint64_t memory_shortage(struct node *node)
     return (uint64_t)max_i64(max_i64(to_come, budget.refused), excess);
 }
 
-/* New copies bring values for flash too, in the same proportion. */
-static uint64_t room_beside_flash(const struct node *node, const struct capacity *capacity)
+/* See capacity.room_bytes. New copies bring values for flash too, in the same proportion. */
+static uint64_t room_without_evicting(const struct node *node, const struct budget *budget,
+                                      uint64_t stored_bytes)
 {
+    const uint64_t in_memory = (uint64_t)budget_target(budget);
     const uint64_t on_flash = beyond(flash_absent(node), flash_kept_bytes(node));
     if (on_flash == 0) {
-        return 0;
+        return in_memory;
     }
-    const double growth_max = (double)(capacity->bytes_max + flash_capacity(node)) /
-                              (double)(capacity->stored_bytes + on_flash);
-    return min_u64(capacity->bytes_max, (uint64_t)((double)capacity->stored_bytes * growth_max));
+    const double growth_max =
+        (double)(in_memory + flash_capacity(node)) / (double)(stored_bytes + on_flash);
+    return min_u64(in_memory, (uint64_t)((double)stored_bytes * growth_max));
 }
 
 struct capacity memory_capacity(struct node *node)
@@ -136,7 +138,7 @@ struct capacity memory_capacity(struct node *node)
         .has_sizes = true,
         .stored_bytes = (uint64_t)max_i64(budget.stored, 0) + flash_kept_bytes(node),
         .large = memory_large_slots(node)};
-    capacity.room_bytes = room_beside_flash(node, &capacity);
+    capacity.room_bytes = room_without_evicting(node, &budget, capacity.stored_bytes);
     return capacity;
 }
 

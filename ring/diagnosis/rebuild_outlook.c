@@ -19,15 +19,18 @@ static const struct {
     [REBUILD_EARLY] = {"early", "", NULL},
     [REBUILD_BY_OPTION] = {"by-option", "--replace-after is set so", NULL},
     [REBUILD_STOPPED] = {"stopped", "it was stopped in order", NULL},
-    [REBUILD_LAST_COPY] = {"last-copy", "it has the last copy of some slots", NULL},
+    [REBUILD_LAST_COPY] = {"last-copy", "", "Bring the node back"},
     [REBUILD_OTHER_FAULT] = {"other-fault", "another node is down, syncing or stopping", NULL},
     [REBUILD_TOO_FEW_NODES] = {"too-few-nodes", "too few nodes are left for all copies",
                                "Bring the node back, or add a node"},
     [REBUILD_PINNED] = {"pinned", "a pin names it", NULL},
+    [REBUILD_UNHEARD] = {"unheard", "the voters have not heard it since they started", NULL},
     [REBUILD_OTHER_SHARE] = {"other-share",
-                             "it might not get its share back, by its --weight and "
+                             "it would not get its share back, by its --weight and "
                              "--auto-rebalance",
                              NULL},
+    [REBUILD_KEYS_KEPT] = {"keys-kept", NULL,
+                           "Bring the node back, add a node, raise --memory or delete keys"},
     [REBUILD_WOULD_EVICT] = {"would-evict", NULL,
                              "Bring the node back. More --memory at the others ends the wait too"},
     [REBUILD_ROOM_UNKNOWN] = {"room-unknown", "a node has not told how much room it has", NULL},
@@ -128,6 +131,9 @@ static void write_reason(const struct outlook *outlook, char out[PHRASE_SIZE])
     if (outlook->state == REBUILD_WOULD_EVICT) {
         (void)snprintf(out, PHRASE_SIZE, "node %s lacks %llu MiB to hold them without evicting",
                        lacking_node, mebibytes);
+    } else if (outlook->state == REBUILD_KEYS_KEPT) {
+        (void)snprintf(out, PHRASE_SIZE, "node %s lacks %llu MiB for keys that it may not evict",
+                       lacking_node, mebibytes);
     } else if (outlook->state == REBUILD_MACHINE_FULL) {
         (void)snprintf(out, PHRASE_SIZE,
                        "node %s has no --memory, and its machine lacks %llu MiB for them",
@@ -149,6 +155,9 @@ static void explain(const struct summary *summary, const struct outlook *outlook
     if (!rebuild_comes_by_itself(outlook->state)) {
         finding = findings_add(out, "the copies of %s will not be rebuilt, because %s", node.text,
                                reason);
+    } else if (outlook->state == REBUILD_LAST_COPY) {
+        finding = findings_add(out, "%s has the last copy of some slots, which will begin empty %s",
+                               node.text, time);
     } else if (outlook->state == REBUILD_EARLY || outlook->told->seconds == 0) {
         finding = findings_add(out, "the copies of %s will be rebuilt %s", node.text, time);
     } else {

@@ -24,6 +24,9 @@
 #define BYTES_OVER_MIN (64 * MIB)
 /* While a ring change stalls, neither a new node nor a move can help. */
 #define STALLED_FULL_STEP "Raise --memory, or delete keys"
+#define ABSENT_NODE_STEP                                                                           \
+    "Bring the node back. If it is gone for good, see \"A machine never returns\" in "             \
+    "docs/runbook.md"
 
 /* ---- nodes that fail ---- */
 
@@ -580,10 +583,9 @@ const struct rule fault_rules[] = {
     {"rebuild-soon", SEVERITY_WARNING, .of_cluster = rebuild_explain_early,
      .step = "The node gets its slots back when it returns"},
     {"rebuild-late", SEVERITY_WARNING, .of_cluster = rebuild_explain_late,
-     .step = "Bring the node back, or lower replace-after with CONFIG SET"},
+     .step = ABSENT_NODE_STEP},
     {"rebuild-blocked", SEVERITY_WARNING, .of_cluster = rebuild_explain_blocked,
-     .step = "Bring the node back. If it is gone for good, see \"A machine never returns\" in "
-             "docs/runbook.md"},
+     .step = ABSENT_NODE_STEP},
     {"old-files", SEVERITY_WARNING, .of_cluster = has_old_files,
      .step = "A power cut would lose the writes since then. Check the disks of all nodes"},
     {"other-zone", SEVERITY_WARNING, .of_node = is_in_other_zone,

@@ -24,8 +24,8 @@ struct capacity {
     uint64_t stored_bytes; /* in all slots that the node stores, evictable or not */
     struct large_slots large;
 
-    /* What stored_bytes can grow to, where bytes_max does not tell it: on the machine of a node
-     * without a limit, or beside values on flash. 0 = not reported. See rebuild_room.h. */
+    /* What stored_bytes can grow to before the node evicts, or without a limit before its machine
+     * is full. 0 = not reported. See rebuild_room.h. */
     uint64_t room_bytes;
 };
 

@@ -47,7 +47,8 @@ struct member_state {
                             newest view that it knew; 0 = it has not */
     uint64_t died_ms; /* when a watcher reported the end of the view's incarnation; 0 = none has, or
                          long ago */
-    uint32_t weight_on_return; /* that it would take by itself, as gossip last told; 0 = unknown */
+    bool knows_options;        /* gossip has told of the view's incarnation */
+    uint32_t weight_on_return; /* that the node would then take by itself */
     const uint8_t *ready;      /* bitmap of slots that it leads and that may move, as reported under
                                   the present epoch; NULL = none */
     struct node_report report; /* of the view's incarnation */

@@ -24,12 +24,12 @@ enum rebuild_state {
     REBUILD_EARLY,
 
     /* After --replace-after. */
+    REBUILD_LAST_COPY, /* of some slots, which then begin empty */
     REBUILD_BY_OPTION, /* that is shorter than the early move, or longer than its default */
     REBUILD_STOPPED,   /* in order, so its operator means to start it again */
-    REBUILD_LAST_COPY,
     REBUILD_OTHER_FAULT,
-    REBUILD_TOO_FEW_NODES, /* the others have a copy of every slot already */
     REBUILD_PINNED,
+    REBUILD_UNHEARD,     /* since this voter started, so the node's options are unknown */
     REBUILD_OTHER_SHARE, /* it would return with another weight, or without one */
     REBUILD_WOULD_EVICT,
     REBUILD_ROOM_UNKNOWN,
@@ -37,7 +37,9 @@ enum rebuild_state {
     /* Not by itself. */
     REBUILD_NEVER, /* --replace-after 0 */
     REBUILD_NEEDS_OPERATOR,
-    REBUILD_MACHINE_FULL, /* of a node without --memory */
+    REBUILD_TOO_FEW_NODES, /* the others have a copy of every slot already */
+    REBUILD_KEYS_KEPT,     /* they do not fit, and cannot be evicted */
+    REBUILD_MACHINE_FULL,  /* of a node without --memory */
 
     REBUILD_STATE_COUNT
 };
@@ -48,7 +50,7 @@ struct rebuild {
     struct node_id absent; /* of several, the one that has been away longest */
     uint64_t left_ms;      /* until it loses its share, if it does so by itself */
 
-    /* With REBUILD_WOULD_EVICT and REBUILD_MACHINE_FULL. */
+    /* If memory is the reason. */
     struct node_id lacking_node;
     uint64_t lacking_bytes;
 };
@@ -62,6 +64,13 @@ void rebuild_count_down(const struct membership_input *input, struct rebuild *re
 
 /* True if, by input->rebuild, the node of that index loses its share now. */
 bool rebuild_takes_share(const struct membership_input *input, size_t index);
+
+/* True if the cluster still counts on the node of that index, with or without a share: nobody has
+ * sent it away, and --replace-after has not passed. */
+bool rebuild_counts_on(const struct membership_input *input, size_t index);
+/* True if the ring change under way only takes the shares of such nodes. Nobody has asked for that
+ * change, so it gives up no further node that goes down. */
+bool rebuild_is_early_move(const struct membership_input *input);
 
 static inline bool rebuild_comes_by_itself(enum rebuild_state state)
 {

@@ -5,6 +5,8 @@
 
 #include <string.h>
 
+#define UNREPORTED_ROOM_PERCENT 90
+
 static bool depends_on_machine(const struct capacity *capacity)
 {
     return capacity->bytes_max == 0 && capacity->room_bytes != 0;
@@ -17,6 +19,13 @@ bool rebuild_room_depends_on_machines(const struct view *view, const struct memb
         any = view->nodes[i].status == NODE_UP && depends_on_machine(&states[i].report.capacity);
     }
     return any;
+}
+
+/* Below level 10 there is only bytes_max, which lies above the point at which a node evicts. */
+static uint64_t room_of(const struct capacity *capacity)
+{
+    return capacity->room_bytes != 0 ? capacity->room_bytes
+                                     : capacity->bytes_max / 100 * UNREPORTED_ROOM_PERCENT;
 }
 
 static uint64_t growth_of(const struct node_load *node)
@@ -51,8 +60,7 @@ static void check_node(const struct estimate *estimate, size_t index, struct reb
     const struct view_node *node = &estimate->planned->nodes[index];
     const struct node_load *load = &estimate->nodes[index];
     const struct capacity *capacity = load->capacity;
-    const uint64_t room_bytes =
-        capacity->room_bytes != 0 ? capacity->room_bytes : capacity->bytes_max;
+    const uint64_t room_bytes = room_of(capacity);
     if (!capacity->has_sizes || room_bytes == 0) {
         room->is_unknown = true;
     } else if (!depends_on_machine(capacity)) {

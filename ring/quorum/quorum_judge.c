@@ -256,10 +256,15 @@ static void recall_weights(struct quorum *quorum, const struct membership_input 
         const struct view_node *node = &input->view->nodes[i];
         const struct member_fact *fact = membership_fact_of_run(input, node);
         struct quorum_peer *peer = quorum_peers_find(&quorum->peers, &node->id);
-        if (peer != NULL && fact != NULL) {
+        if (peer == NULL) {
+            continue;
+        }
+        if (fact != NULL) {
+            peer->knows_options = true;
             peer->weight_on_return = fact->waits ? 0 : fact->node.weight_asked;
         }
-        states[i].weight_on_return = peer == NULL ? 0 : peer->weight_on_return;
+        states[i].knows_options = peer->knows_options;
+        states[i].weight_on_return = peer->weight_on_return;
     }
 }
 

@@ -24,7 +24,8 @@ struct quorum_peer {
     uint64_t incarnation;
     uint64_t latest_run;    /* the highest incarnation that a message of it had: see is_outlived */
     uint64_t down_since_ms; /* when this node first saw it down; 0 = it is not down */
-    uint32_t weight_on_return; /* see member_state; gossip forgets a dead node after a minute */
+    bool knows_options;     /* see member_state; gossip forgets a dead node after a minute */
+    uint32_t weight_on_return; /* likewise */
     struct strikes strikes;
     uint64_t unwell_ms, heard_by_most_ms; /* when this voter last found it so */
 

@@ -96,6 +96,15 @@ def test_status_the_dashboard_and_the_log_say_when(new_cluster):
     assert "will not be rebuilt, because --replace-after is 0" in outlook(cluster, "rebuild-blocked")
 
 
+@pytest.mark.parametrize("copies, kind, text", [
+    (1, "rebuild-late", "has the last copy of some slots, which will begin empty in 10 min. Bring the node back"),
+    (3, "rebuild-blocked", "will not be rebuilt, because too few nodes are left")])
+def test_status_promises_no_copies_that_cannot_be_made(new_cluster, copies, kind, text):
+    cluster = new_cluster(3, [*MEMORY, *fast_arguments(lease_ms=2000, copies=copies), "--replace-after", 600])
+    cluster[2].kill()
+    assert text in outlook(cluster, kind)
+
+
 def test_a_full_cache_waits(new_cluster):
     cluster = new_cluster(3, [*MEMORY, *fast_arguments(lease_ms=2000), "--replace-after", 600])
     fill_until_eviction(cluster)

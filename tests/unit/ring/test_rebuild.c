@@ -23,8 +23,11 @@ static struct capacity *capacity_of(size_t index)
 static void report(uint64_t megabytes, uint64_t down_ms)
 {
     for (size_t i = 0; i < rig.view->node_count; i++) {
-        *capacity_of(i) = (struct capacity){
-            .has_sizes = true, .stored_bytes = megabytes * MB, .bytes_max = 100 * MB};
+        *capacity_of(i) = (struct capacity){.has_sizes = true,
+                                            .stored_bytes = megabytes * MB,
+                                            .bytes_max = 107 * MB,
+                                            .room_bytes = 100 * MB};
+        rig.states[i].knows_options = true;
         rig.states[i].weight_on_return = WEIGHT_UNIT;
     }
     rig.states[ABSENT].down_ms = down_ms;
@@ -34,7 +37,6 @@ static void report(uint64_t megabytes, uint64_t down_ms)
 static void take_limits_away(void)
 {
     for (size_t i = 0; i < rig.view->node_count; i++) {
-        capacity_of(i)->room_bytes = capacity_of(i)->bytes_max;
         capacity_of(i)->bytes_max = 0;
     }
 }
@@ -102,7 +104,7 @@ START_TEST(a_large_slot_counts_with_its_size)
     }
     report(30, REBUILD_EARLY_MS);
     capacity_of(0)->stored_bytes += 50 * MB;
-    capacity_of(0)->bytes_max = 200 * MB;
+    capacity_of(0)->room_bytes = 200 * MB;
     ck_assert_int_eq(judge(), REBUILD_EARLY);
     large_slots_add(&capacity_of(0)->large, (struct large_slot){.slot = slot, .bytes = 50 * MB});
     ck_assert_int_eq(judge(), REBUILD_WOULD_EVICT);
@@ -110,12 +112,54 @@ START_TEST(a_large_slot_counts_with_its_size)
 }
 END_TEST
 
-START_TEST(values_on_flash_lessen_the_room)
+START_TEST(keys_that_cannot_be_evicted_get_no_promise)
 {
     begin(3, false);
-    report(10, REBUILD_EARLY_MS);
-    capacity_of(1)->room_bytes = 12 * MB;
-    ck_assert_int_eq(judge(), REBUILD_WOULD_EVICT);
+    report(80, REBUILD_EARLY_MS);
+    capacity_of(0)->unevictable_bytes = capacity_of(1)->unevictable_bytes = 80 * MB;
+    ck_assert_int_eq(judge(), REBUILD_KEYS_KEPT);
+}
+END_TEST
+
+START_TEST(an_early_move_gives_up_no_second_node)
+{
+    const bool is_early = _i == 0;
+    rig_init(&rig, 5);
+    CHANGE_VIEW(&rig, (view->copies = 3, view->changing = true,
+                       view->nodes[ABSENT].status = view->nodes[3].status = NODE_DOWN,
+                       view->nodes[ABSENT].last_up = 5, view->nodes[3].last_up = 9,
+                       view->nodes[ABSENT].weight_asked = view->nodes[ABSENT].weight_target = 0,
+                       view->nodes[ABSENT].lost = view->nodes[ABSENT].removing = !is_early));
+    report(10, 2 * REBUILD_EARLY_MS);
+    rig.states[3].down_ms = REBUILD_EARLY_MS;
+    ck_assert_int_eq(next_of(&rig)->nodes[3].lost, !is_early);
+}
+END_TEST
+
+START_TEST(no_change_follows_an_early_move)
+{
+    begin(5, false);
+    CHANGE_VIEW(&rig, (view->changing = true, view->nodes[3].status = NODE_DOWN,
+                       view->nodes[3].last_up = 9, memset(view->moved, 0xff, sizeof(view->moved)),
+                       view->nodes[ABSENT].weight_asked = view->nodes[ABSENT].weight_target = 0));
+    report(10, 2 * REBUILD_EARLY_MS);
+    const struct view *next = next_of(&rig);
+    ck_assert(!next->changing && next->nodes[ABSENT].weight_current == 0);
+    ck_assert_uint_eq(next->nodes[3].weight_target, WEIGHT_UNIT);
+}
+END_TEST
+
+/* A node that has restarted without its data is lost at once. */
+START_TEST(the_voters_stay_until_replace_after)
+{
+    begin(3, false);
+    CHANGE_VIEW(&rig, (view->nodes[ABSENT].lost = true,
+                       view->nodes[ABSENT].weight_asked = view->nodes[ABSENT].weight_current =
+                           view->nodes[ABSENT].weight_target = 0));
+    report(10, 2 * REBUILD_EARLY_MS);
+    expect_nothing(&rig);
+    rig.states[ABSENT].down_ms = rig.input.replace_after_ms;
+    ck_assert_uint_eq(next_of(&rig)->voter_count, 1);
 }
 END_TEST
 
@@ -199,7 +243,10 @@ int main(void)
     tcase_add_test(tests, the_share_moves_after_half_a_minute);
     tcase_add_test(tests, a_tenth_of_the_room_must_stay_free);
     tcase_add_test(tests, a_large_slot_counts_with_its_size);
-    tcase_add_test(tests, values_on_flash_lessen_the_room);
+    tcase_add_test(tests, keys_that_cannot_be_evicted_get_no_promise);
+    tcase_add_loop_test(tests, an_early_move_gives_up_no_second_node, 0, 2);
+    tcase_add_test(tests, no_change_follows_an_early_move);
+    tcase_add_test(tests, the_voters_stay_until_replace_after);
     tcase_add_test(tests, a_last_copy_waits);
     tcase_add_test(tests, a_node_that_was_replaced_before_is_no_second_fault);
     tcase_add_test(tests, a_replacement_must_fit_the_machines);
