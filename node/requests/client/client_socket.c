@@ -435,8 +435,10 @@ static bool has_unsent_messages(const struct connection *connection)
 /* True if commands in the input wait only for their turn, or for the replies to earlier ones. */
 static bool has_input_due(const struct connection *connection)
 {
+    /* A held client is read only to see whether it gives up, which must cost it no deletion. */
+    const bool goes_on = connection->hold == HOLD_NONE || giving_up_is_possible(connection);
     return connection->queued.queue != NULL || connection->order.stalled ||
-           (connection->stalled && connection->hold == HOLD_NONE && !connection->session.halted);
+           (connection->stalled && goes_on && !connection->session.halted);
 }
 
 /* The socket has failed. A client that sends a pipeline and closes its socket expects all of it to

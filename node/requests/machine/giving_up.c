@@ -4,8 +4,8 @@
 #include "base/min_max.h"
 #include "node/os/clock.h"
 #include "node/os/net.h"
-#include "node/requests/machine/client_review.h"
 #include "node/requests/machine/waiting_writes.h"
+#include "node/requests/machine/withdrawal.h"
 
 #define NO_WAIT UINT64_MAX
 
@@ -77,7 +77,7 @@ static void judge_hang_up(struct connection *connection)
     wait->has_given_up = true;
     stat_add(&connection->worker->stats.clients_given_up, 1);
     overload_note_impatience(&connection->worker->overload);
-    client_review_withdraw(connection);
+    (void)withdraw_requests(connection);
     session_end(&connection->session);
     connection_want_flush(connection);
 }

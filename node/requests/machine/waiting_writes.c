@@ -1,9 +1,9 @@
 #include "node/requests/machine/waiting_writes.h"
 
-#include "node/commands/describe/key_deletions.h"
 #include "node/core/hooks/session_filter.h"
 #include "node/memcached/memcached_codec.h"
 #include "node/os/clock.h"
+#include "node/requests/execute/key_deletions.h"
 #include "node/requests/machine/connection.h"
 #include "node/requests/machine/idempotent_write.h"
 #include "node/requests/machine/long_command.h"

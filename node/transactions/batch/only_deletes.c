@@ -1,6 +1,6 @@
 #include "node/transactions/batch/only_deletes.h"
 
-#include "node/commands/describe/key_deletions.h"
+#include "node/requests/execute/key_deletions.h"
 #include "node/transactions/batch/batch.h"
 
 #define WRAPPED_AT 2 /* in torc.all.*, the index of the command */

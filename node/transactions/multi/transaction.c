@@ -4,8 +4,8 @@
 #include "base/error.h"
 #include "base/limits.h"
 #include "node/bus/bus_frame.h"
-#include "node/commands/describe/key_deletions.h"
 #include "node/core/node.h"
+#include "node/requests/execute/key_deletions.h"
 #include "node/resp/number.h"
 
 #include <assert.h>

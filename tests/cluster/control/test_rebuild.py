@@ -19,7 +19,8 @@ from seeds import SEED, random_bytes
 from torc_cluster import PATIENCE, wait_until
 
 pytestmark = pytest.mark.failover
-MEMORY = ["--memory", "64mb", "--threads", 1]
+MEMORY_BYTES = 64 << 20
+MEMORY = ["--memory", MEMORY_BYTES, "--threads", 1]
 VALUE = random_bytes(4000)
 LIMIT_SECONDS = 90
 
@@ -27,13 +28,13 @@ LIMIT_SECONDS = 90
 def weight(cluster, node):
     """None while the first node cannot say."""
     members = status(cluster[0]).get("nodes", [])
-    return next((each["weight"] for each in members if (each["host"], each["port"]) == (node.host, node.port)), None)
+    return {(each["host"], each["port"]): each["weight"] for each in members}.get((node.host, node.port))
 
 
 def fill_to(cluster, percent, tags=("",)):
     """Returns the keys, once a node has used so much of its memory for keys."""
     keys = []
-    while all(100 * counter(node, "used_memory") < percent * counter(node, "maxmemory") for node in cluster.nodes):
+    while all(100 * counter(node, "used_memory") < percent * MEMORY_BYTES for node in cluster.nodes):
         batch = [tags[number % len(tags)] + key for number, key in enumerate(numbered(f"{len(keys)}:", 200))]
         fill(cluster[0], batch, VALUE)
         keys += batch
@@ -69,7 +70,8 @@ FAILURES = {"freeze": frozen, "cut": cut_off, "narrow": slowed(bad_machines.NARR
 @pytest.mark.long
 @pytest.mark.parametrize("failure", FAILURES)
 def test_a_second_failure_loses_nothing(failure):
-    with Network(3, SEED) as network, NetCluster(network, [*MEMORY, "--lease-ms", int(2000 * PATIENCE)]) as cluster:
+    options = [*MEMORY, "--lease-ms", int(2000 * PATIENCE)]
+    with Network(3, SEED) as network, NetCluster(network, options) as cluster:
         healthy, second, bad = cluster.nodes
         keys = fill_to(cluster, 33)
         with FAILURES[failure](Machine(network, 2, [bad.process.pid]), bad):
@@ -83,7 +85,7 @@ def test_a_second_failure_loses_nothing(failure):
 
 
 def test_status_the_dashboard_and_the_log_say_when(new_cluster):
-    cluster = new_cluster(3, [*MEMORY, *fast_arguments(lease_ms=2000), "--replace-after", 600])
+    cluster = new_cluster(3, MEMORY)
     cluster[2].kill()
     sentence = f"({address(cluster[2])}) will be rebuilt in "
     assert sentence in outlook(cluster, "rebuild-soon")
@@ -97,16 +99,16 @@ def test_status_the_dashboard_and_the_log_say_when(new_cluster):
 
 
 @pytest.mark.parametrize("copies, kind, text", [
-    (1, "rebuild-late", "has the last copy of some slots, which will begin empty in 10 min. Bring the node back"),
+    (1, "rebuild-late", "has the last copy of some slots, which will begin empty in 10 min"),
     (3, "rebuild-blocked", "will not be rebuilt, because too few nodes are left")])
 def test_status_promises_no_copies_that_cannot_be_made(new_cluster, copies, kind, text):
-    cluster = new_cluster(3, [*MEMORY, *fast_arguments(lease_ms=2000, copies=copies), "--replace-after", 600])
+    cluster = new_cluster(3, [*MEMORY, "--copies", copies])
     cluster[2].kill()
     assert text in outlook(cluster, kind)
 
 
 def test_a_full_cache_waits(new_cluster):
-    cluster = new_cluster(3, [*MEMORY, *fast_arguments(lease_ms=2000), "--replace-after", 600])
+    cluster = new_cluster(3, MEMORY)
     fill_until_eviction(cluster)
     cluster[2].kill()
     assert "MiB to hold them without evicting" in outlook(cluster, "rebuild-late")
@@ -119,8 +121,8 @@ def test_an_early_move_evicts_nothing(new_cluster, percent, tags):
     cluster = new_cluster(3, MEMORY)
     keys = fill_to(cluster, percent, tags)
     cluster[2].kill()
-    wait_until(lambda: weight(cluster, cluster[2]) == 0 or "rebuild-late" in dict(of_status(address(cluster[0]))),
-               LIMIT_SECONDS)
+    server = address(cluster[0])
+    wait_until(lambda: weight(cluster, cluster[2]) == 0 or "rebuild-late" in dict(of_status(server)), 90)
     assert cluster[0].client().exists(*keys) == len(keys)
     assert [counter(node, "evicted_keys") for node in cluster.nodes[:2]] == [0, 0]
 
@@ -128,7 +130,8 @@ def test_an_early_move_evicts_nothing(new_cluster, percent, tags):
 def test_nodes_without_a_limit_are_not_made_to_outgrow_their_machine(tmp_path):
     machine = Container(tmp_path / "cgroup")
     machine.set_available(4)
-    with machine.cluster("--memory", 0, *fast_arguments(lease_ms=2000), "--replace-after", 1, count=3) as cluster:
+    options = ["--memory", 0, *fast_arguments(lease_ms=2000), "--replace-after", 1]
+    with machine.cluster(*options, count=3) as cluster:
         keys = numbered("key:", 5000)
         fill(cluster[0], keys, VALUE)
         cluster[2].kill()

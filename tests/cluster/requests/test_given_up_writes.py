@@ -172,7 +172,7 @@ def test_a_write_stays_while_its_connection_is_open(nodes):
 
 
 @pytest.mark.failover
-@pytest.mark.promise
+@pytest.mark.promise(2)
 @pytest.mark.parametrize("write", ["SET {0} old", "MSET {1} old {0} old",
                                    "EVAL redis.call('set',KEYS[2],'old') 2 {1} {0}"])
 def test_a_write_for_a_frozen_node_overwrites_no_later_one(new_cluster, write):

@@ -113,7 +113,7 @@ def test_up_secure(dev):
     with pytest.raises(redis.AuthenticationError):
         redis.Redis(port=dev.port + 2, ssl=True, ssl_ca_certs=files / "ca.crt").get("hello")
     assert redis.Redis(port=dev.port + 2, ssl=True, ssl_ca_certs=files / "ca.crt",
-                       ssl_certfile=files / "client.crt", ssl_keyfile=files / "client.key",
+                       ssl_certfile=files / "clients/client.crt", ssl_keyfile=files / "clients/client.key",
                        password=(files / "default.password").read_text().strip()).get("hello") == b"world"
     assert dev("down")[0] == 0 and not dev.folder.exists()
 

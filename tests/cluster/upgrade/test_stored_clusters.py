@@ -15,7 +15,8 @@ from torc_cluster import Raw
 pytestmark = pytest.mark.failover
 
 # For each level, the end that the gate tries.
-GATE_ENDS = ["vote", "kill", "prepared", "thinned", "in-turn", "kill", "ring-change", "in-turn", "prepared"]
+GATE_ENDS = ["vote", "kill", "prepared", "thinned", "in-turn", "kill", "ring-change", "in-turn", "prepared",
+             "ring-change"]
 
 
 def case_id(level, end):

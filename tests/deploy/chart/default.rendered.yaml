@@ -1,4 +1,4 @@
-# Made by tools/render_chart.sh from sources with the digest 845ac428faa21b43c754173a63cf4ab1. Do not edit.
+# Made by tools/render_chart.sh from sources with the digest 2c5a7b99571fb4954d7cb5974a30d042. Do not edit.
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

@@ -1,4 +1,4 @@
-# Made by tools/render_chart.sh from sources with the digest 392f9a452eccafbb2500acecddc83943. Do not edit.
+# Made by tools/render_chart.sh from sources with the digest 0c7d329bc7d855e23489323c0b41928e. Do not edit.
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

@@ -110,7 +110,7 @@ if(NOT TORC_SANITIZE)
   add_test(NAME sim/real_stops_4 COMMAND sim_real --script stop-orders-of-four --seeds 96 --from ${first_seed})
   add_test(NAME sim/real_stops_5 COMMAND sim_real --script stop-orders-of-five --seeds 600 --from ${first_seed})
   # So many seeds in a row have each row of trials.c, with three nodes and with five.
-  add_test(NAME sim/real_bad_nodes COMMAND sim_real --script bad-nodes --seeds 90 --from ${first_seed})
+  add_test(NAME sim/real_bad_nodes COMMAND sim_real --script bad-nodes --seeds 92 --from ${first_seed})
   add_test(NAME sim/real_slow_nodes COMMAND sim_real --script bad-nodes --seeds 6 --from 5)
   add_test(NAME sim/real_no_loss_beside_slow COMMAND sim_real --script bad-nodes --seeds 12 --from 31)
   set_tests_properties(sim/real_no_loss_beside_slow PROPERTIES LABELS gate)

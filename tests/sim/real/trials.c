@@ -15,7 +15,7 @@
 #include <string.h>
 
 #define DEFAULT_LEASE (2 * SECOND)
-#define TRIALS 45
+#define TRIALS 46
 #define KEYS 200                  /* so many that nearly every slot has one */
 #define REQUESTS_PER_SECOND 48    /* at all healthy nodes together */
 #define SLOW (50 * MS)            /* a request that takes longer, or fails */
@@ -142,6 +142,7 @@ static void end_load(void)
     for (unsigned i = 0; i < NODE_HOSTS; i++) {
         if (load.fibers[i] != NULL) {
             fiber_join(load.fibers[i]);
+            load.fibers[i] = NULL;
         }
     }
 }
@@ -338,6 +339,22 @@ static void hang_two_disks(struct client *client)
     expect_few_slow_requests(5 * SECOND);
     expect_fate(bad, trial->fate);
     expect_fate(other(1), trial->fate);
+}
+
+static void slow_down_all_disks(struct client *client)
+{
+    (void)client;
+    turn_bad();
+    await(bad, is_kept_out, NOTICE_TIME, "excluded");
+    end_load();
+    for (unsigned places = 1; places < scenario.node_count; places++) {
+        bad_nodes_check_begin(other(places));
+        bad_node_begin(other(places), trial->defect);
+    }
+    await(bad, is_let_back, RETURN_TIME, "let back");
+    for (unsigned places = 1; places < scenario.node_count; places++) {
+        bad_node_cure(other(places));
+    }
 }
 
 static void relapse_until_replaced(struct client *client)
@@ -713,7 +730,9 @@ static const struct trial trials[] = {
     {"rebuild beside a narrow link", crash_after_rebuild, DEFECT_NARROW, .request = write_large},
     {"rebuild beside a lossy link", crash_after_rebuild, DEFECT_LOSSY, .request = read_or_write},
     {"rebuild beside a starved node", crash_after_rebuild, DEFECT_STARVED,
-     .request = read_or_write}};
+     .request = read_or_write},
+    {"all disks slow", slow_down_all_disks, DEFECT_SLOW_DISK, .request = read_or_write,
+     .persist = PERSIST_ALWAYS}};
 static_assert(COUNT_OF(trials) == TRIALS, "CMakeLists.txt has a seed for each trial");
 
 void trials_set_up(void)

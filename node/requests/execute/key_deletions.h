@@ -1,6 +1,6 @@
 /* Tells the commands that only delete keys from other writes. Pure. */
-#ifndef TORC_NODE_COMMANDS_DESCRIBE_KEY_DELETIONS_H
-#define TORC_NODE_COMMANDS_DESCRIBE_KEY_DELETIONS_H
+#ifndef TORC_NODE_REQUESTS_EXECUTE_KEY_DELETIONS_H
+#define TORC_NODE_REQUESTS_EXECUTE_KEY_DELETIONS_H
 
 #include "node/commands/command.h"
 #include "node/commands/handlers.h"
