@@ -103,6 +103,15 @@ void giving_up_look(struct connection *connection)
     }
 }
 
+/* True if the client has waited for all that it has sent, and a read will show its hang-up. In a
+ * surge, asking thousands of such sockets again and again would take a fifth of the CPU. */
+static bool needs_no_look(const struct connection *connection)
+{
+    return connection->last != NULL && connection->transport.reading &&
+           buf_size(&connection->in) == 0 &&
+           giving_up_has_waited(connection, connection->last->began_ms);
+}
+
 /* A client stays listed between its waits, so that a busy one costs nothing for each command. */
 void giving_up_tick(struct worker *worker, uint64_t now_ms)
 {
@@ -110,7 +119,7 @@ void giving_up_tick(struct worker *worker, uint64_t now_ms)
     for (struct connection *at = worker->waiting_clients; at != NULL; at = next) {
         next = at->wait.next;
         const uint64_t since_ms = waits_since_ms(at);
-        if (since_ms == NO_WAIT) {
+        if (since_ms == NO_WAIT || needs_no_look(at)) {
             giving_up_forget(at);
         } else if (now_ms >= max_u64(since_ms, at->wait.asked_ms) + GIVING_UP_WAIT_MS) {
             giving_up_look(at);

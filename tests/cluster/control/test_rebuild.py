@@ -19,7 +19,7 @@ from seeds import SEED, random_bytes
 from torc_cluster import PATIENCE, wait_until
 
 pytestmark = pytest.mark.failover
-MEMORY_BYTES = 64 << 20
+MEMORY_BYTES = 128 << 20
 MEMORY = ["--memory", MEMORY_BYTES, "--threads", 1]
 VALUE = random_bytes(4000)
 LIMIT_SECONDS = 90
@@ -70,13 +70,15 @@ FAILURES = {"freeze": frozen, "cut": cut_off, "narrow": slowed(bad_machines.NARR
 @pytest.mark.long
 @pytest.mark.parametrize("failure", FAILURES)
 def test_a_second_failure_loses_nothing(failure):
-    options = [*MEMORY, "--lease-ms", int(2000 * PATIENCE)]
+    options = [*MEMORY, "--copies", 2, "--lease-ms", int(2000 * PATIENCE)]
     with Network(3, SEED) as network, NetCluster(network, options) as cluster:
         healthy, second, bad = cluster.nodes
         keys = fill_to(cluster, 33)
+        logged = len(healthy.log())
         with FAILURES[failure](Machine(network, 2, [bad.process.pid]), bad):
             with Load(network.namespaces[0], [(node.host, node.port) for node in (healthy, second)], 10_000):
-                wait_until(lambda: weight(cluster, bad) == 0, LIMIT_SECONDS, "the share has moved")
+                wait_until(lambda: "all slots have moved" in healthy.log()[logged:], LIMIT_SECONDS)
+            assert weight(cluster, bad) == 0
             second.kill_process()
             second.start().wait_answers()
         wait_until(lambda: weight(cluster, bad) == 1, LIMIT_SECONDS, "the share is back")
