@@ -25,7 +25,7 @@ def test_a_surge_of_transactions_is_made(new_cluster, form):
     resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
     words, expected = FORMS[form]
     choices = random.Random(SEED)
-    cluster = new_cluster(3, ["--threads", 1])
+    cluster = new_cluster(3, ["--threads", 1, "--proxy-timeout-ms", 1000])  # shorter than the surge
     with contextlib.ExitStack() as stack:
         clients = [stack.enter_context(cluster[number % 3].raw(limit=120)) for number in range(CLIENTS)]
 
