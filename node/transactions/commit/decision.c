@@ -2,8 +2,8 @@
  * Collects the votes of a transaction's slots, and records the decision in the home slot.
  *
  * The replies to prepare, settle and find wait for the slot's members, even with --acks primary,
- * and need the lease. A slot with a pending keyspace event votes as if it had written, so that it
- * learns the decision.
+ * and need the lease. The vote of a shared lock needs only the lease. A slot with a pending
+ * keyspace event votes as if it had written, so that it learns the decision.
  *
  * Early vote requests travel with the last steps, or right behind a step that goes alone. If only
  * one request is under way, its slots vote as for torc.txn.prepare. If the steps write, all other

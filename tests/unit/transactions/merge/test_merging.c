@@ -130,6 +130,18 @@ START_TEST(members_have_one_request_and_one_id)
 }
 END_TEST
 
+START_TEST(a_write_is_not_sent_once_its_outcome_may_be_forgotten)
+{
+    const bool is_old = _i == 1;
+    add_member("a");
+    request_set_name(worker->waits.others, &(struct request_id){.id = 1},
+                     is_old ? REQUEST_REPEAT_LIMIT_MS + 1 : REQUEST_REPEAT_LIMIT_MS / 2);
+    merging_go_on(worker);
+    ck_assert_uint_eq(count_waiting(WAIT_MERGING), 0);
+    ck_assert_uint_eq(count_waiting(WAIT_PEER), is_old ? 0 : 1);
+}
+END_TEST
+
 static const struct {
     const char *reply;
     bool is_retry, is_sent_again;
@@ -208,6 +220,7 @@ int main(void)
     tcase_add_loop_test(tests, members_are_sent_again_only_if_nothing_was_executed, 0,
                         sizeof(failures) / sizeof(*failures));
     tcase_add_loop_test(tests, a_kill_drops_a_merged_transaction_unless_it_is_a_retry, 0, 2);
+    tcase_add_loop_test(tests, a_write_is_not_sent_once_its_outcome_may_be_forgotten, 0, 2);
     tcase_add_test(tests, members_that_outdated_users_have_permitted_are_not_sent);
     tcase_add_test(tests, the_end_of_a_worker_frees_its_waiting_members);
     suite_add_tcase(suite, tests);
