@@ -133,6 +133,14 @@ START_TEST(a_silent_attempt_is_undone_although_the_home_slot_was_busy)
     slot_is_long(home);
     turn_until_next_request(); /* the abort */
     slot_unlock_long(home);
+    while (copy_has_writer(&home->copy)) {
+        turn();
+    }
+    for (int i = 0; i < 50; i++) { /* several looks, while that attempt's requests are unanswered */
+        turn();
+        ck_assert(!copy_has_writer(&home->copy));
+    }
+    link_give_up(remote_link, is_any, NULL);
     turn_until_next_request();
     ck_assert_str_eq(fake_get(home->keys, own_key), "1");
     ck_assert_uint_eq(worker->stats.transactions_restarted, 2);
