@@ -1,6 +1,7 @@
 #include "tests/sim/real/trials.h"
 
 #include "node/core/node.h"
+#include "ring/membership/rebuild.h"
 #include "tests/sim/real/bad_nodes.h"
 #include "tests/sim/real/causes.h"
 #include "tests/sim/real/crowd.h"
@@ -25,7 +26,7 @@
 #define NOTICE_TIME (15 * SECOND) /* after which a bad node must cost nothing */
 #define RETURN_TIME (30 * SECOND)
 #define REFILL_TIME (300 * SECOND) /* enough for four attempts on a narrow link */
-#define REPLACE_AFTER (40 * SECOND)
+#define REPLACE_AFTER (REBUILD_EARLY_MS * MS)
 #define CATCH_UP_TIME (5 * SECOND) /* for the refill of a few keys over a sound link */
 #define REBUILD_TIME (90 * SECOND) /* for the exclusion, and the early move of rebuild.h */
 #define SHORT_LEAVE "--leave-timeout 3"
@@ -678,8 +679,7 @@ static const struct trial trials[] = {
     {"bad pair", break_one_pair, .request = write_large},
     {"two hanging disks", hang_two_disks, DEFECT_NONE, FATE_EXCLUDED, read_or_write, .nodes = 5,
      .copies = 3, .persist = PERSIST_ALWAYS},
-    {"replacement", relapse_until_replaced, DEFECT_LATE, .request = read_or_write,
-     .options = "--replace-after 40"},
+    {"replacement", relapse_until_replaced, DEFECT_LATE, .request = read_or_write},
 
     {"two nodes", stay, DEFECT_LATE, FATE_NAMED, read_or_write, .nodes = 2},
     {"one copy", stay, DEFECT_LATE, FATE_NAMED, read_or_write, .copies = 1},
