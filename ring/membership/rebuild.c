@@ -3,7 +3,7 @@
 #include "base/min_max.h"
 #include "ring/membership/absent.h"
 #include "ring/membership/rebuild_room.h"
-#include "ring/view/view_pins.h"
+#include "ring/placement/pins.h"
 
 #include <assert.h>
 
@@ -47,18 +47,6 @@ static size_t count_live_nodes_with_share(const struct view *view)
     return count;
 }
 
-static bool is_pinned(const struct view *view, const struct node_id *id)
-{
-    bool found = false;
-    for (size_t i = 0; i < view->pins_current.count && !found; i++) {
-        const struct pin *pin = &view->pins_current.items[i];
-        for (size_t rank = 0; rank < pin->owner_count && !found; rank++) {
-            found = node_id_equal(&pin->owners[rank], id);
-        }
-    }
-    return found;
-}
-
 static enum rebuild_state judge_view(const struct membership_input *input, size_t absent)
 {
     const struct view *view = input->view;
@@ -86,7 +74,7 @@ static enum rebuild_state judge_view(const struct membership_input *input, size_
     if (has_other_fault(view, absent)) {
         return REBUILD_OTHER_FAULT;
     }
-    if (is_pinned(view, &node->id)) {
+    if (pins_have_node(&view->pins_current, &node->id)) {
         return REBUILD_PINNED;
     }
     if (!state->knows_options) {

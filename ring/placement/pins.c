@@ -82,6 +82,17 @@ const struct pin *pins_find(const struct pins *pins, uint16_t slot)
     return at < pins->count && pins->items[at].slot == slot ? &pins->items[at] : NULL;
 }
 
+bool pins_have_node(const struct pins *pins, const struct node_id *id)
+{
+    for (size_t i = 0; i < pins->count; i++) {
+        const struct pin *pin = &pins->items[i];
+        if (names_among_first(pin, pin->owner_count, id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool pins_put(struct pins *pins, const struct pin *pin)
 {
     assert(pin_is_well_formed(pin));

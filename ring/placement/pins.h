@@ -58,6 +58,8 @@ enum pin_state pin_judge(const struct slot_members *pinned, const struct slot_me
 
 /* The slot's pin, borrowed until the pins change; NULL = it has none. */
 const struct pin *pins_find(const struct pins *pins, uint16_t slot);
+/* True if a pin has the node among its owners. */
+bool pins_have_node(const struct pins *pins, const struct node_id *id);
 /* Adds the pin, or replaces that of its slot. False: there are PINS_MAX others. */
 bool pins_put(struct pins *pins, const struct pin *pin) TORC_MUST_USE;
 /* Removes the slot's pin, if it has one. */

@@ -22,9 +22,9 @@ static bool is_script_without_keys(const struct command *command)
            (command->flags & COMMAND_INTERNAL) != 0 && (command->flags & COMMAND_LONG) != 0;
 }
 
-/* torc.batch.read may also publish, or load a script. */
-static bool batch_only_reads(const struct command_table *table, const struct bytes *argv,
-                             size_t argc)
+/* True if the batch is valid, and each of its commands passes the test. */
+static bool each_in_batch(const struct command_table *table, const struct bytes *argv, size_t argc,
+                          bool (*passes)(const struct command *command))
 {
     struct batch_reader reader;
     struct bytes key;
@@ -34,12 +34,18 @@ static bool batch_only_reads(const struct command_table *table, const struct byt
     }
     while (batch_next(&reader, &argv, &argc)) {
         const struct command *command = find(table, argv, argc);
-        if (command == NULL || (command->flags & (COMMAND_WRITE | COMMAND_SPREADS)) != 0 ||
-            (command->flags & (COMMAND_READONLY | COMMAND_FAST)) == 0) { /* FAST: PING, SELECT */
+        if (command == NULL || !passes(command)) {
             return false;
         }
     }
     return !reader.failed;
+}
+
+/* torc.batch.read may also publish, or load a script. */
+static bool changes_nothing(const struct command *command)
+{
+    return (command->flags & (COMMAND_WRITE | COMMAND_SPREADS)) == 0 &&
+           (command->flags & (COMMAND_READONLY | COMMAND_FAST)) != 0; /* FAST: PING, SELECT */
 }
 
 bool arguments_only_read(const struct command_table *table, const struct bytes *argv, size_t argc)
@@ -58,7 +64,8 @@ bool arguments_only_read(const struct command_table *table, const struct bytes *
         return bytes_equal(argv[WRAPPED_AT], BYTES_LITERAL("1"));
     }
     return (command->flags & COMMAND_READONLY) != 0 &&
-           (command->handler != torc_batch_command || batch_only_reads(table, argv, argc));
+           (command->handler != torc_batch_command ||
+            each_in_batch(table, argv, argc, changes_nothing));
 }
 
 static bool reads_named_keys(const struct command *command)
@@ -77,16 +84,5 @@ bool arguments_read_named_keys(const struct command_table *table, const struct b
     if (command == NULL || command->handler != torc_batch_command) {
         return reads_named_keys(command);
     }
-    struct batch_reader reader;
-    struct bytes key;
-    struct key_state state;
-    batch_reader_init(&reader, argv, argc);
-    while (batch_next_watch(&reader, &key, &state)) {
-    }
-    while (batch_next(&reader, &argv, &argc)) {
-        if (!reads_named_keys(find(table, argv, argc))) {
-            return false;
-        }
-    }
-    return !reader.failed;
+    return each_in_batch(table, argv, argc, reads_named_keys);
 }

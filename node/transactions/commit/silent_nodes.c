@@ -4,11 +4,6 @@
 #include "node/core/peers.h"
 #include "node/core/worker.h"
 
-static bool link_is_silent(const struct link *link, uint64_t now_ms)
-{
-    return link != NULL && link->first != NULL && window_is_silent(&link->window, 1000 * now_ms);
-}
-
 static bool node_is_silent(const struct worker *worker, const struct view_node *node,
                            uint64_t now_ms)
 {
@@ -16,14 +11,14 @@ static bool node_is_silent(const struct worker *worker, const struct view_node *
         return false;
     }
     const struct peer *peer = peers_get(worker->node->peers, &node->id);
-    return peer != NULL && link_is_silent(worker->links->by_peer[peer->index], now_ms);
+    return peer != NULL && link_is_silent(worker->links->by_peer[peer->index], 1000 * now_ms);
 }
 
 bool silent_nodes_exist(const struct worker *worker, uint64_t now_ms)
 {
     bool has_silent_link = false;
     for (size_t i = atomic_load(&worker->node->peers->count); i > 0 && !has_silent_link; i--) {
-        has_silent_link = link_is_silent(worker->links->by_peer[i - 1], now_ms);
+        has_silent_link = link_is_silent(worker->links->by_peer[i - 1], 1000 * now_ms);
     }
     const struct view *view = worker->view;
     for (size_t i = 0; has_silent_link && view != NULL && i < view->node_count; i++) {
